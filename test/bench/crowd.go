@@ -2,117 +2,141 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ed25519"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/crypto/ssh"
 )
 
 const (
-	sign     = '~'  // in every counted line, and nowhere else
-	arrived  = "> " // end of a prompt
-	patience = time.Minute
+	sentence = "the backup finished at four"
+	sign     = '~' // stands before the time at which a line was sent, and nowhere else
+	calmly   = 8   // logins at a time, if users are in no hurry
 )
 
-// crowd is a set of clients with terminals of 80 by 24 that only listen.
+// crowd is a set of clients: users with terminals of 80 by 24 that only listen, and speakers without
+// a terminal.
 type crowd struct {
-	addr   string
-	people []*ssh.Client
-	bytes  atomic.Int64
-	mu     sync.Mutex
-	lines  int // received and not yet counted by got
-	more   chan struct{}
+	born    time.Time
+	bare    int // for a bare server, the bytes that a line is filled up to; else zero
+	readers sync.WaitGroup
+
+	mu       sync.Mutex
+	clients  []*ssh.Client
+	speakers []io.Writer
+	turn     int             // of the next speaker
+	delays   []time.Duration // of each line at each terminal, since the last call of await
+	wanted   int
+	reached  chan struct{} // receives when there are as many delays as wanted
 }
 
-func newCrowd(addr string, people int) (*crowd, error) {
-	c := &crowd{addr: addr, more: make(chan struct{}, 1)}
-	return c, c.come(people)
+func newCrowd() *crowd { return &crowd{born: time.Now(), reached: make(chan struct{}, 1)} }
+
+func userName(i int) string { return fmt.Sprint("p", i) }
+
+// keyOf derives a key from a name.
+func keyOf(name string) ssh.Signer {
+	seed := sha256.Sum256([]byte(name))
+	key, _ := ssh.NewSignerFromKey(ed25519.NewKeyFromSeed(seed[:])) // it fails only for unknown kinds of keys
+	return key
 }
 
-// come connects more clients, several at a time.
-func (c *crowd) come(people int) error {
-	from, at := len(c.people), make(chan struct{}, 8)
-	c.people = append(c.people, make([]*ssh.Client, people)...)
-	failed := make(chan error, people)
+// come logs in the users with the numbers from first on, spread over addrs, atOnce at a time.
+func (c *crowd) come(addrs []string, first, users, atOnce int) error {
+	slots, errs := make(chan struct{}, atOnce), make([]error, users)
 	var wg sync.WaitGroup
-	for i := from; i < from+people; i++ {
-		at <- struct{}{}
+	for i := range users {
+		slots <- struct{}{}
 		wg.Go(func() {
-			defer func() { <-at }()
-			client, err := c.listen(fmt.Sprint("p", i))
-			if c.people[i] = client; err != nil {
-				failed <- err
-			}
+			defer func() { <-slots }()
+			errs[i] = retry(func() error { return c.login(addrs[i%len(addrs)], userName(first+i), true) })
 		})
 	}
 	wg.Wait()
-	select {
-	case err := <-failed:
-		return err
-	default:
-		return nil
-	}
+	return cmp.Or(errs...)
 }
 
-// listen connects one client and waits for its prompt.
-func (c *crowd) listen(name string) (*ssh.Client, error) {
-	client, err := dial(c.addr, name)
-	if err != nil {
-		return nil, err
+// addSpeakers logs in so many speakers, spread over addrs. name returns the name of each.
+func (c *crowd) addSpeakers(addrs []string, speakers int, name func(int) string) error {
+	for i := range speakers {
+		if err := retry(func() error { return c.login(addrs[i%len(addrs)], name(i), false) }); err != nil {
+			return err
+		}
 	}
+	return nil
+}
+
+// login connects one client, and waits for its first screen.
+func (c *crowd) login(addr, name string, terminal bool) error {
+	client, err := ssh.Dial("tcp", addr, &ssh.ClientConfig{
+		User: name, Auth: []ssh.AuthMethod{ssh.PublicKeys(keyOf(name))}, Timeout: patience,
+		HostKeyCallback: ssh.InsecureIgnoreHostKey(), // a temporary server on this machine
+	})
+	if err != nil {
+		return err
+	}
+	defer time.AfterFunc(patience, func() { client.Close() }).Stop()
+	in, out, err := shell(client, terminal)
+	if err != nil {
+		client.Close()
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.clients = append(c.clients, client)
+	if terminal {
+		c.readers.Go(func() { c.read(out) })
+	} else {
+		c.speakers = append(c.speakers, in)
+		c.readers.Go(func() { _, _ = io.Copy(io.Discard, out) })
+	}
+	return nil
+}
+
+// shell begins a session and reads its first screen.
+func shell(client *ssh.Client, terminal bool) (io.Writer, io.Reader, error) {
 	s, err := client.NewSession()
 	if err != nil {
-		return client, err
+		return nil, nil, err
 	}
+	in, inErr := s.StdinPipe()
 	out, err := s.StdoutPipe()
-	if err != nil {
-		return client, err
+	end := "Welcome"
+	if terminal {
+		end, err = "> ", errors.Join(err, s.RequestPty("xterm-256color", 24, 80, nil))
 	}
-	if _, err := s.StdinPipe(); err != nil {
-		return client, err
+	err = errors.Join(inErr, err, s.Shell())
+	var screen []byte
+	for buf := make([]byte, 4<<10); err == nil && !bytes.Contains(screen, []byte(end)); {
+		var n int
+		n, err = out.Read(buf)
+		screen = append(screen, buf[:n]...)
 	}
-	if err := s.RequestPty("xterm-256color", 24, 80, nil); err != nil {
-		return client, err
-	}
-	if err := s.Shell(); err != nil {
-		return client, err
-	}
-	here := make(chan struct{})
-	go c.read(out, here)
-	select {
-	case <-here:
-		return client, nil
-	case <-time.After(patience):
-		return client, fmt.Errorf("%s has no prompt within %s", name, patience)
-	}
+	return in, out, err
 }
 
-// read counts bytes and lines until the connection ends.
-func (c *crowd) read(out io.Reader, here chan struct{}) {
-	buf := make([]byte, 4<<10)
-	screen := "" // the first screen
-	for {
+// read notes how late each line is, until the connection ends.
+func (c *crowd) read(out io.Reader) {
+	sent := time.Duration(-1) // negative outside of a time
+	for buf := make([]byte, 4<<10); ; {
 		n, err := out.Read(buf)
-		if here != nil {
-			if screen += string(buf[:n]); strings.Contains(screen, arrived) {
-				close(here)
-				here, screen = nil, ""
-			}
-		}
-		c.bytes.Add(int64(n))
-		if lines := bytes.Count(buf[:n], []byte{sign}); lines > 0 {
-			c.mu.Lock()
-			c.lines += lines
-			c.mu.Unlock()
-			select {
-			case c.more <- struct{}{}:
+		for _, b := range buf[:n] {
+			switch {
+			case b == sign:
+				sent = 0
+			case sent < 0:
+			case '0' <= b && b <= '9':
+				sent = 10*sent + time.Duration(b-'0')
 			default:
+				c.note(time.Since(c.born) - sent)
+				sent = -1
 			}
 		}
 		if err != nil {
@@ -121,44 +145,69 @@ func (c *crowd) read(out io.Reader, here chan struct{}) {
 	}
 }
 
-// got waits until every client has received that many lines.
-func (c *crowd) got(lines int) error {
-	late := time.After(patience)
-	for want := lines * len(c.people); ; {
-		c.mu.Lock()
-		have := c.lines
-		if have >= want {
-			c.lines -= want
-			c.mu.Unlock()
-			return nil
-		}
-		c.mu.Unlock()
-		select {
-		case <-c.more:
-		case <-late:
-			return fmt.Errorf("%d of %d lines came", have, want)
+func (c *crowd) note(delay time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.delays = append(c.delays, delay); len(c.delays) == c.wanted {
+		c.reached <- struct{}{} // it has room
+	}
+}
+
+// say sends lines at once, each from another speaker. A bare server gets them in one piece.
+func (c *crowd) say(lines int) error {
+	text := fmt.Sprintf("%s %c%012d\n", sentence, sign, time.Since(c.born))
+	if c.bare > 0 {
+		text, lines = strings.Repeat(fmt.Sprintf("%*s", c.bare, text), lines), 1
+	}
+	for range lines {
+		c.turn = (c.turn + 1) % len(c.speakers)
+		if _, err := io.WriteString(c.speakers[c.turn], text); err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+// talk says so many lines a second until end is closed or receives. It returns how late they were at the
+// terminals, of which readers get each line.
+func (c *crowd) talk(perSecond, readers int, end <-chan time.Time) ([]time.Duration, error) {
+	tick := time.Tick(time.Second / time.Duration(perSecond))
+	for said := 1; ; said++ {
+		if err := c.say(1); err != nil {
+			return nil, err
+		}
+		select {
+		case <-tick:
+		case <-end:
+			return c.await(said * readers)
+		}
+	}
+}
+
+// await waits for so many deliveries, and returns how late each was.
+func (c *crowd) await(deliveries int) (delays []time.Duration, err error) {
+	c.mu.Lock()
+	c.wanted = deliveries
+	waits := len(c.delays) < deliveries
+	c.mu.Unlock()
+	if waits {
+		select {
+		case <-c.reached:
+		case <-time.After(patience):
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if delays, c.delays, c.wanted = c.delays, nil, 0; len(delays) != deliveries {
+		return nil, fmt.Errorf("%d lines have arrived instead of %d", len(delays), deliveries)
+	}
+	return delays, nil
 }
 
 // leave disconnects all clients.
 func (c *crowd) leave() {
-	for _, p := range c.people {
-		if p != nil {
-			_ = p.Close()
-		}
+	for _, client := range c.clients {
+		client.Close()
 	}
-}
-
-// dial connects with a name and a key derived from it.
-func dial(addr, name string) (*ssh.Client, error) {
-	seed := sha256.Sum256([]byte(name))
-	key, err := ssh.NewSignerFromKey(ed25519.NewKeyFromSeed(seed[:]))
-	if err != nil {
-		return nil, err
-	}
-	return ssh.Dial("tcp", addr, &ssh.ClientConfig{
-		User: name, Auth: []ssh.AuthMethod{ssh.PublicKeys(key)}, Timeout: patience,
-		HostKeyCallback: ssh.InsecureIgnoreHostKey(), // a temporary server on this machine
-	})
+	c.readers.Wait()
 }

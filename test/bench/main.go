@@ -1,111 +1,122 @@
-// Command bench measures a cluster of three node processes with fsync on this machine. It prints
-// each result beside a reference value.
+// Command bench measures moniker on this machine. It prints each figure beside what a raw disk, raw
+// raft, a bare SSH server or etcd needs for the same work in the same run.
 //
-//	go run ./test/bench [-seconds 3] [-kills 5]
-//	go run ./test/bench -front 1000
-//	go run ./test/bench -snapshots 10000,100000
+//	go run ./test/bench                        everything, in a few minutes
+//	go run ./test/bench -only idle,room        some parts
+//	go run ./test/bench -runs 5 -o json        the medians of five runs, for a program
+//	go run ./test/bench -only room -profile D  with a CPU profile of each process in the folder D
+//	go run ./test/bench -snapshots 10000       the table of snapshots instead
 //
-// The second command measures the cost of clients instead: a moniker node and a minimal SSH
-// server, one after the other in the same run. The third one measures snapshots of states with
-// so many names.
+// Every server is a process of its own on loopback, with fsync. The clients are in this process.
+// Figures depend on the machine and its load, so compare ratios. The command checks no limits.
 //
-// Results depend on the machine and its load, so compare ratios within one run. The command does
-// not check any limits.
+// What is measured:
+//
+//	commands.go   claims, posts and failover, on nodes without SSH (node.go)
+//	users.go      idle nodes, logins and lines, on the whole program (servers.go, crowd.go)
+//	size.go       the same with a large state (state.go)
+//	snapshots.go  writing and reading a state
+//
+// What it is compared with is in raft.go, etcd.go and bare.go. process.go runs the processes, and
+// report.go prints the figures.
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
+	"slices"
+	"strings"
 	"time"
 )
 
+// bench is one call of the command: its options, and what it has measured so far.
+type bench struct {
+	length   time.Duration // of each load
+	kills    int
+	users    int
+	profiles string // the folder for CPU profiles; "": none are written
+	report
+}
+
+// part is a measurement that starts and stops its own servers.
+type part struct {
+	name string
+	run  func(*bench) error
+}
+
+func parts() []part {
+	return []part{
+		{"commands", measureCommands}, {"failover", measureFailover}, {"idle", measureIdle}, {"front", measureFront},
+		{"room", measureRooms}, {"storm", measureStorm}, {"size", measureSize},
+	}
+}
+
 func main() {
-	if child := children(os.Args[1:]); child != nil {
-		if err := child(); err != nil {
-			fmt.Fprintln(os.Stderr, "bench "+os.Args[1]+":", err)
-			os.Exit(1)
-		}
-		return
-	}
-	front := flag.Int("front", 0, "measure the front end instead, with this many clients in one room")
-	seconds := flag.Int("seconds", 3, "duration of each load")
-	kills := flag.Int("kills", 5, "how often the leader is killed and stopped gracefully")
-	snapshots := flag.String("snapshots", "", "measure snapshots instead, of states with so many names, such as 10000,100000")
-	flag.Parse()
-	var err error
-	switch {
-	case *front > 0:
-		err = runFront(max(*front, 2*warm))
-	case *snapshots != "":
-		err = runSnapshots(*snapshots)
-	default:
-		err = run(time.Duration(*seconds)*time.Second, *kills)
-	}
-	if err != nil {
+	if err := run(os.Args[1:], os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
 }
 
-// children returns the function of a child process, or nil if this is the main process.
-func children(args []string) func() error {
-	switch {
-	case len(args) == 2 && args[0] == "node":
-		return func() error { return runNode(args[1]) }
-	case len(args) == 3 && args[0] == "front":
-		return func() error { return runServer(args[1], args[2]) }
-	case len(args) == 3 && args[0] == "bare":
-		return func() error { return runBare(args[2]) }
+func run(args []string, out io.Writer) error {
+	if len(args) > 1 && args[0] == asChild {
+		return runChild(args[1], args[2:])
 	}
-	return nil
+	var names []string
+	for _, p := range parts() {
+		names = append(names, p.name)
+	}
+	b, flags := &bench{}, flag.NewFlagSet("bench", flag.ExitOnError)
+	only := flags.String("only", strings.Join(names, ","), "the parts to measure")
+	runs := flags.Int("runs", 1, "how often to measure; the medians are printed")
+	format := flags.String("o", "table", "table or json")
+	seconds := flags.Float64("seconds", 3, "duration of each load")
+	front := flags.Int("front", 0, "short for -only front -users N")
+	snapshots := flags.String("snapshots", "", "print the table of snapshots instead, for states with so many names, such as 10000,100000")
+	flags.IntVar(&b.kills, "kills", 5, "how often the leader is killed and stopped gracefully")
+	flags.IntVar(&b.users, "users", 1000, "users in a room; the part size has 10 times as many sessions and 100 times as many names")
+	flags.StringVar(&b.profiles, "profile", "", "folder for a CPU profile of each process in each load")
+	_ = flags.Parse(args) // it exits on an error
+	if *front > 0 {
+		*only, b.users = "front", max(*front, fewestUsers)
+	}
+	switch b.length = time.Duration(*seconds * float64(time.Second)); {
+	case flags.NArg() > 0:
+		return fmt.Errorf("unexpected argument: %s", flags.Arg(0))
+	case *format != "table" && *format != "json":
+		return errors.New("-o is table or json")
+	case *runs < 1 || b.length <= 0 || b.users < fewestUsers:
+		return fmt.Errorf("-runs and -seconds must be positive, and -users at least %d", fewestUsers)
+	case *snapshots != "" && *format == "json":
+		return errors.New("-snapshots prints a table only; -only size has a snapshot among its figures")
+	case *snapshots != "":
+		return runSnapshots(*snapshots, out)
+	}
+	var chosen []part
+	for name := range strings.SplitSeq(*only, ",") {
+		i := slices.Index(names, strings.TrimSpace(name))
+		if i < 0 {
+			return fmt.Errorf("there is no part %q, only %s", name, strings.Join(names, ", "))
+		}
+		chosen = append(chosen, parts()[i])
+	}
+	return errors.Join(b.measure(chosen, *runs), b.print(out, *format == "json"))
 }
 
-// run starts three nodes, measures them and stops them.
-func run(length time.Duration, kills int) error {
-	b, err := start()
-	if err != nil {
-		return err
-	}
-	defer b.close()
-	fmt.Printf("%-58s %12s   %s\n", "what", "measured", "compare with")
-	leader, err := b.leader()
-	if err != nil {
-		return err
-	}
-	follower := b.other(leader)
-	rows := []struct {
-		what, compare string
-		node          *child
-		command       string
-	}{
-		{"claims/s, 512 in flight, leader's node", "raw raft+boltdb, batched: 44-95 k/s; etcd grant+txn: 1 k/s", leader, "claims 512"},
-		{"claims/s, 512 in flight, a follower's node", "", follower, "claims 512"},
-		{"posts/s, 512 in flight, leader's node", "raw raft+boltdb, batched: 44-95 k/s", leader, "posts 512"},
-		{"claims/s, 1 in flight, leader's node", "", leader, "claims 1"},
-		{"posts/s, 1 in flight, leader's node", "", leader, "posts 1"},
-		{"one claim without other load: p50, leader's node", "raw raft+boltdb commit: 1.5 ms; etcd: 4.0 ms", leader, "claim-p50"},
-		{"one post without other load: p50, a follower's node", "raw follower apply: 11 ms", follower, "post-p50"},
-	}
-	for _, r := range rows {
-		got, err := r.node.ask(r.command+" "+length.String(), length+time.Minute)
-		if err != nil {
-			return fmt.Errorf("%s: %w", r.what, err)
+// measure runs the parts in turn, so that a busy minute of the machine does not spoil all runs of
+// one part.
+func (b *bench) measure(chosen []part, runs int) error {
+	for i := range runs {
+		for _, p := range chosen {
+			fmt.Fprintf(os.Stderr, "run %d of %d: %s\n", i+1, runs, p.name)
+			b.part = p.name
+			if err := p.run(b); err != nil {
+				return fmt.Errorf("%s: %w", p.name, err)
+			}
 		}
-		fmt.Printf("%-58s %12s   %s\n", r.what, got, r.compare)
-	}
-	for _, how := range []struct {
-		what, compare string
-		kill          bool
-	}{
-		{"leader killed -> next post accepted: p50 / max", "raw raft at 300 ms time-outs: 0.65 s / 0.88 s", true},
-		{"leader stopped gracefully -> next post: p50 / max", "", false},
-	} {
-		got, err := b.gaps(kills, how.kill)
-		if err != nil {
-			return fmt.Errorf("%s: %w", how.what, err)
-		}
-		fmt.Printf("%-58s %12s   %s\n", how.what, got, how.compare)
 	}
 	return nil
 }

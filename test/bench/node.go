@@ -1,16 +1,15 @@
 package main
 
 import (
-	"bufio"
 	"context"
+	cryptorand "crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"os/signal"
 	"path/filepath"
-	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -25,14 +24,57 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
-	"moniker/fsm/setting"
 	"moniker/transport"
 )
+
+// nodeConfig is what a node without SSH reads from the file configFile in its folder.
+type nodeConfig struct {
+	Name, Peer     string
+	Found          bool
+	Key, Authority []byte
+}
+
+const configFile = "bench.json"
+
+// startNodes starts a cluster of three nodes without SSH.
+func startNodes(g *group) error {
+	authority, err := transport.NewAuthority("bench", cryptorand.Reader)
+	if err != nil {
+		return err
+	}
+	ca, err := authority.MarshalPEM()
+	if err != nil {
+		return err
+	}
+	for i := range 3 {
+		key, err := transport.NewNodeKey(cryptorand.Reader)
+		if err != nil {
+			return err
+		}
+		c := nodeConfig{Name: nodeName(i), Peer: g.peerAddr(i), Found: i == 0, Authority: ca}
+		if c.Key, err = key.MarshalPEM(); err != nil {
+			return err
+		}
+		text, err := json.Marshal(c)
+		if err := errors.Join(err, os.Mkdir(g.folder(i), 0o700), os.WriteFile(filepath.Join(g.folder(i), configFile), text, 0o600)); err != nil {
+			return err
+		}
+		if i > 0 {
+			if _, err := g.nodes[0].ask(fmt.Sprintf("admit %s %s %s", key.ID(), c.Name, c.Peer)); err != nil {
+				return err
+			}
+		}
+		if err := g.start("node", g.folder(i)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // runNode runs a child process with one node, which produces load on command.
 func runNode(dir string) error {
 	var c nodeConfig
-	text, err := os.ReadFile(filepath.Join(dir, "bench.json"))
+	text, err := os.ReadFile(filepath.Join(dir, configFile))
 	if err != nil {
 		return err
 	}
@@ -52,15 +94,18 @@ func runNode(dir string) error {
 	case err := <-done:
 		return err
 	}
-	l := &load{node: n}
-	if c.Found {
-		for _, s := range []setting.Name{setting.LimitAllNames, setting.LimitAllSessions, setting.LimitPeople} {
-			l.must(fsm.SetSetting{Name: s, Value: 2_000_000})
+	for _, limit := range wideLimits() {
+		if err := accepted(n.Propose(ctx, limit)); err != nil {
+			return err
 		}
-		l.must(fsm.SetSetting{Name: setting.LimitPeopleBytes, Value: 8 << 30})
 	}
-	fmt.Println("ok serving")
-	go l.serve()
+	l := &load{node: n, prefix: fmt.Sprint("u", os.Getpid(), "-")}
+	l.poster = sync.OnceValues(l.claim)
+	all := commands{"leads": l.leads, "admit": l.admit}
+	all.addLoad("claim", func() error { _, err := l.claim(); return err })
+	all.addLoad("post", l.post)
+	all.addGap(l.post)
+	go obey(all)
 	return <-done
 }
 
@@ -94,146 +139,63 @@ func open(dir string, c nodeConfig) (*cluster.Node, error) {
 	})
 }
 
-// load produces load on a node.
+// accepted turns a refusal into an error.
+func accepted(a fsm.Answer, err error) error {
+	if err == nil && a.Code != fsm.OK {
+		return fmt.Errorf("a command was refused: %v", a.Code)
+	}
+	return err
+}
+
+// load produces load on a node. The parent process limits how long it may take.
 type load struct {
-	node *cluster.Node
-	made atomic.Uint64 // number of identities so far
+	node   *cluster.Node
+	prefix string        // of names
+	made   atomic.Uint64 // number of identities so far
+	poster func() (*cluster.Seat, error)
 }
 
-func (l *load) must(c fsm.Command) {
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-	defer cancel()
-	if a, err := l.node.Propose(ctx, c); err != nil || a.Code != fsm.OK {
-		fmt.Printf("failed %T: %v %v\n", c, a.Code, err)
-	}
-}
-
-// serve answers commands until the parent ends.
-func (l *load) serve() {
-	for in := bufio.NewScanner(os.Stdin); in.Scan(); {
-		f := strings.Fields(in.Text())
-		switch f[0] {
-		case "leader":
-			fmt.Println("ok " + l.node.Status(context.Background()).Leader)
-		case "voters":
-			n := 0
-			for _, ns := range l.node.Status(context.Background()).Nodes {
-				if ns.Voter && ns.Reachable {
-					n++
-				}
-			}
-			fmt.Println("ok", n)
-		case "admit":
-			token, c, err := cluster.NewToken(member.Voter, time.Hour, "")
-			if err != nil {
-				fmt.Println("failed", err)
-				continue
-			}
-			l.must(c)
-			l.must(fsm.AddMember{Token: token.ID, Node: id.Node(f[1]), Name: f[2], Peer: f[3]})
-			fmt.Println("ok admitted")
-		default:
-			l.measure(f)
+// leads answers 1 if this node leads three voters.
+func (l *load) leads(string) (float64, error) {
+	status, voters := l.node.Status(context.Background()), 0
+	for _, n := range status.Nodes {
+		if n.Voter && n.Reachable {
+			voters++
 		}
 	}
-	os.Exit(0) // the parent has ended
+	if voters == 3 && status.Leader == l.node.Name() {
+		return 1, nil
+	}
+	return 0, nil
 }
 
-func (l *load) measure(f []string) {
-	length, err := time.ParseDuration(f[len(f)-1])
+// admit adds a member by its id, name and address.
+func (l *load) admit(args string) (float64, error) {
+	f, ctx := strings.Fields(args), context.Background()
+	token, c, err := cluster.NewToken(member.Voter, time.Hour, "")
 	if err != nil {
-		fmt.Println("failed", err)
-		return
+		return 0, err
 	}
-	switch f[0] {
-	case "claims", "posts":
-		workers, _ := strconv.Atoi(f[1])
-		one := l.claim
-		if f[0] == "posts" {
-			one = l.poster()
-		}
-		fmt.Printf("ok %.0f\n", l.rate(workers, length, one))
-	case "claim-p50":
-		fmt.Println("ok " + l.median(length, l.claim).String())
-	case "post-p50":
-		fmt.Println("ok " + l.median(length, l.poster()).String())
-	case "gap":
-		post := l.poster()
-		post()
-		fmt.Println("ok posting")
-		fmt.Println("ok " + longest(length, post).String())
-	}
-}
-
-// rate returns how many calls per second a number of workers complete.
-func (l *load) rate(workers int, length time.Duration, one func()) float64 {
-	var count atomic.Int64
-	var wg sync.WaitGroup
-	start := time.Now()
-	for range workers {
-		wg.Go(func() {
-			for time.Since(start) < length {
-				one()
-				count.Add(1)
-			}
-		})
-	}
-	wg.Wait()
-	return float64(count.Load()) / time.Since(start).Seconds()
-}
-
-// median returns the median duration of a call without other load.
-func (l *load) median(length time.Duration, one func()) time.Duration {
-	var all []time.Duration
-	for start := time.Now(); time.Since(start) < length; {
-		at := time.Now()
-		one()
-		all = append(all, time.Since(at))
-	}
-	slices.Sort(all)
-	return all[len(all)/2].Round(10 * time.Microsecond)
-}
-
-// longest returns the longest time between two completed calls.
-func longest(length time.Duration, one func()) time.Duration {
-	var worst time.Duration
-	last := time.Now()
-	for start := last; time.Since(start) < length; {
-		one()
-		now := time.Now()
-		worst = max(worst, now.Sub(last))
-		last = now
-	}
-	return worst
+	return 0, errors.Join(accepted(l.node.Propose(ctx, c)),
+		accepted(l.node.Propose(ctx, fsm.AddMember{Token: token.ID, Node: id.Node(f[0]), Name: f[1], Peer: f[2]})))
 }
 
 // claim claims a new name for a new identity.
-func (l *load) claim() { l.seat() }
-
-func (l *load) seat() *cluster.Seat {
-	name := fmt.Sprintf("%s-%d-%d", l.node.Name(), os.Getpid(), l.made.Add(1))
+func (l *load) claim() (*cluster.Seat, error) {
+	name := fmt.Sprint(l.prefix, l.made.Add(1))
 	seat := l.node.Open(id.Identity("SHA256:"+name), "", func() {})
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-	defer cancel()
-	if a, err := seat.Take(ctx, lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}}); err != nil || a.Code != fsm.OK {
-		fmt.Printf("failed claim: %v %v\n", a.Code, err)
-	}
-	return seat
+	return seat, accepted(seat.Take(context.Background(), lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}}))
 }
 
-// poster returns a function that posts a line in the lobby and waits until it is accepted.
-func (l *load) poster() func() {
-	seat := l.seat()
-	return func() {
-		done := make(chan struct{})
-		seat.Do(func(s id.Session, t id.Token) fsm.Command {
-			return fsm.Post{Session: s, Token: t, Room: "#lobby", Text: "the backup finished at four, all green"}
-		}, func(a fsm.Answer, err error) {
-			if err != nil || a.Code != fsm.OK {
-				fmt.Printf("failed post: %v %v\n", a.Code, err)
-			}
-			close(done)
-		})
-		<-done
+// post posts a line in the lobby and waits until it is accepted.
+func (l *load) post() error {
+	seat, err := l.poster()
+	if err != nil {
+		return err
 	}
+	done := make(chan error, 1)
+	seat.Do(func(s id.Session, t id.Token) fsm.Command {
+		return fsm.Post{Session: s, Token: t, Room: "#lobby", Text: sentence}
+	}, func(a fsm.Answer, err error) { done <- accepted(a, err) })
+	return <-done
 }

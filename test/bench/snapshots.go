@@ -1,8 +1,6 @@
 package main
 
 import (
-	"crypto/sha256"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -17,74 +15,78 @@ import (
 
 	"moniker/cluster"
 	"moniker/fsm"
-	"moniker/fsm/id"
-	"moniker/fsm/lease"
-	"moniker/fsm/setting"
 )
 
 // runSnapshots measures snapshots of states with the given numbers of names, such as
 // "10000,100000". For comparison it writes and reads the bytes of the state as they are.
-func runSnapshots(sizes string) error {
+func runSnapshots(sizes string, out io.Writer) error {
 	dir, err := os.MkdirTemp("", "moniker-bench-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	fmt.Println("| names | state | in memory | snapshot | write | memory beside | read | memory beside | plain write, read |")
-	fmt.Println("|---|---|---|---|---|---|---|---|---|")
+	fmt.Fprintln(out, "| names | state | in memory | snapshot | write | memory beside | read | memory beside | plain write, read |")
+	fmt.Fprintln(out, "|---|---|---|---|---|---|---|---|---|")
 	for size := range strings.SplitSeq(sizes, ",") {
 		names, err := strconv.Atoi(size)
 		if err != nil {
 			return err
 		}
-		if err := measureSnapshot(dir, names); err != nil {
+		state, err := crowdedState(names, 0, 0)
+		if err != nil {
+			return err
+		}
+		c, err := measureSnapshot(dir, state)
+		if err != nil {
 			return fmt.Errorf("%d names: %w", names, err)
 		}
+		fmt.Fprintf(out, "| %d | %s | %s | %s | %s | %s | %s | %s | %s, %s |\n", names, megabytes(c.stateBytes), megabytes(c.read.after), megabytes(c.fileBytes),
+			against(c.write, c.plainWrite), megabytes(c.write.beside), against(c.read, c.plainRead), megabytes(c.read.beside),
+			seconds(c.plainWrite.took), seconds(c.plainRead.took))
 	}
 	return nil
 }
 
-func measureSnapshot(dir string, names int) error {
-	state, err := crowdedState(names)
-	if err != nil {
-		return err
-	}
+// snapshotCost is what a snapshot costs, and what the bytes of its state cost as a plain file.
+type snapshotCost struct {
+	write, read, plainWrite, plainRead usage
+	stateBytes, fileBytes              int64
+}
+
+// measureSnapshot measures a snapshot of a state that the caller does not use any more.
+func measureSnapshot(dir string, state *fsm.State) (c snapshotCost, err error) {
 	var all []byte
 	snapshot, plain := filepath.Join(dir, "snapshot"), filepath.Join(dir, "plain")
-	write, err := spend(func() error {
+	c.write, err = spend(func() error {
 		return writeFile(snapshot, func(w io.Writer) error { return cluster.WriteSnapshot(w, state.Image()) })
 	})
 	if err != nil {
-		return err
+		return c, err
 	}
 	err = writeFile(plain, func(w io.Writer) error {
 		return state.Image().Write(func(b []byte) error { _, err := w.Write(b); return err })
 	})
 	if err != nil {
-		return err
+		return c, err
 	}
-	read, err := spend(func() (err error) { state = nil; state, err = readSnapshot(snapshot); return err })
-	if err != nil {
-		return err
+	if c.read, err = spend(func() (err error) { state = nil; state, err = readSnapshot(snapshot); return err }); err != nil {
+		return c, err
 	}
 	runtime.KeepAlive(state)
 	state = nil
-	plainRead, err := spend(func() (err error) { all, err = os.ReadFile(plain); return err })
-	if err != nil {
-		return err
+	if c.plainRead, err = spend(func() (err error) { all, err = os.ReadFile(plain); return err }); err != nil {
+		return c, err
 	}
-	plainWrite, err := spend(func() error { return writeFile(plain, func(w io.Writer) error { _, err := w.Write(all); return err }) })
+	c.plainWrite, err = spend(func() error { return writeFile(plain, func(w io.Writer) error { _, err := w.Write(all); return err }) })
 	if err != nil {
-		return err
+		return c, err
 	}
 	info, err := os.Stat(snapshot)
 	if err != nil {
-		return err
+		return c, err
 	}
-	fmt.Printf("| %d | %s | %s | %s | %s | %s | %s | %s | %s, %s |\n", names, megabytes(int64(len(all))), megabytes(read.after), megabytes(info.Size()),
-		against(write, plainWrite), megabytes(write.beside), against(read, plainRead), megabytes(read.beside),
-		seconds(plainWrite.took), seconds(plainRead.took))
-	return nil
+	c.stateBytes, c.fileBytes = int64(len(all)), info.Size()
+	return c, nil
 }
 
 // usage is what a step has cost.
@@ -157,56 +159,4 @@ func readSnapshot(path string) (*fsm.State, error) {
 	}
 	state, err := cluster.ReadSnapshot(f)
 	return state, errors.Join(err, f.Close())
-}
-
-// crowdedState returns a state in which this many users are online, each with a key and a
-// name of their own.
-func crowdedState(users int) (*fsm.State, error) {
-	const incarnation = id.Incarnation(0x1a2b3c4d5e6f7788)
-	s := fsm.New()
-	var body []byte
-	var failed error
-	number, count := uint64(0), 0
-	flush := func() {
-		index := s.Applied() + 1
-		stamp := fsm.Stamp{Term: 1, Now: id.Time(index) * 1000, Wall: id.Wall(1_800_000_000_000_000 + int64(index)), Check: s.Check()}
-		out, err := s.Apply(index, 1, fsm.EncodeEntry(nil, stamp, count, body))
-		if failed = errors.Join(failed, err); failed == nil {
-			for _, a := range out.Answers {
-				if a.Code != fsm.OK {
-					failed = fmt.Errorf("command %d is refused with code %d", a.Number, a.Code)
-				}
-			}
-		}
-		body, count = body[:0], 0
-	}
-	put := func(c fsm.Command, numbered bool) {
-		p := fsm.Proposal{Command: c}
-		if numbered {
-			number++
-			p.From, p.Number = incarnation, number
-		}
-		body = p.Encode(body)
-		if count++; count == fsm.MaxBatch {
-			flush()
-		}
-	}
-	put(fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "p", SSH: "s", Level: fsm.Newest}, false)
-	flush()
-	put(fsm.Register{Node: "SHA256:n1", Incarnation: incarnation, Version: fsm.Newest}, false)
-	for _, limit := range []setting.Name{setting.LimitAllNames, setting.LimitAllSessions, setting.LimitPeople} {
-		put(fsm.SetSetting{Name: limit, Value: 2_000_000}, true)
-	}
-	put(fsm.SetSetting{Name: setting.LimitPeopleBytes, Value: 8 << 30}, true)
-	for i := range users {
-		sum := sha256.Sum256(fmt.Append(nil, i))
-		name := base64.RawURLEncoding.EncodeToString(sum[:])[:6+i%6] + strconv.Itoa(i)
-		put(fsm.Attach{
-			Session:  id.Session{Incarnation: incarnation, Number: number + 1},
-			Identity: id.Identity("SHA256:" + base64.RawStdEncoding.EncodeToString(sum[:])),
-			Nick:     lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}},
-		}, true)
-	}
-	flush()
-	return s, failed
 }

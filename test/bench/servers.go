@@ -1,0 +1,102 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"moniker/cmd/moniker/app"
+)
+
+// startMoniker starts a cluster of the whole program. It goes on with a backup, unless that is "".
+func startMoniker(g *group, nodes int, backup string) error {
+	for i := range nodes {
+		args := []string{"--dir", g.folder(i), "--name", nodeName(i), "--ssh", g.clientAddr(i), "--peer", g.peerAddr(i)}
+		switch {
+		case i > 0:
+			file := filepath.Join(g.dir, "token")
+			token, err := g.admin("token create")
+			if err := errors.Join(err, os.WriteFile(file, regexp.MustCompile(`\S{40,}`).Find(token), 0o600)); err != nil {
+				return err
+			}
+			args = append(args, "--join", g.peerAddr(0), "--token", "@"+file)
+		case backup == "":
+			args = append(args, "--init")
+		default:
+			if _, err := moniker(append([]string{"restore", "--from", backup}, args...)...); err != nil {
+				return err
+			}
+		}
+		if err := g.start("moniker", args...); err != nil {
+			return err
+		}
+		if err := retry(g.allVote); err != nil {
+			return err
+		}
+	}
+	// All clients come from one address, and a few of them say all lines.
+	return g.set("limit.connections 100000", "limit.address 100000", "limit.address.unproven 10000", "rate.lines 60000", "rate.burst 1000")
+}
+
+// runMoniker runs a child process with moniker serve.
+func runMoniker(args []string) error {
+	go obey(commands{})
+	exit := app.Main(context.Background(), append([]string{"serve"}, args...), app.Streams{Out: io.Discard, Err: io.Discard})
+	return fmt.Errorf("moniker serve %s has ended with exit status %d", strings.Join(args, " "), exit)
+}
+
+// moniker runs a command of the program in this process, and returns what it prints.
+func moniker(args ...string) ([]byte, error) {
+	var out, errs bytes.Buffer
+	if app.Main(context.Background(), args, app.Streams{In: new(bytes.Buffer), Out: &out, Err: &errs}) != 0 {
+		return nil, fmt.Errorf("moniker %s: %s", strings.Join(args, " "), errs.String())
+	}
+	return out.Bytes(), nil
+}
+
+// admin runs an admin command on the first node, again and again until it succeeds.
+func (g *group) admin(command string) (out []byte, err error) {
+	err = retry(func() error {
+		out, err = moniker(append([]string{"admin", "--dir", g.folder(0)}, strings.Fields(command)...)...)
+		return err
+	})
+	return out, err
+}
+
+func (g *group) set(settings ...string) error {
+	for _, s := range settings {
+		if _, err := g.admin("setting set " + s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// allVote returns an error unless all nodes are voters.
+func (g *group) allVote() error {
+	var status struct{ Nodes []struct{ Voter bool } }
+	text, err := g.admin("status -o json")
+	if err := errors.Join(err, json.Unmarshal(text, &status)); err != nil {
+		return err
+	}
+	if len(status.Nodes) < len(g.nodes) || slices.Contains(status.Nodes, struct{ Voter bool }{false}) {
+		return fmt.Errorf("not all nodes are voters: %s", text)
+	}
+	return nil
+}
+
+// clientAddrs returns the addresses of all nodes, for users.
+func (g *group) clientAddrs() (all []string) {
+	for i := range g.nodes {
+		all = append(all, g.clientAddr(i))
+	}
+	return all
+}

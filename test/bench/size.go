@@ -1,0 +1,70 @@
+package main
+
+import (
+	"crypto/ed25519"
+	"encoding/pem"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"golang.org/x/crypto/ssh"
+
+	"moniker/cmd/moniker/backup"
+	"moniker/fsm"
+)
+
+// measureSize measures three nodes with many names, and many sessions in small rooms.
+func measureSize(b *bench) error {
+	const roomSize, perSecond, mib = 10, 100, 1 << 20
+	names, sessions := 100*b.users, roomSize*b.users
+	return b.withGroup(func(g *group) error {
+		state, err := crowdedState(names, sessions, roomSize)
+		if err != nil {
+			return err
+		}
+		file := filepath.Join(g.dir, "backup")
+		if err := writeBackup(file, state); err != nil {
+			return err
+		}
+		s, err := measureSnapshot(g.dir, state)
+		if err != nil {
+			return err
+		}
+		b.add(fmt.Sprintf("%d names: writing a snapshot", names), "ms", millis(s.write.took)).beside("plain file", millis(s.plainWrite.took))
+		b.add("memory beside the state meanwhile", "MiB", float64(s.write.beside)/mib)
+		if err := startMoniker(g, 3, file); err != nil {
+			return err
+		}
+		c := newCrowd()
+		defer c.leave()
+		login, err := g.logins(c, sessions)
+		if err != nil {
+			return err
+		}
+		b.add(fmt.Sprintf("%d sessions in %d rooms: CPU of a login, all nodes", sessions, b.users), "us", login)
+		if err := c.addSpeakers(g.clientAddrs(), b.users/10, func(i int) string { return userName(i * roomSize) }); err != nil {
+			return err
+		}
+		talk, err := g.converse(c, perSecond, roomSize, b.length)
+		if err != nil {
+			return err
+		}
+		b.add(fmt.Sprintf("%d lines a second: delay, p99", perSecond), "ms", talk.p99)
+		b.add("CPU of a node meanwhile", "% of a core", 100*talk.busy/3)
+		memory, err := g.askAll("memory")
+		b.add("memory that a node has in use", "MiB", slices.Max(memory)/mib)
+		return err
+	})
+}
+
+func writeBackup(file string, state *fsm.State) error {
+	key, err := ssh.MarshalPrivateKey(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), "")
+	if err != nil {
+		return err
+	}
+	return writeFile(file, func(w io.Writer) error {
+		return backup.Write(w, backup.Header{Release: "bench", Made: time.Now(), Node: "n1", HostKey: pem.EncodeToMemory(key)}, state.Image())
+	})
+}
