@@ -319,7 +319,6 @@ func (s *Session) handOver() int {
 	s.log("moves on", "because", s.over.why.String())
 	s.out.put(resume.AppendJSON(nil, resume.End, resume.Ending{MoveOn: true}), nil, nil)
 	s.out.close()
-	<-s.out.done
 	if s.me.Key != "" {
 		s.host.counts.ended.Add(1)
 	}

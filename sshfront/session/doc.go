@@ -19,6 +19,7 @@
 //
 //	session.go     the loop, in the one goroutine that owns the session
 //	inbox.go       how other goroutines wake that one up
+//	deputy.go      that goroutine writes by itself, and a deputy acts while a write is stuck
 //	login.go       getting a name; keys.go: codes that add a key to a user
 //	welcome.go     what a user is shown on entering a place
 //	typing.go      what keys and entered lines do
@@ -36,7 +37,7 @@
 //	access.go      what the user may read, and where they may speak
 //	input.go       lines that wait, or that came back to their author
 //	screen.go      draws what is shown; presence.go: joins and leaves share a line
-//	outbox.go      the only writer to the client
+//	outbox.go      what waits to be written to the client
 //	unread.go      counts messages in other places
 //	idle.go        whether something is typed
 //	terminals.go   the user's sessions on other nodes

@@ -111,6 +111,7 @@ func (s *Session) end() int {
 	unsent := s.input.unsent()
 	s.tellUnsent()
 	s.screen.flush()
+	s.out.start()
 	s.noteLastRead()
 	if (s.over.why == linkLost || s.over.why == serverStops) && !s.elsewhere() {
 		s.keepDraft(unsent)
@@ -142,7 +143,6 @@ func (s *Session) end() int {
 	}
 	s.out.put(last, s.screen.aside, s.screen.marks)
 	s.out.close()
-	<-s.out.done
 	return status
 }
 

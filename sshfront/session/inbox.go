@@ -20,14 +20,15 @@ const (
 
 // inbox is how other goroutines reach the one that runs a session. No method blocks.
 type inbox struct {
-	wake chan struct{} // holds one value while there is something to look at
-	news atomic.Uint32 // since the last call of takeNews
+	wake   chan struct{} // holds one value while there is something to look at
+	news   atomic.Uint32 // since the last call of takeNews
+	urgent func()        // is called after each tell
 
 	mu    sync.Mutex
 	calls []func()
 }
 
-// poke wakes the session up.
+// poke wakes the session up, for something that can wait until a write has ended.
 func (b *inbox) poke() {
 	select {
 	case b.wake <- struct{}{}:
@@ -35,10 +36,11 @@ func (b *inbox) poke() {
 	}
 }
 
-// tell wakes the session up with news.
+// tell wakes the session up with news. It does not have to wait for a write.
 func (b *inbox) tell(n news) {
 	b.news.Or(uint32(n))
 	b.poke()
+	b.urgent()
 }
 
 // post has the session call f.

@@ -18,33 +18,30 @@ type mark struct {
 	at    id.Event
 }
 
-// outbox holds what waits to be written to a channel, and writes it. The session asks over
-// before it adds more, which keeps the outbox bounded.
+// outbox holds what waits to be written to a channel. The session asks over before it adds more,
+// which keeps the outbox bounded. It has no goroutine of its own: the writer is the goroutine for
+// which claim has succeeded.
 type outbox struct {
 	host     *Host
 	out, err io.Writer
 	poke     func() // called when there is room again; does not block
 	stall    stall
-	work     chan struct{}
-	done     chan struct{}
+	batch    batch // of the writer
 
 	mu      sync.Mutex
 	waiting [2][]byte     // for out and err
 	marks   []mark        // of what waits
 	written []mark        // of what has been written since takeWritten
-	busy    bool          // a write is under way
+	busy    bool          // there is a writer
 	wanted  bool          // poke is to be called when the writer takes what waits
-	settled chan struct{} // closed when all is written; nil unless settle waits
-	closed  bool
+	settled chan struct{} // closed when the writer ends; nil unless it is waited for
 	broken  bool
 }
 
-// newOutbox returns an outbox. The caller runs run. evict is called each time that a write has
-// been stuck for Limits.Stall, and makes the write fail or excuses it.
+// newOutbox returns an outbox. evict is called each time that a write has been stuck for
+// Limits.Stall, and makes the write fail or excuses it.
 func newOutbox(host *Host, out, err io.Writer, poke, evict func()) *outbox {
-	o := &outbox{
-		host: host, out: out, err: err, poke: poke, work: make(chan struct{}, 1), done: make(chan struct{}),
-	}
+	o := &outbox{host: host, out: out, err: err, poke: poke}
 	o.stall.init(host.Limits.Stall, evict)
 	return o
 }
@@ -52,8 +49,8 @@ func newOutbox(host *Host, out, err io.Writer, poke, evict func()) *outbox {
 // put adds bytes for out and err. The outbox owns these slices from now on, but not marks.
 func (o *outbox) put(out, err []byte, marks []mark) {
 	o.mu.Lock()
-	if o.broken || o.closed {
-		o.mu.Unlock()
+	defer o.mu.Unlock()
+	if o.broken {
 		return
 	}
 	for i, b := range [2][]byte{out, err} {
@@ -65,11 +62,6 @@ func (o *outbox) put(out, err []byte, marks []mark) {
 		}
 	}
 	o.marks = merge(o.marks, marks)
-	busy := o.busy
-	o.mu.Unlock()
-	if !busy { // a busy writer looks again when it is done
-		o.ring()
-	}
 }
 
 // over reports whether more than most bytes wait for the writer. If so, poke is called when it
@@ -91,61 +83,68 @@ func (o *outbox) takeWritten() []mark {
 	return m
 }
 
-// settle waits until all is written, for limit at most. It reports whether all is.
-func (o *outbox) settle(limit time.Duration) (all bool) {
+// claim reports whether the caller has become the writer, which must call run. That is so if
+// something waits and there is no other writer.
+func (o *outbox) claim() bool {
 	o.mu.Lock()
-	if !o.busy && len(o.waiting[0])+len(o.waiting[1]) == 0 {
-		o.mu.Unlock()
-		return true
+	defer o.mu.Unlock()
+	if o.busy || len(o.waiting[0])+len(o.waiting[1]) == 0 {
+		return false
+	}
+	o.busy = true
+	return true
+}
+
+// start has another goroutine write what waits.
+func (o *outbox) start() {
+	if o.claim() {
+		go o.run()
+	}
+}
+
+// drained is start, and returns a channel that is closed when all is written or a write has failed.
+func (o *outbox) drained() <-chan struct{} {
+	o.start()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.settled != nil {
+		return o.settled
 	}
 	settled := make(chan struct{})
-	o.settled = settled
-	o.mu.Unlock()
-	t := time.NewTimer(limit)
-	defer t.Stop()
-	select {
-	case <-settled:
-		return true
-	case <-o.done:
-	case <-t.C:
+	if o.busy {
+		o.settled = settled
+	} else {
+		close(settled)
 	}
-	return false
+	return settled
 }
 
-// close lets the writer end when it has written what waits.
-func (o *outbox) close() {
+// settle waits until all is written, for limit at most. It reports whether all is.
+func (o *outbox) settle(limit time.Duration) (all bool) {
+	select {
+	case <-o.drained():
+	case <-time.After(limit):
+		return false
+	}
 	o.mu.Lock()
-	o.closed = true
-	o.mu.Unlock()
-	o.ring()
+	defer o.mu.Unlock()
+	return !o.broken
 }
 
-// ring wakes the writer up.
-func (o *outbox) ring() {
-	select {
-	case o.work <- struct{}{}:
-	default:
-	}
+// close waits until all is written or a write has failed. Nothing is added afterwards.
+func (o *outbox) close() {
+	<-o.drained()
+	o.stall.timer.Stop()
 }
 
-// run writes until close is called or a write fails. All that was added before close is written.
+// run writes until nothing waits.
 func (o *outbox) run() {
-	defer close(o.done)
-	defer o.stall.timer.Stop()
-	var b batch
-	for range o.work {
-		for o.take(&b) {
-			ok := o.write(o.out, b.bufs[0]) && o.write(o.err, b.bufs[1])
-			o.host.buffers.give(b.bufs[0])
-			o.host.buffers.give(b.bufs[1])
-			if !ok {
-				o.breaks()
-				return
-			}
+	for b := &o.batch; o.take(b); {
+		if !o.write(o.out, b.bufs[0]) || !o.write(o.err, b.bufs[1]) {
+			o.breaks(b)
 		}
-		if b.last {
-			return
-		}
+		o.host.buffers.give(b.bufs[0])
+		o.host.buffers.give(b.bufs[1])
 	}
 }
 
@@ -153,18 +152,16 @@ func (o *outbox) run() {
 type batch struct {
 	bufs  [2][]byte
 	marks []mark
-	last  bool // nothing waits, and the outbox is closed
 }
 
-// take notes that a batch is written, and fills it with what waits. It reports false if nothing
-// does.
+// take notes that a batch is written, and fills it with what waits. If nothing does, it reports
+// false, and the caller is no longer the writer.
 func (o *outbox) take(b *batch) bool {
 	o.mu.Lock()
 	o.written = merge(o.written, b.marks)
 	b.bufs, o.waiting = o.waiting, [2][]byte{}
 	b.marks, o.marks = o.marks, b.marks[:0] // the two slices take turns
 	o.busy = len(b.bufs[0])+len(b.bufs[1]) > 0
-	b.last = o.closed && !o.busy
 	if !o.busy && o.settled != nil {
 		close(o.settled)
 		o.settled = nil
@@ -178,12 +175,11 @@ func (o *outbox) take(b *batch) bool {
 	return busy
 }
 
-// breaks notes that a write has failed, and drops what waits.
-func (o *outbox) breaks() {
+// breaks notes that a batch could not be written, and drops what waits.
+func (o *outbox) breaks(b *batch) {
 	o.mu.Lock()
-	o.broken = true
-	o.waiting = [2][]byte{}
-	o.mu.Unlock()
+	defer o.mu.Unlock()
+	o.broken, o.waiting, o.marks, b.marks = true, [2][]byte{}, nil, nil
 }
 
 func (o *outbox) write(w io.Writer, b []byte) bool {

@@ -119,7 +119,6 @@ func TestOutboxKeepsTheOrderAndIsBounded(t *testing.T) {
 		t.Errorf("%v is written before it is", got)
 	}
 	o.close()
-	o.run()
 	if out.String() != "one two" || aside.String() != "err" {
 		t.Errorf("wrote %q and %q", out.String(), aside.String())
 	}
@@ -137,14 +136,13 @@ func TestOutboxWritesEverythingBeforeClose(t *testing.T) {
 	for i := range 2_000 {
 		var out bytes.Buffer
 		o := newOutbox(host, &out, io.Discard, func() {}, func() {})
-		go o.run()
 		o.put([]byte("first"), nil, nil)
+		o.start()
 		if i%2 == 0 {
 			runtime.Gosched()
 		}
 		o.put([]byte(" and last"), nil, nil)
 		o.close()
-		<-o.done
 		if got := out.String(); got != "first and last" {
 			t.Fatalf("the %dth time %q was written", i, got)
 		}

@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"moniker/fsm"
@@ -270,6 +271,15 @@ type client struct {
 	stop   func()        // tells the session that the server stops
 	err    fake.Tape     // what a program is shown on stderr
 	status int           // the exit status, once gone is closed
+
+	hold atomic.Pointer[chan struct{}] // writes wait until it is closed; may be nil
+}
+
+func (c *client) Write(b []byte) (int, error) {
+	if hold := c.hold.Load(); hold != nil {
+		<-*hold
+	}
+	return c.out.Write(b)
 }
 
 // connect begins a session with a terminal.
@@ -294,7 +304,7 @@ func connectWith(host *Host, user string, key id.Fingerprint, term *Terminal) *c
 	}
 	from := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1}
 	c.talk = New(host, host.NewClient(key, user, from), liveConn{}, Channel{
-		Terminal: term, Input: clientKeys{c}, Output: &c.out, Errors: &c.err,
+		Terminal: term, Input: clientKeys{c}, Output: c, Errors: &c.err,
 		Context: ctx, ServerContext: server, HangUp: cancel, Go: wg.Go,
 	})
 	go func() {

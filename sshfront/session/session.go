@@ -24,14 +24,14 @@ const (
 )
 
 // Session is one user at a terminal, or one program. The goroutine that calls Run owns all of
-// it. Other goroutines reach it through the inbox. The package comment lists the files.
+// it, or its deputy does. Other goroutines reach it through the inbox.
 type Session struct {
 	host   *Host
 	client *Client
 	conn   Conn
 	ch     Channel
 	term   *Terminal            // of ch
-	seat   Seat                 // for Run's goroutine; others call currentSeat
+	seat   Seat                 // for the loop; other goroutines call currentSeat
 	taken  atomic.Pointer[Seat] // the same seat
 	me     lease.Nick           // the name that the session has; zero while it has none
 	sid    id.Session           // the ID of the session in the cluster, as the user knows it
@@ -39,11 +39,13 @@ type Session struct {
 	reads  *pace                // for what the user only looks at
 	inbox  inbox
 	alarm  alarm
+	deputy deputy
 
 	in     chan []byte   // what was typed; closed at the end of input; nil once that was seen
 	typing bool          // there may be something in in
 	quit   chan struct{} // closed when Run returns
 	over   *ending       // nil until the end begins
+	exit   int           // the exit status, after the end
 
 	ed     *line.Editor
 	out    *outbox
@@ -110,6 +112,7 @@ func New(host *Host, client *Client, conn Conn, ch Channel) *Session {
 		inbox: inbox{wake: make(chan struct{}, 1)}, unread: unread{client: client}, idle: idle{client: client},
 		terminals: terminals{client: client}, moderation: moderation{client: client, barred: map[string]bool{}},
 	}
+	s.inbox.urgent, s.deputy.done = s.callDeputy, make(chan bool)
 	width, height := term.Cells()
 	switch {
 	case !term.PTY:
@@ -144,28 +147,35 @@ func (s *Session) Run() int {
 	in := s.in
 	s.ch.Go(func() { s.readInput(in) })
 	var tasks sync.WaitGroup
-	tasks.Go(s.out.run)
 	s.input.tasks = &tasks
 	s.begin()
 	defer context.AfterFunc(s.ch.ServerContext, func() { s.inbox.tell(serverEnds) })()
 	defer context.AfterFunc(s.ch.Context, func() { s.inbox.tell(linkEnds) })()
 	s.alarm.timer = time.AfterFunc(time.Hour, func() { s.inbox.tell(ofTime) })
-	for {
-		if s.still.phase != standing {
-			s.turn()
-		}
-		if s.over != nil && !s.over.waits(s) {
-			break
-		}
+	for s.step() && s.write() {
 		s.wait()
 	}
-	s.alarm.timer.Stop()
-	status := s.end()
 	s.givePaces()
 	s.ch.HangUp() // ends the wait for the answer to a Take
 	close(s.quit)
 	tasks.Wait()
-	return status
+	return s.exit
+}
+
+// step does one turn, and reports whether the session goes on. If not, it has ended it.
+func (s *Session) step() bool {
+	if s.still.phase != standing {
+		s.turn()
+	}
+	if s.over != nil && !s.over.waits(s) {
+		s.alarm.timer.Stop()
+		s.exit = s.end()
+		return false
+	}
+	if at, ok := s.due(); ok {
+		s.alarm.set(at)
+	}
+	return true
 }
 
 // turn does what the last wake-up has made possible, and draws the screen.
@@ -185,9 +195,6 @@ func (s *Session) turn() {
 // a thousand sessions, and a select on several channels costs several times as much. Input and
 // all else both get their turn, however much there is of either.
 func (s *Session) wait() {
-	if at, ok := s.due(); ok {
-		s.alarm.set(at)
-	}
 	if s.mayType() {
 		select {
 		case <-s.inbox.wake:
