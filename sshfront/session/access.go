@@ -73,6 +73,7 @@ func changesAccess(k turn.Kind) bool {
 // lookAtAccess takes access from the newest applied state.
 func (s *Session) lookAtAccess() {
 	s.access.look(s.client, s.seat)
+	s.host.audience.listen(&s.view.listener, s.access.who, s.access.rooms)
 	s.unread.forgetClosed(&s.access)
 }
 

@@ -22,7 +22,7 @@ func (s *Session) amended(e *turn.Event) {
 	at := s.screen.clock(s.host.saidAt(e.Place, e.Of))
 	switch {
 	case e.Text != "":
-		p := heard(*e)
+		p := heard(e)
 		p.again = at
 		s.message(p)
 	case e.By != "":

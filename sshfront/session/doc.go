@@ -49,6 +49,7 @@
 //
 //	client.go      who the client is, and whether it may log in
 //	host.go        what all sessions of a node share; pace.go: how fast a user may send
+//	audience.go    which sessions an event wakes
 //	cluster.go     what a session needs of its node
 //	program.go     the rules of a session, for programs that have none
 //	sender.go      sends for a command without a terminal

@@ -90,9 +90,7 @@ func (s *Session) finish(w why) {
 // end leaves the cluster, tells the user what becomes of their name, and waits for the writer.
 // It returns the exit status.
 func (s *Session) end() int {
-	if s.login.unwatch != nil {
-		s.login.unwatch()
-	}
+	defer s.host.audience.leave(&s.view.listener)
 	if s.movesOn() {
 		return s.handOver()
 	}

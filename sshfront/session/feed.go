@@ -25,7 +25,7 @@ func (s *Session) drain() {
 		return
 	}
 	for len(s.screen.above) < drainBytes {
-		if !s.follow(drainEvents) {
+		if !s.follow(s.view.feed.Head()) {
 			return
 		}
 	}
@@ -34,15 +34,17 @@ func (s *Session) drain() {
 
 // catchUp shows what happened before head, to a user who leaves or goes to another place.
 func (s *Session) catchUp(head uint64) {
-	v := &s.view
-	for v.live && v.at < head && len(s.screen.above) < drainLast && s.follow(int(min(head-v.at, drainEvents))) {
+	for s.view.live && len(s.screen.above) < drainLast && s.follow(head) {
 	}
 }
 
-// follow shows up to limit events. It reports false if there were none to show.
-func (s *Session) follow(limit int) bool {
+// follow shows the next events before head. It reports false if there were none to show.
+func (s *Session) follow(head uint64) bool {
 	v := &s.view
-	events, next, skipped := v.feed.Next(v.at, limit)
+	if v.at = max(v.at, min(head, s.host.audience.skip(&v.listener, v.at))); v.at >= head {
+		return false
+	}
+	events, next, skipped := v.feed.Next(v.at, int(min(head-v.at, drainEvents)))
 	if len(events)+skipped == 0 {
 		return false
 	}
@@ -58,7 +60,7 @@ func (s *Session) follow(limit int) bool {
 	}
 	v.at = next
 	if len(events) == 0 {
-		return false
+		return true
 	}
 	v.past = events[len(events)-1].ID
 	if s.screen.above == nil {
@@ -114,10 +116,14 @@ func (c *Client) missed(place string, shown []mark, until id.Event) (n int) {
 	return n
 }
 
-// show turns events into lines.
+// show turns events into lines. It does not get all events that are not for its user: see concerned.
 func (s *Session) show(events []turn.Event) {
-	session := s.seat.Holds().Session
-	present := s.client.presentIn(s.view.place, s.access.reads(s.view.place), events)
+	var session id.Session
+	var present map[id.Identity]bool
+	if !onlyMessages(events) {
+		session = s.seat.Holds().Session
+		present = s.client.presentIn(s.view.place, s.access.reads(s.view.place), events)
+	}
 	for i := range events {
 		e := &events[i]
 		if s.prefs.ignores(e) || !s.access.hears(e) {
@@ -129,10 +135,11 @@ func (s *Session) show(events []turn.Event) {
 		case turn.Said:
 			switch {
 			case here, e.To != "" && mine:
-				s.message(heard(*e))
+				s.message(heard(e))
 			case e.To == s.client.who, e.To == "":
 				s.unseen(e)
 			}
+			continue
 		case turn.Amended:
 			s.amended(e)
 		case turn.Cleared:
@@ -176,7 +183,7 @@ func (s *Session) show(events []turn.Event) {
 			case e.Why == turn.ForCommand:
 			case mine && e.Session != session:
 				s.screen.notice(s.terminals.found(e), false)
-			case present[e.Identity] && s.host.leftBefore(e) == turn.Quit && !renames(events[i:], e): // the others were told that they left
+			case present[e.Identity] && s.host.beginsPresence(e) && !renames(events[i:], e):
 				s.notePresence(e, userJoined)
 			}
 		case turn.NodeDown:
@@ -191,6 +198,15 @@ func (s *Session) show(events []turn.Event) {
 		s.screen.notice(s.moderation.notice(e, s.view.place, s.prefs.row), mine)
 	}
 	s.screen.finishReactions()
+}
+
+func onlyMessages(events []turn.Event) bool {
+	for i := range events {
+		if events[i].Kind != turn.Said {
+			return false
+		}
+	}
+	return true
 }
 
 // followOwn follows what the user has done at any of their terminals: their settings, and
@@ -222,6 +238,12 @@ func toldBefore(before []turn.Event, e *turn.Event) bool {
 	return slices.ContainsFunc(before, func(b turn.Event) bool {
 		return b.Kind == turn.Renamed && b.ID.Index == e.ID.Index && b.Identity == e.Identity && b.Nick == e.Nick
 	})
+}
+
+// beginsPresence reports whether the others are told of a new session on a name, because they were
+// told that its owner had left.
+func (h *Host) beginsPresence(e *turn.Event) bool {
+	return e.Why != turn.ForCommand && h.leftBefore(e) == turn.Quit
 }
 
 // endsPresence reports whether a user has left, given that their name has no session any more.

@@ -103,14 +103,17 @@ type Host struct {
 	wrong    *rate.Limiter // of all wrong codes
 	networks networks
 	seldom   seldom
+	audience audience
 }
 
 // NewHost returns a host with a valid Config.
 func NewHost(c Config) *Host {
-	return &Host{
+	h := &Host{
 		Config: c.withDefaults(), reader: markup.NewReader(time.Now), drawn: render.NewCache(),
 		wrong: rate.NewLimiter(rate.Every(wrongPause), wrongBurst),
 	}
+	h.audience = audience{host: h, groups: map[group]map[*listener]struct{}{}}
+	return h
 }
 
 // View runs f on the newest state that this node has applied. f copies what it needs.

@@ -24,7 +24,6 @@ type login struct {
 	suggested string     // the name that an empty line takes
 	asked     lease.Nick // that the cluster was asked for last
 	before    visit
-	unwatch   func() // stops watching the feed; nil before there is a name
 }
 
 // visit is what was known of the user before the session took its name. Taking a name changes

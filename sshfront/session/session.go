@@ -125,7 +125,7 @@ func New(host *Host, client *Client, conn Conn, ch Channel) *Session {
 		s.ed = line.New(width, height)
 	}
 	s.view = view{
-		where: inRoom(room.Lobby), feed: host.Cluster.Feed(),
+		where: inRoom(room.Lobby), feed: host.Cluster.Feed(), listener: listener{wake: s.inbox.poke},
 	}
 	s.out = newOutbox(host, ch.Output, ch.Errors, s.inbox.poke, conn.Stuck)
 	s.screen = screen{host: host, term: term, ed: s.ed, out: s.out, style: render.Style{

@@ -18,8 +18,10 @@ type view struct {
 	where
 	feed Feed
 	at   uint64   // the cursor in feed
-	past id.Event // the last event before at, or a later moment without events
+	past id.Event // no event between it and at concerns the session
 	live bool     // the session follows feed
+
+	listener listener
 
 	seen  []mark     // the newest message shown of each place
 	wrote chat.Wrote // who sent the user a private message last
@@ -67,7 +69,7 @@ type post struct {
 func said(m history.Message, place string) post { return post{place: place, Message: m} }
 
 // heard returns the message of an event as a post.
-func heard(e turn.Event) post {
+func heard(e *turn.Event) post {
 	return post{place: e.Place, Message: history.Message{
 		ID: e.ID, Wall: e.Wall, From: e.Identity, Nick: e.Nick, To: e.To, ToNick: e.ToNick, Emote: e.Emote, Text: e.Text,
 	}}
@@ -125,7 +127,7 @@ func (s *Session) unseen(e *turn.Event) {
 	if e.To == "" && !s.unread.counts(e.Place) || e.Identity == s.client.who {
 		return
 	}
-	p := heard(*e)
+	p := heard(e)
 	named := s.mentioned(p)
 	if e.To == "" || s.unread.of(e.Place) > 0 || s.view.focus {
 		s.unread.add(e.Place, p.Message, named)
@@ -137,10 +139,13 @@ func (s *Session) unseen(e *turn.Event) {
 
 // mentioned reports whether a message mentions the user.
 func (s *Session) mentioned(p post) bool {
-	return render.Mentions(p.Text, s.me.Display, func(longer string) (is bool) {
-		s.host.View(func(st *fsm.State) { is = chat.Present(st, p.place, longer) })
-		return is
-	})
+	return render.Mentions(p.Text, s.me.Display, func(longer string) bool { return s.host.present(p.place, longer) })
+}
+
+// present reports whether a user with a name is in a place.
+func (h *Host) present(place, name string) (is bool) {
+	h.View(func(st *fsm.State) { is = chat.Present(st, place, name) })
+	return is
 }
 
 // found shows the messages that a command has found. They neither ring nor count as new.

@@ -170,9 +170,6 @@ func (s *Session) arriveAnew() arrival {
 	s.catchUp(a.head)
 	s.view.at, s.view.past, s.view.live = a.head, a.now, false
 	s.lookAtAccess()
-	if s.login.unwatch == nil {
-		s.login.unwatch = s.view.feed.Watch(s.inbox.poke)
-	}
 	return a
 }
 
