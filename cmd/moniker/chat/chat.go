@@ -80,6 +80,9 @@ func talk(ctx context.Context, t *terminal, hosts []host, key string) (int, erro
 			_ = keys.load(path, false) // only files that were named give errors
 		}
 	}
+	if err := keys.checkNamed(func() (io.ReadWriteCloser, error) { return dialAgent(hosts[0].agent) }); err != nil {
+		return 0, cli.Failf("Add it with ssh-add, or name a private key.", "%s.", err)
+	}
 	defer t.giveBack()
 	status, err := resume.Run(ctx, resume.Config{Nodes: names, Dial: d.dial, Open: func() (resume.Terminal, error) {
 		d.known.seal()

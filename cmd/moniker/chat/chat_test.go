@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"golang.org/x/crypto/ssh"
+	"golang.org/x/crypto/ssh/agent"
 
 	"moniker/sshfront/resume"
 )
@@ -164,6 +165,61 @@ func TestHostKeyThatIsNotAcceptedIsNotKept(t *testing.T) {
 	}
 }
 
+func TestHostKeyIsAcceptedByItsFingerprint(t *testing.T) {
+	key := signer(t, "cluster").PublicKey()
+	print := ssh.FingerprintSHA256(key)
+	for answer, want := range map[string]error{print + "\n": nil, "YES": nil, strings.ToLower(print): errHostKey} {
+		d := dialerFor(t, &person{answers: []string{answer}}, filepath.Join(t.TempDir(), "known_hosts"), "chat1:22")
+		if err := d.known.judge(d.hosts["chat1:22"], &net.TCPAddr{}, key); !errors.Is(err, want) {
+			t.Errorf("%q: %v, want %v", answer, err, want)
+		}
+	}
+}
+
+// agentWith returns a function that connects to an agent with these keys.
+func agentWith(t *testing.T, names ...string) func() (io.ReadWriteCloser, error) {
+	t.Helper()
+	keys := agent.NewKeyring()
+	for _, name := range names {
+		if err := keys.Add(agent.AddedKey{PrivateKey: secret(name)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return func() (io.ReadWriteCloser, error) {
+		near, far := net.Pipe()
+		go agent.ServeAgent(keys, far) // it ends when near is closed
+		return near, nil
+	}
+}
+
+// Password managers and hardware tokens keep the private key, so a file only selects it in the agent.
+func TestPublicKeyFileSelectsAKeyOfTheAgent(t *testing.T) {
+	dir, want := t.TempDir(), signer(t, "alice").PublicKey()
+	public := ssh.MarshalAuthorizedKey(want)
+	for name, data := range map[string][]byte{"vault.pub": public, "token": []byte("a handle"), "token.pub": public} {
+		if err := os.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, name := range []string{"vault.pub", "vault", "token"} {
+		for _, named := range []bool{false, true} {
+			k := &keyring{only: true}
+			if err := k.load(filepath.Join(dir, name), named); err != nil {
+				t.Fatal(err)
+			}
+			with := agentWith(t, "work", "alice")
+			keys, done := k.all(with)
+			done()
+			if len(keys) != 1 || !same(keys[0].PublicKey(), want) || k.checkNamed(with) != nil {
+				t.Errorf("%s, named %t: %d keys are offered", name, named, len(keys))
+			}
+			if err := k.checkNamed(agentWith(t, "work")); (err != nil) != named {
+				t.Errorf("%s, named %t, with an agent that lacks the key: %v", name, named, err)
+			}
+		}
+	}
+}
+
 func TestPassphraseIsAskedForOnce(t *testing.T) {
 	a := serve(t, "cluster", "alice")
 	u := &person{answers: []string{"yes", "wrong", "right"}}
@@ -230,6 +286,7 @@ func TestKeysThatWereUsedAreOfferedLast(t *testing.T) {
 func TestListOfNodesIsRead(t *testing.T) {
 	for arg, want := range map[string]string{
 		"alice@chat1,chat2:2222":  "alice [[chat1 ] [chat2 2222]]",
+		"al@chat1,al@chat2":       "al [[chat1 ] [chat2 ]]",
 		"chat1":                   " [[chat1 ]]",
 		"a@b@[::1]:22,::2,[fe::]": "a@b [[::1 22] [::2 ] [fe:: ]]",
 	} {
@@ -238,7 +295,7 @@ func TestListOfNodesIsRead(t *testing.T) {
 			t.Errorf("%s: %q, %v", arg, got, err)
 		}
 	}
-	for _, arg := range []string{"", "alice@", "a,,b", "-oProxyCommand=x", "-x@chat1", "a b"} {
+	for _, arg := range []string{"", "alice@", "a,,b", "-oProxyCommand=x", "-x@chat1", "a b", "alice@chat1,bob@chat2"} {
 		if _, hosts, err := parseHosts(arg); err == nil {
 			t.Errorf("%q is %v", arg, hosts)
 		}
@@ -266,5 +323,27 @@ func TestPrintedConfigMeansTheSameNodes(t *testing.T) {
 		if h.address() != hosts[i].address() || h.user != "alice" || h.alias != "10.0.0.1" || !slices.Contains(h.keys, "/a key/100%") {
 			t.Errorf("%s is %+v", name, h)
 		}
+	}
+}
+
+// ssh -F reads no other configuration, so the printed one has to name the user's keys.
+func TestPrintedConfigKeepsKeysAndSkipsRepeatedNodes(t *testing.T) {
+	if _, err := exec.LookPath("ssh"); err != nil {
+		t.Skip("OpenSSH is not installed")
+	}
+	key, o := keyFile(t, "alice", ""), options{config: filepath.Join(t.TempDir(), "ssh_config"), print: true}
+	if err := os.WriteFile(o.config, []byte("IdentitiesOnly yes\nIdentityFile "+quoted(key)+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var printed strings.Builder
+	if _, err := run(t.Context(), "alice@chat1,chat1,chat2", o, nil, &printed); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(o.config, []byte(printed.String()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	h, err := look("", "chat2", "", o)
+	if err != nil || h.name != "chat2" || !h.only || !slices.Equal(h.keys, []string{key}) {
+		t.Errorf("chat2 is %+v, %v in\n%s", h, err, &printed)
 	}
 }

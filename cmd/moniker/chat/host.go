@@ -49,18 +49,22 @@ type options struct {
 	print  bool
 }
 
-// parseHosts splits [USER@]HOST[:PORT],... into hosts with their ports, if they have one.
+// parseHosts splits [USER@]HOST[:PORT],... into hosts with their ports, if they have one. Each
+// host may repeat the user of the first.
 func parseHosts(arg string) (user string, hosts [][2]string, err error) {
-	if i := strings.LastIndexByte(arg, '@'); i >= 0 {
-		user, arg = arg[:i], arg[i+1:]
+	first, _, _ := strings.Cut(arg, ",")
+	if i := strings.LastIndexByte(first, '@'); i >= 0 {
+		user = first[:i]
 	}
 	for typed := range strings.SplitSeq(arg, ",") {
+		typed = strings.TrimPrefix(typed, user+"@")
 		name, port := strings.Trim(typed, "[]"), ""
 		if h, p, err := net.SplitHostPort(typed); err == nil {
 			name, port = h, p
 		}
 		// A name that begins with - would be an option of ssh.
-		if name == "" || strings.HasPrefix(name, "-") || strings.HasPrefix(user, "-") || strings.ContainsAny(user+name, " \t\r\n") {
+		if name == "" || strings.Contains(name, "@") ||
+			strings.HasPrefix(name, "-") || strings.HasPrefix(user, "-") || strings.ContainsAny(user+name, " \t\r\n") {
 			return "", nil, &cli.Error{Exit: cli.Usage, What: "This is no list of nodes: " + arg + ".", Do: "For example: moniker chat alice@chat1,chat2,chat3:2222"}
 		}
 		hosts = append(hosts, [2]string{name, port})

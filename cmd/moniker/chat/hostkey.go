@@ -46,7 +46,8 @@ func (k *hostKeys) judge(h *host, remote net.Addr, key ssh.PublicKey) error {
 	case !errors.As(err, &unknown):
 		return fmt.Errorf("%w: %w", errHostKey, err)
 	case len(unknown.Want) > 0:
-		return fmt.Errorf("%w: %s:%d has another one. If the cluster is a new one, delete that line", errHostKey, unknown.Want[0].Filename, unknown.Want[0].Line)
+		return fmt.Errorf("%w: %s:%d has another one. If an operator confirms that the key is %s now, delete that line",
+			errHostKey, unknown.Want[0].Filename, unknown.Want[0].Line, ssh.FingerprintSHA256(key))
 	}
 	print := ssh.FingerprintSHA256(key)
 	if k.given != nil && !same(k.given, key) {
@@ -66,7 +67,7 @@ func (k *hostKeys) judge(h *host, remote net.Addr, key ssh.PublicKey) error {
 		if err != nil {
 			return err
 		}
-		if answer = strings.TrimSpace(strings.ToLower(answer)); answer != "yes" && answer != print {
+		if answer = strings.TrimSpace(answer); !strings.EqualFold(answer, "yes") && answer != print {
 			return fmt.Errorf("%w: you have not accepted it", errHostKey)
 		}
 	}

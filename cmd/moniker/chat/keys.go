@@ -38,21 +38,18 @@ type fileKey struct {
 	public ssh.PublicKey
 	signer ssh.Signer // nil until it is opened
 	closed error      // why it is not going to be
+
+	agentOnly bool // only the public key is known
 }
 
 var errPassphrase = errors.New("wrong passphrase")
 
 // load reads a key file. A file that does not exist is an error only if the user has named it.
+// If only the public key can be read, as with a hardware token, the file selects that key in the agent.
 func (k *keyring) load(path string, named bool) error {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		if named {
-			return fmt.Errorf("%s cannot be read: %w", path, err)
-		}
-		return nil
-	}
-	f := &fileKey{ring: k, path: path, data: data}
-	f.signer, err = ssh.ParsePrivateKey(data)
+	data, readErr := os.ReadFile(path)
+	signer, err := ssh.ParsePrivateKey(data)
+	f := &fileKey{ring: k, path: path, data: data, signer: signer}
 	var locked *ssh.PassphraseMissingError
 	switch {
 	case err == nil:
@@ -64,10 +61,24 @@ func (k *keyring) load(path string, named bool) error {
 		if f.public == nil && named {
 			return fmt.Errorf("%s has a passphrase, and %s.pub is missing", path, path)
 		}
-	case named:
+	default:
+		f.agentOnly = true
+		if f.public = publicIn(path); f.public == nil {
+			f.public = publicIn(path + ".pub")
+		}
+	}
+	switch {
+	case f.public == nil && !named:
+		return nil
+	case f.public == nil && readErr != nil:
+		return fmt.Errorf("%s cannot be read: %w", path, readErr)
+	case f.public == nil:
 		return fmt.Errorf("%s is not a key that can be used here; the agent may have it", path)
 	}
-	if f.public == nil || slices.ContainsFunc(k.files, func(o *fileKey) bool { return same(o.public, f.public) }) {
+	if i := slices.IndexFunc(k.files, func(o *fileKey) bool { return same(o.public, f.public) }); i >= 0 {
+		if k.files[i].agentOnly {
+			k.files[i] = f
+		}
 		return nil
 	}
 	k.files = append(k.files, f)
@@ -164,7 +175,7 @@ func (k *keyring) all(dialAgent func() (io.ReadWriteCloser, error)) (keys []ssh.
 		if i := slices.IndexFunc(fromAgent, func(s ssh.Signer) bool { return same(f.public, s.PublicKey()) }); i >= 0 {
 			add(fromAgent[i]) // it needs no passphrase
 		}
-		if f.signer != nil || !k.sealed {
+		if f.signer != nil || !k.sealed && !f.agentOnly {
 			add(f)
 		}
 	}
@@ -174,7 +185,7 @@ func (k *keyring) all(dialAgent func() (io.ReadWriteCloser, error)) (keys []ssh.
 		}
 	}
 	for _, f := range k.files[k.named:] {
-		if f.signer != nil || !k.sealed {
+		if f.signer != nil || !k.sealed && !f.agentOnly {
 			add(f)
 		}
 	}
@@ -238,4 +249,17 @@ func (k *keyring) succeeded(o *offer) {
 	if n := len(o.used); n > 0 {
 		k.first = o.used[n-1]
 	}
+}
+
+// checkNamed returns an error if a key that the user has named cannot be offered. Otherwise another
+// key would log in, as another user.
+func (k *keyring) checkNamed(dialAgent func() (io.ReadWriteCloser, error)) error {
+	keys, done := k.all(dialAgent)
+	defer done()
+	for _, f := range k.files[:k.named] {
+		if !slices.ContainsFunc(keys, func(s ssh.Signer) bool { return same(s.PublicKey(), f.public) }) {
+			return fmt.Errorf("%s can only be used through an SSH agent, and no agent has that key", f.path)
+		}
+	}
+	return nil
 }
