@@ -71,6 +71,8 @@ func TestOwnerIsFoundInAnAgent(t *testing.T) {
 	if r := whois().wants(t, 1); !strings.Contains(r.err, "zelda belongs to another key") || !strings.Contains(r.err, fingerprint(t, d.key(t, "zelda-work")+".pub")) {
 		t.Errorf("%s", r)
 	}
+	// The refusal advises -i, which has to work although the agent's keys are offered first.
+	run(t, env, "/whois zelda\n", "ssh", "-F", d.path("ssh_config"), "-i", d.key(t, "zelda-laptop"), "-l", "zelda", "n2").wants(t, 0)
 }
 
 // TestSessionsShareAConnectionOfOpenSSH uses ControlMaster: a master without a session, and two
