@@ -120,6 +120,9 @@ func limit(c Call, name setting.Name) string {
 
 // unknown says that there is no such command, and which one may be meant.
 func unknown(c Call, name string) string {
+	if strings.EqualFold(name, "clear") || strings.EqualFold(name, "cls") {
+		return c.Lang.Text("/%s is not a command. Ctrl-L clears the screen.", name)
+	}
 	meant, ok := synonym(name)
 	if !ok {
 		meant, ok = nearest(name)

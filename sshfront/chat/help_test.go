@@ -89,6 +89,7 @@ func TestUnknownCommandSuggestsNearest(t *testing.T) {
 		"/nmaes":      "/nmaes is not a command. Do you mean /names? To send it as a message, type two slashes: //nmaes",
 		"/hlep nick":  "/hlep is not a command. Do you mean /help? To send it as a message, type two slashes: //hlep nick",
 		"/hist":       "/hist is not a command. Do you mean /history? To send it as a message, type two slashes: //hist",
+		"/clear":      "/clear is not a command. Ctrl-L clears the screen. To send it as a message, type two slashes: //clear",
 		"/frobnicate": "/frobnicate is not a command. /help lists the commands. To send it as a message, type two slashes: //frobnicate",
 		"/":           "/ is not a command. /help lists the commands. To send it as a message, type two slashes: //",
 	} {
@@ -115,7 +116,7 @@ func TestNamesOfOtherChatProgramsWork(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.connect("bob", 1)
-	for typed, same := range map[string]string{"/list": "/rooms", "/USERS": "/who", "/finger bob": "/whois bob", "/help dm": "/help msg", "/? nick": "/help nick"} {
+	for typed, same := range map[string]string{"/list": "/rooms", "/USERS": "/who", "/finger bob": "/whois bob", "/seen bob": "/whois bob", "/help dm": "/help msg", "/? nick": "/help nick"} {
 		got, want := w.run("alice", typed), w.run("alice", same)
 		if got.Refused || got.Answer != want.Answer {
 			t.Errorf("%s: %q, and %s: %q", typed, got.Answer, same, want.Answer)

@@ -55,7 +55,7 @@ func peopleCommands() []Command {
 				"yourself",
 			Run:      whois,
 			Complete: completeNick,
-			Also:     []string{"finger"},
+			Also:     []string{"finger", "seen"},
 			Synonyms: []string{"whoami"},
 		},
 		{

@@ -21,6 +21,8 @@ func chinese() [][2]string {
 			"没有“/%s”这个命令，输入 /help 查看全部命令。"},
 		{"/%s is not a command. Do you mean /%s?",
 			"没有“/%s”这个命令。是不是想输入 /%s？"},
+		{"/%s is not a command. Ctrl-L clears the screen.",
+			"没有“/%s”这个命令，按 Ctrl-L 可以清屏。"},
 		{"%s To send it as a message, type two slashes: /%s",
 			"%s想原样发出去，就多打一个斜杠：/%s"},
 		{"Nobody has the name %s. /names shows who is here.",
