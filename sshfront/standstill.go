@@ -30,20 +30,25 @@ func (s *Server) holdTime() (hold time.Duration) {
 }
 
 // awaitClient waits for a client that has been silent for end, and drops the connection when it
-// has waited for too long. It returns when ctx ends.
+// has waited for too long. It returns when ctx ends, which means that the client has answered.
+//
+// TCP counts its user timeout from the oldest lost byte. Typing does not acknowledge that byte, so
+// the timeout grows until the answer, even if the client is heard before.
 func (c *conn) awaitClient(ctx context.Context, end time.Duration) {
+	since := time.Now().Add(-c.silence())
+	defer func() { c.setTCPTimeout(c.srv.tcpTimeout()) }()
 	for ctx.Err() == nil {
 		silent, hold := c.silence(), c.srv.holdTime()
+		c.setTCPTimeout(min(time.Since(since), hold) + tcpAhead)
 		switch {
 		case silent < end: // it typed something, and has not answered yet
 			c.goesOn()
-			wait(ctx, end-silent)
+			wait(ctx, min(tcpStep, end-silent))
 		case silent >= hold:
 			c.drop(noProof)
 			return
 		default:
 			c.standsStill()
-			c.setTCPTimeout(silent + tcpAhead)
 			wait(ctx, min(tcpStep, hold-silent))
 		}
 	}
@@ -76,7 +81,6 @@ func (c *conn) goesOn() {
 	}
 	c.still.Store(false)
 	c.resumed.Store(int64(time.Since(c.began)))
-	c.setTCPTimeout(c.srv.tcpTimeout())
 	for _, talk := range c.talks {
 		talk.GoOn()
 	}
