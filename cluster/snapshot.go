@@ -19,7 +19,7 @@ const snapshotWindow = 1 << 20 // in bytes; a larger window finds little more, b
 
 // WriteSnapshot writes a snapshot of a state.
 func WriteSnapshot(w io.Writer, im *fsm.Image) error {
-	z, err := zstd.NewWriter(w, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(snapshotWindow))
+	z, err := zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(snapshotWindow))
 	if err != nil {
 		return err
 	}

@@ -70,8 +70,9 @@ func (s *State) apply(index id.Index, term uint64, data []byte, check bool) (Out
 	s.takeStamp(e.Stamp, term)
 	s.turn.Begin(index, s.meta.now, s.meta.wall)
 	out := Outcome{Answers: make([]Answer, len(e.Proposals))}
+	t := &tx{State: s, Turn: &s.turn}
 	for i, p := range e.Proposals {
-		out.Answers[i] = s.execute(p)
+		out.Answers[i] = s.execute(t, p)
 	}
 	out.Events = s.turn.Events
 	s.roll(data, out)
@@ -89,8 +90,8 @@ func (s *State) takeStamp(st Stamp, term uint64) {
 }
 
 // execute runs a proposal, unless its stream says that it ran before or is out of turn.
-func (s *State) execute(p Proposal) Answer {
-	t := &tx{State: s, Turn: &s.turn, from: p.From}
+func (s *State) execute(t *tx, p Proposal) Answer {
+	t.from = p.From
 	before := len(t.Events)
 	if p.Number == 0 {
 		a := p.Command.run(t)

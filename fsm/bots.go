@@ -151,7 +151,7 @@ func (c CallBot) run(t *tx) Answer {
 		return a
 	}
 	return done(t.Emit(turn.Event{
-		Kind: turn.BotCalled, Identity: s.Identity, Session: s.ID, Token: c.Token, Nick: t.lease.Name(s.Nick).Display,
+		Kind: turn.BotCalled, Identity: s.Identity, Session: s.ID, Token: c.Token, Nick: t.lease.Row(s.Nick).Display,
 		To: c.Bot, ToNick: t.nickOf(c.Bot), Place: c.Place, Key: c.Name, Text: c.Args,
 	}))
 }

@@ -64,7 +64,7 @@ func (c Post) run(t *tx) Answer {
 	}
 	e := turn.Event{
 		Kind: turn.Said, Emote: c.Emote, Identity: s.Identity, Session: s.ID, Token: c.Token,
-		Key: s.Nick, Nick: t.lease.Name(s.Nick).Display, Text: c.Text,
+		Key: s.Nick, Nick: t.lease.Row(s.Nick).Display, Text: c.Text,
 	}
 	if a, ok := t.resolvePlace(&e, c); !ok {
 		return a
@@ -204,7 +204,7 @@ func (c Amend) run(t *tx) Answer {
 		return Answer{Code: TooOld, Refusal: &Refusal{Limit: AmendOwn}}
 	case m.From == s.Identity:
 	case c.Text == "" && t.mayDelete(c.Place, s.Identity):
-		e.By, e.Old = s.Identity, t.lease.Name(s.Nick).Display
+		e.By, e.Old = s.Identity, t.lease.Row(s.Nick).Display
 	default:
 		return refuse(NotAuthor)
 	}
@@ -300,7 +300,7 @@ func (c React) run(t *tx) Answer {
 	}
 	e := turn.Event{
 		Kind: turn.Reacted, Session: s.ID, Token: c.Token, Key: s.Nick, Place: c.Place, Of: m.ID,
-		Identity: s.Identity, Nick: t.lease.Name(s.Nick).Display, To: m.From, ToNick: m.Nick, Text: c.Text,
+		Identity: s.Identity, Nick: t.lease.Row(s.Nick).Display, To: m.From, ToNick: m.Nick, Text: c.Text,
 	}
 	if !c.On {
 		e.Kind = turn.Unreacted

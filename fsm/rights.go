@@ -156,7 +156,7 @@ func (t *tx) roomOperator(s id.Session, token id.Token, name string) (room.Actor
 }
 
 func (t *tx) actor(s lease.Session) room.Actor {
-	return room.Actor{Who: s.Identity, Nick: t.lease.Name(s.Nick).Display}
+	return room.Actor{Who: s.Identity, Nick: t.lease.Row(s.Nick).Display}
 }
 
 // nickOf returns the last name of an identity. It is empty if the identity is not known.

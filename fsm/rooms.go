@@ -87,7 +87,7 @@ func (c Join) run(t *tx) Answer {
 	if t.full() {
 		return refuse(Full)
 	}
-	return done(t.enterRoom(room.Participant{Place: c.Room, Who: s.Identity}, c.Skeletons, t.lease.Name(s.Nick).Display))
+	return done(t.enterRoom(room.Participant{Place: c.Room, Who: s.Identity}, c.Skeletons, t.lease.Row(s.Nick).Display))
 }
 
 // refuseAlike refuses a room that looks like another one. The refusal names the other room
@@ -115,7 +115,7 @@ func (c Part) run(t *tx) Answer {
 	if !t.rooms.In(c.Room, s.Identity) {
 		return refuse(NotInRoom)
 	}
-	return done(t.leaveRoom(room.Departure{Participant: room.Participant{Place: c.Room, Who: s.Identity}, Nick: t.lease.Name(s.Nick).Display}))
+	return done(t.leaveRoom(room.Departure{Participant: room.Participant{Place: c.Room, Who: s.Identity}, Nick: t.lease.Row(s.Nick).Display}))
 }
 
 // leaveRoom removes an identity from a room. If the room is deleted, its messages and bans

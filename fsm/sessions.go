@@ -335,7 +335,7 @@ func (t *tx) fenced(s id.Session, token id.Token) (lease.Session, Answer, bool) 
 	if !ok {
 		return row, refuse(NoSession), false
 	}
-	if t.lease.Name(row.Nick).Token != token {
+	if t.lease.Row(row.Nick).Token != token {
 		return row, refuse(Fenced), false
 	}
 	return row, Answer{}, true

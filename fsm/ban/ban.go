@@ -103,7 +103,7 @@ type Networks struct{ List []string }
 func New() *Table {
 	return &Table{
 		rows:    table.New[Key, Ban](Key.shard, Key.Compare).Counted(Ban.cost),
-		allowed: table.New[id.Identity, Allowance](table.ShardString[id.Identity], cmp.Compare[id.Identity]),
+		allowed: table.ByText[id.Identity, Allowance](),
 		byPlace: map[string][]Key{}, guests: map[string][]Key{}, networks: &Networks{},
 		ends: table.NewQueue(cmp.Compare[id.Time], Key.Compare),
 	}

@@ -101,7 +101,7 @@ type Table struct{ rows table.Table[id.Identity, Bot] }
 
 // New returns an empty table.
 func New() *Table {
-	return &Table{table.New[id.Identity, Bot](table.ShardString[id.Identity], cmp.Compare[id.Identity]).Counted(Bot.cost)}
+	return &Table{table.ByText[id.Identity, Bot]().Counted(Bot.cost)}
 }
 
 // Get returns a bot. It reports false for an identity that is not marked as one.

@@ -72,7 +72,7 @@ func (l keyLog[T]) Key() string { return l.key }
 func New[T Entry](section table.Section, code func(*wire.Coder, *T)) Log[T] {
 	return Log[T]{
 		section: section, code: code,
-		logs:   table.New[string, keyLog[T]](table.ShardString[string], cmp.Compare[string]),
+		logs:   table.ByText[string, keyLog[T]](),
 		oldest: table.NewQueue(id.Event.Compare, cmp.Compare[string]),
 	}
 }
@@ -175,7 +175,8 @@ func (s *Log[T]) Trim(tn *turn.Turn, lim Limits, drops int) (emptied []string, l
 // they take more than a quarter of what is left.
 func (s *Log[T]) put(l keyLog[T]) {
 	if l.cut > l.bytes/4 {
-		l.entries, l.cut = slices.Clone(l.entries), 0
+		n := len(l.entries)
+		l.entries, l.cut = append(make([]T, 0, n+n/4+1), l.entries...), 0 // with room until the next time
 	}
 	s.logs.Put(l)
 	s.oldest.Set(l.key, l.entries[0].Event())

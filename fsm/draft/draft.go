@@ -85,7 +85,7 @@ type Table struct {
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		drafts: table.New[id.Identity, Draft](table.ShardString[id.Identity], cmp.Compare[id.Identity]).Counted(Draft.cost),
+		drafts: table.ByText[id.Identity, Draft]().Counted(Draft.cost),
 		oldest: table.NewQueue(cmp.Compare[id.Index], cmp.Compare[id.Identity]),
 	}
 }

@@ -83,8 +83,8 @@ type Table struct {
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		keys:  table.New[id.Fingerprint, Key](table.ShardString[id.Fingerprint], cmp.Compare[id.Fingerprint]).Counted(Key.cost),
-		codes: table.New[id.Identity, Code](table.ShardString[id.Identity], cmp.Compare[id.Identity]).Counted(Code.cost),
+		keys:  table.ByText[id.Fingerprint, Key]().Counted(Key.cost),
+		codes: table.ByText[id.Identity, Code]().Counted(Code.cost),
 		of:    map[id.Identity][]id.Fingerprint{},
 		by:    map[Proof]id.Identity{},
 		ends:  table.NewQueue(cmp.Compare[id.Time], cmp.Compare[id.Identity]),

@@ -25,7 +25,7 @@ func New(last id.Token) *Table {
 			func(k id.Incarnation) uint32 { return uint32(k) }, cmp.Compare[id.Incarnation]),
 		sessions: table.New[id.Session, Session](
 			func(k id.Session) uint32 { return uint32(k.Number) }, id.Session.Compare).Counted(Session.cost),
-		names: table.New[string, row](table.ShardString[string], cmp.Compare[string]).Counted(row.cost),
+		names: table.ByText[string, row]().Counted(row.cost),
 		last:  last,
 	}
 	t.ix = newIndex()
@@ -128,6 +128,12 @@ func (t *Table) Name(key string) Status {
 		return Status{}
 	}
 	return t.status(r.Name)
+}
+
+// Row returns what is stored of a name, or zero. It is faster than Name.
+func (t *Table) Row(key string) Name {
+	r, _ := t.names.Get(key)
+	return r.Name
 }
 
 // Held returns how a name is written, if it has a live session. It is faster than Name.

@@ -3,7 +3,6 @@
 package member
 
 import (
-	"cmp"
 	"fmt"
 
 	"moniker/fsm/id"
@@ -110,9 +109,9 @@ type Table struct {
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		members:   table.New[id.Node, Member](table.ShardString[id.Node], cmp.Compare[id.Node]),
-		tokens:    table.New[string, Token](table.ShardString[string], cmp.Compare[string]),
-		operators: table.New[id.Identity, Operator](table.ShardString[id.Identity], cmp.Compare[id.Identity]),
+		members:   table.ByText[id.Node, Member](),
+		tokens:    table.ByText[string, Token](),
+		operators: table.ByText[id.Identity, Operator](),
 	}
 }
 

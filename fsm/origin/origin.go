@@ -86,7 +86,7 @@ type Table struct {
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		people: table.New[id.Identity, Person](table.ShardString[id.Identity], cmp.Compare[id.Identity]).Counted(Person.cost),
+		people: table.ByText[id.Identity, Person]().Counted(Person.cost),
 		oldest: table.NewQueue(cmp.Compare[id.Index], cmp.Compare[id.Identity]),
 	}
 }

@@ -104,7 +104,7 @@ type Table struct {
 // New returns an empty table. hasName reports whether an identity has a name.
 func New(hasName func(id.Identity) bool) *Table {
 	return &Table{
-		rows:    table.New[id.Identity, Person](table.ShardString[id.Identity], cmp.Compare[id.Identity]).Counted(Person.cost),
+		rows:    table.ByText[id.Identity, Person]().Counted(Person.cost),
 		gone:    table.NewQueue(cmp.Compare[id.Time], cmp.Compare[id.Identity]),
 		hasName: hasName,
 	}

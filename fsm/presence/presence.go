@@ -3,7 +3,6 @@
 package presence
 
 import (
-	"cmp"
 	"fmt"
 
 	"moniker/fsm/id"
@@ -84,7 +83,7 @@ type Table struct {
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		marks: table.New[id.Identity, Mark](table.ShardString[id.Identity], cmp.Compare[id.Identity]).Counted(Mark.cost),
+		marks: table.ByText[id.Identity, Mark]().Counted(Mark.cost),
 		idles: table.New[id.Session, Idle](func(k id.Session) uint32 { return uint32(k.Number) }, id.Session.Compare).Counted(Idle.cost),
 	}
 }

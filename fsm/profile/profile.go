@@ -94,7 +94,7 @@ type Table struct {
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		rows:    table.New[id.Identity, Row](table.ShardString[id.Identity], cmp.Compare[id.Identity]).Counted(Row.cost),
+		rows:    table.ByText[id.Identity, Row]().Counted(Row.cost),
 		against: map[id.Identity]map[id.Identity]struct{}{},
 	}
 }

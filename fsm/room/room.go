@@ -110,7 +110,7 @@ type Participant struct {
 
 // Compare orders by place, then identity.
 func (s Participant) Compare(o Participant) int {
-	return cmp.Or(cmp.Compare(s.Place, o.Place), cmp.Compare(s.Who, o.Who))
+	return cmp.Or(strings.Compare(s.Place, o.Place), strings.Compare(string(s.Who), string(o.Who)))
 }
 
 func (s *Participant) code(x *wire.Coder) {
@@ -183,11 +183,11 @@ type crowd = table.Queue[id.Identity, id.Event]
 // New returns a table with an empty lobby.
 func New() *Table {
 	t := &Table{
-		rooms:         table.New[string, Room](table.ShardString[string], cmp.Compare[string]).Counted(Room.cost),
+		rooms:         table.ByText[string, Room]().Counted(Room.cost),
 		members:       table.New[Participant, Member](Participant.shard, Participant.Compare).Counted(Member.cost),
 		reads:         table.New[Participant, Read](Participant.shard, Participant.Compare).Counted(Read.cost),
 		invited:       table.New[Participant, Invitation](Participant.shard, Participant.Compare).Counted(Invitation.cost),
-		closed:        table.New[string, closed](table.ShardString[string], cmp.Compare[string]),
+		closed:        table.ByText[string, closed](),
 		byRoom:        map[string]*crowd{},
 		roomsOf:       map[id.Identity][]string{},
 		readsOf:       map[id.Identity][]string{},

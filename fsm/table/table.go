@@ -7,6 +7,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 )
 
 // Shards is the number of groups that the rows of a table are in.
@@ -40,6 +41,11 @@ type part[K comparable, R Row[K]] struct {
 // New returns an empty table. shard spreads the keys, and compare orders them.
 func New[K comparable, R Row[K]](shard func(K) uint32, compare func(a, b K) int) Table[K, R] {
 	return Table[K, R]{shard: shard, compare: compare, ordered: true}
+}
+
+// ByText returns an empty table whose keys are texts, in the order of their bytes.
+func ByText[K ~string, R Row[K]]() Table[K, R] {
+	return New[K, R](ShardString[K], func(a, b K) int { return strings.Compare(string(a), string(b)) }) // cmp.Compare reads them twice
 }
 
 // Counted returns the empty table t, whose Bytes is the sum of what cost returns for each

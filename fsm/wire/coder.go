@@ -96,6 +96,10 @@ func String[T ~string](x *Coder, v *T, limit int) {
 		return
 	}
 	x.b = binary.AppendUvarint(x.b, uint64(len(*v)))
+	if x.Measuring() { // reading the text would cost a cache miss
+		x.stream.leftOut += len(*v)
+		return
+	}
 	x.b = append(x.b, *v...)
 }
 

@@ -20,6 +20,7 @@ const (
 type stream struct {
 	put       func([]byte) error // takes what was written
 	measuring bool
+	leftOut   int // bytes that were measured and not given to put
 
 	next  func() ([]byte, error) // returns the bytes that follow
 	ahead []byte                 // of these, the ones that are not in the Coder's buffer yet
@@ -75,7 +76,7 @@ func (x *Coder) Section(body func(*Coder)) {
 	measure := Coder{stream: &stream{measuring: true, put: func(b []byte) error { size += len(b); return nil }}}
 	body(&measure)
 	_ = measure.Flush() // put does not fail
-	x.b = binary.AppendUvarint(x.b, uint64(size))
+	x.b = binary.AppendUvarint(x.b, uint64(size+measure.stream.leftOut))
 	body(x)
 }
 
