@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"moniker/cmd/moniker/app"
 	"moniker/test/ports"
 )
 
@@ -178,6 +179,7 @@ func retry(f func() error) error {
 
 // runChild is the main function of a child process.
 func runChild(role string, args []string) error {
+	app.PaceCollector() // as in the program, and the same for what it is compared with
 	switch role {
 	case "node":
 		return runNode(args[0])

@@ -1,0 +1,36 @@
+package app
+
+import (
+	"runtime"
+	"runtime/metrics"
+	"testing"
+	"time"
+)
+
+func TestLargeStateGetsNoMoreGarbageThanByDefault(t *testing.T) {
+	for mib, want := range map[uint64]int{0: 400, 64: 400, 128: 200, 256: 100, 4096: 100} {
+		if got := garbagePercent(mib << 20); got != want {
+			t.Errorf("%d MiB: %d %%, want %d %%", mib, got, want)
+		}
+	}
+}
+
+func TestCollectorFollowsTheMemoryInUse(t *testing.T) {
+	t.Setenv("GOGC", "")
+	await := func(large bool) {
+		t.Helper()
+		pace := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+		for end := time.Now().Add(time.Minute); time.Now().Before(end); runtime.GC() {
+			if metrics.Read(pace); (pace[0].Value.Uint64() == leastGarbage) == large {
+				return
+			}
+		}
+		t.Fatalf("the pace stays at %d %%", pace[0].Value.Uint64())
+	}
+	PaceCollector()
+	await(false)
+	state := make([]byte, garbageBytes)
+	await(true)
+	runtime.KeepAlive(state)
+	await(false)
+}
