@@ -14,9 +14,10 @@ const (
 	proveHostKeys = "hostkeys-prove-00@openssh.com"
 )
 
-// tellHostKeys tells the client the host keys. Clients other than OpenSSH do not use them.
+// tellHostKeys tells the client the host keys. Clients other than OpenSSH and moniker chat do not
+// use them.
 func (c *conn) tellHostKeys() {
-	if !strings.HasPrefix(string(c.ssh.ClientVersion()), "SSH-2.0-OpenSSH") {
+	if v := string(c.ssh.ClientVersion()); !strings.HasPrefix(v, "SSH-2.0-OpenSSH") && !strings.HasPrefix(v, "SSH-2.0-moniker_chat") {
 		return
 	}
 	var keys []byte

@@ -11,9 +11,15 @@ import (
 func testHostKeys() []ssh.Signer { return []ssh.Signer{key("host"), key("next host")} }
 
 func TestClientLearnsHostKeysWithAProof(t *testing.T) {
+	for _, version := range []string{"SSH-2.0-OpenSSH_9.2", "SSH-2.0-moniker_chat"} {
+		t.Run(version, func(t *testing.T) { learnsHostKeys(t, version) })
+	}
+}
+
+func learnsHostKeys(t *testing.T, version string) {
 	h := startServer(t, newWorld(t).n1, nil)
 	config := clientConfig("alice", ssh.PublicKeys(key("alice")))
-	config.ClientVersion = "SSH-2.0-OpenSSH_9.2"
+	config.ClientVersion = version
 	nc, err := net.Dial("tcp", h.addr)
 	h.must(err)
 	defer nc.Close()

@@ -48,7 +48,7 @@ func (d *dialer) dial(ctx context.Context, typed string) (*ssh.Client, error) {
 	keys, done := d.keys.all(func() (io.ReadWriteCloser, error) { return dialAgent(h.agent) })
 	defer done()
 	var wrongKey, notSigned error
-	exchanged := false
+	var shown ssh.PublicKey // nil until the host key is accepted
 	offer := &offer{keys: keys, signs: wait, signed: func(err error) {
 		notSigned = err
 		extend()
@@ -59,7 +59,9 @@ func (d *dialer) dial(ctx context.Context, typed string) (*ssh.Client, error) {
 			wait()
 			wrongKey = d.known.judge(h, remote, key)
 			extend()
-			exchanged = wrongKey == nil
+			if wrongKey == nil && shown == nil { // this is called for each later exchange of keys, too
+				shown = key
+			}
 			return wrongKey
 		},
 		Auth: []ssh.AuthMethod{
@@ -79,7 +81,10 @@ func (d *dialer) dial(ctx context.Context, typed string) (*ssh.Client, error) {
 	if err == nil && notSigned == nil { // else the user would be a guest
 		d.keys.succeeded(offer)
 		_ = nc.SetDeadline(time.Time{})
-		return ssh.NewClient(conn, chans, reqs), nil
+		go d.known.answer(h, conn, shown, reqs)
+		none := make(chan *ssh.Request)
+		close(none)
+		return ssh.NewClient(conn, chans, none), nil
 	}
 	nc.Close()
 	var broken net.Error
@@ -88,7 +93,7 @@ func (d *dialer) dial(ctx context.Context, typed string) (*ssh.Client, error) {
 		return nil, &resume.RefusedError{Err: wrongKey}
 	case notSigned != nil:
 		return nil, &resume.RefusedError{Err: notSigned}
-	case errors.As(err, &broken) || errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || !exchanged:
+	case errors.As(err, &broken) || errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || shown == nil:
 		return nil, short(err)
 	}
 	return nil, &resume.RefusedError{Err: fmt.Errorf("none of your %d keys is let in as %s", len(keys), h.user)}

@@ -27,6 +27,7 @@ type host struct {
 	agent   string   // its socket; "" for none
 	known   []string // files with host keys; new ones are added to the first
 	hashed  bool     // names in that file are hashed
+	frozen  bool     // its next key is not added to that file
 	strict  string   // what to do with an unknown key: "yes", "ask" or "accept-new"
 	proxied bool     // it can be reached only through another program
 }
@@ -150,6 +151,8 @@ func (h *host) set(option, value string) {
 		h.known = append(h.known, strings.Fields(value)...)
 	case "hashknownhosts":
 		h.hashed = value == "yes"
+	case "updatehostkeys":
+		h.frozen = value != "true" && value != "yes"
 	case "stricthostkeychecking":
 		switch value {
 		case "yes", "true":

@@ -72,7 +72,7 @@ func (k *hostKeys) judge(h *host, remote net.Addr, key ssh.PublicKey) error {
 		}
 	}
 	k.given = key
-	return k.remember(h.known[0], key)
+	return remember(h.known[0], k.hosts, key)
 }
 
 // lookUp looks for the key in the known_hosts files of a host.
@@ -88,16 +88,16 @@ func lookUp(h *host, remote net.Addr, key ssh.PublicKey) error {
 	return check(h.knownAs(), remote, key)
 }
 
-// remember adds the key of all hosts to a file.
-func (k *hostKeys) remember(path string, key ssh.PublicKey) error {
+// remember adds the key of hosts to a file.
+func remember(path string, hosts []host, key ssh.PublicKey) error {
 	var names []string
-	for _, h := range k.hosts {
+	for _, h := range hosts {
 		if name := knownhosts.Normalize(h.knownAs()); !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
 	text := knownhosts.Line(names, key) + "\n"
-	if k.hosts[0].hashed {
+	if hosts[0].hashed {
 		text = ""
 		for _, name := range names {
 			text += knownhosts.HashHostname(name) + " " + string(ssh.MarshalAuthorizedKey(key))
