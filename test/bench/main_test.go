@@ -1,0 +1,30 @@
+package main
+
+import (
+	"bytes"
+	"io"
+	"strings"
+	"testing"
+)
+
+func TestReportHasMediansAndRatios(t *testing.T) {
+	b := &bench{}
+	runs := [][2]float64{{30, 10}, {900, 5}, {20, 40}}
+	err := b.measure([]part{{"made-up", func(b *bench) error {
+		b.add("a line", "us", runs[0][0]).beside("bare", runs[0][1])
+		runs = runs[1:]
+		return nil
+	}}}, len(runs))
+	var out bytes.Buffer
+	if err != nil || b.print(&out, false) != nil || !strings.Contains(out.String(), "30 us") || !strings.Contains(out.String(), "bare 10 (3)") {
+		t.Errorf("%v:\n%s", err, &out)
+	}
+}
+
+func TestWrongOptionsAreRefusedBeforeAnythingRuns(t *testing.T) {
+	for args, want := range map[string]string{"-only idle,nothing": `no part "nothing"`, "-o xml": "table or json", "-runs 0": "positive", "idle": "unexpected"} {
+		if err := run(strings.Fields(args), io.Discard); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", args, err)
+		}
+	}
+}
