@@ -9,6 +9,7 @@
 //	host.go      what is known of a node: its address, whose keys, which known_hosts
 //	keys.go      the user's keys, from the agent and from files
 //	hostkey.go   whether a node is what it says it is
+//	nextkey.go   learns the next host key while an operator changes it
 //	dial.go      connects to a node
 //	terminal.go  raw mode, the window's size and what is typed
 //	config.go    writes an ssh_config for those who stay with OpenSSH
