@@ -37,6 +37,7 @@ type Joined struct {
 	Secrets   []byte // the SSH host key, which all nodes share
 	Authority []byte // the CA with its key, for voters; empty for others
 	Peers     []string
+	Members   []id.Node // by which the node recognises the others if the CA changes before they contact it
 }
 
 // encode returns j in the version in which the new node has asked.
@@ -51,13 +52,20 @@ func (j Joined) encode(version byte) []byte {
 	for _, p := range j.Peers {
 		e.String(p)
 	}
+	if version >= joinVersion2 {
+		e.Uint(uint64(len(j.Members)))
+		for _, m := range j.Members {
+			e.String(string(m))
+		}
+	}
 	return e.Bytes()
 }
 
 // decodeJoined decodes an answer. It ignores fields that a later release has added at the end.
 func decodeJoined(b []byte) (Joined, error) {
 	d := wire.NewDecoder(b)
-	if v := d.Byte(); v < joinVersion1 || v > joinVersion2 {
+	v := d.Byte()
+	if v < joinVersion1 || v > joinVersion2 {
 		return Joined{}, fmt.Errorf("the cluster speaks version %d of joining, this moniker up to version %d", v, joinVersion2)
 	}
 	j := Joined{Cluster: d.String(128)}
@@ -66,6 +74,11 @@ func decodeJoined(b []byte) (Joined, error) {
 	}
 	for range d.Count(1024, 1) {
 		j.Peers = append(j.Peers, d.String(member.MaxAddr))
+	}
+	if v >= joinVersion2 {
+		for range d.Count(1024, 1) {
+			j.Members = append(j.Members, id.Node(d.String(maxFingerprint)))
+		}
 	}
 	return j, d.Err()
 }
@@ -216,7 +229,7 @@ func (n *Node) admit(ctx context.Context, r transport.JoinRequest) ([]byte, erro
 		return nil, err
 	}
 	n.log.Info("node joined", "node", a.Name, "id", r.PeerID, "version", a.Release)
-	return n.joinAnswer(r, a, version)
+	return n.joinAnswer(r, version)
 }
 
 // checkReach returns an error if this node cannot connect to a new one. As a member, the new
@@ -263,28 +276,24 @@ func admissionError(a fsm.Answer, name string) error {
 }
 
 // joinAnswer returns what the new node needs.
-func (n *Node) joinAnswer(r transport.JoinRequest, a Applicant, version byte) ([]byte, error) {
+func (n *Node) joinAnswer(r transport.JoinRequest, version byte) ([]byte, error) {
 	authority, host := n.secrets.get()
-	cert, err := authority.Sign(r.PeerPub, a.Name)
+	if authority == nil { // this node was demoted, and the CA has changed meanwhile
+		return nil, n.redirectToLeader()
+	}
+	m, _ := n.member(id.Node(r.PeerID))
+	g, err := newGrant(authority, m, r.PeerPub)
 	if err != nil {
 		return nil, fmt.Errorf("sign the certificate: %w", err)
 	}
-	j := Joined{Cluster: n.config.Cluster, CA: authority.Cert(), Cert: cert, Secrets: host.Now}
-	voter := false
+	j := Joined{Cluster: n.config.Cluster, CA: g.ca, Cert: g.cert, Authority: g.authority, Secrets: host.Now}
 	n.View(func(s *fsm.State) {
-		m, _ := s.Members().Member(id.Node(r.PeerID))
-		voter = m.Role == member.Voter
 		for _, m := range s.Members().Members() {
 			if m.Role != member.Removed {
-				j.Peers = append(j.Peers, m.Peer)
+				j.Peers, j.Members = append(j.Peers, m.Peer), append(j.Members, m.ID)
 			}
 		}
 	})
-	if voter {
-		if j.Authority, err = authority.MarshalPEM(); err != nil {
-			return nil, fmt.Errorf("hand over the CA: %w", err)
-		}
-	}
 	return j.encode(version), nil
 }
 

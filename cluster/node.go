@@ -34,9 +34,12 @@ type Config struct {
 	Self      id.Node
 	Authority *transport.Authority // nil on a node that cannot admit others
 	HostKeys  HostKeys             // the SSH host keys, which a new node gets when it joins
-	// KeepSecrets stores secrets that this node has received, so that the next process has
-	// them. authority is nil if it has not changed. KeepSecrets may be nil.
-	KeepSecrets func(authority *transport.Authority, host HostKeys) error
+	Members   []id.Node            // Joined.Members; a new node accepts them until it has received the members from the leader
+	// KeepHostKeys stores new host keys, so that the next process has them. It may be nil.
+	KeepHostKeys func(HostKeys) error
+	// KeepCA does the same for new certificates and the key of their CA, and stores all of them or
+	// none. authority is nil if this node shall not have the key. KeepCA may be nil.
+	KeepCA func(c transport.Credentials, authority *transport.Authority) error
 
 	Store  store.Store
 	Clock  Clock
@@ -138,6 +141,7 @@ func New(c Config) (*Node, error) {
 	if n.port, err = c.Port(n.isShutOut, n.isStranger); err != nil {
 		return nil, err
 	}
+	n.port.SetRoster(roster{n})
 	n.peers = newPeers(n)
 	n.serveJoins()
 	n.port.Handle(peerProto, n.servePeer)

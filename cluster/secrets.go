@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -15,7 +14,10 @@ import (
 	"moniker/transport"
 )
 
-const secretsEvery = 10 * time.Second // between two questions whether others have newer secrets
+const (
+	secretsEvery = 10 * time.Second       // between two questions whether others have newer secrets
+	secretsPause = 100 * time.Millisecond // at least, because two nodes that cannot give their secrets may wake each other
+)
 
 // HostKeys are the SSH host keys of a cluster, as PEM. All nodes have the same.
 type HostKeys struct {
@@ -52,22 +54,25 @@ func (n *Node) HostKeys() HostKeys {
 func (n *Node) keepSecrets(ctx context.Context) {
 	look := time.NewTicker(secretsEvery)
 	defer look.Stop()
-	for {
+	for ready := n.Ready(); ; {
 		select {
 		case <-ctx.Done():
 			return
+		case <-ready:
+			ready = nil
 		case <-n.secrets.wake:
 		case <-look.C:
 		}
 		if err := n.fetchSecrets(ctx); err != nil {
 			n.log.Error("cannot take over the cluster's secrets", "why", err)
 		}
+		pause(ctx, secretsPause)
 	}
 }
 
 // fetchSecrets asks all other members at the same time.
 func (n *Node) fetchSecrets(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
+	within, cancel := context.WithTimeout(ctx, n.pace.stretch(progressTimeout))
 	defer cancel()
 	authority, host := n.secrets.get()
 	var others []id.Node
@@ -85,6 +90,10 @@ func (n *Node) fetchSecrets(ctx context.Context) error {
 	var e wire.Encoder
 	e.Uint(host.Version)
 	e.Bool(voter && authority == nil)
+	credentials, ca := n.port.Credentials()
+	e.Uint(ca.Generation)
+	e.String(ca.Fingerprint)
+	e.Blob(credentials.Key.Public())
 	errs := make([]error, len(others))
 	var asking sync.WaitGroup
 	for i, node := range others {
@@ -93,9 +102,9 @@ func (n *Node) fetchSecrets(ctx context.Context) error {
 			if addr == "" {
 				return
 			}
-			answer, err := n.peers.get(node, addr, false).Call(ctx, msgSecrets, e.Bytes())
+			answer, err := n.peers.get(node, addr, false).Call(within, msgSecrets, e.Bytes())
 			if err == nil { // others are asked again later, and release 3bdabb2 does not know the question
-				errs[i] = n.takeSecrets(answer)
+				errs[i] = n.takeSecrets(ctx, node, answer)
 			}
 		})
 	}
@@ -103,97 +112,92 @@ func (n *Node) fetchSecrets(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// takeSecrets stores what the answer to msgSecrets has.
-func (n *Node) takeSecrets(answer []byte) error {
+// takeSecrets stores what a node's answer to msgSecrets has. It first makes sure that the node
+// was not removed, because this one would pass its secrets on to all others.
+func (n *Node) takeSecrets(ctx context.Context, from id.Node, answer []byte) error {
 	d := wire.NewDecoder(answer)
-	host := HostKeys{Version: d.Uint(), Now: slices.Clone(d.Blob(maxSecret)), Next: slices.Clone(d.Blob(maxSecret))}
-	pem := d.Blob(maxSecret)
-	if d.Err() != nil {
+	blob := func() []byte { return slices.Clone(d.Blob(maxSecret)) }
+	host := HostKeys{Version: d.Uint(), Now: blob(), Next: blob()}
+	g := grant{authority: blob(), ca: blob(), cert: blob()}
+	if d.Err() != nil || host.Version == 0 && len(g.ca) == 0 {
 		return d.Err()
 	}
-	var authority *transport.Authority
-	if len(pem) > 0 {
-		var err error
-		if authority, err = transport.ParseAuthority(pem); err != nil {
-			return err
-		}
-		if authority.ClusterID() != n.config.Cluster {
-			return fmt.Errorf("the CA belongs to cluster %s", authority.ClusterID())
-		}
+	if _, err := n.readMember(ctx, from); err != nil {
+		return nil // members are asked again later
 	}
-	return n.storeSecrets(authority, host)
+	if err := n.takeHostKeys(host); err != nil || len(g.ca) == 0 {
+		return err
+	}
+	return n.takeGrant(g)
 }
 
-// storeSecrets stores what is newer than what this node has.
-func (n *Node) storeSecrets(authority *transport.Authority, host HostKeys) error {
+// takeHostKeys stores host keys if they are newer than this node's.
+func (n *Node) takeHostKeys(host HostKeys) error {
 	n.secrets.changing.Lock()
 	defer n.secrets.changing.Unlock()
-	haveAuthority, have := n.secrets.get()
-	if haveAuthority != nil {
-		authority = nil
-	}
-	newHost := host.Version > have.Version
-	if authority == nil && !newHost {
+	if host.Version <= n.HostKeys().Version {
 		return nil
 	}
-	if !newHost {
-		host = have
-	}
-	if n.config.KeepSecrets != nil {
-		if err := n.config.KeepSecrets(authority, host); err != nil {
+	if n.config.KeepHostKeys != nil {
+		if err := n.config.KeepHostKeys(host); err != nil {
 			return err
 		}
 	}
 	n.secrets.mu.Lock()
-	defer n.secrets.mu.Unlock()
-	if n.secrets.host = host; authority != nil {
-		n.secrets.authority = authority
-		n.log.Info("this node can admit new nodes: it has the key of the cluster's CA")
-	}
-	if newHost {
-		n.log.Info("the SSH host keys have changed")
-	}
+	n.secrets.host = host
+	n.secrets.mu.Unlock()
+	n.log.Info("the SSH host keys have changed")
 	return nil
+}
+
+// readMember returns a member from the newest state, or ErrRemoved if the node is none.
+func (n *Node) readMember(ctx context.Context, node id.Node) (member.Member, error) {
+	ctx, cancel := context.WithTimeout(ctx, n.pace.stretch(progressTimeout))
+	defer cancel()
+	if err := n.Read(ctx); err != nil {
+		return member.Member{}, err
+	}
+	m, known := n.member(node)
+	if !known || m.Role == member.Removed {
+		return m, ErrRemoved
+	}
+	return m, nil
 }
 
 // serveSecrets answers msgSecrets. Before it gives anything away it makes sure that this node
 // knows all removals.
 func (n *Node) serveSecrets(ctx context.Context, node id.Node, payload []byte) ([]byte, error) {
 	d := wire.NewDecoder(payload)
-	version, wants := d.Uint(), d.Bool()
+	version, wantsKey := d.Uint(), d.Bool()
+	theirs := transport.CAVersion{Generation: d.Uint(), Fingerprint: d.String(maxFingerprint)}
+	pub := d.Blob(maxSecret)
 	if d.Err() != nil {
 		return nil, d.Err()
 	}
+	_, ours := n.port.Credentials()
 	authority, host := n.secrets.get()
-	if host.Version < version {
+	if host.Version < version || theirs.After(ours) {
 		poke(n.secrets.wake)
 	}
 	if host.Version <= version {
 		host = HostKeys{}
 	}
-	var pem []byte
-	if host.Version > 0 || wants && authority != nil {
-		if err := n.Read(ctx); err != nil {
+	var g grant
+	grants := authority != nil && (ours.After(theirs) || ours == theirs && wantsKey)
+	if host.Version > 0 || grants {
+		m, err := n.readMember(ctx, node)
+		if err == nil && grants {
+			g, err = newGrant(authority, m, pub)
+		}
+		if err != nil {
 			return nil, err
-		}
-		var m member.Member
-		known := false
-		n.View(func(s *fsm.State) { m, known = s.Members().Member(node) })
-		if !known || m.Role == member.Removed {
-			return nil, ErrRemoved
-		}
-		if wants && authority != nil && m.Role == member.Voter {
-			var err error
-			if pem, err = authority.MarshalPEM(); err != nil {
-				return nil, err
-			}
 		}
 	}
 	var e wire.Encoder
 	e.Uint(host.Version)
-	e.Blob(host.Now)
-	e.Blob(host.Next)
-	e.Blob(pem)
+	for _, b := range [][]byte{host.Now, host.Next, g.authority, g.ca, g.cert} {
+		e.Blob(b)
+	}
 	return e.Bytes(), nil
 }
 
@@ -202,20 +206,26 @@ func (n *Node) serveSecrets(ctx context.Context, node id.Node, payload []byte) (
 // keys is ignored.
 func (n *Node) SetHostKeys(ctx context.Context, keys HostKeys) (missing []string, err error) {
 	keys.Version = max(n.HostKeys().Version+1, uint64(n.config.Clock.Now().UnixMicro())) // so that two operators do not choose the same
-	if err := n.storeSecrets(nil, keys); err != nil {
+	if err := n.takeHostKeys(keys); err != nil {
 		return nil, err
 	}
+	return n.spreadSecrets(ctx, func(s NodeStatus) bool { return s.HostKeys >= keys.Version }), nil
+}
+
+// spreadSecrets makes the other nodes fetch this node's secrets, until has is true of all nodes
+// or ctx ends. It returns the names of those of which it is not.
+func (n *Node) spreadSecrets(ctx context.Context, has func(NodeStatus) bool) (missing []string) {
 	look := time.NewTicker(voteCheckEvery)
 	defer look.Stop()
 	for {
 		var without []string
 		for _, s := range n.Status(ctx).Nodes {
-			if s.HostKeys < keys.Version && !s.Leaving {
+			if !has(s) && !s.Leaving {
 				without = append(without, s.Name)
 			}
 		}
 		if len(without) == 0 {
-			return nil, nil
+			return nil
 		}
 		if ctx.Err() == nil || missing == nil { // else ctx may have ended before they could answer
 			missing = without
@@ -224,7 +234,7 @@ func (n *Node) SetHostKeys(ctx context.Context, keys HostKeys) (missing []string
 		select {
 		case <-look.C:
 		case <-ctx.Done():
-			return missing, nil
+			return missing
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/fsm/wire"
+	"moniker/transport"
 )
 
 // NodeStatus is what is known of one node.
@@ -33,6 +34,8 @@ type NodeStatus struct {
 	Ahead     time.Duration // how far its wall clock is ahead of the others'; zero if that is not known
 	Admits    bool          // it has the key of the CA, with which nodes are admitted; false if it did not answer or runs release 3bdabb2
 	HostKeys  uint64        // the version of its SSH host keys; zero if it did not answer
+
+	CA transport.CAVersion // the CA that it uses; zero if it did not answer or runs release 3bdabb2
 }
 
 // ClockIsWrong reports whether the node's wall clock is far from the others'.
@@ -85,11 +88,13 @@ type report struct {
 	wall     int64  // its clock, in milliseconds of Unix time; zero if it is not known
 	admits   bool   // it has the key of the CA
 	hostKeys uint64 // the version of its SSH host keys
+	ca       transport.CAVersion
 }
 
 const (
-	wantLong   byte = 1 // the payload of msgStatus
-	maxRelease int  = 128
+	wantLong       byte = 1 // the payload of msgStatus
+	maxRelease     int  = 128
+	maxFingerprint int  = 128
 )
 
 func (r report) encode(long bool) []byte {
@@ -106,6 +111,8 @@ func (r report) encode(long bool) []byte {
 		e.Int(r.wall)
 		e.Bool(r.admits)
 		e.Uint(r.hostKeys)
+		e.Uint(r.ca.Generation)
+		e.String(r.ca.Fingerprint)
 	}
 	return e.Bytes()
 }
@@ -127,17 +134,21 @@ func decodeReport(b []byte) (report, error) {
 	if d.Left() > 0 {
 		r.admits, r.hostKeys = d.Bool(), d.Uint()
 	}
+	if d.Left() > 0 {
+		r.ca = transport.CAVersion{Generation: d.Uint(), Fingerprint: d.String(maxFingerprint)}
+	}
 	return r, d.Err()
 }
 
 func (n *Node) report() report {
 	leader, _, _ := n.leader()
+	_, ca := n.port.Credentials()
 	authority, host := n.secrets.get()
 	return report{
 		applied: n.machine.summary().applied, sessions: uint64(n.seats.count()), term: n.raft.CurrentTerm(), leader: leader,
 		release: n.config.Release[:min(len(n.config.Release), maxRelease)], level: n.config.Level, process: n.process,
 		write: uint64(n.pace.write() / time.Microsecond), wall: n.config.Clock.Now().UnixMilli(),
-		admits: authority != nil, hostKeys: host.Version,
+		admits: authority != nil, hostKeys: host.Version, ca: ca,
 	}
 }
 
@@ -199,7 +210,7 @@ func (n *Node) Status(ctx context.Context) Status {
 		}
 		if r != nil {
 			ns.Applied, ns.Sessions, ns.Unheard = r.applied, int(r.sessions), 0
-			ns.Admits, ns.HostKeys = r.admits, r.hostKeys
+			ns.Admits, ns.HostKeys, ns.CA = r.admits, r.hostKeys, r.ca
 			ns.Release, ns.Knows = r.release, min(m.Version, r.level) // the state knows a new release only once the node has registered
 		}
 		if ns.Voter {

@@ -56,6 +56,50 @@ func (s *strangers) forget(removed []string) {
 	}
 }
 
+// forgetAll removes all nodes. Those that are members are asked about again.
+func (s *strangers) forgetAll() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	clear(s.members)
+}
+
+func (s *strangers) accepted(node id.Node) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.members[node]
+}
+
+// roster tells the port which keys belong to members.
+type roster struct{ node *Node }
+
+// Knows implements transport.Roster.
+func (r roster) Knows(peer string) bool {
+	n, node := r.node, id.Node(peer)
+	return n.isMember(node) || n.strangers.accepted(node) || slices.Contains(n.config.Members, node) && !n.hasJoined()
+}
+
+// AbsentAt implements transport.Roster. The version is the applied index.
+func (r roster) AbsentAt(peer string) (index uint64) {
+	r.node.View(func(s *fsm.State) {
+		if _, known := s.Members().Member(id.Node(peer)); !known {
+			index = uint64(s.Applied())
+		}
+	})
+	return index
+}
+
+// member returns a node from this node's state, even if it was removed.
+func (n *Node) member(node id.Node) (m member.Member, known bool) {
+	n.View(func(s *fsm.State) { m, known = s.Members().Member(node) })
+	return m, known
+}
+
+// hasJoined reports whether this node has received the entry with itself.
+func (n *Node) hasJoined() bool {
+	_, known := n.member(n.config.Self)
+	return known || n.isServer(n.config.Self)
+}
+
 // isMember reports whether this node's state or raft's newest configuration here has a node
 // as a member. raft's configuration may have members that the state does not have yet.
 func (n *Node) isMember(node id.Node) bool {
@@ -85,16 +129,7 @@ func (n *Node) isServer(node id.Node) bool {
 // received the entry with itself, because it cannot know the members before.
 func (n *Node) isStranger(peer string) bool {
 	node := id.Node(peer)
-	joined := n.isServer(n.config.Self)
-	if !joined {
-		n.View(func(s *fsm.State) { _, joined = s.Members().Member(n.config.Self) })
-	}
-	if !joined || n.isMember(node) {
-		return false
-	}
-	n.strangers.mu.Lock()
-	defer n.strangers.mu.Unlock()
-	if n.strangers.members[node] {
+	if !n.hasJoined() || n.isMember(node) || n.strangers.accepted(node) {
 		return false
 	}
 	select {

@@ -13,6 +13,7 @@ import (
 	"io"
 	"math/big"
 	"net/url"
+	"strconv"
 	"time"
 )
 
@@ -44,6 +45,11 @@ type Authority struct {
 // NewAuthority creates the authority of a new cluster from 32 bytes of rand. clusterID has 1
 // to 64 characters of a-z, A-Z, 0-9, '-' and '_'.
 func NewAuthority(clusterID string, rand io.Reader) (*Authority, error) {
+	return NewAuthorityAt(clusterID, 0, rand)
+}
+
+// NewAuthorityAt is NewAuthority for an authority that replaces those of lower generations.
+func NewAuthorityAt(clusterID string, generation uint64, rand io.Reader) (*Authority, error) {
 	if err := checkClusterID(clusterID); err != nil {
 		return nil, err
 	}
@@ -53,6 +59,9 @@ func NewAuthority(clusterID string, rand io.Reader) (*Authority, error) {
 	}
 	template := newTemplate(clusterID, key.Public().(ed25519.PublicKey))
 	template.URIs = []*url.URL{{Scheme: uriScheme, Host: clusterID}}
+	if generation > 0 {
+		template.Subject.SerialNumber = strconv.FormatUint(generation, 10)
+	}
 	template.IsCA = true
 	template.MaxPathLenZero = true
 	template.KeyUsage = x509.KeyUsageCertSign

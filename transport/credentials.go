@@ -32,10 +32,12 @@ var ErrWrongPeer = errors.New("another node answered")
 
 // identity holds checked and parsed Credentials.
 type identity struct {
-	id        string
-	clusterID string
-	cert      tls.Certificate
-	pool      *x509.CertPool
+	id          string
+	clusterID   string
+	cert        tls.Certificate
+	pool        *x509.CertPool
+	ca          CAVersion
+	credentials Credentials
 }
 
 func newIdentity(c Credentials) (*identity, error) {
@@ -53,9 +55,12 @@ func newIdentity(c Credentials) (*identity, error) {
 	if err != nil {
 		return nil, fmt.Errorf("credentials: the node's certificate: %w", err)
 	}
-	i := &identity{id: c.Key.ID(), clusterID: clusterID, pool: x509.NewCertPool()}
+	i := &identity{id: c.Key.ID(), clusterID: clusterID, pool: x509.NewCertPool(), credentials: c}
+	if i.ca, err = caVersion(ca); err != nil {
+		return nil, fmt.Errorf("credentials: authority: %w", err)
+	}
 	i.pool.AddCert(ca)
-	if _, err := leaf.Verify(x509.VerifyOptions{Roots: i.pool, DNSName: serverName, CurrentTime: certTime()}); err != nil {
+	if err := i.verify(leaf); err != nil {
 		return nil, fmt.Errorf("credentials: the node's certificate was not signed by this authority: %w", err)
 	}
 	id, err := memberID(leaf, clusterID)
@@ -69,9 +74,14 @@ func newIdentity(c Credentials) (*identity, error) {
 	return i, nil
 }
 
-// memberID returns the ID of the node that a certificate belongs to. The caller has verified
-// the chain. memberID checks the cluster, and that the ID is the fingerprint of the
-// certificate's own key.
+// verify returns an error unless the authority has signed a node's certificate.
+func (i *identity) verify(cert *x509.Certificate) error {
+	_, err := cert.Verify(x509.VerifyOptions{Roots: i.pool, DNSName: serverName, CurrentTime: certTime()})
+	return err
+}
+
+// memberID returns the ID of the node that a certificate belongs to. It checks the cluster, and
+// that the ID is the fingerprint of the certificate's own key. It does not check the signature.
 func memberID(cert *x509.Certificate, clusterID string) (string, error) {
 	pub, ok := cert.PublicKey.(ed25519.PublicKey)
 	if !ok {
@@ -106,12 +116,11 @@ func (i *identity) baseTLS(protos ...string) *tls.Config {
 	}
 }
 
-// memberServer accepts only members. Denied is called after the handshake, so that a removed
-// node can be told the reason.
+// memberServer accepts nodes that prove their key and name this cluster. Port.greet must decide
+// whether they are members. It does so after the handshake, so that it can tell them why not.
 func (i *identity) memberServer(protos []string) *tls.Config {
 	c := i.baseTLS(protos...)
-	c.ClientAuth = tls.RequireAndVerifyClientCert
-	c.ClientCAs = i.pool
+	c.ClientAuth = tls.RequireAnyClientCert
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		if s.NegotiatedProtocol == "" {
 			return errors.New("the other side requested no known protocol")
@@ -124,20 +133,22 @@ func (i *identity) memberServer(protos []string) *tls.Config {
 
 // memberClient accepts only a member that is not denied. If wantID is not empty, only that
 // node is accepted. It offers all versions of proto.
-func (i *identity) memberClient(proto, addr, wantID string, denied func(string) bool) *tls.Config {
+func (i *identity) memberClient(proto, addr, wantID string, denied func(string) bool, roster Roster) *tls.Config {
 	offered := versions(proto)
 	c := i.baseTLS(offered...)
-	c.RootCAs = i.pool
+	c.InsecureSkipVerify = true // VerifyConnection checks the key or the signature
 	c.ServerName = serverName
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		id, err := memberID(s.PeerCertificates[0], i.clusterID)
 		switch {
 		case err != nil:
-			return fmt.Errorf("%s answered with %w", addr, err)
+			return fmt.Errorf("%s belongs to another cluster. Correct the address: it answered with %w", addr, err)
 		case wantID != "" && id != wantID:
 			return fmt.Errorf("%s answered as %s, not %s: %w. Correct the address if the node has moved", addr, id, wantID, ErrWrongPeer)
 		case denied(id):
 			return fmt.Errorf("%s is node %s, which was removed from this cluster. Stop that node or correct the address", addr, id)
+		case !roster.Knows(id) && i.verify(s.PeerCertificates[0]) != nil:
+			return fmt.Errorf("%s belongs to another cluster, or is an unknown node with another CA. Use the address of a member that this node knows, or join anew with an empty folder", addr)
 		case !slices.Contains(offered, s.NegotiatedProtocol):
 			return fmt.Errorf("%s does not support the protocol %s", addr, proto)
 		}

@@ -3,7 +3,7 @@ package transport
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -21,6 +21,15 @@ var ErrRemoved = errors.New("this node was removed from the cluster")
 // member. A member that lags behind learns of new ones soon, so try again.
 var ErrStranger = errors.New("this node is not known there as a member yet")
 
+// StrangerError is ErrStranger with the answer of the other side's Roster.AbsentAt. A node that
+// was in an earlier version of the roster can tell from it that the other side does not lag.
+type StrangerError struct{ AbsentAt uint64 }
+
+func (StrangerError) Error() string { return ErrStranger.Error() }
+
+// Unwrap returns ErrStranger.
+func (StrangerError) Unwrap() error { return ErrStranger }
+
 // Dial opens a connection for a protocol to addr. When it returns, both sides are
 // authenticated and the other side has accepted the connection. If wantID is not empty and
 // another node answers, the error is ErrWrongPeer and names that node. If wantID is empty, any
@@ -30,13 +39,13 @@ var ErrStranger = errors.New("this node is not known there as a member yet")
 func (p *Port) Dial(ctx context.Context, proto, addr, wantID string) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.config.HandshakeTimeout)
 	defer cancel()
-	config := p.identity.memberClient(proto, addr, wantID, p.config.Denied)
+	config := p.identity.Load().memberClient(proto, addr, wantID, p.config.Denied, p.roster)
 	raw, secure, err := dialTLS(ctx, p.config.Network, addr, config)
 	if err != nil {
 		return nil, err
 	}
 	state := secure.ConnectionState()
-	id, err := memberID(state.PeerCertificates[0], p.identity.clusterID)
+	id, err := memberID(state.PeerCertificates[0], p.identity.Load().clusterID)
 	if err != nil {
 		raw.Close()
 		return nil, err
@@ -69,7 +78,9 @@ func readGreeting(secure *tls.Conn, proto, addr string) error {
 	case greetRemoved:
 		return fmt.Errorf("%s refused the connection: %w", addr, ErrRemoved)
 	case greetStranger:
-		return fmt.Errorf("%s refused the connection: %w", addr, ErrStranger)
+		var stranger StrangerError
+		_ = binary.Read(secure, binary.BigEndian, &stranger.AbsentAt) // it stays zero if the connection ends first
+		return fmt.Errorf("%s refused the connection: %w", addr, stranger)
 	case greetFull:
 		return fmt.Errorf("%s refused the connection: it is stopping, or has too many connections from this node", addr)
 	}
@@ -112,16 +123,13 @@ func withContext(ctx context.Context, conn net.Conn, f func() error) error {
 // explainHandshake adds the probable cause of a failed handshake, for the operator.
 func explainHandshake(addr string, err error) error {
 	var (
-		unknown x509.UnknownAuthorityError
-		notTLS  tls.RecordHeaderError
-		alert   tls.AlertError
-		remote  *net.OpError
+		notTLS tls.RecordHeaderError
+		alert  tls.AlertError
+		remote *net.OpError
 	)
 	switch {
 	case strings.HasPrefix(err.Error(), addr): // memberClient has already explained it
 		return err
-	case errors.As(err, &unknown):
-		return fmt.Errorf("%s belongs to another cluster. Correct the address: %w", addr, err)
 	case errors.As(err, &notTLS):
 		return fmt.Errorf("%s does not use TLS. Use the address of the node port, not of the SSH port: %w", addr, err)
 	case errors.As(err, &alert), errors.As(err, &remote) && remote.Op == "remote error":

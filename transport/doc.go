@@ -10,6 +10,10 @@
 // effect at once: after Config.Denied returns true for it and Port.Drop has returned, the node
 // has no connections and gets no new ones.
 //
+// The authority can be replaced while the port runs (Port.SetCredentials). Nodes do that at
+// different times, so a member whose key is known (Roster) is accepted with a certificate of any
+// authority. Other keys need one of the port's present authority.
+//
 // A node that is not a member yet has no certificate. It joins (Join) with a JoinToken that is
 // valid once. Both sides prove that they know the token. The proof includes a value that is
 // unique to the TLS connection, so the secret is never sent and a man in the middle cannot use

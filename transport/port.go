@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -58,7 +59,8 @@ func (c Config) Validate() error {
 // later calls panic. All other methods are safe for concurrent use at any time.
 type Port struct {
 	config     Config
-	identity   *identity
+	identity   atomic.Pointer[identity]
+	roster     Roster
 	listener   net.Listener
 	routes     map[string]func(ctx context.Context, conn *Conn)
 	layers     []*Layer
@@ -100,19 +102,21 @@ func NewPort(config Config) (*Port, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the node port: %w", err)
 	}
-	return &Port{
+	p := &Port{
 		config:     config,
-		identity:   who,
+		roster:     emptyRoster{},
 		listener:   listener,
 		routes:     make(map[string]func(context.Context, *Conn)),
 		handshakes: &handshakeSlots{limit: config.MaxHandshakes},
 		conns:      newConnTable(),
 		logLimit:   rate.Sometimes{First: 10, Interval: 10 * time.Second},
-	}, nil
+	}
+	p.identity.Store(who)
+	return p, nil
 }
 
 // ID returns the ID of this node.
-func (p *Port) ID() string { return p.identity.id }
+func (p *Port) ID() string { return p.identity.Load().id }
 
 // Addr returns the address on which the port listens.
 func (p *Port) Addr() net.Addr { return p.listener.Addr() }
@@ -236,14 +240,12 @@ func (p *Port) serverTLS() *tls.Config {
 		protos = append(protos, proto)
 	}
 	sortVersions(protos)
-	member := p.identity.memberServer(protos)
-	join := p.identity.joinServer()
-	outer := p.identity.baseTLS()
+	outer := p.identity.Load().baseTLS()
 	outer.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if p.joins != nil && len(hello.SupportedProtos) == 1 && hello.SupportedProtos[0] == joinProto {
-			return join, nil
+			return p.identity.Load().joinServer(), nil
 		}
-		return member, nil
+		return p.identity.Load().memberServer(protos), nil
 	}
 	return outer
 }

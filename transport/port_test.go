@@ -96,7 +96,7 @@ func TestAnotherClusterIsRefusedByBothSides(t *testing.T) {
 			t.Errorf("got %v, want that it belongs to another cluster", err)
 		}
 		// The server must also refuse a client that does not check certificates.
-		config := x.identity.memberClient(testProto, "a:1", "", x.config.Denied)
+		config := x.identity.Load().memberClient(testProto, "a:1", "", x.config.Denied, x.roster)
 		config.InsecureSkipVerify = true
 		config.VerifyConnection = nil
 		_, secure, err := dialTLS(t.Context(), w.net.Host("x"), "a:1", config)
@@ -122,7 +122,7 @@ func TestUnknownProtocolIsRefused(t *testing.T) {
 		if _, err := a.Dial(t.Context(), joinProto, "b:1", ""); err == nil {
 			t.Error("joining worked on a port without HandleJoin")
 		}
-		config := a.identity.memberClient("", "b:1", "", a.config.Denied)
+		config := a.identity.Load().memberClient("", "b:1", "", a.config.Denied, a.roster)
 		config.NextProtos = nil
 		_, secure, err := dialTLS(t.Context(), w.net.Host("a"), "b:1", config)
 		if err == nil {
@@ -372,7 +372,7 @@ func TestServerAcceptsOnlyTLS13(t *testing.T) {
 		a, b := w.port("a", 1), w.port("b", 2)
 		b.Handle(testProto, echo)
 		defer run(t, a, b)()
-		config := a.identity.memberClient(testProto, "b:1", "", a.config.Denied)
+		config := a.identity.Load().memberClient(testProto, "b:1", "", a.config.Denied, a.roster)
 		config.MinVersion, config.MaxVersion = tls.VersionTLS12, tls.VersionTLS12
 		if _, _, err := dialTLS(t.Context(), w.net.Host("a"), "b:1", config); err == nil {
 			t.Error("TLS 1.2 was taken")

@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"crypto/tls"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -16,7 +17,7 @@ const (
 	greetWelcome  = 1
 	greetRemoved  = 2 // for ever, so a node of release 3bdabb2 or later stops
 	greetFull     = 3
-	greetStranger = 4 // for now
+	greetStranger = 4 // for now; the 8 bytes of Roster.AbsentAt follow
 )
 
 // receive authenticates a new connection and passes it to the handler of its protocol. It
@@ -55,7 +56,7 @@ func (p *Port) receive(ctx context.Context, raw net.Conn, config *tls.Config) {
 // the meantime.
 func (p *Port) greet(raw net.Conn, secure *tls.Conn) (*Conn, error) {
 	state := secure.ConnectionState()
-	id, err := memberID(state.PeerCertificates[0], p.identity.clusterID)
+	id, err := memberID(state.PeerCertificates[0], p.identity.Load().clusterID)
 	if err != nil {
 		return nil, err
 	}
@@ -68,10 +69,16 @@ func (p *Port) greet(raw net.Conn, secure *tls.Conn) (*Conn, error) {
 	switch {
 	case p.config.Denied(id):
 		greeting, err = greetRemoved, fmt.Errorf("node %s was removed from this cluster", id)
-	case err == nil && p.config.Stranger(id):
-		greeting, err = greetStranger, fmt.Errorf("node %s has a certificate of this cluster, but is not known as a member", id)
+	case err == nil && p.config.Stranger(id): // before the CA is checked, because it may be a new member with a newer CA
+		greeting, err = greetStranger, fmt.Errorf("node %s is not known as a member", id)
+	case !p.roster.Knows(id) && p.identity.Load().verify(state.PeerCertificates[0]) != nil:
+		greeting, err = greetStranger, fmt.Errorf("node %s is not known as a member, and has a certificate of another CA", id)
 	}
-	_, sendErr := secure.Write([]byte{greeting})
+	answer := []byte{greeting}
+	if greeting == greetStranger {
+		answer = binary.BigEndian.AppendUint64(answer, p.roster.AbsentAt(id))
+	}
+	_, sendErr := secure.Write(answer)
 	if err == nil {
 		err = sendErr
 	}

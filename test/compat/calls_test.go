@@ -376,6 +376,8 @@ func (c *caller) cluster() {
 	c.local("hostkey show", "--json")
 	c.local("hostkey rotate", "--json")
 	c.admin("hostkey rotate", "--finish")
+	c.local("ca rotate", "--json")
+	c.local("ca show", "--json")
 	c.local("audit", "--last 1 --json")
 	c.admin("audit", "--by uid:0 --since 1h")
 }

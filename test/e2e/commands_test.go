@@ -325,6 +325,8 @@ func programSteps() []step {
 		{"admin upgrade", `nothing to do`},
 		{"admin hostkey show", `SHA256:`},
 		{"admin hostkey rotate", `SHA256:`},
+		{"admin ca rotate", `The new CA is SHA256:`},
+		{"admin ca show", `n\d +SHA256:\S+ +yes`},
 		{"admin node lead n1", ``},
 		{"admin node demote n3", ``},
 		{"admin node promote n3", ``},

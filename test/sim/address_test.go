@@ -134,6 +134,7 @@ func TestSecondProcessWithTheKeyOfANodeEnds(t *testing.T) {
 		})
 		twin := c.add("copy")
 		twin.key, twin.ID, twin.Hints = original.key, original.ID, []string{c.Nodes[0].addr()}
+		twin.certify()
 		twin.Start()
 		c.Await("the copy has ended", func() bool { return !twin.Running() })
 		var why cluster.TwinError

@@ -69,6 +69,8 @@ type Node struct {
 	done    chan struct{}
 
 	authority *transport.Authority // nil while the node cannot admit others
+	ca, cert  []byte
+	members   []id.Node // when it joined
 	HostKeys  cluster.HostKeys
 }
 
@@ -178,18 +180,38 @@ func (c *Cluster) enrol(node *Node, role member.Role) {
 	c.must(c.Nodes[0].Do(cmd))
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	_, err = cluster.Join(ctx, c.Net.Host(node.Name), c.Nodes[0].addr(), token, node.key, node.applicant())
-	c.must(err)
-	if role != member.Voter {
-		node.authority = nil
-	}
+	c.must(node.join(ctx, c.Nodes[0], token))
 }
 
-// keepSecrets implements cluster.Config.KeepSecrets.
-func (n *Node) keepSecrets(authority *transport.Authority, host cluster.HostKeys) error {
-	if n.HostKeys = host; authority != nil {
-		n.authority = authority
+// join makes the node a member, and keeps what it is given.
+func (n *Node) join(ctx context.Context, through *Node, token transport.JoinToken) error {
+	j, err := cluster.Join(ctx, n.c.Net.Host(n.Name), through.addr(), token, n.key, n.applicant())
+	if err != nil {
+		return err
 	}
+	n.ca, n.cert, n.members, n.authority = j.CA, j.Cert, j.Members, nil
+	if len(j.Authority) > 0 {
+		n.authority, err = transport.ParseAuthority(j.Authority)
+	}
+	return err
+}
+
+// certify gives the node the first CA of the cluster, and a certificate of it.
+func (n *Node) certify() {
+	cert, err := n.c.authority.Sign(n.key.Public(), n.Name)
+	n.c.must(err)
+	n.ca, n.cert, n.authority = n.c.authority.Cert(), cert, n.c.authority
+}
+
+// keepHostKeys implements cluster.Config.KeepHostKeys.
+func (n *Node) keepHostKeys(host cluster.HostKeys) error {
+	n.HostKeys = host
+	return nil
+}
+
+// keepCA implements cluster.Config.KeepCA.
+func (n *Node) keepCA(c transport.Credentials, authority *transport.Authority) error {
+	n.ca, n.cert, n.authority = c.CA, c.Cert, authority
 	return nil
 }
 
@@ -222,9 +244,10 @@ func (c *Cluster) add(name string) *Node {
 	c.must(err)
 	c.made++
 	n := &Node{
-		Name: name, Port: 7201, c: c, key: key, authority: c.authority, ID: id.Node(key.ID()), Clock: &Clock{start: time.Now().Add(-time.Minute), skew: c.idle},
+		Name: name, Port: 7201, c: c, key: key, ID: id.Node(key.ID()), Clock: &Clock{start: time.Now().Add(-time.Minute), skew: c.idle},
 		log: raft.NewInmemStore(), snaps: new(memorySnapshots), Level: cmp.Or(c.Level, fsm.Newest),
 	}
+	n.certify()
 	c.Nodes = append(c.Nodes, n)
 	return n
 }
@@ -241,8 +264,6 @@ func (n *Node) Start() { n.c.must(n.TryStart()) }
 
 // TryStart is Start, but returns the error if the store cannot be opened.
 func (n *Node) TryStart() error {
-	cert, err := n.c.authority.Sign(n.key.Public(), n.Name)
-	n.c.must(err)
 	n.plug = &plug{Host: n.c.Net.Host(n.Name)}
 	n.Err = nil
 	logger := hclog.NewNullLogger()
@@ -266,10 +287,10 @@ func (n *Node) TryStart() error {
 		Port: func(removed, stranger func(string) bool) (*transport.Port, error) {
 			return transport.NewPort(transport.Config{
 				Network: n.plug, Addr: n.addr(), Denied: removed, Stranger: stranger, Logger: logger,
-				Credentials: transport.Credentials{Key: n.key, Cert: cert, CA: n.c.authority.Cert(), ClusterID: n.c.authority.ClusterID()},
+				Credentials: transport.Credentials{Key: n.key, Cert: n.cert, CA: n.ca, ClusterID: n.c.authority.ClusterID()},
 			})
 		},
-		Self: n.ID, Authority: n.authority, HostKeys: n.HostKeys, KeepSecrets: n.keepSecrets,
+		Self: n.ID, Authority: n.authority, HostKeys: n.HostKeys, Members: n.members, KeepHostKeys: n.keepHostKeys, KeepCA: n.keepCA,
 		Store: disk,
 		Clock: n.Clock, Random: random, Logger: logger,
 		Tune: n.c.tune,

@@ -57,6 +57,7 @@ func (c *Cluster) begin(n *Node, s *fsm.State) {
 	n.key, err = transport.NewNodeKey(crand.Reader)
 	c.must(err)
 	n.ID = id.Node(n.key.ID())
+	n.certify()
 	c.must(s.BeginEpoch(c.authority.ClusterID(), member.Member{
 		ID: n.ID, Name: n.Name, Peer: n.addr(), SSH: n.Name + ":22", Wall: id.Wall(n.Clock.Now().UnixMicro()),
 	}))

@@ -27,8 +27,7 @@ func (c *Cluster) Admit(ctx context.Context, through *Node, role member.Role) (*
 	if err := through.Do(cmd); err != nil {
 		return node, err
 	}
-	_, err = cluster.Join(ctx, c.Net.Host(node.Name), through.addr(), token, node.key, node.applicant())
-	if err != nil {
+	if err := node.join(ctx, through, token); err != nil {
 		return node, err
 	}
 	node.Start()

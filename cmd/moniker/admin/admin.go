@@ -54,6 +54,9 @@ type Cluster interface {
 	// SetHostKeys changes them on all nodes, and returns the names of those that it cannot
 	// reach before ctx ends.
 	SetHostKeys(ctx context.Context, keys cluster.HostKeys) (missing []string, err error)
+	// RotateCA gives the cluster a new CA. It returns its fingerprint, and the names of the
+	// nodes that it cannot reach before ctx ends.
+	RotateCA(ctx context.Context) (fingerprint string, missing []string, err error)
 }
 
 // Feed has the events that the node has applied, in order. It keeps a bounded number.
@@ -158,7 +161,7 @@ func (c *call) tree() *cobra.Command {
 	root := cli.Group("admin", "inspect and change the cluster",
 		c.statusCommand(), c.nickCommand(), c.keyCommand(), c.botCommand(), c.sessionCommand(), c.roomCommand(), c.messageCommand(),
 		c.banCommand(), c.muteCommand(), c.allowCommand(), c.motdCommand(),
-		c.nodeCommand(), c.tokenCommand(), c.operatorCommand(), c.settingCommand(), c.hostKeyCommand(),
+		c.nodeCommand(), c.tokenCommand(), c.operatorCommand(), c.settingCommand(), c.hostKeyCommand(), c.caCommand(),
 		c.upgradeCommand(), c.watchCommand(), c.auditCommand(), c.backupCommand())
 	root.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: "moniker admin"}
 	root.SilenceErrors, root.SilenceUsage = true, true

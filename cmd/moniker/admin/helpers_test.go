@@ -43,6 +43,7 @@ type fake struct {
 	raised     []uint64  // arguments of RaiseLevel
 	raiseErr   error
 	hostKeys   cluster.HostKeys
+	rotateErr  error
 	events     ring
 	looks      atomic.Int64 // calls of View
 	age        atomic.Int64 // a time.Duration
@@ -75,6 +76,10 @@ func (f *fake) HostKeys() cluster.HostKeys { return f.hostKeys }
 func (f *fake) SetHostKeys(_ context.Context, keys cluster.HostKeys) ([]string, error) {
 	f.hostKeys = keys
 	return []string{"n3"}, nil
+}
+
+func (f *fake) RotateCA(context.Context) (string, []string, error) {
+	return "SHA256:new", []string{"n3"}, f.rotateErr
 }
 
 func (f *fake) Status(context.Context) cluster.Status { return f.status }

@@ -65,13 +65,8 @@ func (c *call) hostKeyRotate() *cobra.Command {
 	finish := false
 	cmd := cli.Command("rotate", "make a new host key, which clients learn; with --finish: use it from now on", func(cmd *cobra.Command, _ []string) error {
 		ctx := cmd.Context()
-		if err := c.changeBlind(ctx); err != nil {
+		if err := c.changeSecrets(ctx); err != nil {
 			return err
-		}
-		level := uint64(0)
-		c.node.View(func(s *fsm.State) { level = s.Level() })
-		if level < 2 { // nodes of release 3bdabb2 would keep the old key
-			return refusal(fsm.Answer{Code: fsm.NeedsLevel, Refusal: &fsm.Refusal{Limit: 2}}, "this command")
 		}
 		keys := c.cluster.HostKeys()
 		switch {
@@ -91,6 +86,19 @@ func (c *call) hostKeyRotate() *cobra.Command {
 	})
 	cmd.Flags().BoolVar(&finish, "finish", false, "show the new key to clients, and forget the old one")
 	return cmd
+}
+
+// changeSecrets begins a change of the host key or the CA. It needs feature level 2, because
+// nodes of release 3bdabb2 would keep the old one.
+func (c *call) changeSecrets(ctx context.Context) error {
+	level := uint64(0)
+	if err := c.change(ctx, func(s *fsm.State) { level = s.Level() }); err != nil {
+		return err
+	}
+	if level < 2 {
+		return refusal(fsm.Answer{Code: fsm.NeedsLevel, Refusal: &fsm.Refusal{Limit: 2}}, "this command")
+	}
+	return nil
 }
 
 func (c *call) setHostKeys(ctx context.Context, keys cluster.HostKeys, finish bool) error {

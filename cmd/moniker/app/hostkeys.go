@@ -7,7 +7,6 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/folder"
-	"moniker/transport"
 )
 
 // hostKeys has the SSH host keys of the node. They may change while it runs.
@@ -33,9 +32,9 @@ func (h *hostKeys) set(k cluster.HostKeys) error {
 	return nil
 }
 
-// keepSecrets stores what another member has sent.
-func (p parts) keepSecrets(authority *transport.Authority, host cluster.HostKeys) error {
-	if err := p.folder.SetKeys(folder.Keys{Authority: authority, HostPEM: host.Now, NextPEM: host.Next, Version: host.Version}); err != nil {
+// keepHostKeys stores new host keys and uses them.
+func (p parts) keepHostKeys(host cluster.HostKeys) error {
+	if err := p.folder.SetKeys(folder.Keys{HostPEM: host.Now, NextPEM: host.Next, Version: host.Version}); err != nil {
 		return err
 	}
 	return p.hostKeys.set(host)

@@ -112,7 +112,7 @@ func join(ctx context.Context, c Config, r folder.Record, keys folder.Keys, netw
 	if err != nil {
 		return r, keys, joinError(c.Join, err)
 	}
-	keys.CA, keys.Cert, keys.HostPEM = j.CA, j.Cert, j.Secrets
+	keys.CA, keys.Cert, keys.HostPEM, keys.Members = j.CA, j.Cert, j.Secrets, j.Members
 	if keys.Host, err = ssh.ParsePrivateKey(j.Secrets); err != nil {
 		return r, keys, cli.Failf("", "%s sent an invalid SSH host key.", c.Join)
 	}

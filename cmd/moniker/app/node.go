@@ -38,7 +38,7 @@ func newNode(p *parts) (*cluster.Node, error) {
 				Denied: removed, Stranger: stranger, Logger: p.log.Named("port"),
 			})
 		},
-		Authority: p.keys.Authority, HostKeys: host, KeepSecrets: p.keepSecrets,
+		Authority: p.keys.Authority, HostKeys: host, Members: p.keys.Members, KeepHostKeys: p.keepHostKeys, KeepCA: p.folder.SetCA,
 		Store: disk, Release: buildVersion(), Clock: p.clock, Random: random, Logger: p.log,
 		Committed: p.metrics.Durations("moniker_commit_seconds", "how long it took until a command of this node was committed and applied here"),
 	})

@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"bytes"
 	"crypto/ed25519"
 	"crypto/rand"
 	"encoding/json"
@@ -9,6 +10,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"moniker/fsm/id"
 	"moniker/transport"
 )
 
@@ -18,6 +20,8 @@ const (
 	nodeCertFile = "node.crt"
 	caCertFile   = "ca.crt"
 	caKeyFile    = "ca.key"
+	// membersFile has the ids of the nodes that were members when this node joined.
+	membersFile = "joined_members.json"
 	// HostKeyFile is the cluster's one SSH host key.
 	HostKeyFile = "ssh_host_key"
 	// nextHostKeyFile has the key that takes its place, and the version of both.
@@ -42,6 +46,7 @@ type Keys struct {
 	HostPEM   []byte               // the same, encoded for nodes that join
 	NextPEM   []byte               // the SSH host key that clients learn; empty: none
 	Version   uint64               // of the host keys; zero if they have never changed
+	Members   []id.Node            // the members when this node joined
 }
 
 // Credentials returns the keys that transport needs.
@@ -60,6 +65,7 @@ func (f *Folder) Keys() (Keys, error) {
 		{nodeCertFile, func(b []byte) (err error) { k.Cert, err = certificate(b); return err }},
 		{caCertFile, func(b []byte) (err error) { k.CA, err = certificate(b); return err }},
 		{caKeyFile, func(b []byte) (err error) { k.Authority, err = transport.ParseAuthority(b); return err }},
+		{membersFile, func(b []byte) error { return Strict(b, &k.Members) }},
 		{HostKeyFile, func(b []byte) (err error) { k.HostPEM = b; k.Host, err = ssh.ParsePrivateKey(b); return err }},
 		{nextHostKeyFile, func(b []byte) error {
 			var next nextHostKey
@@ -80,7 +86,33 @@ func (f *Folder) Keys() (Keys, error) {
 			return Keys{}, Damaged(f.Path(s.name), err.Error())
 		}
 	}
+	if k.Authority != nil && !bytes.Equal(k.Authority.Cert(), k.CA) {
+		k.Authority = nil // SetCA was interrupted before it deleted the key of the old CA
+	}
 	return k, nil
+}
+
+// SetCA replaces the certificates of the CA and of the node, and the key of the CA, which it
+// deletes if authority is nil. If it is interrupted, the next process finds all of the old ones
+// or all of the new ones.
+func (f *Folder) SetCA(c transport.Credentials, authority *transport.Authority) error {
+	if err := f.moveNewFiles(); err != nil { // of an earlier call that failed
+		return f.unusable(err)
+	}
+	files, err := f.Replacement()
+	if err != nil {
+		return err
+	}
+	if err := files.SetKeys(Keys{CA: c.CA, Cert: c.Cert, Authority: authority}); err != nil {
+		return err
+	}
+	if err := f.Replace(files); err != nil {
+		return err
+	}
+	if authority == nil {
+		f.Remove(caKeyFile)
+	}
+	return nil
 }
 
 // SetKeys writes the keys that are not zero. It writes the node's certificate last, so that a
@@ -115,7 +147,14 @@ func (f *Folder) SetKeys(k Keys) error {
 		}
 		files[nextHostKeyFile] = text
 	}
-	for _, name := range []string{nodeKeyFile, caKeyFile, caCertFile, HostKeyFile, nextHostKeyFile, nodeCertFile} {
+	if len(k.Members) > 0 {
+		text, err := json.Marshal(k.Members)
+		if err != nil {
+			return err
+		}
+		files[membersFile] = text
+	}
+	for _, name := range []string{nodeKeyFile, membersFile, caKeyFile, caCertFile, HostKeyFile, nextHostKeyFile, nodeCertFile} {
 		if len(files[name]) == 0 {
 			continue
 		}

@@ -14,7 +14,7 @@ import (
 // A restored backup replaces the keys, the record, the log and the snapshots of a folder, all
 // of them or none. The new files are written into a subfolder. Renaming that subfolder is the
 // moment at which they count. They are then moved to their places, and if that is interrupted,
-// the next process that opens the folder goes on.
+// the next process that opens the folder goes on. A new CA replaces the certificates in the same way.
 const (
 	preparedDir = unfinished + "cluster" // does not count yet
 	completeDir = "new-cluster"          // counts

@@ -1,0 +1,78 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"moniker/cluster"
+	"moniker/cmd/moniker/cli"
+	"moniker/sshfront/render"
+)
+
+// nodeCAJSON is the CA that a node uses.
+type nodeCAJSON struct {
+	Node        string `json:"node"`
+	Fingerprint text   `json:"fingerprint"` // null if the node does not say
+	HasKey      bool   `json:"has_key"`
+}
+
+// rotatedJSON is the result of a rotation.
+type rotatedJSON struct {
+	Fingerprint string   `json:"fingerprint"`
+	NotReached  []string `json:"not_reached"`
+}
+
+func (c *call) caCommand() *cobra.Command {
+	return cli.Group("ca", "the CA, which signs the certificates of the nodes",
+		queryCommand("show", "show which CA each node uses, and which nodes have its key", c.caShow),
+		cli.Command("rotate", "make a new CA, and new certificates for all nodes", c.caRotate))
+}
+
+func (c *call) caShow(cmd *cobra.Command, _ []string) error {
+	nodes := []nodeCAJSON{}
+	for _, n := range c.cluster.Status(cmd.Context()).Nodes {
+		nodes = append(nodes, nodeCAJSON{n.Name, text(n.CA.Fingerprint), n.Admits})
+	}
+	return c.show(nodes, func() render.Table {
+		t := render.Table{Columns: []render.Column{{Title: "NODE"}, {Title: "CA"}, {Title: "HAS KEY"}}}
+		for _, n := range nodes {
+			key := "no"
+			if n.HasKey {
+				key = "yes"
+			} else if n.Fingerprint == "" {
+				key = "-"
+			}
+			t.Rows = append(t.Rows, []string{n.Node, n.Fingerprint.orDash(), key})
+		}
+		return t
+	})
+}
+
+func (c *call) caRotate(cmd *cobra.Command, _ []string) error {
+	ctx := cmd.Context()
+	if err := c.changeSecrets(ctx); err != nil {
+		return err
+	}
+	within, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	fingerprint, missing, err := c.cluster.RotateCA(within)
+	switch {
+	case errors.Is(err, cluster.ErrNotVoter):
+		return cli.Failf("Run this on a voter. To see them: moniker admin node list", "%s is a non-voter, and only voters have the key of the CA.", c.config.Self)
+	case errors.Is(err, cluster.ErrNoLeader):
+		return c.noLeader(ctx, seeNodes)
+	case err != nil:
+		return err
+	case c.json:
+		return c.showJSON(rotatedJSON{fingerprint, append([]string{}, missing...)})
+	}
+	fmt.Fprintf(c.Stdout, "The new CA is %s\n", fingerprint)
+	if len(missing) > 0 {
+		fmt.Fprintf(c.Stderr, "Not reached: %s. They change to it when they are back. To see that: moniker admin ca show\n", strings.Join(missing, ", "))
+	}
+	return nil
+}

@@ -1,0 +1,34 @@
+package admin
+
+import (
+	"strings"
+	"testing"
+
+	"moniker/cluster"
+	"moniker/fsm"
+)
+
+func TestCARotateNeedsLevel2AndAVoter(t *testing.T) {
+	f := peopled(t)
+	if r := f.run(100, "ca rotate"); r.exit != 1 || !strings.Contains(r.err, "admin upgrade") {
+		t.Errorf("at level 1: exit %d, %s%s", r.exit, r.out, r.err)
+	}
+	f.again()
+	f.ok(0, fsm.RaiseLevel{Level: 2})
+	for _, step := range []struct {
+		args      string
+		fails     error
+		exit      int
+		out, errs string
+	}{
+		{"ca rotate", nil, 0, "The new CA is SHA256:new", "Not reached: n3."},
+		{"ca rotate -o json", nil, 0, `{"fingerprint":"SHA256:new","not_reached":["n3"]}`, ""},
+		{"ca rotate", cluster.ErrNotVoter, 1, "", "Run this on a voter."},
+		{"ca rotate", cluster.ErrNoLeader, 3, "", ""},
+	} {
+		f.rotateErr = step.fails
+		if r := f.run(100, step.args); r.exit != step.exit || !strings.Contains(r.out, step.out) || !strings.Contains(r.err, step.errs) {
+			t.Errorf("%s, %v: exit %d, %s%s", step.args, step.fails, r.exit, r.out, r.err)
+		}
+	}
+}
