@@ -75,8 +75,7 @@ func (n *Node) takeGrant(g grant) error {
 	}
 	if version != have {
 		n.log.Info("the cluster's CA has changed, and this node has a new certificate", "ca", version.Fingerprint)
-		n.strangers.forgetAll() // a certificate of the old CA may be why they were accepted
-		n.dropStrangers()
+		n.recheckStrangers() // a certificate of the old CA may be why they were accepted
 	}
 	return nil
 }

@@ -113,7 +113,7 @@ func (n *Node) reconcileOnce(ctx context.Context) bool {
 		func(node id.Node) bool { return n.caughtUp(ctx, node) },
 		func(node id.Node) bool { return n.canSpare(ctx, node, servers) })
 	if c.kind == noChange {
-		return false
+		return n.forgetOne(ctx, members)
 	}
 	if c.kind == demote && c.id == n.config.Self && n.handOverToAny(ctx) == nil {
 		return false // the next leader takes the step, and no election is needed

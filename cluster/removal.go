@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -82,13 +83,41 @@ func (n *Node) dropRemoved() {
 // other way to learn it, because it is not sent the entry with its removal.
 func (n *Node) dial(ctx context.Context, proto, addr, want string) (*transport.Conn, error) {
 	conn, err := n.port.Dial(ctx, proto, addr, want)
-	if errors.Is(err, transport.ErrRemoved) {
+	if errors.Is(err, transport.ErrRemoved) || n.wasForgotten(err) {
 		n.removal.mu.Lock()
 		n.removal.shutOut = true
 		n.removal.mu.Unlock()
 		n.removal.learn()
 	}
 	return conn, err
+}
+
+// wasForgotten reports whether a refusal shows that this node was removed and forgotten. The
+// other node has applied more than this node's log has, including the entry that added this
+// node, and still does not know it.
+func (n *Node) wasForgotten(refusal error) bool {
+	var stranger transport.StrangerError
+	r := n.startedRaft.Load()
+	return errors.As(refusal, &stranger) && r != nil && n.hasJoined() && stranger.AbsentAt > r.LastIndex()
+}
+
+// forgetOne deletes a node from the state that was removed long ago and has left raft's
+// configuration. It reports whether it did.
+func (n *Node) forgetOne(ctx context.Context, members []member.Member) bool {
+	i := slices.IndexFunc(members, func(m member.Member) (due bool) {
+		n.View(func(s *fsm.State) { due = s.Members().MayForget(m.ID, s.Time()) })
+		return due && !n.isServer(m.ID)
+	})
+	if i < 0 {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	if a, err := n.Propose(ctx, fsm.ForgetMember{Node: members[i].ID}); err != nil || a.Code != fsm.OK {
+		return false
+	}
+	n.log.Info("forgot a node that was removed long ago", "node", members[i].Name, "id", members[i].ID)
+	return true
 }
 
 // stopWhenRemoved stops a removed node when no majority needs it any more. That is when a

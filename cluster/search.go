@@ -57,6 +57,9 @@ func (n *Node) search(ctx context.Context) {
 		now := n.config.Clock.Boot()
 		if _, _, known := n.leader(); known {
 			began = now
+			if n.Health().Standing == Serving { // so its state has the members
+				n.recheckStrangers()
+			}
 			continue
 		}
 		answers, news := n.searchOnce(ctx)

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -56,11 +57,13 @@ func (s *strangers) forget(removed []string) {
 	}
 }
 
-// forgetAll removes all nodes. Those that are members are asked about again.
-func (s *strangers) forgetAll() {
+// forgetAll removes all nodes and returns them. Those that are members are asked about again.
+func (s *strangers) forgetAll() []id.Node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	all := slices.Sorted(maps.Keys(s.members))
 	clear(s.members)
+	return all
 }
 
 func (s *strangers) accepted(node id.Node) bool {
@@ -148,6 +151,16 @@ func (n *Node) dropStrangers() {
 	for _, peer := range n.port.Peers() {
 		if n.isStranger(peer) {
 			n.port.Drop(peer)
+		}
+	}
+}
+
+// recheckStrangers stops accepting nodes on the word of others. A node that lagged behind may
+// have accepted one that the cluster has forgotten since, and would never see its removal.
+func (n *Node) recheckStrangers() {
+	for _, node := range n.strangers.forgetAll() { // not all peers, because some may be joining
+		if n.isStranger(string(node)) {
+			n.port.Drop(string(node))
 		}
 	}
 }

@@ -68,6 +68,7 @@ func TestTablesFitInMemory(t *testing.T) {
 		table.Settings:        len(setting.Definitions()) * 500,
 		table.Notices:         2 * setting.MaxMotd,
 		table.Members:         nodes * 1500,
+		table.Removals:        nodes * 300,
 		table.Incarnations:    nodes * 1000,
 		table.Streams:         nodes * 2 * stream.Window * 48,
 		table.Tokens:          limit(setting.LimitTokens) * 1000,

@@ -60,7 +60,7 @@ func specimens() []Command {
 		SetBot{s, 71, true, []bot.Command{{Name: "remind", Usage: "TIME TEXT", Help: "say TEXT after TIME"}}}, MarkBot{"SHA256:b", true, "SHA256:a"},
 		CallBot{s, 71, "#r", "SHA256:b", "remind", "5m tea"},
 		RefuseName{n, "SHA256:a"}, PermitName{"alice", "SHA256:a"}, Clear{"#r", "SHA256:b", "SHA256:a"}, RoomClear{s, 71, "#r", "SHA256:b"},
-		SetRegistered{s, 71, "#r", true},
+		SetRegistered{s, 71, "#r", true}, ForgetMember{"SHA256:n"},
 	}
 }
 
@@ -137,6 +137,7 @@ func newestSpecimen(t testing.TB) *State {
 	st.ok(78, RefuseName{like("mallory", "maiiory"), alice})
 	st.ok(78, Attach{sess(78, 6), alice, like("alice", "aiice", "a1ice"), "", "192.0.2.7", 0})
 	st.ok(78, SetRegistered{sess(78, 5), at.Token, "#r", true})
+	st.ok(78, RemoveMember{nodeB})
 	return st.s
 }
 
@@ -269,9 +270,9 @@ func TestNumbersOnTheWireArePinned(t *testing.T) {
 			t.Errorf("%s go from %d to %d, want 1 to %d: numbers are only ever appended", what, first, last, n)
 		}
 	}
-	pin("kinds", int(KindLeaderStart), int(kinds-1), 65)
+	pin("kinds", int(KindLeaderStart), int(kinds-1), 66)
 	pin("codes", int(OK), int(Unregistered), 44)
-	pin("sections", int(table.Meta), int(table.RegisteredRooms), 30)
+	pin("sections", int(table.Meta), int(table.Removals), 31)
 	pin("event kinds", int(turn.LeaderStarted), int(turn.RoomForAll), 55)
 	pin("reasons", int(turn.WasFree), int(turn.Moved), 21)
 	pin("verdicts", int(stream.Next), int(stream.Ended), 4)

@@ -75,6 +75,7 @@ const (
 	KindClear
 	KindRoomClear
 	KindSetRegistered
+	KindForgetMember
 	kinds // the number of kinds plus one; keep it last
 )
 
@@ -222,6 +223,8 @@ func (k Kind) command() (blank Command, level uint64) {
 		return RoomClear{}, 2
 	case KindSetRegistered:
 		return SetRegistered{}, 2
+	case KindForgetMember:
+		return ForgetMember{}, 2
 	}
 	return nil, 0
 }

@@ -65,6 +65,7 @@
 //     whom an operator renames is refused the old name
 //   - from where users log in: Attach.Address and the table of package origin
 //   - all messages of a user deleted at once: RoomClear and Clear
+//   - removed nodes that are forgotten after 30 days: ForgetMember and the times of removals
 //   - the preference lang
 //   - rooms and clusters for registered users only: SetRegistered and the setting registered
 //   - bots and their slash commands: SetBot, MarkBot, CallBot and the table of package bot

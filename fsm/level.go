@@ -60,6 +60,7 @@ func (t *tx) raise(level uint64, by id.Identity) id.Event {
 	at := t.Emit(turn.Event{Kind: turn.LevelRaised, Identity: by, Text: strconv.FormatUint(level, 10)})
 	if before < 2 {
 		t.makeRoomForAll(by)
+		t.noteEarlierRemovals()
 	}
 	return at
 }

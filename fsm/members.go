@@ -241,7 +241,40 @@ func (c RemoveMember) run(t *tx) Answer {
 	}
 	t.lease.End(t.Turn, m.Incarnation, t.grace(), turn.NodeRemoved)
 	m.Role = member.Removed
+	if t.meta.level >= 2 {
+		t.members.NoteRemoval(t.Turn, m.ID)
+	}
 	return done(t.members.PutMember(t.Turn, m, turn.MemberRemoved))
+}
+
+// noteEarlierRemovals counts the removals of level 1, which have no time, from now.
+func (t *tx) noteEarlierRemovals() {
+	for _, m := range t.members.Members() {
+		if m.Role == member.Removed {
+			t.members.NoteRemoval(t.Turn, m.ID)
+		}
+	}
+}
+
+// ForgetMember deletes a node that was removed at least member.KeepRemoved ago, so that it does
+// not count for limit.members any more. The leader proposes it. Tick cannot do this, because the
+// row must stay as long as raft's configuration has the node.
+type ForgetMember struct{ Node id.Node }
+
+// Kind implements Command.
+func (ForgetMember) Kind() Kind { return KindForgetMember }
+
+func (c ForgetMember) fields(x *wire.Coder) Command {
+	wire.String(x, &c.Node, lease.MaxNode)
+	return c
+}
+
+func (c ForgetMember) run(t *tx) Answer {
+	if !t.members.MayForget(c.Node, t.Now) {
+		return refuse(NoSuchNode)
+	}
+	t.members.Forget(t.Turn, c.Node)
+	return Answer{Code: OK}
 }
 
 // AddOperator lets an identity use admin, by any of its keys, or changes the note if it

@@ -77,6 +77,37 @@ func TestRemoveMember(t *testing.T) {
 	st.ok(incB, RemoveMember{nodeB})
 }
 
+func TestRemovedNodeIsForgottenAfter30Days(t *testing.T) {
+	st := newestStory(t)
+	st.ok(newA, MakeToken{ID: "long", Role: member.Voter, TTL: 30 * id.Day})
+	add := AddMember{"long", "SHA256:nodeC", "n3", "a", "b"}
+	st.ok(newA, add)
+	st.ok(newA, RemoveMember{add.Node})
+	st.reload()
+	st.pass(30*id.Day - id.Second)
+	st.refused(newA, ForgetMember{add.Node}, NoSuchNode)
+	st.pass(id.Second)
+	st.refused(newA, ForgetMember{nodeB}, NoSuchNode)
+	st.ok(newA, ForgetMember{add.Node})
+	if got := st.s.Members().Len(); got != 2 {
+		t.Errorf("%d nodes are left", got)
+	}
+	st.refused(newA, add, NoSuchToken)
+	st.refused(0, Register{Node: add.Node, Incarnation: 9, Version: Newest}, Denied)
+}
+
+func TestRemovalOfLevel1CountsFromTheUpgrade(t *testing.T) {
+	st := newStory(t)
+	st.upgrade(nodeA, 71, incA)
+	st.ok(71, RemoveMember{nodeB})
+	st.pass(40 * id.Day)
+	st.refused(71, ForgetMember{nodeB}, NoSuchNode)
+	st.ok(0, RaiseLevel{Level: 2})
+	st.refused(71, ForgetMember{nodeB}, NoSuchNode)
+	st.pass(30 * id.Day)
+	st.ok(71, ForgetMember{nodeB})
+}
+
 func TestJoinTokens(t *testing.T) {
 	st := newStory(t)
 	const c, d = id.Node("SHA256:nodeC"), id.Node("SHA256:nodeD")

@@ -25,7 +25,7 @@ type Role byte
 const (
 	Voter    Role = iota + 1 // votes once it has caught up
 	NonVoter                 // serves users but does not vote
-	Removed                  // removed for good; the row stays so that the node cannot join again
+	Removed                  // removed for good; the row stays until the node is forgotten, so that it cannot join again
 )
 
 // Member is a node of the cluster.
@@ -102,6 +102,7 @@ func (o *Operator) Code(x *wire.Coder) {
 // Table holds members, join tokens and operators.
 type Table struct {
 	members   table.Table[id.Node, Member]
+	removals  table.Table[id.Node, removal]
 	tokens    table.Table[string, Token]
 	operators table.Table[id.Identity, Operator]
 }
@@ -110,6 +111,7 @@ type Table struct {
 func New() *Table {
 	return &Table{
 		members:   table.ByText[id.Node, Member](),
+		removals:  table.ByText[id.Node, removal](),
 		tokens:    table.ByText[string, Token](),
 		operators: table.ByText[id.Identity, Operator](),
 	}
@@ -153,8 +155,7 @@ func (t *Table) NoteIncarnation(tn *turn.Turn, m Member) {
 // Replace makes m the only node, and removes all join tokens.
 func (t *Table) Replace(tn *turn.Turn, m Member) {
 	for _, old := range t.members.Sorted() {
-		t.members.Delete(old.ID)
-		tn.Journal.Delete(table.Members, string(old.ID))
+		t.Forget(tn, old.ID)
 	}
 	for _, k := range t.tokens.Sorted() {
 		t.DropToken(tn, k, false)
@@ -214,6 +215,7 @@ func (t *Table) Parts() []table.Part {
 		table.Rows(table.Members, &t.members, nil),
 		table.Rows(table.Tokens, &t.tokens, nil),
 		table.Rows(table.Operators, &t.operators, nil),
+		table.Rows(table.Removals, &t.removals, nil),
 	}
 }
 
@@ -223,6 +225,11 @@ func (t *Table) Check() error {
 	for _, k := range t.tokens.Sorted() {
 		if k.Role != Voter && k.Role != NonVoter {
 			return fmt.Errorf("member: join token %q is for role %d", k.ID, k.Role)
+		}
+	}
+	for _, r := range t.removals.Sorted() {
+		if m, _ := t.members.Get(r.node); m.Role != Removed {
+			return fmt.Errorf("member: %s has a time of removal, and role %d", r.node, m.Role)
 		}
 	}
 	for _, m := range t.members.Sorted() {

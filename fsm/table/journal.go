@@ -38,6 +38,7 @@ const (
 	RefusedNames
 	Origins
 	RegisteredRooms
+	Removals
 )
 
 // Level returns the feature level from which on snapshots have the section.

@@ -109,7 +109,8 @@ func (c *Cluster) tick(n *Node, idle id.Duration) (end id.Time, voters []id.Node
 		wall := state.Clock() + id.Wall(now.Sub(state.Time()))
 		data := fsm.EncodeEntry(nil, fsm.Stamp{Term: last.Term, Now: now, Wall: wall}, 1, body)
 		last = raft.Log{Index: last.Index + 1, Term: last.Term, Type: raft.LogCommand, Data: data}
-		c.must(s.Log.StoreLog(&last))
+		stored := last // a store in memory keeps the pointer
+		c.must(s.Log.StoreLog(&stored))
 		_, err := state.Apply(id.Index(last.Index), last.Term, data)
 		c.must(err)
 	}

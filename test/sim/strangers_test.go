@@ -103,3 +103,18 @@ func TestStrangerLosesItsConnectionWhenANewNodeKnowsItsCluster(t *testing.T) {
 		}
 	})
 }
+
+// TestJoinIsNotCutOffAsAStranger has slow joins follow each other, so that one is in progress when
+// the node checks the strangers that it has accepted.
+func TestJoinIsNotCutOffAsAStranger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 1)
+		defer c.Close()
+		for range 30 {
+			late := c.add(c.newName())
+			c.Distance(c.Nodes[0], late, 300*time.Millisecond)
+			c.Nodes[0].SlowDisk(200 * time.Millisecond)
+			c.enrol(late, member.NonVoter)
+		}
+	})
+}

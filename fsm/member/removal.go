@@ -1,0 +1,50 @@
+package member
+
+import (
+	"moniker/fsm/id"
+	"moniker/fsm/table"
+	"moniker/fsm/turn"
+	"moniker/fsm/wire"
+)
+
+// KeepRemoved is how long a removed node is remembered. No join token lasts longer, so a
+// forgotten node cannot use its token again.
+const KeepRemoved = 30 * id.Day
+
+// removal is the time at which a node was removed. Feature level 1 has none.
+type removal struct {
+	node id.Node
+	at   id.Time
+}
+
+// Key returns the node's id.
+func (r removal) Key() id.Node { return r.node }
+
+// Code implements wire.Coded.
+func (r *removal) Code(x *wire.Coder) {
+	wire.String(x, &r.node, maxID)
+	wire.Int(x, &r.at)
+}
+
+// NoteRemoval starts the time for which a removed node is remembered.
+func (t *Table) NoteRemoval(tn *turn.Turn, n id.Node) {
+	r := removal{n, tn.Now}
+	t.removals.Put(r)
+	r.Code(tn.Journal.Put(table.Removals))
+}
+
+// MayForget reports whether KeepRemoved has passed since NoteRemoval.
+func (t *Table) MayForget(n id.Node, now id.Time) bool {
+	r, ok := t.removals.Get(n)
+	return ok && now.Sub(r.at) >= KeepRemoved
+}
+
+// Forget deletes a node.
+func (t *Table) Forget(tn *turn.Turn, n id.Node) {
+	t.members.Delete(n)
+	tn.Journal.Delete(table.Members, string(n))
+	if _, ok := t.removals.Get(n); ok {
+		t.removals.Delete(n)
+		tn.Journal.Delete(table.Removals, string(n))
+	}
+}
