@@ -44,6 +44,16 @@ func (n *Node) dataError(why error, advice string) error {
 	return &store.Error{What: why.Error(), Do: advice + strings.Replace(store.JoinAnew, "NAME", n.config.Name, 1), Err: why}
 }
 
+// twinAdvice returns advice for an older copy that was started at another address, because the
+// original may still run. The copy must stop at once, so it cannot ask.
+func (n *Node) twinAdvice() string {
+	was := n.knownAddress(n.config.Self)
+	if was == "" || was == n.config.Peer {
+		return ""
+	}
+	return fmt.Sprintf("If %v, keep that one and delete this copy. Otherwise:\n", TwinError{Addr: was})
+}
+
 // witness remembers the newest entry that each other node is known to have applied. Such
 // an entry is committed and was on that node's disk. If the node's data ends before it,
 // the node has lost data.
@@ -178,14 +188,14 @@ func (n *Node) greet(_ context.Context, conn *transport.Conn) error {
 	}
 	if answer == greetRolledBack {
 		lost := RolledBack{Has: has, Had: had, Witness: name}
-		n.halt(n.dataError(lost, ""))
+		n.halt(n.dataError(lost, n.twinAdvice()))
 		return lost
 	}
 	switch kind, _, err = transport.ReadFrame(conn, maxGreeting, nil); {
 	case err != nil:
 		return err
 	case kind == greetRolledBack:
-		n.log.Warn("a node stops because its folder is an older copy: remove it and let it join anew with an empty folder", "node", name)
+		n.log.Warn("a node stops because its folder is an older copy: unless the original still runs, remove it and let it join anew with an empty folder", "node", name)
 		return fmt.Errorf("the folder of %s is an older copy of itself", name)
 	}
 	return conn.SetDeadline(time.Time{})
