@@ -11,7 +11,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/fsm/wire"
@@ -21,9 +20,10 @@ import (
 const (
 	firstSearch   = time.Second // later than an election, and before raft waits long between two tries to reach this node
 	searchEvery   = 5 * time.Second
-	searchTimeout = 2 * time.Second // for one answer; longer than askTimeout, which limits what the other node does for it
-	maxPlaces     = 256             // addresses that one search tries
-	explainAfter  = 5 * time.Second // how long a node waits before it logs what for
+	searchTimeout = 2 * time.Second   // for a new connection and one answer, which take four round trips
+	findTimeout   = 2 * searchTimeout // for msgFind, because the other node calls back
+	maxPlaces     = 256               // addresses that one search tries
+	explainAfter  = 5 * time.Second   // how long a node waits before it logs what for
 	explainAgain  = 30 * time.Second
 )
 
@@ -121,10 +121,10 @@ func (n *Node) searchOnce(ctx context.Context) (answers []whereabouts, news bool
 // askWhereabouts tells the node at a place the address of this node, and returns the
 // addresses that it knows.
 func (n *Node) askWhereabouts(ctx context.Context, p place) whereabouts {
-	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
-	defer cancel()
 	w := whereabouts{place: p}
 	if p.node == "" || p.addr != n.address(p.node) {
+		ctx, cancel := context.WithTimeout(ctx, searchTimeout)
+		defer cancel()
 		conn, err := n.dial(ctx, peerProto, p.addr, string(p.node))
 		if err != nil {
 			w.err = err
@@ -139,10 +139,7 @@ func (n *Node) askWhereabouts(ctx context.Context, p place) whereabouts {
 		w.moved = n.addresses.claim(w.node, p.addr, n.knownAddress(w.node))
 		n.strangers.accept(w.node)
 	}
-	var e wire.Encoder
-	e.Uint(n.process)
-	e.String(n.config.Peer)
-	answer, err := n.peers.get(w.node, w.addr, false).Call(ctx, msgFind, e.Bytes())
+	answer, err := n.callFind(ctx, w.place)
 	if errors.As(err, new(*transport.RemoteError)) {
 		return w // release 3bdabb2 does not know the question
 	}
@@ -160,6 +157,23 @@ func (n *Node) askWhereabouts(ctx context.Context, p place) whereabouts {
 		n.halt(TwinError{Addr: w.twin})
 	}
 	return w
+}
+
+// callFind sends msgFind. It asks for a report first, so that a dead address delays the search only
+// by the shorter time limit.
+func (n *Node) callFind(ctx context.Context, p place) ([]byte, error) {
+	call := func(limit time.Duration, kind byte, payload []byte) ([]byte, error) {
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		return n.peers.get(p.node, p.addr, false).Call(ctx, kind, payload)
+	}
+	if _, err := call(searchTimeout, msgStatus, nil); err != nil {
+		return nil, err
+	}
+	var e wire.Encoder
+	e.Uint(n.process)
+	e.String(n.config.Peer)
+	return call(findTimeout, msgFind, e.Bytes())
 }
 
 // whereabouts is the answer to msgFind.
@@ -211,12 +225,15 @@ func (n *Node) serveFind(ctx context.Context, node id.Node, payload []byte) ([]b
 	}
 	known := n.address(node)
 	w := whereabouts{name: n.config.Name}
-	var here, before uint64
+	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
+	defer cancel()
+	var before uint64
 	var asking sync.WaitGroup
-	asking.Go(func() { here = n.processAt(ctx, node, addr) })
 	if known != "" && known != addr {
 		asking.Go(func() { before = n.processAt(ctx, node, known) })
 	}
+	here := n.processAt(ctx, node, addr)
+	defer time.AfterFunc(askTimeout, cancel).Stop() // the old address is probably dead
 	asking.Wait()
 	switch {
 	case here == 0:
@@ -239,15 +256,10 @@ func (n *Node) serveFind(ctx context.Context, node id.Node, payload []byte) ([]b
 			}
 		}
 	}
-	n.View(func(s *fsm.State) {
-		for _, m := range s.Members().Members() {
-			if m.Role != member.Removed && m.ID != node && len(w.members) < maxPlaces {
-				w.members = append(w.members, place{node: m.ID})
-			}
+	for _, m := range n.nodes(n.voters()) { // without a snapshot, the state is empty until there is a leader
+		if m != node && !n.isRemoved(m) && len(w.members) < maxPlaces {
+			w.members = append(w.members, place{m, n.address(m)})
 		}
-	})
-	for i, m := range w.members {
-		w.members[i].addr = n.address(m.node)
 	}
 	return w.encode(), nil
 }
@@ -256,8 +268,6 @@ func (n *Node) serveFind(ctx context.Context, node id.Node, payload []byte) ([]b
 // zero if none does. It uses a connection of its own, because those to the node may be to
 // another address.
 func (n *Node) processAt(ctx context.Context, node id.Node, addr string) uint64 {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
 	peer := transport.NewPeer(func(ctx context.Context) (*transport.Conn, error) {
 		return n.dial(ctx, peerProto, addr, string(node))
 	})
