@@ -33,6 +33,8 @@ func calendar() []event {
 		{"a program was upgraded", between(20, 23), upgradeProgram},
 		{"a program went back", between(21, 21), downgradeProgram},
 		{"the feature level was raised", between(24, 24), raiseLevel},
+		{"the CA was rotated", between(32, 33), rotateCA},
+		{"removed nodes were forgotten", between(35, 35), awaitForgetting},
 	}
 }
 
@@ -79,6 +81,29 @@ func moveNode(y *year) {
 	n.Port++
 	y.start(n)
 	y.c.AwaitVoters(len(y.c.Nodes))
+}
+
+// rotateCA gives the cluster a new CA while a node is down.
+func rotateCA(y *year) {
+	down := y.node()
+	y.stop(down, false)
+	leader := y.c.Leader()
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	ca, _, err := leader.RotateCA(ctx)
+	y.must(err)
+	y.start(down)
+	y.c.Await("all nodes have the new CA", func() bool {
+		return !slices.ContainsFunc(leader.Status(context.Background()).Nodes, func(s cluster.NodeStatus) bool { return s.CA.Fingerprint != ca })
+	})
+}
+
+// awaitForgetting runs a week after a replacement, when the earlier ones are over 30 days ago.
+func awaitForgetting(y *year) {
+	y.c.Await("one removed node is remembered", func() (ok bool) {
+		y.c.Leader().View(func(s *fsm.State) { ok = s.Members().Len() == len(y.c.Nodes)+1 })
+		return ok
+	})
 }
 
 // fillDisk ends a node because its disk is full, and starts it again with free space.

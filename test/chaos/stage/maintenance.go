@@ -14,6 +14,8 @@ func maintenanceFaults() []Kind {
 		{Name: "roll", Summary: "the nodes are restarted gracefully, one after the other", Shortest: 6 * time.Second, Longest: 12 * time.Second, inject: rollingRestart},
 		{Name: "join", Summary: "a new node joins, serves clients and is removed", Shortest: 5 * time.Second, Longest: 12 * time.Second, inject: joinNode},
 		{Name: "move", Summary: "nodes are started again at other addresses", Shortest: 6 * time.Second, Longest: 12 * time.Second, unavailable: immovable, inject: moveNodes},
+		{Name: "replace", Summary: "a node is killed and removed, and a new one takes its name and address", Shortest: time.Second, Longest: 3 * time.Second, unavailable: atLeast(3), inject: replaceNode},
+		{Name: "rotate", Summary: "the CA is rotated, again and again", Shortest: 3 * time.Second, Longest: 9 * time.Second, inject: rotateCA},
 		{Name: "lead", Summary: "leadership is transferred between nodes, again and again", Shortest: 3 * time.Second, Longest: 9 * time.Second, inject: transferLeadership},
 	}
 }
@@ -145,6 +147,42 @@ func (s *Stage) removeForGood(ctx context.Context, n *node) error {
 	n.expectEnd()
 	n.kill()
 	return n.wipe()
+}
+
+// replaceNode loses the data of a node, so it excludes the faults that damage data.
+func replaceNode(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
+	if s.pendingRepairs() > 0 || s.damagePending() {
+		return nil, ErrBusy
+	}
+	nodes, err := s.lockNodes(d, damageLock, 1, nil)
+	if err != nil {
+		return nil, err
+	}
+	n := nodes[0]
+	n.kill()
+	b := &ActiveFault{What: n.name + " is lost for good", Nodes: names(nodes), locked: nodes}
+	b.repair = func(context.Context) error {
+		s.scheduleRepair(n, "replace", n.name+" is replaced by a new node", func(ctx context.Context) error { return s.restoreVoter(ctx, n) })
+		return nil
+	}
+	return b, nil
+}
+
+func rotateCA(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
+	var done atomic.Int64
+	stop := s.repeat(func(ctx context.Context) time.Duration {
+		if _, err := s.randomNode(d).admin(ctx, "ca", "rotate"); err == nil {
+			done.Add(1)
+		}
+		return d.between(100*time.Millisecond, 1500*time.Millisecond)
+	})
+	b := &ActiveFault{What: "the CA is rotated again and again", Nodes: names(s.members())}
+	b.repair = func(context.Context) error {
+		stop()
+		b.What = fmt.Sprintf("the CA was rotated %d times", done.Load())
+		return nil
+	}
+	return b, nil
 }
 
 func transferLeadership(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {

@@ -106,7 +106,7 @@ func TestEveryKindIsComplete(t *testing.T) {
 	seen := map[string]bool{}
 	for _, k := range Kinds() {
 		family, rest, ok := strings.Cut(k.Name, "-")
-		alone := k.Name == "roll" || k.Name == "join" || k.Name == "lead" || k.Name == "move"
+		alone := k.Name == "roll" || k.Name == "join" || k.Name == "lead" || k.Name == "move" || k.Name == "replace" || k.Name == "rotate"
 		if (!ok || family == "" || rest == "") != alone || k.Summary == "" || k.inject == nil || seen[k.Name] || k.Shortest <= 0 || k.Longest <= k.Shortest {
 			t.Errorf("%+v", k)
 		}

@@ -45,6 +45,16 @@ func TestFaultWithoutEffectIsInconclusive(t *testing.T) {
 	}
 }
 
+func TestMaintenanceNeedsNoVisibleEffect(t *testing.T) {
+	r := largeRun()
+	for _, kind := range []string{"join", "replace", "rotate", "repair-replace"} {
+		r.Faults = append(r.Faults, record.Fault{Kind: kind, Node: []string{"n3"}, From: at(55), To: at(56)})
+	}
+	if err := Enough(r); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestClusterTimeStopsWithoutLeader(t *testing.T) {
 	r := exampleRun()
 	for i := 6; i < 10; i++ {

@@ -119,6 +119,9 @@ func Enough(run *record.Run) error {
 // hadEffect reports whether the record shows an effect of the fault. Faults that should have no
 // effect always count.
 func hadEffect(run *record.Run, f record.Fault) bool {
+	if family, _, _ := strings.Cut(f.Kind, "-"); slices.Contains([]string{"join", "replace", "rotate", "repair"}, family) {
+		return true
+	}
 	end := repairedAt(run, f) + aftermath
 	within := func(at time.Duration) bool { return at >= f.From && at <= end }
 	if byClients(f) {
