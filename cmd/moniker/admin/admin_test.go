@@ -80,6 +80,18 @@ func TestRemoteCallsNeedAnOperator(t *testing.T) {
 	}
 }
 
+// Each command checks the caller by itself, once it has the newest state. So a new one can forget it.
+func TestEveryCommandNeedsAnOperator(t *testing.T) {
+	f := recorded(t)
+	everyCommand(t, func(words []string) {
+		index := f.index
+		got := f.call(Request{Args: words, Who: mallory})
+		if got.exit != 1 || got.out != "" || !strings.Contains(got.err, "only operators may use admin") || f.index != index {
+			t.Errorf("%q: %+v", words, got)
+		}
+	})
+}
+
 func TestWrongUsageMessages(t *testing.T) {
 	f := empty(t)
 	const all = "  Commands: allow, audit, backup, ban, bot, ca, hostkey, key, message, motd, mute, nick, node, operator, room, session, setting, status, token, upgrade, watch\n"

@@ -33,9 +33,18 @@ func (c *call) caCommand() *cobra.Command {
 }
 
 func (c *call) caShow(cmd *cobra.Command, _ []string) error {
-	nodes := []nodeCAJSON{}
+	if err := c.permitted(); err != nil {
+		return err
+	}
+	var nodes []nodeCAJSON
 	for _, n := range c.cluster.Status(cmd.Context()).Nodes {
 		nodes = append(nodes, nodeCAJSON{n.Name, text(n.CA.Fingerprint), n.Admits})
+	}
+	if len(nodes) == 0 {
+		return &cli.Error{
+			Exit: cli.NoLeader, What: fmt.Sprintf("%s has not heard from a leader since it started, and knows no nodes yet.", c.config.Self),
+			Do: "Try again in a moment, or ask another node.",
+		}
 	}
 	return c.show(nodes, func() render.Table {
 		t := render.Table{Columns: []render.Column{{Title: "NODE"}, {Title: "CA"}, {Title: "HAS KEY"}}}

@@ -32,3 +32,9 @@ func TestCARotateNeedsLevel2AndAVoter(t *testing.T) {
 		}
 	}
 }
+
+func TestCAShowSaysWhyItKnowsNoNodes(t *testing.T) {
+	f := empty(t)
+	f.status.Nodes = nil
+	golden(t, f.run(80, "ca show"), 3, "", "moniker: n1 has not heard from a leader since it started, and knows no nodes yet.\n  Try again in a moment, or ask another node.\n")
+}

@@ -28,6 +28,9 @@ func (c *call) hostKeyCommand() *cobra.Command {
 }
 
 func (c *call) hostKeyShow(*cobra.Command, []string) error {
+	if err := c.permitted(); err != nil {
+		return err
+	}
 	keys, err := fingerprints(c.cluster.HostKeys())
 	if err != nil {
 		return err
