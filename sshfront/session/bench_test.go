@@ -18,7 +18,9 @@ import (
 type counter struct{ left *sync.WaitGroup }
 
 func (c counter) Write(b []byte) (int, error) {
-	c.left.Add(-bytes.Count(b, []byte("Welcome")))
+	for range bytes.Count(b, []byte("Welcome")) {
+		c.left.Done()
+	}
 	return len(b), nil
 }
 
