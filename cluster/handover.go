@@ -231,6 +231,7 @@ func (n *Node) transfer(ctx context.Context, l *leadership, begin func() raft.Fu
 	defer stop()
 	if err := awaitFuture(waiting, f); err != nil {
 		n.transfers.term, n.transfers.failedAt = l.term, now
+		n.trans.absences.release(l.term)
 		resume()
 		return fmt.Errorf("%w: %w", ErrNotTaken, err)
 	}

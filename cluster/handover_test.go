@@ -21,9 +21,13 @@ func TestBatcherGoesOnAfterAFailedHandover(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := newTestNode(t)
 			l := newTestLeadership(n.machine)
-			l.opened = true
+			l.opened, l.term = true, 7
+			n.trans = &raftTransport{absences: newAbsences(t.Context(), n.replicates)}
 			if err := n.transfer(t.Context(), l, begin); !errors.Is(err, ErrNotTaken) {
 				t.Errorf("the handover ended with %v", err)
+			}
+			if released, asked := n.trans.absences.released == l.term, begin() != nil; released != asked {
+				t.Errorf("failed appends are released: %v, but raft was asked: %v", released, asked)
 			}
 			l.enqueue([][]byte{proposal(1, 1)}, false, false)
 			if !l.hasWork(0) {

@@ -147,7 +147,8 @@ func New(c Config) (*Node, error) {
 	n.port.Handle(peerProto, n.servePeer)
 	layer := n.port.Layer(raftProto)
 	layer.Greet = n.greet
-	n.trans = newRaftTransport(n.stopped, n.dial, layer, c.Peer, closingLog{newDedupLog(n.log.Named("raft-net"), c.Clock), n.isEnding}, n.address, n.commitIndex, n.pace)
+	netLog := closingLog{newDedupLog(n.log.Named("raft-net"), c.Clock), n.isEnding}
+	n.trans = newRaftTransport(n.stopped, n.dial, layer, c.Peer, netLog, n.address, n.commitIndex, n.pace, newAbsences(n.stopped, n.replicates))
 	n.machine.onCommit = n.trans.news.committed
 	if err := n.startRaft(); err != nil {
 		return nil, errors.Join(err, n.trans.Close(), n.port.Close())

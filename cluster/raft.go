@@ -45,6 +45,7 @@ func raftConfig(self id.Node, log hclog.Logger) *raft.Config {
 type raftTransport struct {
 	*raft.NetworkTransport
 	heartbeats   *heartbeats
+	absences     *absences
 	readdressing *readdressing
 	news         *commitNews
 }
@@ -57,7 +58,7 @@ func (*raftTransport) SetHeartbeatHandler(func(raft.RPC)) {}
 // empty, any node may.
 type dialer func(ctx context.Context, proto, addr, want string) (*transport.Conn, error)
 
-func newRaftTransport(ctx context.Context, dial dialer, layer *transport.Layer, addr string, log hclog.Logger, address func(id.Node) string, commitIndex func() uint64, p *pace) *raftTransport {
+func newRaftTransport(ctx context.Context, dial dialer, layer *transport.Layer, addr string, log hclog.Logger, address func(id.Node) string, commitIndex func() uint64, p *pace, a *absences) *raftTransport {
 	stream := &streamLayer{Layer: layer, ctx: ctx, dial: dial, advertised: advertised(addr)}
 	net := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:                  stream,
@@ -73,7 +74,7 @@ func newRaftTransport(ctx context.Context, dial dialer, layer *transport.Layer, 
 	})
 	return &raftTransport{
 		NetworkTransport: net, news: news, heartbeats: &heartbeats{pace: p, to: map[raft.ServerID]*heartbeat{}},
-		readdressing: &readdressing{followers: map[raft.ServerID]*confirming{}},
+		readdressing: &readdressing{followers: map[raft.ServerID]*confirming{}}, absences: a,
 	}
 }
 
@@ -136,12 +137,19 @@ func (a advertised) String() string { return string(a) }
 func (t *raftTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if isHeartbeat(args) {
 		return t.heartbeats.send(id, args, resp, func(resp *raft.AppendEntriesResponse) error {
-			return t.NetworkTransport.AppendEntries(id, target, args, resp)
+			err := t.NetworkTransport.AppendEntries(id, target, args, resp)
+			if err == nil {
+				t.absences.end(id)
+			}
+			return err
 		})
 	}
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
 	done := t.news.appending(id, target, args)
 	err := t.readdressing.append(id, target, func() error { return t.NetworkTransport.AppendEntries(id, target, args, resp) })
 	done(err == nil && resp.Success)
+	if err != nil {
+		t.absences.wait(id, args.Term)
+	}
 	return err
 }
