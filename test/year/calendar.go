@@ -30,6 +30,7 @@ func calendar() []event {
 		{"a backup was taken", every(26, 10), backUp},
 		{"a backup was restored", every(26, 11), restoreBackup},
 		{"a survivor was recovered", every(26, 17), recoverSurvivor},
+		{"a user registered and never came back", between(18, 18), abandonName},
 		{"a program was upgraded", between(20, 23), upgradeProgram},
 		{"a program went back", between(21, 21), downgradeProgram},
 		{"the feature level was raised", between(24, 24), raiseLevel},
@@ -55,6 +56,20 @@ func fallBehind(y *year) {
 	}
 	y.start(n)
 	y.did["a snapshot was installed"] += int(n.Counts().SnapshotsInstalled)
+}
+
+// abandonName registers a name whose owner never comes back. A new epoch begins all registrations
+// anew, so the calendar must have none in the next 90 days.
+func abandonName(y *year) {
+	p, at := y.meet(true), y.c.Leader()
+	p.away = weeks + 1
+	v := &visit{person: p, seat: at.Open(p.who, "", func() {}), at: at}
+	y.visits = append(y.visits, v)
+	own := p.names[len(p.names)-1]
+	y.c.Await(own+" is taken", func() bool { return y.take(v, own) })
+	v.register()
+	y.c.Await(own+" is registered", func() bool { return at.Of(own).Registered })
+	y.leave(len(y.visits)-1, false)
 }
 
 // replaceNode removes a node, whose disk is lost, and lets its machine join anew.

@@ -95,13 +95,18 @@ func (y *year) come() {
 			return fsm.Join{Session: s, Token: token, Room: garden, Skeletons: [2]string{garden, garden}}
 		}, func(fsm.Answer, error) {})
 		if p.registers {
-			v.seat.Do(func(s id.Session, token id.Token) fsm.Command {
-				return fsm.KeepName{Session: s, Token: token, Keep: true}
-			}, func(fsm.Answer, error) {})
+			v.register()
 		}
 		return
 	}
 	y.leave(len(y.visits)-1, false)
+}
+
+// register registers the name of a visit, without waiting for the answer.
+func (v *visit) register() {
+	v.seat.Do(func(s id.Session, token id.Token) fsm.Command {
+		return fsm.KeepName{Session: s, Token: token, Keep: true}
+	}, func(fsm.Answer, error) {})
 }
 
 // take asks for a name, and reports whether the person has it.
