@@ -63,8 +63,7 @@ func fallBehind(y *year) {
 func abandonName(y *year) {
 	p, at := y.meet(true), y.c.Leader()
 	p.away = weeks + 1
-	v := &visit{person: p, seat: at.Open(p.who, "", func() {}), at: at}
-	y.visits = append(y.visits, v)
+	v := y.connect(p, at)
 	own := p.names[len(p.names)-1]
 	y.c.Await(own+" is taken", func() bool { return y.take(v, own) })
 	v.register()

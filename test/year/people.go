@@ -85,8 +85,7 @@ func (y *year) come() {
 	if p.away > y.week || at == nil {
 		return
 	}
-	v := &visit{person: p, seat: at.Open(p.who, "", func() {}), at: at}
-	y.visits = append(y.visits, v)
+	v := y.connect(p, at)
 	for _, name := range p.names[y.rand.IntN(len(p.names)):] {
 		if !y.take(v, name) {
 			continue
@@ -100,6 +99,13 @@ func (y *year) come() {
 		return
 	}
 	y.leave(len(y.visits)-1, false)
+}
+
+// connect begins a visit, which has no name yet.
+func (y *year) connect(p *person, at *sim.Node) *visit {
+	v := &visit{person: p, seat: at.Open(p.who, "", func() {}), at: at}
+	y.visits = append(y.visits, v)
+	return v
 }
 
 // register registers the name of a visit, without waiting for the answer.
