@@ -174,10 +174,7 @@ func TestRefusalIsSentBeforeTheKeyExchange(t *testing.T) {
 }
 
 func TestOpenSSHPrintsARefusal(t *testing.T) {
-	client, err := exec.LookPath("ssh")
-	if err != nil {
-		t.Skip(err)
-	}
+	client := tool(t, "ssh")
 	w := newWorld(t)
 	w.set(setting.LimitConnections, 1)
 	h := startServer(t, w.n1, nil)

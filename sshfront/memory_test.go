@@ -60,7 +60,7 @@ func crowd(addr string) {
 // process.
 func TestIdleSessionIsSmall(t *testing.T) {
 	if raceDetector || testing.Short() {
-		t.Skip("counts memory")
+		t.Skip("memory is counted only without -race and -short")
 	}
 	h := startServer(t, newWorld(t).n1, nil)
 	used := func() uint64 {

@@ -383,14 +383,17 @@ func TestAnyRunningNodeOfDemoAnswers(t *testing.T) {
 }
 
 func TestUnreadableFolderIsReported(t *testing.T) {
-	if os.Getuid() == 0 {
-		t.Skip("SKIPPED: root may look everywhere")
-	}
 	dir := t.TempDir()
 	if err := os.Chmod(dir, 0); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.Chmod(dir, 0o700) })
+	if os.Geteuid() == 0 { // root may read everything, so the process acts as the user "nobody"
+		if err := syscall.Seteuid(65534); err != nil {
+			t.Fatal(err)
+		}
+		defer syscall.Seteuid(0)
+	}
 	for _, path := range []string{dir, filepath.Join(dir, "n1")} {
 		var e *cli.Error
 		if _, err := Any(path); !asError(err, &e) || e.Exit != cli.Failed || e.What != "cannot read "+path+": permission denied." {
