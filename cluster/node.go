@@ -148,7 +148,7 @@ func New(c Config) (*Node, error) {
 	layer := n.port.Layer(raftProto)
 	layer.Greet = n.greet
 	netLog := closingLog{newDedupLog(n.log.Named("raft-net"), c.Clock), n.isEnding}
-	n.trans = newRaftTransport(n.stopped, n.dial, layer, c.Peer, netLog, n.address, n.commitIndex, n.pace, newAbsences(n.stopped, n.replicates))
+	n.trans = newRaftTransport(n.stopped, n.dial, layer, c.Peer, netLog, n.address, n.commitIndex, n.term, n.pace, newAbsences(n.stopped, n.replicates))
 	n.machine.onCommit = n.trans.news.committed
 	if err := n.startRaft(); err != nil {
 		return nil, errors.Join(err, n.trans.Close(), n.port.Close())
@@ -307,6 +307,14 @@ func (n *Node) Feed() *Feed { return n.feed }
 func (n *Node) commitIndex() uint64 {
 	if r := n.startedRaft.Load(); r != nil {
 		return r.CommitIndex()
+	}
+	return 0
+}
+
+// term returns the newest term that this node has seen.
+func (n *Node) term() uint64 {
+	if r := n.startedRaft.Load(); r != nil {
+		return r.CurrentTerm()
 	}
 	return 0
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"math"
 	"net"
 	"strings"
@@ -48,6 +49,7 @@ type raftTransport struct {
 	absences     *absences
 	readdressing *readdressing
 	news         *commitNews
+	term         func() uint64 // this node's current term
 }
 
 // SetHeartbeatHandler implements raft.Transport. It does nothing, so heartbeats go through
@@ -58,7 +60,7 @@ func (*raftTransport) SetHeartbeatHandler(func(raft.RPC)) {}
 // empty, any node may.
 type dialer func(ctx context.Context, proto, addr, want string) (*transport.Conn, error)
 
-func newRaftTransport(ctx context.Context, dial dialer, layer *transport.Layer, addr string, log hclog.Logger, address func(id.Node) string, commitIndex func() uint64, p *pace, a *absences) *raftTransport {
+func newRaftTransport(ctx context.Context, dial dialer, layer *transport.Layer, addr string, log hclog.Logger, address func(id.Node) string, commitIndex, term func() uint64, p *pace, a *absences) *raftTransport {
 	stream := &streamLayer{Layer: layer, ctx: ctx, dial: dial, advertised: advertised(addr)}
 	net := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:                  stream,
@@ -69,13 +71,14 @@ func newRaftTransport(ctx context.Context, dial dialer, layer *transport.Layer, 
 		Logger:                  log,
 		MsgpackUseNewTimeFormat: true,
 	})
-	news := newCommitNews(commitIndex, func(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest) {
-		_ = net.AppendEntries(id, to, args, new(raft.AppendEntriesResponse)) // raft tells it again after CommitTimeout
-	})
-	return &raftTransport{
-		NetworkTransport: net, news: news, heartbeats: &heartbeats{pace: p, to: map[raft.ServerID]*heartbeat{}},
+	t := &raftTransport{
+		NetworkTransport: net, term: term, heartbeats: &heartbeats{pace: p, to: map[raft.ServerID]*heartbeat{}},
 		readdressing: &readdressing{followers: map[raft.ServerID]*confirming{}}, absences: a,
 	}
+	t.news = newCommitNews(commitIndex, func(id raft.ServerID, to raft.ServerAddress, args *raft.AppendEntriesRequest) {
+		_ = t.sendInTerm(id, to, args, new(raft.AppendEntriesResponse)) // raft tells it again after CommitTimeout
+	})
+	return t
 }
 
 // provider tells raft the current address of a server, and which node must answer there.
@@ -146,10 +149,23 @@ func (t *raftTransport) AppendEntries(id raft.ServerID, target raft.ServerAddres
 	}
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
 	done := t.news.appending(id, target, args)
-	err := t.readdressing.append(id, target, func() error { return t.NetworkTransport.AppendEntries(id, target, args, resp) })
+	err := t.readdressing.append(id, target, func() error { return t.sendInTerm(id, target, args, resp) })
 	done(err == nil && resp.Success)
 	if err != nil {
 		t.absences.wait(id, args.Term)
 	}
 	return err
+}
+
+var errTermOver = errors.New("the term of this message is over")
+
+// sendInTerm sends an append, unless this node has seen a later term. The append may then have the
+// commit index of a later leader, and a follower that is still in the old term would apply entries
+// that were never committed. Raft raises its term before it takes anything from a later leader, so
+// it is enough to look at the term after the message was put together.
+func (t *raftTransport) sendInTerm(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if t.term() > args.Term {
+		return errTermOver
+	}
+	return t.NetworkTransport.AppendEntries(id, target, args, resp)
 }

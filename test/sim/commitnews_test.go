@@ -36,3 +36,35 @@ func TestFollowersApplyASingleEntryAtOnce(t *testing.T) {
 		}
 	})
 }
+
+// TestDeposedLeaderPassesOnNoCommits cuts off a leader with one follower, which stores an entry that
+// is never committed. Then the old leader alone learns what the others have committed in its place.
+func TestDeposedLeaderPassesOnNoCommits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 5)
+		defer c.Close()
+		old := c.Leader()
+		follower, majority := c.Others(old)[0], c.Others(old)[1:]
+		for _, n := range majority {
+			for _, cut := range []*Node{old, follower} {
+				c.Net.Cut(n.Name, cut.Name)
+				c.Net.Cut(cut.Name, n.Name)
+			}
+		}
+		answer := make(chan error, 1)
+		go func() { answer <- old.Do(fsm.SetMotd{Text: "minority"}) }()
+		c.Await("the majority commits", func() bool { return majority[0].Do(fsm.SetMotd{Text: "majority"}) == nil })
+		before, _ := follower.Digest()
+		for _, n := range majority {
+			c.Net.Heal(n.Name, old.Name)
+			c.Net.Heal(old.Name, n.Name)
+		}
+		c.must(<-answer)
+		time.Sleep(time.Second) // virtual time
+		if after, _ := follower.Digest(); after != before {
+			t.Fatalf("the follower applied entries %d to %d, but it reaches no leader", before+1, after)
+		}
+		c.Net.HealAll()
+		sameState(t, c)
+	})
+}
