@@ -1,73 +1,148 @@
 package cluster
 
 import (
+	"context"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 
-	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
+	"moniker/transport"
 )
 
-// addresses has the addresses at which nodes were found while there was no leader that could
-// register them. A node that starts at a new address cannot register: the leader sends it
-// nothing there, so it does not know who leads, nor what the others have committed. See
-// Node.search.
-type addresses struct {
-	mu     sync.Mutex
-	claims map[id.Node]claim
+// nextAddressAfter is how long a dial may take before the node's next address is tried as well.
+const nextAddressAfter = 200 * time.Millisecond
+
+// addressBook knows where the other nodes are. It has three sources, and each can be out of date:
+//
+//   - where a node last answered, until it moves again;
+//   - the state, which after a start is that of the last snapshot until there is a leader;
+//   - raft's configuration, which the leader changes only after the node has registered.
+//
+// So a dial tries all of them. The book never takes the state's lock, because raft asks it for
+// every message.
+type addressBook struct {
+	member  func(id.Node) (member.Member, bool) // from the state
+	servers func() []raft.Server                // raft's newest configuration
+	connect func(ctx context.Context, proto, addr, want string) (*transport.Conn, error)
+
+	mu    sync.Mutex
+	found map[id.Node]string // where each node last answered
 }
 
-// claim is the address at which a node was found, and the one that was known before. It
-// holds until the node has registered.
-type claim struct{ addr, instead string }
-
-// claim notes where a node was found, and reports whether that is new.
-func (a *addresses) claim(node id.Node, addr, known string) (isNew bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	was := a.claims[node]
-	delete(a.claims, node)
-	if addr == "" || addr == known || known == "" || len(addr) > member.MaxAddr {
-		return was != claim{}
+// recorded returns a node's addresses in the state and in raft's configuration.
+func (b *addressBook) recorded(node id.Node) (all []string) {
+	if m, ok := b.member(node); ok && m.Role != member.Removed {
+		all = append(all, m.Peer)
 	}
-	if a.claims == nil {
-		a.claims = map[id.Node]claim{}
-	}
-	a.claims[node] = claim{addr, known}
-	return was != a.claims[node]
-}
-
-// current returns the address of a node, of which known is in the state.
-func (a *addresses) current(node id.Node, known string) string {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if c, ok := a.claims[node]; ok && c.instead == known {
-		return c.addr
-	}
-	return known
-}
-
-// address returns the address of a node, or "" if it is not known.
-func (n *Node) address(node id.Node) string { return n.addresses.current(node, n.knownAddress(node)) }
-
-// knownAddress returns the address of a node from the members in the state, or from raft's
-// configuration while the state does not have the node.
-func (n *Node) knownAddress(node id.Node) string {
-	addr := ""
-	n.View(func(s *fsm.State) {
-		if m, ok := s.Members().Member(node); ok && m.Role != member.Removed {
-			addr = m.Peer
+	for _, s := range b.servers() {
+		if s.ID == raft.ServerID(node) && !slices.Contains(all, string(s.Address)) {
+			all = append(all, string(s.Address))
 		}
-	})
-	if addr != "" {
-		return addr
 	}
-	for _, s := range n.servers() {
-		if s.ID == raft.ServerID(node) {
-			return string(s.Address)
-		}
+	return all
+}
+
+// all returns the addresses at which a node may be, the likeliest first.
+func (b *addressBook) all(node id.Node) []string {
+	all := b.recorded(node)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if addr, ok := b.found[node]; ok {
+		all = slices.Insert(slices.DeleteFunc(all, func(a string) bool { return a == addr }), 0, addr)
+	}
+	return all
+}
+
+// likeliest returns the address of a node, or "" if none is known.
+func (b *addressBook) likeliest(node id.Node) string {
+	if all := b.all(node); len(all) > 0 {
+		return all[0]
 	}
 	return ""
+}
+
+// answeredAt records that a node has proven its key at an address. It reports whether the node
+// was expected elsewhere.
+func (b *addressBook) answeredAt(node id.Node, addr string) (moved bool) {
+	moved = b.likeliest(node) != addr
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if _, known := b.found[node]; len(addr) > member.MaxAddr || !known && len(b.found) >= maxPlaces {
+		return false
+	}
+	if b.found == nil {
+		b.found = map[id.Node]string{}
+	}
+	b.found[node] = addr
+	return moved
+}
+
+// forget deletes where a removed node has answered.
+func (b *addressBook) forget(node id.Node) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.found, node)
+}
+
+// dial connects to a node at the first of its addresses at which it answers. An address at which
+// nothing answers delays the next one only briefly. The error is that of the likeliest address.
+func (b *addressBook) dial(ctx context.Context, proto string, node id.Node) (*transport.Conn, error) {
+	type attempt struct {
+		addr string
+		conn *transport.Conn
+		err  error
+	}
+	all := b.all(node)
+	if len(all) == 0 {
+		return nil, errUnknownServer
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	attempts := make(chan attempt)
+	for i, addr := range all {
+		go func() {
+			if i > 0 {
+				pause(ctx, time.Duration(i)*nextAddressAfter)
+			}
+			a := attempt{addr: addr, err: ctx.Err()}
+			if a.err == nil {
+				a.conn, a.err = b.connect(ctx, proto, addr, string(node))
+			}
+			attempts <- a
+		}()
+	}
+	var first *transport.Conn
+	var failure error
+	for range all {
+		switch a := <-attempts; {
+		case a.err != nil:
+			if a.addr == all[0] {
+				failure = a.err
+			}
+		case first != nil:
+			_ = a.conn.Close()
+		default:
+			first = a.conn
+			cancel()
+			if a.addr != all[0] {
+				b.answeredAt(node, a.addr)
+			}
+		}
+	}
+	if first == nil {
+		return nil, failure
+	}
+	return first, nil
+}
+
+// address returns the likeliest address of a node, or "" if none is known.
+func (n *Node) address(node id.Node) string {
+	if node == n.config.Self {
+		return n.config.Peer
+	}
+	return n.addresses.likeliest(node)
 }

@@ -79,7 +79,6 @@ func (n *Node) lead(ctx context.Context, again bool) (opened bool, err error) {
 	if again {
 		n.log.Info("this node leads again", "term", l.term)
 	}
-	poke(n.membersChanged)
 	poke(n.commands.wake)
 	n.leaseKeeper.poke()
 	err = l.run(ctx)

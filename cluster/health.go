@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"moniker/fsm"
 	"moniker/fsm/id"
 )
 
@@ -193,13 +192,10 @@ func (n *Node) Health() Health {
 
 // nameOf returns the name of a node, or its id if the state does not have the node.
 func (n *Node) nameOf(node id.Node) string {
-	name := string(node)
-	n.View(func(s *fsm.State) {
-		if m, ok := s.Members().Member(node); ok {
-			name = m.Name
-		}
-	})
-	return name
+	if m, ok := n.member(node); ok {
+		return m.Name
+	}
+	return string(node)
 }
 
 // Standing says how a node may act for its users. The node decides that itself.

@@ -129,6 +129,17 @@ func (l *leadership) start(ctx context.Context) error {
 	return nil
 }
 
+// isOpen reports whether this node leads in the leadership's term, and has applied all entries of
+// earlier terms. l may be nil.
+func (l *leadership) isOpen() bool {
+	if l == nil {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.opened && l.raft.State() == raft.Leader && l.raft.CurrentTerm() == l.term
+}
+
 // awaitFuture waits for a future until ctx ends.
 func awaitFuture(ctx context.Context, f raft.Future) error {
 	done := make(chan error, 1)

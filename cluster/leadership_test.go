@@ -13,7 +13,7 @@ import (
 // expires at 100.
 func leadershipWithDueTick() *leadership {
 	m := newMachine(newFeed(), newFakeClock())
-	m.sum = summary{due: 100, hasDue: true}
+	m.sum.Store(&summary{due: 100, hasDue: true})
 	l := newTestLeadership(m)
 	return l
 }
@@ -88,7 +88,7 @@ func TestNoTickWhileARenewWaits(t *testing.T) {
 
 func TestEntryIsBoundedAndUrgentCommandsGoFirst(t *testing.T) {
 	l := leadershipWithDueTick()
-	l.machine.sum = summary{}
+	l.machine.sum.Store(&summary{})
 	for n := range uint64(600) {
 		l.enqueue([][]byte{proposal(n+1, 10)}, false, false)
 	}

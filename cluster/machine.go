@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,6 +14,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/member"
 )
 
 // machine is the state machine as raft uses it. It adds a lock and the feed to fsm.State,
@@ -20,14 +22,14 @@ import (
 type machine struct {
 	mu       sync.RWMutex
 	state    *fsm.State
-	sum      summary
+	sum      atomic.Pointer[summary]
 	lastSeen lastSeen
 
 	feed             *Feed
 	onEntry          func(fsm.Outcome) // called for each entry, without the lock; must not block
 	onRestore        func()            // called after a snapshot replaced the state; must not block
 	halt             func(error)       // called if this replica must stop
-	onCommit         func()            // called after each batch of entries; must not block
+	onCommit         func([]*raft.Log) // called after each batch of entries; must not block
 	onServersChanged func()            // called after a change of raft's configuration; must not block
 	mismatch         chan struct{}     // receives after an entry whose check differs from this state
 	failed           error             // why the replica has stopped; it applies nothing more
@@ -49,8 +51,10 @@ type machine struct {
 	waiters chan struct{} // closed at the next entry
 }
 
-// summary is what the leader needs to know after each entry.
+// summary is what can be known of the state without its lock, as of the last batch of entries.
+// Raft's messages and connections must not wait for that lock.
 type summary struct {
+	members  []member.Member
 	applied  id.Index
 	time     id.Time
 	check    fsm.Check
@@ -64,8 +68,9 @@ type summary struct {
 type result struct{ term uint64 }
 
 func newMachine(feed *Feed, clock Clock) *machine {
-	m := &machine{boot: clock.Boot, state: fsm.New(), lastSeen: newLastSeen(), feed: feed, waiters: make(chan struct{}), onServersChanged: func() {}, onCommit: func() {}, mismatch: make(chan struct{}, 1),
+	m := &machine{boot: clock.Boot, state: fsm.New(), lastSeen: newLastSeen(), feed: feed, waiters: make(chan struct{}), onServersChanged: func() {}, onCommit: func([]*raft.Log) {}, mismatch: make(chan struct{}, 1),
 		isEnding: func() bool { return false }}
+	m.sum.Store(&summary{})
 	m.level.Store(m.state.Level())
 	return m
 }
@@ -78,10 +83,14 @@ func (m *machine) View(f func(*fsm.State)) {
 	f(m.state)
 }
 
-func (m *machine) summary() summary {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.sum
+func (m *machine) summary() summary { return *m.sum.Load() }
+
+// member returns a node from the state, even if it was removed.
+func (s summary) member(node id.Node) (member.Member, bool) {
+	if i := slices.IndexFunc(s.members, func(m member.Member) bool { return m.ID == node }); i >= 0 {
+		return s.members[i], true
+	}
+	return member.Member{}, false
 }
 
 // Apply implements raft.FSM.
@@ -119,7 +128,7 @@ func (m *machine) ApplyBatch(logs []*raft.Log) []any {
 	failed := m.failed
 	m.mu.Unlock()
 
-	m.onCommit()
+	m.onCommit(logs)
 	m.entries.Add(int64(len(outcomes)))
 	for _, out := range outcomes {
 		m.onEntry(out)
@@ -136,11 +145,12 @@ func (m *machine) ApplyBatch(logs []*raft.Log) []any {
 }
 
 func (m *machine) summarise() {
-	if m.state.Time() != m.sum.time {
+	if m.state.Time() != m.summary().time {
 		m.lastStamp = m.boot()
 	}
-	m.sum = summary{applied: m.state.Applied(), time: m.state.Time(), check: m.state.Check(), restless: m.state.Restless()}
-	m.sum.due, m.sum.hasDue = m.state.Due()
+	sum := summary{members: m.state.Members().Members(), applied: m.state.Applied(), time: m.state.Time(), check: m.state.Check(), restless: m.state.Restless()}
+	sum.due, sum.hasDue = m.state.Due()
+	m.sum.Store(&sum)
 	m.level.Store(m.state.Level())
 }
 

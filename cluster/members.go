@@ -6,7 +6,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 )
@@ -34,6 +33,7 @@ const (
 	demote
 	remove
 	readdress // keeps its suffrage
+	repeat    // changes nothing, and gives the configuration to a node that has lost it
 )
 
 // plan returns the next step, one at a time.
@@ -81,7 +81,8 @@ func plan(members []member.Member, servers []raft.Server, caughtUp, spare func(i
 }
 
 // reconcile brings raft's configuration in line with the members in the state while this
-// node leads, until ctx ends.
+// node leads, until ctx ends. It waits until the leadership is open, because the state of a new
+// leader may be older than raft's configuration, and would undo its changes.
 func (n *Node) reconcile(ctx context.Context) {
 	look := time.NewTicker(reconcileEvery)
 	defer look.Stop()
@@ -92,26 +93,23 @@ func (n *Node) reconcile(ctx context.Context) {
 		case <-n.membersChanged:
 		case <-look.C:
 		}
-		for n.raft.State() == raft.Leader && n.leadership.Load() != nil && n.reconcileOnce(ctx) {
+		for l := n.leadership.Load(); l.isOpen() && n.reconcileOnce(ctx, l); {
 		}
 	}
 }
 
 // reconcileOnce takes one step, and reports whether another may follow at once.
-func (n *Node) reconcileOnce(ctx context.Context) bool {
+func (n *Node) reconcileOnce(ctx context.Context, l *leadership) bool {
 	if n.isRemoved(n.config.Self) && n.handOverToAny(ctx) == nil {
 		return false
 	}
-	var members []member.Member
-	n.View(func(s *fsm.State) { members = s.Members().Members() })
-	f := n.raft.GetConfiguration()
-	if f.Error() != nil {
-		return false
-	}
-	servers := f.Configuration().Servers
+	members, servers := n.machine.summary().members, n.servers()
 	c := plan(members, servers,
 		func(node id.Node) bool { return n.caughtUp(ctx, node) },
 		func(node id.Node) bool { return n.canSpare(ctx, node, servers) })
+	if addr, ok := n.voterAt(n.config.Self); c.kind == noChange && ok && n.configuration.isLostElsewhere() {
+		c = change{repeat, n.config.Self, string(addr)}
+	}
 	if c.kind == noChange {
 		return n.forgetOne(ctx, members)
 	}
@@ -124,6 +122,9 @@ func (n *Node) reconcileOnce(ctx context.Context) bool {
 		}
 		defer n.trans.readdressing.begin(ctx, raft.ServerID(c.id), raft.ServerAddress(c.addr))()
 	}
+	if !l.isOpen() { // the plan took time, and another node may have led meanwhile
+		return false
+	}
 	err := n.changeServers(c).Error() // not bounded by ctx, see leadership.start
 	if err != nil {
 		n.log.Warn("changing raft's members failed", "node", n.nameOf(c.id), "why", err)
@@ -134,7 +135,7 @@ func (n *Node) reconcileOnce(ctx context.Context) bool {
 }
 
 func (k changeKind) String() string {
-	return [...]string{"none", "added as non-voter", "promoted to voter", "made a non-voter", "removed", "address changed"}[k]
+	return [...]string{"none", "added as non-voter", "promoted to voter", "made a non-voter", "removed", "address changed", "repeated for a node that has lost them"}[k]
 }
 
 func (n *Node) changeServers(c change) raft.Future {
@@ -142,7 +143,7 @@ func (n *Node) changeServers(c change) raft.Future {
 	switch c.kind {
 	case addNonVoter:
 		return n.raft.AddNonvoter(server, addr, 0, changeTimeout)
-	case promote:
+	case promote, repeat:
 		return n.raft.AddVoter(server, addr, 0, changeTimeout)
 	case demote:
 		return n.raft.DemoteVoter(server, 0, changeTimeout)
@@ -169,10 +170,6 @@ func (n *Node) caughtUp(ctx context.Context, node id.Node) bool {
 	if authority, _ := n.secrets.get(); authority != nil && r.process != 0 && !r.admits {
 		return false // it fetches the CA's key first, so that this is not lost with the first voters
 	}
-	voter := false
-	n.View(func(s *fsm.State) {
-		m, ok := s.Members().Member(node)
-		voter = ok && m.Role == member.Voter
-	})
-	return voter
+	m, ok := n.member(node)
+	return ok && m.Role == member.Voter
 }

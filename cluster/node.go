@@ -92,7 +92,9 @@ type Node struct {
 	strangers      *strangers
 	pace           *pace
 	fast           raft.ReloadableConfig // raft's time-outs while the cluster is fast
-	addresses      addresses
+	addresses      *addressBook
+	configuration  *configuration
+	waits          atomic.Pointer[string] // why there is no leader, as the last search found; may be nil
 	secrets        secrets
 	transfers      transfers
 	voteWanted     atomic.Int64              // boot clock when another node last asked for this node's vote
@@ -121,11 +123,17 @@ func New(c Config) (*Node, error) {
 		secrets: secrets{wake: make(chan struct{}, 1), authority: c.Authority, host: c.HostKeys},
 	}
 	n.process = c.Random() | 1 // never zero
+	n.addresses = &addressBook{member: n.member, servers: n.servers, connect: n.dial}
+	n.configuration = &configuration{entries: c.Store.Log, snapshots: c.Store.Snapshots, log: n.log}
 	n.stopped, n.stop = context.WithCancelCause(context.Background())
 	n.seats, n.leaseKeeper, n.health = newSeats(n), newLeaseKeeper(n), newHealth(n)
 	n.machine = newMachine(n.feed, c.Clock)
 	n.commands = newCommandStream(c.Clock, n.pace, n.machine.level.Load)
-	n.machine.onEntry, n.machine.onRestore, n.machine.halt, n.machine.onServersChanged = n.entryApplied, n.snapshotRestored, n.halt, n.dropRemoved
+	n.machine.onEntry, n.machine.halt, n.machine.onServersChanged = n.entryApplied, n.halt, n.dropRemoved
+	n.machine.onRestore = func() {
+		n.configuration.restored()
+		n.snapshotRestored()
+	}
 	n.machine.isEnding = n.isEnding
 	var err error
 	if n.witness, err = newWitness(c.Store.Stable); err != nil {
@@ -148,8 +156,11 @@ func New(c Config) (*Node, error) {
 	layer := n.port.Layer(raftProto)
 	layer.Greet = n.greet
 	netLog := closingLog{newDedupLog(n.log.Named("raft-net"), c.Clock), n.isEnding}
-	n.trans = newRaftTransport(n.stopped, n.dial, layer, c.Peer, netLog, n.address, n.commitIndex, n.term, n.pace, newAbsences(n.stopped, n.replicates))
-	n.machine.onCommit = n.trans.news.committed
+	n.trans = n.newRaftTransport(layer, netLog)
+	n.machine.onCommit = func(logs []*raft.Log) {
+		n.trans.news.committed()
+		n.configuration.applied(logs)
+	}
 	if err := n.startRaft(); err != nil {
 		return nil, errors.Join(err, n.trans.Close(), n.port.Close())
 	}
@@ -223,7 +234,7 @@ func (n *Node) Run(ctx context.Context) error {
 				n.halt(fmt.Errorf("the port for other nodes failed: %w", err))
 			}
 		},
-		n.feed.run, n.watchLeadership, n.sendCommands, n.leaseKeeper.run, n.health.run, n.reconcile, n.search, n.stopWhenRemoved, n.askAboutStrangers, n.observeRaft, n.logMembers, n.compareStates, n.keepWitness, n.keepSecrets, n.takeSnapshots, n.keepPace,
+		n.trans.inbox.run, n.feed.run, n.watchLeadership, n.sendCommands, n.leaseKeeper.run, n.health.run, n.reconcile, n.search, n.stopWhenRemoved, n.askAboutStrangers, n.observeRaft, n.logMembers, n.compareStates, n.keepWitness, n.keepSecrets, n.takeSnapshots, n.keepPace,
 		n.config.Store.Watch,
 	} {
 		wg.Go(func() { part(work) })
@@ -309,6 +320,13 @@ func (n *Node) commitIndex() uint64 {
 		return r.CommitIndex()
 	}
 	return 0
+}
+
+// newestEntry returns the index at which this node's log or snapshot ends. Raft must have started.
+// Its own count lags for a moment after the store has entries, or the state has a snapshot.
+func (n *Node) newestEntry() uint64 {
+	stored, _ := n.config.Store.Log.LastIndex() // zero after an error
+	return max(stored, n.raft.LastIndex(), uint64(n.machine.summary().applied))
 }
 
 // term returns the newest term that this node has seen.

@@ -11,7 +11,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 )
@@ -125,14 +124,16 @@ func (p *pace) asked(nodes []id.Node, reports []*report) {
 	}
 }
 
-// decide sets the time-outs for a cluster with these voters.
+// decide sets the time-outs for a cluster with these voters. This node's own disk always counts.
+// Otherwise a slow candidate would begin its next election before it has stored its own vote.
 func (p *pace) decide(self id.Node, voters []id.Node) {
-	d := time.Duration(0)
+	step := p.write()
 	if last, ok := p.lastOfMajority(self, voters); ok {
 		p.mu.Lock()
-		d = min(electionSteps*p.nodes[last].delay(), longestElection)
+		step = max(step, p.nodes[last].delay())
 		p.mu.Unlock()
 	}
+	d := min(electionSteps*step, longestElection)
 	if d <= fastTimeout {
 		d = 0
 	}
@@ -157,20 +158,21 @@ func (m *measured) rank() time.Duration {
 func (p *pace) lastOfMajority(self id.Node, voters []id.Node) (last id.Node, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	needed := len(voters)/2 + 1
-	var others []id.Node
-	for _, v := range voters {
-		if v == self {
-			needed--
-		} else if p.nodes[v] != nil {
-			others = append(others, v)
-		}
+	needed, others := len(voters)/2+1, p.rankedLocked(self, voters)
+	if slices.Contains(voters, self) {
+		needed--
 	}
 	if needed <= 0 || len(others) == 0 {
 		return "", false
 	}
-	slices.SortStableFunc(others, func(a, b id.Node) int { return cmp.Compare(p.nodes[a].rank(), p.nodes[b].rank()) })
 	return others[min(needed, len(others))-1], true
+}
+
+// rankedLocked returns the other voters that were measured, the fastest first.
+func (p *pace) rankedLocked(self id.Node, voters []id.Node) []id.Node {
+	others := slices.DeleteFunc(slices.Clone(voters), func(v id.Node) bool { return v == self || p.nodes[v] == nil })
+	slices.SortStableFunc(others, func(a, b id.Node) int { return cmp.Compare(p.nodes[a].rank(), p.nodes[b].rank()) })
+	return others
 }
 
 // stretch returns a time limit that suits a fast cluster, or a longer one if this cluster is
@@ -183,10 +185,11 @@ func (p *pace) stretch(limit time.Duration) time.Duration {
 // zero if the cluster is fast.
 func (p *pace) contact() time.Duration { return time.Duration(p.election.Load()) / 2 }
 
-// keepPace measures the other nodes, sets raft's time-outs, and logs what is slow and whose
-// clock is wrong, until ctx ends.
+// keepPace measures the other nodes, sets raft's time-outs, logs what is slow and whose clock is
+// wrong, and ends the leadership of a slow disk, until ctx ends.
 func (n *Node) keepPace(ctx context.Context) {
 	var logged troubles
+	slowLeader := false
 	for ctx.Err() == nil {
 		voters := n.voters()
 		all := n.nodes(voters)
@@ -196,6 +199,7 @@ func (n *Node) keepPace(ctx context.Context) {
 		n.pace.decide(n.config.Self, voters)
 		n.setTimeouts()
 		n.logTroubles(&logged, voters)
+		slowLeader = n.leaveToFaster(voters, slowLeader)
 		if _, _, known := n.leader(); known {
 			pause(ctx, measureEvery)
 		} else {
@@ -217,13 +221,11 @@ func (n *Node) voters() (voters []id.Node) {
 // nodes returns the voters and the other members in the state.
 func (n *Node) nodes(voters []id.Node) []id.Node {
 	all := slices.Clone(voters)
-	n.View(func(s *fsm.State) {
-		for _, m := range s.Members().Members() {
-			if m.Role != member.Removed && !slices.Contains(all, m.ID) {
-				all = append(all, m.ID)
-			}
+	for _, m := range n.machine.summary().members {
+		if m.Role != member.Removed && !slices.Contains(all, m.ID) {
+			all = append(all, m.ID)
 		}
-	})
+	}
 	return all
 }
 

@@ -42,12 +42,9 @@ type removal struct {
 func (r *removal) learn() { r.once.Do(func() { close(r.known) }) }
 
 // isRemoved reports whether this node's state shows another node as removed.
-func (n *Node) isRemoved(node id.Node) (removed bool) {
-	n.View(func(s *fsm.State) {
-		m, ok := s.Members().Member(node)
-		removed = ok && m.Role == member.Removed
-	})
-	return removed
+func (n *Node) isRemoved(node id.Node) bool {
+	m, ok := n.member(node)
+	return ok && m.Role == member.Removed
 }
 
 // isShutOut reports whether a node gets no connection: it was removed, and raft's
@@ -61,19 +58,18 @@ func (n *Node) isShutOut(peer string) bool {
 // applies entries calls it when that may have changed.
 func (n *Node) dropRemoved() {
 	var removed []string
-	n.View(func(s *fsm.State) {
-		for _, m := range s.Members().Members() {
-			if m.Role == member.Removed {
-				removed = append(removed, string(m.ID))
-			}
+	for _, m := range n.machine.summary().members {
+		if m.Role == member.Removed {
+			removed = append(removed, string(m.ID))
 		}
-	})
+	}
 	n.strangers.forget(removed)
 	for _, peer := range removed {
 		if peer == string(n.config.Self) {
 			n.removal.learn()
 		} else if n.isShutOut(peer) {
 			n.port.Drop(peer)
+			n.addresses.forget(id.Node(peer))
 		}
 	}
 }
@@ -97,8 +93,7 @@ func (n *Node) dial(ctx context.Context, proto, addr, want string) (*transport.C
 // node, and still does not know it.
 func (n *Node) wasForgotten(refusal error) bool {
 	var stranger transport.StrangerError
-	r := n.startedRaft.Load()
-	return errors.As(refusal, &stranger) && r != nil && n.hasJoined() && stranger.AbsentAt > r.LastIndex()
+	return errors.As(refusal, &stranger) && n.startedRaft.Load() != nil && n.hasJoined() && stranger.AbsentAt > n.newestEntry()
 }
 
 // forgetOne deletes a node from the state that was removed long ago and has left raft's

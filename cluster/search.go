@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,7 +38,7 @@ type place struct {
 //
 // The leader sends nothing to a node that has started at another address. If all nodes have
 // moved, there is no leader either. So this node tells the others its address, and asks them
-// for those that they know. It starts with the addresses in its state and with Config.Hints.
+// for those that they know. It starts with its address book and with Config.Hints.
 //
 // It also finds out whether this node was removed. If raft's newest configuration does not
 // have this node, raft waits silently for ever, but the others refuse its connections.
@@ -57,6 +58,7 @@ func (n *Node) search(ctx context.Context) {
 		now := n.config.Clock.Boot()
 		if _, _, known := n.leader(); known {
 			began = now
+			n.waits.Store(nil)
 			if n.Health().Standing == Serving { // so its state has the members
 				n.recheckStrangers()
 			}
@@ -69,7 +71,9 @@ func (n *Node) search(ctx context.Context) {
 		if _, _, known := n.leader(); known || ctx.Err() != nil || now-began < explainAfter {
 			continue
 		}
-		if why := n.whyNoLeader(answers); why != explained || now-explainedAt >= explainAgain {
+		why := n.whyNoLeader(answers)
+		n.waits.Store(&why)
+		if why != explained || now-explainedAt >= explainAgain {
 			n.log.Warn("this node waits for a leader: " + why)
 			explained, explainedAt = why, now
 		}
@@ -81,8 +85,10 @@ func (n *Node) search(ctx context.Context) {
 func (n *Node) searchOnce(ctx context.Context) (answers []whereabouts, news bool) {
 	var places []place
 	for _, s := range n.servers() {
-		if p := (place{id.Node(s.ID), n.address(id.Node(s.ID))}); p.node != n.config.Self && p.addr != "" {
-			places = append(places, p)
+		for _, addr := range n.addresses.all(id.Node(s.ID)) { // also its own old ones, which another member may have now
+			if addr != n.config.Peer {
+				places = append(places, place{id.Node(s.ID), addr})
+			}
 		}
 	}
 	for _, hint := range n.config.Hints {
@@ -122,23 +128,13 @@ func (n *Node) searchOnce(ctx context.Context) (answers []whereabouts, news bool
 // addresses that it knows.
 func (n *Node) askWhereabouts(ctx context.Context, p place) whereabouts {
 	w := whereabouts{place: p}
-	if p.node == "" || p.addr != n.address(p.node) {
-		ctx, cancel := context.WithTimeout(ctx, searchTimeout)
-		defer cancel()
-		conn, err := n.dial(ctx, peerProto, p.addr, string(p.node))
-		if err != nil {
-			w.err = err
-			return w
-		}
-		w.node = id.Node(conn.PeerID)
-		_ = conn.Close()
-		if w.node == n.config.Self {
-			w.err = errors.New("that is the address of this node")
-			return w
-		}
-		w.moved = n.addresses.claim(w.node, p.addr, n.knownAddress(w.node))
-		n.strangers.accept(w.node)
+	node, err := n.identify(ctx, p)
+	if err != nil {
+		w.err = err
+		return w
 	}
+	w.node, w.moved = node, n.addresses.answeredAt(node, p.addr)
+	n.strangers.accept(node)
 	answer, err := n.callFind(ctx, w.place)
 	if errors.As(err, new(*transport.RemoteError)) {
 		return w // release 3bdabb2 does not know the question
@@ -157,6 +153,26 @@ func (n *Node) askWhereabouts(ctx context.Context, p place) whereabouts {
 		n.halt(TwinError{Addr: w.twin})
 	}
 	return w
+}
+
+// identify returns the member that answers at a place. That may be another one than expected, because
+// nodes can take over each other's addresses.
+func (n *Node) identify(ctx context.Context, p place) (id.Node, error) {
+	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
+	defer cancel()
+	conn, err := n.dial(ctx, peerProto, p.addr, "")
+	if err != nil {
+		return "", err
+	}
+	_ = conn.Close()
+	switch node := id.Node(conn.PeerID); {
+	case node == n.config.Self:
+		return "", errors.New("that is the address of this node")
+	case p.node != "" && node != p.node && !n.isMember(node):
+		return "", transport.ErrWrongPeer
+	default:
+		return node, nil
+	}
 }
 
 // callFind sends msgFind. It asks for a report first, so that a dead address delays the search only
@@ -243,7 +259,7 @@ func (n *Node) serveFind(ctx context.Context, node id.Node, payload []byte) ([]b
 	case before != 0 && before != process:
 		w.twin = known
 	default:
-		n.addresses.claim(node, addr, n.knownAddress(node))
+		n.addresses.answeredAt(node, addr)
 	}
 	if leader, _, ok := n.leader(); ok {
 		w.leader = n.nameOf(leader)
@@ -285,9 +301,20 @@ func (n *Node) processAt(ctx context.Context, node id.Node, addr string) uint64 
 
 // whyNoLeader returns what a node without a leader waits for, as the end of a sentence.
 func (n *Node) whyNoLeader(answers []whereabouts) string {
+	answered := map[id.Node]bool{n.config.Self: true}
+	for _, w := range answers {
+		answered[w.node] = answered[w.node] || w.err == nil
+	}
+	voters := n.voters()
+	missing := slices.DeleteFunc(slices.Clone(voters), func(v id.Node) bool { return answered[v] })
+	majority := len(voters)-len(missing) > len(voters)/2
 	var up, silent []string
 	for _, w := range answers {
 		switch {
+		case w.err != nil && answered[w.node]: // at another address
+		case errors.Is(w.err, transport.ErrStranger) && w.node != "" && !majority:
+			return fmt.Sprintf("%[1]s runs, and does not know this node as a member, because it has missed a change of members. Start %[1]s again with --join %[2]s",
+				n.nameOf(w.node), n.config.Peer)
 		case w.err != nil && w.node != "":
 			silent = append(silent, n.nameOf(w.node)+" at "+w.addr)
 		case w.err != nil:
@@ -299,19 +326,20 @@ func (n *Node) whyNoLeader(answers []whereabouts) string {
 		case w.leader != "":
 			return w.leader + " leads and has not contacted this node yet"
 		default:
-			up = append(up, n.nameOf(w.node))
+			up = append(up, cmp.Or(w.name, n.nameOf(w.node)))
 		}
 	}
 	slices.Sort(up)
 	slices.Sort(silent)
 	up, silent = slices.Compact(up), slices.Compact(silent)
+	const orElsewhere = ". If they have moved or were replaced, add --join HOST:PORT, the --peer of a node that runs"
 	switch {
 	case len(up) == 0 && len(silent) == 0:
 		return "it knows no other node. If it was started for the first time, another node will contact it; else add --join HOST:PORT, the --peer of another node"
 	case len(up) == 0:
-		return "no other node answers: " + strings.Join(silent, ", ") + ". If they have moved, add --join HOST:PORT, the new --peer of one of them"
-	case len(silent) == 0:
+		return "no other node answers: " + strings.Join(silent, ", ") + orElsewhere
+	case majority || len(silent) == 0:
 		return strings.Join(up, ", ") + " answer, and no node leads yet"
 	}
-	return "too few nodes are up for a majority: " + strings.Join(silent, ", ") + " do not answer"
+	return "too few nodes are up for a majority: " + strings.Join(silent, ", ") + " do not answer" + orElsewhere
 }

@@ -44,6 +44,25 @@ func ReadSnapshot(r io.Reader) (*fsm.State, error) {
 	return state, nil
 }
 
+// writeChecked is WriteSnapshot, and reads the snapshot back while it is written. A state that breaks
+// an invariant does so on all replicas, and only reading shows it. If raft deleted the log behind such
+// snapshots, no node could start again.
+func writeChecked(w io.Writer, im *fsm.Image) error {
+	written, tee := io.Pipe()
+	read := make(chan error)
+	go func() {
+		_, err := ReadSnapshot(written)
+		_, _ = io.Copy(io.Discard, written) // the writer must not block; its error is reported below
+		read <- err
+	}()
+	err := WriteSnapshot(io.MultiWriter(w, tee), im)
+	tee.CloseWithError(err)
+	if unreadable := <-read; err == nil && unreadable != nil {
+		return fmt.Errorf("it could not be restored, so this node keeps its log. That is a bug in moniker: %w", unreadable)
+	}
+	return err
+}
+
 // snapshotWriter writes one snapshot for raft.
 type snapshotWriter struct {
 	image    *fsm.Image
@@ -54,7 +73,7 @@ type snapshotWriter struct {
 // Persist implements raft.FSMSnapshot.
 func (s *snapshotWriter) Persist(sink raft.SnapshotSink) error {
 	out := &snapshotFile{sink, s.isEnding, 0}
-	if err := WriteSnapshot(out, s.image); err != nil {
+	if err := writeChecked(out, s.image); err != nil {
 		return errors.Join(fmt.Errorf("write the snapshot: %w", err), sink.Cancel())
 	}
 	if err := sink.Close(); err != nil {

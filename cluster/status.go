@@ -34,6 +34,7 @@ type NodeStatus struct {
 	Ahead     time.Duration // how far its wall clock is ahead of the others'; zero if that is not known
 	Admits    bool          // it has the key of the CA, with which nodes are admitted; false if it did not answer or runs release 3bdabb2
 	HostKeys  uint64        // the version of its SSH host keys; zero if it did not answer
+	Stale     bool          // raft's configuration there has lost a change of members, so it does not stand for election
 
 	CA transport.CAVersion // the CA that it uses; zero if it did not answer or runs release 3bdabb2
 }
@@ -51,6 +52,7 @@ type Status struct {
 	Level  uint64       // the cluster's feature level
 	Nodes  []NodeStatus // sorted by name
 	Slow   *Slow        // what makes the cluster slow for the node that was asked; nil if nothing does
+	Waits  string       // why the node that was asked knows no leader, and what to do; empty if it knows one or has not found out yet
 }
 
 // Levels returns the feature level to which the cluster can be raised, which is the newest
@@ -89,6 +91,8 @@ type report struct {
 	admits   bool   // it has the key of the CA
 	hostKeys uint64 // the version of its SSH host keys
 	ca       transport.CAVersion
+
+	configuration, lostConfiguration uint64 // see configuration.report
 }
 
 const (
@@ -113,6 +117,8 @@ func (r report) encode(long bool) []byte {
 		e.Uint(r.hostKeys)
 		e.Uint(r.ca.Generation)
 		e.String(r.ca.Fingerprint)
+		e.Uint(r.configuration)
+		e.Uint(r.lostConfiguration)
 	}
 	return e.Bytes()
 }
@@ -137,6 +143,9 @@ func decodeReport(b []byte) (report, error) {
 	if d.Left() > 0 {
 		r.ca = transport.CAVersion{Generation: d.Uint(), Fingerprint: d.String(maxFingerprint)}
 	}
+	if d.Left() > 0 {
+		r.configuration, r.lostConfiguration = d.Uint(), d.Uint()
+	}
 	return r, d.Err()
 }
 
@@ -144,11 +153,12 @@ func (n *Node) report() report {
 	leader, _, _ := n.leader()
 	_, ca := n.port.Credentials()
 	authority, host := n.secrets.get()
+	configuration, lost := n.configuration.report()
 	return report{
 		applied: n.machine.summary().applied, sessions: uint64(n.seats.count()), term: n.raft.CurrentTerm(), leader: leader,
 		release: n.config.Release[:min(len(n.config.Release), maxRelease)], level: n.config.Level, process: n.process,
 		write: uint64(n.pace.write() / time.Microsecond), wall: n.config.Clock.Now().UnixMilli(),
-		admits: authority != nil, hostKeys: host.Version, ca: ca,
+		admits: authority != nil, hostKeys: host.Version, ca: ca, configuration: configuration, lostConfiguration: lost,
 	}
 }
 
@@ -174,6 +184,7 @@ func (n *Node) askReport(ctx context.Context, node id.Node) (report, error) {
 	}
 	n.pace.answered(node, r, took, n.config.Clock.Now())
 	n.witness.record(node, r.applied)
+	n.configuration.compare(r.configuration, r.lostConfiguration)
 	return r, nil
 }
 
@@ -210,7 +221,7 @@ func (n *Node) Status(ctx context.Context) Status {
 		}
 		if r != nil {
 			ns.Applied, ns.Sessions, ns.Unheard = r.applied, int(r.sessions), 0
-			ns.Admits, ns.HostKeys, ns.CA = r.admits, r.hostKeys, r.ca
+			ns.Admits, ns.HostKeys, ns.CA, ns.Stale = r.admits, r.hostKeys, r.ca, r.lostConfiguration != 0
 			ns.Release, ns.Knows = r.release, min(m.Version, r.level) // the state knows a new release only once the node has registered
 		}
 		if ns.Voter {
@@ -226,6 +237,9 @@ func (n *Node) Status(ctx context.Context) Status {
 	}
 	if s, slow := n.slowest(n.voters()); slow {
 		st.Slow = &s
+	}
+	if why := n.waits.Load(); why != nil && leader == "" {
+		st.Waits = *why
 	}
 	st.Quorum = count > 0 && up > count/2 && st.Leader != ""
 	return st

@@ -10,7 +10,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/transport"
@@ -82,20 +81,16 @@ func (r roster) Knows(peer string) bool {
 }
 
 // AbsentAt implements transport.Roster. The version is the applied index.
-func (r roster) AbsentAt(peer string) (index uint64) {
-	r.node.View(func(s *fsm.State) {
-		if _, known := s.Members().Member(id.Node(peer)); !known {
-			index = uint64(s.Applied())
-		}
-	})
-	return index
+func (r roster) AbsentAt(peer string) uint64 {
+	sum := r.node.machine.summary()
+	if _, known := sum.member(id.Node(peer)); known {
+		return 0
+	}
+	return uint64(sum.applied)
 }
 
 // member returns a node from this node's state, even if it was removed.
-func (n *Node) member(node id.Node) (m member.Member, known bool) {
-	n.View(func(s *fsm.State) { m, known = s.Members().Member(node) })
-	return m, known
-}
+func (n *Node) member(node id.Node) (member.Member, bool) { return n.machine.summary().member(node) }
 
 // hasJoined reports whether this node has received the entry with itself.
 func (n *Node) hasJoined() bool {
@@ -106,12 +101,8 @@ func (n *Node) hasJoined() bool {
 // isMember reports whether this node's state or raft's newest configuration here has a node
 // as a member. raft's configuration may have members that the state does not have yet.
 func (n *Node) isMember(node id.Node) bool {
-	known := false
-	n.View(func(s *fsm.State) {
-		m, ok := s.Members().Member(node)
-		known = ok && m.Role != member.Removed
-	})
-	return known || n.isServer(node)
+	m, known := n.member(node)
+	return known && m.Role != member.Removed || n.isServer(node)
 }
 
 // servers returns raft's newest configuration here.
@@ -192,13 +183,11 @@ func (n *Node) askMembers(ctx context.Context, stranger id.Node) bool {
 	for _, s := range n.servers() {
 		members[id.Node(s.ID)] = true
 	}
-	n.View(func(s *fsm.State) {
-		for _, m := range s.Members().Members() {
-			if m.Role != member.Removed {
-				members[m.ID] = true
-			}
+	for _, m := range n.machine.summary().members {
+		if m.Role != member.Removed {
+			members[m.ID] = true
 		}
-	})
+	}
 	delete(members, n.config.Self)
 	answers := make(chan bool, len(members))
 	for m := range members {

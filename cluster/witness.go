@@ -47,7 +47,7 @@ func (n *Node) dataError(why error, advice string) error {
 // twinAdvice returns advice for an older copy that was started at another address, because the
 // original may still run. The copy must stop at once, so it cannot ask.
 func (n *Node) twinAdvice() string {
-	was := n.knownAddress(n.config.Self)
+	was := n.addresses.likeliest(n.config.Self)
 	if was == "" || was == n.config.Peer {
 		return ""
 	}
@@ -124,7 +124,7 @@ func (w *witness) save(member func(id.Node) bool) error {
 func (n *Node) keepWitness(ctx context.Context) {
 	save := func() {
 		_ = n.config.Store.Write("save how far other nodes are", func() error {
-			return n.witness.save(func(node id.Node) bool { return n.address(node) != "" })
+			return n.witness.save(n.isMember)
 		})
 	}
 	defer save()
@@ -142,7 +142,7 @@ func (n *Node) keepWitness(ctx context.Context) {
 
 // Frames of a greeting. The numbers are append-only.
 const (
-	greetKnown      byte = iota + 1 // the newest entry that the receiver is known to have applied, and the sender's name
+	greetKnown      byte = iota + 1 // the newest entry that the receiver is known to have applied, and the sender's name and configuration
 	greetUpToDate                   // the answer if the sender has that entry
 	greetRolledBack                 // the answer if the sender does not have it
 )
@@ -150,6 +150,7 @@ const (
 // greet exchanges a greeting on a new connection before raft may use it. Each node tells
 // the other which entry it is known to have applied. A node whose data ends before that
 // entry stops. It decides that itself, because only it knows how far its data goes now.
+// The nodes also compare their configurations, so that a stale one is found before any vote.
 // Nodes of release 3bdabb2 speak version 1 of the protocol and do not greet.
 func (n *Node) greet(_ context.Context, conn *transport.Conn) error {
 	if conn.Version < 2 {
@@ -162,6 +163,8 @@ func (n *Node) greet(_ context.Context, conn *transport.Conn) error {
 	var e wire.Encoder
 	e.Uint(uint64(n.witness.appliedBy(peer)))
 	e.String(n.config.Name) // included because a node that is starting has no state in which to look it up
+	configuration, _ := n.configuration.report()
+	e.Uint(configuration)
 	if err := transport.WriteFrame(conn, greetKnown, e.Bytes()); err != nil {
 		return err
 	}
@@ -174,12 +177,14 @@ func (n *Node) greet(_ context.Context, conn *transport.Conn) error {
 	if kind != greetKnown {
 		return fmt.Errorf("the greeting of %s begins with kind %d", peer, kind)
 	}
-	r := n.startedRaft.Load()
-	if r == nil {
+	if n.startedRaft.Load() == nil {
 		return errors.New("this node is starting")
 	}
+	if d.Left() > 0 { // release 0.2.0 does not send it
+		n.configuration.compare(d.Uint(), 0)
+	}
 	answer := greetUpToDate
-	has := max(id.Index(r.LastIndex()), n.machine.summary().applied) // raft counts a snapshot later than the state machine applies it
+	has := id.Index(n.newestEntry())
 	if has < had {
 		answer = greetRolledBack
 	}

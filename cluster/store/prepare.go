@@ -17,14 +17,13 @@ import (
 // is lost on this node.
 const snapshotKey = "moniker.snapshot"
 
-// recordedSink is a snapshot that is being written. Close records its last index in
-// raft.db before raft shortens the log.
+// recordedSink is a snapshot that is being written. Close reads it back and records its last
+// index in raft.db, before raft shortens the log.
 type recordedSink struct {
 	raft.SnapshotSink
 	index, term uint64
-	log         raft.LogStore
-	stable      raft.StableStore
-	w           *watchdog
+	store       *guardedSnapshots
+	done        bool // raft calls Close twice
 }
 
 var errReplaced = errors.New("the leader's snapshot has replaced entries that only this node had: start it again, so that raft forgets them")
@@ -34,14 +33,34 @@ var errReplaced = errors.New("the leader's snapshot has replaced entries that on
 // committed. Raft v1.7.3 goes on comparing that entry with the leader's until it starts
 // again, so Close ends the node.
 func (s *recordedSink) Close() error {
+	if s.done {
+		return nil
+	}
 	if err := s.SnapshotSink.Close(); err != nil {
 		return err
 	}
-	var l raft.Log
-	if s.log.GetLog(s.index, &l) == nil && l.Term != s.term {
-		s.w.halt(errReplaced)
+	if err := s.readBack(); err != nil {
+		return err
 	}
-	return s.w.write("record a snapshot", func() error { return s.stable.SetUint64([]byte(snapshotKey), s.index) })
+	s.done = true
+	var l raft.Log
+	if s.store.log.GetLog(s.index, &l) == nil && l.Term != s.term {
+		s.store.w.halt(errReplaced)
+	}
+	return s.store.w.write("record a snapshot", func() error { return s.store.stable.SetUint64([]byte(snapshotKey), s.index) })
+}
+
+// readBack ends the node if the store has a snapshot that it cannot open. The next one would make
+// raft delete the last good snapshot. The next start deletes the damaged one instead.
+func (s *recordedSink) readBack() error {
+	_, source, err := s.store.Open(s.ID()) // which reads all of it and checks its checksum
+	if err == nil {
+		return source.Close()
+	}
+	if kept, _ := s.store.List(); len(kept) == 0 || kept[0].Index <= s.index { // else one of the leader has replaced it meanwhile
+		s.store.w.halt(fmt.Errorf("the store failed to read a snapshot back: %w", err))
+	}
+	return err
 }
 
 // contents is what a store holds.

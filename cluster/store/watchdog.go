@@ -37,7 +37,7 @@ func (s *Store) Guard(halt func(error), wrote func(time.Duration)) {
 	s.watchdog = w
 	s.Log = &guardedLog{s.Log, w, s.Appended}
 	s.Snapshots = &guardedSnapshots{s.Snapshots, s.Log, s.Stable, w}
-	s.Stable = &guardedStable{s.Stable, w}
+	s.Stable = &wholeVotes{StableStore: &guardedStable{s.Stable, w}}
 }
 
 // Watch looks for operations that take too long until ctx ends.
@@ -180,5 +180,5 @@ func (s *guardedSnapshots) Create(v raft.SnapshotVersion, index, term uint64, c 
 	if err != nil {
 		return nil, err
 	}
-	return &recordedSink{sink, index, term, s.log, s.stable, s.w}, nil
+	return &recordedSink{SnapshotSink: sink, index: index, term: term, store: s}, nil
 }

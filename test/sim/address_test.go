@@ -148,3 +148,40 @@ func TestSecondProcessWithTheKeyOfANodeEnds(t *testing.T) {
 		})
 	})
 }
+
+// TestMovedClusterStartsAgain moves the nodes one after the other and restarts them without hints.
+// Their snapshots have the old addresses, and the state stays at the snapshot until there is a leader.
+func TestMovedClusterStartsAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := NewTuned(t, 3, snapshotByHand)
+		defer c.Close()
+		c.giveAPast()
+		for _, n := range c.Nodes {
+			n.moveTo(7301)
+		}
+		c.crashAll()
+		for _, n := range c.Nodes {
+			n.Start()
+		}
+		acceptsWithin(t, c.Nodes[0], 5*time.Second)
+	})
+}
+
+// TestNodeThatMovedBackIsFound lets a node lead that has moved and moved back. One node was cut
+// off during the second move.
+func TestNodeThatMovedBackIsFound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 3)
+		defer c.Close()
+		moves := c.Nodes[1]
+		moves.moveTo(7301)
+		c.Isolate(c.Nodes[2])
+		moves.moveTo(7201)
+		c.Net.HealAll()
+		time.Sleep(20 * time.Second) // virtual time
+		c.Await("n2 leads", func() bool { return moves.Lead(t.Context(), moves.ID) == nil })
+		for _, n := range c.Nodes {
+			acceptsWithin(t, n, 15*time.Second)
+		}
+	})
+}

@@ -1,0 +1,71 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"io"
+
+	"github.com/hashicorp/raft"
+)
+
+// A follower that has the last entry of a snapshot must keep its log and its state (Raft paper,
+// figure 13, step 6). Raft v1.7.3 installs every snapshot. One that arrives late would put the
+// follower's configuration back, and a minority could then elect a second leader: a split brain.
+
+// receiveSnapshot reads a whole snapshot into memory, checks that it can be restored, and sends the
+// request to received. Raft would read it in its main loop, and could not vote while the sender is
+// slow or frozen. It would also store a snapshot that does not open, in place of its log.
+func (in *inbox) receiveSnapshot(ctx context.Context, rpc raft.RPC, received chan<- raft.RPC) {
+	data, err := io.ReadAll(rpc.Reader)
+	if err == nil {
+		_, err = ReadSnapshot(bytes.NewReader(data))
+	}
+	if err != nil {
+		if ctx.Err() == nil {
+			in.log.Warn("refused a snapshot of the leader, because it is incomplete or cannot be restored", "why", err)
+		}
+		rpc.Respond(&raft.InstallSnapshotResponse{}, err)
+		return
+	}
+	rpc.Reader = bytes.NewReader(data)
+	select {
+	case received <- rpc:
+	case <-ctx.Done():
+	}
+}
+
+// offerSnapshot lets raft install a snapshot, unless this node has its last entry. To find that out,
+// it gives raft an empty append that follows this entry. The answer still holds when raft gets the
+// snapshot, because the inbox passes no other request in between.
+func (in *inbox) offerSnapshot(ctx context.Context, rpc raft.RPC) {
+	req := rpc.Command.(*raft.InstallSnapshotRequest)
+	answers := make(chan raft.RPCResponse, 1)
+	in.pass(ctx, raft.RPC{RespChan: answers, Command: &raft.AppendEntriesRequest{
+		RPCHeader: req.RPCHeader, Term: req.Term, PrevLogEntry: req.LastLogIndex, PrevLogTerm: req.LastLogTerm,
+	}})
+	select {
+	case <-ctx.Done():
+	case answer := <-answers:
+		if resp, ok := answer.Response.(*raft.AppendEntriesResponse); ok && resp.Success {
+			in.log.Info("ignored a snapshot of the leader, because this node has its entries", "index", req.LastLogIndex)
+			rpc.Respond(&raft.InstallSnapshotResponse{RPCHeader: resp.RPCHeader, Term: resp.Term, Success: true}, nil)
+		} else {
+			in.pass(ctx, rpc)
+		}
+	}
+}
+
+// skipApplied removes the part of an append that this node has applied. Those entries are
+// committed, so every leader that raft accepts has the same ones. Raft would look for them in its
+// log, and refuse the append if a snapshot has replaced them.
+func skipApplied(req *raft.AppendEntriesRequest, applied uint64) {
+	if req.PrevLogEntry >= applied {
+		return
+	}
+	skip := applied - req.PrevLogEntry
+	if skip > uint64(len(req.Entries)) {
+		req.PrevLogEntry, req.PrevLogTerm, req.Entries, req.LeaderCommitIndex = 0, 0, nil, 0 // a heartbeat: raft only checks the term
+		return
+	}
+	req.PrevLogEntry, req.PrevLogTerm, req.Entries = applied, req.Entries[skip-1].Term, req.Entries[skip:]
+}
