@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -38,4 +39,20 @@ func TestRaftConfig(t *testing.T) {
 func TestRaftCannotInstallItsHeartbeatFastPath(t *testing.T) {
 	r := new(raftTransport) // reaching the nil transport would panic
 	r.SetHeartbeatHandler(func(raft.RPC) { t.Error("called") })
+}
+
+// An append of 64 large entries would not arrive in time over a narrow link, however often it is sent.
+func TestAppendIsLimitedInBytes(t *testing.T) {
+	for _, c := range []struct{ size, want int }{{100, 64}, {bundleBytes, maxInFlight}, {2 * maxAppendBytes, 1}} {
+		trans := &raftTransport{
+			mayLead: func() error { return nil }, term: func() uint64 { return 2 }, // the term is over, so nothing is sent
+			news: newCommitNews(nil, nil), readdressing: &readdressing{followers: map[raft.ServerID]*confirming{}},
+			absences: newAbsences(t.Context(), func(raft.ServerID, uint64) bool { return false }),
+		}
+		args := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 10, LeaderCommitIndex: 1000, Entries: slices.Repeat([]*raft.Log{{Data: make([]byte, c.size)}}, 64)}
+		_ = trans.AppendEntries("n", "n", args, new(raft.AppendEntriesResponse))
+		if len(args.Entries) != c.want || args.LeaderCommitIndex != uint64(10+c.want) {
+			t.Errorf("entries of %d bytes: %d are sent, and %d is committed", c.size, len(args.Entries), args.LeaderCommitIndex)
+		}
+	}
 }

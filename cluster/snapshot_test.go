@@ -5,11 +5,14 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"strings"
 	"testing"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/fsm/member"
+	"moniker/fsm/turn"
 )
 
 const crowd = 100_000
@@ -75,4 +78,18 @@ func BenchmarkSnapshot(b *testing.B) {
 			}
 		}
 	})
+}
+
+// The state has two members of one name, which no command can cause.
+func TestStateThatBreaksAnInvariantGivesNoSnapshot(t *testing.T) {
+	n := newTestNode(t)
+	n.machine.state.Members().NoteIncarnation(new(turn.Turn), member.Member{ID: "other", Name: "me", Role: member.Voter})
+	snapshot, err := n.machine.Snapshot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var s sink
+	if err := snapshot.Persist(&s); err == nil || !strings.Contains(err.Error(), "both called me") || !s.cancelled {
+		t.Errorf("%v, cancelled %v", err, s.cancelled)
+	}
 }

@@ -59,13 +59,11 @@ func (in *inbox) offerSnapshot(ctx context.Context, rpc raft.RPC) {
 // committed, so every leader that raft accepts has the same ones. Raft would look for them in its
 // log, and refuse the append if a snapshot has replaced them.
 func skipApplied(req *raft.AppendEntriesRequest, applied uint64) {
-	if req.PrevLogEntry >= applied {
-		return
-	}
-	skip := applied - req.PrevLogEntry
-	if skip > uint64(len(req.Entries)) {
+	switch {
+	case req.PrevLogEntry+uint64(len(req.Entries)) <= applied:
 		req.PrevLogEntry, req.PrevLogTerm, req.Entries, req.LeaderCommitIndex = 0, 0, nil, 0 // a heartbeat: raft only checks the term
-		return
+	case req.PrevLogEntry < applied:
+		skip := applied - req.PrevLogEntry
+		req.PrevLogEntry, req.PrevLogTerm, req.Entries = applied, req.Entries[skip-1].Term, req.Entries[skip:]
 	}
-	req.PrevLogEntry, req.PrevLogTerm, req.Entries = applied, req.Entries[skip-1].Term, req.Entries[skip:]
 }

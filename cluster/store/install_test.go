@@ -1,9 +1,11 @@
 package store
 
 import (
+	"errors"
 	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -51,5 +53,28 @@ func TestInstalledSnapshotReplacesAnOlderLog(t *testing.T) {
 			f.must(r.Shutdown().Error())
 			f.wantLog(c.first, c.left)
 		})
+	}
+}
+
+// unreadable is a snapshot store on a disk that returns other bytes than it was given.
+type unreadable struct{ raft.SnapshotStore }
+
+func (unreadable) Open(string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	return nil, nil, errors.New("CRC mismatch")
+}
+
+// Raft shortens the log only after Close has succeeded.
+func TestSnapshotThatCannotBeReadBackEndsTheNode(t *testing.T) {
+	log := raft.NewInmemStore()
+	s := Store{Log: log, Stable: log, Snapshots: unreadable{raft.NewInmemSnapshotStore()}}
+	var halted error
+	s.Guard(func(err error) { halted = err }, func(time.Duration) {})
+	sink, err := s.Snapshots.Create(1, 100, 1, raft.Configuration{}, 1, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = sink.Close()
+	if recorded, _ := log.GetUint64([]byte(snapshotKey)); err == nil || halted == nil || recorded != 0 {
+		t.Errorf("Close returns %v, the node ends with %v, and the store relies on a snapshot up to %d", err, halted, recorded)
 	}
 }

@@ -67,3 +67,27 @@ func TestLeaderStopsCallingADeadFollower(t *testing.T) {
 		})
 	}
 }
+
+// TestReturningFollowerGetsASnapshotAtOnce is the same for a follower that has died while it was
+// sent a snapshot.
+func TestReturningFollowerGetsASnapshotAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := NewTuned(t, 3, snapshotByHand)
+		defer c.Close()
+		follower := c.Others(c.Leader())[0]
+		for away := 40 * time.Second; away < 52*time.Second; away += 3 * time.Second {
+			follower.Crash()
+			c.giveAPast()
+			follower.Start()
+			follower.FillDisk()
+			c.Await("it has died of the snapshot", func() bool { return !follower.Running() })
+			follower.Full = false
+			time.Sleep(away) // virtual time
+			follower.Start()
+			time.Sleep(time.Second)
+			if follower.Counts().SnapshotsInstalled != 1 {
+				t.Errorf("a follower that was away for %v has no snapshot after a second", away)
+			}
+		}
+	})
+}

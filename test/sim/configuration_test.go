@@ -1,0 +1,64 @@
+package sim
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"moniker/cluster"
+	"moniker/fsm/member"
+)
+
+// TestNodeWithAStaleConfigurationElectsNoSecondLeader gives n3 the snapshot that a late one leaves
+// in release 0.2.0: three voters, where the others have five. n2 and n3 would be a majority of those.
+func TestNodeWithAStaleConfigurationElectsNoSecondLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		book := &logbook{}
+		c := NewLogged(t, 3, snapshotByHand, book.of)
+		defer c.Close()
+		n2, stale := c.Nodes[1], c.Nodes[2]
+		c.giveAPast()
+		before := stale.snaps.meta
+		c.Join(member.Voter)
+		c.Join(member.Voter)
+		c.AwaitVoters(5)
+		c.giveAPast()
+		n2.Crash() // first, so that its log is not the longer one
+		stale.Crash()
+		stale.snaps.meta.Configuration, stale.snaps.meta.ConfigurationIndex = before.Configuration, before.ConfigurationIndex
+		for _, other := range c.Others(n2, stale) {
+			for _, n := range []*Node{n2, stale} {
+				c.Net.Cut(n.Name, other.Name)
+				c.Net.Cut(other.Name, n.Name)
+			}
+		}
+		n2.Start()
+		stale.Start()
+		time.Sleep(20 * time.Second) // virtual time
+		if led := stale.Counts().TimesLeading; led > 0 {
+			t.Errorf("with two of five voters, n3 has led %d times", led)
+		}
+		book.has(c, stale, "it has lost a change of raft's members. A leader .* repairs that")
+		isStale := func(s cluster.NodeStatus) bool { return s.Stale }
+		if nodes := n2.Status(context.Background()).Nodes; slices.IndexFunc(nodes, isStale) != 2 {
+			t.Errorf("the status of n2 has %+v", nodes)
+		}
+
+		c.Net.HealAll()
+		c.Await("n3 counts five voters", func() bool { return stale.Counts().Voters == 5 })
+		c.Await("n3 leads", func() bool { return stale.Lead(t.Context(), stale.ID) == nil })
+		time.Sleep(20 * time.Second)
+		if nodes := n2.Status(context.Background()).Nodes; slices.ContainsFunc(nodes, isStale) {
+			t.Errorf("after the repair the status has %+v", nodes)
+		}
+		repairs := 0
+		for _, n := range c.Nodes {
+			repairs += len(matching(book.get(n.Name), "repeated for a node"))
+		}
+		if repairs != 1 {
+			t.Errorf("the configuration was repeated %d times", repairs)
+		}
+	})
+}
