@@ -11,20 +11,21 @@ import (
 	"testing"
 )
 
-// recordedNodes returns the three nodes whose data is recorded. Their addresses are in
-// the data, so tests that start them take turns: one has them until it ends.
-func recordedNodes(t *testing.T, base string) []*node {
+// recordedNodes returns the three nodes whose data is recorded for a release. Their
+// addresses are in the data, so tests that start them take turns: one has them until it ends.
+func recordedNodes(t *testing.T, r release) []*node {
 	t.Helper()
 	var turn net.Listener
 	eventually(t, "no other test uses the recorded addresses", func() (ok bool) {
-		l, err := net.Listen("tcp", "127.77.0.1:7640")
+		l, err := net.Listen("tcp", r.network+"1:7640")
 		turn = l
 		return err == nil
 	})
 	t.Cleanup(func() { turn.Close() })
 	var nodes []*node
+	base := t.TempDir()
 	for _, name := range []string{"n1", "n2", "n3"} {
-		host := "127.77.0." + name[1:]
+		host := r.network + name[1:]
 		nodes = append(nodes, &node{name: name, dir: filepath.Join(base, name), ssh: host + ":7641", peer: host + ":7642"})
 	}
 	return nodes

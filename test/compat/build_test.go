@@ -8,12 +8,12 @@ import (
 	"testing"
 )
 
-// build returns the program of a release, which is a commit or a tag of this repository.
-// It is built once a machine.
-func build(t *testing.T, release string) string {
+// build returns the program of a release. It is built from the history of this repository, once a
+// machine.
+func build(t *testing.T, r release) string {
 	t.Helper()
-	if exec.Command("git", "cat-file", "-e", release+"^{commit}").Run() != nil {
-		missing := "NOT TESTED: this checkout has no history that reaches " + release + "; git fetch --unshallow --tags brings it"
+	if exec.Command("git", "cat-file", "-e", r.commit+"^{commit}").Run() != nil {
+		missing := "NOT TESTED: this checkout has no history that reaches " + r.commit + "; git fetch --unshallow --tags brings it"
 		if os.Getenv("MONIKER_CI") == "1" {
 			t.Fatal(missing)
 		}
@@ -24,7 +24,7 @@ func build(t *testing.T, release string) string {
 		cache = t.TempDir()
 	}
 	cache = filepath.Join(cache, "moniker-releases")
-	built := filepath.Join(cache, release+"-"+runtime.Version()+"-"+runtime.GOARCH)
+	built := filepath.Join(cache, r.commit+"-"+runtime.Version()+"-"+runtime.GOARCH)
 	if _, err := os.Stat(built); err == nil {
 		return built
 	}
@@ -37,8 +37,8 @@ func build(t *testing.T, release string) string {
 	}
 	defer os.RemoveAll(work)
 	const script = `git -C ../.. archive "$1" | tar -x -C "$2" && cd "$2" && go build -buildvcs=false -o program ./cmd/moniker`
-	if out, err := exec.Command("bash", "-o", "pipefail", "-c", script, "build", release, work).CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", release, err, out)
+	if out, err := exec.Command("bash", "-o", "pipefail", "-c", script, "build", r.commit, work).CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v\n%s", r.name, err, out)
 	}
 	if err := os.Rename(filepath.Join(work, "program"), built); err != nil {
 		t.Fatal(err)

@@ -42,12 +42,17 @@ func readInterface(t *testing.T) map[string]list {
 	c.users()
 	c.rooms()
 	c.bans()
+	c.scripts()
 	c.cluster()
 	c.members(newNode(t, base, "n2"))
 	endWatch()
 	c.local("status", "")
+	c.local("status", "--check")
+	c.pages()
 	c.n1.stop(t, syscall.SIGTERM)
 	c.local("status", "")
+	c.local("status", "--check")
+	c.withoutNode()
 	c.checkComplete(commands, slashCommands)
 	return map[string]list{
 		"commands.txt": commands, "calls.txt": c.calls, "json.txt": c.fields.list(), "chat.txt": slashCommands,
@@ -102,17 +107,23 @@ func (c *caller) note(door, command, args string, r result) result {
 		exit = before + ", then " + exit
 	}
 	c.calls[call] = exit
-	if strings.Contains(args, "json") {
+	if strings.Contains(call, "json") {
 		c.fields.add(command, r.out)
 	}
 	return r
 }
 
-// expand replaces $alice by the fingerprint of alice's key, and $id by c.id.
+// expand replaces $alice by the fingerprint of alice's key, $id by c.id, $uid by the number of the
+// local user, and $dir by the folder of n1.
 func (c *caller) expand(args string) string {
 	return os.Expand(args, func(name string) string {
-		if name == "id" {
+		switch name {
+		case "id":
 			return c.id
+		case "uid":
+			return fmt.Sprint(os.Getuid())
+		case "dir":
+			return c.n1.dir
 		}
 		return fingerprint(name)
 	})
@@ -353,6 +364,53 @@ func (c *caller) bans() {
 	c.admin("bot add", "bob")
 	c.admin("bot list", "")
 	c.admin("bot remove", "bob")
+	c.says("alice", "/delete mallory all")
+	c.admin("message delete", "bob --room #lobby")
+}
+
+// scripts makes the calls of `ssh HOST` that need no terminal.
+func (c *caller) scripts() {
+	c.ssh("join", "builds")
+	c.ssh("send", "builds the build is green")
+	c.ssh("send", "@mallory between us")
+	c.ssh("send", "@nobody hello")
+	c.ssh("send", "")
+	c.says("alice", "/join #builds", "/topic what CI says", "/me waves", "helo", "/edit hello")
+	c.says("dave", "/join #builds", "/react alice tada", "wrong", "/delete")
+	for _, form := range []string{"", "--json "} {
+		c.ssh("tail", form+"-n 5 builds")
+		c.ssh("history", form+"builds")
+		c.ssh("history", form+"@mallory")
+		c.ssh("rooms", form)
+		c.ssh("whois", form+"alice")
+	}
+	c.ssh("who --jsonl", "")
+	c.ssh("whois", "nobody")
+	c.ssh("part", "builds")
+	c.ssh("tail", "nothing")
+	c.ssh("help", "send")
+}
+
+// pages records the statuses that monitoring gets over HTTP.
+func (c *caller) pages() {
+	for _, path := range []string{"/", "/healthz", "/readyz", "/metrics"} {
+		answer, err := http.Get("http://" + c.n1.metrics + path)
+		must(c.t, err)
+		answer.Body.Close()
+		c.calls["GET "+path] = answer.Status
+	}
+}
+
+// withoutNode makes the calls that need no running node. n1 has stopped.
+func (c *caller) withoutNode() {
+	for _, args := range []string{
+		"version", "--version", "nonsense", "completion bash", "serve", "recover", "recover --dir $dir --yes", "chat",
+		"restore --dir $dir.new --name n1 --ssh 127.0.0.1:1 --peer 127.0.0.1:2",
+		"restore --dir $dir.new --name n1 --ssh 127.0.0.1:1 --peer 127.0.0.1:2 --from $dir/node.json",
+		"chat alice@127.0.0.1:1", "chat --print-config alice@127.0.0.1:1,127.0.0.1:2",
+	} {
+		c.note("moniker", args, "", run(c.t, program, strings.Fields(c.expand(args))...))
+	}
 }
 
 // cluster makes the calls about all of the cluster.
@@ -379,7 +437,8 @@ func (c *caller) cluster() {
 	c.local("ca rotate", "--json")
 	c.local("ca show", "--json")
 	c.local("audit", "--last 1 --json")
-	c.admin("audit", "--by uid:0 --since 1h")
+	c.admin("audit", "--by uid:$uid --since 1h")
+	c.admin("audit", "")
 }
 
 // members makes the calls about nodes. n2 joins for that, and is removed.

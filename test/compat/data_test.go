@@ -22,40 +22,29 @@ import (
 	"moniker/test/chaos/autopsy"
 )
 
-// checksums are those of the recorded data, by release. Data is never recorded anew:
-// it is what users of that release have on their disks.
-func checksums() map[string]string {
-	return map[string]string{
-		"3bdabb2": "b5e6599d06f26c990895efc02b0d271a9c0fac87c077db0f3de9c642c56ceae9",
-	}
-}
-
 // recordedAnswers are what the admin commands answered on the recorded data.
 type recordedAnswers struct {
-	Index   uint64                     `json:"index"` // of the last log entry that was applied
+	Index   uint64                     `json:"index"`  // of the last log entry that was applied
+	Digest  string                     `json:"digest"` // of the whole state; empty for 0.1.0
 	Answers map[string]json.RawMessage `json:"answers"`
 }
 
 func TestRecordedDataIsUnchanged(t *testing.T) {
 	found, err := filepath.Glob(filepath.Join("testdata", "*", "data"))
-	if err != nil || len(found) != len(checksums()) {
-		t.Errorf("%d releases have data, and %d a checksum: %v", len(found), len(checksums()), err)
+	if err != nil || len(found) != len(releases()) {
+		t.Errorf("%d releases have data, and %d a checksum: %v", len(found), len(releases()), err)
 	}
-	for release, want := range checksums() {
-		files, err := filepath.Glob(filepath.Join("testdata", release, "data", "*"))
-		if err != nil {
-			t.Fatal(err)
-		}
+	for _, r := range releases() {
+		files, err := filepath.Glob(r.data("*"))
+		must(t, err)
 		all := sha256.New()
 		for _, file := range files {
 			data, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			fmt.Fprintf(all, "%s %x\n", filepath.Base(file), sha256.Sum256(data))
 		}
-		if got := hex.EncodeToString(all.Sum(nil)); got != want {
-			t.Errorf("%s: the checksum of its data is %s, not %s: put the files back", release, got, want)
+		if got := hex.EncodeToString(all.Sum(nil)); got != r.checksum {
+			t.Errorf("%s: the checksum of its data is %s, not %s: put the files back", r.name, got, r.checksum)
 		}
 	}
 }
@@ -64,35 +53,45 @@ func TestRecordedDataIsUnchanged(t *testing.T) {
 // node, and compares what the admin commands answer with what they answered then.
 func TestRecordedDataGivesTheSameAnswers(t *testing.T) {
 	if *recordAs != "" {
-		recordData(t, *recordAs)
+		recordData(t, since(*recordAs)[0])
 	}
-	for release := range checksums() {
-		dir := filepath.Join("testdata", release, "data")
-		var recorded recordedAnswers
-		data, err := os.ReadFile(filepath.Join(dir, "answers.json"))
-		if err == nil {
-			err = json.Unmarshal(data, &recorded)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+	for _, r := range releases() {
+		recorded := readAnswers(t, r.data("answers.json"))
 		for _, name := range []string{"n1", "n2", "n3"} {
-			t.Run(release+" "+name, func(t *testing.T) {
+			t.Run(r.name+" "+name, func(t *testing.T) {
 				node := t.TempDir()
-				unpack(t, filepath.Join(dir, name+".tar.gz"), node)
+				unpack(t, r.data(name+".tar.gz"), node)
 				state, err := autopsy.Replay(node, recorded.Index)
-				if err != nil {
-					t.Fatal(err)
+				must(t, err)
+				if state.Level() != r.level {
+					t.Errorf("the state is at level %d, not %d", state.Level(), r.level)
 				}
-				if err := state.Invariants(); err != nil {
-					t.Error(err)
-				}
-				for command, before := range recorded.Answers {
-					if now := answer(t, state, command); !keeps(command, parse(t, before), parse(t, now)) {
-						t.Errorf("admin %s answered\n%sand answers\n%s", command, before, now)
-					}
-				}
+				checkAnswers(t, state, recorded)
 			})
+		}
+	}
+}
+
+func readAnswers(t *testing.T, path string) (recorded recordedAnswers) {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	must(t, err)
+	must(t, json.Unmarshal(data, &recorded))
+	return recorded
+}
+
+// checkAnswers compares a state with the one that was recorded.
+func checkAnswers(t *testing.T, state *fsm.State, recorded recordedAnswers) {
+	t.Helper()
+	if err := state.Invariants(); err != nil {
+		t.Error(err)
+	}
+	if digest := fmt.Sprintf("%x", state.Digest()); recorded.Digest != "" && digest != recorded.Digest {
+		t.Errorf("the digest of the state was %s and is %s", recorded.Digest, digest)
+	}
+	for command, before := range recorded.Answers {
+		if now := answer(t, state, command); !keeps(command, parse(t, before), parse(t, now)) {
+			t.Errorf("admin %s answered\n%sand answers\n%s", command, before, now)
 		}
 	}
 }

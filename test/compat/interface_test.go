@@ -17,7 +17,8 @@ type list map[string]string
 
 // part is a kind of list. It is stored in a file of its own.
 type part struct {
-	file string
+	file  string
+	since string // the first release that has it
 	// accepts reports whether what had one type in a release may have another now.
 	accepts func(was, is string) bool
 }
@@ -25,12 +26,14 @@ type part struct {
 func parts() []part {
 	same := func(was, is string) bool { return was == is }
 	return []part{
-		{"commands.txt", same},
-		{"calls.txt", same},
-		{"json.txt", acceptsJSON},
-		{"chat.txt", acceptsUsage},
-		{"settings.txt", acceptsSetting},
-		{"metrics.txt", same},
+		{"commands.txt", "0.1.0", same},
+		{"calls.txt", "0.1.0", same},
+		{"json.txt", "0.1.0", acceptsJSON},
+		{"chat.txt", "0.1.0", acceptsUsage},
+		{"settings.txt", "0.1.0", acceptsSetting},
+		{"metrics.txt", "0.1.0", same},
+		{"bot.txt", "0.2.0", acceptsLine},
+		{"names.txt", "0.2.0", same},
 	}
 }
 
@@ -38,19 +41,19 @@ func parts() []part {
 // New entries are fine. An entry that is gone or has another type breaks somebody's
 // scripts, habits or dashboards.
 func TestInterface(t *testing.T) {
+	if *recordAs != "" {
+		defer func(built string) { program = built }(program)
+		program = build(t, since(*recordAs)[0])
+	}
 	today := readInterface(t)
+	today["bot.txt"], today["names.txt"] = botTraffic(t), exportedNames(t)
 	if *recordAs != "" {
 		recordInterface(t, today)
 	}
-	releases, err := filepath.Glob(filepath.Join("testdata", "*", "interface"))
-	if err != nil || len(releases) == 0 {
-		t.Fatalf("no release has a recorded interface: %v", err)
-	}
-	for _, dir := range releases {
-		release := filepath.Base(filepath.Dir(dir))
-		for _, p := range parts() {
-			for _, broken := range compare(readList(t, filepath.Join(dir, p.file)), today[p.file], p.accepts) {
-				t.Errorf("%s/%s: %s", release, p.file, broken)
+	for _, p := range parts() {
+		for _, r := range since(p.since) {
+			for _, broken := range compare(readList(t, filepath.Join("testdata", r.name, "interface", p.file)), today[p.file], p.accepts) {
+				t.Errorf("%s/%s: %s", r.name, p.file, broken)
 			}
 		}
 	}
@@ -148,9 +151,10 @@ func recordInterface(t *testing.T, today map[string]list) {
 
 // format writes an entry a line, sorted, with its type in a second column.
 func (l list) format() []byte {
+	const maxWidth = 60 // a longer name moves only its own type
 	width := 0
 	for name := range l {
-		width = max(width, len(name))
+		width = min(max(width, len(name)), maxWidth)
 	}
 	var out strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(l)) {
@@ -188,6 +192,9 @@ func TestCompareFindsWhatIsBroken(t *testing.T) {
 		{"json.txt", "integer|null", "integer", true},
 		{"json.txt", "integer|null", "null", false},
 		{"json.txt", "integer", "integer|null", false},
+		{"bot.txt", `{"event":"done"}`, `{"event":"done","new":1}`, true},
+		{"bot.txt", `{"event":"done","id":"EVENT"}`, `{"event":"done"}`, false},
+		{"bot.txt", `{"error":"muted"}`, `{"error":"refused"}`, false},
 		{"chat.txt", "[add | remove KEY | CODE]", "[add | list | remove FINGERPRINT]", true},
 		{"chat.txt", "[add | remove KEY | CODE]", "[add | delete KEY | CODE]", false},
 		{"chat.txt", "NAME", noArguments, false},

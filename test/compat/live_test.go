@@ -1,7 +1,6 @@
 package compat
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -9,39 +8,57 @@ import (
 // TestRecordedNodesStartAndTalk starts the program on the data of each release. Its users
 // find what they left, and talk.
 func TestRecordedNodesStartAndTalk(t *testing.T) {
-	for release := range checksums() {
-		t.Run(release, func(t *testing.T) {
-			nodes := startRecorded(t, release, program)
-			for i, user := range []string{"alice", "bob", "erin"} {
-				if r := chat(t, nodes[i].ssh, user, "here again"); r.exit != 0 {
-					t.Errorf("%s cannot talk: %s", user, r)
-				}
-			}
-			r := chat(t, nodes[2].ssh, "alice", "/history 20", "/query bob", "/join #ops", "/key", "/set zone", "/whois alice")
-			for _, said := range []string{
-				"大家好，備份完成了", "all green 🎉", "edited: 日本語も", "after the snapshot, edited", "between us: 🤫", "the pager is mine",
-				"the disks of n3 💽", "maintenance is over", "Europe/Berlin", "備份管理員", fingerprint("laptop")[:12],
-			} {
-				if !strings.Contains(r.out, said) {
-					t.Errorf("alice does not see %q: %s", said, r)
-				}
-			}
-			if r := chat(t, nodes[0].ssh, "mallory", "hello"); r.exit == 0 {
-				t.Errorf("mallory, who is banned, can talk: %s", r)
-			}
-			if r := chat(t, nodes[1].ssh, "team", "hello"); r.exit == 0 {
-				t.Errorf("another key can have a name that is reserved: %s", r)
-			}
-		})
+	each(t, releases(), func(t *testing.T, r release) {
+		findWhatWasLeft(t, r, startRecorded(t, r, program)...)
+	})
+}
+
+// findWhatWasLeft has the users of a release's data log in at three nodes.
+func findWhatWasLeft(t *testing.T, of release, nodes ...*node) {
+	t.Helper()
+	for i, user := range []string{"alice", "bob", "erin"} {
+		if r := chat(t, nodes[i].ssh, user, "here again"); r.exit != 0 {
+			t.Errorf("%s cannot talk: %s", user, r)
+		}
+	}
+	r := chat(t, nodes[2].ssh, "alice", "/history 40", "/query bob", "/join #ops", "/key", "/set zone", "/whois alice")
+	for _, said := range []string{
+		"大家好，備份完成了", "all green 🎉", "edited: 日本語も", "after the snapshot, edited", "between us: 🤫", "the pager is mine",
+		"the disks of n3 💽", "maintenance is over", "Europe/Berlin", "備份管理員", fingerprint("laptop")[:12],
+	} {
+		if !strings.Contains(r.out, said) {
+			t.Errorf("alice does not see %q: %s", said, r)
+		}
+	}
+	if r := chat(t, nodes[0].ssh, "mallory", "hello"); r.exit == 0 {
+		t.Errorf("mallory, who is banned, can talk: %s", r)
+	}
+	if r := chat(t, nodes[1].ssh, "team", "hello"); r.exit == 0 {
+		t.Errorf("another key can have a name that is reserved: %s", r)
+	}
+	if of.level < 2 {
+		return
+	}
+	for i, when := range []string{"early", "late"} {
+		atTerminal(t, nodes[i], when+"-user").sees("half a line of " + when)
+		if !strings.Contains(r.out, when+" from a script") || strings.Contains(r.out, "spam in the lobby") {
+			t.Errorf("alice must see what a script sent, and no deleted spam: %s", r)
+		}
+		if r := chat(t, nodes[i].ssh, when+"-refused", "hello"); r.exit == 0 {
+			t.Errorf("a name that is refused can be taken: %s", r)
+		}
+		if r := chat(t, nodes[i].ssh, "erin", "/join #"+when, "hello"); r.exit == 0 {
+			t.Errorf("erin, who is not registered, can talk in #%s: %s", when, r)
+		}
 	}
 }
 
 // startRecorded starts a program on copies of a release's data.
-func startRecorded(t *testing.T, release, program string) []*node {
+func startRecorded(t *testing.T, r release, program string) []*node {
 	t.Helper()
-	nodes := recordedNodes(t, t.TempDir())
+	nodes := recordedNodes(t, r)
 	for _, n := range nodes {
-		unpack(t, filepath.Join("testdata", release, "data", n.name+".tar.gz"), n.dir)
+		unpack(t, r.data(n.name+".tar.gz"), n.dir)
 	}
 	for _, n := range nodes {
 		n.launch(t, program)

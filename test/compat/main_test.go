@@ -13,10 +13,10 @@ import (
 // Flags for recording a release, which doc.go describes.
 var (
 	recordAs    = flag.String("record", "", "record the interface and the data of the program in testdata, as the release with this name")
-	programFlag = flag.String("program", "", "the program to test or record; by default it is built from this checkout")
+	programFlag = flag.String("program", "", "the program to test; by default it is built from this checkout")
 )
 
-// program is the path of the program under test. Only TestMain sets it.
+// program is the path of the program under test. TestMain sets it, and TestInterface while it records.
 var program string
 
 func TestMain(m *testing.M) {

@@ -37,6 +37,13 @@ func eventually(t *testing.T, what string, ok func() bool) {
 	}
 }
 
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 // output is a buffer that may be read while a process writes to it.
 type output struct {
 	mu  sync.Mutex
@@ -87,8 +94,15 @@ type process struct {
 // start runs a program in the background. The test kills it at its end.
 func start(t *testing.T, program string, env []string, args ...string) *process {
 	t.Helper()
-	p := &process{cmd: exec.Command(program, args...), done: make(chan struct{})}
+	p := &process{cmd: exec.Command(program, args...)}
 	p.cmd.Env, p.cmd.Stdout, p.cmd.Stderr = environment(env...), &p.out, &p.err
+	p.start(t)
+	return p
+}
+
+func (p *process) start(t *testing.T) {
+	t.Helper()
+	p.done = make(chan struct{})
 	child.EndWithParent(p.cmd) // nodes of a killed test would keep the recorded addresses
 	if err := p.cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -104,7 +118,6 @@ func start(t *testing.T, program string, env []string, args ...string) *process 
 			t.Logf("%s ended with:\n%s%s", strings.Join(p.cmd.Args, " "), p.out.last(), p.err.last())
 		}
 	})
-	return p
 }
 
 func (p *process) ended() bool {

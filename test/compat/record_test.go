@@ -2,6 +2,7 @@ package compat
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,42 +11,49 @@ import (
 	"syscall"
 	"testing"
 
+	"moniker/fsm"
 	"moniker/test/chaos/autopsy"
 )
 
 // recordData has a release write its data: three nodes on which users leave something
-// of every kind, killed while some are connected. testdata keeps their folders, and
-// what the admin commands of this checkout answer on them.
-func recordData(t *testing.T, release string) {
-	dir := filepath.Join("testdata", release, "data")
-	if _, err := os.Stat(dir); err == nil {
-		t.Fatalf("%s exists: a release is recorded once", dir)
+// of every kind, killed while some are connected. testdata keeps their folders, a backup, and
+// what the admin commands of this checkout answer on both.
+func recordData(t *testing.T, of release) {
+	if _, err := os.Stat(of.data("")); err == nil {
+		t.Fatalf("%s exists: a release is recorded once", of.data(""))
 	}
-	nodes := recordedNodes(t, t.TempDir())
+	released, nodes := build(t, of), recordedNodes(t, of)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
-	n1.start(t, program, "--init")
-	n2.join(t, program, n1)
-	n3.join(t, program, n1)
+	n1.start(t, released, "--init")
+	n2.join(t, released, n1)
+	n3.start(t, released, "--join", n1.peer, "--token", n3.token(t, n1), "--advertise-ssh", "chat3.example.org:22", "--log-format", "json")
 	r := recorder{t, n1}
 	r.local("operator add " + fingerprint("alice") + " --note her")
 	r.beforeSnapshot()
+	r.ofLevel2("early")
+	r.local("ca rotate")
 	r.snapshots(nodes)
 	r.afterSnapshot()
+	r.ofLevel2("late")
+	r.local("hostkey rotate")
 	for i, user := range []string{"alice", "bob", "erin"} {
 		stay(t, nodes[i], user)
 	}
+	must(t, os.MkdirAll(of.data(""), 0o755))
+	r.backup(of.data("backup"))
 	index := settled(t, n1)
 	for _, n := range nodes {
 		n.cmd.Process.Kill()
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
 	for _, n := range nodes {
 		n.stop(t, syscall.SIGKILL)
-		pack(t, n.dir, filepath.Join(dir, n.name+".tar.gz"))
+		pack(t, n.dir, of.data(n.name+".tar.gz"))
 	}
-	recordAnswers(t, n1.dir, index, filepath.Join(dir, "answers.json"))
+	state, err := autopsy.Replay(n1.dir, index)
+	must(t, err)
+	recordAnswers(t, state, index, of.data("answers.json"))
+	state = readBackup(t, of.data("backup"))
+	recordAnswers(t, state, uint64(state.Applied()), of.data("backup.json"))
 }
 
 // recorder is who leaves the data.
@@ -153,6 +161,62 @@ func (r recorder) afterSnapshot() {
 	r.admin("setting set limit.keys 9")
 }
 
+// ofLevel2 leaves a row in each table of feature level 2, and gives each of its commands except
+// ForgetMember, which takes 30 days. The names of its users, rooms and nodes begin with when.
+func (r recorder) ofLevel2(when string) {
+	t, user, spammer, room := r.t, when+"-user", when+"-spammer", "#"+when
+	r.admin("setting set registered 1")
+	for _, set := range []string{
+		"registered 0", "keepalive.hold 20m", "page.names 1", "limit.all.history.bytes 40000000", "limit.all.people.bytes 200000000",
+	} {
+		r.admin("setting set " + set)
+	}
+	r.says(user, "/register", "/set lang zh", "/set lang en", "/key add", "/join "+room)
+	r.admin("key add " + user + " " + fingerprint(when+"-phone"))
+	r.admin("key add " + user + " " + fingerprint(when+"-lost"))
+	r.local("key remove " + user + " " + fingerprint(when+"-lost"))
+	r.says(when+"-reader", "/set lang zh", "/nick "+when+"-renamed", "/quit")
+
+	r.says(spammer, "spam in the lobby", "/join "+room, "spam in a room")
+	r.says(user, "/join "+room, "/delete "+spammer+" all", "/registered")
+	r.admin("message delete " + spammer)
+	r.admin("nick refuse " + when + "-refused")
+	r.admin("nick refuse " + when + "-permitted")
+	r.admin("nick permit " + when + "-permitted")
+	r.admin("bot add " + spammer)
+	r.succeeded("send", execute(t, r.n1.ssh, when+"-script", "send lobby "+when+" from a script"))
+
+	b := connectBot(t, r.n1, when+"-bot")
+	b.ask(`{"do":"hello","version":1}`)
+	b.ask(`{"do":"offer","commands":[{"name":"` + when + `","usage":"TEXT","help":"repeat TEXT"}]}`)
+	r.says(user, "/"+when+" tea")
+	b.next("called")
+	b.close()
+
+	for _, typed := range []string{"half a li", "ne of " + when} { // the second login takes the first draft
+		c := atTerminal(t, r.n1, user)
+		if typed != "half a li" {
+			c.sees("half a li")
+			c.types("\x1b[F")
+		}
+		c.types(typed)
+		c.sees(typed)
+		c.close()
+		eventually(t, "the draft is kept", func() bool { return !strings.Contains(r.n1.admin(t, "session", "list").out, user) })
+	}
+
+	gone := newNode(t, t.TempDir(), when)
+	gone.join(t, r.n1.program, r.n1, "--non-voter")
+	r.local("node remove " + when)
+	gone.stop(t, syscall.SIGTERM)
+}
+
+// backup writes a backup to a file.
+func (r recorder) backup(path string) {
+	r.t.Helper()
+	must(r.t, os.WriteFile(path, []byte(r.succeeded("backup", r.n1.admin(r.t, "backup")).out), 0o644))
+}
+
 // settled returns the index of a log entry that all nodes have applied, with all that was
 // done before.
 func settled(t *testing.T, n *node) uint64 {
@@ -177,16 +241,13 @@ func settled(t *testing.T, n *node) uint64 {
 	return index
 }
 
-// recordAnswers writes what the commands that only read answer on the data of a node.
-func recordAnswers(t *testing.T, dir string, index uint64, path string) {
+// recordAnswers writes what the commands that only read answer on a state.
+func recordAnswers(t *testing.T, state *fsm.State, index uint64, path string) {
 	t.Helper()
-	state, err := autopsy.Replay(dir, index)
-	if err != nil {
-		t.Fatal(err)
-	}
 	commands := []string{
 		"nick list", "session list", "room list", "ban list", "mute list", "allow list", "motd show", "node list", "token list",
-		"operator list", "setting list", "setting get lease.ttl",
+		"operator list", "setting list", "setting get lease.ttl", "audit", "bot list", "nick refused",
+		"key list alice", "key list early-user", "key list late-user",
 	}
 	for _, n := range state.Lease().Names() {
 		commands = append(commands, "nick show "+n.Display, "nick history "+n.Display)
@@ -194,7 +255,7 @@ func recordAnswers(t *testing.T, dir string, index uint64, path string) {
 	for _, room := range state.Rooms().Rooms() {
 		commands = append(commands, "room show "+string(room.Name))
 	}
-	recorded := recordedAnswers{Index: index, Answers: map[string]json.RawMessage{}}
+	recorded := recordedAnswers{Index: index, Digest: fmt.Sprintf("%x", state.Digest()), Answers: map[string]json.RawMessage{}}
 	for _, command := range commands {
 		recorded.Answers[command] = answer(t, state, command)
 	}

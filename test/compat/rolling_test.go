@@ -12,70 +12,74 @@ import (
 	"testing"
 	"time"
 
+	"moniker/fsm"
 	"moniker/fsm/room"
 	"moniker/test/chaos/autopsy"
 )
 
 // TestRollingUpgrade replaces the nodes of a running cluster of each release by today's
 // program, one at a time, goes back to the release, and replaces them in another order. Old
-// nodes follow a new leader, and new nodes an old one. Then `admin upgrade` makes it final.
-// Users talk all the time: no line is lost or said twice, and all names and their tokens stay.
+// nodes follow a new leader, and new nodes an old one. Then `admin upgrade` makes it final, if
+// there is a newer level. Users talk all the time: no line is lost or said twice, and all names and
+// their tokens stay.
 func TestRollingUpgrade(t *testing.T) {
-	for release := range checksums() {
-		t.Run(release, func(t *testing.T) {
-			released := build(t, release)
-			nodes := startRecorded(t, release, released)
-			n1, n2, n3 := nodes[0], nodes[1], nodes[2]
-			before := tokens(t, n1)
-			users := startTalking(t, nodes, "alice", "bob", "erin")
-			for _, step := range []struct {
-				node    *node
-				program string
-				leader  *node // before the node is replaced
-			}{
-				{n1, program, n1},
-				{n2, program, n1},  // then n3, of the release, follows n1
-				{n1, released, n3}, // then n2, of today, follows n3
-				{n2, released, n2},
-				{n3, program, n1},
-				{n1, program, n2},
-				{n2, program, n3},
-			} {
-				lead(t, step.leader)
-				users.talk(t)
-				if step.node.program == released && step.leader.program == program {
-					if r := step.leader.admin(t, "upgrade"); r.exit != 1 || !strings.Contains(r.err, step.node.name+" runs an older release") {
-						t.Errorf("%s holds the upgrade back, and the answer is %s", step.node.name, r)
-					}
-				}
-				step.node.stop(t, syscall.SIGTERM)
-				step.node.start(t, step.program)
-				users.talk(t)
-			}
-			if r := n2.admin(t, "upgrade"); r.exit != 0 {
-				t.Fatalf("upgrade: %s", r)
-			}
+	each(t, releases(), func(t *testing.T, r release) {
+		released := build(t, r)
+		nodes := startRecorded(t, r, released)
+		n1, n2, n3 := nodes[0], nodes[1], nodes[2]
+		before := tokens(t, n1)
+		users := startTalking(t, nodes, "alice", "bob", "erin")
+		for _, step := range []struct {
+			node    *node
+			program string
+			leader  *node // before the node is replaced
+		}{
+			{n1, program, n1},
+			{n2, program, n1},  // then n3, of the release, follows n1
+			{n1, released, n3}, // then n2, of today, follows n3
+			{n2, released, n2},
+			{n3, program, n1},
+			{n1, program, n2},
+			{n2, program, n3},
+		} {
+			lead(t, step.leader)
 			users.talk(t)
+			if r.level < fsm.Newest && step.node.program == released && step.leader.program == program {
+				if r := step.leader.admin(t, "upgrade"); r.exit != 1 || !strings.Contains(r.err, step.node.name+" runs an older release") {
+					t.Errorf("%s holds the upgrade back, and the answer is %s", step.node.name, r)
+				}
+			}
+			step.node.stop(t, syscall.SIGTERM)
+			step.node.start(t, step.program)
+			users.talk(t)
+		}
+		if r := n2.admin(t, "upgrade"); r.exit != 0 {
+			t.Fatalf("upgrade: %s", r)
+		}
+		users.talk(t)
+		n3.stop(t, syscall.SIGTERM)
+		if r.level < fsm.Newest {
 			refusesFolder(t, n3, released)
 			n3.start(t, program)
-			users.talk(t)
-			users.stop()
-			if after := tokens(t, n1); !keeps("", before, after) {
-				t.Errorf("names and tokens were\n%v\nand are\n%v", before, after)
-			}
-			index := settled(t, n1)
-			for _, n := range nodes {
-				n.stop(t, syscall.SIGTERM)
-				users.check(t, n, index)
-			}
-		})
-	}
+		} else {
+			n3.start(t, released) // the upgrade has changed nothing, so the way back stays open
+		}
+		users.talk(t)
+		users.stop()
+		if after := tokens(t, n1); !keeps("", before, after) {
+			t.Errorf("names and tokens were\n%v\nand are\n%v", before, after)
+		}
+		index := settled(t, n1)
+		for _, n := range nodes {
+			n.stop(t, syscall.SIGTERM)
+			users.check(t, n, index)
+		}
+	})
 }
 
-// refusesFolder stops a node, and checks that a release refuses its folder.
+// refusesFolder checks that a release refuses the folder of a node that has stopped.
 func refusesFolder(t *testing.T, n *node, released string) {
 	t.Helper()
-	n.stop(t, syscall.SIGTERM)
 	n.launch(t, released)
 	eventually(t, "the release refuses the folder", n.ended)
 	if exit := n.cmd.ProcessState.ExitCode(); exit != 1 || !strings.Contains(n.err.String(), "was written by another build of moniker") {
@@ -84,31 +88,33 @@ func refusesFolder(t *testing.T, n *node, released string) {
 }
 
 // TestNodesOfTwoReleasesJoinEachOther founds a cluster with each release. Nodes of today and
-// of the release join it through each other until it is upgraded. Then the release is refused,
-// and its token stays valid.
+// of the release join it through each other until it is upgraded. If that raises the level, the
+// release is refused, and its token stays valid.
 func TestNodesOfTwoReleasesJoinEachOther(t *testing.T) {
-	for release := range checksums() {
-		t.Run(release, func(t *testing.T) {
-			released, base := build(t, release), t.TempDir()
-			n1, n2, n3, n4 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3"), newNode(t, base, "n4")
-			n1.start(t, released, "--init")
-			n2.join(t, program, n1)
-			n3.join(t, released, n2)
-			for _, old := range []*node{n1, n3} {
-				lead(t, n2)
-				old.stop(t, syscall.SIGTERM)
-				old.start(t, program)
-			}
-			eventually(t, "the cluster is upgraded", func() bool { return n1.admin(t, "upgrade").exit == 0 })
-			token := n4.token(t, n1)
-			n4.launch(t, released, "--join", n1.peer, "--token", token)
-			eventually(t, "the release is refused", n4.ended)
-			if said := n4.err.String(); !strings.Contains(said, "install the release of n1 there") {
-				t.Errorf("it is refused with: %s", said)
-			}
-			n4.start(t, program, "--join", n1.peer, "--token", token)
-		})
-	}
+	each(t, releases(), func(t *testing.T, r release) {
+		released, base := build(t, r), t.TempDir()
+		n1, n2, n3, n4 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3"), newNode(t, base, "n4")
+		n1.start(t, released, "--init")
+		n2.join(t, program, n1)
+		n3.join(t, released, n2)
+		for _, old := range []*node{n1, n3} {
+			lead(t, n2)
+			old.stop(t, syscall.SIGTERM)
+			old.start(t, program)
+		}
+		eventually(t, "the cluster is upgraded", func() bool { return n1.admin(t, "upgrade").exit == 0 })
+		if r.level == fsm.Newest {
+			n4.join(t, released, n1)
+			return
+		}
+		token := n4.token(t, n1)
+		n4.launch(t, released, "--join", n1.peer, "--token", token)
+		eventually(t, "the release is refused", n4.ended)
+		if said := n4.err.String(); !strings.Contains(said, "install the release of n1 there") {
+			t.Errorf("it is refused with: %s", said)
+		}
+		n4.start(t, program, "--join", n1.peer, "--token", token)
+	})
 }
 
 // tokens returns all names with their owners and fencing tokens.

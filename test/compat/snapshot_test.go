@@ -14,13 +14,13 @@ import (
 // TestRecordedSnapshotIsWrittenAgainTheSame reads the snapshots of each release and writes
 // them again. A node may go back to that release, which reads nothing else.
 func TestRecordedSnapshotIsWrittenAgainTheSame(t *testing.T) {
-	for release := range checksums() {
+	for _, r := range releases() {
 		for _, name := range []string{"n1", "n2", "n3"} {
 			node := t.TempDir()
-			unpack(t, filepath.Join("testdata", release, "data", name+".tar.gz"), node)
+			unpack(t, r.data(name+".tar.gz"), node)
 			found, err := filepath.Glob(filepath.Join(node, "snapshots", "*", "state.bin"))
 			if err != nil || len(found) == 0 {
-				t.Fatalf("%s %s has no snapshot: %v", release, name, err)
+				t.Fatalf("%s %s has no snapshot: %v", r.name, name, err)
 			}
 			for _, path := range found {
 				recorded, err := os.ReadFile(path)
@@ -36,7 +36,7 @@ func TestRecordedSnapshotIsWrittenAgainTheSame(t *testing.T) {
 					t.Fatal(err)
 				}
 				if before, now := inflate(t, recorded), inflate(t, again.Bytes()); !bytes.Equal(before, now) {
-					t.Errorf("%s %s: a snapshot of %d bytes is written again as %d others", release, name, len(before), len(now))
+					t.Errorf("%s %s: a snapshot of %d bytes is written again as %d others", r.name, name, len(before), len(now))
 				}
 			}
 		}

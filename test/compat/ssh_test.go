@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"crypto/sha256"
 	"errors"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -12,11 +13,15 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// key returns the private key of a test user. It is derived from the name, so that
+// privateKey returns the key of a test user. It is derived from the name, so that
 // tests can log in to clusters that were recorded long ago.
-func key(user string) ssh.Signer {
+func privateKey(user string) ed25519.PrivateKey {
 	seed := sha256.Sum256([]byte("moniker test key of " + user))
-	signer, err := ssh.NewSignerFromKey(ed25519.NewKeyFromSeed(seed[:]))
+	return ed25519.NewKeyFromSeed(seed[:])
+}
+
+func key(user string) ssh.Signer {
+	signer, err := ssh.NewSignerFromKey(privateKey(user))
 	if err != nil {
 		panic(err)
 	}
@@ -104,23 +109,64 @@ func session(client *ssh.Client, run func(*ssh.Session) error) (result, error) {
 	return r, err
 }
 
+// conversation is a session that stays open while a test types and reads.
+type conversation struct {
+	t     *testing.T
+	in    io.Writer
+	out   *output
+	close func() // ends the connection as if it were lost
+}
+
+// converse opens a session, which begin starts.
+func converse(t *testing.T, n *node, user string, begin func(*ssh.Session) error) *conversation {
+	t.Helper()
+	client := connect(t, n.ssh, user)
+	s, err := client.NewSession()
+	must(t, err)
+	c := &conversation{t: t, out: &output{}, close: func() { client.Close() }}
+	c.in, err = s.StdinPipe()
+	must(t, err)
+	out, err := s.StdoutPipe()
+	must(t, err)
+	go io.Copy(c.out, out) // until the connection ends
+	must(t, begin(s))
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("%s has read:\n%s", user, c.out.last())
+		}
+	})
+	return c
+}
+
+func (c *conversation) types(text string) {
+	c.t.Helper()
+	_, err := io.WriteString(c.in, text)
+	must(c.t, err)
+}
+
+// sees waits until the session has shown a text.
+func (c *conversation) sees(text string) {
+	c.t.Helper()
+	eventually(c.t, "the session shows "+text, func() bool { return strings.Contains(c.out.String(), text) })
+}
+
+// atTerminal opens a session with a terminal, and waits for its prompt.
+func atTerminal(t *testing.T, n *node, user string) *conversation {
+	t.Helper()
+	c := converse(t, n, user, func(s *ssh.Session) error {
+		return errors.Join(s.Setenv("NO_COLOR", "1"), s.RequestPty("xterm", 40, 120, nil), s.Shell())
+	})
+	c.sees(user + "> ")
+	return c
+}
+
 // stay opens a session without a terminal. It lasts until the function that it returns is
 // called, or the test ends.
 func stay(t *testing.T, n *node, user string) (leave func()) {
 	t.Helper()
-	client := connect(t, n.ssh, user)
-	s, err := client.NewSession()
-	if err == nil {
-		_, err = s.StdinPipe()
-	}
-	if err == nil {
-		err = s.Shell()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := converse(t, n, user, (*ssh.Session).Shell)
 	eventually(t, user+" is there", func() bool {
 		return strings.Contains(execute(t, n.ssh, "alice", "who --json").out, `"`+user+`"`)
 	})
-	return func() { client.Close() }
+	return c.close
 }

@@ -1,0 +1,105 @@
+package compat
+
+import (
+	"encoding/pem"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/creack/pty"
+	"golang.org/x/crypto/ssh"
+	"golang.org/x/crypto/ssh/knownhosts"
+)
+
+// TestChatResumesAtNodesOfAnotherRelease runs the `moniker chat` of each release and today's. The
+// client logs in at a node of the other program, resumes at one of its own, and then at one of the
+// other again. Each node is killed in the middle of a line, and every line is said whole and once.
+func TestChatResumesAtNodesOfAnotherRelease(t *testing.T) {
+	each(t, since("0.2.0"), func(t *testing.T, r release) {
+		released := build(t, r)
+		for name, programs := range map[string][2]string{"its client": {released, program}, "its nodes": {program, released}} {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				own, other, base := programs[0], programs[1], t.TempDir()
+				n1, n2, n3 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")
+				n1.start(t, released, "--init") // at a level that both know
+				n1.stop(t, syscall.SIGTERM)
+				n1.start(t, other)
+				n2.join(t, other, n1, "--non-voter") // so that n1 needs neither
+				n3.join(t, own, n1, "--non-voter")
+
+				client, alice := startChat(t, own, "alice", n2, n3, n1)
+				var want []string
+				for _, n := range []*node{n2, n3} {
+					alice.types("begun at " + n.name)
+					alice.sees("begun at " + n.name)
+					n.stop(t, syscall.SIGKILL)
+					alice.types(" and ended later\r")
+					want = append(want, "begun at "+n.name+" and ended later")
+					eventually(t, "the line is said", func() bool { return len(lobby(t, n1)) >= len(want) })
+				}
+				alice.types("/quit\r")
+				eventually(t, "moniker chat ends", client.ended)
+				if got, exit := lobby(t, n1), client.cmd.ProcessState.ExitCode(); !slices.Equal(got, want) || exit != 0 {
+					t.Errorf("the lobby has %q, and the exit status is %d; want %q and 0", got, exit, want)
+				}
+			})
+		}
+	})
+}
+
+// lobby returns the texts of the lobby's messages.
+func lobby(t *testing.T, n *node) (texts []string) {
+	t.Helper()
+	for line := range strings.Lines(execute(t, n.ssh, "bob", "history --json lobby").out) {
+		texts = append(texts, fmt.Sprint(parse(t, []byte(line)).(map[string]any)["text"]))
+	}
+	return texts
+}
+
+// startChat runs `moniker chat` in a terminal, and waits for its prompt. The user has a home
+// folder with a key and the nodes' host key, and no OpenSSH.
+func startChat(t *testing.T, program, user string, nodes ...*node) (*process, *conversation) {
+	t.Helper()
+	var addrs []string
+	for _, n := range nodes {
+		addrs = append(addrs, n.ssh)
+	}
+	home := t.TempDir()
+	private, err := ssh.MarshalPrivateKey(privateKey(user), "")
+	must(t, err)
+	must(t, os.Mkdir(filepath.Join(home, ".ssh"), 0o700))
+	must(t, os.WriteFile(filepath.Join(home, ".ssh", "id_ed25519"), pem.EncodeToMemory(private), 0o600))
+	must(t, os.WriteFile(filepath.Join(home, ".ssh", "known_hosts"), []byte(knownhosts.Line(addrs, hostKey(t, nodes[0].dir))+"\n"), 0o600))
+
+	screen, tty, err := pty.Open()
+	must(t, err)
+	defer tty.Close()
+	t.Cleanup(func() { screen.Close() })
+	must(t, pty.Setsize(screen, &pty.Winsize{Cols: 120, Rows: 40}))
+	cmd := exec.Command(program, "chat", user+"@"+strings.Join(addrs, ","))
+	cmd.Env = []string{"HOME=" + home, "TERM=xterm", "NO_COLOR=1"}
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = tty, tty, tty
+	p := &process{cmd: cmd}
+	p.start(t)
+	go io.Copy(&p.out, screen) // until the process ends
+	c := &conversation{t: t, in: screen, out: &p.out}
+	c.sees(user + "> ")
+	return p, c
+}
+
+// hostKey returns the SSH host key in the folder of a node.
+func hostKey(t *testing.T, dir string) ssh.PublicKey {
+	t.Helper()
+	data, err := os.ReadFile(filepath.Join(dir, "ssh_host_key"))
+	must(t, err)
+	signer, err := ssh.ParsePrivateKey(data)
+	must(t, err)
+	return signer.PublicKey()
+}

@@ -1,0 +1,108 @@
+package compat
+
+import (
+	"go/importer"
+	"go/token"
+	"go/types"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+// exportedNames lists the Go names that other programs can use: those of all packages outside
+// test, with the fields and methods of their types. It asks the compiler, so that an alias has
+// the fields and methods of the type that it stands for.
+func exportedNames(t *testing.T) list {
+	t.Helper()
+	var errs strings.Builder
+	cmd := exec.Command("go", append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Name}} {{.Export}}"}, product()...)...)
+	cmd.Stderr = &errs
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("go list: %v\n%s", err, &errs)
+	}
+	var paths []string
+	compiled := map[string]string{}
+	for line := range strings.Lines(string(out)) {
+		words := strings.SplitN(strings.TrimSuffix(line, "\n"), " ", 3)
+		path, name := words[0], words[1]
+		compiled[path] = words[2]
+		if strings.HasPrefix(path, "moniker/") && name != "main" && !strings.Contains(path+"/", "/internal/") {
+			paths = append(paths, path)
+		}
+	}
+	packages := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(compiled[path]) })
+	l := list{}
+	for _, path := range paths {
+		pkg, err := packages.Import(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range pkg.Scope().Names() {
+			l.addObject(strings.TrimPrefix(path, "moniker/"), pkg.Scope().Lookup(name))
+		}
+	}
+	return l
+}
+
+// product returns the patterns of all packages outside test.
+func product() []string {
+	return []string{"moniker/cmd/...", "moniker/cluster/...", "moniker/fsm/...", "moniker/sshfront/...", "moniker/transport/..."}
+}
+
+// addObject adds a name of a package, or a field or method of a type, if it is exported.
+func (l list) addObject(of string, o types.Object) {
+	if !o.Exported() {
+		return
+	}
+	name := of + "." + o.Name()
+	if _, isType := o.(*types.TypeName); !isType {
+		l[name] = typeOf(o.Type())
+		return
+	}
+	l[name] = "type"
+	l.addFields(name, o.Type())
+	for _, receiver := range []types.Type{o.Type(), types.NewPointer(o.Type())} {
+		for method := range types.NewMethodSet(receiver).Methods() {
+			l.addObject(name, method.Obj())
+		}
+	}
+}
+
+// addFields adds the fields of a struct, and those of the structs that it embeds.
+func (l list) addFields(of string, typ types.Type) {
+	fields, ok := typ.Underlying().(*types.Struct)
+	if !ok {
+		return
+	}
+	for field := range fields.Fields() {
+		if field.Embedded() {
+			l.addFields(of, field.Type())
+		}
+	}
+	for field := range fields.Fields() { // last, because they hide embedded ones
+		l.addObject(of, field)
+	}
+}
+
+// typeOf writes a type without packages and without the names of parameters, because types may
+// move and parameters may be renamed.
+func typeOf(typ types.Type) string {
+	f, ok := typ.(*types.Signature)
+	if !ok {
+		return types.TypeString(typ, func(*types.Package) string { return "" })
+	}
+	tuple := func(vars *types.Tuple) (all []string) {
+		for v := range vars.Variables() {
+			all = append(all, typeOf(v.Type()))
+		}
+		return all
+	}
+	params := tuple(f.Params())
+	if last := len(params) - 1; f.Variadic() {
+		params[last] = "..." + strings.TrimPrefix(params[last], "[]")
+	}
+	return strings.TrimSpace("func(" + strings.Join(params, ", ") + ") " + strings.Join(tuple(f.Results()), ", "))
+}

@@ -1,0 +1,43 @@
+package compat
+
+import (
+	"path/filepath"
+	"slices"
+	"testing"
+)
+
+// release is a version of the program that users have.
+type release struct {
+	name     string // also of its folder in testdata
+	commit   string
+	level    uint64 // the feature level of its recorded data, the newest that it knows
+	network  string // its recorded nodes listen on the loopback addresses that begin so
+	checksum string // of its recorded data, which is what its users have on their disks
+}
+
+// releases returns all releases, the oldest first.
+func releases() []release {
+	return []release{
+		{"0.1.0", "3bdabb2", 1, "127.77.0.", "b5e6599d06f26c990895efc02b0d271a9c0fac87c077db0f3de9c642c56ceae9"},
+		{"0.2.0", "54d71fb", 2, "127.77.2.", "357bbba467b7376ff98484df25f01b6e735eb1e03530f90789862ee58c0063d8"},
+	}
+}
+
+// since returns the release with a name and all later ones.
+func since(name string) []release {
+	all := releases()
+	return all[slices.IndexFunc(all, func(r release) bool { return r.name == name }):]
+}
+
+// data returns the path of a file of the release's recorded data.
+func (r release) data(file string) string { return filepath.Join("testdata", r.name, "data", file) }
+
+// each runs a test for several releases at the same time.
+func each(t *testing.T, all []release, test func(*testing.T, release)) {
+	for _, r := range all {
+		t.Run(r.name, func(t *testing.T) {
+			t.Parallel()
+			test(t, r)
+		})
+	}
+}
