@@ -21,6 +21,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/test/ports"
+	"moniker/test/sources"
 )
 
 // tool returns the path of a program. Without it the test is skipped, and fails in CI.
@@ -75,6 +76,7 @@ func starts(t *testing.T, name string, args ...string) {
 // example builds an example and returns its path.
 func example(t *testing.T, name string) string {
 	t.Helper()
+	sources.Depend(t, "./bot/examples/"+name)
 	file := filepath.Join(t.TempDir(), name)
 	if out, err := exec.Command("go", "build", "-o", file, "./bot/examples/"+name).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -87,7 +89,10 @@ func TestExampleComesBackAndMissesNothing(t *testing.T) {
 	w := newWorld(t)
 	n1, n2 := startServer(t, w.n1, nil), startServer(t, w.n2, nil)
 	alice := n2.inLobby("alice")
-	starts(t, python, append([]string{"bot/examples/echo.py", "echo@127.0.0.1"}, n1.openSSH(t, "echo")...)...)
+	script := "bot/examples/echo.py"
+	_, err := os.Stat(script) // so that a change to it is not answered from the test cache
+	n1.must(err)
+	starts(t, python, append([]string{script, "echo@127.0.0.1"}, n1.openSSH(t, "echo")...)...)
 	until(t, "connected", func() bool { return len(w.state("echo").Live) > 0 })
 	alice.types("/query echo\rone\r")
 	alice.sees("[echo]  one")

@@ -78,7 +78,7 @@ func under(pkg string, roots ...string) bool {
 
 // allowedImports returns which packages the packages below each top folder may import. Imports run
 // only downward. Packages in test may import everything. No other package may import them, except
-// that tests may import test/ports.
+// that tests may import test/ports and test/sources.
 func allowedImports() map[string][]string {
 	return map[string][]string{
 		"fsm":       {"fsm"},
@@ -100,7 +100,7 @@ func TestImportsRunOnlyDownward(t *testing.T) {
 		}
 		for _, imp := range f.imports() {
 			ours, ok := strings.CutPrefix(imp, "moniker/")
-			if ok && !under(ours, allowed...) && !(f.test && ours == "test/ports") {
+			if ok && !under(ours, allowed...) && !(f.test && under(ours, "test/ports", "test/sources")) {
 				t.Errorf("%s: %s may not import %s", f.path, root, imp)
 			}
 			if strings.HasPrefix(imp, "github.com/hashicorp/raft") && !under(f.pkg, "cluster", "test") {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"moniker/test/chaos/sabotage"
+	"moniker/test/sources"
 )
 
 // quickBug is the planted bug that is visible without any fault.
@@ -45,6 +46,7 @@ func startRun(t *testing.T, nodes string) (*chaos, sabotage.Bug) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	sources.Depend(t, "moniker/test/chaos/node")
 	c := &chaos{options: o}
 	t.Cleanup(func() {
 		if err := c.close(); err != nil {

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
+
+	"moniker/test/sources"
 )
 
 // Flags for recording a release, which doc.go describes.
@@ -44,5 +46,5 @@ func runAll(m *testing.M) int {
 		fmt.Fprintf(os.Stderr, "%v\n%s", err, out)
 		return 1
 	}
-	return m.Run()
+	return sources.Run(m, product()...)
 }

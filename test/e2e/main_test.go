@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+
+	"moniker/test/sources"
 )
 
 // program is the path of the binary under test. Only TestMain sets it.
@@ -43,7 +45,7 @@ func runAll(m *testing.M) int {
 	if err := flag.Set("test.parallel", strconv.Itoa(together)); err != nil {
 		panic(err)
 	}
-	exit := m.Run()
+	exit := sources.Run(m, "moniker/cmd/moniker", "moniker/test/chaos/node")
 	if shared.demo != nil {
 		if err := shared.demo.end(); err != nil {
 			fmt.Fprintln(os.Stderr, "the shared demo:", err)

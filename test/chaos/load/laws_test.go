@@ -18,6 +18,7 @@ import (
 	"moniker/test/chaos/record"
 	"moniker/test/chaos/verdict"
 	"moniker/test/ports"
+	"moniker/test/sources"
 )
 
 // TestLawsHoldWhenANodeIsKilled is a small chaos run on loopback, without package stage: ten
@@ -27,6 +28,7 @@ func TestLawsHoldWhenANodeIsKilled(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it starts processes and takes half a minute")
 	}
+	sources.Depend(t, "moniker/cmd/moniker")
 	dir := t.TempDir()
 	operator := ownKey(t, filepath.Join(dir, "home"))
 	program := filepath.Join(dir, "moniker")

@@ -6,11 +6,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"moniker/test/sources"
 )
 
 // TestEveryBugFitsTheProduct checks that the replaced text still exists and that the modified
 // product builds. Whether a run detects the bug is tested by go run ./test/chaos -prove.
 func TestEveryBugFitsTheProduct(t *testing.T) {
+	sources.Depend(t, "moniker/test/chaos/node")
 	for _, s := range All() {
 		t.Run(s.Name, func(t *testing.T) {
 			path, err := s.Overlay(t.TempDir())
