@@ -3,12 +3,9 @@ package app
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"io"
 	"os"
 	"os/signal"
-	"runtime"
-	"runtime/debug"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -152,23 +149,4 @@ func untilEOF(ctx context.Context, fd int) (context.Context, func()) {
 		pipe.Close()
 		<-done
 	}
-}
-
-// buildVersion returns the version of this build.
-func buildVersion() string {
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" {
-		return info.Main.Version
-	}
-	return "of unknown version"
-}
-
-func versionCommand(out io.Writer) *cobra.Command {
-	return cli.Command("version", "print the version", func(*cobra.Command, []string) error {
-		fmt.Fprintln(out, versionLine())
-		return nil
-	})
-}
-
-func versionLine() string {
-	return fmt.Sprintf("moniker %s (%s, %s/%s)", buildVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }

@@ -1,0 +1,55 @@
+package app
+
+import (
+	"fmt"
+	"io"
+	"regexp"
+	"runtime"
+	"runtime/debug"
+
+	"github.com/spf13/cobra"
+
+	"moniker/cmd/moniker/cli"
+)
+
+// comingRelease is the release that this source will become. It has the first section of
+// CHANGELOG.md.
+const comingRelease = "0.3.0"
+
+// buildVersion returns the version of this build.
+func buildVersion() string {
+	var stamped string
+	if info, ok := debug.ReadBuildInfo(); ok {
+		stamped = info.Main.Version
+	}
+	return versionOf(stamped)
+}
+
+// versionOf returns the version of a build that the go command has stamped so. A tag stands for
+// itself. Any other build is named after the coming release, with the time and the hash of its
+// commit if they are known, so that package managers sort it after older builds and before that
+// release.
+func versionOf(stamped string) string {
+	dev := "v" + comingRelease + "-dev"
+	commit := regexp.MustCompile(`[-.](\d{14})-([0-9a-f]{7})[0-9a-f]{5}(\+dirty)?$`).FindStringSubmatch(stamped)
+	switch {
+	case commit != nil && commit[3] != "":
+		return dev + "." + commit[1] + "+" + commit[2] + ".dirty"
+	case commit != nil:
+		return dev + "." + commit[1] + "+" + commit[2]
+	case stamped == "" || stamped == "(devel)":
+		return dev
+	}
+	return stamped
+}
+
+func versionCommand(out io.Writer) *cobra.Command {
+	return cli.Command("version", "print the version", func(*cobra.Command, []string) error {
+		fmt.Fprintln(out, versionLine())
+		return nil
+	})
+}
+
+func versionLine() string {
+	return fmt.Sprintf("moniker %s (%s, %s/%s)", buildVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+}
