@@ -57,7 +57,8 @@ func TestChatResumesAtNodesOfAnotherRelease(t *testing.T) {
 // lobby returns the texts of the lobby's messages.
 func lobby(t *testing.T, n *node) (texts []string) {
 	t.Helper()
-	for line := range strings.Lines(execute(t, n.ssh, "bob", "history --json lobby").out) {
+	r := recorder{t, n}.succeeded("history", execute(t, n.ssh, "alice", "history --json lobby"))
+	for line := range strings.Lines(r.out) {
 		texts = append(texts, fmt.Sprint(parse(t, []byte(line)).(map[string]any)["text"]))
 	}
 	return texts
