@@ -46,11 +46,13 @@
 //
 // So the state has a feature level (level.go), which an operator raises when all nodes run
 // a release that knows it. Everything that changes what an entry does asks State.Level: new
-// commands, fields, settings, defaults, bounds, refusals, events and corrections. Until a
-// release goes out, changes join the newest level. The first change after a release adds one
-// to Newest.
+// commands, fields, settings, defaults, bounds, refusals, events and corrections. A release
+// closes its level, and the first change after it adds one to Newest.
 //
-// Level 1 is all that release 3bdabb2 does. Level 2 adds:
+// Levels 1 and 2 are closed, so every change to what an entry does is level 3. level1_test.go
+// and level2_test.go replay long logs of these levels and compare a hash of the results.
+//
+// Level 1 is all that release 0.1.0 does. Level 2, of release 0.2.0, adds:
 //
 //   - the record of operators' acts: BeginAct, EndAct and the table of package audit
 //   - bounds in bytes for the history and for what is kept about people (bounds.go)

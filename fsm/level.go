@@ -85,7 +85,7 @@ func RefuseNewer(c Command, level uint64) (a Answer, newer bool) {
 	return Answer{Code: NeedsLevel, Refusal: &Refusal{Limit: int64(needs)}}, true
 }
 
-// Level returns the feature level of the state: 1 for everything that release 3bdabb2
+// Level returns the feature level of the state: 1 for everything that release 0.1.0
 // wrote. It never falls.
 func (s *State) Level() uint64 { return s.meta.level }
 

@@ -17,10 +17,10 @@ import (
 	"moniker/fsm/setting"
 )
 
-// hashOfLevel1 is what release 3bdabb2 gives. If it changes, existing clusters stop.
+// hashOfLevel1 is what release 0.1.0 gives. If it changes, existing clusters stop.
 const hashOfLevel1 = "b3279404ad5db3893fb89941a47e6a46967109b3aa7ba58dc24b01b0aa55f4ee"
 
-// Each entry does at level 1 what it did in release 3bdabb2. The logs reach the limits for
+// Each entry does at level 1 what it did in release 0.1.0. The logs reach the limits for
 // people, messages and changes of ownership again and again. Answers, events and rows are
 // part of the rolling hash.
 func TestEntriesOfLevel1KeepTheirHashes(t *testing.T) {
@@ -42,7 +42,7 @@ func TestEntriesOfLevel1KeepTheirHashes(t *testing.T) {
 		sum.Write(binary.BigEndian.AppendUint64(nil, town.s.Check().Hash))
 	}
 	if got := hex.EncodeToString(sum.Sum(nil)); got != hashOfLevel1 {
-		t.Errorf("the hash is %s, in release 3bdabb2 it was %s", got, hashOfLevel1)
+		t.Errorf("the hash is %s, in release 0.1.0 it was %s", got, hashOfLevel1)
 	}
 }
 

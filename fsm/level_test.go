@@ -102,7 +102,7 @@ func TestNewClustersStartAtTheirLevel(t *testing.T) {
 	}
 }
 
-// Entries and snapshots of level 1 stay readable by release 3bdabb2.
+// Entries and snapshots of level 1 stay readable by release 0.1.0.
 func TestNothingNewIsWrittenAtLevel1(t *testing.T) {
 	old, leveled := propose(Found{Cluster: "c"}).Encode(nil), propose(Found{Cluster: "c", Level: 2}).Encode(nil)
 	if len(leveled) != len(old)+1 || !bytes.HasSuffix(leveled, []byte{2}) {

@@ -14,7 +14,7 @@ import (
 
 // Found creates a cluster of one node, which is its first voter. It does nothing if this
 // cluster exists, and is refused if another one does. Level is the feature level that the
-// cluster starts at; zero, as in all entries of release 3bdabb2, is level 1.
+// cluster starts at; zero, as in all entries of release 0.1.0, is level 1.
 type Found struct {
 	Cluster string
 	Node    id.Node

@@ -13,7 +13,7 @@ import (
 )
 
 // A snapshot of feature level 1 has version 1 and is the same, byte for byte, as one that
-// release 3bdabb2 writes. From level 2 on the version is 2, and the level follows.
+// release 0.1.0 writes. From level 2 on the version is 2, and the level follows.
 const (
 	snapshotMagic   = "moniker snapshot"
 	snapshotVersion = 1

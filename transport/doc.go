@@ -38,7 +38,7 @@
 // earlier ones. The node that answers selects the newest version that it also knows, and
 // Conn.Version returns it on both sides. This is part of the TLS handshake (ALPN). It
 // therefore needs no extra message, and nobody between the nodes can change it. Release
-// 3bdabb2 offers and knows version 1 of each protocol.
+// 0.1.0 offers and knows version 1 of each protocol.
 //
 // A change that a node of version 1 would reject needs a new version:
 //
@@ -46,7 +46,7 @@
 //     earlier versions.
 //   - If Conn.Version is lower, send the earlier form, and do not expect the newer one.
 //   - Decoders ignore bytes after the last field they know, so that most messages can
-//     grow without a new version. Those of 3bdabb2 do not.
+//     grow without a new version. Those of 0.1.0 do not.
 //   - A new kind of call needs no version. A node that does not know it answers with
 //     an error.
 package transport

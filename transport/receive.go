@@ -15,7 +15,7 @@ import (
 // side is complete before the other side has checked its certificate, so it needs an answer.
 const (
 	greetWelcome  = 1
-	greetRemoved  = 2 // for ever, so a node of release 3bdabb2 or later stops
+	greetRemoved  = 2 // for ever, so a node of release 0.1.0 or later stops
 	greetFull     = 3
 	greetStranger = 4 // for now; the 8 bytes of Roster.AbsentAt follow
 )

@@ -212,7 +212,7 @@ func TestNewNodeThatCannotBeReachedKeepsItsToken(t *testing.T) {
 		if err := join(a); !errors.As(err, &refused) || !strings.HasPrefix(refused.Text, "n1 cannot reach n2 at n2:7201; ") {
 			t.Errorf("it is told: %v", err)
 		}
-		a.Answers = false // as release 3bdabb2, which cannot be asked
+		a.Answers = false // as release 0.1.0, which cannot be asked
 		c.must(join(a))
 		late.Start()
 		c.Await("it serves", late.Serves)

@@ -92,7 +92,7 @@ func (c *call) hostKeyRotate() *cobra.Command {
 }
 
 // changeSecrets begins a change of the host key or the CA. It needs feature level 2, because
-// nodes of release 3bdabb2 would keep the old one.
+// nodes of release 0.1.0 would keep the old one.
 func (c *call) changeSecrets(ctx context.Context) error {
 	level := uint64(0)
 	if err := c.change(ctx, func(s *fsm.State) { level = s.Level() }); err != nil {

@@ -175,7 +175,7 @@ func majorityStays(s cluster.Status, node id.Node, action string) error {
 }
 
 // authorityStays returns an error if the node is the only one with the key of the CA, without
-// which no node can join. Release 3bdabb2 does not say whether a voter has it.
+// which no node can join. Release 0.1.0 does not say whether a voter has it.
 func authorityStays(s cluster.Status, node id.Node) error {
 	only := ""
 	for _, n := range s.Nodes {

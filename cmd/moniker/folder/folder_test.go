@@ -192,7 +192,7 @@ func TestFolderOfAnotherFormatIsRefused(t *testing.T) {
 	}
 }
 
-// Release 3bdabb2 reads format 3, and nothing in it that it does not know.
+// Release 0.1.0 reads format 3, and nothing in it that it does not know.
 func TestFolderIsReadableByEarlierReleasesUntilTheLevelIsRaised(t *testing.T) {
 	f := open(t)
 	r := Record{Name: "n1", SSH: "a:1", Peer: "a:2", Options: Options{AdvertiseSSH: "a:3"}}

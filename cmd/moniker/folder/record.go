@@ -18,7 +18,7 @@ const (
 )
 
 // The formats of a folder, log and snapshots included. A folder has the first one while its
-// cluster is at feature level 1, so that release 3bdabb2 can read it, and leveled from then
+// cluster is at feature level 1, so that release 0.1.0 can read it, and leveled from then
 // on, so that this release refuses it with a clear reason.
 const (
 	first   = 3
@@ -50,7 +50,7 @@ type Record struct {
 	Options `json:"-"`
 }
 
-// Options are those that release 3bdabb2 does not know. They have a file of their own, because
+// Options are those that release 0.1.0 does not know. They have a file of their own, because
 // that release refuses a record with unknown fields, and a node may go back to it.
 type Options struct {
 	AdvertiseSSH string `json:"advertise_ssh,omitempty"` // the address that users connect to; empty: SSH
