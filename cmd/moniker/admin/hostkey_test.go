@@ -49,9 +49,9 @@ func TestLastNodeThatAdmitsOthersIsNotRemoved(t *testing.T) {
 		nodes  []cluster.NodeStatus
 		refuse bool
 	}{
-		"another has the key":      {[]cluster.NodeStatus{up("n1", true, "v2"), up("n2", true, "v2")}, false},
-		"no other has the key":     {[]cluster.NodeStatus{up("n1", true, "v2"), up("n2", false, "v2")}, true},
-		"it does not have it":      {[]cluster.NodeStatus{up("n1", false, "v2"), up("n2", false, "v2")}, false},
+		"another has the key":    {[]cluster.NodeStatus{up("n1", true, "v2"), up("n2", true, "v2")}, false},
+		"no other has the key":   {[]cluster.NodeStatus{up("n1", true, "v2"), up("n2", false, "v2")}, true},
+		"it does not have it":    {[]cluster.NodeStatus{up("n1", false, "v2"), up("n2", false, "v2")}, false},
 		"release 0.1.0 may have": {[]cluster.NodeStatus{up("n1", true, "v2"), up("n2", false, "")}, false},
 	} {
 		if err := authorityStays(cluster.Status{Nodes: c.nodes}, "n1"); (err != nil) != c.refuse {
