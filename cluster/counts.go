@@ -22,18 +22,20 @@ type Counts struct {
 	SnapshotsInstalled int64 // snapshots of a leader that replaced its state
 	FeedLost           int64 // events that readers of the feed missed, because they fell behind or a snapshot was restored
 	Messages           int64 // messages of users of all nodes that were applied here
+	OtherClusterCalls  int64 // how often a node of another cluster dialled this one
 
-	LogBytes      int64 // current size of the file with the log; -1 if it is not known
-	OutboxPending int64 // commands in the stream that are not applied yet
-	Sessions      int64 // users with a session here
-	Leads         int64 // 1 while this node leads, else 0
-	Standing      int64 // 0 serving, 1 waiting, 2 read-only, 3 lost or removed, 4 starting
-	Term          int64 // raft's term, as this node knows it
-	Ready         int64 // 1 once the node has served (see Node.Ready), else 0
-	Level         int64 // the cluster's feature level, as this node knows it
-	HasLeader     int64 // 1 while this node knows the leader, else 0
-	Voters        int64 // voters in raft's newest configuration here
-	ClockAhead    int64 // milliseconds that its wall clock is ahead of the other nodes'; zero if that is not known
+	LogBytes       int64 // current size of the file with the log; -1 if it is not known
+	OutboxPending  int64 // commands in the stream that are not applied yet
+	Sessions       int64 // users with a session here
+	Leads          int64 // 1 while this node leads, else 0
+	Standing       int64 // 0 serving, 1 waiting, 2 read-only, 3 lost or removed, 4 starting
+	Term           int64 // raft's term, as this node knows it
+	Ready          int64 // 1 once the node has served (see Node.Ready), else 0
+	Level          int64 // the cluster's feature level, as this node knows it
+	HasLeader      int64 // 1 while this node knows the leader, else 0
+	Voters         int64 // voters in raft's newest configuration here
+	ClockAhead     int64 // milliseconds that its wall clock is ahead of the other nodes'; zero if that is not known
+	TakenAddresses int64 // addresses of members at which another cluster answers
 }
 
 // tally has the counters that no other type keeps.
@@ -65,6 +67,8 @@ func (n *Node) Counts() Counts {
 		Standing: n.Health().Standing.gauge(), Level: int64(n.machine.level.Load()),
 		ClockAhead: n.pace.clocks(n.config.Self)[n.config.Self].Milliseconds(),
 	}
+	others, calls := n.otherClusters.seen()
+	c.OtherClusterCalls, c.TakenAddresses = calls, int64(len(others.Taken))
 	if n.leadership.Load() != nil {
 		c.Leads = 1
 	}

@@ -11,6 +11,7 @@ import (
 	"moniker/cluster/store"
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/member"
 )
 
 // Image returns an image of the newest state that this node has applied. It takes
@@ -25,6 +26,12 @@ func (n *Node) Image() *fsm.Image {
 type Remains struct {
 	State *fsm.State // with all entries of the log
 	Alone bool       // raft counts no vote but this node's, so it can go on as it is
+	// Term and Index are those of the last entry. Of two nodes, the one with the higher term has all
+	// accepted entries of the other, even if its index is lower. The index decides between equal terms.
+	Term  uint64
+	Index id.Index
+	// NeverJoined is true if the cluster began empty and certainly never had a second member.
+	NeverJoined bool
 	// Known has the newest entry that each other node is known to have applied.
 	Known map[id.Node]id.Index
 }
@@ -43,6 +50,8 @@ func ReadStore(ctx context.Context, s store.Store, self id.Node, progress func(d
 		return Remains{}, fmt.Errorf("read the log: %w", err)
 	}
 	servers, first := from.Configuration.Servers, from.Index+1
+	left := Remains{State: state, Term: from.Term, Index: id.Index(from.Index), Alone: true}
+	configured := from.ConfigurationIndex
 	for index := first; index <= last && ctx.Err() == nil; index++ {
 		var l raft.Log
 		if err := s.Log.GetLog(index, &l); err != nil {
@@ -55,19 +64,24 @@ func ReadStore(ctx context.Context, s store.Store, self id.Node, progress func(d
 				return Remains{}, err
 			}
 		case raft.LogConfiguration:
-			servers = raft.DecodeConfiguration(l.Data).Servers
+			servers, configured = raft.DecodeConfiguration(l.Data).Servers, index
 		}
+		left.Term, left.Index = l.Term, id.Index(index)
 		progress(index-first+1, last-first+1)
 	}
 	known, err := newWitness(s.Stable)
 	if err != nil {
 		return Remains{}, err
 	}
-	alone := true
+	left.Known = known.applied
 	for _, server := range servers {
-		alone = alone && (server.Suffrage != raft.Voter || id.Node(server.ID) == self)
+		left.Alone = left.Alone && (server.Suffrage != raft.Voter || id.Node(server.ID) == self)
 	}
-	return Remains{State: state, Alone: alone, Known: known.applied}, ctx.Err()
+	// The state forgets removed members in the end. After that, only raft's first configuration proves
+	// that there were none.
+	noneForgotten := configured <= 1 || id.Duration(state.Time()) < member.KeepRemoved
+	left.NeverJoined = state.Epoch() == 0 && state.Members().Len() <= 1 && noneForgotten
+	return left, ctx.Err()
 }
 
 // newestSnapshot returns the newest snapshot that can be restored, as raft does at a start.

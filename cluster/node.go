@@ -90,6 +90,7 @@ type Node struct {
 	counts         tally
 	removal        removal
 	strangers      *strangers
+	otherClusters  *otherClusters
 	pace           *pace
 	fast           raft.ReloadableConfig // raft's time-outs while the cluster is fast
 	addresses      *addressBook
@@ -150,6 +151,7 @@ func New(c Config) (*Node, error) {
 		return nil, err
 	}
 	n.port.SetRoster(roster{n})
+	n.otherClusters = observeOtherClusters(n)
 	n.peers = newPeers(n)
 	n.serveJoins()
 	n.port.Handle(peerProto, n.servePeer)

@@ -53,6 +53,9 @@ type Status struct {
 	Nodes  []NodeStatus // sorted by name
 	Slow   *Slow        // what makes the cluster slow for the node that was asked; nil if nothing does
 	Waits  string       // why the node that was asked knows no leader, and what to do; empty if it knows one or has not found out yet
+
+	Cluster string // the cluster's id
+	Others  OtherClusters
 }
 
 // Levels returns the feature level to which the cluster can be raised, which is the newest
@@ -241,6 +244,8 @@ func (n *Node) Status(ctx context.Context) Status {
 	if why := n.waits.Load(); why != nil && leader == "" {
 		st.Waits = *why
 	}
+	st.Cluster = n.config.Cluster
+	st.Others, _ = n.otherClusters.seen()
 	st.Quorum = count > 0 && up > count/2 && st.Leader != ""
 	return st
 }

@@ -135,14 +135,16 @@ func (i *identity) memberServer(protos []string) *tls.Config {
 // node is accepted. It offers all versions of proto.
 func (i *identity) memberClient(proto, addr, wantID string, denied func(string) bool, roster Roster) *tls.Config {
 	offered := versions(proto)
-	c := i.baseTLS(offered...)
+	c := i.baseTLS(append(slices.Clip(offered), clusterPrefix+i.clusterID)...)
 	c.InsecureSkipVerify = true // VerifyConnection checks the key or the signature
 	c.ServerName = serverName
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		id, err := memberID(s.PeerCertificates[0], i.clusterID)
-		switch {
+		switch other := clusterOf(s.PeerCertificates[0]); {
+		case other != "" && other != i.clusterID:
+			return OtherClusterError{addr, other}
 		case err != nil:
-			return fmt.Errorf("%s belongs to another cluster. Correct the address: it answered with %w", addr, err)
+			return fmt.Errorf("%s is no node of this cluster. Correct the address: it answered with %w", addr, err)
 		case wantID != "" && id != wantID:
 			return fmt.Errorf("%s answered as %s, not %s: %w. Correct the address if the node has moved", addr, id, wantID, ErrWrongPeer)
 		case denied(id):

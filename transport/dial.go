@@ -41,6 +41,11 @@ func (p *Port) Dial(ctx context.Context, proto, addr, wantID string) (*Conn, err
 	defer cancel()
 	config := p.identity.Load().memberClient(proto, addr, wantID, p.config.Denied, p.roster)
 	raw, secure, err := dialTLS(ctx, p.config.Network, addr, config)
+	if wantID != "" {
+		var other OtherClusterError
+		errors.As(err, &other)
+		p.observer.Dialled(wantID, addr, other.Cluster)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -125,14 +130,13 @@ func explainHandshake(addr string, err error) error {
 	var (
 		notTLS tls.RecordHeaderError
 		alert  tls.AlertError
-		remote *net.OpError
 	)
 	switch {
 	case strings.HasPrefix(err.Error(), addr): // memberClient has already explained it
 		return err
 	case errors.As(err, &notTLS):
 		return fmt.Errorf("%s does not use TLS. Use the address of the node port, not of the SSH port: %w", addr, err)
-	case errors.As(err, &alert), errors.As(err, &remote) && remote.Op == "remote error":
+	case errors.As(err, &alert), isRemoteAlert(err):
 		return fmt.Errorf("%s refused the connection. It belongs to another cluster or does not support this protocol: %w", addr, err)
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%s accepted the connection but did not complete the handshake in time: %w", addr, err)

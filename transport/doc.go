@@ -19,6 +19,9 @@
 // unique to the TLS connection, so the secret is never sent and a man in the middle cannot use
 // the proof.
 //
+// Nodes of different clusters refuse each other. A port reports them (Observer), and AwaitCaller and
+// ClusterAt find them without a port. None of this is authenticated.
+//
 // WriteFrame and ReadFrame divide a connection into messages. Peer and Serve use them for
 // numbered calls and one-way messages.
 //

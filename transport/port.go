@@ -61,6 +61,7 @@ type Port struct {
 	config     Config
 	identity   atomic.Pointer[identity]
 	roster     Roster
+	observer   Observer
 	listener   net.Listener
 	routes     map[string]func(ctx context.Context, conn *Conn)
 	layers     []*Layer
@@ -105,6 +106,7 @@ func NewPort(config Config) (*Port, error) {
 	p := &Port{
 		config:     config,
 		roster:     emptyRoster{},
+		observer:   noObserver{},
 		listener:   listener,
 		routes:     make(map[string]func(context.Context, *Conn)),
 		handshakes: &handshakeSlots{limit: config.MaxHandshakes},

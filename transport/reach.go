@@ -17,15 +17,21 @@ const reachProto = "moniker-reach/1"
 // AnswerReaches answers Port.Reaches on l, as the owner of key, until stop is called. l stays
 // open. AnswerReaches returns false if l cannot be interrupted, which TCP can.
 func AnswerReaches(l net.Listener, key NodeKey) (stop func(), ok bool) {
-	interruptible, ok := l.(interface{ SetDeadline(time.Time) error })
-	if !ok {
-		return func() {}, false
-	}
 	config, err := joinClient(key)
 	if err != nil {
 		return func() {}, false
 	}
 	config.NextProtos, config.VerifyConnection = []string{reachProto}, nil
+	return handshakeAll(l, config)
+}
+
+// handshakeAll answers each connection of l with a handshake and closes it, until stop is called. l
+// stays open. ok is false if l cannot be interrupted.
+func handshakeAll(l net.Listener, config *tls.Config) (stop func(), ok bool) {
+	interruptible, ok := l.(interface{ SetDeadline(time.Time) error })
+	if !ok {
+		return func() {}, false
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var work sync.WaitGroup
 	work.Go(func() {

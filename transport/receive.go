@@ -29,8 +29,8 @@ func (p *Port) receive(ctx context.Context, raw net.Conn, config *tls.Config) {
 		return
 	}
 	raw.SetDeadline(time.Now().Add(p.config.HandshakeTimeout))
-	secure := tls.Server(raw, config)
-	if err := secure.HandshakeContext(ctx); err != nil {
+	secure, err := p.handshake(ctx, raw, config)
+	if err != nil {
 		leave()
 		raw.Close()
 		p.logRejected(raw, err)

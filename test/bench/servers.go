@@ -29,7 +29,7 @@ func startMoniker(g *group, nodes int, backup string) error {
 			}
 			args = append(args, "--join", g.peerAddr(0), "--token", "@"+file)
 		case backup == "":
-			args = append(args, "--init")
+			args = append(args, "--init", "--init-wait=0")
 		default:
 			if _, err := moniker(append([]string{"restore", "--from", backup}, args...)...); err != nil {
 				return err

@@ -81,6 +81,7 @@ func environment(more ...string) []string {
 		}
 		env = append(env, v)
 	}
+	env = append(env, "MONIKER_INIT_WAIT=0") // no other cluster knows the ports of a test
 	return append(env, more...)
 }
 

@@ -200,6 +200,7 @@ func environment(home, races string, more ...string) []string {
 		}
 		env = append(env, v)
 	}
+	env = append(env, "MONIKER_INIT_WAIT=0") // no other cluster knows the ports of a test
 	// The go command needs its usual caches.
 	for _, v := range []string{"GOCACHE", "GOMODCACHE", "GOPATH"} {
 		if os.Getenv(v) != "" {

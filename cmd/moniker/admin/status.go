@@ -27,6 +27,21 @@ type statusJSON struct {
 	Next   uint64           `json:"possible_feature_level"` // the newest that all nodes know
 	Behind []string         `json:"held_back_by"`           // nodes that do not know the newest level that another one knows
 	Slow   *slowJSON        `json:"slow"`                   // what makes the cluster slow; null if nothing does
+
+	Cluster string      `json:"cluster_id,omitempty"`
+	Caller  *callerJSON `json:"other_cluster_calls,omitempty"`     // a node of another cluster has dialled this one lately
+	Taken   []takenJSON `json:"other_cluster_addresses,omitempty"` // members' addresses at which another cluster answers
+}
+
+type callerJSON struct {
+	From    string `json:"from"`
+	Cluster text   `json:"cluster_id"` // null if it is not known
+}
+
+type takenJSON struct {
+	Node    string `json:"node"`
+	Peer    string `json:"peer"`
+	Cluster string `json:"cluster_id"`
 }
 
 type slowJSON struct {
@@ -70,7 +85,7 @@ func (c *call) statusCommand() *cobra.Command {
 		if c.json {
 			return c.showJSON(statusAsJSON(s))
 		}
-		io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+slowLine(s)+clockLines(s)+levelLine(s))
+		io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+slowLine(s)+clockLines(s)+clusterLines(s)+levelLine(s))
 		if gone := majorityGone(s); len(gone) > 0 {
 			fmt.Fprintf(c.Stderr, "Without %s there is no majority. If they are lost for good: moniker recover --help\n", strings.Join(gone, " and "))
 		}
@@ -120,7 +135,13 @@ func statusAsJSON(s cluster.Status) statusJSON {
 	out := statusJSON{
 		Leader: s.Leader, Term: s.Term, Quorum: s.Quorum,
 		Time: id.Duration(s.Time).Milliseconds(), Nodes: []nodeStatusJSON{},
-		Level: s.Level, Next: possible, Behind: []string{},
+		Level: s.Level, Next: possible, Behind: []string{}, Cluster: s.Cluster,
+	}
+	if c := s.Others.Caller; c != nil {
+		out.Caller = &callerJSON{c.Host, text(c.Cluster)}
+	}
+	for _, t := range s.Others.Taken {
+		out.Taken = append(out.Taken, takenJSON{t.Node, t.Addr, t.Cluster})
 	}
 	if s.Slow != nil {
 		out.Slow = &slowJSON{Node: s.Slow.Node, What: "disk", Took: s.Slow.Took.Milliseconds()}
@@ -216,6 +237,17 @@ func clockLines(s cluster.Status) (lines string) {
 			}
 			lines += fmt.Sprintf("The clock of %s is %s %s the other nodes' clocks.\n", n.Name, render.Ago(n.Ahead.Abs()), way)
 		}
+	}
+	return lines
+}
+
+// clusterLines returns the warnings of other clusters, and the id of this one.
+func clusterLines(s cluster.Status) (lines string) {
+	for _, w := range s.Others.Warnings(s.Self) {
+		lines += "Warning: " + w.What + ".\n  " + strings.ReplaceAll(w.Do, "\n", "\n  ") + "\n"
+	}
+	if s.Cluster != "" {
+		lines += "cluster id " + s.Cluster + "\n"
 	}
 	return lines
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"time"
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
@@ -22,14 +23,15 @@ import (
 type Config struct {
 	Dir           string
 	Name          string
-	SSH, Peer     string // addresses to listen on, for users and for other nodes
-	AdvertisePeer string // the address that other nodes use instead of Peer
-	AdvertiseSSH  string // the address that users use instead of SSH; unset: SSH from now on
-	Metrics       string // address for metrics; unset: none from now on
-	SSHConfig     string // ssh_config that a demo's users need to reach other nodes; unset: none from now on
-	LogFormat     string // text or json
-	Init          bool   // make a new cluster, if the folder is new
-	Join          string // address of a node whose cluster to join; if this one is a member already, where to look for the others
+	SSH, Peer     string        // addresses to listen on, for users and for other nodes
+	AdvertisePeer string        // the address that other nodes use instead of Peer
+	AdvertiseSSH  string        // the address that users use instead of SSH; unset: SSH from now on
+	Metrics       string        // address for metrics; unset: none from now on
+	SSHConfig     string        // ssh_config that a demo's users need to reach other nodes; unset: none from now on
+	LogFormat     string        // text or json
+	Init          bool          // make a new cluster, if the folder is new
+	InitWait      time.Duration // how long Init first listens for a cluster that knows Peer already; zero: not at all
+	Join          string        // address of a node whose cluster to join; if this one is a member already, where to look for the others
 	Token         func() (transport.JoinToken, error)
 	Hangup        <-chan os.Signal // each signal reopens the log file; may be nil
 
@@ -46,6 +48,8 @@ func (c Config) Validate() error {
 	switch {
 	case c.Dir == "":
 		return usageError("--dir is missing.", "A node stores its data in a folder: --dir DIR")
+	case c.InitWait < 0:
+		return usageError("--init-wait is negative.", "It is a time such as 30s, or 0.")
 	case c.Init && c.Join != "":
 		return usageError("--init and --join exclude each other.", "--init makes a new cluster, and --join joins an existing one.")
 	}

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"context"
 	"errors"
 	"net"
 	"os"
@@ -69,6 +70,15 @@ func (b *boundNetwork) answer(key transport.NodeKey) (stop func(), ok bool) {
 		return func() {}, false
 	}
 	return transport.AnswerReaches(b.l, key)
+}
+
+// awaitCaller returns the first member of any cluster that dials this node before ctx ends. Call it
+// before Listen.
+func (b *boundNetwork) awaitCaller(ctx context.Context) (transport.Caller, bool) {
+	b.mu.Lock()
+	l := b.l
+	b.mu.Unlock()
+	return transport.AwaitCaller(ctx, l)
 }
 
 // Listen returns the listener, once.

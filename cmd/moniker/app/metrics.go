@@ -15,6 +15,14 @@ func machineMetrics(dir string) []metrics.Metric {
 	return []metrics.Metric{build, gauge("moniker_disk_free_bytes", "free space for the node's folder; -1 if unknown", diskFree(dir))}
 }
 
+// clusterMetric returns the id of the node's cluster. Its label is not called cluster, because many
+// scrapers add a label of that name.
+func clusterMetric(id string) metrics.Metric {
+	info := gauge("moniker_cluster_info", "always 1; its label has the id of this node's cluster", 1)
+	info.Labels = map[string]string{"cluster_id": id}
+	return info
+}
+
 // nodeMetrics returns a node's counters under the names that scrapers know.
 func nodeMetrics(c cluster.Counts) []metrics.Metric {
 	return []metrics.Metric{
@@ -31,6 +39,8 @@ func nodeMetrics(c cluster.Counts) []metrics.Metric {
 		counter("moniker_snapshots_installed_total", "snapshots received from a leader", c.SnapshotsInstalled),
 		counter("moniker_feed_lost_events_total", "events dropped because a reader on this node was too slow", c.FeedLost),
 		counter("moniker_messages_total", "messages of the users of all nodes, as this node has applied them", c.Messages),
+		counter("moniker_other_cluster_calls_total", "times a node of another cluster dialled this node", c.OtherClusterCalls),
+		gauge("moniker_other_cluster_addresses", "addresses of members at which another cluster answers", c.TakenAddresses),
 		gauge("moniker_log_bytes", "size of the log file; -1 if unknown", c.LogBytes),
 		gauge("moniker_pending_commands", "commands of this node that are not applied yet", c.OutboxPending),
 		gauge("moniker_sessions", "user sessions on this node", c.Sessions),

@@ -48,6 +48,8 @@ func newNode(p *parts) (*cluster.Node, error) {
 	}
 	p.metrics.Add(func() []metrics.Metric { return nodeMetrics(n.Counts()) })
 	p.metrics.Add(func() []metrics.Metric { return machineMetrics(p.folder.Dir()) })
+	info := clusterMetric(p.record.Cluster)
+	p.metrics.Add(func() []metrics.Metric { return []metrics.Metric{info} })
 	if !p.record.Initialised {
 		p.record.Initialised = true
 		if err := p.folder.SetRecord(p.record); err != nil {

@@ -33,7 +33,7 @@ func serving(t *testing.T, s Streams) (dir string, stop func(), ended <-chan int
 	dir = filepath.Join(t.TempDir(), "n1")
 	ctx, stop := context.WithCancel(t.Context())
 	exit, done := make(chan int, 1), make(chan struct{})
-	args := []string{"serve", "--dir", dir, "--name", "n1", "--ssh", ports.FreeAddr(t), "--peer", ports.FreeAddr(t), "--init"}
+	args := []string{"serve", "--dir", dir, "--name", "n1", "--ssh", ports.FreeAddr(t), "--peer", ports.FreeAddr(t), "--init", "--init-wait=0"}
 	go func() {
 		defer close(done)
 		exit <- Main(ctx, args, s)

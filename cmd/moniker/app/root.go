@@ -75,6 +75,9 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 	var token string
 	var fd, switches int
 	cmd := cli.Command("serve", "run a node", func(cmd *cobra.Command, _ []string) error {
+		if wait := os.Getenv("MONIKER_INIT_WAIT"); wait != "" && !cmd.Flags().Changed("init-wait") && cmd.Flags().Set("init-wait", wait) != nil {
+			return usageError("invalid MONIKER_INIT_WAIT: "+wait+".", "It is a time such as 30s, or 0.")
+		}
 		signal.Ignore(syscall.SIGPIPE) // the node keeps running when the reader of its output ends
 		hangup := make(chan os.Signal, 1)
 		signal.Notify(hangup, syscall.SIGHUP)
@@ -99,7 +102,8 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 	flags.StringVar(&c.AdvertisePeer, "advertise-peer", "", "HOST:PORT that other nodes connect to, if it differs from --peer")
 	flags.StringVar(&c.AdvertiseSSH, "advertise-ssh", "", "HOST:PORT that users connect to, if it differs from --ssh, such as behind NAT; off: --ssh")
 	flags.StringVar(&c.Metrics, "metrics", "", "HOST:PORT to serve /metrics, /healthz, /readyz and a status page on (or MONIKER_METRICS); off: none")
-	flags.BoolVar(&c.Init, "init", false, "make a new cluster")
+	flags.BoolVar(&c.Init, "init", false, "make a new cluster if the folder is empty, unless a cluster dials --peer already")
+	flags.DurationVar(&c.InitWait, "init-wait", defaultInitWait, "how long --init first listens for such a cluster (or MONIKER_INIT_WAIT); 0: not at all")
 	flags.StringVar(&c.Join, "join", "", "join the cluster of the node whose --peer is HOST:PORT; a member looks there for nodes that have moved")
 	flags.StringVar(&token, "token", "", "@FILE with the join token (or MONIKER_TOKEN)")
 	flags.StringVar(&c.LogFormat, "log-format", "", "format of the log: text or json")

@@ -108,6 +108,11 @@ func serve(ctx context.Context, c Config) error {
 		}
 		defer scrape.Close()
 	}
+	if c.Init && r.Cluster == "" && !r.Initialised {
+		if err := checkNoClusterCalls(ctx, c, f, r, network); err != nil {
+			return err
+		}
+	}
 	file, err := openLog(f.Path(folder.LogFile))
 	if err != nil {
 		return cli.Failf("", "cannot write %s: %s.", cli.Path(f.Path(folder.LogFile)), reason(err))
@@ -123,14 +128,22 @@ func serve(ctx context.Context, c Config) error {
 		log: logger(r.Name, r.LogFormat == "json", logs, c.Stderr),
 	}
 	defer reopenOnHangup(c.Hangup, file, p.log)()
-	if c.Join != "" {
-		p.hints = []string{c.Join}
-	}
 	if p.record, p.keys, err = enrol(ctx, c, f, r, network); err != nil {
 		return err
 	}
+	f.Remove(folder.InitRefusedFile)
+	if c.Init && r.Cluster != p.record.Cluster {
+		p.log.Info("made a new cluster", "cluster", p.record.Cluster)
+	}
+	if c.Join != "" {
+		p.hints = []string{c.Join}
+	}
+	join, err := checkJoin(ctx, c.Join, p)
+	if err != nil {
+		return err
+	}
 	c.printf("%s is starting: %s\n", p.record.Name, commandLine(c.Dir, p.record))
-	return markRemoved(f, run(ctx, c, p))
+	return markRemoved(f, run(ctx, c, p, join))
 }
 
 // markRemoved creates a file in the folder if err says that the node was removed from its
@@ -190,7 +203,7 @@ func (c Config) printf(format string, args ...any) {
 // run runs the node and its servers. The SSH server stops first, while the node can still
 // tell the cluster that its users left. The node stops next. The local socket and the
 // metrics stop last, so that operators can follow the end.
-func run(ctx context.Context, c Config, p parts) error {
+func run(ctx context.Context, c Config, p parts, join *joinCheck) error {
 	node, err := newNode(&p)
 	if err != nil {
 		return err
@@ -220,7 +233,7 @@ func run(ctx context.Context, c Config, p parts) error {
 	defer stopOperators()
 
 	var all sync.WaitGroup
-	var frontErr, nodeErr error
+	var frontErr, nodeErr, joinErr error
 	nodeEnded := make(chan struct{})
 	all.Go(func() {
 		defer stopNode()
@@ -235,6 +248,11 @@ func run(ctx context.Context, c Config, p parts) error {
 	all.Go(func() {
 		if err := (socket.Server{Run: commands.RunLocal, Ready: node.Ready()}).Serve(operatorCtx, local); err != nil {
 			p.log.Error("the local socket failed: admin commands work only over SSH", "error", err)
+		}
+	})
+	all.Go(func() {
+		if joinErr = join.run(sshCtx, node.IsOnlyMember); joinErr != nil {
+			stopSSH()
 		}
 	})
 	all.Go(func() { recordLevel(operatorCtx, node, p) })
@@ -255,10 +273,10 @@ func run(ctx context.Context, c Config, p parts) error {
 		}
 	})
 	<-nodeEnded
-	if err := awaitEnd(&all); err != nil { // frontErr may still be written
+	if err := awaitEnd(&all); err != nil { // frontErr and joinErr may still be written
 		return errors.Join(nodeErr, err)
 	}
-	return errors.Join(nodeErr, frontErr)
+	return errors.Join(nodeErr, frontErr, joinErr)
 }
 
 // endWithin is the time that everything else has to end after the node has ended.

@@ -46,7 +46,7 @@ func (d *demo) start(ctx context.Context) (string, error) {
 	options := func(int) ([]string, error) { return nil, nil }
 	if len(old) == 0 && d.notices() == "" {
 		old, fresh = fresh[:1], fresh[1:]
-		options = func(int) ([]string, error) { return []string{"--init"}, nil }
+		options = func(int) ([]string, error) { return []string{"--init", "--init-wait=0"}, nil }
 	}
 	if err := d.startEach(ctx, old, options); err != nil {
 		return "", err

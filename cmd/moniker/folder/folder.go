@@ -35,6 +35,8 @@ const (
 	LogFile = "log"
 	// RemovedFile exists if the node was removed from its cluster, which is final.
 	RemovedFile = "removed"
+	// InitRefusedFile exists if another cluster dialled the node before it could make its own. It has the reason.
+	InitRefusedFile = "init-refused"
 	// DemoFile has the nodes and ports of a demo.
 	DemoFile = "demo.json"
 )

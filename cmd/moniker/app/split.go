@@ -1,0 +1,137 @@
+package app
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/folder"
+	"moniker/transport"
+)
+
+const (
+	// defaultInitWait is longer than any node waits between two dials of a member. A leader dials
+	// several times a second, and a voter without a leader at each election. The slowest is a non-voter
+	// of release 0.1.0 without a leader, which dials every 5 s.
+	defaultInitWait = 6 * time.Second
+
+	askJoinEvery = 2 * time.Second // while the node at --join does not answer
+)
+
+// checkNoClusterCalls listens at the peer address of a node that is about to make a cluster, and
+// returns an error if a cluster has this address as a member's. The folder remembers that, because the
+// node may be restarted until the other nodes happen to be down.
+func checkNoClusterCalls(ctx context.Context, c Config, f *folder.Folder, r folder.Record, network *boundNetwork) error {
+	what, refused, err := f.Read(folder.InitRefusedFile)
+	if err != nil {
+		return err
+	}
+	if refused {
+		return initRefused(f, r, "at an earlier start, "+string(what))
+	}
+	if c.InitWait <= 0 {
+		return nil
+	}
+	c.printf("%s listens for %v whether a cluster knows %s already\n", r.Name, c.InitWait, peerAddress(r))
+	within, cancel := context.WithTimeout(ctx, c.InitWait)
+	defer cancel()
+	caller, called := network.awaitCaller(within)
+	switch {
+	case called:
+		other := "a cluster"
+		if caller.Cluster != "" {
+			other = "cluster " + caller.Cluster
+		}
+		what := fmt.Sprintf("a node of %s dialled %s from %s", other, peerAddress(r), caller.Host)
+		if err := f.Write(folder.InitRefusedFile, []byte(what)); err != nil {
+			return err
+		}
+		return initRefused(f, r, what)
+	case ctx.Err() != nil:
+		return cli.Failf("The same command continues.", "interrupted before a cluster was made.")
+	}
+	return nil
+}
+
+// initRefused returns the error of --init. Its exit status keeps systemd from trying again.
+func initRefused(f *folder.Folder, r folder.Record, why string) error {
+	return usageError("--init makes no second cluster: "+why+".", fmt.Sprintf(
+		"If %s belongs to that cluster, its folder is lost or not mounted. If it is lost, run on another node:\n"+
+			"  moniker admin node remove %[1]s\n  moniker admin token create\n"+
+			"Then start %[1]s with --join ADDR --token @FILE in place of --init.\n"+
+			"If the other nodes have no majority: moniker recover --help\n"+
+			"To make a new cluster all the same, stop those nodes and delete %s",
+		r.Name, cli.Path(f.Path(folder.InitRefusedFile))))
+}
+
+// joinCheck compares the cluster of a node that is a member already with the one at --join. Members
+// keep --join in their command lines, so another cluster there is only a warning. It is an error for a
+// folder that --init made and that never had a second member, because its operator wants it to join.
+type joinCheck struct {
+	addr  string // empty if there is nothing left to check
+	parts parts
+	lone  bool // --init made the folder, and it never had a second member
+}
+
+// checkJoin returns the check of a folder. For a lone one it asks at once, so that the node serves no
+// user first.
+func checkJoin(ctx context.Context, addr string, p parts) (*joinCheck, error) {
+	j := &joinCheck{addr: addr, parts: p}
+	if addr == "" || !p.record.Founder {
+		return j, nil
+	}
+	j.lone = !p.record.Initialised
+	if p.record.Initialised {
+		left, err := readRemains(ctx, p.folder.Dir(), p.record, io.Discard)
+		j.lone = err == nil && left.NeverJoined // newNode reports the error
+	}
+	if !j.lone {
+		return j, nil
+	}
+	err := j.ask(ctx, func() bool { return true })
+	if j.addr != "" {
+		p.log.Warn("--join has no effect so far: this folder is a cluster of its own, and no node answers there", "join", addr)
+	}
+	return j, err
+}
+
+// run asks until the node at --join answers or ctx ends. alone reports whether this node is still the
+// only member.
+func (j *joinCheck) run(ctx context.Context, alone func() bool) error {
+	again := time.NewTicker(askJoinEvery)
+	defer again.Stop()
+	for j.addr != "" {
+		if err := j.ask(ctx, alone); err != nil {
+			return err
+		}
+		select {
+		case <-again.C:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	return nil
+}
+
+// ask asks once, and ends the check if it gets an answer.
+func (j *joinCheck) ask(ctx context.Context, alone func() bool) error {
+	p, addr := j.parts, j.addr
+	other, err := transport.ClusterAt(ctx, p.network, addr, p.keys.Node)
+	if err != nil {
+		return nil
+	}
+	j.addr = ""
+	switch {
+	case other == p.record.Cluster:
+	case j.lone && alone():
+		return usageError(
+			fmt.Sprintf("%s cannot join cluster %s at %s, because --init made %s a cluster of its own, %s.", p.record.Name, other, addr, cli.Path(p.folder.Dir()), p.record.Cluster),
+			"To join, start with an empty folder. What users did in this folder's cluster does not come along.\nTo keep the two clusters apart, leave --join out.")
+	default:
+		p.log.Warn("--join is ignored, because it names a node of another cluster. This node stays in its own: 'moniker admin status' shows whether a member's address is taken",
+			"join", addr, "other_cluster", other, "cluster", p.record.Cluster)
+	}
+	return nil
+}
