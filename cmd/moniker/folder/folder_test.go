@@ -301,3 +301,18 @@ func TestFolderMadeBeforeBecomesPrivate(t *testing.T) {
 		t.Errorf("a folder that holds another is %v and %v now", folder, file)
 	}
 }
+
+// Release 3bdabb2 refuses a record with any other field.
+func TestRecordAtLevel1HasOnlyTheFieldsOfTheFirstRelease(t *testing.T) {
+	const want = `{"format":3,"name":"n1","ssh":"a:1","peer":"a:2","advertise":"","metrics":"","ssh_config":"","cluster":"c","node":"k","founder":true,"initialised":true}`
+	f := open(t)
+	for _, level := range []uint64{0, 1} {
+		if err := f.SetRecord(Record{Name: "n1", SSH: "a:1", Peer: "a:2", Cluster: "c", Node: "k", Founder: true, Initialised: true, Level: level}); err != nil {
+			t.Fatal(err)
+		}
+		text, _, err := f.Read(RecordFile)
+		if got := strings.Join(strings.Fields(string(text)), ""); got != want || err != nil {
+			t.Errorf("with level %d the record is %s, %v", level, got, err)
+		}
+	}
+}
