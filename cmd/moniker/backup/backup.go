@@ -19,6 +19,7 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"slices"
 	"time"
 
 	"moniker/cluster"
@@ -38,6 +39,9 @@ var (
 	ErrDamaged  = errors.New("it is damaged: its checksum does not fit")
 )
 
+// ErrUnreadable marks the error of Write for a backup that could not be restored.
+var ErrUnreadable = errors.New("it failed the check of reading it back")
+
 // NewerError is the error for a backup of a newer release.
 type NewerError struct {
 	Release string // empty if it is not known
@@ -56,11 +60,46 @@ type Header struct {
 	Made    time.Time `json:"made"`     // by the clock of the node
 	Node    string    `json:"node"`     // that wrote it
 	HostKey []byte    `json:"host_key"` // the cluster's SSH host key, as PEM
+
+	// NextHostKey is the key that clients learn during a rotation. Release 0.2.0 neither writes nor reads it.
+	NextHostKey []byte `json:"next_host_key,omitempty"`
 }
 
-// Write writes a backup. Only if it returns nil is the backup whole.
+// Write writes a backup, and reads the same bytes back as Read does. That takes the memory of a
+// second state. Only if Write returns nil is the backup whole, because w gets the checksum last.
 func Write(w io.Writer, h Header, image *fsm.Image) error {
-	return write(w, h, func(w io.Writer) error { return cluster.WriteSnapshot(w, image) })
+	back, copied := io.Pipe()
+	unreadable := make(chan error, 1)
+	go func() {
+		_, _, err := Read(back)
+		io.Copy(io.Discard, back) // the writer must not wait
+		unreadable <- err
+	}()
+	out := &heldBack{to: w}
+	err := write(io.MultiWriter(out, copied), h, func(w io.Writer) error { return cluster.WriteSnapshot(w, image) })
+	copied.Close()
+	if why := <-unreadable; err == nil && why != nil {
+		err = fmt.Errorf("%w: %w", ErrUnreadable, why)
+	}
+	if err == nil {
+		_, err = w.Write(out.last)
+	}
+	return err
+}
+
+// heldBack passes on all bytes but the checksum at the end.
+type heldBack struct {
+	to   io.Writer
+	last []byte
+}
+
+// Write implements io.Writer.
+func (h *heldBack) Write(p []byte) (int, error) {
+	h.last = append(h.last, p...)
+	n := max(0, len(h.last)-sha256.Size)
+	_, err := h.to.Write(h.last[:n])
+	h.last = slices.Delete(h.last, 0, n)
+	return len(p), err
 }
 
 func write(w io.Writer, h Header, snapshot func(io.Writer) error) error {

@@ -13,6 +13,8 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/member"
+	"moniker/fsm/turn"
 )
 
 func header() Header {
@@ -142,4 +144,16 @@ func FuzzRead(f *testing.F) {
 			t.Fatal(err)
 		}
 	})
+}
+
+func TestBackupOfABrokenStateFailsAndIsNotWhole(t *testing.T) {
+	_, s := example(t)
+	s.Members().PutMember(new(turn.Turn), member.Member{ID: "SHA256:n2", Name: "n1", Role: member.Voter}, turn.MemberAdded) // the name is taken
+	var file bytes.Buffer
+	if err := Write(&file, header(), s.Image()); !errors.Is(err, ErrUnreadable) {
+		t.Errorf("the error is %v", err)
+	}
+	if _, _, err := Read(&file); !errors.Is(err, ErrCutShort) {
+		t.Errorf("the file is read with %v", err)
+	}
 }
