@@ -78,6 +78,10 @@ type Config struct {
 	Backup   func(io.Writer) error // writes a backup of what this node has applied
 	Stopping <-chan struct{}       // closed when the node is about to stop; nil: never
 	Logger   hclog.Logger          // gets a line for each command that may have changed something; nil: none
+
+	// FetchHostKeys returns nil once Cluster.HostKeys has the newest keys of the cluster, or one of cluster's
+	// errors. If it is nil, this node's keys count as the newest.
+	FetchHostKeys func(context.Context) error
 }
 
 // Validate reports a missing field.

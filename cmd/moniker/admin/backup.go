@@ -1,12 +1,14 @@
 package admin
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"sync/atomic"
 
 	"github.com/spf13/cobra"
 
+	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 )
@@ -15,7 +17,8 @@ func (c *call) backupCommand() *cobra.Command {
 	cmd := queryCommand("backup", "write a backup of the cluster to standard output", c.backup)
 	cmd.Long = "Write a backup of the cluster to standard output: moniker admin backup > FILE\n\n" +
 		"It has everything that was acknowledged before: users, rooms, messages, private ones too,\n" +
-		"settings, and the SSH host key. Keep it secret. The file is whole if the exit status is 0.\n" +
+		"settings, and the SSH host keys. Keep it secret. The node reads it back while it writes it.\n" +
+		"The file is whole if the exit status is 0.\n" +
 		"To make a new cluster from it: moniker restore"
 	cmd.Annotations[file] = "yes"
 	return cmd
@@ -35,6 +38,11 @@ func (c *call) backup(cmd *cobra.Command, _ []string) error {
 	if cluster == "" {
 		return cli.Failf("Make the backup on another node.", "%s has no data of the cluster yet.", c.config.Self)
 	}
+	if !c.stale {
+		if err := c.fetchHostKeys(cmd.Context()); err != nil {
+			return err
+		}
+	}
 	// It changes nothing, but it hands out secrets, so the record has it. Without a majority only
 	// the log does.
 	if c.stale {
@@ -47,6 +55,9 @@ func (c *call) backup(cmd *cobra.Command, _ []string) error {
 	stop := cli.Progress(c.Stderr, func() string { return fmt.Sprintf("%.1f MB written", float64(out.written.Load())/1e6) })
 	err := c.config.Backup(out)
 	stop()
+	if errors.Is(err, backup.ErrUnreadable) {
+		return cli.Failf("Delete the file, and keep the earlier backups. Try another node, and report this as a bug.", "the backup cannot be restored: %s.", err)
+	}
 	if err != nil {
 		return cli.Failf("Delete the file, and make another backup.", "the backup is not whole: %s.", err)
 	}

@@ -2,11 +2,13 @@ package admin
 
 import (
 	"errors"
+	"io"
 	"strings"
 	"testing"
 	"time"
 
 	"moniker/cluster"
+	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 )
@@ -49,6 +51,20 @@ func TestBackupThatIsNotWholeFails(t *testing.T) {
 	exit := f.commands().RunLocal(t.Context(), Request{Args: []string{"backup"}, Stdout: goneReader{}, Stderr: &errs}, nil)
 	if want := secretNote + "moniker: the backup is not whole: broken pipe.\n  Delete the file, and make another backup.\n"; exit != cli.Failed || errs.String() != want {
 		t.Errorf("exit status %d\n%s", exit, errs.String())
+	}
+}
+
+func TestBackupThatCannotBeReadBackFailsByEveryWayIn(t *testing.T) {
+	f := empty(t)
+	f.ok(inc1, fsm.AddOperator{Identity: alice})
+	config := f.config()
+	config.Backup = func(io.Writer) error { return backup.ErrUnreadable }
+	for _, r := range []Request{{Args: []string{"backup"}}, {Args: []string{"backup", "--stale"}}, {Args: []string{"backup"}, Who: alice}} {
+		var errs strings.Builder
+		r.Stdout, r.Stderr = io.Discard, &errs
+		if exit := run(t.Context(), New(f, f, config), r); exit != cli.Failed || !strings.Contains(errs.String(), "keep the earlier backups") {
+			t.Errorf("%v by %q: exit status %d, %s", r.Args, r.Who, exit, &errs)
+		}
 	}
 }
 

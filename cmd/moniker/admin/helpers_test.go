@@ -43,6 +43,8 @@ type fake struct {
 	raised     []uint64  // arguments of RaiseLevel
 	raiseErr   error
 	hostKeys   cluster.HostKeys
+	newerKeys  *cluster.HostKeys // on other nodes
+	fetchErr   error
 	rotateErr  error
 	events     ring
 	looks      atomic.Int64 // calls of View
@@ -205,6 +207,12 @@ func (f *fake) commands() *Commands { return New(f, f, f.config()) }
 func (f *fake) config() Config {
 	return Config{
 		Self: "n1", Age: func() time.Duration { return time.Duration(f.age.Load()) }, Feed: &f.events, Stopping: f.stopping,
+		FetchHostKeys: func(context.Context) error {
+			if f.newerKeys != nil {
+				f.hostKeys, f.newerKeys = *f.newerKeys, nil
+			}
+			return f.fetchErr
+		},
 		Backup: func(w io.Writer) error {
 			_, err := io.WriteString(w, "a backup")
 			return err

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -71,6 +72,9 @@ func (c *call) hostKeyRotate() *cobra.Command {
 		if err := c.changeSecrets(ctx); err != nil {
 			return err
 		}
+		if err := c.fetchHostKeys(ctx); err != nil {
+			return err
+		}
 		keys := c.cluster.HostKeys()
 		switch {
 		case finish && len(keys.Next) == 0:
@@ -89,6 +93,21 @@ func (c *call) hostKeyRotate() *cobra.Command {
 	})
 	cmd.Flags().BoolVar(&finish, "finish", false, "show the new key to clients, and forget the old one")
 	return cmd
+}
+
+// fetchHostKeys brings this node's host keys up to date. A node that was cut off may have a retired key,
+// and a rotation or a backup would bring that back.
+func (c *call) fetchHostKeys(ctx context.Context) error {
+	if c.config.FetchHostKeys == nil {
+		return nil
+	}
+	within, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	err := c.config.FetchHostKeys(within)
+	if errors.Is(err, cluster.ErrNoLeader) {
+		return c.noLeader(ctx, seeNodes)
+	}
+	return err
 }
 
 // changeSecrets begins a change of the host key or the CA. It needs feature level 2, because

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 
@@ -37,6 +38,37 @@ func TestHostKeyIsChangedInTwoSteps(t *testing.T) {
 		}
 		if step.exit == 0 && strings.HasSuffix(step.args, "finish") && (string(f.hostKeys.Now) != string(next) || f.hostKeys.Next != nil) {
 			t.Error("the next key is not the one that is shown")
+		}
+	}
+}
+
+func TestNodeThatMissedARotationBringsNoRetiredKeyBack(t *testing.T) {
+	f := peopled(t)
+	f.again()
+	f.ok(0, fsm.RaiseLevel{Level: 2})
+	var keys [3][]byte
+	for i := range keys {
+		var err error
+		if keys[i], _, err = folder.NewHostKey(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range []struct {
+		args       string
+		own, newer cluster.HostKeys
+		want       []byte
+	}{
+		{"hostkey rotate", cluster.HostKeys{Now: keys[0]}, cluster.HostKeys{Now: keys[1]}, keys[1]},
+		{"hostkey rotate --finish", cluster.HostKeys{Now: keys[0], Next: keys[1]}, cluster.HostKeys{Now: keys[1], Next: keys[2]}, keys[2]},
+		{"backup", cluster.HostKeys{Now: keys[0]}, cluster.HostKeys{Now: keys[1]}, keys[1]},
+	} {
+		f.hostKeys, f.fetchErr = c.own, cluster.ErrNoLeader
+		if r := f.run(0, c.args); r.exit != 3 || r.out != "" || !reflect.DeepEqual(f.hostKeys, c.own) {
+			t.Errorf("%s without the other nodes: exit %d, %s", c.args, r.exit, r.err)
+		}
+		f.hostKeys, f.newerKeys, f.fetchErr = c.own, &c.newer, nil
+		if r := f.run(0, c.args); r.exit != 0 || string(f.hostKeys.Now) != string(c.want) {
+			t.Errorf("%s has used a retired key: exit %d, %s", c.args, r.exit, r.err)
 		}
 	}
 }

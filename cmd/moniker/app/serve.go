@@ -214,7 +214,7 @@ func run(ctx context.Context, c Config, p parts, join *joinCheck) error {
 		Self: p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(),
 		Age:    func() time.Duration { return node.Health().Away },
 		Backup: func(w io.Writer) error { return writeBackup(w, p, node) },
-		Logger: p.log.Named("admin"),
+		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys,
 	})
 	front, err := newFront(p, node, commands)
 	if err != nil {
