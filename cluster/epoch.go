@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"moniker/cluster/store"
@@ -112,9 +113,29 @@ func newestSnapshot(s store.Store) (*fsm.State, raft.SnapshotMeta, error) {
 
 // WriteStore writes the store of a new epoch into a folder without one. The state must
 // come from fsm.State.BeginEpoch, so it has one node, and that node can start with the
-// folder.
+// folder. WriteStore reads the store back, and returns an error unless it has the same state.
 func WriteStore(dir string, s *fsm.State) error {
 	self := s.Members().Members()[0]
 	origin := store.Origin{Index: uint64(s.Applied()), Term: s.Term(), Server: string(self.ID), Addr: self.Peer}
-	return store.Create(dir, s.Cluster()+"/"+string(self.ID), origin, func(w io.Writer) error { return WriteSnapshot(w, s.Image()) })
+	owner := s.Cluster() + "/" + string(self.ID)
+	if err := store.Create(dir, owner, origin, func(w io.Writer) error { return WriteSnapshot(w, s.Image()) }); err != nil {
+		return err
+	}
+	if err := checkStore(dir, owner, s); err != nil {
+		return fmt.Errorf("the new data cannot be read back: %v", err) // without the store's advice, which is for a member
+	}
+	return nil
+}
+
+// checkStore returns an error unless a node would start from the store in dir with the state want.
+func checkStore(dir, owner string, want *fsm.State) error {
+	disk, err := store.Open(dir, owner, false, hclog.NewNullLogger())
+	if err != nil {
+		return err
+	}
+	got, _, err := newestSnapshot(disk)
+	if err == nil && got.Digest() != want.Digest() {
+		err = errors.New("it differs from what was written")
+	}
+	return errors.Join(err, disk.Close())
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"io"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -23,23 +24,27 @@ import (
 
 // writeBackup writes a backup of what this node has applied.
 func writeBackup(w io.Writer, p parts, node *cluster.Node) error {
+	host := node.HostKeys()
 	return backup.Write(w, backup.Header{
-		Release: buildVersion(), Made: p.clock.Now().UTC(), Node: p.record.Name, HostKey: node.HostKeys().Now,
+		Release: buildVersion(), Made: p.clock.Now().UTC(), Node: p.record.Name, HostKey: host.Now, NextHostKey: host.Next,
 	}, node.Image())
 }
 
 // beginEpoch makes the node of a folder the only one of a new cluster, which goes on with the
-// state of an old one and has its SSH host key. The nodes of the old cluster are strangers to
+// state of an old one and has its SSH host keys. The nodes of the old cluster are strangers to
 // it, because it has another CA. The folder has the old files or the new ones, whenever this
-// is interrupted.
-func beginEpoch(f *folder.Folder, r folder.Record, state *fsm.State, hostPEM []byte, errs io.Writer) error {
+// is interrupted. The new ones are read back before they count.
+func beginEpoch(f *folder.Folder, r folder.Record, state *fsm.State, host cluster.HostKeys, errs io.Writer) error {
 	began := time.Now()
 	defer cli.Progress(errs, func() string { return "writing the new cluster: " + render.Ago(time.Since(began)) + " so far" })()
-	host, err := ssh.ParsePrivateKey(hostPEM)
+	signers, err := parseHostKeys(host)
 	if err != nil {
 		return cli.Failf("", "the SSH host key cannot be read: %s.", err)
 	}
-	keys := folder.Keys{Host: host, HostPEM: hostPEM}
+	keys := folder.Keys{Host: signers[0], HostPEM: host.Now, NextPEM: host.Next, Version: host.Version}
+	if len(host.Next) > 0 {
+		keys.Version = max(keys.Version, 1) // nodes that join fetch only keys that have a version
+	}
 	if keys.Node, err = transport.NewNodeKey(rand.Reader); err != nil {
 		return err
 	}
@@ -57,6 +62,15 @@ func beginEpoch(f *folder.Folder, r folder.Record, state *fsm.State, hostPEM []b
 	if err != nil {
 		return err
 	}
+	if err := writeEpoch(files, r, keys, state); err != nil {
+		os.RemoveAll(files.Dir()) // if this fails, the next process deletes it
+		return err
+	}
+	return f.Replace(files)
+}
+
+// writeEpoch writes the files of a new cluster, and reads them as the start of a node does.
+func writeEpoch(files *folder.Folder, r folder.Record, keys folder.Keys, state *fsm.State) error {
 	if err := cluster.WriteStore(files.Dir(), state); err != nil {
 		return err
 	}
@@ -66,7 +80,31 @@ func beginEpoch(f *folder.Folder, r folder.Record, state *fsm.State, hostPEM []b
 	if err := files.SetRecord(r); err != nil {
 		return err
 	}
-	return f.Replace(files)
+	r, _, err := folder.ReadRecord(files.Dir())
+	if err != nil {
+		return err
+	}
+	if keys, err = files.Keys(); err != nil {
+		return err
+	}
+	return keys.Credentials(r.Cluster).Validate()
+}
+
+// printHostKeys shows the SSH host keys of a new epoch, because only the operator can know whether they
+// are the newest. source is where they are from.
+func printHostKeys(out io.Writer, host cluster.HostKeys, source string) {
+	signers, err := parseHostKeys(host)
+	if err != nil {
+		return // beginEpoch reports it
+	}
+	fmt.Fprintf(out, "The SSH host key is %s", ssh.FingerprintSHA256(signers[0].PublicKey()))
+	if len(signers) > 1 {
+		fmt.Fprintf(out, ",\nand the next one is %s.\n", ssh.FingerprintSHA256(signers[1].PublicKey()))
+	} else {
+		fmt.Fprint(out, ", and there is no next one.\n")
+	}
+	fmt.Fprintf(out, "A rotation that %s does not have is lost. If it had retired this key, users are\n"+
+		"warned of a changed key, and you should rotate again: moniker admin hostkey rotate\n", source)
 }
 
 // printBegun tells how to go on with a folder after beginEpoch.

@@ -7,16 +7,20 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
+	"moniker/cluster"
 	"moniker/cluster/store"
+	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/fsm"
+	"moniker/fsm/member"
 	"moniker/test/ports"
 	"moniker/transport"
 )
@@ -43,9 +47,9 @@ func pair(t *testing.T) (n1, n2 Config, stop func()) {
 }
 
 // joiner returns the configuration of a new node with a token of an existing one.
-func joiner(t *testing.T, member Config, name string) Config {
+func joiner(t *testing.T, member Config, name string, options ...string) Config {
 	t.Helper()
-	token := adminOf(t, member, "token", "create")
+	token := adminOf(t, member, append([]string{"token", "create"}, options...)...)
 	read, err := Token("", token, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -181,7 +185,7 @@ func TestSurvivorIsRecovered(t *testing.T) {
 		if exit != 1 || errs.String() != "moniker: nothing was changed.\n" || !strings.HasSuffix(out.String(), "\nType yes to go on: ") {
 			t.Errorf("the answer is %q: exit status %d\n%s%s", answer, exit, &out, &errs)
 		}
-		for _, says := range []string{"The data of n2 ends at entry ", "1 room", "n1 can join the new one only\nwith an empty folder."} {
+		for _, says := range []string{"The data of n2 ends at entry ", " of term ", "the one with the highest term", "1 room", "n1 can join the new one only\nwith an empty folder."} {
 			if !strings.Contains(out.String(), says) {
 				t.Errorf("it does not say %q:\n%s", says, &out)
 			}
@@ -239,4 +243,92 @@ func TestNodeWithoutDataIsNotRecovered(t *testing.T) {
 	if exit != cli.Failed || out != "" || !strings.HasPrefix(errs, "moniker: n3 has no data of the cluster yet.\n") {
 		t.Errorf("exit status %d, %s%s", exit, out, errs)
 	}
+}
+
+func TestForecastHasTheLastEntryOfTheLogWithItsTerm(t *testing.T) {
+	left := cluster.Remains{State: fsm.New(), Term: 3, Index: 1032}
+	wantIn(t, forecast(folder.Record{Name: "n2"}, left, time.Now()), "The data of n2 ends at entry 1,032 of term 3, ")
+	_, help, _ := command(t, "recover", "--help")
+	wantIn(t, strings.ReplaceAll(help, "\n", " "), "the highest term, and of those the one with the highest entry")
+}
+
+// restored returns a new node with a backup, and what restore has printed.
+func restored(t *testing.T, data string) (Config, string) {
+	t.Helper()
+	c, file := founder(t, "n5"), filepath.Join(t.TempDir(), "backup")
+	if err := os.WriteFile(file, []byte(data), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	exit, out, errs := command(t, "restore", "--dir", c.Dir, "--from", file, "--name", c.Name, "--ssh", c.SSH, "--peer", c.Peer)
+	if exit != cli.Done {
+		t.Fatalf("exit status %d: %s", exit, errs)
+	}
+	return c, out
+}
+
+func TestBackupHasTheHostKeysOfItsMoment(t *testing.T) {
+	t.Parallel()
+	n1 := founder(t, "n1")
+	ready(t, n1)
+	for _, step := range [][]string{{"hostkey", "rotate"}, {"hostkey", "rotate", "--finish"}} {
+		adminOf(t, n1, step...)
+		want := adminOf(t, n1, "hostkey", "show")
+		c, said := restored(t, adminOf(t, n1, "backup"))
+		wantIn(t, said, append(regexp.MustCompile(`SHA256:\S+`).FindAllString(want, -1), "A rotation that the backup does not have is lost.")...)
+		ready(t, c)
+		if got := adminOf(t, c, "hostkey", "show"); got != want {
+			t.Fatalf("after %v the restored cluster has\n%swant\n%s", step, got, want)
+		}
+		more := joiner(t, c, "n6", "--non-voter")
+		ready(t, more)
+		eventually(t, "a node that joins has the keys", func() bool { return adminOf(t, more, "hostkey", "show") == want })
+	}
+}
+
+func TestCopyOfTheOnlyVoterBeginsAnEpochWithItsHostKeys(t *testing.T) {
+	t.Parallel()
+	c := founder(t, "n1")
+	_, stop := ready(t, c)
+	adminOf(t, c, "hostkey", "rotate")
+	keys, was := adminOf(t, c, "hostkey", "show"), clusterID(t, c)
+	if err := stop(); err != nil {
+		t.Fatal(err)
+	}
+	exit, out, errs := command(t, "recover", "--dir", c.Dir, "--from-copy", "--yes")
+	if exit != cli.Done || clusterID(t, c) == was {
+		t.Fatalf("exit status %d: %s%s", exit, out, errs)
+	}
+	wantIn(t, out, regexp.MustCompile(`SHA256:\S+`).FindAllString(keys, -1)...)
+	if ready(t, c); adminOf(t, c, "hostkey", "show") != keys {
+		t.Error("the host keys have changed")
+	}
+}
+
+func TestEpochThatCannotBeReadBackReplacesNothing(t *testing.T) {
+	t.Parallel()
+	c := founder(t, "n1")
+	_, stop := ready(t, c)
+	file, was := adminOf(t, c, "backup"), clusterID(t, c)
+	if err := stop(); err != nil {
+		t.Fatal(err)
+	}
+	f, err := folder.Open(c.Dir, folder.Node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	for name, r := range map[string]folder.Record{
+		"a snapshot with an address that is too long": {Name: "n1", SSH: strings.Repeat("x", member.MaxAddr) + ":1", Peer: c.Peer},
+		"a record without an address":                 {Name: "n1", Peer: c.Peer},
+	} {
+		h, state, err := backup.Read(strings.NewReader(file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := beginEpoch(f, r, state, cluster.HostKeys{Now: h.HostKey}, io.Discard); err == nil || clusterID(t, c) != was {
+			t.Fatalf("%s has replaced the folder: %v", name, err)
+		}
+	}
+	f.Close()
+	ready(t, c)
 }

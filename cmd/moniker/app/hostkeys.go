@@ -17,19 +17,26 @@ func (h *hostKeys) get() []ssh.Signer { return *h.signers.Load() }
 
 // set replaces the keys. It changes nothing if it returns an error.
 func (h *hostKeys) set(k cluster.HostKeys) error {
-	var signers []ssh.Signer
-	for _, text := range [][]byte{k.Now, k.Next} {
-		if len(text) == 0 {
-			continue
-		}
-		s, err := ssh.ParsePrivateKey(text)
-		if err != nil {
-			return err
-		}
-		signers = append(signers, s)
+	signers, err := parseHostKeys(k)
+	if err == nil {
+		h.signers.Store(&signers)
 	}
-	h.signers.Store(&signers)
-	return nil
+	return err
+}
+
+// parseHostKeys returns the present key, and then the next one if there is one.
+func parseHostKeys(k cluster.HostKeys) ([]ssh.Signer, error) {
+	now, err := ssh.ParsePrivateKey(k.Now)
+	if err != nil || len(k.Next) == 0 {
+		return []ssh.Signer{now}, err
+	}
+	next, err := ssh.ParsePrivateKey(k.Next)
+	return []ssh.Signer{now, next}, err
+}
+
+// hostKeysOf returns the SSH host keys of a folder.
+func hostKeysOf(k folder.Keys) cluster.HostKeys {
+	return cluster.HostKeys{Version: k.Version, Now: k.HostPEM, Next: k.NextPEM}
 }
 
 // keepHostKeys stores new host keys and uses them.

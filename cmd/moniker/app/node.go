@@ -25,7 +25,7 @@ func newNode(p *parts) (*cluster.Node, error) {
 		return nil, err
 	}
 	disk.Appended = p.metrics.Durations("moniker_fsync_seconds", "how long it took to write entries to the log, with fsync")
-	host := cluster.HostKeys{Version: p.keys.Version, Now: p.keys.HostPEM, Next: p.keys.NextPEM}
+	host := hostKeysOf(p.keys)
 	if err := p.hostKeys.set(host); err != nil {
 		return nil, errors.Join(err, disk.Close())
 	}

@@ -25,21 +25,25 @@ import (
 
 func recoverCommand(s Streams) *cobra.Command {
 	var dir string
-	var yes bool
+	var yes, copied bool
 	cmd := cli.Command("recover", "make a node a new cluster when the majority is lost for good", func(cmd *cobra.Command, _ []string) error {
-		return withExitStatus(recoverNode(cmd.Context(), dir, yes, s))
+		return withExitStatus(recoverNode(cmd.Context(), dir, yes, copied, s))
 	})
 	cmd.Long = "Make a stopped node a new cluster of one, with all that it has. This is for the case that\n" +
 		"a majority of the nodes is lost for good, so that the others can decide nothing any more.\n" +
-		"If several nodes are left, look at each and recover the one with the newest entry.\n\n" +
+		"If several nodes are left, look at each. Recover the one whose last entry has the highest\n" +
+		"term, and of those the one with the highest entry. A longer log of a lower term can lack\n" +
+		"what was accepted.\n\n" +
+		"It is also the safe way to go on with a copy of a folder: add --from-copy.\n\n" +
 		"The command shows what the node has and asks before it changes anything. Interrupt it at\n" +
 		"any moment: it can be run again. All other nodes join anew, with an empty folder."
 	cmd.Flags().StringVar(&dir, "dir", "", "folder of the node")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&copied, "from-copy", false, "the folder is an older copy: make a new cluster even if the node is the only voter")
 	return cmd
 }
 
-func recoverNode(ctx context.Context, dir string, yes bool, s Streams) error {
+func recoverNode(ctx context.Context, dir string, yes, copied bool, s Streams) error {
 	if dir == "" {
 		return usageError("--dir is missing.", "The folder of the node that is left: --dir DIR")
 	}
@@ -71,17 +75,19 @@ func recoverNode(ctx context.Context, dir string, yes bool, s Streams) error {
 	if left.State.Cluster() == "" {
 		return cli.Failf("Recover another node, or restore a backup: moniker restore", "%s has no data of the cluster yet.", r.Name)
 	}
-	if left.Alone {
-		fmt.Fprintf(s.Out, "%s needs no other node for a majority. To start it:\n  moniker serve --dir %s\n", r.Name, cli.QuoteArg(dir))
+	if left.Alone && !copied {
+		fmt.Fprintf(s.Out, "%s needs no other node for a majority. To start it:\n  moniker serve --dir %s\n"+
+			"If the folder is an older copy, run this first, so that no fencing token is given out twice:\n  moniker recover --dir %[2]s --from-copy\n", r.Name, cli.QuoteArg(dir))
 		return nil
 	}
 	io.WriteString(s.Out, forecast(r, left, time.Now()))
 	if !yes && !confirmed(ctx, s) {
 		return cli.Failf("", "nothing was changed.")
 	}
-	if err := beginEpoch(f, r, left.State, keys.HostPEM, s.Err); err != nil {
+	if err := beginEpoch(f, r, left.State, hostKeysOf(keys), s.Err); err != nil {
 		return err
 	}
+	printHostKeys(s.Out, hostKeysOf(keys), r.Name)
 	printBegun(s.Out, dir, r)
 	return nil
 }
@@ -112,13 +118,13 @@ func forecast(r folder.Record, left cluster.Remains, now time.Time) string {
 	s := left.State
 	newest := time.UnixMicro(int64(s.Clock()))
 	var out strings.Builder
-	fmt.Fprintf(&out, "The data of %s ends at entry %s, of %s (%s ago).\nIt has %s.\n",
-		r.Name, render.Thousands(int64(s.Applied())), day(newest), render.Ago(max(now.Sub(newest), 0)), contents(s))
+	fmt.Fprintf(&out, "The data of %s ends at entry %s of term %d, on %s (%s ago).\nIt has %s.\n",
+		r.Name, render.Thousands(int64(left.Index)), left.Term, day(newest), render.Ago(max(now.Sub(newest), 0)), contents(s))
 	if who, place, at := lastMessage(s); who != "" {
 		fmt.Fprintf(&out, "The last message in a room is by %s in %s, of %s.\n", who, place, day(at))
 	}
 	var others []string
-	ahead, had := "", s.Applied()
+	ahead, had := "", left.Index
 	for _, m := range s.Members().Members() {
 		if m.Role == member.Removed || m.ID == id.Node(r.Node) {
 			continue
@@ -132,7 +138,12 @@ func forecast(r folder.Record, left cluster.Remains, now time.Time) string {
 	if ahead != "" {
 		fmt.Fprintf(&out, " %s had entry %s at least: if its folder is left, recover %s instead.", ahead, render.Thousands(int64(had)), ahead)
 	}
-	fmt.Fprintf(&out, "\n\nThis makes %s a new cluster of one node. Do it only if the majority is lost for good:\n"+
+	if len(others) == 0 {
+		fmt.Fprintf(&out, "\n\nThis makes %s a new cluster of one node. Do it only if the original of this folder stays stopped.\n", r.Name)
+		return out.String()
+	}
+	fmt.Fprintf(&out, "\nIf other nodes are left, recover the one with the highest term. The entry decides only\nbetween equal terms.\n"+
+		"\nThis makes %s a new cluster of one node. Do it only if the majority is lost for good:\n"+
 		"the old cluster cannot go on with this folder, and %s can join the new one only\nwith an empty folder.\n", r.Name, strings.Join(others, ", "))
 	return out.String()
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"moniker/cluster"
 	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
@@ -72,10 +73,12 @@ func restore(ctx context.Context, c Config, from string, s Streams) error {
 		return err
 	}
 	defer f.Close()
-	if err := beginEpoch(f, r, state, h.HostKey, s.Err); err != nil {
+	host := cluster.HostKeys{Now: h.HostKey, Next: h.NextHostKey}
+	if err := beginEpoch(f, r, state, host, s.Err); err != nil {
 		return err
 	}
 	fmt.Fprintf(s.Out, "Restored the backup that %s made on %s: %s.\n", h.Node, day(h.Made), contents(state))
+	printHostKeys(s.Out, host, "the backup")
 	printBegun(s.Out, c.Dir, r)
 	return nil
 }
