@@ -1,6 +1,7 @@
 package app
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -28,6 +29,13 @@ func ready(t *testing.T, c Config) (log *console, stop func() error) {
 	out, stop := start(t, c)
 	out.until(t, " is ready: ")
 	return log, stop
+}
+
+// failedStart returns the error of a node that should end by itself.
+func failedStart(t *testing.T, c Config) error {
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	return serve(ctx, c)
 }
 
 func clusterID(t *testing.T, c Config) string {
@@ -60,7 +68,7 @@ func TestInitMakesNoSecondCluster(t *testing.T) {
 	lost, n2, _, stop := lostFolder(t)
 	lost.InitWait = time.Minute
 	call := "a node of cluster " + clusterID(t, n2) + " dialled " + lost.Peer + " from 127.0.0.1."
-	wantTrouble(t, serve(t.Context(), lost), cli.Usage, "--init makes no second cluster: "+call)
+	wantTrouble(t, failedStart(t, lost), cli.Usage, "--init makes no second cluster: "+call)
 	if err := folder.CheckEmpty(lost.Dir); err != nil {
 		t.Errorf("restore cannot use the folder: %v", err)
 	}
@@ -68,7 +76,7 @@ func TestInitMakesNoSecondCluster(t *testing.T) {
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
-	wantTrouble(t, serve(t.Context(), lost), cli.Usage, "--init makes no second cluster: at an earlier start, "+call)
+	wantTrouble(t, failedStart(t, lost), cli.Usage, "--init makes no second cluster: at an earlier start, "+call)
 
 	ready(t, n2)
 	adminOf(t, n2, "node", "remove", "n1")
@@ -161,7 +169,7 @@ func TestJoinOfAnotherClusterEndsANodeThatWasAlwaysAlone(t *testing.T) {
 
 	out := newConsole()
 	lone.Stdout = out
-	if wantTrouble(t, serve(t.Context(), lone), cli.Usage, want); out.String() != "" {
+	if wantTrouble(t, failedStart(t, lone), cli.Usage, want); out.String() != "" {
 		t.Errorf("it has started first: %s", out)
 	}
 }
