@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/transport"
 )
@@ -107,6 +106,9 @@ func (o *otherClusters) Called(c transport.Caller) {
 // Dialled implements transport.Observer.
 func (o *otherClusters) Dialled(nodeID, addr, otherCluster string) {
 	n, node := o.node, id.Node(nodeID)
+	if otherCluster != "" && addr != n.address(node) {
+		return // the node has moved away from there
+	}
 	o.mu.Lock()
 	log := false
 	switch was := o.taken[node]; {
@@ -147,7 +149,6 @@ func (o *otherClusters) seen() (seen OtherClusters, calls int64) {
 
 // IsOnlyMember reports whether this node has made its cluster and knows no other member, not even a
 // removed one.
-func (n *Node) IsOnlyMember() (only bool) {
-	n.View(func(s *fsm.State) { only = s.Members().Len() <= 1 })
-	return only && n.config.Found && len(n.servers()) == 1
+func (n *Node) IsOnlyMember() bool {
+	return n.config.Found && len(n.machine.summary().members) <= 1 && len(n.servers()) == 1
 }
