@@ -48,7 +48,8 @@ func callWarning(c transport.Caller, self string) Warning {
 	}
 	return Warning{
 		What: fmt.Sprintf("nodes of %s dial %s from %s, so there may be two chats with the same names", other, self, c.Host),
-		Do:   fmt.Sprintf("If %s was their member and has lost its folder, %s\nIf their cluster is the one that should end, stop them.", self, rejoin(self, "one of them")),
+		Do: fmt.Sprintf("If this cluster was recovered or restored from theirs, stop them and let them join here with an empty folder.\n"+
+			"If %s was their member and has made this cluster with --init, %s", self, rejoin(self, "one of them")),
 	}
 }
 

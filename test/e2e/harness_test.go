@@ -328,6 +328,9 @@ type (
 		Level       int          `json:"feature_level"`
 		Next        int          `json:"possible_feature_level"`
 		Behind      []string     `json:"held_back_by"`
+		Cluster     string       `json:"cluster_id"`
+		Calls       any          `json:"other_cluster_calls"`
+		Taken       any          `json:"other_cluster_addresses"`
 		Slow        any          `json:"slow"`
 	}
 	nodeAnswer struct {
