@@ -106,7 +106,7 @@ func (n *Node) askHashes(ctx context.Context, mine fsm.Check) (hashes map[id.Nod
 	return hashes, voters
 }
 
-// askHash asks another node for its rolling hash at an entry. Nodes of release 3bdabb2 do
+// askHash asks another node for its rolling hash at an entry. Nodes of release 0.1.0 do
 // not know this message and return an error.
 func (n *Node) askHash(ctx context.Context, node id.Node, index id.Index) (uint64, error) {
 	addr := n.address(node)

@@ -18,7 +18,7 @@ import (
 //
 // After the last part the distance is ended. From feature level 2 on, a part that would be
 // long is cut, so that it need not be held in memory: the distance is cut then, and the next
-// part goes on. Release 3bdabb2 cannot read that.
+// part goes on. Release 0.1.0 cannot read that.
 const (
 	ended = 0
 	cut   = 1

@@ -67,7 +67,7 @@ func TestUnfoldReturnsWhatWasFolded(t *testing.T) {
 	}
 }
 
-// Release 3bdabb2 reads this, so its bytes may not change.
+// Release 0.1.0 reads this, so its bytes may not change.
 func TestFoldedFormIsStable(t *testing.T) {
 	a, b := "SHA256:"+strings.Repeat("a", 43), "SHA256:"+strings.Repeat("b", 43)
 	long := strings.Repeat("-", 2*foldedPiece)

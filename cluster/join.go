@@ -15,7 +15,7 @@ import (
 	"moniker/transport"
 )
 
-// The versions of joining. A new node asks with the newest one first. Release 3bdabb2 knows
+// The versions of joining. A new node asks with the newest one first. Release 0.1.0 knows
 // only version 1, in which the new node does not say which feature level it knows.
 const (
 	joinVersion1 byte = 1
@@ -128,7 +128,7 @@ func decodeApplicant(b []byte) (a Applicant, version byte, err error) {
 // Join asks the node at addr to admit this one. If that node cannot, Join follows its
 // redirect. The same key may use the same token again.
 //
-// A node of release 3bdabb2 refuses version 2 before it spends the token. Join asks it with
+// A node of release 0.1.0 refuses version 2 before it spends the token. Join asks it with
 // version 1 then.
 func Join(ctx context.Context, network transport.Network, addr string, token transport.JoinToken, key transport.NodeKey, a Applicant) (Joined, error) {
 	version := joinVersion2
@@ -150,7 +150,7 @@ func Join(ctx context.Context, network transport.Network, addr string, token tra
 	return Joined{}, fmt.Errorf("no node admitted this one: each redirected it to another")
 }
 
-// knowsOnlyVersion1 reports whether err is the refusal of version 2 by release 3bdabb2,
+// knowsOnlyVersion1 reports whether err is the refusal of version 2 by release 0.1.0,
 // which has no code of its own.
 func knowsOnlyVersion1(err error) bool {
 	var refused *transport.RefusedError

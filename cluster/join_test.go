@@ -19,8 +19,8 @@ func TestJoinReportsASpentToken(t *testing.T) {
 	}
 }
 
-// The text is what release 3bdabb2 answers to version 2. It does not spend the token then.
-func TestJoinRecognisesARelease3bdabb2(t *testing.T) {
+// The text is what release 0.1.0 answers to version 2. It does not spend the token then.
+func TestJoinRecognisesTheFirstRelease(t *testing.T) {
 	for text, want := range map[string]bool{
 		"this node speaks version 1 of joining, the new one version 2": true, tokenSpent: false,
 	} {
@@ -35,13 +35,13 @@ func TestApplicantIsReadInBothVersions(t *testing.T) {
 	if got, version, err := decodeApplicant(append(a.encode(joinVersion2), 7)); got != a || version != joinVersion2 || err != nil {
 		t.Errorf("with a field of a later release it is %+v, version %d, %v", got, version, err)
 	}
-	first := append([]byte{1}, "\x02n2\x03a:1\x03a:2"...) // as release 3bdabb2 writes it
+	first := append([]byte{1}, "\x02n2\x03a:1\x03a:2"...) // as release 0.1.0 writes it
 	if got := a.encode(joinVersion1); !bytes.Equal(got, first) {
 		t.Errorf("in version 1 it is %q", got)
 	}
 	a.Release, a.Level, a.Answers = "", 1, false
 	if got, version, err := decodeApplicant(first); got != a || version != joinVersion1 || err != nil {
-		t.Errorf("from release 3bdabb2 it is %+v, version %d, %v", got, version, err)
+		t.Errorf("from release 0.1.0 it is %+v, version %d, %v", got, version, err)
 	}
 	for _, bad := range [][]byte{nil, {3}, first[:5]} {
 		if _, _, err := decodeApplicant(bad); err == nil {

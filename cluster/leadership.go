@@ -274,7 +274,7 @@ func (l *leadership) submit(count int, body []byte) raft.ApplyFuture {
 		Wall: id.Wall(l.clock.Now().UnixMicro()),
 	}
 	if c := l.machine.confirmed.Load(); c != nil {
-		stamp.Check = *c // only a hash that a majority has, because replicas of release 3bdabb2 stop if theirs differs
+		stamp.Check = *c // only a hash that a majority has, because replicas of release 0.1.0 stop if theirs differs
 	}
 	return l.raft.Apply(fsm.EncodeEntry(nil, stamp, count, body), enqueueTimeout)
 }

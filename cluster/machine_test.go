@@ -270,7 +270,7 @@ func TestReportIsBounded(t *testing.T) {
 	short := want
 	short.release, short.level = "", 1
 	if got, err := decodeReport(want.encode(false)); err != nil || got != short {
-		t.Errorf("from a node of release 3bdabb2: %+v, %v", got, err)
+		t.Errorf("from a node of release 0.1.0: %+v, %v", got, err)
 	}
 	long := want
 	long.leader = id.Node(make([]byte, 200))

@@ -137,7 +137,7 @@ func (n *Node) askWhereabouts(ctx context.Context, p place) whereabouts {
 	n.strangers.accept(node)
 	answer, err := n.callFind(ctx, w.place)
 	if errors.As(err, new(*transport.RemoteError)) {
-		return w // release 3bdabb2 does not know the question
+		return w // release 0.1.0 does not know the question
 	}
 	if err == nil {
 		err = w.decode(answer)

@@ -103,7 +103,7 @@ func (n *Node) fetchSecrets(ctx context.Context) error {
 				return
 			}
 			answer, err := n.peers.get(node, addr, false).Call(within, msgSecrets, e.Bytes())
-			if err == nil { // others are asked again later, and release 3bdabb2 does not know the question
+			if err == nil { // others are asked again later, and release 0.1.0 does not know the question
 				errs[i] = n.takeSecrets(ctx, node, answer)
 			}
 		})

@@ -29,14 +29,14 @@ type NodeStatus struct {
 	Unheard   time.Duration // while not Reachable: time since it last answered this node or renewed its lease; negative if not known
 	Applied   id.Index      // zero if it did not answer
 	Sessions  int           // zero if it did not answer
-	Release   string        // the version of its program; empty if it did not answer, or runs release 3bdabb2
+	Release   string        // the version of its program; empty if it did not answer, or runs release 0.1.0
 	Knows     uint64        // the newest feature level that it knows; zero if it has never run
 	Ahead     time.Duration // how far its wall clock is ahead of the others'; zero if that is not known
-	Admits    bool          // it has the key of the CA, with which nodes are admitted; false if it did not answer or runs release 3bdabb2
+	Admits    bool          // it has the key of the CA, with which nodes are admitted; false if it did not answer or runs release 0.1.0
 	HostKeys  uint64        // the version of its SSH host keys; zero if it did not answer
 	Stale     bool          // raft's configuration there has lost a change of members, so it does not stand for election
 
-	CA transport.CAVersion // the CA that it uses; zero if it did not answer or runs release 3bdabb2
+	CA transport.CAVersion // the CA that it uses; zero if it did not answer or runs release 0.1.0
 }
 
 // ClockIsWrong reports whether the node's wall clock is far from the others'.
@@ -78,7 +78,7 @@ func (s Status) Levels() (possible, newest uint64, behind []NodeStatus) {
 
 const askTimeout = 800 * time.Millisecond
 
-// report is the answer to msgStatus. Its long form has all fields. Nodes of release 3bdabb2
+// report is the answer to msgStatus. Its long form has all fields. Nodes of release 0.1.0
 // send the short form, which ends after leader, and refuse any other. They ignore the
 // request's payload, so a node that understands the long form asks with wantLong.
 type report struct {

@@ -203,7 +203,7 @@ func (n *Node) askMembers(ctx context.Context, stranger id.Node) bool {
 	return yes
 }
 
-// askMember asks one member about a stranger. A node of release 3bdabb2 does not know the
+// askMember asks one member about a stranger. A node of release 0.1.0 does not know the
 // question, but its report names the leader, which is a member.
 func (n *Node) askMember(ctx context.Context, member, stranger id.Node) bool {
 	addr := n.address(member)

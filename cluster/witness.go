@@ -151,7 +151,7 @@ const (
 // the other which entry it is known to have applied. A node whose data ends before that
 // entry stops. It decides that itself, because only it knows how far its data goes now.
 // The nodes also compare their configurations, so that a stale one is found before any vote.
-// Nodes of release 3bdabb2 speak version 1 of the protocol and do not greet.
+// Nodes of release 0.1.0 speak version 1 of the protocol and do not greet.
 func (n *Node) greet(_ context.Context, conn *transport.Conn) error {
 	if conn.Version < 2 {
 		return nil

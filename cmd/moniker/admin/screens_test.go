@@ -54,6 +54,19 @@ func TestStatusNamesSlowDisksAndWrongClocks(t *testing.T) {
 	}
 }
 
+func TestStatusSaysWhyThereIsNoLeader(t *testing.T) {
+	f := empty(t)
+	f.status.Waits, f.status.Nodes[1].Stale = "n3 runs, and does not know this node", true
+	want := "n1 waits for a leader: n3 runs, and does not know this node.\n" +
+		"n2 has lost a change of members, so it does not stand for election.\n  A leader of release 0.3.0 or later repairs that"
+	if out := f.run(80, "status").out; !strings.Contains(out, want) {
+		t.Error(out)
+	}
+	if out := f.run(80, "status -o json").out; !strings.Contains(out, `"waits_for_leader":"n3 runs`) || strings.Count(out, `"stale_configuration":true`) != 1 {
+		t.Error(out)
+	}
+}
+
 func TestStatusCheckFailsWithoutMajority(t *testing.T) {
 	f := empty(t)
 	if got := f.run(80, "status --check"); got != f.run(80, "status") || got.exit != 0 {

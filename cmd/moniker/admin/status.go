@@ -28,6 +28,7 @@ type statusJSON struct {
 	Behind []string         `json:"held_back_by"`           // nodes that do not know the newest level that another one knows
 	Slow   *slowJSON        `json:"slow"`                   // what makes the cluster slow; null if nothing does
 
+	Waits   string      `json:"waits_for_leader,omitempty"` // why the node that was asked knows no leader
 	Cluster string      `json:"cluster_id,omitempty"`
 	Caller  *callerJSON `json:"other_cluster_calls,omitempty"`     // a node of another cluster has dialled this one lately
 	Taken   []takenJSON `json:"other_cluster_addresses,omitempty"` // members' addresses at which another cluster answers
@@ -64,6 +65,7 @@ type nodeStatusJSON struct {
 	Release   text    `json:"release"`             // null if it is not known
 	Knows     uint64  `json:"known_feature_level"` // the newest that it knows; 0 if it has never run
 	Ahead     int64   `json:"clock_ahead_ms"`      // compared with the other nodes; 0 if it is not known
+	Stale     bool    `json:"stale_configuration,omitempty"`
 }
 
 // statusCommand works without a majority, because operators need it most then.
@@ -85,7 +87,7 @@ func (c *call) statusCommand() *cobra.Command {
 		if c.json {
 			return c.showJSON(statusAsJSON(s))
 		}
-		io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+slowLine(s)+clockLines(s)+clusterLines(s)+levelLine(s))
+		io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+electionLines(s)+slowLine(s)+clockLines(s)+clusterLines(s)+levelLine(s))
 		if gone := majorityGone(s); len(gone) > 0 {
 			fmt.Fprintf(c.Stderr, "Without %s there is no majority. If they are lost for good: moniker recover --help\n", strings.Join(gone, " and "))
 		}
@@ -135,7 +137,7 @@ func statusAsJSON(s cluster.Status) statusJSON {
 	out := statusJSON{
 		Leader: s.Leader, Term: s.Term, Quorum: s.Quorum,
 		Time: id.Duration(s.Time).Milliseconds(), Nodes: []nodeStatusJSON{},
-		Level: s.Level, Next: possible, Behind: []string{}, Cluster: s.Cluster,
+		Level: s.Level, Next: possible, Behind: []string{}, Cluster: s.Cluster, Waits: s.Waits,
 	}
 	if c := s.Others.Caller; c != nil {
 		out.Caller = &callerJSON{c.Host, text(c.Cluster)}
@@ -155,7 +157,7 @@ func statusAsJSON(s cluster.Status) statusJSON {
 	for _, n := range s.Nodes {
 		j := nodeStatusJSON{
 			Name: n.Name, ID: n.ID, Leader: n.Leader, Voter: n.Voter, Leaving: n.Leaving, Reachable: n.Reachable, SSH: n.SSH, Peer: n.Peer,
-			Release: text(n.Release), Knows: n.Knows, Ahead: n.Ahead.Milliseconds(),
+			Release: text(n.Release), Knows: n.Knows, Ahead: n.Ahead.Milliseconds(), Stale: n.Stale,
 		}
 		if n.Reachable || n.Applied > 0 {
 			j.Applied = new(uint64(n.Applied))
@@ -217,6 +219,19 @@ func statusTable(s cluster.Status) render.Table {
 		t.Rows = append(t.Rows, []string{n.Name, voter, nodeState(n), applied, sessions, n.SSH, text(n.Release).orDash()})
 	}
 	return t
+}
+
+// electionLines returns why there is no leader, and which nodes do not stand for election.
+func electionLines(s cluster.Status) (lines string) {
+	if s.Waits != "" {
+		lines = fmt.Sprintf("%s waits for a leader: %s.\n", s.Self, s.Waits)
+	}
+	for _, n := range s.Nodes {
+		if n.Stale {
+			lines += fmt.Sprintf("%s has lost a change of members, so it does not stand for election.\n  %s.\n", n.Name, cluster.StaleConfigurationAdvice)
+		}
+	}
+	return lines
 }
 
 // slowLine returns a line about what makes the cluster slow, if it is.

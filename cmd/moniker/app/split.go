@@ -12,10 +12,9 @@ import (
 )
 
 const (
-	// defaultInitWait is longer than any node waits between two dials of a member. A leader dials
-	// several times a second, and a voter without a leader at each election. The slowest is a non-voter
-	// of release 0.1.0 without a leader, which dials every 5 s.
-	defaultInitWait = 6 * time.Second
+	// defaultInitWait covers several dials of a member. A leader dials several times a second, and a
+	// voter without a leader at each election.
+	defaultInitWait = 2 * time.Second
 
 	askJoinEvery = 2 * time.Second // while the node at --join does not answer
 )

@@ -89,7 +89,7 @@ func TestInitMakesNoSecondCluster(t *testing.T) {
 
 func TestInitListensByDefaultAndThenMakesTheCluster(t *testing.T) {
 	t.Parallel()
-	if _, help, _ := command(t, "serve", "--help"); !regexp.MustCompile(`--init-wait .*\(default 6s\)`).MatchString(help) {
+	if _, help, _ := command(t, "serve", "--help"); !regexp.MustCompile(`--init-wait .*\(default 2s\)`).MatchString(help) {
 		t.Errorf("the help is\n%s", help)
 	}
 	c := founder(t, "n1")

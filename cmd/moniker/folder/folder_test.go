@@ -302,7 +302,7 @@ func TestFolderMadeBeforeBecomesPrivate(t *testing.T) {
 	}
 }
 
-// Release 3bdabb2 refuses a record with any other field.
+// Release 0.1.0 refuses a record with any other field.
 func TestRecordAtLevel1HasOnlyTheFieldsOfTheFirstRelease(t *testing.T) {
 	const want = `{"format":3,"name":"n1","ssh":"a:1","peer":"a:2","advertise":"","metrics":"","ssh_config":"","cluster":"c","node":"k","founder":true,"initialised":true}`
 	f := open(t)

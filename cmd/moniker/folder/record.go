@@ -105,7 +105,7 @@ func ReadRecord(dir string) (r Record, ok bool, err error) {
 // SetRecord writes node.json, and options.json if there are options.
 func (f *Folder) SetRecord(r Record) error {
 	if r.Level == 1 {
-		r.Level = 0 // release 3bdabb2 refuses the field
+		r.Level = 0 // release 0.1.0 refuses the field
 	}
 	if r.Options == (Options{}) {
 		f.Remove(optionsFile)
