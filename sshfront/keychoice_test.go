@@ -5,11 +5,13 @@ import (
 	"crypto/rand"
 	"crypto/rsa"
 	"slices"
+	"strings"
 	"testing"
 
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm"
+	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 )
@@ -79,7 +81,7 @@ func TestOwnerIsFoundAmongTheKeysOfAnAgent(t *testing.T) {
 }
 
 // certificate returns somebody's key in a new certificate.
-func certificate(t *testing.T, s ssh.Signer) (ssh.Signer, id.Fingerprint) {
+func certificate(t testing.TB, s ssh.Signer) (ssh.Signer, id.Fingerprint) {
 	t.Helper()
 	cert := &ssh.Certificate{Key: s.PublicKey(), CertType: ssh.UserCert, ValidBefore: ssh.CertTimeInfinity}
 	if err := cert.SignCert(rand.Reader, key("the company's CA")); err != nil {
@@ -123,17 +125,25 @@ func TestCertificateCountsAsItsKey(t *testing.T) {
 	}
 }
 
+// knownByCertificate returns a certificate of a user's key. The cluster knows the user by the
+// fingerprint of the certificate, and does not know the key.
+func (h *testServer) knownByCertificate(user string) (ssh.Signer, id.Fingerprint) {
+	h.t.Helper()
+	cert, print := certificate(h.t, key(user))
+	seat := h.w.n1.Open(print.Own(), print, func() {})
+	if a, err := seat.Take(context.Background(), nameOf(user)); err != nil || a.Code != fsm.OK {
+		h.t.Fatal(a, err)
+	}
+	_, err := seat.Leave(context.Background(), fsm.LinkLost)
+	h.must(err)
+	return cert, print
+}
+
 // Such a user was known by the fingerprint of the certificate, which changes with each renewal.
 func TestUserOfACertificateKeepsTheName(t *testing.T) {
 	w := newWorld(t)
 	h := startServer(t, w.n1, nil)
-	day1, print := certificate(t, key("alice"))
-	seat := w.n1.Open(print.Own(), print, func() {})
-	if a, err := seat.Take(context.Background(), nameOf("alice")); err != nil || a.Code != fsm.OK {
-		t.Fatal(a, err)
-	}
-	_, err := seat.Leave(context.Background(), fsm.LinkLost)
-	h.must(err)
+	day1, print := h.knownByCertificate("alice")
 	p := h.withCertificate("alice", day1)
 	p.sees("#lobby alice> ")
 	until(t, "the key is hers", func() bool {
@@ -151,5 +161,17 @@ func TestUserOfACertificateKeepsTheName(t *testing.T) {
 	}
 	if got := w.state("alice"); got.Owner != print.Own() || got.State != lease.Held {
 		t.Errorf("alice is %+v", got)
+	}
+}
+
+func TestBannedKeyIsRefusedInAKnownCertificate(t *testing.T) {
+	w := newWorld(t)
+	h := startServer(t, w.n1, nil)
+	cert, _ := h.knownByCertificate("mallory")
+	w.ok(w.n1.inc, fsm.Ban{What: ban.Out, Subject: string(idOf("mallory"))})
+	p := h.withCertificate("mallory", cert)
+	screen, _ := p.out.Await(func(s string) bool { return strings.Contains(s, "You are banned") || strings.Contains(s, "mallory> ") })
+	if !strings.Contains(screen, "You are banned") || strings.Contains(screen, "mallory> ") {
+		t.Errorf("mallory was shown\n%s", screen)
 	}
 }

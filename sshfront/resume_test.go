@@ -362,3 +362,34 @@ func TestTerminalLeavesANodeThatStops(t *testing.T) {
 		t.Errorf("alice was told of it:\n%s", s)
 	}
 }
+
+// The user is kicked from a room while the terminal changes nodes.
+func TestLinesForALostRoomAreNotSentToAnotherRoom(t *testing.T) {
+	w := newWorld(t)
+	n1, n2 := startServer(t, w.n1, nil), startServer(t, w.n2, nil)
+	bob := n2.inLobby("bob")
+	bob.types("/join #ops\r")
+	bob.sees("#ops bob> ")
+	bobs := w.seats[0].Holds()
+	alice := carry(t, "alice", n1, n2)
+	alice.sees("#lobby alice> ")
+	alice.types("/join #ops\r")
+	alice.sees("#ops alice> ")
+	w.hold() // so that the lines stay in flight, and n2 takes the terminal after the kick
+	alice.types("in flight\rqueued\r")
+	until(t, "proposed", func() bool { return w.waiting() > 0 })
+	alice.types("a draft")
+	alice.sees("a draft")
+	alice.kill("n1")
+	w.ok(w.n2.inc, fsm.RoomKick{Session: bobs.Session, Token: bobs.Token, Room: "#ops", Who: idOf("alice")})
+	alice.out.Clear()
+	w.release()
+	if screen := alice.sees("#lobby alice> "); !strings.Contains(screen, "What you typed for #ops was not sent.") {
+		t.Fatalf("alice was shown\n%s", screen)
+	}
+	alice.types("/me is back\r") // a command, because other text would count as the rest of the draft
+	alice.sees("alice is back")
+	if all := w.said("#lobby"); len(all) != 1 {
+		t.Errorf("said in the lobby: %q", all)
+	}
+}

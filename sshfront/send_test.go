@@ -204,3 +204,21 @@ func TestInterruptedFileGoesOnWhereItStopped(t *testing.T) {
 		t.Errorf("%d messages", n)
 	}
 }
+
+func TestSameIDSendsToEachRoomOnce(t *testing.T) {
+	w := newWorld(t)
+	h := startServer(t, w.n1, nil)
+	bob := h.inLobby("bob")
+	bob.types("/join #ops\r")
+	bob.sees("#ops bob> ")
+	for _, room := range []string{"lobby", "ops", "lobby", "ops"} {
+		if status, _, err := h.pipes("alice", "send --id a "+room, "deployed"); status != 0 {
+			t.Fatalf("%s: %d %s", room, status, err)
+		}
+	}
+	for _, room := range []string{"#lobby", "#ops"} {
+		if all := w.said(room); len(all) != 1 {
+			t.Errorf("said in %s: %q", room, all)
+		}
+	}
+}

@@ -292,3 +292,46 @@ func TestSessionSurvivesItsNodesAbsence(t *testing.T) {
 		}
 	})
 }
+
+// The session reads its backlog in several batches, and the first one has only messages.
+func TestKickEndsAccessInALongBacklog(t *testing.T) {
+	lagTest(t, func(t *testing.T, r *run, alice *user) {
+		r.cluster.fallBehind()
+		for range drainEvents + 10 {
+			r.bobSays("before")
+		}
+		r.do(fsm.RoomKick{Session: bobs, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
+		r.bobSays("the door code is 4711")
+		r.cluster.catchUp(byEntries)
+		if got := r.texts("#ops"); !strings.HasSuffix(got, "4711") {
+			t.Fatalf("said in #ops: %q", got)
+		}
+		if alice.shows("4711") || alice.talk.view.place != "#lobby" {
+			t.Errorf("alice was shown\n%s", alice.out.String())
+		}
+	})
+}
+
+func TestKickedUserIsNotShownChangesToTheirMessages(t *testing.T) {
+	lagTest(t, func(t *testing.T, r *run, alice *user) {
+		r.cluster.do(0, fsm.RaiseLevel{Level: fsm.Newest})
+		alice.types("one\rtwo\r")
+		synctest.Wait()
+		said := r.cluster.leader.History().Last("#ops", 2)
+		deletes := func(of id.Event) {
+			if a := r.cluster.do(leaderNode, fsm.Amend{Session: bobs, Token: r.token("bob"), Place: "#ops", Of: of}); a.Code != fsm.OK {
+				t.Fatalf("the deletion was refused with %d", a.Code)
+			}
+		}
+		deletes(said[0].ID)
+		synctest.Wait()
+		r.cluster.fallBehind()
+		r.do(fsm.RoomKick{Session: bobs, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
+		deletes(said[1].ID)
+		r.cluster.catchUp(byEntries)
+		synctest.Wait()
+		if screen := alice.out.String(); strings.Count(screen, "bob deleted what alice said") != 1 {
+			t.Errorf("want only the deletion before the kick in\n%s", screen)
+		}
+	})
+}

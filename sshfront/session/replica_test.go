@@ -81,7 +81,7 @@ func (l *lagging) propose(from id.Incarnation, c fsm.Command, done func(fsm.Answ
 	l.mu.Lock()
 	p := fsm.Proposal{From: from, Command: c}
 	switch c.Kind() {
-	case fsm.KindFound, fsm.KindRegister, fsm.KindRenew, fsm.KindTick:
+	case fsm.KindFound, fsm.KindRegister, fsm.KindRenew, fsm.KindTick, fsm.KindRaiseLevel:
 	default:
 		l.next[from]++
 		p.Number = l.next[from]
