@@ -33,7 +33,10 @@ func (f *Folder) Replacement() (*Folder, error) {
 // Replace replaces the files of f by those of r, which Replacement returned. If it fails or is
 // interrupted, the folder has all of the old files, or FinishReplacing gives it all of the new
 // ones.
-func (f *Folder) Replace(r *Folder) error {
+func (f *Folder) Replace(r *Folder) error { return f.replace(r, syncDir) }
+
+// replace takes syncDir as an argument, because a test cannot see a sync otherwise.
+func (f *Folder) replace(r *Folder, syncDir func(string) error) error {
 	err := filepath.WalkDir(r.dir, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.IsDir() {
 			err = syncDir(path)
