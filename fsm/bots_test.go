@@ -51,6 +51,17 @@ func TestCommandGoesToTheBotThatOffersIt(t *testing.T) {
 	st.refused(inc, CallBot{a, token, room.Lobby, bob, "remind", ""}, Silenced)
 }
 
+func TestKickedBotGetsNoCommandFromTheRoom(t *testing.T) {
+	st, a, b, token, botToken := botStory(t)
+	inc := incA + 200
+	st.ok(inc, Join{Session: a, Token: token, Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
+	st.ok(inc, Join{Session: b, Token: botToken, Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
+	call := CallBot{a, token, "#ops", bob, "remind", "5m tea"}
+	st.ok(inc, call)
+	st.ok(inc, RoomKick{Session: a, Token: token, Room: "#ops", Who: bob})
+	st.refused(inc, call, NotInRoom)
+}
+
 func TestCommandsOfABotOutliveItsConnectionAndEndWithItsName(t *testing.T) {
 	st, a, b, token, _ := botStory(t)
 	inc := incA + 200

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"moniker/fsm/id"
+	"moniker/fsm/member"
+	"moniker/fsm/profile"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 )
@@ -64,6 +66,15 @@ func TestMemberThatNeverRanHoldsTheLevelBack(t *testing.T) {
 	st.ok(71, MakeToken{ID: "u", Role: 1, TTL: id.Hour})
 	st.ok(71, AddMember{"u", "SHA256:late", "n3", "c:1", "c:2"})
 	st.refused(0, RaiseLevel{Level: 2}, HeldBack)
+}
+
+func TestNonVoterOfAnOlderReleaseHoldsTheLevelBack(t *testing.T) {
+	st := newStory(t)
+	st.upgrade(nodeA, 71, incA)
+	st.ok(71, SetRole{Node: nodeB, Role: member.NonVoter})
+	st.refused(0, RaiseLevel{Level: 2}, HeldBack)
+	st.upgrade(nodeB, 72, incB)
+	st.ok(0, RaiseLevel{Level: 2})
 }
 
 func TestNodeOfAnOlderReleaseCannotRegister(t *testing.T) {
@@ -134,5 +145,15 @@ func TestNewerCommandsAndSettingsAreRefused(t *testing.T) {
 	}
 	if _, newer := RefuseNewer(SetSetting{Name: "nonsense"}, 1); newer {
 		t.Error("a setting that does not exist needs no newer level")
+	}
+}
+
+func TestNewerPreferenceIsRefusedWithItsLevel(t *testing.T) {
+	lang := SetOwn{Name: profile.Lang, Value: "zh"}
+	if a, newer := RefuseNewer(lang, 1); !newer || a.Code != NeedsLevel || a.Refusal.Limit != 2 {
+		t.Errorf("at level 1 the answer is %+v", a)
+	}
+	if a, newer := RefuseNewer(lang, 2); newer {
+		t.Errorf("at level 2 it is refused with %+v", a)
 	}
 }
