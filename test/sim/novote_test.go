@@ -1,0 +1,39 @@
+package sim
+
+import (
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"moniker/fsm"
+)
+
+// The leader has the configuration without the removed node, but the other voter has not stored it.
+// If the leader failed, that voter would need the removed node for a majority.
+func TestRemovalIsNotReportedBeforeItIsCommitted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 3)
+		defer c.Close()
+		leader := c.Leader()
+		gone, stays := c.Others(leader)[0], c.Others(leader)[1]
+		var hangs atomic.Bool
+		release := sync.OnceFunc(stays.disk.hang(func(l *raft.Log) bool {
+			if l.Type == raft.LogConfiguration {
+				hangs.Store(true)
+			}
+			return hangs.Load()
+		}))
+		defer release()
+		c.must(leader.Do(fsm.RemoveMember{Node: gone.ID}))
+		c.Await("the leader has sent the new configuration", hangs.Load)
+		if err := awaitNoVote(leader, gone, 2*time.Second); err == nil {
+			t.Fatal("the vote has ended, and only the leader has stored that")
+		}
+		release()
+		c.must(awaitNoVote(leader, gone, time.Minute))
+	})
+}

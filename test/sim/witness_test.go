@@ -1,0 +1,42 @@
+package sim
+
+import (
+	"errors"
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"moniker/cluster"
+)
+
+// A node saves the progress of others once a minute. Here n1 stops before that minute is over, and
+// must still detect the rollback of n2's folder.
+func TestRollbackOfSecondsIsDetectedAfterAGracefulStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := NewOnDisk(t, 2, nil)
+		defer c.Close()
+		n1, n2 := c.Nodes[0], c.Nodes[1]
+		n2.Stop()
+		older := t.TempDir()
+		c.must(os.CopyFS(older, os.DirFS(n2.Dir())))
+		n2.Start()
+		c.Await("n2 serves", n2.Serves)
+		post(t, n1, 3)
+		time.Sleep(10 * time.Second) // virtual time in which n1 records the progress of n2
+		n1.Stop()
+		n2.Crash()
+
+		c.must(os.RemoveAll(n2.Dir()))
+		c.must(os.CopyFS(n2.Dir(), os.DirFS(older)))
+		n1.Start()
+		n2.Start()
+		c.Await("n2 stops or serves", func() bool { return !n2.Running() || n2.Serves() })
+		if n2.Running() {
+			t.Fatal("n2 serves on an older copy of its folder")
+		}
+		if !errors.As(n2.Err, new(cluster.RolledBack)) {
+			t.Errorf("n2 stopped because: %v", n2.Err)
+		}
+	})
+}
