@@ -45,14 +45,23 @@ func between(first, last int) func(int) bool {
 	return func(week int) bool { return week >= first && week <= last }
 }
 
+// maxCompactionWait is how long fallBehind waits for the leader to delete entries, in virtual time.
+const maxCompactionWait = 5 * time.Minute
+
 // fallBehind stops a node until the others have deleted log entries that it lacks, and starts
 // it again.
 func fallBehind(y *year) {
 	n := y.node()
 	has := applied(n)
 	y.stop(n, y.rand.IntN(2) == 0)
+	stopped := time.Now()
 	for leader := y.c.Leader(); leader.FirstIndex() <= has; leader = y.c.Leader() {
-		y.live(y.acts / 3)
+		if time.Since(stopped) > maxCompactionWait {
+			y.t.Fatalf("week %d: %s does not compact its log: after %v of traffic it has applied entry %d, and still has the entries from %d on, "+
+				"although %s stopped at entry %d. Check that it takes snapshots, and that their terms do not fall",
+				y.week, leader.Name, maxCompactionWait, applied(leader), leader.FirstIndex(), n.Name, has)
+		}
+		y.live(max(1, y.acts/3))
 	}
 	y.start(n)
 	y.did["a snapshot was installed"] += int(n.Counts().SnapshotsInstalled)
