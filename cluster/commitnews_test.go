@@ -1,11 +1,17 @@
 package cluster
 
 import (
+	"context"
+	"io"
+	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"moniker/transport/memnet"
 )
 
 // A follower applies a commit index to its whole log. After the entries that it has confirmed, that
@@ -27,6 +33,51 @@ func TestFollowerIsToldToCommitOnlyWhatItHasConfirmed(t *testing.T) {
 		}
 		if got := <-sent; got.PrevLogEntry != 5 || got.LeaderCommitIndex != 5 {
 			t.Errorf("the follower has confirmed entry 5, and is told to commit %d after entry %d", got.LeaderCommitIndex, got.PrevLogEntry)
+		}
+	})
+}
+
+// plainStream is a stream layer for raft without TLS.
+type plainStream struct {
+	net.Listener
+	host *memnet.Host
+}
+
+func (s plainStream) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, error) {
+	return s.host.Dial(context.Background(), string(address))
+}
+
+func TestFollowerIsNotToldToCommitWhatItHasRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		host := memnet.New().Host("n2")
+		ln, err := host.Listen("n2:7201")
+		if err != nil {
+			t.Fatal(err)
+		}
+		both := raft.NewNetworkTransport(plainStream{ln, host}, 0, time.Second, io.Discard) // the leader's and the follower's
+		defer both.Close()
+		var told atomic.Uint64
+		trans := &raftTransport{
+			NetworkTransport: both, mayLead: func() error { return nil }, term: func() uint64 { return 1 },
+			readdressing: &readdressing{followers: map[raft.ServerID]*confirming{}},
+			news: newCommitNews(func() uint64 { return 9 }, func(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest) {
+				told.Store(args.LeaderCommitIndex)
+			}),
+		}
+		defer trans.news.close()
+		for _, index := range []uint64{5, 6} {
+			go func() {
+				rpc := <-both.Consumer()
+				rpc.Respond(&raft.AppendEntriesResponse{Term: 1, Success: index == 5}, nil)
+			}()
+			args := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: index - 1, PrevLogTerm: 1, Entries: []*raft.Log{{Index: index, Term: 1}}}
+			if err := trans.AppendEntries("n2", "n2:7201", args, new(raft.AppendEntriesResponse)); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second) // virtual time
+		}
+		if got := told.Load(); got != 5 {
+			t.Errorf("the follower has stored entry 5 and refused entry 6, and is told to commit %d", got)
 		}
 	})
 }
