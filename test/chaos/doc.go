@@ -14,6 +14,16 @@
 // loopback and are connected by proxies. The report lists the faults that could not be
 // injected there.
 //
+// Most faults overlap, and are repaired after some seconds. The family "lasting" and late-snapshot
+// are scenes of several steps, which run alone. A lasting fault leaves a majority that can talk,
+// and is not repaired until each node of that majority has accepted a command or 30 s are over.
+// A scene that has begun is finished, even if that takes longer than -for.
+//
+// The cluster has a past. Its nodes are built so that they take a snapshot on request. Scenes
+// use that for followers that need a snapshot, and for snapshots that are older than a move or a
+// change of members. Unless the seed is a multiple of 4, the nodes also join a cluster whose log
+// is already compacted.
+//
 // The seed fixes the sequence of faults and the random choices within each fault. It does not
 // fix the timing of the processes, so the same command often finds the same problem, but not
 // always.
@@ -26,13 +36,15 @@
 //
 //	record    the record of a run, as plain data
 //	node      the node program: moniker's, with a clock and a network that can be manipulated
+//	relay     holds back one connection of a node, while the others flow
 //	autopsy   reads the data of a stopped node, with the node's own program
 //	stage     the node processes, the network between them, and the faults
 //	load      SSH clients that claim names, post, disconnect and return, and record what they saw
-//	sabotage  the builds with a wrong mechanism
+//	sabotage  the builds with a wrong mechanism, and the request for a snapshot
 //	verdict   decides from the record alone whether the laws held
 //	report    the HTML page with the plots
 //
 // The exit status is 0 if every law held and 1 if a law was broken. It is 2 if the run failed,
-// if there was too little traffic to judge, or if a law could not be decided in time.
+// if there was too little traffic to judge, if a kind of fault had no effect, or if a law could
+// not be decided in time or is unchecked because its data is missing.
 package main

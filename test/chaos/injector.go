@@ -39,9 +39,7 @@ func (s *injector) run(ctx context.Context) {
 		width := []int{1, 1, 2, 3}[s.rng.IntN(4)]
 		var all sync.WaitGroup
 		for range width {
-			if begun := s.injectNext(ctx); begun != nil {
-				all.Go(begun)
-			}
+			s.injectNext(ctx, &all)
 			s.wait(ctx, time.Duration(s.rng.Int64N(int64(1500*time.Millisecond))))
 		}
 		all.Wait()
@@ -59,8 +57,9 @@ func (s *injector) pauseLength() time.Duration {
 	return short
 }
 
-// injectNext injects the next possible fault and returns a function that waits for its end.
-func (s *injector) injectNext(ctx context.Context) func() {
+// injectNext injects the next possible fault and adds its repair to running. A fault that must be
+// alone begins after the running ones, and is over when injectNext returns.
+func (s *injector) injectNext(ctx context.Context, running *sync.WaitGroup) {
 	for range len(s.faults) {
 		if len(s.queue) == 0 {
 			s.queue = slices.Clone(s.faults)
@@ -71,11 +70,22 @@ func (s *injector) injectNext(ctx context.Context) func() {
 		seed := s.rng.Int64()
 		span := s.faultLength(f)
 		if f.client != "" {
-			return s.injectByClients(ctx, f, seed)
+			running.Go(s.injectByClients(ctx, f, seed))
+			return
+		}
+		if f.kind.Alone {
+			running.Wait()
+			if time.Now().After(s.end) {
+				return
+			}
 		}
 		b, err := s.stage.Inject(ctx, f.kind, seed)
 		if err == nil {
-			return s.repairAfter(ctx, b, f.name, span)
+			running.Go(s.repairAfter(ctx, b, f.name, span))
+			if f.kind.Alone {
+				running.Wait()
+			}
+			return
 		}
 		if !errors.Is(err, stage.ErrBusy) {
 			s.logf("%s cannot be injected now: %v", f.name, err)
@@ -84,10 +94,9 @@ func (s *injector) injectNext(ctx context.Context) func() {
 			s.queue = append(s.queue, f) // try it again after the others
 		}
 		if ctx.Err() != nil {
-			return nil
+			return
 		}
 	}
-	return nil
 }
 
 // faultLength returns how long a fault lasts.

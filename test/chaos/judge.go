@@ -14,32 +14,22 @@ import (
 )
 
 // judgeRun judges a run by all laws. inconclusive is not nil if the run had too little traffic or
-// a law could not be decided.
+// a law could not be decided or checked.
 func judgeRun(run *record.Run, artifacts string) (findings []report.Finding, inconclusive error) {
 	inconclusive = verdict.Enough(run)
-	findings = append(findings, checkRecovery(run))
-	for _, f := range verdict.Judge(run, artifacts) {
-		findings = append(findings, report.Finding(f))
-		if f.Undecided {
+	findings = verdict.Judge(run, artifacts)
+	for _, f := range findings {
+		if f.Undecided || f.Unchecked {
 			inconclusive = errors.Join(inconclusive, fmt.Errorf("%s: %s", f.Law, f.What))
 		}
 	}
 	return findings, inconclusive
 }
 
-// checkRecovery judges the one law that package verdict cannot see: that the cluster recovered.
-func checkRecovery(run *record.Run) report.Finding {
-	f := report.Finding{Law: "It comes back", Held: run.End.NotRecovered == "", What: "after the last repair, every node served clients, voted, and had applied the same entries"}
-	if !f.Held {
-		f.What = fmt.Sprintf("the cluster had not recovered %s after the last repair: %s", recoveryMax, run.End.NotRecovered)
-	}
-	return f
-}
-
 // exitStatus returns the exit status for a judged run.
 func exitStatus(findings []report.Finding, inconclusive error) int {
 	switch {
-	case slices.ContainsFunc(findings, func(f report.Finding) bool { return !f.Held && !f.Undecided }):
+	case slices.ContainsFunc(findings, report.Finding.Broken):
 		return exitBroken
 	case inconclusive != nil:
 		return exitInvalid

@@ -52,7 +52,7 @@ func prove(ctx context.Context, o options) (int, error) {
 func detectedBy(s sabotage.Bug, findings []report.Finding) []string {
 	var laws []string
 	for _, f := range findings {
-		if !f.Held && !f.Undecided && !f.Unchecked && slices.Contains(s.Laws, f.Law) {
+		if f.Broken() && slices.Contains(s.Laws, f.Law) {
 			laws = append(laws, f.Law)
 		}
 	}

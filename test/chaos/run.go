@@ -103,23 +103,21 @@ func (c *chaos) prepare(ctx context.Context) error {
 		return err
 	}
 	c.log.print("seed %d: %s", c.seed, c.command())
-	c.ttl, c.grace = defaultTTL, defaultGrace
-	args := []string{"build", "-o", c.program()}
+	var bug sabotage.Bug
+	if c.sabotage != "" {
+		if bug, err = sabotage.Find(c.sabotage); err != nil {
+			return err
+		}
+		c.log.print("the nodes have a planted bug: %s", bug.Summary)
+	}
+	c.ttl, c.grace = cmp.Or(bug.TTL, defaultTTL), cmp.Or(bug.Grace, defaultGrace)
+	overlay, err := bug.Overlay(c.dir)
+	if err != nil {
+		return err
+	}
+	args := []string{"build", "-o", c.program(), "-overlay", overlay}
 	if c.race {
 		args = append(args, "-race")
-	}
-	if c.sabotage != "" {
-		s, err := sabotage.Find(c.sabotage)
-		if err != nil {
-			return err
-		}
-		overlay, err := s.Overlay(c.dir)
-		if err != nil {
-			return err
-		}
-		c.log.print("the nodes have a planted bug: %s", s.Summary)
-		c.ttl, c.grace = cmp.Or(s.TTL, c.ttl), cmp.Or(s.Grace, c.grace)
-		args = append(args, "-overlay", overlay)
 	}
 	build := exec.CommandContext(ctx, "go", append(args, "moniker/test/chaos/node")...)
 	if said, err := build.CombinedOutput(); err != nil {
@@ -142,14 +140,14 @@ func (c *chaos) startCluster(ctx context.Context) (err error) {
 		return canMount() && slices.ContainsFunc(wanted, func(f fault) bool { return strings.HasPrefix(f.name, prefix) })
 	}
 	c.stage, err = stage.Open(ctx, stage.Config{
-		Dir: c.dir, Logs: filepath.Join(c.out, "logs"), Program: c.program(), Nodes: c.nodes,
+		Dir: c.dir, Logs: filepath.Join(c.out, "logs"), Program: c.program(), Nodes: c.nodes, Past: c.seed%4 != 0,
 		Loopback: c.loopback, SmallDisks: asked("disk-full"), PowerFaults: asked("power-"), Settings: settings(c.ttl, c.grace), Began: began, Logf: c.log.debug,
 	})
 	if err != nil {
 		return fmt.Errorf("start the cluster: %w", err)
 	}
 	c.run = record.Run{
-		Command: c.command(), Seed: c.seed, Began: began, Environment: c.stage.Environment(), TTL: c.ttl, Grace: c.grace, Silence: interval * misses,
+		Command: c.command(), Seed: c.seed, Nodes: c.nodes, Began: began, Environment: c.stage.Environment(), TTL: c.ttl, Grace: c.grace, Silence: interval * misses,
 	}
 	for _, f := range wanted {
 		if why := c.stage.Unavailable(f.kind); why != "" {
@@ -240,9 +238,12 @@ func (c *chaos) repairAll(ctx context.Context) (notRecovered error) {
 
 // collect reads the state of all nodes into the record.
 func (c *chaos) collect(notRecovered error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	within := 30 * time.Second
+	if notRecovered != nil {
+		within = 5 * time.Second // the cluster has had its time
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
-	var err error
 	if notRecovered == nil {
 		missed, cancel := context.WithTimeout(ctx, interval*misses+c.ttl)
 		<-missed.Done()
@@ -253,12 +254,12 @@ func (c *chaos) collect(notRecovered error) {
 		c.log.debug("the remaining sessions are not known: %v", err)
 	}
 	lives := c.stage.Lives()
-	if c.run.End, err = c.stage.StopAndRead(ctx); err != nil && notRecovered == nil {
-		c.run.End.Logs = append(c.run.End.Logs, err.Error())
+	if c.run.End, err = c.stage.StopAndRead(ctx); notRecovered == nil {
+		notRecovered = err
 	}
 	c.run.Faults = append(c.run.Faults, c.stage.Repairs()...)
 	c.run.End.Sessions, c.run.End.Held = sessions, left
-	c.run.Lives = lives
+	c.run.Lives, c.run.Demands = lives, c.stage.Demands()
 	if notRecovered != nil {
 		c.run.End.NotRecovered = strings.ReplaceAll(notRecovered.Error(), "\n", "; ")
 	}

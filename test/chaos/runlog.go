@@ -63,6 +63,8 @@ func findingLine(f report.Finding) string {
 	switch {
 	case f.Undecided:
 		mark = "UNDECIDED"
+	case f.Unchecked:
+		mark = "UNCHECKED"
 	case !f.Held:
 		mark = "BROKEN"
 	}

@@ -27,6 +27,8 @@ type Body struct {
 	Digest          string        `json:"digest"`
 	BrokenInvariant string        `json:"unsound,omitempty"` // the first invariant that the state breaks
 	Final           []record.Line `json:"final"`             // the history of every room, in order
+
+	Configurations []record.Configuration `json:"configurations"`
 }
 
 // Open returns the state that the node had at an index of the log. It uses the node's own snapshot
@@ -41,15 +43,14 @@ func Open(dir string, at uint64) (Body, error) {
 	if err := state.Invariants(); err != nil {
 		b.BrokenInvariant = err.Error()
 	}
-	return b, nil
+	b.Configurations, err = configurations(dir, at)
+	return b, err
 }
 
 // Replay returns the state machine as it was at an index of the log, rebuilt from the snapshot and
 // the log in dir.
 func Replay(dir string, at uint64) (*fsm.State, error) {
-	bolt, err := raftboltdb.New(raftboltdb.Options{
-		Path: filepath.Join(dir, "raft.db"), BoltOptions: &bbolt.Options{ReadOnly: true, Timeout: time.Second}, MsgpackUseNewTimeFormat: true,
-	})
+	bolt, err := openLog(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -81,14 +82,26 @@ func Replay(dir string, at uint64) (*fsm.State, error) {
 	return state, nil
 }
 
+func openLog(dir string) (*raftboltdb.BoltStore, error) {
+	return raftboltdb.New(raftboltdb.Options{
+		Path: filepath.Join(dir, "raft.db"), BoltOptions: &bbolt.Options{ReadOnly: true, Timeout: time.Second}, MsgpackUseNewTimeFormat: true,
+	})
+}
+
+// listSnapshots returns all snapshots in a folder, the newest first.
+func listSnapshots(dir string) (raft.SnapshotStore, []*raft.SnapshotMeta, error) {
+	store, err := raft.NewFileSnapshotStoreWithLogger(dir, math.MaxInt, hclog.NewNullLogger())
+	if err != nil {
+		return nil, nil, err
+	}
+	all, err := store.List()
+	return store, all, err
+}
+
 // snapshotUpTo returns the state of the newest readable snapshot that is not newer than the index,
 // or an empty state if there is none.
 func snapshotUpTo(dir string, at uint64) (*fsm.State, error) {
-	snaps, err := raft.NewFileSnapshotStoreWithLogger(dir, 1, hclog.NewNullLogger())
-	if err != nil {
-		return nil, err
-	}
-	all, err := snaps.List()
+	snaps, all, err := listSnapshots(dir)
 	if err != nil {
 		return nil, err
 	}

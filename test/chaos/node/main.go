@@ -4,7 +4,8 @@
 // The file named by MONIKER_CHAOS_CLOCK contains an offset for the wall clock, for example "-30s".
 // It takes effect as soon as it is written. No tool can shift the wall clock of a Go process from
 // outside. MONIKER_CHAOS_WAYS ("ADDR=ADDR,...") makes the node dial another address instead of the
-// given one, so that a proxy can be placed between two nodes.
+// given one, so that a proxy can be placed between two nodes. MONIKER_CHAOS_ORDER names the file
+// with the orders of package relay.
 //
 // The node writes its number of goroutines to the file MONIKER_CHAOS_COUNT every second. With
 // --autopsy it does not run as a node, but prints the state in its data folder.
@@ -13,6 +14,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"flag"
@@ -31,6 +33,7 @@ import (
 	"moniker/cmd/moniker/app"
 	"moniker/cmd/moniker/cli"
 	"moniker/test/chaos/autopsy"
+	"moniker/test/chaos/relay"
 	"moniker/transport"
 )
 
@@ -64,7 +67,9 @@ func serve(ctx context.Context) int {
 		return cli.Print(os.Stderr, err)
 	}
 	c.Clock = &clock{Clock: cluster.SystemClock(), path: os.Getenv("MONIKER_CHAOS_CLOCK")}
-	c.Network = ways{transport.TCP{}, table(os.Getenv("MONIKER_CHAOS_WAYS"))}
+	r := relay.New(os.Getenv("MONIKER_CHAOS_ORDER"), c.Name)
+	go r.Watch(ctx)
+	c.Network = ways{transport.TCP{}, table(os.Getenv("MONIKER_CHAOS_WAYS")), r}
 	if path := os.Getenv("MONIKER_CHAOS_COUNT"); path != "" {
 		go count(ctx, path)
 	}
@@ -121,18 +126,20 @@ func (c *clock) Now() time.Time {
 	return c.Clock.Now().Add(time.Duration(c.off.Load()))
 }
 
-// ways is a TCP network that replaces some addresses.
+// ways is a TCP network that replaces some addresses, and whose connections go through a relay.
 type ways struct {
 	transport.TCP
-	to map[string]string
+	to    map[string]string
+	relay *relay.Relay
 }
 
 // Dial connects to addr, or to the address that replaces it.
 func (w ways) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	if to, ok := w.to[addr]; ok {
-		addr = to
+	conn, err := w.TCP.Dial(ctx, cmp.Or(w.to[addr], addr))
+	if err != nil {
+		return nil, err
 	}
-	return w.TCP.Dial(ctx, addr)
+	return w.relay.Wrap(conn, addr), nil
 }
 
 func table(text string) map[string]string {

@@ -93,6 +93,51 @@ type Fault struct {
 	Node []string      `json:"node"` // the affected nodes; empty for faults by clients
 	From time.Duration `json:"from"`
 	To   time.Duration `json:"to"`
+
+	Effect Effect `json:"effect,omitempty"` // empty if only the clients' operations can show an effect
+}
+
+// Effect says whether the stage saw that a fault did what it should, for example that a node which
+// joined became a voter.
+type Effect string
+
+// Effects.
+const (
+	Confirmed Effect = "confirmed"
+	NoEffect  Effect = "none"
+)
+
+// ProgressMax is the time within which each node of a majority must accept a command. It allows for
+// elections among nodes with slow disks.
+const ProgressMax = 30 * time.Second
+
+// Demand is a request for progress while faults last.
+type Demand struct {
+	What    string                   `json:"what"` // what had happened to the cluster
+	From    time.Duration            `json:"from"`
+	Through []string                 `json:"through"` // the nodes that ran and could talk, which are a majority
+	Took    map[string]time.Duration `json:"took"`    // until a node accepted a command; missing if it accepted none
+}
+
+// View is what the status of a node says about the node itself.
+type View struct {
+	Applied uint64   `json:"applied"`
+	Voters  []string `json:"voters"` // sorted: their names in a Sample, and their ids in End
+}
+
+// Configuration is a configuration of raft in a node's log or snapshot. According to that node, it
+// holds from the entry From to the entry To at least.
+type Configuration struct {
+	From    uint64   `json:"from"`
+	To      uint64   `json:"to"`
+	Servers []Server `json:"servers"` // sorted by id
+}
+
+// Server is a node in a Configuration.
+type Server struct {
+	ID      string `json:"id"`
+	Address string `json:"address"`
+	Voter   bool   `json:"voter"`
 }
 
 // Life is the lifetime of one node process.
@@ -116,7 +161,8 @@ type Sample struct {
 	RSS      map[string]int64 `json:"rss"`     // memory in bytes, by node
 	Files    map[string]int   `json:"files"`   // open files, by node
 
-	Goroutines map[string]int `json:"goroutines,omitempty"`
+	Goroutines map[string]int  `json:"goroutines,omitempty"`
+	Views      map[string]View `json:"views,omitempty"` // of the nodes that answered recently
 }
 
 // End is what was read from every node at the end, after all faults were repaired.
@@ -129,6 +175,9 @@ type End struct {
 	Sessions     map[string]int `json:"sessions,omitempty"` // sessions that each node still had after all clients were gone
 	Held         []string       `json:"held,omitempty"`     // names that were still held then
 	NotRecovered string         `json:"hurt,omitempty"`     // why the cluster did not recover in time; empty if it did
+
+	Views          map[string]View            `json:"views,omitempty"`          // right before the nodes stopped
+	Configurations map[string][]Configuration `json:"configurations,omitempty"` // in each node's folder
 }
 
 // Run is the record of a whole run.
@@ -146,6 +195,8 @@ type Run struct {
 	Lines       []Line        `json:"lines"`
 	Skips       []Skip        `json:"skips"`
 	Faults      []Fault       `json:"faults"`
+	Nodes       int           `json:"nodes,omitempty"` // size of the cluster, without nodes that join for a while
+	Demands     []Demand      `json:"demands,omitempty"`
 	Lives       []Life        `json:"lives,omitempty"`
 	Samples     []Sample      `json:"samples"`
 	End         End           `json:"end"`

@@ -10,19 +10,11 @@ import (
 	"time"
 
 	"moniker/test/chaos/record"
+	"moniker/test/chaos/verdict"
 )
 
-// Finding is the verdict for one law, as the page shows it.
-type Finding struct {
-	Law     string
-	Held    bool
-	What    string
-	Picture string // path of a picture relative to the page; may be empty
-	Numbers string
-
-	Undecided bool // the time limit was reached first
-	Unchecked bool // counted as broken because the data is missing
-}
+// Finding is the verdict for one law. Its Picture is a path relative to the page.
+type Finding = verdict.Finding
 
 // Page is the content of a report.
 type Page struct {
@@ -49,7 +41,7 @@ func (p Page) Write(w io.Writer) error {
 
 func (p Page) broken() (n int) {
 	for _, f := range p.Findings {
-		if !f.Held && !f.Undecided {
+		if f.Broken() {
 			n++
 		}
 	}

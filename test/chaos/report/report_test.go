@@ -65,6 +65,19 @@ func TestPageShowsFindings(t *testing.T) {
 	}
 }
 
+func TestUncheckedLawIsNotShownAsBroken(t *testing.T) {
+	var out strings.Builder
+	p := Page{Run: exampleRun(), Findings: []Finding{{Law: "It comes back"}, {Law: "Exactly once", Unchecked: true}}}
+	if err := p.Write(&out); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"<h1>1 law was broken</h1>", "BROKEN</td><th>It comes back", "unchecked</td><th>Exactly once"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("not on the page: %s", want)
+		}
+	}
+}
+
 func TestPlotIsValidXML(t *testing.T) {
 	for name, run := range map[string]*record.Run{"a run": exampleRun(), "nothing": {}} {
 		d := xml.NewDecoder(strings.NewReader(plot(run)))

@@ -35,7 +35,7 @@ func TestEveryBugFitsTheProduct(t *testing.T) {
 			if said, err := build.CombinedOutput(); err != nil {
 				t.Errorf("%v\n%s", err, said)
 			}
-			if len(s.Laws) == 0 || s.Duration == 0 || len(overlay.Replace) == 0 {
+			if len(s.Laws) == 0 || s.Duration == 0 || len(s.replacements) == 0 {
 				t.Error("the bug replaces nothing, or no law must detect it")
 			}
 		})

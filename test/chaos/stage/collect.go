@@ -52,12 +52,19 @@ func (s *Stage) Remaining(ctx context.Context) (sessions map[string]int, held []
 
 // StopAndRead stops the cluster and reads the nodes' data folders. Each node's own snapshot and
 // log give its state at the index that all nodes had applied.
+//
+// It returns an error and reads only the logs if the nodes do not agree before ctx ends.
 func (s *Stage) StopAndRead(ctx context.Context) (record.End, error) {
-	end := record.End{Applied: map[string]uint64{}, Digest: map[string]string{}}
-	index, why := uint64(0), ""
-	if poll(ctx, func(ctx context.Context) bool { index, why = s.agreedIndex(ctx); return why == "" }) != nil {
+	end := record.End{
+		Applied: map[string]uint64{}, Digest: map[string]string{}, Views: map[string]record.View{}, Configurations: map[string][]record.Configuration{},
+	}
+	index, err := s.awaitAgreement(ctx)
+	if err != nil {
 		end.Logs = append(s.unexpectedExits(), s.scanLogs()...)
-		return end, errors.New("the cluster has not recovered: " + why)
+		return end, err
+	}
+	for name, st := range s.statuses(ctx, 5*time.Second) {
+		end.Views[name] = st.view(name, func(row statusRow) string { return row.ID })
 	}
 	for _, n := range s.members() {
 		n.mu.Lock()
@@ -73,7 +80,7 @@ func (s *Stage) StopAndRead(ctx context.Context) (record.End, error) {
 			end.Logs = append(end.Logs, fmt.Sprintf("the data of %s cannot be read: %v", n.name, err))
 			continue
 		}
-		end.Applied[n.name], end.Digest[n.name] = body.Applied, body.Digest
+		end.Applied[n.name], end.Digest[n.name], end.Configurations[n.name] = body.Applied, body.Digest, body.Configurations
 		if body.BrokenInvariant != "" {
 			end.Logs = append(end.Logs, fmt.Sprintf("the state of %s breaks an invariant: %s", n.name, body.BrokenInvariant))
 		}

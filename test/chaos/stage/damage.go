@@ -26,7 +26,7 @@ var errNothingToDamage = errors.New("the file to damage does not exist or is emp
 // one node at a time may have lost data.
 func damageNode(damageFiles func(*node, *random) (string, error)) func(context.Context, *Stage, *random) (*ActiveFault, error) {
 	return func(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
-		if s.pendingRepairs() > 0 || s.damagePending() {
+		if len(s.pendingRepairs()) > 0 || s.damagePending() {
 			return nil, ErrBusy
 		}
 		nodes, err := s.lockNodes(d, damageLock, 1, nil)
@@ -84,25 +84,10 @@ func (s *Stage) restoreVoter(ctx context.Context, n *node) error {
 	if err := s.restoreNode(ctx, n); err != nil {
 		return err
 	}
-	if err := poll(ctx, func(ctx context.Context) bool { return s.isVoter(ctx, n) }); err != nil {
+	if err := poll(ctx, func(ctx context.Context) bool { return s.leaderRow(ctx, n).Voter }); err != nil {
 		return fmt.Errorf("%s serves clients after its data was damaged, but is not a voter", n.name)
 	}
 	return nil
-}
-
-// isVoter reports whether a node that knows the leader lists n as a voter.
-func (s *Stage) isVoter(ctx context.Context, n *node) bool {
-	for _, st := range s.statuses(ctx, 5*time.Second) {
-		if st.Leader == "" || !st.Quorum {
-			continue
-		}
-		for _, row := range st.Nodes {
-			if row.Name == n.name {
-				return row.Voter
-			}
-		}
-	}
-	return false
 }
 
 func (s *Stage) restoreNode(ctx context.Context, n *node) error {

@@ -90,34 +90,45 @@ func injectFsync(inject, what string) func(context.Context, *Stage, *random) (*A
 			by := d.between(20*time.Millisecond, 500*time.Millisecond)
 			how, said = how+strconv.FormatInt(by.Microseconds(), 10), said+by.Round(time.Millisecond).String()
 		}
-		n.expectEnd()
-		cmd := exec.Command("strace", "-f", "-qq", "-e", "trace=fdatasync,fsync", "-e", "inject=fdatasync,fsync:"+how, "-o", "/dev/null", "-p", strconv.Itoa(n.pid()))
-		var words strings.Builder
-		cmd.Stderr = &words
-		if err := n.machine.start(cmd); err != nil {
+		stop, err := s.traceFsync(n, how)
+		if err != nil {
 			s.unlockNode(n)
 			return nil, err
 		}
-		done := make(chan struct{})
-		go func() {
-			cmd.Wait()
-			if words.Len() > 0 {
-				s.cfg.Logf("strace: %s", words.String())
-			}
-			close(done)
-		}()
 		b := &ActiveFault{What: said, Nodes: names(nodes), locked: nodes}
 		b.repair = func(context.Context) error {
 			b.What += s.survival(n)
-			cmd.Process.Signal(syscall.SIGINT)
-			select {
-			case <-done:
-			case <-time.After(3 * time.Second):
-				cmd.Process.Kill() // delayed calls continue then
-				<-done
-			}
+			stop()
 			return n.start()
 		}
 		return b, nil
 	}
+}
+
+// traceFsync applies an injection of strace to a node's fsync calls, until stop is called.
+func (s *Stage) traceFsync(n *node, how string) (stop func(), err error) {
+	n.expectEnd()
+	cmd := exec.Command("strace", "-f", "-qq", "-e", "trace=fdatasync,fsync", "-e", "inject=fdatasync,fsync:"+how, "-o", "/dev/null", "-p", strconv.Itoa(n.pid()))
+	var words strings.Builder
+	cmd.Stderr = &words
+	if err := n.machine.start(cmd); err != nil {
+		return nil, err
+	}
+	done := make(chan struct{})
+	go func() {
+		cmd.Wait()
+		if words.Len() > 0 {
+			s.cfg.Logf("strace: %s", words.String())
+		}
+		close(done)
+	}()
+	return func() {
+		cmd.Process.Signal(syscall.SIGINT)
+		select {
+		case <-done:
+		case <-time.After(3 * time.Second):
+			cmd.Process.Kill() // delayed calls continue then
+			<-done
+		}
+	}, nil
 }

@@ -14,5 +14,8 @@
 // Stage.RepairAll undoes all. Some repairs need a majority, for example replacing a node that lost
 // its data. They are retried until they succeed.
 //
+// A scene (scene.go) is a fault of several steps that has the cluster to itself. It may demand
+// progress from the nodes that it has left running, and records how long they took.
+//
 // This package knows nothing about laws or about the messages of clients.
 package stage

@@ -18,6 +18,7 @@ type Kind struct {
 	Summary  string // one line for the list of faults
 	Shortest time.Duration
 	Longest  time.Duration // a fault lasts between Shortest and Longest, and in long runs up to ten times Longest
+	Alone    bool          // no other fault may be in effect beside it, and Inject takes as long as its steps
 
 	unavailable func(*Stage) string // returns why this machine cannot inject it; nil: every machine can
 	inject      func(context.Context, *Stage, *random) (*ActiveFault, error)
@@ -25,7 +26,8 @@ type Kind struct {
 
 // Kinds returns all faults.
 func Kinds() []Kind {
-	return slices.Concat(killFaults(), powerFaults(), pauseFaults(), cutFaults(), slowLinkFaults(), clockFaults(), diskFaults(), damageFaults(), maintenanceFaults())
+	return slices.Concat(killFaults(), powerFaults(), pauseFaults(), cutFaults(), slowLinkFaults(), clockFaults(), diskFaults(), damageFaults(), maintenanceFaults(),
+		lateFaults(), lastingFaults())
 }
 
 // Unavailable returns why the fault cannot be injected on this stage, or "" if it can.
@@ -58,6 +60,7 @@ type ActiveFault struct {
 	from   time.Duration
 	locked []*node
 	repair func(context.Context) error // nil if there is nothing to repair
+	effect record.Effect               // final after the repair
 	id     int
 }
 
@@ -98,7 +101,7 @@ func (s *Stage) Repair(ctx context.Context, b *ActiveFault) (record.Fault, error
 	if err != nil {
 		err = fmt.Errorf("repair %s (%s): %w", b.kind, b.What, err)
 	}
-	return record.Fault{Kind: b.kind, What: b.What, Node: b.Nodes, From: b.from, To: s.elapsed()}, err
+	return record.Fault{Kind: b.kind, What: b.What, Node: b.Nodes, From: b.from, To: s.elapsed(), Effect: b.effect}, err
 }
 
 // RepairAll undoes all active faults and returns them.
@@ -115,14 +118,6 @@ func (s *Stage) RepairAll(ctx context.Context) (faults []record.Fault, err error
 		faults, err = append(faults, f), errors.Join(err, e)
 	}
 	return faults, err
-}
-
-// AwaitRecovery returns when all repairs are finished and all nodes agree.
-func (s *Stage) AwaitRecovery(ctx context.Context) error {
-	if err := poll(ctx, func(context.Context) bool { return s.pendingRepairs() == 0 }); err != nil {
-		return errors.New("a node with damaged data could not be brought back")
-	}
-	return s.AwaitAgreement(ctx)
 }
 
 func (s *Stage) elapsed() time.Duration { return time.Since(s.cfg.Began) }

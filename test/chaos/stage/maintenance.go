@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"moniker/test/chaos/record"
 )
 
 // maintenanceFaults are operations that an operator performs on a healthy cluster.
@@ -62,38 +64,82 @@ func immovable(s *Stage) string {
 	return ""
 }
 
-// moveNodes gives one node after the other a new address, which the others do not know.
+// move kills the node and starts it at a port that is higher or lower by so much.
+func (n *node) move(by int) error {
+	n.expectKill()
+	n.kill()
+	n.machine.(movable).move(by)
+	return n.start()
+}
+
+// knowsAddress reports whether the leader's state has the present address of a node.
+func (s *Stage) knowsAddress(ctx context.Context, n *node) bool {
+	return s.leaderRow(ctx, n).Peer == n.machine.peer()
+}
+
+// moveNodes gives one node after the other a new address, or the one that it had before.
 func moveNodes(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
-	var times atomic.Int64
+	times, registered := 0, false
+	away := map[*node]bool{} // its last move was to a new address
+	var last *node
 	stop := s.repeat(func(ctx context.Context) time.Duration {
 		taken, err := s.lockNodes(d, "move", 1, nil)
 		if err != nil {
 			return 200 * time.Millisecond
 		}
-		n := taken[0]
+		n, by := taken[0], 1
 		defer s.unlockNode(n)
-		n.expectKill()
-		n.kill()
-		n.machine.(movable).move()
-		if err := n.start(); err != nil {
+		if away[n] && d.IntN(2) == 0 {
+			by = -1
+		}
+		if err := n.move(by); err != nil {
 			s.cfg.Logf("%v", err)
 		}
-		times.Add(1)
+		times, last, away[n] = times+1, n, by > 0
 		once, cancel := context.WithTimeout(ctx, 10*time.Second)
 		defer cancel()
 		_ = n.ready(once) // other faults may prevent it
+		registered = registered || s.knowsAddress(once, n)
 		return d.between(500*time.Millisecond, 2*time.Second)
 	})
 	b := &ActiveFault{What: "nodes move to other addresses", Nodes: names(s.members())}
-	b.repair = func(context.Context) error {
+	b.repair = func(ctx context.Context) error {
 		stop()
-		b.What = fmt.Sprintf("nodes moved to other addresses %d times", times.Load())
+		b.What = fmt.Sprintf("nodes moved to other addresses %d times", times)
+		b.effect = effectIf(registered || last != nil && await(ctx, func(ctx context.Context) bool { return s.knowsAddress(ctx, last) }))
 		return nil
 	}
 	return b, nil
 }
 
+func effectIf(seen bool) record.Effect {
+	if seen {
+		return record.Confirmed
+	}
+	return record.NoEffect
+}
+
 func joinNode(ctx context.Context, s *Stage, _ *random) (*ActiveFault, error) {
+	through := s.leader()
+	if through == nil {
+		return nil, ErrBusy
+	}
+	n, err := s.inviteSpare(ctx, through)
+	if err != nil {
+		return nil, err
+	}
+	b := &ActiveFault{What: n.name + " joins through " + through.name, Nodes: []string{n.name}, locked: []*node{n}}
+	b.repair = func(ctx context.Context) error {
+		b.effect = effectIf(s.awaitJoin(ctx, n))
+		b.What += " and is removed" + strings.Replace(s.survival(n), "; the node kept running", "", 1)
+		s.scheduleRemoval(n)
+		return nil
+	}
+	return b, nil
+}
+
+// inviteSpare locks a spare node and starts it, so that it joins.
+func (s *Stage) inviteSpare(ctx context.Context, through *node) (*node, error) {
 	var n *node
 	for _, x := range s.nodes {
 		x.mu.Lock()
@@ -102,8 +148,7 @@ func joinNode(ctx context.Context, s *Stage, _ *random) (*ActiveFault, error) {
 		}
 		x.mu.Unlock()
 	}
-	through := s.leader()
-	if n == nil || through == nil {
+	if n == nil {
 		return nil, ErrBusy
 	}
 	n.mu.Lock()
@@ -113,20 +158,27 @@ func joinNode(ctx context.Context, s *Stage, _ *random) (*ActiveFault, error) {
 	defer cancel()
 	if err := s.invite(joining, through, n); err != nil {
 		n.kill()
-		n.mu.Lock()
-		n.lockedBy = ""
-		n.mu.Unlock()
+		s.unlockNode(n)
 		s.cfg.Logf("%v", err)
 		return nil, ErrBusy
 	}
 	n.expectEnd() // other faults may prevent it from joining
-	b := &ActiveFault{What: n.name + " joins through " + through.name, Nodes: []string{n.name}, locked: []*node{n}}
-	b.repair = func(context.Context) error {
-		b.What += " and is removed" + strings.Replace(s.survival(n), "; the node kept running", "", 1)
-		s.scheduleRepair(n, "join", n.name+" is removed", func(ctx context.Context) error { return s.removeForGood(ctx, n) })
-		return nil
-	}
-	return b, nil
+	return n, nil
+}
+
+// awaitJoin reports whether a node that was invited becomes a voter. It starts the node again if
+// another fault has made it give up.
+func (s *Stage) awaitJoin(ctx context.Context, n *node) bool {
+	return await(ctx, func(ctx context.Context) bool {
+		if through := s.leader(); n.process() == nil && through != nil && s.invite(ctx, through, n) == nil {
+			n.expectEnd()
+		}
+		return s.leaderRow(ctx, n).Voter
+	})
+}
+
+func (s *Stage) scheduleRemoval(n *node) {
+	s.scheduleRepair(n, "join", n.name+" is removed", func(ctx context.Context) error { return s.removeForGood(ctx, n) })
 }
 
 // removeForGood removes a node from the cluster, stops it and deletes its data.
@@ -151,7 +203,7 @@ func (s *Stage) removeForGood(ctx context.Context, n *node) error {
 
 // replaceNode loses the data of a node, so it excludes the faults that damage data.
 func replaceNode(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
-	if s.pendingRepairs() > 0 || s.damagePending() {
+	if len(s.pendingRepairs()) > 0 || s.damagePending() {
 		return nil, ErrBusy
 	}
 	nodes, err := s.lockNodes(d, damageLock, 1, nil)
@@ -160,7 +212,7 @@ func replaceNode(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
 	}
 	n := nodes[0]
 	n.kill()
-	b := &ActiveFault{What: n.name + " is lost for good", Nodes: names(nodes), locked: nodes}
+	b := &ActiveFault{What: n.name + " is lost for good", Nodes: names(nodes), locked: nodes, effect: record.Confirmed} // its repair has an effect of its own
 	b.repair = func(context.Context) error {
 		s.scheduleRepair(n, "replace", n.name+" is replaced by a new node", func(ctx context.Context) error { return s.restoreVoter(ctx, n) })
 		return nil
@@ -177,9 +229,10 @@ func rotateCA(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
 		return d.between(100*time.Millisecond, 1500*time.Millisecond)
 	})
 	b := &ActiveFault{What: "the CA is rotated again and again", Nodes: names(s.members())}
-	b.repair = func(context.Context) error {
+	b.repair = func(ctx context.Context) error {
+		await(ctx, func(context.Context) bool { return done.Load() > 0 }) // other faults may have prevented it so far
 		stop()
-		b.What = fmt.Sprintf("the CA was rotated %d times", done.Load())
+		b.What, b.effect = fmt.Sprintf("the CA was rotated %d times", done.Load()), effectIf(done.Load() > 0)
 		return nil
 	}
 	return b, nil

@@ -45,7 +45,7 @@ type nsMachine struct {
 	addr    [4]byte
 	ns      int
 	tun     *os.File
-	moves   atomic.Int64 // how often its node has moved
+	moves   atomic.Int64 // how far the port of its node has moved
 
 	mu        sync.Mutex
 	slowLinks map[string]*slowLink // by name of the destination
@@ -246,7 +246,7 @@ func (p *nsMachine) ssh() string { return net.JoinHostPort(p.ip(), sshPort) }
 func (p *nsMachine) peer() string {
 	return net.JoinHostPort(p.ip(), strconv.Itoa(peerPort+int(p.moves.Load())))
 }
-func (p *nsMachine) move()         { p.moves.Add(1) }
+func (p *nsMachine) move(by int)   { p.moves.Add(int64(by)) }
 func (p *nsMachine) env() []string { return nil }
 
 func (p *nsMachine) start(cmd *exec.Cmd) error {

@@ -26,7 +26,7 @@ type network interface {
 
 // movable is a machine whose node can get another address for the other nodes.
 type movable interface {
-	move() // the next process of the node has a new address
+	move(by int) // adds to the port of the next process of the node
 }
 
 // machine is where one node runs.

@@ -19,6 +19,7 @@ type node struct {
 	outputFile    string // output of all its processes
 	clockFile     string // offset of its wall clock
 	goroutineFile string // number of its goroutines
+	orderFile     string // orders for its relay
 	machine       machine
 	program       string
 
@@ -27,7 +28,7 @@ type node struct {
 	processes []*process
 	lockedBy  string // the fault that affects it; if empty, a process that ends is restarted
 	member    bool   // it belongs to the cluster
-	spare     bool   // it joins and leaves during the run
+	spare     bool   // it joins and leaves during the run; only the goroutine that injects faults changes that
 }
 
 // process is a running or ended process of a node.
@@ -61,7 +62,7 @@ func (n *node) start(args ...string) error {
 	}
 	cmd := exec.Command(n.program, append([]string{"--dir", n.dir, "--name", n.name, "--ssh", n.machine.ssh(), "--peer", n.machine.peer()}, args...)...)
 	cmd.Stdout, cmd.Stderr = out, out
-	cmd.Env = append(os.Environ(), append(n.machine.env(), "MONIKER_CHAOS_CLOCK="+n.clockFile, "MONIKER_CHAOS_COUNT="+n.goroutineFile, "GORACE=atexit_sleep_ms=20")...)
+	cmd.Env = append(os.Environ(), append(n.machine.env(), "MONIKER_CHAOS_CLOCK="+n.clockFile, "MONIKER_CHAOS_COUNT="+n.goroutineFile, "MONIKER_CHAOS_ORDER="+n.orderFile, "GORACE=atexit_sleep_ms=20")...)
 	hold, err := cmd.StdinPipe()
 	if err != nil {
 		return err

@@ -32,18 +32,19 @@ func (s *Stage) pauseNodes(d *random, count int, first *node) (*ActiveFault, err
 	if err != nil {
 		return nil, err
 	}
+	return &ActiveFault{What: nodeList(nodes) + isOrAre(nodes) + "suspended", Nodes: names(nodes), locked: nodes, repair: suspend(nodes)}, nil
+}
+
+func suspend(nodes []*node) (resume func(context.Context) error) {
 	for _, n := range nodes {
 		n.signal(syscall.SIGSTOP)
 	}
-	return &ActiveFault{
-		What: nodeList(nodes) + isOrAre(nodes) + "suspended", Nodes: names(nodes), locked: nodes,
-		repair: func(context.Context) error {
-			for _, n := range nodes {
-				n.signal(syscall.SIGCONT)
-			}
-			return nil
-		},
-	}, nil
+	return func(context.Context) error {
+		for _, n := range nodes {
+			n.signal(syscall.SIGCONT)
+		}
+		return nil
+	}
 }
 
 func pauseRepeatedly(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -34,6 +35,7 @@ type Config struct {
 	Loopback    bool                 // use loopback even if network namespaces are available
 	SmallDisks  bool                 // put the data on small file systems that can be filled
 	PowerFaults bool                 // put the data on disks with simulated power failures, if available
+	Past        bool                 // the first node compacts its log before the others join, so that they need its snapshot
 	Settings    [][2]string          // cluster settings, set in this order
 	Began       time.Time            // start of the run; all times are relative to it
 	Logf        func(string, ...any) // logs what happens
@@ -52,13 +54,15 @@ type Stage struct {
 	ctx              context.Context // ends when the stage is closed
 	stop             context.CancelFunc
 	wg               sync.WaitGroup
-	powerUnavailable error // why power failures cannot be simulated; nil if they can
+	powerUnavailable error       // why power failures cannot be simulated; nil if they can
+	holding          atomic.Bool // a connection is late, so the relays take no second order
 
 	mu       sync.Mutex
 	active   map[int]*ActiveFault
 	lastID   int
 	repairs  map[*node]pendingRepair // repairs that are retried until they succeed
 	repaired []record.Fault
+	demands  []record.Demand
 	exits    []string
 	reports  map[string]statusReport
 }
@@ -116,7 +120,8 @@ func (s *Stage) build() error {
 		name := fmt.Sprintf("n%d", i+1)
 		n := &node{
 			name: name, dir: filepath.Join(s.cfg.Dir, name), outputFile: filepath.Join(s.cfg.Logs, name+".out"),
-			clockFile: filepath.Join(s.cfg.Dir, name+".clock"), goroutineFile: filepath.Join(s.cfg.Dir, name+".count"), program: s.cfg.Program, spare: i >= s.cfg.Nodes,
+			clockFile: filepath.Join(s.cfg.Dir, name+".clock"), goroutineFile: filepath.Join(s.cfg.Dir, name+".count"), orderFile: s.orderFile(),
+			program: s.cfg.Program, spare: i >= s.cfg.Nodes,
 		}
 		if err := os.MkdirAll(n.dir, 0o700); err != nil {
 			return err
@@ -177,6 +182,14 @@ func (s *Stage) bootstrap(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := enlargeState(ctx, first); err != nil {
+		return err
+	}
+	if s.cfg.Past {
+		if err := compact(ctx, first); err != nil {
+			return err
+		}
+	}
 	for _, n := range s.nodes[1:s.cfg.Nodes] {
 		if err := s.invite(ctx, first, n); err != nil {
 			return err
@@ -187,7 +200,8 @@ func (s *Stage) bootstrap(ctx context.Context) error {
 			return err
 		}
 	}
-	return s.AwaitAgreement(ctx)
+	_, err = s.awaitAgreement(ctx)
+	return err
 }
 
 func (s *Stage) readHostKey() error {
@@ -235,62 +249,14 @@ func (n *node) ready(ctx context.Context) error {
 	})
 }
 
-// AwaitAgreement returns when every member runs, votes, and has applied the same entries.
-func (s *Stage) AwaitAgreement(ctx context.Context) error {
-	why := "no node answers"
-	err := poll(ctx, func(ctx context.Context) bool {
-		_, why = s.agreedIndex(ctx)
-		return why == ""
-	})
-	if err != nil {
-		return fmt.Errorf("the cluster has not recovered: %s", why)
-	}
-	return nil
-}
-
-// agreedIndex returns the index that all members have applied, or the reason why there is none.
-func (s *Stage) agreedIndex(ctx context.Context) (uint64, string) {
-	members := s.members()
-	all := s.statuses(ctx, 5*time.Second)
-	for _, n := range members {
-		if _, ok := all[n.name]; !ok {
-			return 0, n.name + " does not answer"
-		}
-	}
-	st := all[members[0].name]
-	if st.Leader == "" || !st.Quorum {
-		return 0, "no leader is known"
-	}
-	var applied uint64
-	seen := 0
-	for _, row := range st.Nodes {
-		if !s.isMember(row.Name) {
-			return 0, row.Name + " is still a member"
-		}
-		seen++
-		switch {
-		case !row.Reachable || row.Applied == nil:
-			return 0, row.Name + " is not reachable"
-		case !row.Voter:
-			return 0, row.Name + " is not a voter"
-		case applied != 0 && *row.Applied != applied:
-			return 0, fmt.Sprintf("%s has applied entry %d, another node entry %d", row.Name, *row.Applied, applied)
-		}
-		applied = *row.Applied
-	}
-	if seen != len(members) {
-		return 0, fmt.Sprintf("the leader knows %d of %d nodes", seen, len(members))
-	}
-	return applied, ""
-}
-
-func (s *Stage) isMember(name string) bool {
+// member returns the member with that name, or nil.
+func (s *Stage) member(name string) *node {
 	for _, n := range s.members() {
 		if n.name == name {
-			return true
+			return n
 		}
 	}
-	return false
+	return nil
 }
 
 // members returns the nodes that belong to the cluster.

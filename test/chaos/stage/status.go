@@ -6,24 +6,54 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"moniker/cmd/moniker/socket"
+	"moniker/test/chaos/record"
 )
 
 // status is the part of `admin status -o json` that is used here.
 type status struct {
-	Leader string `json:"leader"`
-	Term   uint64 `json:"term"`
-	Quorum bool   `json:"quorum"`
-	Nodes  []struct {
-		Name      string  `json:"name"`
-		Voter     bool    `json:"voter"`
-		Sessions  *int    `json:"sessions"`
-		Reachable bool    `json:"reachable"`
-		Applied   *uint64 `json:"applied_index"`
-	} `json:"nodes"`
+	Leader string      `json:"leader"`
+	Term   uint64      `json:"term"`
+	Quorum bool        `json:"quorum"`
+	Nodes  []statusRow `json:"nodes"`
+}
+
+// statusRow is one node in a status.
+type statusRow struct {
+	Name      string  `json:"name"`
+	ID        string  `json:"id"`
+	Peer      string  `json:"peer"`
+	Voter     bool    `json:"voter"`
+	Sessions  *int    `json:"sessions"`
+	Reachable bool    `json:"reachable"`
+	Applied   *uint64 `json:"applied_index"`
+}
+
+func (st status) row(name string) (statusRow, bool) {
+	for _, row := range st.Nodes {
+		if row.Name == name {
+			return row, true
+		}
+	}
+	return statusRow{}, false
+}
+
+// view returns what the status of the node self says about it. label returns how to list a voter.
+func (st status) view(self string, label func(statusRow) string) (v record.View) {
+	for _, row := range st.Nodes {
+		if row.Name == self && row.Applied != nil {
+			v.Applied = *row.Applied
+		}
+		if row.Voter {
+			v.Voters = append(v.Voters, label(row))
+		}
+	}
+	slices.Sort(v.Voters)
+	return v
 }
 
 // admin runs an admin command on a node through its socket.
@@ -148,14 +178,36 @@ func (s *Stage) leaderName() (name string) {
 }
 
 // leader returns the node that leads, or nil if none is known.
-func (s *Stage) leader() *node {
-	name := s.leaderName()
-	for _, n := range s.members() {
-		if n.name == name {
-			return n
+func (s *Stage) leader() *node { return s.member(s.leaderName()) }
+
+// views returns the views in recent reports.
+func (s *Stage) views() map[string]record.View {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := map[string]record.View{}
+	for name, r := range s.reports {
+		if time.Since(r.at) < reportMaxAge {
+			all[name] = r.view(name, func(row statusRow) string { return row.Name })
 		}
 	}
-	return nil
+	return all
+}
+
+// leaderRow returns what the leader's status says about a node. It is empty if no leader with a
+// majority answers.
+func (s *Stage) leaderRow(ctx context.Context, n *node) statusRow {
+	leader := s.leader()
+	if leader == nil {
+		return statusRow{}
+	}
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	st, err := leader.status(ctx)
+	if err != nil || !st.Quorum {
+		return statusRow{}
+	}
+	row, _ := st.row(n.name)
+	return row
 }
 
 // poll calls try until it returns true or ctx ends.

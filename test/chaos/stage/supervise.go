@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strconv"
@@ -86,7 +87,7 @@ func (s *Stage) runRepairs() {
 		}
 		s.mu.Lock()
 		delete(s.repairs, n)
-		s.repaired = append(s.repaired, record.Fault{Kind: "repair-" + d.faultKind, What: d.what, Node: []string{n.name}, From: d.from, To: s.elapsed()})
+		s.repaired = append(s.repaired, record.Fault{Kind: "repair-" + d.faultKind, What: d.what, Node: []string{n.name}, From: d.from, To: s.elapsed(), Effect: record.Confirmed})
 		s.mu.Unlock()
 		s.unlockNode(n)
 	}
@@ -112,21 +113,22 @@ func (s *Stage) Repairs() []record.Fault {
 	defer s.mu.Unlock()
 	all := slices.Clone(s.repaired)
 	for n, d := range s.repairs {
-		all = append(all, record.Fault{Kind: "repair-" + d.faultKind, What: d.what + ", without success", Node: []string{n.name}, From: d.from, To: s.elapsed()})
+		all = append(all, record.Fault{Kind: "repair-" + d.faultKind, What: d.what + ", without success", Node: []string{n.name}, From: d.from, To: s.elapsed(), Effect: record.NoEffect})
 	}
 	slices.SortFunc(all, func(a, b record.Fault) int { return cmp.Compare(a.From, b.From) })
 	return all
 }
 
-func (s *Stage) pendingRepairs() int {
+// pendingRepairs returns the nodes whose repair has not succeeded yet.
+func (s *Stage) pendingRepairs() []*node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.repairs)
+	return slices.Collect(maps.Keys(s.repairs))
 }
 
-// Sample returns the current leader and the resources that the nodes use.
+// Sample returns the current leader, the views of the nodes and the resources that they use.
 func (s *Stage) Sample() record.Sample {
-	sample := record.Sample{Leader: s.leaderName(), RSS: map[string]int64{}, Files: map[string]int{}, Goroutines: map[string]int{}}
+	sample := record.Sample{Leader: s.leaderName(), Views: s.views(), RSS: map[string]int64{}, Files: map[string]int{}, Goroutines: map[string]int{}}
 	for _, n := range s.members() {
 		if rss, files, ok := n.usage(); ok {
 			sample.RSS[n.name], sample.Files[n.name] = rss, files

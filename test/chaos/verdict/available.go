@@ -14,7 +14,7 @@ import (
 // recoveryLimit returns how long no command may be accepted after a fault of that kind.
 func recoveryLimit(kind string) time.Duration {
 	switch {
-	case strings.HasPrefix(kind, "disk"):
+	case strings.HasPrefix(kind, "disk"), strings.HasPrefix(kind, "lasting-slow"):
 		return 12 * time.Second // the watchdog's 5 s and an election
 	case strings.HasPrefix(kind, "slow"):
 		return 2 * recoveryMax
@@ -37,7 +37,7 @@ func available(run *record.Run) Finding {
 	slices.SortFunc(done, func(a, b record.Op) int { return cmp.Compare(a.Return, b.Return) })
 	var all []string
 	out := map[string][]time.Duration{}
-	judged, nodes := 0, len(allNodes(run))
+	judged, nodes := 0, cmp.Or(run.Nodes, len(allNodes(run)))
 	for _, s := range quietPeriods(run) {
 		if 2*len(s.nodes) >= nodes {
 			continue

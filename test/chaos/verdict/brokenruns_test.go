@@ -216,7 +216,22 @@ func brokenRuns() []mutation {
 		{"Nobody waits for anybody", "a post that waits", func(r *record.Run) { move(postOf(r, "b3"), 16, 19.5) }},
 		{"One log, one state", "a digest that differs", func(r *record.Run) { r.End.Digest["n3"] = "e" }},
 		{"One log, one state", "a replica that is behind", func(r *record.Run) { r.End.Applied["n3"]-- }},
-		{"One log, one state", "nobody was asked", func(r *record.Run) { r.End.Digest = nil }},
+		{"It comes back", "a node that stays away", func(r *record.Run) { r.End.NotRecovered = "n2 reaches no leader" }},
+		{"A majority makes progress", "no command while the leader stays dead", func(r *record.Run) { r.Demands[0].Took = nil }},
+		{"A majority makes progress", "one node of the majority stays read-only", func(r *record.Run) { delete(r.Demands[0].Took, "n3") }},
+		{"A majority makes progress", "a command that is accepted too late", func(r *record.Run) { r.Demands[0].Took["n2"] = at(31) }},
+		{"One configuration", "a node that goes back to older voters for a while", func(r *record.Run) { changeViews(r, "n3", 10, 16, twoVoters) }},
+		{"One configuration", "a node whose voters are not those in its folder", func(r *record.Run) {
+			r.End.Views["n3"] = record.View{Applied: 900, Voters: []string{"n1", "n2"}}
+		}},
+		{"One configuration", "a snapshot that lacks a change of members", func(r *record.Run) {
+			r.End.Configurations["n3"] = []record.Configuration{stored(1, 800, "n1", "n2")}
+			delete(r.End.Views, "n3")
+		}},
+		{"One configuration", "a snapshot that contradicts the node's own log", func(r *record.Run) {
+			r.End.Configurations = map[string][]record.Configuration{"n3": append(r.End.Configurations["n3"], stored(1, 800, "n1", "n2"))}
+		}},
+		{"One configuration", "another address at the same entry", func(r *record.Run) { r.End.Configurations["n2"][1].Servers[0].Address = "n1:7202" }},
 		{"Everything is bounded", "a session that stays", func(r *record.Run) { r.End.Sessions["n2"] = 1 }},
 		{"Everything is bounded", "a name that stays held", func(r *record.Run) { r.End.Held = []string{"nova"} }},
 		{"Everything is bounded", "files that stay open", func(r *record.Run) { r.Samples[69].Files["n2"] = 100 }},
@@ -305,6 +320,20 @@ func unusualRuns() []mutation {
 			i := lineOf(r, 2, 5, "a2")
 			r.Skips = append(r.Skips, record.Skip{Client: 2, Session: 5, At: r.Lines[i].At, Count: 1})
 			r.Lines = slices.Delete(r.Lines, i, i+1)
+		}},
+		{"progress", "no fault demands it", func(r *record.Run) { r.Demands = nil }},
+		{"configuration", "a change in flight", func(r *record.Run) { changeViews(r, "n3", 10, 14, twoVoters) }},
+		{"configuration", "a node that is behind", func(r *record.Run) {
+			changeViews(r, "n3", 10, 40, func(v *record.View) { twoVoters(v); v.Applied /= 4 })
+		}},
+		{"configuration", "a change that is not committed", func(r *record.Run) {
+			changeViews(r, "n3", 10, 40, twoVoters)
+			for _, n := range []string{"n1", "n2", "n3"} {
+				changeViews(r, n, 10, 40, func(v *record.View) { v.Applied = 100 })
+			}
+		}},
+		{"configuration", "a folder with only a snapshot", func(r *record.Run) {
+			r.End.Configurations["n3"] = []record.Configuration{stored(5, 800, "n1", "n2", "n3")}
 		}},
 		{"kept", "evicted from the beginning", func(r *record.Run) { r.End.Final = r.End.Final[2:] }},
 		{"available", "posts are few", func(r *record.Run) { r.Took = 60 * time.Second }},

@@ -45,13 +45,20 @@ func TestFaultWithoutEffectIsInconclusive(t *testing.T) {
 	}
 }
 
-func TestMaintenanceNeedsNoVisibleEffect(t *testing.T) {
-	r := largeRun()
-	for _, kind := range []string{"join", "replace", "rotate", "repair-replace"} {
-		r.Faults = append(r.Faults, record.Fault{Kind: kind, Node: []string{"n3"}, From: at(55), To: at(56)})
-	}
-	if err := Enough(r); err != nil {
-		t.Error(err)
+func TestMaintenanceWithoutEffectIsInconclusive(t *testing.T) {
+	for _, kind := range []string{"join", "replace", "rotate", "move", "repair-replace", "late-snapshot"} {
+		r := largeRun()
+		// Clients notice the killed leader at the same time, which must not count.
+		f := record.Fault{Kind: kind, Node: []string{"n1"}, From: at(29), To: at(35), Effect: record.NoEffect}
+		r.Faults = append(r.Faults, f, record.Fault{Kind: "another", Node: f.Node, From: at(55), To: at(56), Effect: record.Confirmed})
+		if err := Enough(r); err == nil || !strings.Contains(err.Error(), kind) {
+			t.Errorf("%s without an effect: %v", kind, err)
+		}
+		f.From, f.To, f.Effect = at(55), at(56), record.Confirmed
+		r.Faults = append(r.Faults, f)
+		if err := Enough(r); err != nil {
+			t.Errorf("a second %s with an effect: %v", kind, err)
+		}
 	}
 }
 
@@ -77,9 +84,9 @@ func TestClusterTimeStopsWithoutLeader(t *testing.T) {
 // that this is not reported as an error of the nodes.
 func TestMissingDataIsReportedAsUnchecked(t *testing.T) {
 	r := exampleRun()
-	r.End.Final, r.End.Digest = nil, nil
+	r.End.Final, r.End.Digest, r.End.Configurations = nil, nil, nil
 	for _, f := range Judge(r, "") {
-		unseen := slices.Contains([]string{"Exactly once", "Acknowledged is kept", "One log, one state"}, f.Law)
+		unseen := slices.Contains([]string{"Exactly once", "Acknowledged is kept", "One log, one state", "One configuration"}, f.Law)
 		if f.Held == unseen || f.Unchecked != unseen {
 			t.Errorf("%s: held %v, unchecked %v: %s", f.Law, f.Held, f.Unchecked, f.What)
 		}

@@ -32,6 +32,7 @@ func exampleRun() *record.Run {
 		End: record.End{
 			Applied: map[string]uint64{"n1": 900, "n2": 900, "n3": 900}, Digest: map[string]string{"n1": "d", "n2": "d", "n3": "d"},
 			Sessions: map[string]int{"n1": 0, "n2": 0, "n3": 0},
+			Views:    map[string]record.View{}, Configurations: map[string][]record.Configuration{},
 		},
 	}
 	for i := range 70 {
@@ -39,11 +40,20 @@ func exampleRun() *record.Run {
 			At: at(float64(i)), Leader: "n1", Accepted: 1,
 			Files: map[string]int{"n1": 40, "n2": 40, "n3": 40}, Goroutines: map[string]int{"n1": 90, "n2": 90, "n3": 90},
 		}
+		s.Views = map[string]record.View{}
+		for _, n := range []string{"n1", "n2", "n3"} {
+			s.Views[n] = record.View{Applied: uint64(10 * i), Voters: []string{"n1", "n2", "n3"}}
+		}
 		if i >= 30 {
 			s.Leader = "n2"
 		}
 		r.Samples = append(r.Samples, s)
 	}
+	for _, n := range []string{"n1", "n2", "n3"} {
+		r.End.Views[n] = record.View{Applied: 900, Voters: []string{"n1", "n2", "n3"}}
+		r.End.Configurations[n] = []record.Configuration{stored(1, 4, "n1", "n2"), stored(5, 900, "n1", "n2", "n3")}
+	}
+	r.Demands = []record.Demand{{What: "n1 is killed", From: at(30), Through: []string{"n2", "n3"}, Took: map[string]time.Duration{"n2": at(1), "n3": at(1.1)}}}
 	op := func(client, session int, kind, name string, call, ret float64, outcome record.Outcome, more ...func(*record.Op)) {
 		who := map[int]string{0: "operator", 1: alice, 2: bob}[client]
 		o := record.Op{
@@ -153,6 +163,26 @@ func exampleRun() *record.Run {
 	return r
 }
 
+// stored returns a configuration of voters.
+func stored(from, to uint64, voters ...string) record.Configuration {
+	c := record.Configuration{From: from, To: to}
+	for _, n := range voters {
+		c.Servers = append(c.Servers, record.Server{ID: n, Address: n + ":7201", Voter: true})
+	}
+	return c
+}
+
+// changeViews changes the views of a node in the samples from one second to before another.
+func changeViews(r *record.Run, node string, from, to int, change func(*record.View)) {
+	for _, s := range r.Samples[from:to] {
+		v := s.Views[node]
+		change(&v)
+		s.Views[node] = v
+	}
+}
+
+func twoVoters(v *record.View) { v.Voters = []string{"n1", "n2"} }
+
 // find returns the first operation of a client with that kind, name and outcome.
 func find(r *record.Run, client int, kind, name string, outcome record.Outcome) *record.Op {
 	i := slices.IndexFunc(r.Ops, func(o record.Op) bool {
@@ -195,7 +225,7 @@ func TestEveryBrokenRunIsDetected(t *testing.T) {
 			s.change(r)
 			for _, f := range Judge(r, t.TempDir()) {
 				if f.Law == s.law {
-					if f.Held || f.Undecided {
+					if !f.Broken() {
 						t.Errorf("%s was not detected", s.name)
 					}
 					return

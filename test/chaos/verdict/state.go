@@ -32,6 +32,9 @@ func oneState(run *record.Run) Finding {
 // nothingLeaks checks that nodes release their resources after all clients are gone.
 func nothingLeaks(run *record.Run) Finding {
 	f := lawHeld("Everything is bounded", "after all clients had left, no session or lease remained, and open files and goroutines had not grown")
+	if run.End.NotRecovered != "" {
+		return unchecked(f, "sessions cannot end on a node that has not recovered")
+	}
 	var all []string
 	for _, n := range slices.Sorted(maps.Keys(run.End.Sessions)) {
 		if count := run.End.Sessions[n]; count > 0 {

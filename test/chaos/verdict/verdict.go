@@ -34,8 +34,11 @@ type Finding struct {
 	Numbers string // measurements; may be empty
 
 	Undecided bool // neither held nor broken, because the time limit was reached
-	Unchecked bool // not held because data is missing, which says nothing about the nodes
+	Unchecked bool // neither held nor broken, because data is missing
 }
+
+// Broken reports whether the law was checked and did not hold.
+func (f Finding) Broken() bool { return !f.Held && !f.Undecided && !f.Unchecked }
 
 // Judge checks the run against every law. Pictures are written to the folder artifacts, or not at
 // all if it is empty.
@@ -47,7 +50,8 @@ func Judge(run *record.Run, artifacts string) []Finding {
 		o.oneOwner(), o.neverEarly(), o.neverLate(),
 		ownerReturns(run), fenced(w), tokensGrow(run),
 		oneOrder(w), noGaps(w), exactlyOnce(w), acknowledgedIsKept(w), private(w),
-		available(run), nobodyWaits(run), oneState(run), nothingLeaks(run), logsAreClean(run),
+		comesBack(run), available(run), majorityProgresses(run), nobodyWaits(run),
+		oneState(run), oneConfiguration(run), nothingLeaks(run), logsAreClean(run),
 	}
 }
 
@@ -116,11 +120,12 @@ func Enough(run *record.Run) error {
 	return errors.Join(errs...)
 }
 
-// hadEffect reports whether the record shows an effect of the fault. Faults that should have no
-// effect always count.
+// hadEffect reports whether the record shows an effect of the fault. Clients should not notice
+// maintenance, so the stage confirms its effect. Other faults may prevent that, so one confirmed
+// fault counts for all of its kind.
 func hadEffect(run *record.Run, f record.Fault) bool {
-	if family, _, _ := strings.Cut(f.Kind, "-"); slices.Contains([]string{"join", "replace", "rotate", "repair"}, family) {
-		return true
+	if f.Effect != "" {
+		return slices.ContainsFunc(run.Faults, func(g record.Fault) bool { return g.Kind == f.Kind && g.Effect == record.Confirmed })
 	}
 	end := repairedAt(run, f) + aftermath
 	within := func(at time.Duration) bool { return at >= f.From && at <= end }

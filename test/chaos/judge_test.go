@@ -1,0 +1,40 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"moniker/test/chaos/record"
+)
+
+// TestRunThatDidNotRecoverBreaksOnlyThatLaw judges a record without the data of the nodes' folders,
+// and with sessions that the missing node could not end.
+func TestRunThatDidNotRecoverBreaksOnlyThatLaw(t *testing.T) {
+	run := &record.Run{End: record.End{NotRecovered: "n2 reaches no leader", Sessions: map[string]int{"n2": 1}}}
+	findings, inconclusive := judgeRun(run, "")
+	var broken, unchecked []string
+	for _, f := range findings {
+		switch line := findingLine(f); {
+		case strings.HasPrefix(line, "BROKEN"):
+			broken = append(broken, line)
+		case strings.HasPrefix(line, "UNCHECKED"):
+			unchecked = append(unchecked, f.Law)
+		}
+	}
+	if len(broken) != 1 || !strings.Contains(broken[0], "It comes back") || !strings.Contains(broken[0], "n2 reaches no leader") {
+		t.Errorf("broken: %q", broken)
+	}
+	if got, want := strings.Join(unchecked, "; "), "Exactly once; Acknowledged is kept; One log, one state; One configuration; Everything is bounded"; got != want {
+		t.Errorf("unchecked: %s", got)
+	}
+	if exit := exitStatus(findings, inconclusive); exit != exitBroken {
+		t.Errorf("exit status %d", exit)
+	}
+}
+
+func TestUncheckedLawMakesARunInconclusive(t *testing.T) {
+	findings, inconclusive := judgeRun(&record.Run{}, "")
+	if exit := exitStatus(findings, inconclusive); exit != exitInvalid || !strings.Contains(inconclusive.Error(), "One log, one state") {
+		t.Errorf("exit status %d: %v", exit, inconclusive)
+	}
+}
