@@ -1,8 +1,6 @@
 package sabotage
 
 import (
-	"encoding/json"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -20,17 +18,9 @@ func TestEveryBugFitsTheProduct(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			data, err := os.ReadFile(path)
-			if err != nil {
-				t.Fatal(err)
-			}
-			var overlay struct{ Replace map[string]string }
-			if err := json.Unmarshal(data, &overlay); err != nil {
-				t.Fatal(err)
-			}
 			build := exec.Command("go", "build", "-overlay", path)
-			for was := range overlay.Replace {
-				build.Args = append(build.Args, filepath.Dir(was))
+			for _, r := range s.replacements {
+				build.Args = append(build.Args, product+"/"+filepath.Dir(r.file))
 			}
 			if said, err := build.CombinedOutput(); err != nil {
 				t.Errorf("%v\n%s", err, said)

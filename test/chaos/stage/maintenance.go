@@ -79,9 +79,9 @@ func (s *Stage) knowsAddress(ctx context.Context, n *node) bool {
 
 // moveNodes gives one node after the other a new address, or the one that it had before.
 func moveNodes(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
-	times, registered := 0, false
-	away := map[*node]bool{} // its last move was to a new address
-	var last *node
+	var times atomic.Int64
+	var registered atomic.Bool // the cluster has had a new address in its state
+	away := map[*node]bool{}   // its last move was to a new address
 	stop := s.repeat(func(ctx context.Context) time.Duration {
 		taken, err := s.lockNodes(d, "move", 1, nil)
 		if err != nil {
@@ -95,18 +95,21 @@ func moveNodes(_ context.Context, s *Stage, d *random) (*ActiveFault, error) {
 		if err := n.move(by); err != nil {
 			s.cfg.Logf("%v", err)
 		}
-		times, last, away[n] = times+1, n, by > 0
+		times.Add(1)
+		away[n] = by > 0
 		once, cancel := context.WithTimeout(ctx, 10*time.Second)
 		defer cancel()
 		_ = n.ready(once) // other faults may prevent it
-		registered = registered || s.knowsAddress(once, n)
+		if away[n] && poll(once, func(ctx context.Context) bool { return s.knowsAddress(ctx, n) }) == nil {
+			registered.Store(true)
+		}
 		return d.between(500*time.Millisecond, 2*time.Second)
 	})
 	b := &ActiveFault{What: "nodes move to other addresses", Nodes: names(s.members())}
 	b.repair = func(ctx context.Context) error {
+		await(ctx, func(context.Context) bool { return registered.Load() }) // other faults may have prevented it so far
 		stop()
-		b.What = fmt.Sprintf("nodes moved to other addresses %d times", times)
-		b.effect = effectIf(registered || last != nil && await(ctx, func(ctx context.Context) bool { return s.knowsAddress(ctx, last) }))
+		b.What, b.effect = fmt.Sprintf("nodes moved to other addresses %d times", times.Load()), effectIf(registered.Load())
 		return nil
 	}
 	return b, nil
