@@ -10,15 +10,18 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/fsm/member"
+	"moniker/fsm/wire"
 	"moniker/transport"
 )
 
-// nextAddressAfter is how long a dial may take before the node's next address is tried as well.
-const nextAddressAfter = 200 * time.Millisecond
+const (
+	nextAddressAfter = 200 * time.Millisecond // how long a dial may take before the node's next address is tried as well
+	addressesKey     = "moniker.addresses"    // where the store has the addresses at which nodes last answered
+)
 
 // addressBook knows where the other nodes are. It has three sources, and each can be out of date:
 //
-//   - where a node last answered, until it moves again;
+//   - where a node last answered, which is stored, because the next process may have no other source;
 //   - the state, which after a start is that of the last snapshot until there is a leader;
 //   - raft's configuration, which the leader changes only after the node has registered.
 //
@@ -28,6 +31,8 @@ type addressBook struct {
 	member  func(id.Node) (member.Member, bool) // from the state
 	servers func() []raft.Server                // raft's newest configuration
 	connect func(ctx context.Context, proto, addr, want string) (*transport.Conn, error)
+	stable  raft.StableStore
+	changed chan struct{} // receives when found is to be stored
 
 	mu    sync.Mutex
 	found map[id.Node]string // where each node last answered
@@ -74,10 +79,10 @@ func (b *addressBook) answeredAt(node id.Node, addr string) (moved bool) {
 	if _, known := b.found[node]; len(addr) > member.MaxAddr || !known && len(b.found) >= maxPlaces {
 		return false
 	}
-	if b.found == nil {
-		b.found = map[id.Node]string{}
+	if b.found[node] != addr {
+		b.found[node] = addr
+		poke(b.changed)
 	}
-	b.found[node] = addr
 	return moved
 }
 
@@ -128,15 +133,43 @@ func (b *addressBook) dial(ctx context.Context, proto string, node id.Node) (*tr
 		default:
 			first = a.conn
 			cancel()
-			if a.addr != all[0] {
-				b.answeredAt(node, a.addr)
-			}
+			b.answeredAt(node, a.addr)
 		}
 	}
 	if first == nil {
 		return nil, failure
 	}
 	return first, nil
+}
+
+// load reads where the nodes answered in earlier processes.
+func (b *addressBook) load() error {
+	b.found = map[id.Node]string{}
+	return readByNode(b.stable, addressesKey, func(node id.Node, d *wire.Decoder) { b.found[node] = d.String(member.MaxAddr) })
+}
+
+// save writes where the nodes last answered.
+func (b *addressBook) save() error {
+	var e wire.Encoder
+	b.mu.Lock()
+	for node, addr := range b.found {
+		e.String(string(node))
+		e.String(addr)
+	}
+	b.mu.Unlock()
+	return b.stable.Set([]byte(addressesKey), e.Bytes())
+}
+
+// keepAddresses stores each change of an address at once, until ctx ends.
+func (n *Node) keepAddresses(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-n.addresses.changed:
+			_ = n.config.Store.Write("save where other nodes are", n.addresses.save) // an error ends the node
+		}
+	}
 }
 
 // address returns the likeliest address of a node, or "" if none is known.

@@ -21,6 +21,7 @@ func TestDialFindsANodeAtEachOfItsAddresses(t *testing.T) {
 	for _, at := range []string{"found", "state", "raft", "elsewhere"} {
 		synctest.Test(t, func(t *testing.T) {
 			b := &addressBook{
+				found:  map[id.Node]string{},
 				member: func(id.Node) (member.Member, bool) { return member.Member{Peer: "state", Role: member.Voter}, true },
 				servers: func() []raft.Server {
 					return []raft.Server{{ID: "n", Address: "raft"}, {ID: "other", Address: "elsewhere"}}

@@ -73,6 +73,7 @@ func (n *Node) watchLeadership(ctx context.Context) {
 // commands, and why it ended.
 func (n *Node) lead(ctx context.Context, again bool) (opened bool, err error) {
 	l := newLeadership(n.raft, n.machine, n.config.Clock, n.config.Self, n.log)
+	l.onOpen = func() { poke(n.membersChanged) }
 	n.leadership.Store(l)
 	defer n.leadership.CompareAndSwap(l, nil)
 	n.counts.timesLeading.Add(1)

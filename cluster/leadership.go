@@ -36,6 +36,7 @@ type leadership struct {
 	log         hclog.Logger
 	term        uint64
 	clusterTime clusterClock
+	onOpen      func() // called when the leadership has opened; must not block
 
 	mu           sync.Mutex
 	urgent       [][]byte // commands outside of streams, which go first
@@ -65,7 +66,7 @@ type flight struct {
 
 func newLeadership(r *raft.Raft, m *machine, c Clock, self id.Node, log hclog.Logger) *leadership {
 	return &leadership{
-		raft: r, machine: m, clock: c, self: self, log: log, term: r.CurrentTerm(),
+		raft: r, machine: m, clock: c, self: self, log: log, term: r.CurrentTerm(), onOpen: func() {},
 		changed: make(chan struct{}), wake: make(chan struct{}, 1),
 		slots: make(chan struct{}, maxInFlight), flights: make(chan flight, maxInFlight),
 	}
@@ -76,6 +77,7 @@ func (l *leadership) run(ctx context.Context) error {
 	if err := l.start(ctx); err != nil {
 		return l.end(err)
 	}
+	l.onOpen()
 	var wg sync.WaitGroup
 	ctx, cancel := context.WithCancelCause(ctx)
 	wg.Go(func() {

@@ -124,7 +124,7 @@ func New(c Config) (*Node, error) {
 		secrets: secrets{wake: make(chan struct{}, 1), authority: c.Authority, host: c.HostKeys},
 	}
 	n.process = c.Random() | 1 // never zero
-	n.addresses = &addressBook{member: n.member, servers: n.servers, connect: n.dial}
+	n.addresses = &addressBook{member: n.member, servers: n.servers, connect: n.dial, stable: c.Store.Stable, changed: make(chan struct{}, 1)}
 	n.configuration = &configuration{entries: c.Store.Log, snapshots: c.Store.Snapshots, log: n.log}
 	n.stopped, n.stop = context.WithCancelCause(context.Background())
 	n.seats, n.leaseKeeper, n.health = newSeats(n), newLeaseKeeper(n), newHealth(n)
@@ -138,6 +138,9 @@ func New(c Config) (*Node, error) {
 	n.machine.isEnding = n.isEnding
 	var err error
 	if n.witness, err = newWitness(c.Store.Stable); err != nil {
+		return nil, err
+	}
+	if err := n.addresses.load(); err != nil {
 		return nil, err
 	}
 	n.config.Store.Guard(n.halt, n.pace.wrote)
@@ -236,7 +239,7 @@ func (n *Node) Run(ctx context.Context) error {
 				n.halt(fmt.Errorf("the port for other nodes failed: %w", err))
 			}
 		},
-		n.trans.inbox.run, n.feed.run, n.watchLeadership, n.sendCommands, n.leaseKeeper.run, n.health.run, n.reconcile, n.search, n.stopWhenRemoved, n.askAboutStrangers, n.observeRaft, n.logMembers, n.compareStates, n.keepWitness, n.keepSecrets, n.takeSnapshots, n.keepPace,
+		n.trans.inbox.run, n.feed.run, n.watchLeadership, n.sendCommands, n.leaseKeeper.run, n.health.run, n.reconcile, n.search, n.stopWhenRemoved, n.askAboutStrangers, n.observeRaft, n.logMembers, n.compareStates, n.keepWitness, n.keepAddresses, n.keepSecrets, n.takeSnapshots, n.keepPace,
 		n.config.Store.Watch,
 	} {
 		wg.Go(func() { part(work) })

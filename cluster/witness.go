@@ -68,19 +68,24 @@ type witness struct {
 // newWitness reads what the store has from earlier processes.
 func newWitness(stable raft.StableStore) (*witness, error) {
 	w := &witness{stable: stable, applied: map[id.Node]id.Index{}}
-	b, err := stable.Get([]byte(witnessKey))
+	return w, readByNode(stable, witnessKey, func(node id.Node, d *wire.Decoder) { w.applied[node] = id.Index(d.Uint()) })
+}
+
+// readByNode reads a list from the store in which each node's id is followed by a value. value
+// decodes that. A missing key is an empty list.
+func readByNode(stable raft.StableStore, key string, value func(id.Node, *wire.Decoder)) error {
+	b, err := stable.Get([]byte(key))
 	if err != nil && err.Error() != raftboltdb.ErrKeyNotFound.Error() { // raft's in-memory store has no sentinel for it
-		return nil, fmt.Errorf("read the store: %w", err)
+		return fmt.Errorf("read the store: %w", err)
 	}
 	d := wire.NewDecoder(b)
 	for d.Left() > 0 && d.Err() == nil {
-		node := id.Node(d.String(128))
-		w.applied[node] = id.Index(d.Uint())
+		value(id.Node(d.String(128)), d)
 	}
 	if d.Err() != nil {
-		return nil, fmt.Errorf("read what this node knows of other nodes: %w", d.Err())
+		return fmt.Errorf("read what this node knows of other nodes: %w", d.Err())
 	}
-	return w, nil
+	return nil
 }
 
 // record notes that a node has applied an entry.

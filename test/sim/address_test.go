@@ -185,3 +185,40 @@ func TestNodeThatMovedBackIsFound(t *testing.T) {
 		}
 	})
 }
+
+// TestNodeThatMovesLastFindsTheOthers moves the nodes so quickly that raft's configuration has none
+// of the new addresses on the last one. It knows them only from its earlier process.
+func TestNodeThatMovesLastFindsTheOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 3)
+		defer c.Close()
+		last := c.Nodes[2]
+		release := last.HangDisk()
+		for _, n := range c.Others(last) {
+			n.Crash()
+			n.Port = 7301
+			n.Start()
+		}
+		time.Sleep(3 * time.Second) // virtual time, in which they tell n3 where they are
+		release()
+		last.Crash()
+		last.Port = 7301
+		last.Start()
+		acceptsWithin(t, last, 15*time.Second)
+	})
+}
+
+// TestNodesThatSwapAddressesFindEachOther has each node at the address at which it expects the other.
+func TestNodesThatSwapAddressesFindEachOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 2)
+		defer c.Close()
+		n1, n2 := c.Nodes[0], c.Nodes[1]
+		c.crashAll()
+		n1.Label, n2.Label, n1.Name, n2.Name = n1.Name, n2.Name, n2.Name, n1.Name
+		n1.Start()
+		n2.Start()
+		acceptsWithin(t, n1, 15*time.Second)
+		acceptsWithin(t, n2, 15*time.Second)
+	})
+}
