@@ -47,6 +47,9 @@ type Config struct {
 	Logger hclog.Logger
 	Tune   func(*raft.Config) // changes raft's settings in tests; may be nil
 
+	// Inspect gives tests the running raft. It may be nil.
+	Inspect func(*raft.Raft)
+
 	// Committed gets the time from sending a command of this node until it was applied here. It must
 	// not block, and may be nil.
 	Committed func(time.Duration)
@@ -201,6 +204,9 @@ func (n *Node) startRaft() error {
 		return err
 	}
 	n.startedRaft.Store(n.raft)
+	if n.config.Inspect != nil {
+		n.config.Inspect(n.raft)
+	}
 	n.fast = n.raft.ReloadableConfig()
 	n.dropRemoved() // for members that the snapshot shows as removed
 	return nil

@@ -13,6 +13,9 @@ import (
 
 const room = "#lobby"
 
+// quietFactor is how much longer clients pause during rounds.
+const quietFactor = 12
+
 // client is one simulated user who claims names, posts, reads and leaves, through any node.
 type client struct {
 	w     *testCluster
@@ -129,7 +132,11 @@ func (c *client) timeout() time.Duration {
 }
 
 func (c *client) sleep(from, to int) {
-	pause(time.Duration(from+c.rand.IntN(to-from)) * time.Millisecond)
+	d := time.Duration(from+c.rand.IntN(to-from)) * time.Millisecond
+	if c.w.quiet.Load() {
+		d *= quietFactor
+	}
+	pause(d)
 }
 
 // readLoop only reads.

@@ -22,6 +22,8 @@ const (
 	ttl   = 3 * time.Second
 	grace = 2 * time.Second
 	delay = time.Millisecond // latency of every link without faults
+
+	maxHosts = 10 // in one run, with those that were removed or not admitted
 )
 
 // testCluster is a simulated cluster with its clients and everything that is recorded. It exists
@@ -33,6 +35,7 @@ type testCluster struct {
 	names   []string
 	seats   atomic.Int64
 	stopped atomic.Bool // tells the clients to stop
+	quiet   atomic.Bool // tells the clients to act less often
 
 	mu         sync.Mutex
 	hosts      []*hostNode
@@ -45,8 +48,19 @@ type testCluster struct {
 	latestTime id.Time // newest cluster time seen
 	problems   []string
 	watchers   sync.WaitGroup
-	background sync.WaitGroup     // goroutines of faults
-	cuts       map[oneWayLink]int // number of faults that cut each link; used only by the goroutine that calls runFaults
+	background sync.WaitGroup // goroutines of faults
+	samples    []Sample
+	committed  sim.StoredConfiguration // the newest one that a sample shows as committed
+
+	// Only the goroutine that injects faults uses the rest.
+	cuts         map[oneWayLink]int // number of faults that cut each link
+	lasting      []lastingFault     // the oldest first
+	absent       *hostNode          // the voter that misses the changes of this round; may be nil
+	changed      *hostNode          // the host that moved or joined last; may be nil
+	moves        int                // number of ports that were given out
+	lateUntil    time.Duration      // when the last late connection has had its effect
+	slowestWrite time.Duration      // of any disk since all nodes last served
+	probes       []Probe
 }
 
 // hostNode is a node, whether it runs or not. The cluster's mutex guards its fields.
@@ -57,16 +71,12 @@ type hostNode struct {
 	ended   chan struct{} // closed when the current process has ended
 	busy    bool          // a fault is stopping it
 	removed bool          // its removal was requested
-}
 
-// Plan describes a run.
-type Plan struct {
-	Seed   uint64
-	Nodes  int
-	Length time.Duration
-	Steps  []Step
-	// StaleReads plants an error: clients read without checking that the data is current.
-	StaleReads bool
+	// Only the goroutine that injects faults uses the rest.
+	formerPort int           // zero if it has never moved
+	hinted     []string      // the hints of the current process
+	write      time.Duration // how long its disk takes
+	heldUntil  time.Duration // when the last of its late connections flows
 }
 
 // play executes a plan and returns the history. It must be called in a bubble.
@@ -89,8 +99,13 @@ func play(t *testing.T, p Plan) *History {
 		}()
 		w.start(t, p)
 		w.startClients(&clients, p)
+		if !w.playRounds(p.Past) {
+			return
+		}
 		w.runFaults(p)
-		w.heal()
+		if !w.heal() || !w.playRounds(p.Rounds) {
+			return
+		}
 		w.stopped.Store(true)
 		clients.Wait()
 		w.finish(h)
@@ -130,9 +145,9 @@ func (w *testCluster) start(t *testing.T, p Plan) {
 			panic(aborted(err.Error()))
 		}
 	}
-	for _, a := range w.c.Nodes {
-		for _, b := range w.c.Nodes {
-			w.c.Net.SetLatency(a.Name, b.Name, delay)
+	for _, a := range hostNames() {
+		for _, b := range hostNames() {
+			w.c.Net.SetLatency(a, b, delay)
 		}
 	}
 	pause(2 * ttl) // all leases have the new TTL now
@@ -141,27 +156,40 @@ func (w *testCluster) start(t *testing.T, p Plan) {
 	for _, n := range w.c.Nodes {
 		w.addNode(n)
 	}
+	w.settle()
+}
+
+// hostNames returns the names of all hosts that a run can have, so that a fault of the network
+// also holds for those that join later.
+func hostNames() (names []string) {
+	for i := range maxHosts {
+		names = append(names, fmt.Sprint("n", i+1))
+	}
+	return names
 }
 
 // addNode adds a node that was started for the first time.
-func (w *testCluster) addNode(n *sim.Node) {
+func (w *testCluster) addNode(n *sim.Node) *hostNode {
 	h := &hostNode{Node: n}
 	w.mu.Lock()
 	w.hosts = append(w.hosts, h)
 	w.mu.Unlock()
 	w.processStarted(h)
+	return h
 }
 
-// processStarted records a new process and starts recording what it applies.
+// processStarted records a new process and starts recording what it applies, and its
+// configurations.
 func (w *testCluster) processStarted(h *hostNode) {
 	w.mu.Lock()
 	h.process++
 	h.node, h.ended = h.Node.Node, make(chan struct{})
 	tale := &Applied{Node: h.Name, Process: h.process}
 	w.applied = append(w.applied, tale)
-	node, ended := h.node, h.ended
+	at, inspector := process{h.node, h.Name, h.process, h.ended}, h.Inspector()
 	w.mu.Unlock()
-	w.watchers.Go(func() { w.recordApplied(node, ended, tale) })
+	w.watchers.Go(func() { w.recordApplied(at.node, at.ended, tale) })
+	w.watchers.Go(func() { w.recordConfigurations(at, inspector) })
 }
 
 // processEnded records that the process has ended or is about to.
@@ -274,6 +302,7 @@ func (w *testCluster) fillHistory(h *History) {
 	}
 	h.Log = w.log.String()
 	h.Silences, h.Endings, h.Problems = w.silences, w.endings, w.problems
+	h.Samples, h.Probes = w.samples, w.probes
 	h.Effort = Effort{Leaders: len(w.leaders), Expiries: len(w.expiries), Faults: w.faults}
 	h.Effort.count(h)
 }

@@ -15,9 +15,11 @@ type Effort struct {
 	Posts      int // accepted posts
 	Reads      int
 	Unknown    int
-	Handovers  int // grants of a name to another identity than before
-	Leaders    int // terms that began
-	Expiries   int // expired node leases
+	Handovers  int     // grants of a name to another identity than before
+	Leaders    int     // terms that began
+	Expiries   int     // expired node leases
+	Probes     int     // commands that a majority had to accept
+	Closest    float64 // the largest share of its limit that one of them took
 	Faults     map[string]int
 }
 
@@ -49,6 +51,12 @@ func (e *Effort) count(h *History) {
 	type granted struct {
 		token id.Token
 		who   id.Identity
+	}
+	for _, p := range h.Probes {
+		e.Probes++
+		if p.Took != never {
+			e.Closest = max(e.Closest, float64(p.Took)/float64(p.Limit))
+		}
 	}
 	names := map[string][]granted{}
 	for _, op := range h.Ops {
@@ -85,8 +93,8 @@ func (e Effort) String() string {
 		faults = append(faults, fmt.Sprintf("%d %s", n, f))
 	}
 	slices.Sort(faults)
-	return fmt.Sprintf("%d operations (%d accepted, %d posts, %d reads, %d unknown), %d handovers, %d leases over, %d leaders; faults: %s",
-		e.Operations, e.Accepted, e.Posts, e.Reads, e.Unknown, e.Handovers, e.Expiries, e.Leaders, strings.Join(faults, ", "))
+	return fmt.Sprintf("%d operations (%d accepted, %d posts, %d reads, %d unknown), %d handovers, %d leases over, %d leaders, %d probes (at most %.0f%% of their limit); faults: %s",
+		e.Operations, e.Accepted, e.Posts, e.Reads, e.Unknown, e.Handovers, e.Expiries, e.Leaders, e.Probes, 100*e.Closest, strings.Join(faults, ", "))
 }
 
 // Add adds the counts of another run.
@@ -99,6 +107,8 @@ func (e *Effort) Add(o Effort) {
 	e.Handovers += o.Handovers
 	e.Leaders += o.Leaders
 	e.Expiries += o.Expiries
+	e.Probes += o.Probes
+	e.Closest = max(e.Closest, o.Closest)
 	if e.Faults == nil {
 		e.Faults = map[string]int{}
 	}

@@ -9,7 +9,7 @@ import (
 // fault is a fault that can be injected. begin returns a description, which is empty if the fault
 // is not possible now, and a function that ends the fault, which may be nil.
 type fault struct {
-	weight int
+	weight int // among the steps that overlap; zero if only rounds have the fault
 	begin  func(w *testCluster, r *rand.Rand, long time.Duration) (did string, end func())
 }
 
@@ -39,17 +39,27 @@ func faults() map[string]fault {
 		"demote, promote":  {2, demoteVoter},
 		"remove":           {2, removeNode},
 		"replace a leader": {2, transferAndCut},
+		"replace":          {2, replaceVoter},
+		"snapshot":         {4, takeSnapshots},
+		"late connection":  {3, delayConnection},
+		"frozen sender":    {2, freezeSender},
+		"slow disk":        {3, slowDisk},
+		"move":             {2, moveNode},
+		"move back":        {1, moveBack},
+		"move all":         {1, moveAll},
+		"absence":          {0, beginAbsence},
+		"return":           {0, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.endAbsence(), nil }},
 	}
 }
 
-// randomIdle returns a running host that no other fault affects, or nil.
+// idle returns the running hosts that no other fault stops.
+func (w *testCluster) idle() []*hostNode {
+	return slices.DeleteFunc(w.all(), func(h *hostNode) bool { return !w.isIdle(h) })
+}
+
+// randomIdle returns one of the idle hosts, or nil.
 func (w *testCluster) randomIdle(r *rand.Rand) *hostNode {
-	var free []*hostNode
-	for _, h := range w.all() {
-		if w.isIdle(h) {
-			free = append(free, h)
-		}
-	}
+	free := w.idle()
 	if len(free) == 0 {
 		return nil
 	}
@@ -59,11 +69,7 @@ func (w *testCluster) randomIdle(r *rand.Rand) *hostNode {
 func (w *testCluster) isIdle(h *hostNode) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return h != nil && h.Running() && !h.busy && !h.removed && h.node != nil
-}
-
-func (w *testCluster) others(h *hostNode) []*hostNode {
-	return slices.DeleteFunc(w.all(), func(o *hostNode) bool { return o == h })
+	return h != nil && h != w.absent && h.Running() && !h.busy && !h.removed && h.node != nil
 }
 
 // oneWayLink is the link from one host to another.
@@ -85,17 +91,24 @@ func (w *testCluster) cut(wires []oneWayLink) (heal func()) {
 }
 
 func (w *testCluster) linksFrom(h *hostNode) (out []oneWayLink) {
-	for _, o := range w.others(h) {
-		out = append(out, oneWayLink{h.Name, o.Name})
+	for _, o := range hostNames() {
+		if o != h.Name {
+			out = append(out, oneWayLink{h.Name, o})
+		}
 	}
 	return out
 }
 
 func (w *testCluster) linksTo(h *hostNode) (in []oneWayLink) {
-	for _, o := range w.others(h) {
-		in = append(in, oneWayLink{o.Name, h.Name})
+	for _, x := range w.linksFrom(h) {
+		in = append(in, oneWayLink{x.to, x.from})
 	}
 	return in
+}
+
+// isCutOff reports whether the host reaches no other.
+func (w *testCluster) isCutOff(h *hostNode) bool {
+	return !slices.ContainsFunc(w.linksFrom(h), func(x oneWayLink) bool { return w.cuts[x] == 0 })
 }
 
 // beginSilence records that a host can send nothing from now on. It returns a function that
@@ -215,12 +228,16 @@ func (w *testCluster) hang(h *hostNode) (string, func()) {
 	return "the disk of " + h.Name + " hangs", release
 }
 
-// freezeNode stalls a host's disk and network. That is close to suspending its process.
 func freezeNode(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	h := w.leader()
 	if r.IntN(3) == 0 {
 		h = w.randomIdle(r)
 	}
+	return w.freeze(h, r)
+}
+
+// freeze stalls a host's disk and network. That is close to suspending its process.
+func (w *testCluster) freeze(h *hostNode, r *rand.Rand) (string, func()) {
 	if !w.isIdle(h) {
 		return "", nil
 	}

@@ -30,6 +30,8 @@ func Check(h *History) []Finding {
 	for _, b := range h.Problems {
 		found = append(found, Finding{By: "finish", What: b})
 	}
+	found = append(found, checkProgress(h)...)
+	found = append(found, checkConfigurations(h)...)
 	if !h.Complete {
 		return append(found, Finding{By: "finish", What: "the run did not come to its end"})
 	}

@@ -132,6 +132,8 @@ type History struct {
 	Silences  []Silence
 	Endings   []Ending
 	Applied   []Applied
+	Samples   []Sample
+	Probes    []Probe
 	Notes     []Note // starts and ends of faults
 	Log       string // of all nodes
 	FinalRoom []Line // the room at the end

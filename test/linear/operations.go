@@ -3,6 +3,7 @@ package linear
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"moniker/fsm"
@@ -13,7 +14,7 @@ func (w *testCluster) crash(h *hostNode) (string, func()) {
 	if !w.isIdle(h) {
 		return "", nil
 	}
-	clean := true
+	clean := h.heldUntil <= w.rec.now()
 	for _, x := range w.linksFrom(h) {
 		clean = clean && w.cuts[x] == 0
 	}
@@ -27,13 +28,10 @@ func (w *testCluster) crash(h *hostNode) (string, func()) {
 
 func crashAll(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) {
 	w.clock() // remember the time, because no process will know it for a while
-	var down []*hostNode
-	for _, h := range w.all() {
-		if w.isIdle(h) {
-			w.processEnded(h)
-			h.Crash()
-			down = append(down, h)
-		}
+	down := w.idle()
+	for _, h := range down {
+		w.processEnded(h)
+		h.Crash()
 	}
 	return "all crash", func() {
 		for _, h := range down {
@@ -42,15 +40,17 @@ func crashAll(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) {
 	}
 }
 
-// restart starts the host's next process from its disk, unless one runs.
+// restart starts the host's next process from its disk, unless one runs. A removed host starts
+// only while raft may need its vote. Hints are for one start.
 func (w *testCluster) restart(h *hostNode) {
-	if h.Running() || w.wasRemoved(h) {
+	if h.Running() || w.wasRemoved(h) && !slices.ContainsFunc(w.possibleConfigurations(), h.votesIn) {
 		return
 	}
 	w.processEnded(h)
 	w.addEnding(h, "it started again")
 	h.Crash() // discards writes that are still pending if the process ended by itself
 	h.Start()
+	h.hinted, h.Hints = h.Hints, nil
 	w.processStarted(h)
 	w.rec.note("%s starts", h.Name)
 }
@@ -85,11 +85,15 @@ func (w *testCluster) stop(h *hostNode) (string, func()) {
 	}
 }
 
-// transferLeadership asks a node to transfer leadership to another one.
+// transferLeadership asks a node to transfer leadership to another one, often to the one that
+// moved or joined last.
 func transferLeadership(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	on, to := w.randomIdle(r), w.randomIdle(r)
 	if on == nil {
 		return "", nil
+	}
+	if w.isIdle(w.changed) && r.IntN(3) > 0 {
+		to = w.changed
 	}
 	node := on.node
 	w.background.Go(func() {
@@ -113,26 +117,21 @@ func transferAndCut(w *testCluster, r *rand.Rand, long time.Duration) (string, f
 
 // joinNode adds a node as a voter or non-voter.
 func joinNode(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
-	through := w.randomIdle(r)
-	if through == nil || len(w.all()) >= 7 {
-		return "", nil
-	}
-	role := member.NonVoter
-	if r.IntN(2) == 0 {
-		role = member.Voter
+	return w.join(w.randomIdle(r), []member.Role{member.NonVoter, member.Voter}[r.IntN(2)]), nil
+}
+
+func (w *testCluster) join(through *hostNode, role member.Role) (did string) {
+	if through == nil || len(w.idle()) >= 7 || len(w.c.Nodes) >= maxHosts {
+		return ""
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
 	n, err := w.c.Admit(ctx, through.Node, role)
 	if err != nil {
-		return through.Name + " was to let in " + n.Name + ": " + err.Error(), nil
+		return through.Name + " was to let in " + n.Name + ": " + err.Error()
 	}
-	for _, o := range w.all() {
-		w.c.Net.SetLatency(n.Name, o.Name, delay)
-		w.c.Net.SetLatency(o.Name, n.Name, delay)
-	}
-	w.addNode(n)
-	return through.Name + " lets in " + n.Name, nil
+	w.changed = w.addNode(n)
+	return through.Name + " lets in " + n.Name
 }
 
 // demoteVoter makes a voter that does not lead a non-voter for a while.
@@ -149,22 +148,47 @@ func demoteVoter(w *testCluster, r *rand.Rand, _ time.Duration) (string, func())
 	}
 }
 
-// removeNode removes a node for good. It must not lead, and three others must be left.
+// removeNode removes any host for good, whether it leads, follows or is down.
 func removeNode(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
-	h, on := w.randomIdle(r), w.randomIdle(r)
-	left := 0
-	for _, o := range w.all() {
-		if w.isIdle(o) {
-			left++
-		}
-	}
-	if h == nil || h == on || h == w.leader() || left < 4 {
-		return "", nil
+	all := w.all()
+	return w.remove(all[r.IntN(len(all))], w.randomIdle(r)), nil
+}
+
+// remove proposes the removal of a host through another, if three voters are left.
+func (w *testCluster) remove(h, on *hostNode) (did string) {
+	left := slices.DeleteFunc(w.voters(), func(o *hostNode) bool { return o == h })
+	if on == nil || h.removed || len(left) < 3 {
+		return ""
 	}
 	w.mu.Lock()
 	h.removed = true
 	w.mu.Unlock()
 	w.addEnding(h, "it was removed")
 	w.proposeLater(on, fsm.RemoveMember{Node: h.ID}, nil)
-	return h.Name + " is to be removed", nil
+	return h.Name + " is to be removed"
+}
+
+// replaceVoter adds a voter, and then removes one of the others.
+func replaceVoter(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+	old := w.voters()
+	did := w.join(w.randomIdle(r), member.Voter)
+	if did == "" || len(old) == 0 {
+		return did, nil
+	}
+	w.settle()
+	if also := w.remove(old[r.IntN(len(old))], w.randomIdle(r)); also != "" {
+		did += ", and " + also
+	}
+	return did, nil
+}
+
+// takeSnapshots makes the hosts take a snapshot and delete their logs behind it, so that a host
+// that lags needs the snapshot of another.
+func takeSnapshots(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) {
+	hosts := w.idle()
+	for _, h := range hosts {
+		r := h.Inspector().Raft
+		w.watchers.Go(func() { _ = r.Snapshot().Error() }) // raft logs the reason
+	}
+	return "a snapshot is taken by " + namesOf(hosts), nil
 }

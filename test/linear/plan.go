@@ -1,33 +1,72 @@
 package linear
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
 )
 
-// Step is one fault of a plan. Seed determines its random choices.
-type Step struct {
-	At, For time.Duration
-	Fault   string
-	Seed    uint64
+// Plan describes a run.
+type Plan struct {
+	Seed   uint64
+	Nodes  int
+	Past   []Round // come before the steps
+	Length time.Duration
+	Steps  []Step  // may overlap, and all end within Length
+	Rounds []Round // come after the steps
+	// StaleReads plants an error: clients read without checking that the data is current.
+	StaleReads bool
 }
 
-// newPlan creates a plan from a seed. Faults may overlap. Every plan has faults that replace a
-// leader and that outlast a lease.
+// Step is one fault of a plan. Seed determines its random choices.
+type Step struct {
+	At, For time.Duration // At is not used in a round
+	Fault   string
+	Seed    uint64
+	Stays   bool // in a round: the fault does not end after For
+	Settles bool // in a round: the next step waits for the change of members
+}
+
+// Round is a sequence of steps. After the last one a majority must make progress, while the faults
+// stay. Then they end, and every node must serve.
+type Round []Step
+
+// newPlan creates a plan from a seed. Every plan has faults that replace a leader and that outlast
+// a lease. A plan with more rounds has fewer steps, so that all cost about the same.
 func newPlan(seed uint64) Plan {
 	r := rand.New(rand.NewPCG(seed, 0))
 	p := Plan{Seed: seed, Nodes: 3}
 	if seed%3 == 0 {
 		p.Nodes = 5
 	}
+	rounds := make([]Round, 1+r.IntN(3))
+	for i := range rounds {
+		rounds[i] = newRound(r)
+	}
+	past := r.IntN(len(rounds) + 1)
+	p.Past, p.Rounds = rounds[:past], rounds[past:]
+	p.Steps = newSteps(r, 8-2*len(rounds))
+	for _, s := range p.Steps {
+		p.Length = max(p.Length, s.At+s.For)
+	}
+	p.Length += time.Second
+	return p
+}
+
+// newSteps returns two faults that every plan has, and n random ones.
+func newSteps(r *rand.Rand, n int) []Step {
 	// The first fault has no overlap and lasts until other users can get the names.
 	first := []string{"crash", "crash leader", "isolate", "isolate leader"}[r.IntN(4)]
-	p.Steps = []Step{{At: time.Second, For: 2*ttl + grace + 2*time.Second, Fault: first, Seed: r.Uint64()}}
-	at := p.Steps[0].At + p.Steps[0].For
+	steps := []Step{{At: time.Second, For: 2*ttl + grace + 2*time.Second, Fault: first, Seed: r.Uint64()}}
+	at := steps[0].At + steps[0].For
+	weights := map[string]int{}
+	for name, f := range faults() {
+		weights[name] = f.weight
+	}
 	what := []string{"isolate leader"}
-	for range 7 {
-		what = append(what, randomFault(r))
+	for range n {
+		what = append(what, draw(r, weights))
 	}
 	r.Shuffle(len(what), func(i, j int) { what[i], what[j] = what[j], what[i] })
 	for _, f := range what {
@@ -36,26 +75,53 @@ func newPlan(seed uint64) Plan {
 		if r.IntN(4) == 0 {
 			long += ttl + grace
 		}
-		p.Steps = append(p.Steps, Step{At: at, For: long, Fault: f, Seed: r.Uint64()})
+		steps = append(steps, Step{At: at, For: long, Fault: f, Seed: r.Uint64()})
 		if r.IntN(3) > 0 {
 			at += long
 		}
 	}
-	for _, s := range p.Steps {
-		p.Length = max(p.Length, s.At+s.For)
-	}
-	p.Length += time.Second
-	return p
+	return steps
 }
 
-// randomFault returns a random fault according to the weights.
-func randomFault(r *rand.Rand) string {
-	var names []string
-	for name, f := range faults() {
-		for range f.weight {
-			names = append(names, name)
-		}
+// newRound returns a round in three parts: a voter may go away, the cluster changes, and faults
+// strike before or after the voter returns. Snapshots come before the changes, so that they are
+// older than the configuration.
+func newRound(r *rand.Rand) (round Round) {
+	step := func(fault string, stays bool) Step {
+		return Step{Fault: fault, For: time.Duration(50+r.IntN(600)) * time.Millisecond, Seed: r.Uint64(), Stays: stays}
 	}
-	slices.Sort(names)
+	absence := r.IntN(3) > 0
+	if absence {
+		round = append(round, step("absence", true))
+	}
+	if r.IntN(4) > 0 {
+		round = append(round, step("snapshot", false))
+	}
+	for range r.IntN(2) + r.IntN(2) {
+		s := step(draw(r, map[string]int{"replace": 4, "move back": 3, "move all": 3, "move": 1, "join": 1, "remove": 2}), false)
+		s.Settles = r.IntN(8) > 0
+		round = append(round, s)
+	}
+	var blows []Step
+	if r.IntN(3) == 0 {
+		blows = append(blows, step("slow disk", true))
+	}
+	if r.IntN(6) > 0 {
+		f := draw(r, map[string]int{"crash leader": 4, "freeze": 2, "crash all": 3, "hand over": 3})
+		blows = append(blows, step(f, f != "crash all"))
+	}
+	if absence {
+		f := draw(r, map[string]int{"return": 3, "late connection": 3, "frozen sender": 2})
+		blows = slices.Insert(blows, r.IntN(2)*len(blows), step(f, true))
+	}
+	return append(round, blows...)
+}
+
+// draw returns a random name according to the weights.
+func draw(r *rand.Rand, weights map[string]int) string {
+	var names []string
+	for _, name := range slices.Sorted(maps.Keys(weights)) {
+		names = append(names, slices.Repeat([]string{name}, weights[name])...)
+	}
 	return names[r.IntN(len(names))]
 }

@@ -13,22 +13,24 @@ import (
 // recoveryMax is the time within which every node must serve after all faults are repaired.
 const recoveryMax = 60 * time.Second
 
-// heal ends all faults and restarts the hosts that do not run.
-func (w *testCluster) heal() {
+// heal waits for the end of all faults and restarts the hosts that do not run. It reports whether
+// all of them serve in time.
+func (w *testCluster) heal() bool {
 	w.background.Wait()
 	w.c.Net.HealAll()
 	w.rec.note("all faults ended")
 	for _, h := range w.all() {
-		if h.Running() || w.wasRemoved(h) {
-			continue
-		}
 		w.restart(h)
 	}
+	w.introduce(w.working())
 	for _, h := range w.all() {
-		if !w.await(func() bool { return w.wasRemoved(h) || h.Running() && h.Serves() }) {
+		if !w.await(recoveryMax, func() bool { w.restartStopped(); return w.wasRemoved(h) || h.Running() && h.Serves() }) {
 			w.addProblem("%s/%d does not serve %v after all faults ended: running %v, %v; %+v", h.Name, h.process, recoveryMax, h.Running(), h.Err, h.Health())
+			return false
 		}
 	}
+	w.slowestWrite = 0
+	return true
 }
 
 // wasRemoved reports whether a node knows that the host was removed from the cluster.
@@ -51,8 +53,8 @@ func (w *testCluster) wasRemoved(h *hostNode) (gone bool) {
 	return gone
 }
 
-func (w *testCluster) await(ok func() bool) bool {
-	for began := time.Now(); time.Since(began) < recoveryMax; pause(10 * time.Millisecond) {
+func (w *testCluster) await(limit time.Duration, ok func() bool) bool {
+	for began := time.Now(); time.Since(began) < limit; pause(20 * time.Millisecond) {
 		if ok() {
 			return true
 		}
@@ -75,7 +77,7 @@ func (w *testCluster) finish(h *History) {
 	for _, o := range rest {
 		w.read(-1, process{node: o.Node.Node, name: o.Name, number: o.process}, w.linearizable)
 	}
-	if !w.await(func() bool { return same(rest) }) {
+	if !w.await(recoveryMax, func() bool { return same(rest) }) {
 		w.addProblem("%v after all activity ended, the replicas have different states", recoveryMax)
 	}
 	for _, o := range rest {

@@ -14,23 +14,15 @@ func (w *testCluster) runFaults(p Plan) {
 		run func()
 	}
 	var due []turn
+	began := w.rec.now()
 	add := func(at time.Duration, run func()) {
 		due = append(due, turn{at, run})
 		slices.SortStableFunc(due, func(a, b turn) int { return cmp.Compare(a.at, b.at) })
 	}
 	for _, s := range p.Steps {
-		add(s.At, func() {
-			did, end := faults()[s.Fault].begin(w, rand.New(rand.NewPCG(s.Seed, 1)), s.For)
-			if did == "" {
-				return
-			}
-			w.faults[s.Fault]++
-			w.rec.note("%s", did)
-			if end != nil {
-				add(max(s.At+s.For, w.rec.now()), func() {
-					end()
-					w.rec.note("ended: %s", did)
-				})
+		add(began+s.At, func() {
+			if _, end := w.begin(s); end != nil {
+				add(max(began+s.At+s.For, w.rec.now()), end)
 			}
 		})
 	}
@@ -41,7 +33,24 @@ func (w *testCluster) runFaults(p Plan) {
 		w.restartStopped()
 		next.run()
 	}
-	pause(p.Length - w.rec.now())
+	pause(began + p.Length - w.rec.now())
+}
+
+// begin starts the fault of a step, like fault.begin, and records its start and its end.
+func (w *testCluster) begin(s Step) (did string, end func()) {
+	did, undo := faults()[s.Fault].begin(w, rand.New(rand.NewPCG(s.Seed, 1)), s.For)
+	if did == "" {
+		return "", nil
+	}
+	w.faults[s.Fault]++
+	w.rec.note("%s", did)
+	if undo == nil {
+		return did, nil
+	}
+	return did, func() {
+		undo()
+		w.rec.note("ended: %s", did)
+	}
 }
 
 // restartStopped restarts processes that ended by themselves, for example because their disk hung

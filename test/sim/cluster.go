@@ -68,6 +68,8 @@ type Node struct {
 	cancel  context.CancelFunc
 	done    chan struct{}
 
+	startedRaft *raft.Raft // of the current process
+
 	authority *transport.Authority // nil while the node cannot admit others
 	ca, cert  []byte
 	members   []id.Node // when it joined
@@ -293,7 +295,7 @@ func (n *Node) TryStart() error {
 		Self: n.ID, Authority: n.authority, HostKeys: n.HostKeys, Members: n.members, KeepHostKeys: n.keepHostKeys, KeepCA: n.keepCA,
 		Store: disk,
 		Clock: n.Clock, Random: random, Logger: logger,
-		Tune: n.c.tune,
+		Tune: n.c.tune, Inspect: func(r *raft.Raft) { n.startedRaft = r },
 	})
 	if err != nil {
 		return errors.Join(err, disk.Close())

@@ -27,6 +27,8 @@ type stream struct {
 	inFlight []packet
 	lastDue  time.Time
 	timer    *time.Timer
+	stall    *Stall // holds back the packets in flight; may be nil
+	passing  int    // how many of them the stall lets through
 	received []byte
 	ended    bool      // the end of the stream was received
 	ready    sync.Cond // L is the network's mutex
@@ -200,11 +202,12 @@ func (h *stream) sendLocked(p packet) {
 		h.lastDue = p.due
 	}
 	h.inFlight = append(h.inFlight, p)
+	h.catchLocked()
 	h.deliverLocked()
 }
 
-// deliverLocked delivers the packets that are due, in order, unless the link is cut. A timer
-// delivers the rest.
+// deliverLocked delivers the packets that are due, in order, unless the link is cut or the stream
+// is stalled. A timer delivers the rest.
 func (h *stream) deliverLocked() {
 	if h.net.links[direction{h.from, h.to}].cut {
 		return
@@ -214,6 +217,12 @@ func (h *stream) deliverLocked() {
 		if wait := time.Until(p.due); !p.due.IsZero() && wait > 0 {
 			h.deliverLaterLocked(wait)
 			return
+		}
+		if h.stall != nil {
+			if h.passing == 0 {
+				return
+			}
+			h.passing--
 		}
 		h.inFlight = h.inFlight[1:]
 		h.receiveLocked(p)

@@ -1,5 +1,6 @@
 // Package memnet is an in-memory network for tests with virtual time. It has named hosts,
-// listeners and connections, and links that can be cut, delayed and healed.
+// listeners and connections, and links that can be cut, delayed and healed. A single connection
+// can be stalled.
 //
 // It behaves like TCP where this matters to its users. A cut link holds back data, ends of
 // streams and new connections, and delivers all of them in order after it is healed. A crash
@@ -28,6 +29,7 @@ type Net struct {
 	listeners map[string]*listener // by address
 	conns     map[*conn]struct{}
 	crashes   map[string]int // number of crashes of each host, so that its pending dials fail
+	stalls    []*Stall
 	nextPort  int
 }
 
@@ -61,13 +63,18 @@ func (n *Net) Cut(from, to string) { n.setCut(from, to, true) }
 // Heal ends a Cut and delivers the data that was held back.
 func (n *Net) Heal(from, to string) { n.setCut(from, to, false) }
 
-// HealAll ends all cuts.
+// HealAll ends all cuts and stalls.
 func (n *Net) HealAll() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for d, l := range n.links {
 		l.cut = false
 		n.links[d] = l
+	}
+	stalls := n.stalls
+	n.stalls = nil
+	for _, s := range stalls {
+		s.releaseLocked()
 	}
 	n.deliverAllLocked()
 }
