@@ -12,9 +12,27 @@
 //   - No name is held or in grace for longer than the laws allow (expiry.go).
 //   - The room: accepted posts are not lost, repeated or reordered on any node. Refused and unsent
 //     posts appear nowhere (room.go).
+//   - A majority makes progress (progress.go). While the other nodes stay dead, cut off, frozen or
+//     slow, each fast voter of the majority accepts a command within 30 s and 100 writes of the
+//     slowest disk. A node counts for the majority if a write takes it at most 500 ms. The only help
+//     is an operator's: a node that knows no live address is restarted with a hint (moves.go).
+//   - One configuration (configuration.go). Raft on each node uses the newest configuration in that
+//     node's log or snapshot, and all nodes have the same one at each committed index.
 //   - After all faults are repaired, every replica has the same state and no name is held any more
 //     (recovery.go).
 //   - A run with too little activity is inconclusive and fails (effort.go).
+//
+// # Faults
+//
+// A seed determines a plan (plan.go), which has two kinds of parts. Steps are short faults that
+// overlap, while the clients are busy. Rounds have faults that stay until a majority has shown
+// progress. In a round a voter may go away, the others may take a snapshot, and nodes may move,
+// join or be replaced. Then the voter returns, perhaps over a connection that is late or whose
+// sender freezes, and the leader may be lost. So later faults meet a cluster with a past: its
+// snapshots are older than its members and addresses.
+//
+// A new fault is a function and a line in faults. A fault that stays must cut a node off from all
+// others or from none, because the law says nothing of other partitions.
 //
 // # How to run it
 //

@@ -8,6 +8,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/test/sim"
 )
 
 // correctHistories caches recorded histories by seed. Their content varies, because the clients'
@@ -318,4 +319,43 @@ func TestSaboteurAcceptsPostAfterLeaving(t *testing.T) {
 
 func TestSaboteurDoesNothing(t *testing.T) {
 	mustFind(t, Run(t, Plan{Seed: 1, Nodes: 3, Length: 10 * time.Second}), "effort")
+}
+
+// TestSaboteurMakesNoProgress records a real run. Its second round keeps a partition, of which
+// askProgress does not know, so that one node seems to work and accepts nothing.
+func TestSaboteurMakesNoProgress(t *testing.T) {
+	h := Run(t, Plan{Seed: 1, Nodes: 3, Past: []Round{{{Fault: "crash leader", Stays: true}}, {{Fault: "halves", Stays: true}}}})
+	mustFind(t, h, "progress")
+	if len(h.Probes) != 5 {
+		t.Fatalf("want probes through two nodes and then through three, got %+v", h.Probes)
+	}
+	if h.Probes = h.Probes[:2]; len(checkProgress(h)) > 0 {
+		t.Errorf("two of three nodes made no progress: %+v", h.Probes)
+	}
+	h.Probes[0].Took = h.Probes[0].Limit + time.Second
+	mustFind(t, h, "progress")
+}
+
+// TestSaboteurPutsConfigurationBack lets raft on one node use an older configuration than its log
+// has, as after a snapshot that arrived late.
+func TestSaboteurPutsConfigurationBack(t *testing.T) {
+	h := recorded(t)
+	h.Samples = slices.Clone(h.Samples)
+	for i, s := range h.Samples {
+		if s.Node == "n2" && s.At > 30*time.Second {
+			h.Samples[i].Used = s.Used[:2]
+		}
+	}
+	mustFind(t, h, "configuration")
+}
+
+// TestSaboteurStoresOldConfiguration gives one node a snapshot with the first configuration. Raft
+// uses that one, so only the comparison with other nodes shows the error.
+func TestSaboteurStoresOldConfiguration(t *testing.T) {
+	h := recorded(t)
+	h.Samples = slices.Clone(h.Samples)
+	first, last := h.Samples[0].Stored[0], &h.Samples[len(h.Samples)-1]
+	first.Through = last.Applied
+	last.Stored, last.Used = []sim.StoredConfiguration{first}, first.Servers
+	mustFind(t, h, "configuration")
 }
