@@ -43,7 +43,7 @@ func crashAll(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) {
 // restart starts the host's next process from its disk, unless one runs. A removed host starts
 // only while raft may need its vote. Hints are for one start.
 func (w *testCluster) restart(h *hostNode) {
-	if h.Running() || w.wasRemoved(h) && !slices.ContainsFunc(w.possibleConfigurations(), h.votesIn) {
+	if h.Running() || w.hasLeft(h) {
 		return
 	}
 	w.processEnded(h)

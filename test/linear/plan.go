@@ -103,11 +103,13 @@ func newRound(r *rand.Rand) (round Round) {
 		round = append(round, s)
 	}
 	var blows []Step
-	if r.IntN(3) == 0 {
+	weights := map[string]int{"crash leader": 4, "freeze": 2, "crash all": 3, "hand over": 3}
+	if r.IntN(5) < 2 {
 		blows = append(blows, step("slow disk", true))
+		weights["crash leader"] *= 4 // so that the slow node is needed
 	}
 	if r.IntN(6) > 0 {
-		f := draw(r, map[string]int{"crash leader": 4, "freeze": 2, "crash all": 3, "hand over": 3})
+		f := draw(r, weights)
 		blows = append(blows, step(f, f != "crash all"))
 	}
 	if absence {

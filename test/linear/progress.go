@@ -119,8 +119,13 @@ func (w *testCluster) accepts(ctx context.Context, h *hostNode) bool {
 // Lasting faults cut a host off from all others or from none, so these hosts can talk.
 func (w *testCluster) working() []*hostNode {
 	return slices.DeleteFunc(w.all(), func(h *hostNode) bool {
-		return !h.Running() || h.busy || w.isCutOff(h) || h.write > maxNeededWrite
+		return !h.Running() || h.busy || w.isCutOff(h) || h.write > maxNeededWrite || w.hasLeft(h)
 	})
+}
+
+// hasLeft reports whether the host was removed and raft cannot need its vote any more.
+func (w *testCluster) hasLeft(h *hostNode) bool {
+	return w.wasRemoved(h) && !slices.ContainsFunc(w.possibleConfigurations(), h.votesIn)
 }
 
 // possibleConfigurations returns the newest configuration that is known to be committed, and all
