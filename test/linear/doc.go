@@ -14,7 +14,7 @@
 //     posts appear nowhere (room.go).
 //   - A majority makes progress (progress.go). While the other nodes stay dead, cut off, frozen or
 //     slow, each fast voter of the majority accepts a command within 30 s and 100 writes of the
-//     slowest disk. A node counts for the majority if a write takes it at most 500 ms. The only help
+//     slowest disk. A node counts for the majority if a write takes it at most 1 s. The only help
 //     is an operator's: a node that knows no live address is restarted with a hint (moves.go).
 //   - One configuration (configuration.go). Raft on each node uses the newest configuration in that
 //     node's log or snapshot, and all nodes have the same one at each committed index.

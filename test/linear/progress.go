@@ -22,9 +22,8 @@ const (
 	progressWrites = 100
 )
 
-// maxNeededWrite is the slowest write of a node that counts for a majority. Slower ones cannot
-// renew leases that are as short as those of this package.
-const maxNeededWrite = 500 * time.Millisecond
+// maxNeededWrite is the slowest write of a node that the law counts for a majority.
+const maxNeededWrite = time.Second
 
 // Probe is a command that had to be accepted, because a majority ran and could talk.
 type Probe struct {

@@ -80,10 +80,7 @@ func slowDisk(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	if h == nil || h.write > 0 {
 		return "", nil
 	}
-	write := time.Duration(100+r.IntN(400)) * time.Millisecond
-	if r.IntN(3) == 0 {
-		write *= 8
-	}
+	write := time.Duration(100+r.IntN(400)) * time.Millisecond * []time.Duration{1, 1, 2, 8}[r.IntN(4)]
 	set := func(d time.Duration) {
 		h.write, w.slowestWrite = d, max(w.slowestWrite, d)
 		h.SlowDisk(d)
