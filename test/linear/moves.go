@@ -94,10 +94,15 @@ func (w *testCluster) introduce(hosts []*hostNode) {
 		_, member := a.serverIn(known[b].Servers)
 		return member && (string(s.Address) == b.address() || slices.Contains(a.hinted, b.address()))
 	}
+	// A host that has missed a join may refuse the leader, and the leader's followers do not search.
+	// So it has to find the others by itself.
+	missedJoin := func(h *hostNode) bool {
+		return slices.ContainsFunc(hosts, func(o *hostNode) bool { _, in := o.serverIn(known[h].Servers); return !in })
+	}
 	found := []*hostNode{newest}
 	for i := 0; i < len(found); i++ {
 		for _, h := range hosts {
-			if !slices.Contains(found, h) && (finds(h, found[i]) || finds(found[i], h)) {
+			if !slices.Contains(found, h) && (finds(h, found[i]) || finds(found[i], h) && !missedJoin(h)) {
 				found = append(found, h)
 			}
 		}
