@@ -19,6 +19,8 @@
 //   - A node decides itself how it may act for its users (Health), by a clock that
 //     includes sleep, and wakes their seats when that changes.
 //   - A removed node serves no users, and the others keep a majority without it.
+//   - While a majority of the voters runs and can talk, commands are accepted, whatever the
+//     other nodes do. A node whose raft configuration is stale does not lead.
 //   - A node that cannot trust its store, or whose state differs from the majority's,
 //     stops: Run returns why.
 //
