@@ -56,5 +56,18 @@ func (in *inbox) pass(ctx context.Context, rpc raft.RPC) {
 	}
 }
 
+// ask gives a request to raft and returns its answer, or the error of ctx.
+func (in *inbox) ask(ctx context.Context, rpc raft.RPC) raft.RPCResponse {
+	answers := make(chan raft.RPCResponse, 1)
+	rpc.RespChan = answers
+	in.pass(ctx, rpc)
+	select {
+	case answer := <-answers:
+		return answer
+	case <-ctx.Done():
+		return raft.RPCResponse{Error: ctx.Err()}
+	}
+}
+
 // Consumer implements raft.Transport.
 func (t *raftTransport) Consumer() <-chan raft.RPC { return t.inbox.raft }

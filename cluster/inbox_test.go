@@ -19,17 +19,22 @@ import (
 // follower is a real raft behind an inbox. The test is its leader and its candidates.
 type follower struct {
 	*raft.InmemTransport
-	t        *testing.T
-	raft     *raft.Raft
-	inbox    *inbox
-	network  chan raft.RPC
-	restores int
+	t         *testing.T
+	raft      *raft.Raft
+	inbox     *inbox
+	network   chan raft.RPC
+	restores  int
+	restoring time.Duration // how long a restore takes
 }
 
 func (f *follower) Consumer() <-chan raft.RPC         { return f.inbox.raft }
 func (*follower) Apply(*raft.Log) any                 { return nil }
 func (*follower) Snapshot() (raft.FSMSnapshot, error) { return nil, io.EOF }
-func (f *follower) Restore(io.ReadCloser) error       { f.restores++; return nil }
+func (f *follower) Restore(io.ReadCloser) error {
+	time.Sleep(f.restoring) // virtual time
+	f.restores++
+	return nil
+}
 
 func newFollower(t *testing.T) *follower {
 	f := &follower{t: t, network: make(chan raft.RPC)}
@@ -87,13 +92,17 @@ func (f *follower) append(prev, last, commit uint64) bool {
 
 // install sends a snapshot with three voters that ends at entry 10.
 func (f *follower) install(term uint64) *raft.InstallSnapshotResponse {
+	return f.installUpTo(10, term, 3)
+}
+
+func (f *follower) installUpTo(last, term uint64, voters int) *raft.InstallSnapshotResponse {
 	var data bytes.Buffer
 	if err := WriteSnapshot(&data, fsm.New().Image()); err != nil {
 		f.t.Fatal(err)
 	}
 	return f.call(&raft.InstallSnapshotRequest{
-		RPCHeader: from("n1"), SnapshotVersion: 1, Term: term, LastLogIndex: 10, LastLogTerm: 2,
-		Configuration: configurationOf(3), ConfigurationIndex: 1, Size: int64(data.Len()),
+		RPCHeader: from("n1"), SnapshotVersion: 1, Term: term, LastLogIndex: last, LastLogTerm: 2,
+		Configuration: configurationOf(voters), ConfigurationIndex: 1, Size: int64(data.Len()),
 	}, &data).(*raft.InstallSnapshotResponse)
 }
 
@@ -123,6 +132,25 @@ func TestSnapshotIsInstalledOnlyIfItsLastEntryIsMissing(t *testing.T) {
 					t.Errorf("a deposed leader gets %+v", old)
 				}
 			})
+		})
+	}
+}
+
+// Raft takes a while to install a snapshot with seven voters. A late request has fewer.
+func TestRequestThatArrivesDuringAnInstallPutsNothingBack(t *testing.T) {
+	for what, late := range map[string]func(*follower){
+		"an older snapshot": func(f *follower) { f.install(2) },
+		"the first entries": func(f *follower) { f.append(0, 11, 0) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFollower(t)
+			f.restoring = time.Second
+			go f.installUpTo(20, 2, 7)
+			synctest.Wait()
+			late(f)
+			if voters := len(f.inbox.servers()); voters != 7 || f.raft.AppliedIndex() != 20 {
+				t.Errorf("after %s there are %d voters, and entry %d is applied", what, voters, f.raft.AppliedIndex())
+			}
 		})
 	}
 }

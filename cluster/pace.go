@@ -46,6 +46,7 @@ type measured struct {
 	clock     recent        // how far its wall clock is ahead of this node's; empty if it does not say
 	write     time.Duration // typical time of a write to its disk; zero if it does not say
 	silent    bool          // it did not answer the last time
+	saysWrite bool          // release 0.1.0 does not
 }
 
 // recent holds the newest measurements of one thing.
@@ -107,6 +108,7 @@ func (p *pace) answered(node id.Node, r report, took time.Duration, now time.Tim
 	}
 	m.roundTrip.add(took)
 	m.write, m.silent = time.Duration(min(r.write, maxWrite))*time.Microsecond, false
+	m.saysWrite = r.process != 0
 	if r.wall != 0 {
 		m.clock.add(time.UnixMilli(r.wall).Sub(now.Add(-took / 2)))
 	}

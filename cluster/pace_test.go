@@ -46,6 +46,18 @@ func TestTimeoutsSuitTheFastestMajority(t *testing.T) {
 	}
 }
 
+func TestOnlyNodesThatReportTheirDisksCountAsFaster(t *testing.T) {
+	for process, want := range []bool{false, true} { // release 0.1.0 reports neither its process nor its disk
+		p := newPace()
+		p.wrote(time.Second)
+		p.answered("a", report{process: 1}, time.Millisecond, time.Time{})
+		p.answered("b", report{process: uint64(process)}, 2*time.Millisecond, time.Time{})
+		if to, ok := p.fasterMajority("me", []id.Node{"me", "a", "b"}); ok != want || ok && to != "a" {
+			t.Errorf("process %d: the successor is %q", process, to)
+		}
+	}
+}
+
 func TestFewOutliersDoNotCount(t *testing.T) {
 	var r recent
 	if r.typical() != 0 {

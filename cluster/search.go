@@ -301,6 +301,9 @@ func (n *Node) processAt(ctx context.Context, node id.Node, addr string) uint64 
 
 // whyNoLeader returns what a node without a leader waits for, as the end of a sentence.
 func (n *Node) whyNoLeader(answers []whereabouts) string {
+	if n.configuration.mayLead() != nil {
+		return "it has lost a change of members, so it does not stand for election. " + StaleConfigurationAdvice
+	}
 	answered := map[id.Node]bool{n.config.Self: true}
 	for _, w := range answers {
 		answered[w.node] = answered[w.node] || w.err == nil
@@ -338,6 +341,8 @@ func (n *Node) whyNoLeader(answers []whereabouts) string {
 		return "it knows no other node. If it was started for the first time, another node will contact it; else add --join HOST:PORT, the --peer of another node"
 	case len(up) == 0:
 		return "no other node answers: " + strings.Join(silent, ", ") + orElsewhere
+	case majority && n.configuration.isLostElsewhere():
+		return "another node has lost a change of members, so it does not stand for election. " + StaleConfigurationAdvice
 	case majority || len(silent) == 0:
 		return strings.Join(up, ", ") + " answer, and no node leads yet"
 	}

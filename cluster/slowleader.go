@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -17,6 +18,7 @@ func (p *pace) fasterMajority(self id.Node, voters []id.Node) (fastest id.Node, 
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	own, others, last := p.writes.typical(), p.rankedLocked(self, voters), len(voters)/2
+	others = slices.DeleteFunc(others, func(v id.Node) bool { return !p.nodes[v].saysWrite })
 	if own < slowStep || len(others) <= last || muchFaster*p.nodes[others[last]].rank() > own {
 		return "", false
 	}

@@ -37,22 +37,24 @@ func (in *inbox) receiveSnapshot(ctx context.Context, rpc raft.RPC, received cha
 // offerSnapshot lets raft install a snapshot, unless this node has its last entry. To find that out,
 // it gives raft an empty append that follows this entry. The answer still holds when raft gets the
 // snapshot, because the inbox passes no other request in between.
+//
+// offerSnapshot returns when raft has finished, so that the next request is compared with the applied
+// index after the snapshot.
 func (in *inbox) offerSnapshot(ctx context.Context, rpc raft.RPC) {
 	req := rpc.Command.(*raft.InstallSnapshotRequest)
-	answers := make(chan raft.RPCResponse, 1)
-	in.pass(ctx, raft.RPC{RespChan: answers, Command: &raft.AppendEntriesRequest{
+	answer := in.ask(ctx, raft.RPC{Command: &raft.AppendEntriesRequest{
 		RPCHeader: req.RPCHeader, Term: req.Term, PrevLogEntry: req.LastLogIndex, PrevLogTerm: req.LastLogTerm,
 	}})
-	select {
-	case <-ctx.Done():
-	case answer := <-answers:
-		if resp, ok := answer.Response.(*raft.AppendEntriesResponse); ok && resp.Success {
-			in.log.Info("ignored a snapshot of the leader, because this node has its entries", "index", req.LastLogIndex)
-			rpc.Respond(&raft.InstallSnapshotResponse{RPCHeader: resp.RPCHeader, Term: resp.Term, Success: true}, nil)
-		} else {
-			in.pass(ctx, rpc)
-		}
+	// The applied index is read again, because raft may still have been busy with an append before.
+	if probe, ok := answer.Response.(*raft.AppendEntriesResponse); ok && (probe.Success || req.LastLogIndex <= in.applied()) {
+		in.log.Info("ignored a snapshot of the leader, because this node has its entries", "index", req.LastLogIndex)
+		rpc.Respond(&raft.InstallSnapshotResponse{RPCHeader: probe.RPCHeader, Term: probe.Term, Success: probe.Term == req.Term}, nil)
+		return
 	}
+	if answer.Error == nil {
+		answer = in.ask(ctx, rpc)
+	}
+	rpc.Respond(answer.Response, answer.Error)
 }
 
 // skipApplied removes the part of an append that this node has applied. Those entries are

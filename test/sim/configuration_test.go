@@ -41,6 +41,7 @@ func TestNodeWithAStaleConfigurationElectsNoSecondLeader(t *testing.T) {
 			t.Errorf("with two of five voters, n3 has led %d times", led)
 		}
 		book.has(c, stale, "it has lost a change of raft's members. A leader .* repairs that")
+		book.has(c, stale, "waits for a leader: it has lost a change of members")
 		isStale := func(s cluster.NodeStatus) bool { return s.Stale }
 		if nodes := n2.Status(context.Background()).Nodes; slices.IndexFunc(nodes, isStale) != 2 {
 			t.Errorf("the status of n2 has %+v", nodes)

@@ -13,7 +13,7 @@ import (
 
 // --init listens for 6 s to learn that its address is a member's. So the other nodes must not pause for
 // longer between two dials, however long the member has been down.
-func TestLostNodeIsDialledEveryFewSeconds(t *testing.T) {
+func TestLostNodeIsDialledWhileInitListens(t *testing.T) {
 	for name, others := range map[string][]member.Role{
 		"a majority": {member.Voter, member.Voter}, "a voter without a leader": {member.Voter}, "a non-voter without a leader": {member.NonVoter},
 	} {
@@ -42,8 +42,8 @@ func TestLostNodeIsDialledEveryFewSeconds(t *testing.T) {
 					}
 				})
 				for range 6 {
-					if time.Sleep(5 * time.Second); dials.Swap(0) == 0 {
-						t.Error("no node has dialled for 5 s")
+					if time.Sleep(2 * time.Second); dials.Swap(0) == 0 {
+						t.Error("no node has dialled for 2 s")
 					}
 				}
 				l.Close()
