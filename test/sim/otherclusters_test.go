@@ -11,7 +11,7 @@ import (
 	"moniker/fsm/member"
 )
 
-// --init listens for 6 s to learn that its address is a member's. So the other nodes must not pause for
+// --init listens for 2 s to learn that its address is a member's. So the other nodes must not pause for
 // longer between two dials, however long the member has been down.
 func TestLostNodeIsDialledWhileInitListens(t *testing.T) {
 	for name, others := range map[string][]member.Role{
