@@ -103,7 +103,11 @@ func play(t *testing.T, p Plan) *History {
 			return
 		}
 		w.runFaults(p)
-		if !w.heal() || !w.playRounds(p.Rounds) {
+		if !w.heal() {
+			return
+		}
+		w.await(10*time.Second, w.clientsDidEnough) // the faults may have left them little time
+		if !w.playRounds(p.Rounds) {
 			return
 		}
 		w.stopped.Store(true)

@@ -46,6 +46,15 @@ func checkEffort(h *History) []Finding {
 	return found
 }
 
+// clientsDidEnough reports whether the operations so far suffice for a conclusive run.
+func (w *testCluster) clientsDidEnough() bool {
+	var e Effort
+	ops, _ := w.rec.snapshot()
+	e.count(&History{Ops: ops})
+	least := minEffort()
+	return e.Accepted >= least.Accepted && e.Posts >= least.Posts && e.Reads >= least.Reads && e.Handovers >= least.Handovers
+}
+
 // count counts the operations in the history.
 func (e *Effort) count(h *History) {
 	type granted struct {
