@@ -116,7 +116,7 @@ func TestLawsHoldWhenANodeIsKilled(t *testing.T) {
 	for _, f := range verdict.Judge(run, t.TempDir()) {
 		t.Logf("%-28s %v  %s  %s", f.Law, f.Held, f.What, f.Numbers)
 		switch f.Law {
-		case "One log, one state", "Everything is bounded", "Acknowledged is kept", "Exactly once":
+		case "One log, one state", "One configuration", "Everything is bounded", "Acknowledged is kept", "Exactly once":
 			continue // these laws need data from the nodes, which is not read here
 		}
 		if !f.Held {
