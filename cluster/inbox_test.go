@@ -72,7 +72,7 @@ func (f *follower) call(command any, body io.Reader) any {
 	f.network <- raft.RPC{Command: command, Reader: body, RespChan: answers}
 	answer := <-answers
 	if answer.Error != nil {
-		f.t.Fatal(answer.Error)
+		f.t.Error(answer.Error)
 	}
 	return answer.Response
 }
@@ -98,7 +98,7 @@ func (f *follower) install(term uint64) *raft.InstallSnapshotResponse {
 func (f *follower) installUpTo(last, term uint64, voters int) *raft.InstallSnapshotResponse {
 	var data bytes.Buffer
 	if err := WriteSnapshot(&data, fsm.New().Image()); err != nil {
-		f.t.Fatal(err)
+		f.t.Error(err)
 	}
 	return f.call(&raft.InstallSnapshotRequest{
 		RPCHeader: from("n1"), SnapshotVersion: 1, Term: term, LastLogIndex: last, LastLogTerm: 2,
