@@ -230,6 +230,9 @@ func (t *Table) In(name string, who id.Identity) bool {
 	return ok && in.Has(who)
 }
 
+// Member returns the membership of an identity in a room.
+func (t *Table) Member(p Participant) (Member, bool) { return t.members.Get(p) }
+
 // Members returns the members of a room, in byte order.
 func (t *Table) Members(name string) []id.Identity {
 	all := t.Crowd(name)
