@@ -13,7 +13,7 @@ import (
 // argument.
 func TestTranslationsFitTheProgram(t *testing.T) {
 	program := ""
-	for _, of := range []string{"chat", "session", "nick"} {
+	for _, of := range []string{"chat", "session", "nick", "internal/*"} {
 		files, err := filepath.Glob("../" + of + "/*.go")
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%s: %d files, %v", of, len(files), err)

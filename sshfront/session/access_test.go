@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/queue"
 )
 
 // lagTest runs f with alice in #ops, which bob runs, on a node that can fall behind.
@@ -94,7 +95,7 @@ func TestRemovedKeyReceivesNothing(t *testing.T) {
 		lagTest(t, func(t *testing.T, r *run, alice *user) {
 			phone := r.all[1]
 			r.cluster.fallBehind()
-			session := alice.talk.currentSeat().Holds()
+			session := alice.talk.base.user.Seat().Holds()
 			r.cluster.do(replicaNode, fsm.RemoveKey{Session: session.Session, Token: session.Token, Key: phone.key})
 			r.do(fsm.Post{Session: bobs, Token: r.token("bob"), To: "alice", Owner: idOf("alice"), Text: "the door code is 4711"})
 			r.cluster.catchUp(how)
@@ -113,7 +114,7 @@ func TestRemovedKeyReceivesNothing(t *testing.T) {
 func TestSessionWithoutANameIsShownNothing(t *testing.T) {
 	for _, code := range []fsm.Code{fsm.KeyDenied, fsm.Taken} {
 		lagTest(t, func(t *testing.T, r *run, alice *user) {
-			seat := alice.talk.currentSeat().(*lagSeat)
+			seat := alice.talk.base.user.Seat().(*lagSeat)
 			seat.mu.Lock()
 			seat.holding.Attached, seat.holding.Refused = false, &fsm.Answer{Code: code}
 			seat.mu.Unlock()
@@ -140,13 +141,13 @@ func TestUserBannedWhileJoiningDoesNotEnter(t *testing.T) {
 		r.cluster.catchUp(byEntries)
 		synctest.Wait()
 		r.bobSays("4711")
-		if alice.shows("4711") || alice.shows("#ops on n2. Here: alice, bob.\r\n") && alice.talk.view.place == "#ops" {
+		if alice.shows("4711") || alice.shows("#ops on n2. Here: alice, bob.\r\n") && alice.talk.base.timeline.Place == "#ops" {
 			t.Errorf("alice was shown\n%s", alice.out.String())
 		}
 		if got := r.texts("#lobby"); got != "" {
 			t.Errorf("said in the lobby: %q", got)
 		}
-		if draft := alice.talk.ed.Draft(); draft != "for ops alone" {
+		if draft := alice.talk.base.screen.Editor.Draft(); draft != "for ops alone" {
 			t.Errorf("the prompt has %q", draft)
 		}
 	})
@@ -162,7 +163,7 @@ func TestRestOfALineIsNotSaidInAnotherRoom(t *testing.T) {
 		if got := r.texts("#lobby"); got != "hello" {
 			t.Errorf("said in the lobby: %q", got)
 		}
-		if all := alice.talk.ed.History(); !slices.Contains(all, "for ops alone") {
+		if all := alice.talk.base.screen.Editor.History(); !slices.Contains(all, "for ops alone") {
 			t.Errorf("Up has %q", all)
 		}
 		alice.types("/join #ops\r")
@@ -171,7 +172,7 @@ func TestRestOfALineIsNotSaidInAnotherRoom(t *testing.T) {
 		synctest.Wait()
 		r.do(fsm.RoomKick{Session: bobs, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
 		synctest.Wait()
-		time.Sleep(strayPause) // she has seen where she is
+		time.Sleep(queue.InterruptionPause) // she has seen where she is
 		alice.types("what was that\r")
 		if got := r.texts("#lobby"); got != "hello|what was that" {
 			t.Errorf("said in the lobby: %q", got)
@@ -192,7 +193,7 @@ func TestLineOfAClosedRoomIsOfferedBack(t *testing.T) {
 		if !alice.shows("What you typed for #ops was not sent. To get it back, press Up.") {
 			t.Errorf("alice was shown\n%s", alice.out.String())
 		}
-		if all := alice.talk.ed.History(); !slices.Equal(all[max(0, len(all)-2):], []string{"one", "two"}) {
+		if all := alice.talk.base.screen.Editor.History(); !slices.Equal(all[max(0, len(all)-2):], []string{"one", "two"}) {
 			t.Errorf("Up has %q", all)
 		}
 		if got := r.texts("#lobby") + r.texts("#ops"); got != "" {
@@ -201,7 +202,7 @@ func TestLineOfAClosedRoomIsOfferedBack(t *testing.T) {
 	})
 }
 
-func TestTextTypedDuringLoginIsNoName(t *testing.T) {
+func TestTypeaheadIsNotUsedAsName(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, _ *user) {
 		r.cluster.fallBehind()
 		r.connect(2)
@@ -221,7 +222,7 @@ func TestTextTypedDuringLoginIsNoName(t *testing.T) {
 			t.Fatalf("eve was shown\n%s", eve.out.String())
 		}
 		for _, want := range []string{"hello", "is anybody here"} {
-			if draft := eve.talk.ed.Draft(); draft != want {
+			if draft := eve.talk.base.screen.Editor.Draft(); draft != want {
 				t.Errorf("the prompt has %q, not %q", draft, want)
 			}
 			eve.types("\r")
@@ -239,7 +240,7 @@ func TestEndedSessionIsToldWhy(t *testing.T) {
 			r.cluster.fallBehind()
 			alice.types("one\r")
 			synctest.Wait()
-			r.do(fsm.Kick{Session: alice.talk.currentSeat().Holds().Session})
+			r.do(fsm.Kick{Session: alice.talk.base.user.Seat().Holds().Session})
 			r.cluster.catchUp(how)
 			if !alice.shows("An operator has ended this session. alice stays yours, and you can connect again.") || !alice.ended() {
 				t.Errorf("%d: alice was shown\n%s", how, alice.out.String())
@@ -254,7 +255,7 @@ func TestEndedSessionIsOfferedItsName(t *testing.T) {
 		r.do(fsm.SetSetting{Name: setting.LimitNameTrail, Value: 5})
 		r.cluster.fallBehind()
 		for _, u := range r.all[:2] {
-			r.do(fsm.Kick{Session: u.talk.currentSeat().Holds().Session})
+			r.do(fsm.Kick{Session: u.talk.base.user.Seat().Holds().Session})
 		}
 		for n := range uint64(3) {
 			other := id.Session{Incarnation: leaderNode, Number: 10 + n}
@@ -286,7 +287,7 @@ func TestSessionSurvivesItsNodesAbsence(t *testing.T) {
 			t.Errorf("alice has no session and was shown\n%s", alice.out.String())
 		}
 		l.do(0, fsm.Register{Node: "SHA256:n2", Incarnation: next, Replaces: replicaNode, Version: fsm.Newest})
-		alice.talk.currentSeat().(*lagSeat).attachAgain(next)
+		alice.talk.base.user.Seat().(*lagSeat).attachAgain(next)
 		if !alice.shows("meanwhile") || alice.shows("is gone") {
 			t.Errorf("alice was shown\n%s", alice.out.String())
 		}
@@ -297,7 +298,7 @@ func TestSessionSurvivesItsNodesAbsence(t *testing.T) {
 func TestKickEndsAccessInALongBacklog(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
 		r.cluster.fallBehind()
-		for range drainEvents + 10 {
+		for range 300 {
 			r.bobSays("before")
 		}
 		r.do(fsm.RoomKick{Session: bobs, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
@@ -306,7 +307,7 @@ func TestKickEndsAccessInALongBacklog(t *testing.T) {
 		if got := r.texts("#ops"); !strings.HasSuffix(got, "4711") {
 			t.Fatalf("said in #ops: %q", got)
 		}
-		if alice.shows("4711") || alice.talk.view.place != "#lobby" {
+		if alice.shows("4711") || alice.talk.base.timeline.Place != "#lobby" {
 			t.Errorf("alice was shown\n%s", alice.out.String())
 		}
 	})

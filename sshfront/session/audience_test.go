@@ -1,25 +1,30 @@
 package session
 
 import (
-	"slices"
+	"net"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-
-	"pgregory.net/rapid"
+	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/fsm/turn"
+	"moniker/sshfront/internal/host"
 )
 
 func TestOnlyConcernedSessionsAreWoken(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, _ *user) {
 		var woken atomic.Bool
-		l := &listener{wake: func() { woken.Store(true) }}
-		r.host.audience.listen(l, idOf("zoe"), []string{room.Lobby})
-		defer r.host.audience.leave(l)
+		client := r.host.NewClient(idOf("zoe").First(), "zoe", &net.TCPAddr{})
+		client.Identify()
+		zoe := client.Attach(host.Terminal, func() {}, func() { woken.Store(true) })
+		defer zoe.Close(fsm.LinkLost, "", time.Second)
+		zoe.NewReader()
+		if _, err := zoe.Login(t.Context(), nameOf("zoe")); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
 		second := id.Session{Incarnation: leaderNode, Number: 999}
 		for _, step := range []struct {
 			command fsm.Command
@@ -53,39 +58,5 @@ func TestQuietSessionDoesNotFallOffTheFeed(t *testing.T) {
 		if !alice.shows("at last") || r.host.Counts().Skipped > 0 {
 			t.Errorf("%d events are skipped:\n%s", r.host.Counts().Skipped, alice.out.String())
 		}
-	})
-}
-
-// The listener reads ahead of the audience and behind it, and changes its rooms at any time.
-func TestListenerSkipsNoEventOfItsRooms(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		cluster := &lagging{}
-		a, feed := &NewHost(Config{Cluster: cluster}).audience, &cluster.feed
-		a.stop = make(chan struct{}) // the test sorts, and no goroutine
-		anyRoom := rapid.SampledFrom([]string{"#a", "#b", "#c"})
-		var rooms []string
-		var at uint64
-		l := &listener{}
-		read := func(events int) {
-			next := a.skip(l, at)
-			skipped, _, _ := feed.Next(at, int(next-at))
-			if slices.ContainsFunc(skipped, func(e turn.Event) bool { return slices.Contains(rooms, e.Place) }) {
-				t.Fatalf("a member of %v goes from %d to %d", rooms, at, next)
-			}
-			_, at, _ = feed.Next(next, events)
-		}
-		l.wake = func() { read(0) } // while other groups have not been told
-		t.Repeat(map[string]func(*rapid.T){
-			"say":  func(t *rapid.T) { feed.Publish([]turn.Event{{Kind: turn.Said, Place: anyRoom.Draw(t, "room")}}) },
-			"read": func(t *rapid.T) { read(rapid.IntRange(0, 3).Draw(t, "events")) },
-			"sort": func(t *rapid.T) {
-				events, next, _ := feed.Next(a.sorted.Load(), rapid.IntRange(1, 4).Draw(t, "events"))
-				a.sort(events, span{a.sorted.Load(), next}, false)
-			},
-			"move": func(t *rapid.T) {
-				rooms = rapid.SliceOfDistinct(anyRoom, rapid.ID).Draw(t, "rooms")
-				a.listen(l, "zoe", rooms)
-			},
-		})
 	})
 }

@@ -1,50 +1,60 @@
 package session
 
-import "sync/atomic"
+import (
+	"sync/atomic"
 
-// deputy is a goroutine that runs a session while its own goroutine is in a write.
+	"moniker/sshfront/internal/screen"
+)
+
+// deputy is a goroutine that runs the loop of a session while its own goroutine is in a write.
 //
 // A session writes by itself, because a second goroutine would cost a wake-up for each line and
 // user. But a write can be stuck, and a ban or a stopping server must end the session all the same.
 // So news that comes during a write starts a deputy, which runs until the write has ended.
 type deputy struct {
-	vacant   atomic.Bool // no goroutine runs the session; the one that resets this has to
+	inbox *inbox
+	out   *screen.Outbox
+	wait  func()      // waits for the next wake-up
+	step  func() bool // does one turn, and reports whether the session continues
+
+	vacant   atomic.Bool // no goroutine runs the loop; the one that resets this has to
 	recalled bool        // the write has ended
-	done     chan bool   // receives whether the session goes on
+	done     chan bool   // receives whether the session continues
 }
 
-// write writes what has been drawn, and reports whether the session goes on.
-func (s *Session) write() bool {
-	if s.typing { // input waits, and will not be told of again
-		s.out.start()
+// write writes what has been drawn, and reports whether the session continues. typing reports that
+// input waits, for which no wake-up will come.
+func (d *deputy) write(typing bool) bool {
+	if typing {
+		d.out.Start()
 		return true
 	}
-	if !s.out.claim() {
+	if !d.out.Claim() {
 		return true
 	}
-	if s.deputy.vacant.Store(true); s.inbox.news.Load() != 0 {
-		s.callDeputy()
+	if d.vacant.Store(true); d.inbox.news.Load() != 0 {
+		d.call()
 	}
-	s.out.run()
-	if s.deputy.vacant.CompareAndSwap(true, false) {
+	d.out.Run()
+	if d.vacant.CompareAndSwap(true, false) {
 		return true
 	}
-	s.inbox.post(func() { s.deputy.recalled = true })
-	return <-s.deputy.done
+	d.inbox.post(func() { d.recalled = true })
+	return <-d.done
 }
 
-// callDeputy starts a deputy if no goroutine runs the session. Any goroutine may call it.
-func (s *Session) callDeputy() {
-	if !s.deputy.vacant.CompareAndSwap(true, false) {
+// call starts a deputy if no goroutine runs the loop. Any goroutine may call it.
+func (d *deputy) call() {
+	if !d.vacant.CompareAndSwap(true, false) {
 		return
 	}
 	go func() {
-		goesOn := true
-		for s.deputy.recalled = false; goesOn && !s.deputy.recalled; {
-			s.wait()
-			goesOn = s.step()
-			s.out.start()
+		continues := true
+		for d.recalled = false; continues && !d.recalled; {
+			d.wait()
+			continues = d.step()
+			d.out.Start()
 		}
-		s.deputy.done <- goesOn
+		d.done <- continues
 	}()
 }

@@ -45,11 +45,11 @@ func TestSessionLeavesWhileAWriteIsStuck(t *testing.T) {
 	stuckTest(t, func(t *testing.T, r *run, alice *user, free func()) {
 		alice.stop()
 		synctest.Wait()
-		if alice.talk.currentSeat().Holds().Attached {
+		if alice.talk.base.user.Seat().Holds().Attached {
 			t.Error("the session has not left its seat")
 		}
 		free()
-		if !alice.shows("n2 is stopping") || !alice.ended() || alice.status != brokeOff {
+		if !alice.shows("n2 is stopping") || !alice.ended() || alice.status != exitBroken {
 			t.Errorf("exit status %d after:\n%s", alice.status, alice.out.String())
 		}
 	})

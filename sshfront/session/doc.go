@@ -1,56 +1,44 @@
 // Package session runs the session of one user at a terminal, or of a program whose input is
-// piped in. It logs the user in under a name, sends what they type to the cluster, and shows
-// them what happens there.
+// piped into `ssh -T`. It logs the user in under a name, sends what they type to the cluster, and
+// shows them what happens there. The rules that hold for every way in stand in package host.
 //
 // # What it guarantees
 //
 //   - A message is shown when it is committed, in the order that all users see. A message that
 //     could not be sent comes back to its author.
 //   - A user is shown only what they may read at that moment, and a message is sent only to the
-//     place that it was typed for. The newest applied state decides both, because events can be
-//     late or lost.
+//     place that it was typed for.
 //   - No session waits for another one. Each has its own goroutines, its own cursor in the feed
 //     of events and a bounded buffer.
 //   - Each Take of a seat is followed by a Leave when the session ends, for whatever reason.
 //
-// # Files
+// # The parts
 //
-// The session and its loop:
+// One goroutine runs the loop, which wakes up, lets the parts do what has become possible, and draws
+// the screen. A part uses only parts that stand below it in this list, and none knows the Session.
 //
-//	session.go     the loop, in the one goroutine that owns the session
-//	inbox.go       how other goroutines wake that one up
-//	deputy.go      that goroutine writes by itself, and a deputy acts while a write is stuck
-//	login.go       getting a name; keys.go: codes that add a key to a user
-//	welcome.go     what a user is shown on entering a place
-//	typing.go      what keys and entered lines do
-//	commands.go    lines that wait are sent or run, one after the other
-//	feed.go        events become lines on the screen
-//	view.go        which place the user looks at, and how its messages are shown
-//	cutoff.go      what is typed waits while the node has no majority
-//	standstill.go  a closed laptop or a suspended ssh goes on later
-//	draft.go       a draft outlives a lost connection
-//	carried.go     a terminal of moniker chat goes on at another node
-//	ending.go      how a session ends, and the exit status
+//	session.go     the loop; deputy.go runs it while a write is stuck
+//	ending.go      the last lines, the draft, and the exit status
+//	status.go      the prompt, and the row above it
+//	resume.go      the state by which moniker chat continues on another node
+//	keyboard.go    bytes become keys and lines
+//	runner.go      lines are sent or run, one after the other
+//	keeper.go      follows the seat and the state: a new session id, a new name, a lost room, the end
+//	suspension.go  a closed laptop or a suspended ssh leaves the cluster, and comes back
+//	codes.go       a code adds the key to another user
+//	login.go       gets a name; names.go looks up which
+//	places.go      enters a place; draft.go keeps a draft over a lost connection
+//	idle.go        reports that nothing is typed
+//	health.go      reports that the node has no majority
+//	base.go        what all parts work on; phase.go: how far the session has come; inbox.go: wake-ups
 //
-// Its parts, which know nothing of the session:
+// Below them stand the packages timeline (events become lines), queue (what was typed and is not
+// done), screen, host and texts. exports.go names what other packages use of these.
 //
-//	access.go      what the user may read, and where they may speak
-//	input.go       lines that wait, or that came back to their author
-//	screen.go      draws what is shown; presence.go: joins and leaves share a line
-//	outbox.go      what waits to be written to the client
-//	unread.go      counts messages in other places
-//	idle.go        whether something is typed
-//	terminals.go   the user's sessions on other nodes
-//	prefs.go       the user's settings
-//	moderation.go  tells of bans, topics and the like
-//	reasons.go     tells why something was refused
+// # The way of a typed line
 //
-// What is not of one session:
-//
-//	client.go      who the client is, and whether it may log in
-//	host.go        what all sessions of a node share; pace.go: how fast a user may send
-//	audience.go    which sessions an event wakes
-//	cluster.go     what a session needs of its node
-//	program.go     the rules of a session, for programs that have none
-//	sender.go      sends for a command without a terminal
+// keyboard.typed feeds the editor, and keyboard.entered puts the line into the queue. runner.advance
+// takes it out when the line before is answered, the user is still in its place and the rate limit
+// allows it. runner.propose sends it through the attachment, and runner.answered gives it back if it
+// was refused. The author sees it as everybody does, when the timeline reads its event.
 package session

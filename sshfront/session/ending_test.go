@@ -6,14 +6,14 @@ import (
 	"testing/synctest"
 )
 
-// pipe begins a session of carol's without a terminal.
-func pipe(r *run) *client {
+// piped begins a session of carol's without a terminal.
+func piped(r *run) *client {
 	return connectWith(r.host, "carol", idOf("carol").First(), &Terminal{})
 }
 
 func TestStoppedServerTellsThatInputWasNotReadToItsEnd(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, _ *user) {
-		program := pipe(r)
+		program := piped(r)
 		defer program.hangUp()
 		program.types("first\n")
 		if got := r.texts("#lobby"); got != "first" {
@@ -30,7 +30,7 @@ func TestStoppedServerTellsThatInputWasNotReadToItsEnd(t *testing.T) {
 func TestLineThatWaitsForTheLoginIsNotLostSilently(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, _ *user) {
 		r.cluster.fallBehind() // the login is not answered
-		program := pipe(r)
+		program := piped(r)
 		defer program.hangUp()
 		program.types("the only line\n")
 		program.types("")

@@ -3,6 +3,8 @@ package session
 import (
 	"sync"
 	"sync/atomic"
+
+	"moniker/sshfront/internal/host"
 )
 
 // news is what a session is woken up for. A wake-up without news means that there may be more
@@ -20,7 +22,7 @@ const (
 
 // inbox is how other goroutines reach the one that runs a session. No method blocks.
 type inbox struct {
-	wake   chan struct{} // holds one value while there is something to look at
+	wake   host.Signal   // is raised while there is something to look at
 	news   atomic.Uint32 // since the last call of takeNews
 	urgent func()        // is called after each tell
 
@@ -29,12 +31,7 @@ type inbox struct {
 }
 
 // poke wakes the session up, for something that can wait until a write has ended.
-func (b *inbox) poke() {
-	select {
-	case b.wake <- struct{}{}:
-	default:
-	}
-}
+func (b *inbox) poke() { b.wake.Raise() }
 
 // tell wakes the session up with news. It does not have to wait for a write.
 func (b *inbox) tell(n news) {

@@ -2,356 +2,269 @@ package session
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
-	"slices"
 	"time"
 
 	"moniker/fsm"
-	"moniker/fsm/id"
+	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
-	"moniker/fsm/setting"
-	"moniker/fsm/turn"
 	"moniker/sshfront/chat"
-	"moniker/sshfront/line"
-	"moniker/sshfront/nick"
+	"moniker/sshfront/internal/timeline"
 )
 
-// login is how far the user has come in getting a name.
+// reattachPause is how long a session waits for the cluster before it asks for its name again.
+const reattachPause = time.Second
+
+// login gets the session a name. It reads from top to bottom: begin, tryName, take, and then the
+// answer, which is granted, or refused and followed by a question.
 type login struct {
-	naming    bool       // the user was asked for another name, and has none yet
-	barred    bool       // the key was removed, so that only a code helps
-	until     time.Time  // when the session ends unless the user has a name by then
-	suggested string     // the name that an empty line takes
-	asked     lease.Nick // that the cluster was asked for last
-	before    visit
+	*base
+	health health
+	idle   *idle
+	places places
+
+	deadline time.Time      // when the session ends unless the user has chosen a name
+	before   timeline.Visit // of the user, before the session asked for its name
+	absence  absence        // while the phase is suspended or reattaching
 }
 
-// visit is what was known of the user before the session took its name. Taking a name changes
-// that.
-type visit struct {
-	known bool
-	left  id.Wall // when they left; zero if they are still connected, as far as is known
-	lost  bool    // they did not leave, but their node was lost
+// absence is what a session keeps while its client is away.
+type absence struct {
+	name    lease.Nick // of before; zero if the user was being asked for one
+	since   time.Time
+	retry   time.Time // when to ask for the name again; zero: not at all
+	resumed bool      // the terminal was on another node
+	unsure  []string  // commands that the other node may have done
 }
 
-// begin asks the cluster for the name that the client logged in with.
-func (s *Session) begin() {
-	if !s.term.Dumb() {
-		s.screen.above = append(s.screen.above, line.Begin...)
-	}
-	if why := s.client.excluded(); why != "" {
-		s.putOut(why)
-		return
-	}
-	if s.login.barred {
-		s.bar()
-	}
-	s.prefs.load(s.client, &s.screen)
-	if s.checkHealth(time.Now()); s.over != nil || s.login.barred {
-		return
-	}
-	s.screen.measure()
-	if s.carried.arrives() {
-		s.login.before = s.client.lastVisit(s.still.was.Key)
-		s.take(s.still.was)
-		return
-	}
-	s.tryName(s.client.user)
-}
-
-// tryName asks the cluster for a name that was typed. An empty line takes the suggestion.
-func (s *Session) tryName(typed string) {
-	if typed == "" && s.login.naming {
-		typed = s.login.suggested
-	}
-	if c, is := s.codeIn(typed); is {
-		s.useCode(c)
-		return
-	}
-	if s.login.barred {
-		s.screen.refuse("Only a code helps here.")
-		s.askAgain()
-		return
-	}
-	var n lease.Nick
-	var err error
-	if s.host.View(func(st *fsm.State) { n, err = chat.NameFor(st, s.client.who, typed) }); err != nil {
-		s.screen.refuse(chat.WhyNot(s.prefs.lang, err))
-		s.ask(lease.Nick{})
-		return
-	}
-	s.login.before = s.client.lastVisit(n.Key)
-	s.take(n)
-}
-
-// lastVisit returns what is known of the user, who wants the name with this key.
-func (c *Client) lastVisit(key string) visit {
-	var v visit
-	c.host.View(func(st *fsm.State) {
-		p, known := st.People().Get(c.who)
-		v.known = known
-		heard := false
-		silent := id.Duration(0) // of the session that was heard last
-		for i, sid := range st.Lease().Of(c.who) {
-			d := chat.Silence(st, sid)
-			heard = heard || d == 0
-			if i == 0 || d < silent {
-				silent = d
-			}
-		}
-		switch {
-		case len(st.Lease().Of(c.who)) == 0:
-			v.left, v.lost = p.Wall, lostBy(st, c.who, key)
-		case !heard: // their sessions are on nodes that are gone
-			v.left, v.lost = st.Clock()-id.Wall(silent), true
-		}
-	})
-	return v
-}
-
-// lostBy reports whether a name has no session because its node was lost, and not because its
-// owner left.
-func lostBy(st *fsm.State, owner id.Identity, key string) bool {
-	n := st.Lease().Name(key)
-	path := st.OwnerLog().Of(key)
-	if n.Owner != owner || n.State != lease.Grace {
+// begin reports whether the client may ask for a name. If not, the session ends or asks for a code.
+func (l *login) begin() bool {
+	admitted := l.admitted()
+	if l.health.check(time.Now()); !admitted || l.life.closing() {
 		return false
 	}
-	for i := len(path) - 1; i >= 0; i-- {
-		if e := path[i]; e.Kind == turn.Detached {
-			return e.Why == turn.NodeExpired || e.Why == turn.NodeReplaced || e.Why == turn.NodeExited || e.Why == turn.NodeRemoved
-		}
+	l.screen.Measure()
+	return true
+}
+
+// admitted reports whether the client may log in. If not, the session ends or asks for a code.
+func (l *login) admitted() bool {
+	switch why := l.client.NotAdmitted(); {
+	case why == "":
+		return true
+	case l.client.Banned() == "" && !l.client.Identify():
+		l.askForCode()
+	default:
+		l.turnAway(why)
 	}
 	return false
 }
 
+// tryName asks the cluster for a name that was typed.
+func (l *login) tryName(typed string) {
+	var n lease.Nick
+	var err error
+	if l.host.View(func(st *fsm.State) { n, err = chat.NameFor(st, l.client.Identity(), typed) }); err != nil {
+		l.screen.Refuse(chat.WhyNot(l.screen.Prefs.Lang, err))
+		l.askForName(lease.Nick{})
+		return
+	}
+	l.take(n)
+}
+
 // take asks the cluster for a name. No other command is sent until the answer has come.
-func (s *Session) take(n lease.Nick) {
-	s.login.asked = n
-	s.input.start("")
-	ctx, cancel := s.host.commitContext(s.ch.Context)
-	seat := s.seat
-	s.input.tasks.Go(func() {
-		defer cancel()
+func (l *login) take(n lease.Nick) { l.takeFor(chat.Line{}, n) }
+
+// takeFor is take for a line that the user has entered.
+func (l *login) takeFor(line chat.Line, n lease.Nick) {
+	if !l.user.Named() {
+		l.host.View(func(st *fsm.State) { l.before = lastVisit(st, l.client.Identity(), n.Key) })
+	}
+	l.asked = n.Display
+	l.queue.Start(line, false)
+	seat := l.user.Seat()
+	l.ask(func(ctx context.Context) func() {
 		a, err := seat.Take(ctx, n)
-		s.inbox.post(func() {
-			if seat == s.seat { // else a code has given the session another identity, which asks anew
-				s.named(n, a, err)
+		return func() {
+			if seat == l.user.Seat() { // else a code has given the session another identity, which asks anew
+				l.answered(n, a, err)
 			}
-		})
+		}
 	})
 }
 
-// named acts on the answer of take.
-func (s *Session) named(n lease.Nick, a fsm.Answer, err error) {
-	s.done()
-	back := s.still.phase == returning
-	if back && err == nil && a.Code != fsm.OK {
-		s.still = standstill{} // the session goes on as after a login
-		s.carried.loses()
+// answered acts on the answer to take.
+func (l *login) answered(n lease.Nick, a fsm.Answer, err error) {
+	l.requestDone()
+	if err != nil {
+		l.unanswered(n, err)
+		return
 	}
-	switch first := s.me.Key == ""; {
-	case err != nil && s.carried.arrives():
-		s.finish(unsure)
-	case err != nil && back:
-		s.still.retry = time.Now().Add(comeBackPause)
-	case err != nil && first:
-		s.finish(s.nameless(!errors.Is(err, ErrUnsent)))
-	case err != nil:
-		s.screen.refuse("Not done: " + n.Display + " " + unanswered(err))
-	case a.Code == fsm.OK && first:
-		s.me = s.client.spelling(n)
-		s.sid = s.seat.Holds().Session
-		s.login.naming, s.login.until = false, time.Time{}
-		if !back || !s.carried.arrives() && !s.client.stillThere(s.view.place) {
-			s.view.where = inRoom(s.client.firstRoom(s.screen.plain()))
-		}
-		s.log("joined")
-		s.host.counts.begun.Add(1)
-		s.adoptBareKey()
-		s.terminals.returned(s.login.before.lost && !back)
-		if back {
-			s.resume()
-		} else {
-			s.welcome()
-		}
-		s.idle.typed = time.Now()
-		s.checkIdle(s.idle.typed)
-		s.offer()
-	case a.Code == fsm.OK:
-		s.log("changed name", "to", n.Display)
-		s.setName(n)
-	case a.Code == fsm.NotByKey: // the key has another owner, and this node has learned it only now
-		s.become()
-	case a.Code == fsm.KeyDenied:
-		s.bar()
+	first := !l.user.Named()
+	switch l.user.NameAnswered(n, a); {
+	case a.Code != fsm.OK:
+		l.refused(n, a)
 	case first:
-		s.turnedAway(n, a)
+		l.granted()
+	}
+}
+
+func (l *login) unanswered(n lease.Nick, err error) {
+	switch p := l.life.reached(); {
+	case p == attached:
+		l.notDone(n.Display, err)
+	case p != reattaching:
+		l.life.finish(l.nameless(!errors.Is(err, ErrUnsent)))
+	case l.absence.resumed: // its client tries another node
+		l.life.finish(unsure)
 	default:
-		s.screen.refuse(s.reasons().nameRefused(n, a))
-	}
-	if err == nil && a.Code != fsm.OK {
-		s.host.counts.namesRefused.Add(1)
-		s.log("name refused", "wanted", n.Display, "because", a.Code)
+		l.absence.retry = time.Now().Add(reattachPause)
 	}
 }
 
-// ask asks the user for another name than wanted. A session without a terminal ends instead.
-func (s *Session) ask(wanted lease.Nick) {
-	if s.screen.plain() {
-		s.finish(noName)
-		return
+// granted begins the chat for a session that has got its first name.
+func (l *login) granted() {
+	was, away := l.life.reached(), l.absence
+	l.life.enter(attached)
+	l.id, l.deadline, l.absence = l.user.Seat().Holds().Session, time.Time{}, absence{}
+	l.adoptBareKey()
+	if was == reattaching {
+		l.places.comeBack(time.Since(away.since), away.resumed)
+	} else {
+		l.places.welcome(l.before)
 	}
-	s.input.keepTyped()
-	if !s.login.naming {
-		s.login.naming = true
-		s.login.until = time.Now().Add(s.host.Limits.Login)
+	for _, text := range away.unsure {
+		l.screen.Refuse("It is not known whether this was done: " + text)
 	}
-	if s.login.barred {
-		s.prompt()
-		return
-	}
-	if own := s.client.ownName(wanted.Key); own != "" {
-		s.login.suggested = own
-	} else if wanted.Key != "" { // else the last suggestion stands
-		s.login.suggested = ""
-		if n, ok := nick.Suggest(nick.Name(wanted), s.client.isTaken); ok {
-			s.login.suggested = n.Display
-		}
-	}
-	s.prompt()
+	l.idle.begin(time.Now())
+	l.offer()
 }
 
-// ownName returns the name to suggest to a user who owns the wanted name, or who may not have
-// more names. It returns "" for other users.
-func (c *Client) ownName(wanted string) string {
-	own := ""
-	c.host.View(func(st *fsm.State) {
-		owned := st.Lease().Owned(c.who)
-		switch {
-		case slices.Contains(owned, wanted):
-			own = st.Lease().Name(wanted).Display
-		case int64(len(owned)) >= st.Settings().Get(setting.LimitNames):
-			own = st.Lease().Name(owned[0]).Display
+// refused says why the user did not get a name. If the session has none, it asks for another one, or
+// ends if the user may not log in at all.
+func (l *login) refused(wanted lease.Nick, a fsm.Answer) {
+	if l.life.reached() == reattaching { // the session continues as after a login
+		l.life.enter(connecting)
+	}
+	why, owns := l.texts().NameRefused(wanted, a), false
+	l.host.View(func(st *fsm.State) { owns = len(st.Lease().Owned(l.client.Identity())) > 0 })
+	switch c := a.Code; {
+	case c == fsm.NotByKey: // the key has another owner, and this node has learned it only now
+		l.switchIdentity()
+	case c == fsm.KeyDenied:
+		l.askForCode()
+	case l.user.Named():
+		l.screen.Refuse(why)
+	case c == fsm.Barred, c == fsm.NotAllowed, c == fsm.Unregistered, c == fsm.NoGuests, (c == fsm.Full || c == fsm.TooMany) && !owns:
+		l.turnAway(why) // the cluster would refuse any other name, too
+	case c == fsm.Unwanted: // nor should the suggestion contain the name
+		l.suggested = ""
+		l.screen.Refuse(why)
+		l.askForName(lease.Nick{})
+	case c == fsm.NoSession: // it is not known any more what ended it, and the name may still be theirs
+		l.screen.Refuse("Your session has ended while " + l.host.NodeName + " was behind the other nodes.")
+		l.askForName(wanted)
+	default:
+		l.screen.Refuse(why)
+		l.askForName(wanted)
+	}
+}
+
+// askForName asks the user for another name than wanted. If that is zero, the last suggestion stays.
+func (l *login) askForName(wanted lease.Nick) {
+	if l.life.reached() == needsCode {
+		l.question(needsCode)
+		return
+	}
+	l.host.View(func(st *fsm.State) {
+		if name, ok := suggestion(st, l.client.Identity(), wanted); ok {
+			l.suggested = name
+		} else if wanted.Key != "" {
+			l.suggested = ""
 		}
 	})
-	return own
+	l.question(naming)
 }
 
-// ownsName reports whether the user has a name.
-func (c *Client) ownsName() (owns bool) {
-	c.host.View(func(st *fsm.State) { owns = len(st.Lease().Owned(c.who)) > 0 })
-	return owns
+// askForCode says that the client's key was removed. At a terminal the user may type a code for it.
+func (l *login) askForCode() {
+	l.loseName("the key was removed")
+	l.screen.Refuse("This key was removed, and cannot log in any more.\n  your key   " + string(l.client.Key()))
+	if l.suggested = ""; l.kind != pipe {
+		l.screen.Answer("If you are its owner, connect with another key, or type /key add there, and its code here.")
+	}
+	l.question(needsCode)
 }
 
-// isTaken reports whether another user has n, or a name that looks like it.
-func (c *Client) isTaken(n nick.Name) bool {
-	taken := false
-	c.host.View(func(st *fsm.State) { _, taken = st.Lease().Rival(lease.Nick(n), c.who) })
-	return taken
-}
-
-// checkSeat follows the seat: the node may have lost and regained its lease, or an operator may
-// have renamed the user.
-func (s *Session) checkSeat() {
-	if s.me.Key == "" || s.over != nil {
+// question makes the next line an answer. A session without a terminal ends instead.
+func (l *login) question(p phase) {
+	if l.life.enter(p); l.kind == pipe {
+		l.life.finish(noName)
 		return
 	}
-	h := s.seat.Holds()
-	if h.Attached {
-		s.renewed(h.Session)
-		switch {
-		case h.Nick.Key == s.me.Key:
-		case s.input.busy: // it may be the /nick under way
-			s.input.seatMoved = true
-		default: // a /nick was answered late, or an operator did it
-			s.setName(h.Nick)
-		}
-		return
-	}
-	if h.Refused == nil {
-		return
-	}
-	switch {
-	case s.input.busy: // the answer comes first
-		s.input.seatMoved = true
-		return
-	case h.Refused.Code == fsm.NoSession && s.endedMeanwhile():
-		return
-	case h.Refused.Code == fsm.NotByKey:
-		s.become()
-		return
-	case h.Refused.Code == fsm.KeyDenied:
-		s.bar()
-		return
-	}
-	was := s.me
-	s.loseName()
-	s.login.before = s.client.lastVisit(was.Key)
-	s.turnedAway(was, *h.Refused)
-}
-
-// loseName notes that the session has lost its name. Nothing of the feed is shown until it has
-// one again.
-func (s *Session) loseName() {
-	s.input.setAside(s.view.title())
-	s.me, s.view.live = lease.Nick{}, false
-}
-
-// turnedAway says why the user did not get a name. It asks for another one, or ends the session
-// if the user may not log in at all.
-func (s *Session) turnedAway(wanted lease.Nick, a fsm.Answer) {
-	switch a.Code {
-	case fsm.Barred, fsm.NotAllowed:
-		s.putOut(s.reasons().refused(a))
-	case fsm.Unregistered:
-		s.putOut(s.client.notRegistered())
-	case fsm.Unwanted: // nor should the suggestion contain the name
-		s.login.suggested = ""
-		s.screen.refuse(s.reasons().nameRefused(wanted, a))
-		s.ask(lease.Nick{})
-	case fsm.NoSession: // it is not known any more what ended it, and the name may still be theirs
-		s.screen.refuse("Your session has ended while " + s.host.NodeName + " was behind the other nodes.")
-		s.ask(wanted)
-	case fsm.Full, fsm.TooMany:
-		if why := s.reasons().nameRefused(wanted, a); s.client.ownsName() {
-			s.screen.refuse(why)
-			s.ask(wanted)
-		} else {
-			s.putOut(why) // the cluster would refuse any other name, too
-		}
-	default:
-		s.screen.refuse(s.reasons().nameRefused(wanted, a))
-		s.ask(wanted)
+	l.queue.ClearForQuestion()
+	if l.deadline.IsZero() {
+		l.deadline = time.Now().Add(l.host.Limits.Login)
 	}
 }
 
-// setName notes which name the session has, and how it is spelled.
-func (s *Session) setName(n lease.Nick) {
-	if n = s.client.spelling(n); n != s.me {
-		s.me = n
-		s.prompt()
+// loseName records that the session has lost its name, if it had one.
+func (l *login) loseName(because string) {
+	if l.user.Named() {
+		l.queue.SetAside(l.timeline.Title())
+		l.dropName(because)
+		l.life.enter(connecting)
 	}
 }
 
-// spelling returns a name of the user as all others see it. A user who logs in as ALICE is
-// still alice, because only /nick changes the spelling.
-func (c *Client) spelling(n lease.Nick) lease.Nick {
-	c.host.View(func(st *fsm.State) {
-		if is := st.Lease().Name(n.Key); is.Owner == c.who {
-			n = is.Nick
-		}
+// switchIdentity continues the session as the user whom the key belongs to now.
+func (l *login) switchIdentity() {
+	was := l.client.Identity()
+	if !l.client.Identify() {
+		l.askForCode()
+		return
+	}
+	if l.client.Identity() == was && l.life.reached() != needsCode {
+		return
+	}
+	old := l.user.Seat()
+	l.ask(func(ctx context.Context) func() {
+		_, _ = old.Leave(ctx, fsm.LinkLost) // it has ended in the log, and the node has to know
+		return nil
 	})
-	return n
+	if !l.user.Named() {
+		l.giveBack() // lines that were typed before the user had a name are not sent by themselves
+	}
+	if l.loseName("the key belongs to another user"); l.life.reached() == needsCode {
+		l.life.enter(naming)
+	}
+	l.timeline.Seen = nil
+	l.user.Reopen()
+	l.timeline.LoadPrefs()
+	name := l.client.DefaultName()
+	l.screen.Answer("This key is one of " + name.Display + "'s now, so you are " + name.Display + ". /key lists them.")
+	l.take(name)
 }
 
-// unanswered says what an error of a Seat means, behind the thing that was asked for.
-func unanswered(err error) string {
-	if errors.Is(err, ErrUnsent) {
-		return "was not asked for; nothing was changed."
+// adoptBareKey makes the key in the client's certificate one of the user's, so that the user is
+// known with every certificate of that key. If it fails, the next session tries again.
+func (l *login) adoptBareKey() {
+	if l.client.Bare == "" {
+		return
 	}
-	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, ErrUnknown) {
-		return "was asked for, and nobody has answered yet."
-	}
-	return "was not answered."
+	var proof keyring.Proof
+	_, _ = rand.Read(proof[:]) // it never fails
+	opened := make(chan bool, 1)
+	l.user.Propose("", fsm.OpenCode{Proof: proof}.By, func(a fsm.Answer, err error) { opened <- err == nil && a.Code == fsm.OK })
+	l.ask(func(ctx context.Context) func() {
+		select {
+		case ok := <-opened:
+			if ok {
+				_, _ = l.host.Cluster.Propose(ctx, fsm.AddKey{Key: l.client.Bare, Proof: proof})
+			}
+		case <-ctx.Done():
+		}
+		return nil
+	})
 }

@@ -18,14 +18,14 @@ import (
 	"moniker/fsm/room"
 )
 
-// TestSessionsKeepToTheirPlaces plays random sequences to users whose node falls behind,
+// TestTerminalsKeepToTheirPlaces plays random sequences to users whose node falls behind,
 // catches up, loses events and takes snapshots, and checks four laws:
 //
 //   - A user is shown no line of a place that is closed to them at that moment.
 //   - What a user types in one place is not said in another.
 //   - A user stays in a private conversation until they leave it.
 //   - What a user types before they are asked for a name does not become their name.
-func TestSessionsKeepToTheirPlaces(t *testing.T) {
+func TestTerminalsKeepToTheirPlaces(t *testing.T) {
 	one := rapid.Custom(func(t *rapid.T) action {
 		return action{rapid.SampledFrom(actions).Draw(t, "what"), rapid.IntRange(0, 1).Draw(t, "terminal"), rapid.IntRange(0, 1).Draw(t, "room")}
 	})
@@ -159,7 +159,7 @@ func (r *run) look(st *fsm.State) {
 		if t == nil || t.ended() {
 			continue
 		}
-		seat := t.talk.currentSeat().(*lagSeat)
+		seat := t.talk.base.user.Seat().(*lagSeat)
 		who, admitted := st.Keys().Who(t.key)
 		_, banned := st.Barred("", ban.Out, who)
 		if _, live := st.Lease().Session(seat.Holds().Session); !live || !admitted || banned || who != seat.who {
@@ -184,12 +184,12 @@ func (r *run) judge() {
 			}
 		}
 		t.read = len(out)
-		if i < 2 && !t.ended() && t.talk.me.Key != "" {
-			place := t.talk.view.place
+		if i < 2 && !t.ended() && t.talk.base.user.Named() {
+			place := t.talk.base.timeline.Place
 			if t.talks && place != private {
 				r.breaks("terminal %d was put out of a conversation, into %s", i, place)
 			}
-			t.talks = place == private && t.talk.input.idle()
+			t.talks = place == private && t.talk.base.queue.Idle()
 		}
 	}
 	for _, place := range append(slices.Clone(testRooms), private) {
@@ -298,9 +298,9 @@ func (r *run) strangerTypes() {
 	t := r.all[2]
 	switch {
 	case t.ended():
-	case t.talk.login.naming:
+	case t.talk.base.life.asks():
 		t.types("\r")
-	case t.talk.me.Key == "":
+	case !t.talk.base.user.Named():
 		t.types(r.word("t") + "\r")
 	}
 }
@@ -308,7 +308,7 @@ func (r *run) strangerTypes() {
 // at does what alice does at a terminal, or what is done to it.
 func (r *run) at(t *user, what, place string) {
 	s := t.talk
-	session := s.currentSeat().Holds().Session
+	session := s.base.user.Seat().Holds().Session
 	switch what {
 	case "operator: end session":
 		r.do(fsm.Kick{Session: session})
@@ -321,17 +321,17 @@ func (r *run) at(t *user, what, place string) {
 		}
 		return
 	}
-	if s.me.Key == "" {
+	if !s.base.user.Named() {
 		return
 	}
-	if s.input.idle() {
-		t.goal = s.view.place // wherever she asked to go, this is what she sees
+	if s.base.queue.Idle() {
+		t.goal = s.base.timeline.Place // wherever she asked to go, this is what she sees
 	}
 	begin := func() {
 		time.Sleep(600 * time.Millisecond) // the user looks where they are
 		synctest.Wait()
-		if s.input.idle() {
-			t.goal = s.view.place
+		if s.base.queue.Idle() {
+			t.goal = s.base.timeline.Place
 		}
 		t.begun, t.at = t.goal, time.Now()
 		t.types("\x05\x15") // nothing else stands in the prompt

@@ -8,6 +8,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/sshfront/internal/texts"
 )
 
 func TestOwnMessagesAreNotUnread(t *testing.T) {
@@ -18,8 +19,8 @@ func TestOwnMessagesAreNotUnread(t *testing.T) {
 		alice.types("from the laptop\r")
 		synctest.Wait()
 		phone.types("/ignore bob\r") // everything unread is counted again
-		if phone.shows("You ignore bob"); phone.talk.unread.text != "" {
-			t.Errorf("unread: %q", phone.talk.unread.text)
+		if phone.shows("You ignore bob"); phone.talk.base.timeline.Unread() != "" {
+			t.Errorf("unread: %q", phone.talk.base.timeline.Unread())
 		}
 	})
 }
@@ -35,7 +36,7 @@ func TestWaitInASlowRoomIsRoundedUp(t *testing.T) {
 		2 * id.Minute:                "send again in 2 min.",
 		id.Minute + id.Microsecond*1: "send again in 2 min.",
 	} {
-		got := (&Client{}).moderated(fsm.Answer{Code: fsm.TooSoon, Refusal: &fsm.Refusal{Wait: left}})
+		got := texts.User{}.Refused(fsm.Answer{Code: fsm.TooSoon, Refusal: &fsm.Refusal{Wait: left}})
 		if !strings.HasSuffix(got, want) {
 			t.Errorf("with %d us left: %q", left, got)
 		}
@@ -57,7 +58,7 @@ func TestPrivateMessageRings(t *testing.T) {
 
 func TestNewSessionTellsAgainThatNothingIsTyped(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
-		seat := alice.talk.currentSeat().(*lagSeat)
+		seat := alice.talk.base.user.Seat().(*lagSeat)
 		idle := func() bool {
 			synctest.Wait()
 			for _, i := range r.cluster.leader.Presence().Idles() {
@@ -84,8 +85,8 @@ func TestIdleSessionLooksAgainOnlyWhenItMayBeAway(t *testing.T) {
 		s, limit := alice.talk, 5*time.Minute
 		typed := time.Now()
 		s.idle.typed = typed
-		s.checkIdle(typed.Add(limit / 2))
-		if at := s.idle.at; !at.Equal(typed.Add(limit)) {
+		s.idle.check(typed.Add(limit / 2))
+		if at := s.idle.next; !at.Equal(typed.Add(limit)) {
 			t.Errorf("it looks again after %v", at.Sub(typed))
 		}
 	})
@@ -103,14 +104,14 @@ func TestAnswerIsForTheSeatOfItsQuestion(t *testing.T) {
 		}
 		r.bobSays("hello")
 		synctest.Wait()
-		asked, before := alice.talk.currentSeat(), 0
+		asked, before := alice.talk.base.user.Seat(), 0
 		seen := alice.talk.Written()
-		alice.talk.inbox.post(alice.talk.openSeat)
+		alice.talk.base.inbox.post(alice.talk.base.user.Reopen)
 		synctest.Wait()
 		before = reads(asked)
 		seen()
-		if reads(asked) != before+1 || reads(alice.talk.currentSeat()) != 0 || alice.talk.currentSeat() == asked {
-			t.Errorf("the old seat has %d reads after %d, the new one %d", reads(asked), before, reads(alice.talk.currentSeat()))
+		if reads(asked) != before+1 || reads(alice.talk.base.user.Seat()) != 0 || alice.talk.base.user.Seat() == asked {
+			t.Errorf("the old seat has %d reads after %d, the new one %d", reads(asked), before, reads(alice.talk.base.user.Seat()))
 		}
 	})
 }

@@ -3,88 +3,115 @@ package session
 import (
 	"slices"
 	"strconv"
+	"time"
+
+	"moniker/sshfront/lang"
+	"moniker/sshfront/render"
 )
 
-// prompt sets the prompt anew, after something that it shows has changed.
-func (s *Session) prompt() { s.ed.SetPrompt(s.promptText()) }
+// status sets the prompt, the row above it, and the unsent lines above that. The loop calls update
+// in each turn, so other parts only change what it shows.
+type status struct {
+	*base
+	idle   *idle
+	runner *runner
 
-func (s *Session) promptText() string {
-	switch {
-	case s.me.Key == "" && s.login.barred:
-		return "Code: "
-	case s.me.Key == "" && s.login.suggested != "":
-		return s.prefs.lang.Text("Another name [%s]: ", s.login.suggested)
-	case s.me.Key == "" && s.login.naming:
-		return s.prefs.lang.Text("Another name: ")
-	case s.me.Key == "":
-		return ""
-	case s.screen.style.Width < narrowest && !s.term.Dumb():
-		return "> "
-	}
-	return s.view.title() + " " + s.me.Display + "> "
+	prompted promptParts
 }
 
-// status sets the row above the prompt, and the unsent lines above that. The session's loop
-// calls it in each turn, so other code only changes what it shows.
-func (s *Session) status() {
-	l := &s.input
+// promptParts is what the text of the prompt depends on. Comparing it is cheaper than making the text.
+type promptParts struct {
+	phase                        phase
+	name, place, with, suggested string
+	columns                      int
+	lang                         lang.Lang
+}
+
+func (s *status) update() {
+	s.updatePrompt()
 	var others []string
-	for _, item := range [...]string{s.idle.away, s.unread.text} {
+	for _, item := range [...]string{s.idle.away, s.timeline.Unread()} {
 		if item != "" {
 			others = append(others, item)
 		}
 	}
-	if len(l.queue)+len(l.back) == 0 && !l.slow && s.cutoff.level == 0 && s.terminals.back.IsZero() && l.note == "" {
-		s.ed.SetPending(nil)
-		s.ed.SetStatusItems(others, -1)
+	ed, q := s.screen.Editor, s.queue
+	if len(q.Waiting())+len(q.Returned()) == 0 && !q.Slow() && s.outage.Level == 0 && !s.timeline.Reconnected() && q.Note == "" {
+		ed.SetPending(nil)
+		ed.SetStatusItems(others, -1)
 		return
 	}
-	var items, rows []string
-	row := func(what, text string) { rows = append(rows, " "+what+"  "+text) }
-	unsent := slices.Clone(l.back)
-	if l.under != "" && (l.slow || s.cutoff.level > 0) {
-		items = append(items, "1 sending")
-		row("sending", l.under)
+	rows, items := s.lines()
+	keep := -1
+	if node := s.node(); node != "" {
+		keep, items = len(items), append(items, node)
 	}
-	switch waiting := l.waiting(); {
-	case s.me.Key == "":
+	ed.SetPending(rows)
+	ed.SetStatusItems(append(items, others...), keep)
+}
+
+// updatePrompt leaves the prompt as it is while the session waits for its name.
+func (s *status) updatePrompt() {
+	if s.life.phase != attached && !s.life.asks() {
+		return
+	}
+	t := s.timeline
+	now := promptParts{s.life.phase, s.user.Name().Display, t.Place, t.With, s.suggested, s.screen.Columns(), s.screen.Prefs.Lang}
+	if now != s.prompted {
+		s.prompted = now
+		s.screen.Editor.SetPrompt(s.prompt())
+	}
+}
+
+// lines returns a row for each line that is not sent, and the items of the status row about them.
+func (s *status) lines() (rows, items []string) {
+	q, paused := s.queue, !s.runner.paused.IsZero()
+	row := func(what, text string) { rows = append(rows, " "+what+"  "+text) }
+	unsent := slices.Clone(q.Returned())
+	if q.Sending() != "" && (q.Slow() || s.outage.Level > 0) {
+		items = append(items, "1 sending")
+		row("sending", q.Sending())
+	}
+	switch waiting := q.Waiting(); {
+	case !s.user.Named() || len(waiting) == 0:
 	case s.held():
-		unsent = append(unsent, waiting...)
-	case l.slow || !l.paused.IsZero():
-		for _, text := range waiting {
-			row("waiting", text)
+		for _, l := range waiting {
+			unsent = append(unsent, l.Typed)
 		}
-		if len(waiting) > 0 {
-			items = append(items, strconv.Itoa(len(waiting))+" waiting")
+	case q.Slow() || paused:
+		for _, l := range waiting {
+			row("waiting", l.Typed)
 		}
+		items = append(items, strconv.Itoa(len(waiting))+" waiting")
 	}
 	for _, text := range unsent {
 		row("unsent", text)
 	}
 	switch {
-	case l.note != "":
-		items = []string{l.note}
+	case q.Note != "":
+		items = []string{q.Note}
 	case len(unsent) > 0:
 		item := strconv.Itoa(len(unsent)) + " unsent"
-		if len(l.back) > 0 && !s.held() {
+		if len(q.Returned()) > 0 && !s.held() {
 			item += ", next in the prompt"
 		}
 		items = append([]string{item}, items...)
 	}
-	if !l.paused.IsZero() && len(l.queue) > 0 {
-		_, limit, _ := s.paceOf(l.queue[0])
-		items = append(items, fast(limit))
+	if paused && len(q.Waiting()) > 0 {
+		items = append(items, "you are fast: "+s.runner.rateText(q.Waiting()[0]))
 	}
-	keep := -1
-	t := s.cutoff.status(s.host.NodeName)
-	if t == "" && !s.terminals.back.IsZero() {
-		t = "reconnected to " + s.host.NodeName
+	return rows, items
+}
+
+// node returns the item of the status row about the node, or "".
+func (s *status) node() string {
+	switch {
+	case s.outage.Level == Waiting:
+		return s.host.NodeName + ": no majority for " + render.Ago(time.Since(s.outage.Began))
+	case s.outage.Level > 0:
+		return "read-only: " + s.trouble()
+	case s.timeline.Reconnected():
+		return "reconnected to " + s.host.NodeName
 	}
-	if t != "" {
-		keep = len(items)
-		items = append(items, t)
-	}
-	items = append(items, others...)
-	s.ed.SetPending(rows)
-	s.ed.SetStatusItems(items, keep)
+	return ""
 }

@@ -73,6 +73,9 @@ func (l list) addObject(of string, o types.Object) {
 
 // addFields adds the fields of a struct, and those of the structs that it embeds.
 func (l list) addFields(of string, typ types.Type) {
+	if p, is := typ.(*types.Pointer); is {
+		typ = p.Elem()
+	}
 	fields, ok := typ.Underlying().(*types.Struct)
 	if !ok {
 		return

@@ -1,0 +1,120 @@
+package host
+
+import (
+	"slices"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/profile"
+	"moniker/fsm/room"
+	"moniker/fsm/turn"
+)
+
+// mayRead is the rule for reading: a user reads their own conversations, and the rooms that they
+// are in.
+func mayRead(who id.Identity, place string, inRoom bool) bool {
+	if one, other, private := room.Partners(place); private {
+		return one == who || other == who
+	}
+	return inRoom
+}
+
+// Reads reports whether the client may read a place, by the state st: a room that its user is in, or
+// a conversation of its user. NotAllowed reports whether it may still be here.
+func (c *Client) Reads(st *fsm.State, place string) bool {
+	return mayRead(c.who, place, st.Rooms().In(place, c.who))
+}
+
+// Access is what the newest applied state lets a session read, and so where its user may speak.
+// Events cannot decide that, because many come at once when a node has fallen behind, and some
+// never come.
+type Access struct {
+	Live  bool     // the state has the session, and still lets its user in
+	Rooms []string // that the user is in
+
+	at      uint64 // the cursor of the feed that fits the state
+	who     id.Identity
+	since   []id.Event  // when the user joined each of Rooms
+	profile profile.Row // has the users whom they ignore
+}
+
+// load takes the access of a client with a session from a state.
+func (a *Access) load(st *fsm.State, c *Client, session id.Session) {
+	v := c.judge(st)
+	_, exists := st.Lease().Session(session)
+	a.Live = exists && v.stays() && v.who == c.who
+	a.at, a.who, a.profile = c.host.Cluster.Feed().Head(), c.who, st.Profiles().Of(c.who)
+	if rooms := st.Rooms().Of(c.who); !slices.Equal(rooms, a.Rooms) {
+		a.Rooms = slices.Clone(rooms)
+	}
+	a.since = a.since[:0]
+	for _, name := range a.Rooms {
+		a.since = append(a.since, Joined(st, name, c.who))
+	}
+}
+
+// Joined returns the event by which a user joined a room. It is zero if they are not in it.
+func Joined(st *fsm.State, place string, who id.Identity) id.Event {
+	m, _ := st.Rooms().Member(room.Participant{Place: place, Who: who})
+	return m.Since
+}
+
+// Reads reports whether the user may read a place.
+func (a *Access) Reads(place string) bool {
+	return a.Live && mayRead(a.who, place, slices.Contains(a.Rooms, place))
+}
+
+// beforeJoining reports whether an event is of a room that the user has joined only after it. Names
+// are used again, so it may be of another room.
+func (a *Access) beforeJoining(e *turn.Event) bool {
+	i := slices.Index(a.Rooms, e.Place)
+	return i >= 0 && a.since[i].After(e.ID)
+}
+
+// Hears reports whether the user gets an event: it happened where they could read and still can,
+// or it is about them and contains no message. A message from before they joined passes, and the
+// Reader drops it unless the history has it. Settings and the message of the day cannot be ignored.
+func (a *Access) Hears(e *turn.Event) bool {
+	mine := e.Identity == a.who || e.To == a.who
+	switch {
+	case e.Kind != turn.SettingSet && e.Kind != turn.MotdSet && a.profile.Ignoring(e.Identity):
+		return false
+	case e.Kind == turn.Said:
+		return a.Reads(e.Place)
+	case e.Kind == turn.BotCalled:
+		return mine
+	case e.Place == "" || a.Reads(e.Place) && !a.beforeJoining(e):
+		return true
+	}
+	return mine && e.Kind != turn.Amended && e.Kind != turn.Reacted && e.Kind != turn.Unreacted
+}
+
+// covers reports whether the access is still right after events, the last of which is before the
+// cursor next. It does not look at the state, because messages change no user's access.
+func (a *Access) covers(events []turn.Event, next, head uint64) bool {
+	switch {
+	case !a.Live:
+		return false
+	case a.at == head:
+		return true
+	case a.at > next || next < head:
+		return false
+	}
+	for i := range events {
+		if changesAccess(events[i].Kind) {
+			return false
+		}
+	}
+	a.at = head
+	return true
+}
+
+// changesAccess reports whether an event of a kind may change what a user can read. It is false
+// only for kinds that are frequent and surely do not.
+func changesAccess(k turn.Kind) bool {
+	switch k {
+	case turn.Said, turn.Amended, turn.Reacted, turn.Unreacted, turn.PresenceChanged:
+		return false
+	}
+	return true
+}

@@ -1,0 +1,277 @@
+package host
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/turn"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/gate"
+	"moniker/sshfront/internal/texts"
+)
+
+// Way is how a user comes in.
+type Way string
+
+// Ways, as they stand in the log.
+const (
+	Terminal Way = "terminal" // also a pipe into `ssh -T`, and moniker chat
+	Command  Way = "command"  // its login and logout are not announced
+	Bot      Way = "bot"
+)
+
+// Build returns a command of the state machine for a session and the token of its name.
+type Build = func(id.Session, id.Token) fsm.Command
+
+// Attachment is a client's session in the cluster. It belongs to one goroutine, except for Seat.
+type Attachment struct {
+	Access Access // as of the last Look
+
+	client   *Client
+	way      Way
+	onSeat   func()
+	seat     atomic.Pointer[Seat]
+	name     lease.Nick // as the user knows it; zero while the session has none
+	listener listener
+	reading  bool // there is a Reader, so messages wake the listener
+	waiting  bool // the next line is counted as held back
+	turned   bool // the client is counted as turned away
+}
+
+// Attach returns an attachment without a name for the client, which is identified. onSeat is
+// called when the seat or the health of the node has changed, and onEvents when there may be events
+// for the user. Neither may block. The caller calls Close.
+func (c *Client) Attach(way Way, onSeat, onEvents func()) *Attachment {
+	a := &Attachment{client: c, way: way, onSeat: onSeat, listener: listener{wake: onEvents}}
+	a.Reopen()
+	return a
+}
+
+// AttachOn is Attach for a bot whose seat the caller has opened, and leaves.
+func (c *Client) AttachOn(seat Seat) *Attachment {
+	a := &Attachment{client: c, way: Bot, listener: listener{wake: func() {}}}
+	a.seat.Store(&seat)
+	return a
+}
+
+// Reopen takes a new seat for the identity that the client has now. The caller has left the old one.
+func (a *Attachment) Reopen() {
+	c := a.client
+	seat := c.host.Cluster.Open(c.who, c.key, a.onSeat)
+	if from, ok := gate.AddressOf(c.addr); ok {
+		seat.From(from.String())
+	}
+	if bots, knows := seat.(interface{ ForBot() }); knows && a.way == Bot {
+		bots.ForBot()
+	} else if a.way == Command {
+		seat.ForCommand()
+	}
+	a.seat.Store(&seat)
+}
+
+// Client returns the client that is attached.
+func (a *Attachment) Client() *Client { return a.client }
+
+// Seat returns the present seat. Any goroutine may call it.
+func (a *Attachment) Seat() Seat { return *a.seat.Load() }
+
+// Name returns the name of the session as its user knows it. It is zero while there is none.
+func (a *Attachment) Name() lease.Nick { return a.name }
+
+// Named reports whether the session has a name.
+func (a *Attachment) Named() bool { return a.name.Key != "" }
+
+// SetName records the name that the session has, as all others see it. A user who logs in as ALICE
+// is still alice, because only /nick changes the spelling.
+func (a *Attachment) SetName(n lease.Nick) {
+	a.client.host.View(func(st *fsm.State) {
+		if is := st.Lease().Name(n.Key); is.Owner == a.client.who {
+			n = is.Nick
+		}
+	})
+	a.name = n
+}
+
+// NameAnswered records the answer to Seat.Take.
+func (a *Attachment) NameAnswered(n lease.Nick, answer fsm.Answer) {
+	counts := &a.client.host.counts
+	switch {
+	case answer.Code != fsm.OK:
+		counts.namesRefused.Add(1)
+		a.Log("name refused", "wanted", n.Display, "because", answer.Code)
+	case a.Named():
+		a.Log("changed name", "to", n.Display)
+		a.SetName(n)
+	default:
+		a.SetName(n)
+		counts.begun.Add(1)
+		a.Log("joined")
+	}
+}
+
+// DropName records that the session has no name any more, and logs why.
+func (a *Attachment) DropName(because string) {
+	if a.Named() {
+		a.Log("left", "because", because)
+		a.client.host.counts.ended.Add(1)
+		a.name = lease.Nick{}
+	}
+}
+
+// Close ends the session, and waits for the answer of the cluster for limit at most. Without an
+// answer the session ends with the lease of the node.
+func (a *Attachment) Close(how fsm.Parting, because string, limit time.Duration) error {
+	a.StopListening()
+	a.DropName(because)
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	_, err := a.Seat().Leave(ctx, how)
+	return err
+}
+
+// StopListening ends the calls of onEvents, until the next Look.
+func (a *Attachment) StopListening() { a.client.host.audience.leave(&a.listener) }
+
+// Look takes Access from the newest applied state.
+func (a *Attachment) Look() {
+	c, session := a.client, a.Seat().Holds().Session
+	c.host.View(func(st *fsm.State) { a.Access.load(st, c, session) })
+	var rooms []string
+	if a.reading {
+		rooms = a.Access.Rooms
+	}
+	c.host.audience.listen(&a.listener, c.who, rooms, a.way == Bot)
+}
+
+// Wait returns when the user may make one more request. If that is now, it returns zero and counts
+// the request.
+func (a *Attachment) Wait(cost Cost, now time.Time) time.Time {
+	h := a.client.host
+	at := h.spend(budget{a.client.who, cost, a.way != Terminal}, now)
+	if !at.IsZero() && !a.waiting {
+		h.counts.heldBack.Add(1)
+	}
+	a.waiting = !at.IsZero()
+	return at
+}
+
+// Propose sends a command to the cluster. If it is a message and line is not "", that is its id, and
+// the cluster does not say it twice. done is called once, on any goroutine, and must not block.
+func (a *Attachment) Propose(line string, build Build, done func(fsm.Answer, error)) {
+	message := false
+	a.Seat().Do(func(s id.Session, token id.Token) fsm.Command {
+		c := build(s, token)
+		if post, is := c.(fsm.Post); is {
+			post.Line, message = line, true
+			return post
+		}
+		return c
+	}, func(answer fsm.Answer, err error) {
+		if err == nil && answer.Code == fsm.OK && message {
+			a.client.host.counts.linesSaid.Add(1)
+		}
+		done(answer, err)
+	})
+}
+
+// Call returns what a slash command may know of the session, if it is typed in a place.
+func (a *Attachment) Call(place string) chat.Call {
+	c := a.client
+	return chat.Call{Who: c.who, Key: c.key, Nick: a.name, Place: place, Room: place, View: c.host.Cluster.View, Self: c.host.NodeName}
+}
+
+// Texts returns the user as the reader of texts, in English and UTC.
+func (a *Attachment) Texts() texts.User {
+	c := a.client
+	u := texts.User{View: c.host.Cluster.View, Node: c.host.NodeName, Who: c.who, Key: c.key, Name: a.name}
+	if h := a.Seat().Holds(); h.Attached {
+		u.Held = h.Nick
+	}
+	return u
+}
+
+// Log logs what the user did, or what happened to their session.
+func (a *Attachment) Log(what string, more ...any) {
+	args := []any{"name", a.name.Display, "key", texts.Short(a.client.who), "session", a.Seat().Holds().Session.Short()}
+	if a.way != Terminal {
+		args = append(args, "way", string(a.way))
+	}
+	a.client.host.Logger.Info(what, append(args, more...)...)
+}
+
+// Cause is why a session has ended, or could not begin.
+type Cause byte
+
+// Causes.
+const (
+	Excluded    Cause = iota + 1 // a ban, or the allowlist
+	KeyRemoved                   // the key was removed
+	KeyMoved                     // the key belongs to another user
+	Ended                        // by an operator, or because the user has too many sessions
+	NameRefused                  // End.Code has the refusal
+	Unreachable                  // the node has no answer from the others
+)
+
+// End is the reason for which a session has ended, or could not begin.
+type End struct {
+	Cause Cause
+	Text  string // for the user
+	Code  fsm.Code
+}
+
+func (e *End) Error() string { return e.Text }
+
+// Unwrap returns ErrUnsent if the node is unreachable, and a Refusal otherwise.
+func (e *End) Unwrap() error {
+	if e.Cause == Unreachable {
+		return ErrUnsent
+	}
+	return Refusal(e.Text)
+}
+
+// WhyEnded returns why the state has ended the session or does not let it stay. It returns nil if
+// the state has no reason. Then the session is live, or the node has lost its lease and attaches
+// it again.
+func (a *Attachment) WhyEnded() *End {
+	c, session := a.client, a.Seat().Holds().Session
+	var v verdict
+	var why turn.Why
+	c.host.View(func(st *fsm.State) { v, why = c.judge(st), endOf(st, c.who, session, a.name.Key) })
+	switch {
+	case v.removed:
+		return &End{Cause: KeyRemoved, Text: a.Texts().SessionEnded(turn.KeyGone)}
+	case v.who != c.who:
+		return &End{Cause: KeyMoved, Text: a.Texts().Refused(fsm.Answer{Code: fsm.NotByKey})}
+	case !v.stays():
+		return &End{Cause: Excluded, Text: c.whyNotAllowed(v)}
+	case why == turn.GaveWay || why == turn.ByOperator || why == turn.Barred:
+		return &End{Cause: Ended, Text: a.Texts().SessionEnded(why)}
+	}
+	return nil
+}
+
+// TurnAway counts and logs, once, that a rule of admission keeps the client out.
+func (a *Attachment) TurnAway() {
+	if !a.turned {
+		a.turned = true
+		a.client.TurnedAway()
+	}
+}
+
+// endOf returns why a session of who has ended, or zero if the state does not remember. name is
+// the last name that it was seen with. An operator may have renamed it since.
+func endOf(st *fsm.State, who id.Identity, session id.Session, name string) turn.Why {
+	for _, key := range append([]string{name}, st.Lease().Owned(who)...) {
+		for _, e := range slices.Backward(st.OwnerLog().Of(key)) {
+			if e.Kind == turn.Detached && e.Session == session {
+				return e.Why
+			}
+		}
+	}
+	return 0
+}

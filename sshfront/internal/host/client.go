@@ -1,0 +1,222 @@
+package host
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+
+	"github.com/hashicorp/go-hclog"
+
+	"moniker/fsm"
+	"moniker/fsm/ban"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/setting"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/gate"
+	"moniker/sshfront/internal/texts"
+)
+
+// Client is who is at the other end of an authenticated connection. It belongs to the
+// session or the command that runs on the connection; NotAllowed, Banned and AwaitExclusion may be
+// called by others as well.
+type Client struct {
+	host   *Host
+	key    id.Fingerprint // that authenticated
+	who    id.Identity    // whose key it was at the last call of Identify
+	user   string         // the name that the client logged in with
+	addr   net.Addr
+	listed atomic.Bool // the user was on the allowlist, or an operator, when it last let them in
+
+	// Bare is the key in the certificate that Key returns the fingerprint of, and "" if that is
+	// a key's. The next session makes it a key of the user's.
+	Bare id.Fingerprint
+}
+
+// NewClient returns the client that authenticated with key and asked for the name user.
+func (h *Host) NewClient(key id.Fingerprint, user string, addr net.Addr) *Client {
+	return &Client{host: h, key: key, user: user, addr: addr}
+}
+
+// Key returns the key that authenticated. A guest's stands for none.
+func (c *Client) Key() id.Fingerprint { return c.key }
+
+// User returns the name that the client logged in with, as it was typed.
+func (c *Client) User() string { return c.user }
+
+// Identity returns whose key it was at the last call of Identify.
+func (c *Client) Identity() id.Identity { return c.who }
+
+// Identify looks up whose key it is now. It reports false if its owner removed the key, so
+// that it lets no client in.
+func (c *Client) Identify() (admitted bool) {
+	c.host.View(func(st *fsm.State) { c.who, admitted = st.Keys().Who(c.key) })
+	return admitted
+}
+
+// verdict is what the state says about a client. All rules of admission read it.
+type verdict struct {
+	who     id.Identity // whose key it is
+	removed bool        // the key was removed
+	banned  bool        // by ban
+	ban     ban.Ban
+	now     id.Time
+
+	delisted bool // the user was taken off the allowlist, which is in force
+
+	// These keep new sessions and commands out, and leave open sessions alone.
+	unlisted, unregistered, noGuests bool
+}
+
+// stays reports whether an open session may stay.
+func (v *verdict) stays() bool { return !v.removed && !v.banned && !v.delisted }
+
+// judge applies the rules of admission. A banned network does not keep operators out, so that they
+// can undo the ban.
+func (c *Client) judge(st *fsm.State) verdict {
+	who, admitted := st.Keys().Who(c.key)
+	_, operator := st.Members().Operator(who)
+	v := verdict{
+		who: who, removed: !admitted, now: st.Time(),
+		unlisted: st.Unlisted(who), unregistered: st.Unregistered(who), noGuests: who.Guest() && st.Settings().Get(setting.Guests) == 0,
+	}
+	v.ban, v.banned = st.Barred("", ban.Out, who)
+	if list := st.Bans().Networks(); !v.banned && !operator && list != nil && len(list.List) > 0 {
+		if a, ok := gate.AddressOf(c.addr); ok {
+			if network := c.host.networks.match(list, a); network != "" {
+				v.ban, v.banned = st.Bans().Get(ban.Key{Kind: ban.Out, Subject: network})
+			}
+		}
+	}
+	if !v.unlisted {
+		_, listed := st.Bans().Allowance(who)
+		c.listed.Store(listed || operator)
+	}
+	v.delisted = v.unlisted && c.listed.Load()
+	return v
+}
+
+func (c *Client) verdict() (v verdict) {
+	c.host.View(func(st *fsm.State) { v = c.judge(st) })
+	return v
+}
+
+// NotAdmitted identifies the client, and returns why it may not begin a session or a command, or ""
+// if it may.
+func (c *Client) NotAdmitted() string {
+	v := c.verdict()
+	c.who = v.who
+	return c.whyNotAdmitted(v)
+}
+
+func (c *Client) whyNotAdmitted(v verdict) string {
+	u := texts.User{Key: c.key}
+	switch {
+	case !v.stays():
+		return c.whyNotAllowed(v)
+	case v.unlisted:
+		return u.NotListed()
+	case v.unregistered:
+		return u.NotRegistered()
+	case v.noGuests:
+		return u.Refused(fsm.Answer{Code: fsm.NoGuests})
+	}
+	return ""
+}
+
+// NotAllowed returns why a client that has a session may not stay, or "" if it may: because its key
+// was removed, because of a ban, or because its user was taken off the allowlist.
+func (c *Client) NotAllowed() string { return c.whyNotAllowed(c.verdict()) }
+
+func (c *Client) whyNotAllowed(v verdict) string {
+	switch {
+	case v.removed:
+		return "this key was removed, and cannot log in any more.\n  your key   " + string(c.key)
+	case v.banned:
+		return v.banText()
+	case v.delisted:
+		return texts.User{Key: c.key}.NotListed()
+	}
+	return ""
+}
+
+// Banned returns by which ban the client is kept out, of its user or of its network, or "".
+func (c *Client) Banned() string {
+	v := c.verdict()
+	return v.banText()
+}
+
+func (v *verdict) banText() string {
+	if !v.banned {
+		return ""
+	}
+	text := "You are banned from this cluster"
+	if ban.Network(v.ban.ID.Subject) {
+		text = v.ban.ID.Subject + ", which is your network, is banned from this cluster"
+	}
+	return text + chat.Because(v.ban, v.now) + "."
+}
+
+// AwaitExclusion returns the reason as soon as a command of the client has to end, and "" when ctx
+// ends. A command with a session ends by the rule of NotAllowed. One without a session ends when it
+// would not be admitted, because no operator can see or end it. who is the identity that the
+// command runs for.
+func (c *Client) AwaitExclusion(ctx context.Context, who id.Identity, hasSession func() bool) string {
+	news := NewSignal()
+	l := &listener{wake: news.Raise}
+	c.host.audience.listen(l, who, nil, false)
+	defer c.host.audience.leave(l)
+	for {
+		v := c.verdict()
+		why := c.whyNotAllowed(v)
+		switch {
+		case why != "":
+		case v.who != who:
+			why = texts.User{}.Refused(fsm.Answer{Code: fsm.NotByKey})
+		case !hasSession():
+			why = c.whyNotAdmitted(v)
+		}
+		if why != "" {
+			return why
+		}
+		select {
+		case <-news:
+		case <-ctx.Done():
+			return ""
+		}
+	}
+}
+
+// TurnedAway counts and logs that a ban or the allowlist keeps the client out.
+func (c *Client) TurnedAway() {
+	c.host.counts.turnedAway.Add(1)
+	c.host.LogSeldom(hclog.Info, "turned away, banned or not on the allowlist", nil, "key", c.key, "from", c.addr)
+}
+
+// DefaultName returns the name for a session that asks for none. That is the one that the client
+// logged in with, if it is the user's, else one that they have a session on, else any of theirs. A
+// user who owns no name gets the one that the client logged in with, or their last one if that is
+// no name or belongs to another user.
+func (c *Client) DefaultName() (name lease.Nick) {
+	c.host.View(func(st *fsm.State) {
+		asked, _ := chat.NameFor(st, c.who, c.user)
+		for _, key := range st.Lease().Owned(c.who) {
+			switch n := st.Lease().Name(key); {
+			case key == asked.Key:
+				name = n.Nick
+				return
+			case name.Key == "" || len(n.Live) > 0:
+				name = n.Nick
+			}
+		}
+		if name.Key != "" {
+			return
+		}
+		p, _ := st.People().Get(c.who)
+		name = asked
+		if last, err := chat.NameFor(st, c.who, p.Nick); err == nil && (asked.Key == "" || chat.HasOther(st, c.who, asked)) {
+			name = last
+		}
+	})
+	return name
+}

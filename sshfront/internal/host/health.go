@@ -1,0 +1,69 @@
+package host
+
+import (
+	"time"
+
+	"moniker/sshfront/render"
+)
+
+// electing is how long a node may be without a leader before its users learn of it. Most
+// elections are over sooner.
+const electing = 1500 * time.Millisecond
+
+// outage returns the standing that users learn of, or zero if there is nothing to report.
+func (h Health) outage() Standing {
+	if h.Standing == ReadOnly || h.Standing == Lost || h.Standing == Waiting && h.For >= electing {
+		return h.Standing
+	}
+	return 0
+}
+
+// CutOff says for how long the node has been cut off from the others, or "" if it is not.
+func (h *Host) CutOff() string {
+	now := h.Health()
+	if now.outage() == 0 {
+		return ""
+	}
+	return h.NodeName + " has no majority for " + render.Ago(max(now.For, now.Away))
+}
+
+// Trouble returns why a node cannot take a terminal now, or "".
+func (h *Host) Trouble() string {
+	if is := h.Health(); is.outage() > 0 || is.Standing == Starting {
+		return h.NoMajority()
+	}
+	return ""
+}
+
+// NoMajority says that the node is cut off.
+func (h *Host) NoMajority() string { return h.NodeName + " cannot reach a majority" }
+
+// Outage is what one client has learned of a node that has lost the majority. It is zero while
+// the node serves.
+type Outage struct {
+	Level Standing // the worst so far: Waiting, ReadOnly or Lost
+	Began time.Time
+	Next  time.Time // when to call Follow again though nothing happens; zero: not at all
+}
+
+// Follow takes the present health of the node. It reports whether the outage has begun or become
+// worse, and returns how long it has lasted if it has just ended.
+func (o *Outage) Follow(h Health, now time.Time) (worse, over bool, lasted time.Duration) {
+	o.Next = time.Time{}
+	switch level := h.outage(); {
+	case level > o.Level:
+		if o.Level == 0 {
+			o.Began = now.Add(-max(h.For, h.Away))
+		}
+		o.Level, worse = level, true
+	case h.Standing == Serving && o.Level > 0:
+		over, lasted = true, now.Sub(o.Began)
+		*o = Outage{}
+	case h.Standing == Waiting && level == 0:
+		o.Next = now.Add(electing - h.For)
+	}
+	if o.Level > 0 {
+		o.Next = now.Add(time.Second)
+	}
+	return worse, over, lasted
+}

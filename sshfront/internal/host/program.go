@@ -1,0 +1,193 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/setting"
+	"moniker/sshfront/render"
+)
+
+// A command or a bot has no user who could decide. So it waits for its login, and repeats what the
+// cluster did not answer.
+
+const (
+	// RetryPause is how long a program waits before it repeats a command.
+	RetryPause = 200 * time.Millisecond
+	// maxAnswerTime is how long Do waits for an answer, over changes of the leader.
+	maxAnswerTime = time.Minute
+	// purposeLevel is the feature level from which the state keeps programs from ending terminals.
+	purposeLevel = 3
+)
+
+// Refusal is why the cluster refuses what a command without a terminal asks for.
+type Refusal string
+
+func (r Refusal) Error() string { return string(r) }
+
+// Login gives a program a session under a name, and returns the answer of the cluster. The error is
+// an *End.
+func (a *Attachment) Login(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
+	h := a.client.host
+	ctx, cancel := context.WithTimeout(ctx, h.Limits.Commit)
+	defer cancel()
+	unreachable := &End{Cause: Unreachable, Text: h.NodeName + " has no answer from the other nodes."}
+	var level uint64
+	if h.View(func(st *fsm.State) { level = st.Level() }); level < purposeLevel {
+		done, ok := h.logins.turn(ctx, a.client.who)
+		if !ok {
+			return fsm.Answer{}, unreachable
+		}
+		defer done()
+		if end := a.atSessionLimit(); end != nil {
+			return fsm.Answer{}, end
+		}
+	}
+	answer, err := a.Seat().Take(ctx, n)
+	if err != nil {
+		return answer, unreachable
+	}
+	if a.NameAnswered(n, answer); answer.Code != fsm.OK {
+		return answer, a.nameRefused(n, answer)
+	}
+	a.Look()
+	return answer, nil
+}
+
+func (a *Attachment) nameRefused(n lease.Nick, answer fsm.Answer) *End {
+	if end := a.atSessionLimit(); end != nil && answer.Code == fsm.TooMany {
+		return end
+	}
+	return &End{Cause: NameRefused, Text: a.Texts().NameRefused(n, answer), Code: answer.Code}
+}
+
+// atSessionLimit returns a refusal if the user has as many sessions as they may have.
+func (a *Attachment) atSessionLimit() (end *End) {
+	a.client.host.View(func(st *fsm.State) {
+		if limit := int(st.Settings().Get(setting.LimitSessions)); len(st.Lease().Of(a.client.who)) >= limit {
+			end = &End{Cause: NameRefused, Text: "You have " + render.Plural(limit, "session") + ", which is the limit.", Code: fsm.TooMany}
+		}
+	})
+	return end
+}
+
+// logins lets the programs of a user log in one after the other, so that each sees the sessions of
+// those before it.
+type logins struct {
+	mu      sync.Mutex
+	running map[id.Identity]chan struct{} // closed when the login is over
+}
+
+// turn waits until no other program of a user logs in. The caller calls done, unless ctx has ended
+// before.
+func (l *logins) turn(ctx context.Context, who id.Identity) (done func(), ok bool) {
+	mine := make(chan struct{})
+	for {
+		l.mu.Lock()
+		other := l.running[who]
+		if other == nil {
+			if l.running == nil {
+				l.running = map[id.Identity]chan struct{}{}
+			}
+			l.running[who] = mine
+		}
+		l.mu.Unlock()
+		if other == nil {
+			return func() {
+				l.mu.Lock()
+				defer l.mu.Unlock()
+				delete(l.running, who)
+				close(mine)
+			}, true
+		}
+		select {
+		case <-other:
+		case <-ctx.Done():
+			return nil, false
+		}
+	}
+}
+
+// Check returns an *End if the session of a program has ended for good. It follows a new name that
+// an operator has given. A program calls it after each wake-up. That is cheap while no event has
+// come that could change the access.
+func (a *Attachment) Check() error {
+	h, holds := a.client.host, a.Seat().Holds()
+	if holds.Attached && holds.Nick.Key != a.name.Key {
+		a.SetName(holds.Nick)
+	}
+	if !a.Access.Live || !holds.Attached || a.Access.at != h.Cluster.Feed().Head() {
+		a.Look()
+	}
+	if a.Access.Live && holds.Refused == nil && h.Health().Standing != Lost {
+		return nil
+	}
+	switch end := a.WhyEnded(); {
+	case end != nil:
+		if end.Cause == Excluded {
+			a.TurnAway()
+		}
+		return end
+	case h.Health().Standing == Lost:
+		return &End{Cause: Unreachable, Text: h.NodeName + " has been cut off for too long. Connect to another node."}
+	case holds.Attached || holds.Refused == nil:
+		return nil
+	case holds.Refused.Code == fsm.NoSession:
+		return &End{Cause: Ended, Text: "The session has ended. Connect again."}
+	}
+	return a.nameRefused(a.name, *holds.Refused)
+}
+
+// Repeats reports whether a program sends a command again after an answer: if it is not known to
+// have been applied, or if the node has lost the session meanwhile. It calls Check before.
+func Repeats(answer fsm.Answer, err error) bool {
+	return err != nil || answer.Code == fsm.NoSession || answer.Code == fsm.Stale || answer.Code == fsm.Fenced
+}
+
+// Do is Propose for a program that waits. It repeats the command until the state machine has
+// accepted or refused it, so it must not matter if it is applied twice. wake is the signal that
+// the attachment raises. An error is an *End, or ErrUnsent or ErrUnknown by errors.Is.
+func (a *Attachment) Do(ctx context.Context, wake Signal, line string, build Build) (fsm.Answer, error) {
+	ctx, cancel := context.WithTimeout(ctx, maxAnswerTime)
+	defer cancel()
+	type result struct {
+		fsm.Answer
+		err error
+	}
+	for unsure := ErrUnsent; ; {
+		answered := make(chan result, 1)
+		a.Propose(line, build, func(answer fsm.Answer, err error) { answered <- result{answer, err} })
+		var r result
+		select {
+		case r = <-answered:
+		case <-ctx.Done():
+			return fsm.Answer{}, ErrUnknown
+		}
+		if !Repeats(r.Answer, r.err) {
+			return r.Answer, nil
+		}
+		if r.err != nil && !errors.Is(r.err, ErrUnsent) {
+			unsure = ErrUnknown
+		}
+		switch err := a.Check(); {
+		case err != nil && unsure == ErrUnknown:
+			return fsm.Answer{}, fmt.Errorf("%v The last request was sent, and %w", err, ErrUnknown)
+		case err != nil:
+			return fsm.Answer{}, err
+		case !pause(ctx, RetryPause, wake):
+			return fsm.Answer{}, fmt.Errorf("%s cannot reach the others: %w", a.client.host.NodeName, unsure)
+		}
+	}
+}
+
+// MarkIdle records that no person types in this session, so that a program that runs for long does
+// not keep its user from being away.
+func (a *Attachment) MarkIdle() {
+	a.Propose("", fsm.SetIdle{Idle: true}.By, func(fsm.Answer, error) {})
+}

@@ -1,0 +1,127 @@
+package host
+
+import (
+	"math"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/turn"
+)
+
+// maxEvents is how many events are read from the feed at a time.
+const maxEvents = 256
+
+// Position is a moment in the order of events.
+type Position struct {
+	Cursor uint64   // in this node's feed
+	Event  id.Event // not before any earlier event, and before all later ones; the same on each node
+}
+
+// PositionOf returns the position of a state that View shows.
+func (h *Host) PositionOf(st *fsm.State) Position {
+	return Position{h.Cluster.Feed().Head(), id.Event{Index: st.Applied(), Sub: math.MaxUint32}}
+}
+
+// Reader gives a session its events. It belongs to the goroutine of its attachment.
+type Reader struct {
+	user      *Attachment
+	feed      Feed
+	at        Position // no event between its Event and its Cursor concerns the session
+	heard     []*turn.Event
+	revisions revisions
+}
+
+// Batch is the next events of a session.
+type Batch struct {
+	Events []*turn.Event // valid until the next call of Next; the caller does not change them
+
+	// Lost is how many events are missing before these, because the reader was too slow for the feed
+	// or its node has taken a snapshot. Most of them may have been for other users. A Backlog has the
+	// messages among them that are still kept.
+	Lost  int
+	After id.Event // the last event before the lost ones
+	Until id.Event // the first event after them; zero if there is none yet
+}
+
+// NewReader returns the reader of the session. The caller calls Seek or Resume first.
+func (a *Attachment) NewReader() *Reader {
+	a.reading = true
+	return &Reader{user: a, feed: a.client.host.Cluster.Feed()}
+}
+
+// Position returns how far the reader has read.
+func (r *Reader) Position() Position { return r.at }
+
+// Seek makes the reader continue at a position that is not before its present one.
+func (r *Reader) Seek(to Position) {
+	r.at = to
+	r.user.Look()
+}
+
+// Resume makes the reader continue after an event that the client has seen, on any node. It reports
+// false if the feed may lack later events. The caller then reads a Backlog, and seeks to its end.
+func (r *Reader) Resume(after id.Event) (whole bool) {
+	cursor, whole := r.feed.Since(after)
+	r.Seek(Position{cursor, after})
+	r.user.listener.note(span{cursor, r.feed.Head()})
+	return whole
+}
+
+// Head returns the cursor after the newest event.
+func (r *Reader) Head() uint64 { return r.feed.Head() }
+
+// Next returns the next events before the cursor head that the user may get. The batch may be
+// empty. Next reports false if there is nothing more to read, or while the session is not live. The
+// events wait then, because the node may attach the session again.
+func (r *Reader) Next(head uint64) (b Batch, more bool) {
+	user, access := r.user, &r.user.Access
+	clear(r.heard)
+	r.at.Cursor = max(r.at.Cursor, min(head, user.client.host.audience.skip(&user.listener, r.at.Cursor)))
+	if r.at.Cursor >= head {
+		return b, false
+	}
+	events, next, lost := r.feed.Next(r.at.Cursor, int(min(head-r.at.Cursor, maxEvents)))
+	if len(events)+lost == 0 {
+		return b, false
+	}
+	newest := r.feed.Head()
+	if lost > 0 || !access.covers(events, next, newest) {
+		user.Look()
+	}
+	if !access.Live {
+		return b, false
+	}
+	b = Batch{Lost: lost, After: r.at.Event}
+	if revised := r.filter(events); (revised || next < newest) && !r.refresh(next-uint64(len(events))) {
+		b.Lost += len(events)
+		r.heard, events = r.heard[:0], nil
+	}
+	if r.at.Cursor = next; len(events) > 0 {
+		b.Until = events[0].ID
+		if last := events[len(events)-1].ID; last.After(r.at.Event) {
+			r.at.Event = last
+		}
+	}
+	r.revisions.forgetAt(next)
+	if b.Lost > 0 {
+		user.client.host.counts.skipped.Add(int64(b.Lost))
+	}
+	b.Events = r.heard
+	return b, true
+}
+
+// filter sets heard to the events that the user gets. It reports whether the text of one may be out
+// of date even if no later event exists.
+func (r *Reader) filter(events []turn.Event) (revised bool) {
+	access := &r.user.Access
+	r.heard = r.heard[:0]
+	for i := range events {
+		e := &events[i]
+		revised = revised || e.Kind == turn.Amended || e.Kind == turn.Cleared
+		if e.ID.After(r.at.Event) && access.Hears(e) {
+			r.heard = append(r.heard, e)
+			revised = revised || e.Kind == turn.Said && access.beforeJoining(e)
+		}
+	}
+	return revised
+}

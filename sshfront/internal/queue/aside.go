@@ -1,0 +1,151 @@
+package queue
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"time"
+)
+
+// InterruptionPause ends an interrupted line, because a user who pauses for so long has seen where
+// they are.
+const InterruptionPause = 3 * time.Second
+
+const keptForLater = "What you typed before the question was not taken as a name. It will be in your prompt."
+
+// interrupted is a line whose author was moved to another room, or asked a question, while typing
+// it. What they type until its end belongs to it, and is neither said nor an answer.
+type interrupted struct {
+	begun string    // what was typed before; empty: there is no such line
+	title string    // of the place that it was for; empty: its author had no name yet
+	last  time.Time // when it was last typed at
+}
+
+// unaware is a place that the user has lost while their client had no node or was suspended. What
+// they typed meanwhile arrives only after that, and is still for the place.
+type unaware struct {
+	title string    // of the place; empty: there is none
+	until time.Time // zero while the client has not received the news
+}
+
+// SetAside puts all that was typed for a place into the history of the prompt, because its author
+// has to leave the place. Nothing of it may be said elsewhere.
+func (q *Queue) SetAside(title string) {
+	typed, ed := q.Drop(), q.screen.Editor
+	if q.wrongPlace = q.screen.Plain(); q.wrongPlace {
+		for _, text := range typed {
+			q.screen.Refuse("Not sent: " + text)
+		}
+		return
+	}
+	if draft := ed.Typed(); draft != "" {
+		if q.interrupted.title == title {
+			draft = q.interrupted.begun + draft
+		}
+		typed = append(typed, draft)
+		ed.SetDraft("")
+		q.interrupted = interrupted{begun: draft, title: title, last: time.Now()}
+	}
+	q.Shelve(title, typed...)
+}
+
+// SetAsideUnaware is SetAside for a user whose client was away. It also holds for all that arrives
+// until a moment after Informed.
+func (q *Queue) SetAsideUnaware(title string) {
+	if q.SetAside(title); !q.screen.Plain() {
+		q.unaware = unaware{title: title}
+	}
+}
+
+// Informed records that the client has received all that was shown before SetAsideUnaware returned.
+func (q *Queue) Informed(now time.Time) { q.unaware.until = now.Add(q.glance) }
+
+// Shelve puts lines for a place into the history of the prompt, and says so.
+func (q *Queue) Shelve(title string, lines ...string) {
+	if ed := q.screen.Editor; len(lines) > 0 {
+		ed.SetHistory(append(ed.History(), lines...))
+		q.screen.Answer("What you typed for " + title + " was not sent. To get it back, press Up.")
+	}
+}
+
+// LeavePlace puts the returned lines into the history of the prompt, because the user goes from the
+// place that they were typed for to another.
+func (q *Queue) LeavePlace(title string) {
+	if ed := q.screen.Editor; len(q.returned) > 0 {
+		ed.SetHistory(append(ed.History(), q.returned...))
+		q.returned = nil
+		q.screen.Answer("What was not sent in " + title + " is not for this place. To get it back, press Up.")
+	}
+}
+
+// MissedPlace takes the lines that wait out of the queue, because the command before them was to go
+// to another place and did not. The lines of a program are refused one by one, until ReachedPlace.
+func (q *Queue) MissedPlace() {
+	if q.wrongPlace = q.screen.Plain(); !q.wrongPlace {
+		q.ReturnWaiting()
+	}
+}
+
+// ReachedPlace records that the user has gone to the place that they asked for.
+func (q *Queue) ReachedPlace() { q.wrongPlace = false }
+
+// WrongPlace reports whether a program is not in the place that its messages are for.
+func (q *Queue) WrongPlace() bool { return q.wrongPlace }
+
+// ClearForQuestion clears the prompt. What was typed before is in the prompt again once the user
+// has a name.
+func (q *Queue) ClearForQuestion() {
+	kept, ed := len(q.returned), q.screen.Editor
+	q.ReturnWaiting()
+	if draft := ed.Typed(); draft != "" {
+		ed.SetDraft("")
+		q.interrupted = interrupted{begun: draft, last: time.Now()}
+		q.Return(draft)
+	}
+	if len(q.returned) > kept {
+		q.screen.Answer(keptForLater)
+	}
+}
+
+// BeforeTyping looks at bytes that the editor is about to get. They end an interrupted line if they
+// do not belong to it: after a pause, or if they are an editing key or a command.
+func (q *Queue) BeforeTyping(p []byte, now time.Time) {
+	q.withdraw(p, now)
+	l := &q.interrupted
+	p = bytes.TrimPrefix(p, []byte(pasteBegins))
+	edits := len(p) > 0 && p[0] < ' ' && !bytes.ContainsRune([]byte("\r\n\t\b"), rune(p[0]))
+	if now.Sub(l.last) >= InterruptionPause || edits || q.screen.Editor.Typed() == "" && bytes.HasPrefix(p, []byte("/")) {
+		*l = interrupted{}
+	}
+	l.last = now
+	if u := q.unaware; !u.until.IsZero() && (!now.Before(u.until) || edits) {
+		q.unaware = unaware{}
+	}
+}
+
+// AfterTyping sets aside what the editor has just got, if it was typed for a place that is lost.
+func (q *Queue) AfterTyping() {
+	if q.unaware.title != "" {
+		q.SetAside(q.unaware.title)
+	}
+}
+
+// EndsInterrupted reports whether an entered text ends an interrupted line, and puts the whole line
+// where its author finds it.
+func (q *Queue) EndsInterrupted(text string) bool {
+	l := q.interrupted
+	q.interrupted = interrupted{}
+	if l.begun == "" || strings.TrimSpace(text) == "" {
+		return false
+	}
+	whole := l.begun + text
+	if l.title != "" {
+		q.Shelve(l.title, whole)
+		return true
+	}
+	if at := slices.Index(q.returned, l.begun); at >= 0 {
+		q.returned[at] = whole
+	}
+	q.screen.Answer(keptForLater)
+	return true
+}

@@ -1,0 +1,95 @@
+package queue
+
+import (
+	"bytes"
+	"slices"
+	"time"
+)
+
+// pasteBegins is what a terminal sends before pasted text.
+const pasteBegins = "\x1b[200~"
+
+// restored is a line that stands in the prompt again, and when it was put there, if no key did it.
+type restored struct {
+	text string
+	at   time.Time
+}
+
+// Returned returns the lines that wait for their author's decision. The caller does not change them.
+func (q *Queue) Returned() []string { return q.returned }
+
+// Return gives lines back to their author.
+func (q *Queue) Return(lines ...string) { q.returned = append(q.returned, lines...) }
+
+// ReturnWaiting takes all lines that wait out of the queue. Messages are returned, and commands are
+// refused.
+func (q *Queue) ReturnWaiting() {
+	for _, l := range q.waiting {
+		if l.Says() {
+			q.Return(l.Typed)
+		} else {
+			q.screen.Refuse("Not done: " + l.Typed)
+		}
+	}
+	q.waiting = nil
+}
+
+// ReturnAfterOutage is ReturnWaiting for lines that have waited while a node was cut off. It says
+// so. Commands are refused, because they were typed for another moment.
+func (q *Queue) ReturnAfterOutage(node string) {
+	for _, l := range q.waiting {
+		switch {
+		case !l.Says() || q.screen.Plain():
+			q.screen.Refuse("Not sent: " + l.Typed)
+			continue
+		case len(q.returned) > 0:
+		case q.screen.Editor.Typed() == "":
+			q.screen.Answer("Not sent while " + node + " was cut off. Enter sends it, Ctrl-C drops it.")
+		default: // it waits above the draft
+			q.screen.Answer("Not sent while " + node + " was cut off. It comes next in the prompt.")
+		}
+		q.Return(l.Typed)
+	}
+	q.waiting = nil
+}
+
+// Restore puts a line into the prompt that was typed and not sent.
+func (q *Queue) Restore(text string) {
+	q.screen.Editor.SetDraft(text)
+	q.restored.text = q.screen.Editor.Draft()
+}
+
+// Offer puts the oldest returned line into the prompt, if that is empty.
+func (q *Queue) Offer() {
+	if len(q.returned) > 0 && q.screen.Editor.Typed() == "" {
+		q.Restore(q.returned[0])
+		q.restored.at = time.Now()
+		q.returned = q.returned[1:]
+	}
+}
+
+// withdraw takes the restored line out of the prompt if p would be typed after it by mistake:
+// because it is text that was typed before the user can have seen the line, or because it begins a
+// command. The line waits until the prompt is empty.
+func (q *Queue) withdraw(p []byte, now time.Time) {
+	r, ed := q.restored, q.screen.Editor
+	q.restored = restored{}
+	typed, pasted := bytes.CutPrefix(p, []byte(pasteBegins))
+	text := pasted || len(p) > 0 && p[0] >= ' ' && p[0] != 0x7f
+	unseen := text && now.Sub(r.at) < q.glance
+	if r.text != "" && r.text == ed.Draft() && (unseen || bytes.HasPrefix(typed, []byte("/"))) {
+		ed.SetDraft("")
+		q.returned = slices.Insert(q.returned, 0, r.text)
+	}
+}
+
+// Recall puts the newest line that is not sent into the prompt, which is empty.
+func (q *Queue) Recall() {
+	if n := len(q.waiting); n > 0 {
+		q.screen.Editor.SetDraft(q.waiting[n-1].Typed)
+		q.waiting = q.waiting[:n-1]
+	} else if n := len(q.returned); n > 0 {
+		q.screen.Editor.SetDraft(q.returned[n-1])
+		q.returned = q.returned[:n-1]
+	}
+}

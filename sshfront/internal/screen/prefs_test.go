@@ -1,0 +1,40 @@
+package screen
+
+import (
+	"testing"
+	"time"
+	_ "time/tzdata" // what is installed here is not what is tested
+
+	"moniker/fsm/profile"
+)
+
+func TestBellRingsAsSet(t *testing.T) {
+	for bell, want := range map[string][2]bool{profile.On: {true, true}, profile.Mentions: {false, true}, profile.Off: {false, false}} {
+		for i, mine := range []bool{false, true} {
+			p := Prefs{bell: bell}
+			if got := p.rings(mine, time.Second); got != want[i] {
+				t.Errorf("%s: a line that is mine, %v: %v", bell, mine, got)
+			}
+			if p.rings(mine, time.Second-1) {
+				t.Errorf("%s: twice within a second", bell)
+			}
+		}
+	}
+}
+
+func TestZonesAreReadOnceAndBounded(t *testing.T) {
+	var z zones
+	berlin, ok := z.named("Europe/Berlin")
+	again, _ := z.named("Europe/Berlin")
+	if !ok || berlin != again || berlin.String() != "Europe/Berlin" {
+		t.Fatalf("%v, %v, %v", berlin, again, ok)
+	}
+	for _, none := range []string{"", "Local", ":Europe/Berlin", "Atlantis", "../etc/passwd", "/etc/localtime"} {
+		if got, ok := z.named(none); ok || got != time.UTC {
+			t.Errorf("%q is %v", none, got)
+		}
+	}
+	if len(z.all) != 1 {
+		t.Errorf("%d are kept", len(z.all))
+	}
+}

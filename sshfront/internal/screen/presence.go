@@ -1,0 +1,154 @@
+package screen
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"moniker/fsm/id"
+	"moniker/sshfront/render"
+)
+
+const (
+	maxInLine = 100 // users; the next one begins another line
+	maxNamed  = 8   // of those who did the same
+)
+
+// presenceLine lists the users who joined and left within a minute. The line stands below
+// all others and changes, until another line is shown below it or the minute is over.
+type presenceLine struct {
+	who     []presence // in the order in which they first joined or left
+	clock   string     // when the first did
+	until   time.Time  // zero: there is no line
+	changed bool       // since it was drawn
+}
+
+// presence is what a user did first, and last.
+type presence struct {
+	who         id.Identity
+	nick        string
+	first, last Move
+}
+
+// Move is what a user did.
+type Move byte
+
+// Moves.
+const (
+	Joined Move = iota + 1
+	Left
+)
+
+// add records that a user joined or left. It reports false if the line has no room for them.
+func (c *presenceLine) add(who id.Identity, nick string, m Move) bool {
+	i := slices.IndexFunc(c.who, func(o presence) bool { return o.who == who })
+	switch {
+	case i >= 0:
+		c.who[i].nick, c.who[i].last = nick, m
+	case len(c.who) == maxInLine:
+		return false
+	default:
+		c.who = append(c.who, presence{who, nick, m, m})
+	}
+	return true
+}
+
+// text returns "carol left, mallory joined and left". Users who did the same stand together.
+func (c *presenceLine) text() string {
+	var order []string
+	names := map[string][]string{}
+	for _, o := range c.who {
+		did := o.did()
+		if names[did] == nil {
+			order = append(order, did)
+		}
+		names[did] = append(names[did], o.nick)
+	}
+	for i, did := range order {
+		order[i] = list(names[did]) + " " + did
+	}
+	return strings.Join(order, ", ")
+}
+
+func (o presence) did() string {
+	switch [2]Move{o.first, o.last} {
+	case [2]Move{Joined, Joined}:
+		return "joined"
+	case [2]Move{Joined, Left}:
+		return "joined and left"
+	case [2]Move{Left, Joined}:
+		return "left and came back"
+	}
+	return "left"
+}
+
+// list returns "a", "a and b", or "a, b and c", and leaves out the end of a long list.
+func list(names []string) string {
+	last := len(names) - 1
+	if last == 0 {
+		return names[0]
+	}
+	end := names[last]
+	if last >= maxNamed {
+		last = maxNamed - 1
+		end = strconv.Itoa(len(names)-last) + " more"
+	}
+	return strings.Join(names[:last], ", ") + " and " + end
+}
+
+// Presence shows that a user joined or left. A terminal that cannot change a line gets it when it
+// is finished, and a program gets one line for each user.
+func (s *Screen) Presence(who id.Identity, nick string, at id.Wall, m Move) {
+	if !s.Prefs.joins {
+		return
+	}
+	c := &s.presence
+	if !c.add(who, nick, m) {
+		s.finishGathered()
+		c.add(who, nick, m)
+	}
+	if c.until.IsZero() {
+		c.clock, c.until = s.stamp(at), time.Now().Add(s.shared.gather)
+	}
+	if s.Plain() {
+		s.finishGathered()
+	}
+	c.changed = true // it is drawn once for all events of a batch
+}
+
+// Due returns when Tick must be called, or zero.
+func (s *Screen) Due() time.Time { return s.presence.until }
+
+// Tick finishes the line of joins and leaves if its time is over.
+func (s *Screen) Tick(now time.Time) {
+	if at := s.presence.until; !at.IsZero() && !now.Before(at) {
+		s.finishGathered()
+	}
+}
+
+// showPresenceLine draws the line of joins and leaves while it can still change.
+func (s *Screen) showPresenceLine() {
+	s.presence.changed = false
+	if s.presence.until.IsZero() {
+		s.Editor.SetLatest(nil)
+	} else {
+		s.Editor.SetLatest(s.appendPresenceLine(nil))
+	}
+}
+
+// finishGathered makes finished lines of the reactions, joins and leaves that have gathered, before
+// anything else is shown.
+func (s *Screen) finishGathered() {
+	s.FinishReactions()
+	if s.presence.until.IsZero() {
+		return
+	}
+	s.above = s.appendPresenceLine(s.above)
+	s.presence = presenceLine{}
+	s.showPresenceLine()
+}
+
+func (s *Screen) appendPresenceLine(dst []byte) []byte {
+	return render.System(dst, s.style, s.presence.clock, s.presence.text(), false)
+}

@@ -1,0 +1,46 @@
+package screen
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"moniker/fsm/id"
+)
+
+func TestTextOfJoinsAndLeaves(t *testing.T) {
+	for moves, want := range map[string]string{
+		"+carol":                      "carol joined",
+		"-carol +mallory -mallory":    "carol left, mallory joined and left",
+		"-carol +carol":               "carol left and came back",
+		"+a -b +c -d +e":              "a, c and e joined, b and d left",
+		"+a -a +a -b +b -b":           "a joined, b left",
+		"+a +b +c +d +e +f +g +h":     "a, b, c, d, e, f, g and h joined",
+		"+a +b +c +d +e +f +g +h +i":  "a, b, c, d, e, f, g and 2 more joined",
+		"-a -b -c -d -e -f -g -h -i ": "a, b, c, d, e, f, g and 2 more left",
+	} {
+		var c presenceLine
+		for word := range strings.FieldsSeq(moves) {
+			m := Joined
+			if word[0] == '-' {
+				m = Left
+			}
+			c.add(id.Identity(word[1:]), word[1:], m)
+		}
+		if got := c.text(); got != want {
+			t.Errorf("%s: %q, want %q", moves, got, want)
+		}
+	}
+}
+
+func TestLineOfJoinsIsBounded(t *testing.T) {
+	var c presenceLine
+	for i := range maxInLine {
+		if !c.add(id.Identity(fmt.Sprint(i)), "x", Joined) {
+			t.Fatalf("no room for number %d", i)
+		}
+	}
+	if c.add("one more", "x", Joined) || !c.add("0", "x", Left) {
+		t.Error("there is room for more, or none for one who is in the line")
+	}
+}

@@ -1,0 +1,72 @@
+// Package texts words refusals, decisions of operators and the fate of a name for one user.
+// Terminals, commands and bots all use these sentences. The package reads the state and changes
+// nothing.
+//
+//	refusals.go  why the state machine refused a command
+//	names.go     why a user did not get a name, and what becomes of it when a session ends
+//	events.go    bans, topics, invitations, keys and the like
+package texts
+
+import (
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/sshfront/lang"
+	"moniker/sshfront/render"
+)
+
+// MakeKey is the command that makes an SSH key.
+const MakeKey = "ssh-keygen -t ed25519"
+
+// User is the reader of the texts.
+type User struct {
+	View func(func(*fsm.State)) // runs a function on the newest applied state
+	Node string                 // the name of the node that the user is connected to
+	Who  id.Identity
+	Key  id.Fingerprint // that authenticated
+	Name lease.Nick     // of the session, as the user knows it; zero while it has none
+	Held lease.Nick     // of the session, as the node knows it; zero while it is not attached
+
+	Lang     lang.Lang
+	Clock    func(id.Wall) string // returns a time with its zone; nil: UTC
+	Terminal bool                 // the user can answer a question
+}
+
+func (u User) clock(at id.Wall) string {
+	if u.Clock == nil {
+		return time.UnixMicro(int64(at)).UTC().Format(time.DateTime) + " UTC"
+	}
+	return u.Clock(at)
+}
+
+func (u User) clusterTime() (now id.Time) {
+	u.View(func(st *fsm.State) { now = st.Time() })
+	return now
+}
+
+// Left returns how much longer something lasts, rounded up.
+func Left(d id.Duration) string { return render.Left(time.Duration(d) * time.Microsecond) }
+
+// Ago returns how long something has lasted.
+func Ago(d id.Duration) string { return render.Ago(time.Duration(d) * time.Microsecond) }
+
+// Count returns a number with separators between its thousands.
+func Count(n int) string { return render.Thousands(int64(n)) }
+
+// Short returns the part of a fingerprint by which users tell keys apart.
+func Short[S ~string](key S) string {
+	const prefix, digits = "SHA256:", 8
+	return string(key[:min(len(key), len(prefix)+digits)])
+}
+
+// NodeOf returns the name of the node that a session is on.
+func NodeOf(st *fsm.State, sid id.Session) string {
+	inc, ok := st.Lease().Incarnation(sid.Incarnation)
+	if !ok {
+		return "another node"
+	}
+	m, _ := st.Members().Member(inc.Node)
+	return m.Name
+}

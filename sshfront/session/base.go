@@ -1,0 +1,234 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"moniker/fsm/id"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/queue"
+	"moniker/sshfront/internal/screen"
+	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/internal/timeline"
+	"moniker/sshfront/render"
+)
+
+const (
+	narrowest = 40          // cells; on a narrower terminal the prompt is short
+	maxSettle = time.Second // to write what waits, and then to hear from the client
+)
+
+// Conn is the connection under a session.
+type Conn interface {
+	Heard()                           // records a sign of life
+	Answers(limit time.Duration) bool // asks the client for one, and waits for it
+	Stuck()                           // closes the connection, because a write does not end
+}
+
+// kind is what is at the other end of a session.
+type kind byte
+
+const (
+	terminal  kind = iota // a person with an SSH client
+	pipe                  // a program, which answers no questions and has no prompt
+	resumable             // a person with moniker chat, which continues on another node
+)
+
+// base is what all parts of a session work on.
+type base struct {
+	host   *host.Host
+	client *Client
+	conn   Conn
+	kind   kind
+	ctx    context.Context // ends with the channel
+	tasks  sync.WaitGroup  // goroutines that wait for the cluster or the client
+	inbox  inbox
+	life   life
+
+	user     *host.Attachment
+	screen   *screen.Screen
+	queue    *queue.Queue
+	timeline *timeline.Timeline
+
+	id        id.Session  // the session in the cluster for which the waiting lines were typed
+	outage    host.Outage // that the user knows of
+	asked     string      // the name that the cluster was asked for last
+	suggested string      // the name that an empty line takes
+	mayOffer  bool        // a returned line may be put into the prompt once the queue is idle
+}
+
+// ask calls the cluster on another goroutine, for Limits.Commit at most. The loop then calls the
+// function that call returns, unless that is nil.
+func (b *base) ask(call func(context.Context) (then func())) {
+	ctx, cancel := context.WithTimeout(b.ctx, b.host.Limits.Commit)
+	b.tasks.Go(func() {
+		defer cancel()
+		if then := call(ctx); then != nil {
+			b.inbox.post(then)
+		}
+	})
+}
+
+// whenReceived makes the loop call f once the client has received all that this turn draws.
+func (b *base) whenReceived(f func()) {
+	b.inbox.post(func() {
+		b.tasks.Go(func() {
+			for b.ctx.Err() == nil {
+				if b.screen.Out.Settle(maxSettle) && b.conn.Answers(maxSettle) {
+					b.inbox.post(f)
+					return
+				}
+			}
+		})
+	})
+}
+
+// requestDone records that the request in flight is answered. The seat is looked at again, because
+// its changes have waited for that.
+func (b *base) requestDone() {
+	b.queue.Done()
+	b.inbox.tell(ofSeat)
+	b.life.lingerFrom(time.Now())
+}
+
+// held reports whether what is typed has to wait: because the node is cut off, or has no
+// session for the user, or has a new one of which they do not know yet.
+func (b *base) held() bool {
+	if b.outage.Level > 0 || !b.user.Named() {
+		return b.outage.Level > 0
+	}
+	h := b.user.Seat().Holds()
+	return !h.Attached || h.Session != b.id
+}
+
+// offer puts the oldest returned line into the prompt. It waits until all that was entered is
+// done, because a command may lead to another place, and the line is not for that.
+func (b *base) offer() {
+	b.mayOffer = !b.queue.Idle()
+	if !b.mayOffer && b.life.phase == attached && !b.life.closing() && !b.held() {
+		b.queue.Offer()
+	}
+}
+
+// giveBack returns all lines that wait, so that their author decides about them. Those of moniker
+// chat stay, because its user is here and the lines have ids.
+func (b *base) giveBack() {
+	if b.kind != resumable {
+		b.queue.ReturnAfterOutage(b.host.NodeName)
+		b.offer()
+	}
+}
+
+// dropName records that the session has no name any more. No events are shown until it has one.
+func (b *base) dropName(because string) {
+	b.user.DropName(because)
+	b.timeline.Stop()
+}
+
+// turnAway ends the session because a rule of admission says so, unless it ends already or why is "".
+func (b *base) turnAway(why string) {
+	if why == "" || b.life.phase == ending {
+		return
+	}
+	b.user.TurnAway()
+	if b.user.Named() {
+		b.screen.System(why, true)
+	} else {
+		b.screen.Refuse(why)
+	}
+	b.life.finish(sessionEnded)
+}
+
+// nameless says that the other nodes do not answer a user without a name, and returns why the
+// session ends. sent reports that a name or a code was sent, so that it may have been applied.
+func (b *base) nameless(sent bool) reason {
+	why, so := noAnswer, "it cannot give out names now."
+	switch {
+	case sent && b.life.asks():
+		why, so = unsure, "nobody knows yet whether you have a name now."
+	case sent:
+		why, so = unsure, "nobody knows yet whether you are "+b.asked+" now."
+	}
+	b.screen.Refuse(b.host.NodeName + " has no answer from the other nodes, so " + so + b.otherNodes("Through another node"))
+	return why
+}
+
+// otherNodes lists the commands that reach the other nodes, each on a line of its own, below
+// an introduction. It returns "" if there are none.
+func (b *base) otherNodes(introduction string) string {
+	name := b.user.Name().Display
+	if name == "" {
+		name = b.client.User()
+	}
+	commands := b.host.Others(name, b.client.User())
+	if len(commands) == 0 {
+		return ""
+	}
+	return " " + introduction + ":\n    " + strings.Join(commands, "\n    ")
+}
+
+// texts returns the user as the reader of texts, in their language and time zone.
+func (b *base) texts() texts.User {
+	u, s := b.user.Texts(), b.screen
+	u.Lang, u.Terminal = s.Prefs.Lang, b.kind != pipe
+	u.Clock = func(at id.Wall) string { return s.Clock(at) + " " + s.Zone() }
+	return u
+}
+
+// call returns what a slash command may know of the session.
+func (b *base) call() chat.Call {
+	c := b.timeline.Call()
+	c.Leader, c.Trouble = b.host.Health().Leader, b.trouble()
+	return c
+}
+
+// trouble says for how long the node has been cut off, or "" if it is not.
+func (b *base) trouble() string {
+	if b.outage.Level == 0 {
+		return ""
+	}
+	return b.host.NodeName + " has no majority for " + render.Ago(time.Since(b.outage.Began))
+}
+
+// prompt returns the text of the prompt.
+func (b *base) prompt() string {
+	switch p := b.life.reached(); {
+	case p == needsCode:
+		return "Code: "
+	case p == naming && b.suggested != "":
+		return b.screen.Prefs.Lang.Text("Another name [%s]: ", b.suggested)
+	case p == naming:
+		return b.screen.Prefs.Lang.Text("Another name: ")
+	case p != attached:
+		return ""
+	case b.screen.Columns() < narrowest && !b.screen.Dumb():
+		return "> "
+	}
+	return b.timeline.Title() + " " + b.user.Name().Display + "> "
+}
+
+// echo leaves a command in the scrollback, because its author sees it nowhere else.
+func (b *base) echo(text string) {
+	if !b.screen.Dumb() {
+		b.screen.Answer(b.prompt() + strings.ReplaceAll(text, "\n", "⏎"))
+	}
+}
+
+// notDone says that the cluster has not answered a request, with the error of a Seat.
+func (b *base) notDone(what string, err error) {
+	so := " was not answered."
+	switch {
+	case errors.Is(err, ErrUnsent):
+		so = " was not asked for; nothing was changed."
+	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded), errors.Is(err, ErrUnknown):
+		so = " was asked for, and nobody has answered yet."
+	}
+	b.screen.Refuse("Not done: " + what + so)
+}
+
+// due reports whether a time is set and has come.
+func due(at, now time.Time) bool { return !at.IsZero() && !now.Before(at) }

@@ -1,0 +1,237 @@
+package session
+
+import (
+	"bytes"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/queue"
+	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/line"
+	"moniker/sshfront/render"
+)
+
+const (
+	escPause    = 50 * time.Millisecond // after which a lone Esc counts as a key
+	maxKey      = 8                     // bytes that a key sends
+	commandHead = 64                    // characters of a command before the text of a message
+)
+
+// keyboard feeds what the client sends to the editor, and puts entered lines into the queue.
+type keyboard struct {
+	*base
+	idle   *idle
+	runner *runner
+
+	ended  bool      // the client sends no more
+	escAt  time.Time // when a lone Esc counts as a key
+	noUTF8 bool      // the user knows that their terminal does not send UTF-8
+	paste  paste
+
+	// A line of moniker chat has an id, which is the same when the client sends it to another node.
+	stream  string // begins the ids
+	taken   int64  // bytes that the editor was fed, on all nodes
+	partial int64  // the last of them, which may be the beginning of a key
+	rest    []byte // what came with them, while there are too many lines
+}
+
+// mayType reports whether the queue has room for what is typed. A terminal keeps a line in the
+// prompt instead. A program and moniker chat send much at once, and each line is a message.
+func (k *keyboard) mayType() bool {
+	switch k.kind {
+	case pipe:
+		return !k.queue.Full()
+	case resumable:
+		return len(k.queue.Waiting()) < queue.MaxLines || k.held()
+	}
+	return true
+}
+
+// typed takes bytes from the client.
+func (k *keyboard) typed(p []byte) {
+	now, ed := time.Now(), k.screen.Editor
+	k.idle.keyPressed(now)
+	if k.paste.endLost(ed.Pasting(), p, now, k.host.Limits.Paste) {
+		ed.EndPaste()
+	}
+	k.queue.BeforeTyping(p, now)
+	for k.rest = nil; len(p) > 0 && !k.life.closing(); {
+		n := len(p)
+		switch enter := bytes.IndexByte(p, '\r'); {
+		case k.kind == resumable && !k.mayType():
+			k.rest, p = p, nil
+			continue
+		case k.kind == resumable:
+			n = 1 // so that each line has an id
+			k.taken, k.partial = k.taken+1, k.partial+1
+		case k.kind == terminal && enter >= 0:
+			n = enter + 1
+		}
+		more := n < len(p)
+		if ed.Feed(p[:n], func(a line.Action) { k.act(a, more) }); ed.AtRest() {
+			k.partial = 0
+		}
+		p = p[n:]
+	}
+	k.queue.AfterTyping()
+	if k.escAt = (time.Time{}); ed.PendingEsc() {
+		k.escAt = time.Now().Add(escPause)
+	}
+}
+
+// end takes the end of what the client sends.
+func (k *keyboard) end() {
+	switch k.ended = true; k.kind {
+	case resumable: // its client never ends the input
+		k.life.finish(linkLost)
+	case pipe: // the last line may have no newline
+		k.screen.Editor.End(func(a line.Action) { k.act(a, false) })
+	}
+	k.life.endInput(!k.held())
+}
+
+// act does what a key asks for. more reports that there is more text after it, as in a paste.
+func (k *keyboard) act(a line.Action, more bool) {
+	switch a.Kind {
+	case line.Enter:
+		k.entered(a, more)
+	case line.Garbled:
+		k.garbled(a.Text)
+	case line.EOF:
+		k.life.endInput(!k.held())
+	case line.Interrupt:
+		if k.mayOffer = true; k.life.asks() {
+			k.life.finish(noName)
+		}
+	case line.Recall:
+		if k.user.Named() {
+			k.queue.Recall()
+		}
+	case line.Complete:
+		k.complete(a)
+	case line.Clear:
+		k.screen.Clear()
+	case line.Measured:
+		if k.screen.Measured(); k.screen.Editor.NotUTF8() && !k.noUTF8 {
+			k.noUTF8 = true
+			k.screen.Answer("Your terminal does not send UTF-8. Set its character set to UTF-8 and log in again. Until then you can send only ASCII text.")
+		}
+	case line.Background:
+		k.screen.SetBackground(a.Text)
+	case line.Overflow:
+		k.screen.Refuse("The prompt is full. More text is dropped until you make it shorter.")
+	}
+}
+
+// entered puts a line into the queue. A line that cannot be taken stays in the prompt.
+func (k *keyboard) entered(a line.Action, more bool) {
+	text, answer := a.Text, k.life.asks()
+	if k.queue.EndsInterrupted(text) || k.life.closing() || strings.TrimSpace(text) == "" && !answer {
+		return
+	}
+	l := chat.Parse(text)
+	if a.Pasted && !answer {
+		l = chat.ParsePasted(k.call(), text)
+	}
+	if k.kind == resumable {
+		l.ID = k.stream + "." + strconv.FormatInt(k.taken, 36)
+	}
+	switch why := tooLong(l, k.host.TextLimit()); {
+	case why != "" && k.kind == pipe:
+		k.screen.Refuse(why + ". It was not sent.")
+	case why != "" && !answer:
+		k.queue.Note = why + ". It is still in your prompt." // it may stand above a draft that fills the screen
+		k.screen.Refuse(k.queue.Note)
+		k.queue.Restore(text)
+	case k.overtakes(l):
+		k.runner.command(l)
+	case k.queue.Full() && k.kind != pipe:
+		if more {
+			text += "\n"
+		}
+		k.queue.Restore(text)
+		k.queue.Note = "no more than " + strconv.Itoa(queue.MaxLines) + " lines wait; this one stays"
+	default:
+		k.queue.Push(l)
+		k.queue.Note, k.mayOffer = "", true
+	}
+}
+
+// overtakes reports whether a command runs at once, because the messages before it cannot be sent.
+// It does not if it would leave their place. Otherwise it counts for the rate limit.
+func (k *keyboard) overtakes(l chat.Line) bool {
+	if !k.user.Named() || !k.held() || l.Says() {
+		return false
+	}
+	if !k.queue.Idle() {
+		if out := l.Run(k.call()); out.Go != "" && out.Propose == nil {
+			return false
+		}
+	}
+	return !k.runner.tooFast(l)
+}
+
+// tooLong returns why a line is too long, or "". The text of a command is measured by the command.
+func tooLong(l chat.Line, limit int) string {
+	size, allowed := utf8.RuneCountInString(l.Typed), limit
+	if l.Command {
+		allowed += commandHead
+	}
+	if size > allowed {
+		return render.Plural(size, "character") + "; a message holds " + texts.Count(limit)
+	}
+	if rows := strings.Count(l.Typed, "\n") + 1; rows > host.MaxRows {
+		return render.Plural(rows, "line") + "; a message holds " + texts.Count(host.MaxRows)
+	}
+	return ""
+}
+
+// garbled refuses a line that was not sent in UTF-8, because letters are missing from it. text
+// is what is left. The user is shown once how to mend it, in ASCII, which every character set has.
+func (k *keyboard) garbled(text string) {
+	first := !k.noUTF8
+	k.noUTF8 = true
+	if k.kind == pipe {
+		why := "Not sent, because it is not UTF-8 text: " + text
+		if first {
+			why += "\nTo convert a file: iconv -f CHARSET -t UTF-8 FILE"
+		}
+		k.screen.Refuse(why)
+		return
+	}
+	if first || k.screen.Dumb() {
+		k.screen.Refuse("Your terminal does not send UTF-8. Nothing was sent. Set its character set to UTF-8.")
+	}
+	k.queue.Note = "not sent: not UTF-8"
+}
+
+// complete shows how the word before the cursor can continue.
+func (k *keyboard) complete(a line.Action) {
+	if !k.user.Named() {
+		return
+	}
+	var words []string
+	after := ""
+	for _, c := range chat.Complete(a.Before, a.Text, k.call()) {
+		words, after = append(words, c.Text), c.After
+	}
+	k.screen.Editor.SetCompletions(words, after)
+}
+
+// paste knows when the last byte of a paste came. If the end of a bracketed paste is lost, all later
+// keys would be read as pasted text.
+type paste struct{ last time.Time }
+
+// endLost reports whether p, typed while a paste is open, is a key and not part of the paste: it
+// is short, begins as keys do that are no text, and comes long after the last of the paste.
+func (t *paste) endLost(open bool, p []byte, now time.Time, pause time.Duration) bool {
+	if open && len(p) <= maxKey && len(p) > 0 {
+		return p[0] < ' ' && p[0] != '\n' && p[0] != '\t' && now.Sub(t.last) >= pause
+	}
+	t.last = now
+	return false
+}

@@ -1,0 +1,65 @@
+package session
+
+import (
+	"slices"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/setting"
+	"moniker/fsm/turn"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/timeline"
+	"moniker/sshfront/nick"
+)
+
+// lastVisit returns what is known of a user who wants the name with this key. Taking the name
+// changes that.
+func lastVisit(st *fsm.State, who id.Identity, key string) timeline.Visit {
+	p, known := st.People().Get(who)
+	sessions := st.Lease().Of(who)
+	if len(sessions) == 0 {
+		return timeline.Visit{Known: known, Left: p.Wall, Lost: lostWithNode(st, who, key)}
+	}
+	silent := chat.Silence(st, sessions[0]) // of the session that was heard last
+	for _, sid := range sessions[1:] {
+		silent = min(silent, chat.Silence(st, sid))
+	}
+	if silent == 0 {
+		return timeline.Visit{Known: known}
+	}
+	return timeline.Visit{Known: known, Left: st.Clock() - id.Wall(silent), Lost: true} // their nodes are gone
+}
+
+// lostWithNode reports whether a name has no session because its node was lost, and not because its
+// owner left.
+func lostWithNode(st *fsm.State, owner id.Identity, key string) bool {
+	if n := st.Lease().Name(key); n.Owner != owner || n.State != lease.Grace {
+		return false
+	}
+	for _, e := range slices.Backward(st.OwnerLog().Of(key)) {
+		if e.Kind == turn.Detached {
+			return e.Why == turn.NodeExpired || e.Why == turn.NodeReplaced || e.Why == turn.NodeExited || e.Why == turn.NodeRemoved
+		}
+	}
+	return false
+}
+
+// suggestion returns the name to suggest to a user who did not get the wanted one: their own if they
+// own it or may not have more names, and else a free one like it. Without a wanted name, or a free
+// one, it reports false.
+func suggestion(st *fsm.State, who id.Identity, wanted lease.Nick) (name string, ok bool) {
+	switch owned := st.Lease().Owned(who); {
+	case slices.Contains(owned, wanted.Key):
+		return st.Lease().Name(wanted.Key).Display, true
+	case int64(len(owned)) >= st.Settings().Get(setting.LimitNames):
+		return st.Lease().Name(owned[0]).Display, true
+	case wanted.Key == "":
+		return "", false
+	}
+	n, ok := nick.Suggest(nick.Name(wanted), func(n nick.Name) bool {
+		_, taken := st.Lease().Rival(lease.Nick(n), who)
+		return taken
+	})
+	return n.Display, ok
+}

@@ -1,0 +1,125 @@
+package session
+
+import (
+	"slices"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/room"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/timeline"
+	"moniker/sshfront/render"
+)
+
+// longAway is after what time without a node a user of moniker chat is shown how long it was.
+const longAway = time.Minute
+
+// places moves the user from place to place, so that nothing typed for one is said in another.
+type places struct {
+	*base
+	drafts *drafts
+}
+
+// welcome begins in the first room, for a user who has just logged in.
+func (p places) welcome(before timeline.Visit) {
+	p.timeline.Where = timeline.InRoom(p.firstRoom())
+	p.timeline.Welcome(before)
+	p.drafts.take(p.enter)
+}
+
+// comeBack continues where a terminal was before its client was away for a time. fromLostNode
+// reports that it was on another node.
+func (p places) comeBack(away time.Duration, fromLostNode bool) {
+	if !p.stillThere() {
+		p.queue.SetAsideUnaware(p.timeline.Title())
+		p.whenReceived(func() { p.queue.Informed(time.Now()) })
+		p.timeline.Where = timeline.InRoom(p.firstRoom())
+	}
+	shown := render.Ago(away)
+	if fromLostNode && away < longAway {
+		shown = ""
+	}
+	p.timeline.Continue(shown, fromLostNode)
+	p.drafts.forgetOwn()
+}
+
+// stillThere reports whether the user has been able to read their place all the time since it was
+// last shown. A room that they have joined since may be another one under the same name.
+func (p places) stillThere() (is bool) {
+	place := p.timeline.Place
+	p.host.View(func(st *fsm.State) {
+		is = p.client.Reads(st, place) && !host.Joined(st, place, p.client.Identity()).After(p.timeline.Past())
+	})
+	return is
+}
+
+// firstRoom returns the room to begin in: the one that the user has a draft for, or else read
+// last, so that a user who was cut off continues where they were. A program begins in the lobby,
+// if it is in it.
+func (p places) firstRoom() string {
+	who, first, newest := p.client.Identity(), room.Lobby, id.Event{}
+	p.host.View(func(st *fsm.State) {
+		if p.kind == pipe && st.Rooms().In(room.Lobby, who) {
+			return
+		}
+		if d, kept := st.Drafts().Of(who); kept && p.kind != pipe && st.Rooms().In(d.Place, who) {
+			first = d.Place
+			return
+		}
+		for i, place := range st.Rooms().Of(who) {
+			if at := st.Rooms().ReadAt(room.Participant{Place: place, Who: who}); i == 0 || at.After(newest) {
+				first, newest = place, at
+			}
+		}
+	})
+	return first
+}
+
+// enter goes to a room that the user is in, or to the conversation with a name. It reports false if
+// the user may not read that any more.
+func (p places) enter(place, with string) bool {
+	return p.timeline.Enter(place, with, func() {
+		if place != p.timeline.Place {
+			p.queue.LeavePlace(p.timeline.Title())
+		}
+	})
+}
+
+// follow enters the place that a command asks for.
+func (p places) follow(command chat.Line, place, with string) {
+	if p.enter(place, with) {
+		p.queue.ReachedPlace()
+		return
+	}
+	if text := p.timeline.WhyClosed(place); text != "" && p.user.Access.Live {
+		p.screen.Refuse(text)
+	}
+	p.refused(command)
+}
+
+// refused follows a command that was not done. If it was to go to another place, the lines after it
+// were typed for that place, and are not sent here.
+func (p places) refused(command chat.Line) {
+	if command.Moves() {
+		p.queue.MissedPlace()
+		p.offer()
+	}
+}
+
+// leaveClosed goes to another room, because the user may not read this one any more.
+func (p places) leaveClosed() {
+	place, access := p.timeline.Place, &p.user.Access
+	p.timeline.CatchUp() // an event may show why
+	if len(access.Rooms) == 0 || !access.Live || access.Reads(place) {
+		return
+	}
+	p.screen.Answer(p.timeline.WhyClosed(place))
+	p.queue.SetAside(p.timeline.Title())
+	to := access.Rooms[0]
+	if slices.Contains(access.Rooms, room.Lobby) {
+		to = room.Lobby
+	}
+	p.enter(to, "")
+}

@@ -1,0 +1,157 @@
+package session
+
+import (
+	"cmp"
+	"crypto/rand"
+	"slices"
+	"strings"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/lease"
+	"moniker/fsm/people"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/queue"
+	"moniker/sshfront/internal/timeline"
+	"moniker/sshfront/resume"
+	"moniker/sshfront/safe"
+)
+
+const (
+	maxEarlier = 8    // sessions of a terminal that are remembered, to tell them from the user's others
+	maxReads   = 1000 // places of which it is known what was shown there
+)
+
+// resumeState lets moniker chat resume the session on another node: see package resume. The client
+// can change what it brings, so that is bounded, cleaned and checked like anything typed.
+type resumeState struct {
+	*base
+	drafts   *drafts
+	login    *login
+	runner   *runner
+	keyboard *keyboard
+
+	sent resume.State // as the client has it
+}
+
+// restore makes the session continue what another node has begun, if was is not empty.
+func (r *resumeState) restore(was *resume.State) {
+	who := *cmp.Or(was.Who, &resume.Who{})
+	r.timeline.Earlier = slices.Clone(first(who.Sessions, maxEarlier))
+	if r.keyboard.stream = who.Stream; who.Stream == "" || len(who.Stream) > people.MaxLine/2 {
+		r.keyboard.stream = rand.Text()[:people.MaxLine/2]
+	}
+	if was.Typed != nil {
+		r.keyboard.taken = max(0, was.Typed.Taken)
+	}
+	var name lease.Nick
+	var err error
+	r.host.View(func(st *fsm.State) { name, err = chat.NameFor(st, r.client.Identity(), who.Name) })
+	if err != nil || was.Where == nil || was.Shown == nil || was.Typed == nil || was.Live == nil {
+		return // the terminal had no name, so the login begins anew
+	}
+	gone := time.Duration(min(max(0, *cmp.Or(was.Gone, new(int64))), 1e9)) * time.Second
+	r.life.enter(reattaching)
+	r.login.absence = absence{name: name, since: time.Now().Add(-gone), resumed: true}
+
+	w := was.Where
+	r.timeline.Where = timeline.Where{Place: safe.Line(w.Place), Room: safe.Line(w.Room), With: safe.Line(w.With), Focus: w.Focus}
+	r.timeline.SetPast(was.Shown.Past)
+	for _, read := range first(was.Shown.Reads, maxReads) {
+		r.timeline.Seen = r.timeline.Seen.With(read.Place, read.At)
+	}
+	ed := r.screen.Editor
+	if was.History != nil {
+		ed.SetHistory(*was.History)
+	}
+	ed.GoOn(*was.Live)
+	ed.SetPrompt(safe.Line(was.Live.Prompt)) // until there is a name
+	r.restoreLines(was.Typed)
+	r.drafts.brought = r.queue.Unsent()
+}
+
+func (r *resumeState) restoreLines(was *resume.Typed) {
+	for _, text := range first(was.Back, 2*queue.MaxLines) {
+		r.queue.Return(safe.Text(text))
+	}
+	limit := r.host.TextLimit()
+	for _, waited := range first(was.Lines, 2*queue.MaxLines) {
+		l := chat.Parse(safe.Text(waited.Text))
+		l.ID = waited.ID[:min(len(waited.ID), people.MaxLine)]
+		switch {
+		case waited.Begun:
+			r.login.absence.unsure = append(r.login.absence.unsure, l.Typed)
+		case strings.TrimSpace(l.Typed) == "":
+		case tooLong(l, limit) != "":
+			r.queue.Return(l.Typed)
+		default:
+			r.queue.Push(l)
+		}
+	}
+}
+
+func first[T any](all []T, n int) []T { return all[:min(len(all), n)] }
+
+// frames returns what is drawn as frames, with what has changed of the state. It returns nothing
+// if nothing was typed and nothing is drawn.
+func (r *resumeState) frames(drawn []byte) []byte {
+	now := r.state()
+	changed, more := now.Since(r.sent)
+	if len(drawn) == 0 && !more {
+		return nil
+	}
+	r.sent = now
+	out := make([]byte, 0, len(drawn)+512)
+	if len(drawn) > 0 {
+		out = resume.AppendFrame(out, resume.Output, drawn)
+	}
+	return resume.AppendJSON(out, resume.Fields, changed)
+}
+
+// state returns what another node needs to continue.
+func (r *resumeState) state() resume.State {
+	t, ed := r.timeline, r.screen.Editor
+	if r.user.Named() && !slices.Contains(t.Earlier, r.id) {
+		t.Earlier = append(slices.Clip(t.Earlier[max(0, len(t.Earlier)-maxEarlier+1):]), r.id)
+	}
+	who := resume.Who{Name: r.user.Name().Display, Stream: r.keyboard.stream, Sessions: t.Earlier}
+	if r.life.away() {
+		who.Name = r.login.absence.name.Display
+	}
+	shown := resume.Shown{Past: t.Past(), Reads: make([]resume.Read, 0, len(t.Seen))}
+	for _, m := range t.Seen {
+		shown.Reads = append(shown.Reads, resume.Read{Place: m.Place, At: m.At})
+	}
+	typed, live, trouble := r.typed(), ed.Live(), ""
+	if r.outage.Level > 0 {
+		trouble = r.host.NoMajority()
+	}
+	st := resume.State{
+		Who: &who, Where: &resume.Where{Place: t.Place, Room: t.Room, With: t.With, Focus: t.Focus},
+		Shown: &shown, Typed: &typed, Live: &live, Trouble: &trouble, History: r.sent.History,
+	}
+	if r.sent.History == nil || r.sent.Typed.Taken != typed.Taken { // else it is the same
+		h := ed.History()
+		st.History = &h
+	}
+	return st
+}
+
+// typed returns the lines that are not done.
+func (r *resumeState) typed() resume.Typed {
+	typed := resume.Typed{Taken: r.keyboard.taken - r.keyboard.partial, Back: slices.Clone(r.queue.Returned())}
+	for _, text := range r.login.absence.unsure {
+		typed.Lines = append(typed.Lines, resume.Line{Text: text, Begun: true})
+	}
+	begun := r.runner.repeats.begun
+	add := func(l chat.Line) {
+		typed.Lines = append(typed.Lines, resume.Line{ID: l.ID, Text: l.Typed, Begun: begun != "" && begun == l.ID})
+	}
+	if l := r.queue.InFlight(); l.Typed != "" {
+		add(l)
+	}
+	for _, l := range r.queue.Waiting() {
+		add(l)
+	}
+	return typed
+}

@@ -1,0 +1,287 @@
+package session
+
+import (
+	"errors"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/people"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/host"
+	"moniker/sshfront/render"
+)
+
+// runner sends or runs the lines of the queue, one after the other.
+type runner struct {
+	*base
+	places places
+	login  *login
+	codes  codes
+	keeper keeper
+
+	paused  time.Time // until then the next line waits for the rate limit; zero: it does not
+	warned  bool      // a program, of the rate limit
+	unknown bool      // whether a line was applied
+	repeats repeats
+}
+
+// advance runs the lines that wait, until one is in flight or has to wait longer.
+func (r *runner) advance() {
+	for !r.queue.Idle() && !r.queue.Busy() && !r.life.away() && r.life.phase != ending {
+		l, named := r.queue.Waiting()[0], r.life.phase == attached
+		if named && !r.mayRun(l) {
+			return
+		}
+		switch r.queue.Pop(); {
+		case r.queue.WrongPlace() && l.Plain():
+			r.screen.Refuse("Not sent: " + l.Typed)
+		case !named:
+			r.echo(l.Typed)
+			r.codes.answer(l.Typed)
+		case l.Command:
+			r.command(l)
+		default:
+			r.say(l)
+		}
+	}
+}
+
+// mayRun reports whether it is the turn of the next line. If so, the line counts for the rate limit.
+func (r *runner) mayRun(l chat.Line) bool {
+	return !(r.held() && l.Says()) && r.keeper.maySpeak() && r.safeToRepeat(l) && !r.tooFast(l)
+}
+
+// tooFast reports whether a line must wait for the rate limit. Otherwise it counts as sent.
+func (r *runner) tooFast(l chat.Line) bool {
+	now := time.Now()
+	if r.paused = r.user.Wait(costOf(l), now); r.paused.IsZero() {
+		r.life.lingerFrom(now)
+		return false
+	}
+	if r.kind == pipe && !r.warned {
+		r.warned = true
+		r.screen.Hint("You are fast: " + r.rateText(l) + ".")
+	}
+	r.life.lingerFrom(r.paused)
+	return true
+}
+
+func costOf(l chat.Line) host.Cost {
+	if l.Reads() {
+		return host.Read
+	}
+	return host.Line
+}
+
+// rateText says how fast lines like l are sent.
+func (r *runner) rateText(l chat.Line) string {
+	limit, _ := r.host.Rate(costOf(l))
+	if limit == 1 {
+		return "one line a second goes out, in order"
+	}
+	return render.Plural(int(limit*60+0.5), "line") + " a minute, in order"
+}
+
+// repeats is what moniker chat may send to another node again, because it has not received the
+// newest state.
+type repeats struct {
+	begun    string // the id of a line that may be done only once, and may have been
+	unproven int    // messages sent since the client was last known to have the state
+	asking   bool   // the client, whether it has the state
+}
+
+// safeToRepeat reports whether it does no harm if moniker chat sends a line to another node again.
+// That is so for a message as long as the cluster remembers its id, and for a command that changes
+// nothing. Anything else waits until the client knows that it has begun.
+func (r *runner) safeToRepeat(l chat.Line) bool {
+	p := &r.repeats
+	switch {
+	case r.kind != resumable:
+		return true
+	case p.asking:
+		return false
+	case p.begun != "" && p.begun == l.ID:
+		return true
+	case r.changes(l):
+		p.begun = l.ID
+	case !l.Says():
+		return true
+	case p.unproven < people.FewLines:
+		p.unproven++
+		return true
+	}
+	p.asking = true
+	r.whenReceived(func() { p.asking, p.unproven = false, 0 })
+	return false
+}
+
+// changes reports whether a line is a command that changes something and is no message.
+func (r *runner) changes(l chat.Line) bool {
+	if !l.Command {
+		return false
+	}
+	out := l.Run(r.call())
+	if out.Propose == nil {
+		return false
+	}
+	_, post := out.Propose(id.Session{}, 0).(fsm.Post)
+	return !post
+}
+
+// say sends a message to the place that the user looks at.
+func (r *runner) say(l chat.Line) {
+	out := chat.Say(r.call(), l.Text, false)
+	if out.Refused {
+		r.comesBack(l, out.Answer)
+		return
+	}
+	r.partnerIs(out.With)
+	r.propose(proposal{line: l, message: true, build: out.Propose})
+}
+
+// partnerIs records the present name of the other user in a conversation, for the prompt.
+func (r *runner) partnerIs(with string) {
+	if with != "" && r.timeline.With != "" {
+		r.timeline.With = with
+	}
+}
+
+// comesBack puts a line that was refused back into the prompt. The lines after it come back as
+// well, because their author expected it to be sent.
+func (r *runner) comesBack(l chat.Line, why string) {
+	if r.kind == pipe {
+		r.screen.Refuse("Not sent: " + l.Typed + "\n" + why)
+		return
+	}
+	r.screen.Refuse(why + " What you typed is back in your prompt.")
+	r.queue.Return(l.Typed)
+	r.queue.ReturnWaiting()
+	r.offer()
+}
+
+// command runs a slash command.
+func (r *runner) command(l chat.Line) {
+	r.timeline.CatchUp() // so that the user's last message stands above the answer
+	if !l.Says() {
+		r.echo(l.Typed)
+	}
+	out := l.Run(r.call())
+	r.show(l, out)
+	switch {
+	case out.Quit && out.GiveUp:
+		r.life.finish(nameReleased)
+	case out.Quit:
+		r.life.finish(userQuits)
+	case (out.Take != nil || out.Propose != nil) && (r.held() || r.queue.Busy()):
+		r.screen.Refuse("Not done: " + r.host.NodeName + " cannot reach the others now. Nothing was changed.")
+	case out.Code != "" && r.queue.Busy():
+		r.screen.Refuse("Not done: what was typed before it is still under way.")
+	case out.Code != "":
+		r.codes.use(l, out.Code)
+	case out.Take != nil:
+		r.login.takeFor(l, *out.Take)
+	case out.Propose != nil:
+		r.propose(proposal{line: l, message: l.Says(), build: out.Propose, then: out.Go, done: out.Done, repeat: out.Repeat})
+	}
+}
+
+// show does the part of a command's outcome that needs no answer of the cluster.
+func (r *runner) show(l chat.Line, out chat.Outcome) {
+	if out.Go != "" && out.Propose == nil {
+		r.places.follow(l, out.Go, out.With)
+	}
+	r.timeline.Found(out.Shown, out.Bold)
+	if out.Refused {
+		if l.Says() {
+			r.echo(l.Typed) // so that the user sees what was refused
+		}
+		r.screen.Refuse(out.Answer)
+		r.places.refused(l)
+	} else {
+		r.screen.Answer(out.Answer)
+	}
+	if out.Focus != 0 {
+		r.timeline.Focus = out.Focus == chat.FocusOn
+	}
+	if out.Go == "" {
+		r.partnerIs(out.With)
+	}
+}
+
+// proposal is a line that becomes a command of the state machine.
+type proposal struct {
+	line    chat.Line
+	message bool
+	build   host.Build
+	then    string        // the room to enter once it is accepted
+	done    func() string // returns the answer to the user once it is accepted; may be nil
+
+	repeat bool // propose it until nothing is left to do
+	again  bool // it was accepted before
+}
+
+// propose sends a command to the cluster.
+func (r *runner) propose(p proposal) {
+	r.queue.Start(p.line, p.message)
+	r.user.Propose(p.line.ID, p.build, func(a fsm.Answer, err error) {
+		r.inbox.post(func() { r.answered(p, a, err) })
+	})
+}
+
+// answered acts on the answer to propose.
+func (r *runner) answered(p proposal, a fsm.Answer, err error) {
+	switch r.requestDone(); {
+	case errors.Is(err, ErrUnsent):
+		r.queue.PushFront(p.line)
+		r.giveBack()
+	case err != nil && r.kind == resumable: // the client has the line, and the next node finds out
+		r.queue.PushFront(p.line)
+		r.life.finish(unsure)
+	case err != nil:
+		r.screen.Refuse("It is not known whether this was sent: " + p.line.Typed)
+		r.unknown = true
+	case a.Code == fsm.OK && p.repeat:
+		p.again = true
+		r.propose(p)
+	case a.Code == fsm.OK, a.Code == fsm.NotThere && p.again:
+		r.accepted(p)
+	default:
+		r.refused(p, a)
+	}
+}
+
+func (r *runner) accepted(p proposal) {
+	if p.then != "" {
+		r.places.follow(p.line, p.then, "")
+	}
+	if p.done != nil {
+		r.timeline.CatchUp() // so that the events stand above the answer
+		r.screen.Answer(p.done())
+	}
+}
+
+func (r *runner) refused(p proposal, a fsm.Answer) {
+	plain := p.message && p.line.Plain()
+	if a.Code == fsm.NoSession || a.Code == fsm.NotInRoom && plain {
+		r.queue.PushFront(p.line) // its author has lost the session or the room meanwhile, and the keeper deals with it
+		if a.Code == fsm.NotInRoom || r.keeper.endedMeanwhile() {
+			return
+		}
+		r.queue.Pop()
+	}
+	u := r.texts()
+	partnerGone := r.timeline.With != "" && (a.Code == fsm.NotTheirs || a.Code == fsm.NoSuchName)
+	switch {
+	case plain && (partnerGone || a.Code == fsm.Silenced || a.Code == fsm.TooSoon || a.Code == fsm.Unregistered || u.Renamed(a)):
+		r.comesBack(p.line, u.Refused(a))
+	case p.message:
+		r.screen.Refuse("Not sent: " + p.line.Typed + "\n" + u.Refused(a))
+	default:
+		r.screen.Refuse(u.Refused(a))
+		r.places.refused(p.line)
+	}
+	if a.Code == fsm.NoSession && !r.life.away() {
+		r.life.finish(sessionEnded)
+	}
+}
