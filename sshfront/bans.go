@@ -94,3 +94,15 @@ func (s *Server) bannedNetworks() (list *ban.Networks) {
 	s.Cluster.View(func(st *fsm.State) { list = st.Bans().Networks() })
 	return list
 }
+
+// newsOf returns a channel that receives a value when a feed has more events, until unwatch is
+// called.
+func newsOf(feed session.Feed) (news <-chan struct{}, unwatch func()) {
+	ch := make(chan struct{}, 1)
+	return ch, feed.Watch(func() {
+		select {
+		case ch <- struct{}{}:
+		default:
+		}
+	})
+}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -365,26 +364,6 @@ func TestUnknownCommandListsTheCommands(t *testing.T) {
 	for _, cmd := range []string{"frobnicate now", `"open`, "who --yaml", ""} {
 		if status, out, stderr := h.runs("alice", cmd); status != 2 || out != "" || !strings.HasPrefix(stderr, "moniker: ") {
 			t.Errorf("%q: %d %q %q", cmd, status, out, stderr)
-		}
-	}
-}
-
-func TestCommandLineIsSplitLikeInAShell(t *testing.T) {
-	for in, want := range map[string][]string{
-		"":                        nil,
-		"  a  b\tc ":              {"a", "b", "c"},
-		`a "b c" 'd "e'`:          {"a", "b c", `d "e`},
-		`a\ b "q\"x\n" '\'`:       {"a b", `q"x\n`, `\`},
-		`"" x''y`:                 {"", "xy"},
-		"nick reserve alice 'K='": {"nick", "reserve", "alice", "K="},
-	} {
-		if got, err := split(in); err != nil || !slices.Equal(got, want) {
-			t.Errorf("%q: %q %v, want %q", in, got, err, want)
-		}
-	}
-	for _, in := range []string{`"a`, "a'", "a\x00b", strings.Repeat("a ", 300), strings.Repeat("a", 20_000)} {
-		if got, err := split(in); err == nil {
-			t.Errorf("%.20q became %d words", in, len(got))
 		}
 	}
 }

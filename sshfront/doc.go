@@ -23,11 +23,8 @@
 //	conn.go       carries one connection
 //	liveness.go   finds out whether the client is there; standstill.go waits while it is not
 //	channel.go    turns the requests of a channel into a session or a command
-//	exec.go       runs `ssh host COMMAND`; commands.go lists the commands, and output.go writes
-//	read.go       shows messages without a terminal; list.go shows rooms and users
-//	bot.go        runs the subsystem for bots
+//	exec.go       connects a channel to `ssh host COMMAND`, and bot.go to a bot; output.go writes for both
 //	resume.go     the requests of moniker chat, whose terminals outlive a node
-//	send.go       says what is piped in; packer.go makes messages of it
 //	bans.go       ends sessions when a network is banned
 //
 // The packages below it:
@@ -38,6 +35,7 @@
 //	chat      the slash commands
 //	line      the line editor
 //	bot       programs that chat: the protocol moniker-json, with examples
+//	exec      the commands without a terminal, in internal/exec
 //	charset   the encoding of piped text
 //	record    messages, events, rooms and users as JSON, for programs
 //	render    text, tables and colours on a terminal; markup reads what users write

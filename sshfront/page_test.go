@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"moniker/sshfront/internal/exec"
 	"moniker/sshfront/record"
 )
 
@@ -31,7 +32,7 @@ func TestCommandsOfThePage(t *testing.T) {
 		if _, piped, is := strings.Cut(command, " | "); is {
 			command = piped
 		}
-		words, err := split(command)
+		words, err := exec.Split(command)
 		if err != nil || words[0] != "ssh" {
 			t.Fatalf("%s: %v", line, err)
 		}

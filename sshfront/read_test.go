@@ -15,6 +15,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/exec"
 	"moniker/sshfront/record"
 )
 
@@ -161,15 +162,15 @@ func TestFollowerWhoLosesTheRoomReadsNothingMore(t *testing.T) {
 func TestHelpExplainsEachCommand(t *testing.T) {
 	h := startServer(t, newWorld(t).n1, nil)
 	_, all, _ := h.runs("alice", "help")
-	for _, e := range entries() {
-		if !strings.Contains(all, "ssh HOST "+e.name+" ") {
-			t.Errorf("%s is not listed in\n%s", e.name, all)
+	for _, name := range exec.Names() {
+		if !strings.Contains(all, "ssh HOST "+name+" ") {
+			t.Errorf("%s is not listed in\n%s", name, all)
 		}
-		if e.name == "admin" {
+		if name == "admin" {
 			continue // it has its own help
 		}
-		for _, ask := range []string{"help " + e.name, e.name + " --help"} {
-			if status, out, err := h.runs("alice", ask); status != 0 || err != "" || !strings.HasPrefix(out, "  ssh HOST "+e.name+" ") {
+		for _, ask := range []string{"help " + name, name + " --help"} {
+			if status, out, err := h.runs("alice", ask); status != 0 || err != "" || !strings.HasPrefix(out, "  ssh HOST "+name+" ") {
 				t.Errorf("%s: %d %q\n%s", ask, status, err, out)
 			}
 		}

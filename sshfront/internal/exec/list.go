@@ -1,4 +1,4 @@
-package sshfront
+package exec
 
 import (
 	"cmp"
@@ -20,11 +20,7 @@ const membersPerLock = 500 // looked at under one lock
 
 // table prints a table, without a limit on its width if there is no terminal.
 func (c command) table(columns []render.Column, rows [][]string) int {
-	width := 0
-	if c.h.term.PTY {
-		width, _ = c.h.term.Cells()
-	}
-	_, _ = c.out.Write([]byte(render.Table{Columns: columns, Rows: rows}.Text(width, false)))
+	_, _ = c.Out.Write([]byte(render.Table{Columns: columns, Rows: rows}.Text(c.Width, false)))
 	return exitDone
 }
 
@@ -78,7 +74,7 @@ func (c command) held() []record.User {
 	}
 	var found []keyed
 	for group := range lease.Groups {
-		c.h.conn.srv.View(func(st *fsm.State) {
+		c.Host.View(func(st *fsm.State) {
 			for _, n := range st.Lease().NamesIn(group) {
 				if n.State == lease.Held {
 					found = append(found, keyed{n.Key, record.OfName(st, n)})
@@ -105,9 +101,9 @@ func (c command) rooms() int {
 	}
 	c.warnIfCutOff()
 	var all []record.Room
-	c.h.conn.srv.View(func(st *fsm.State) {
+	c.Host.View(func(st *fsm.State) {
 		for _, r := range st.Rooms().Rooms() {
-			if r, sees := record.OfRoom(st, r.Name, c.h.client.Identity()); sees {
+			if r, sees := record.OfRoom(st, r.Name, c.Client.Identity()); sees {
 				all = append(all, r)
 			}
 		}
@@ -138,9 +134,9 @@ func (c command) rooms() int {
 // them at a time.
 func (c command) connected(room string) (n int) {
 	var members []id.Identity
-	c.h.conn.srv.View(func(st *fsm.State) { members = st.Rooms().Crowd(room) })
+	c.Host.View(func(st *fsm.State) { members = st.Rooms().Crowd(room) })
 	for some := range slices.Chunk(members, membersPerLock) {
-		c.h.conn.srv.View(func(st *fsm.State) {
+		c.Host.View(func(st *fsm.State) {
 			for _, who := range some {
 				if len(st.Lease().Of(who)) > 0 {
 					n++
@@ -162,19 +158,19 @@ func (c command) whois() int {
 	}
 	c.warnIfCutOff()
 	if !asJSON {
-		out := chat.Parse("/whois " + args[0]).Run(chat.Call{Who: c.h.client.Identity(), Key: c.h.client.Key(), View: c.h.conn.srv.View})
+		out := chat.Parse("/whois " + args[0]).Run(chat.Call{Who: c.Client.Identity(), Key: c.Client.Key(), View: c.Host.View})
 		if out.Refused {
 			return c.refuse("%s", out.Answer)
 		}
-		_, err := c.out.Write([]byte(out.Answer + "\n"))
+		_, err := c.Out.Write([]byte(out.Answer + "\n"))
 		return c.printed(err)
 	}
-	n, err := chat.Owner(c.h.conn.srv.View, args[0])
+	n, err := chat.Owner(c.Host.View, args[0])
 	if err != nil {
 		return c.refuse("%v", err)
 	}
 	var p record.Person
-	c.h.conn.srv.View(func(st *fsm.State) { p = record.OfPerson(st, st.Lease().Name(n.Key), c.h.client.Identity()) })
+	c.Host.View(func(st *fsm.State) { p = record.OfPerson(st, st.Lease().Name(n.Key), c.Client.Identity()) })
 	return c.printed(c.writeJSON(p))
 }
 

@@ -1,4 +1,4 @@
-package sshfront
+package exec
 
 import (
 	"encoding/json"
@@ -78,9 +78,9 @@ func (c command) read(last int, mayFollow bool) int {
 // place returns the place that a user names, if they may read it: a room with # or without, or
 // the conversation with @NAME.
 func (c command) place(typed string) (string, error) {
-	who := c.h.client.Identity()
+	who := c.Client.Identity()
 	if name, is := strings.CutPrefix(typed, "@"); is {
-		other, err := chat.Owner(c.h.conn.srv.View, name)
+		other, err := chat.Owner(c.Host.View, name)
 		if err != nil {
 			return "", err
 		}
@@ -94,7 +94,7 @@ func (c command) place(typed string) (string, error) {
 		return "", err
 	}
 	in, sees := false, false
-	c.h.conn.srv.View(func(st *fsm.State) { in, sees = c.h.client.Reads(st, name), st.Sees(name, who) })
+	c.Host.View(func(st *fsm.State) { in, sees = c.Client.Reads(st, name), st.Sees(name, who) })
 	switch {
 	case in:
 		return name, nil
@@ -106,14 +106,14 @@ func (c command) place(typed string) (string, error) {
 
 // warnIfCutOff tells the user that an answer may be out of date.
 func (c command) warnIfCutOff() {
-	if text := c.h.conn.srv.CutOff(); text != "" {
-		fmt.Fprintf(c.err, "moniker: %s. This is what it knew before.\n", text)
+	if text := c.Host.CutOff(); text != "" {
+		fmt.Fprintf(c.Err, "moniker: %s. This is what it knew before.\n", text)
 	}
 }
 
 // run shows the messages that are kept, and then those that follow.
 func (r *reading) run() int {
-	feed := r.c.h.conn.srv.Cluster.Feed()
+	feed := r.c.Host.Cluster.Feed()
 	news, unwatch := newsOf(feed)
 	defer unwatch()
 	at, err := r.catchUp()
@@ -132,8 +132,8 @@ func (r *reading) run() int {
 		select {
 		case <-news:
 		case <-r.c.ctx.Done():
-			if r.c.h.server.Err() != nil {
-				return r.c.refuse("%s stops. Run this again, through any node.", r.c.h.conn.srv.NodeName)
+			if r.c.Server.Err() != nil {
+				return r.c.refuse("%s stops. Run this again, through any node.", r.c.Host.NodeName)
 			}
 			return exitRefused
 		}
@@ -149,9 +149,9 @@ func (r *reading) run() int {
 func (r *reading) catchUp() (at uint64, err error) {
 	var kept []history.Message
 	allowed := false
-	who := r.c.h.client.Identity()
-	r.c.h.conn.srv.View(func(st *fsm.State) {
-		at, allowed = r.c.h.conn.srv.Cluster.Feed().Head(), r.c.h.client.Reads(st, r.place)
+	who := r.c.Client.Identity()
+	r.c.Host.View(func(st *fsm.State) {
+		at, allowed = r.c.Host.Cluster.Feed().Head(), r.c.Client.Reads(st, r.place)
 		if r.after == (record.ID{}) {
 			kept = chat.LastHeard(st, who, r.place, r.last)
 		} else {
@@ -174,11 +174,11 @@ func (r *reading) catchUp() (at uint64, err error) {
 // show shows events of the place. It looks first whether the user may still read there, because
 // they may have lost that before the events happened.
 func (r *reading) show(events []turn.Event) error {
-	who := r.c.h.client.Identity()
-	allowed := r.c.h.client.NotAllowed() == ""
+	who := r.c.Client.Identity()
+	allowed := r.c.Client.NotAllowed() == ""
 	var own profile.Row
-	r.c.h.conn.srv.View(func(st *fsm.State) {
-		allowed, own = allowed && r.c.h.client.Reads(st, r.place), st.Profiles().Of(who)
+	r.c.Host.View(func(st *fsm.State) {
+		allowed, own = allowed && r.c.Client.Reads(st, r.place), st.Profiles().Of(who)
 	})
 	if !allowed {
 		return r.closed()
@@ -210,7 +210,7 @@ func (r *reading) write(e record.Event) error {
 	if text == "" {
 		return nil
 	}
-	_, err := fmt.Fprint(r.c.out, text)
+	_, err := fmt.Fprint(r.c.Out, text)
 	return err
 }
 
@@ -218,9 +218,9 @@ func (r *reading) write(e record.Event) error {
 func (c command) writeJSON(v any) error {
 	b, err := json.Marshal(v)
 	if err != nil {
-		panic(fmt.Sprintf("sshfront: %T does not become JSON: %v", v, err))
+		panic(fmt.Sprintf("exec: %T does not become JSON: %v", v, err))
 	}
-	_, err = c.out.Write(append(b, '\n'))
+	_, err = c.Out.Write(append(b, '\n'))
 	return err
 }
 

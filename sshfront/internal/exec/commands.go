@@ -1,4 +1,4 @@
-package sshfront
+package exec
 
 import (
 	"errors"
@@ -50,6 +50,14 @@ lines. A room that is open to you is joined at the first message.`,
 	}
 }
 
+// Names returns the names of all commands, in the order of the help.
+func Names() (names []string) {
+	for _, e := range entries() {
+		names = append(names, e.name)
+	}
+	return names
+}
+
 const readHelp = `ROOM is a room that you are in. The # may be left out, because a shell takes it for a comment.
 @NAME stands for your private conversation with NAME. Times are UTC.`
 
@@ -86,7 +94,7 @@ func (c command) help() int {
 		return exit
 	}
 	if len(args) == 0 {
-		fmt.Fprint(c.out, commandList())
+		fmt.Fprint(c.Out, commandList())
 		return exitDone
 	}
 	e, known := find(args[0])
@@ -99,20 +107,20 @@ func (c command) help() int {
 
 // explain prints the help on a command with its options.
 func (c command) explain(flags *pflag.FlagSet) int {
-	fmt.Fprint(c.out, c.entry.usage())
+	fmt.Fprint(c.Out, c.entry.usage())
 	if flags.HasFlags() {
-		fmt.Fprintf(c.out, "\n%s", flags.FlagUsages())
+		fmt.Fprintf(c.Out, "\n%s", flags.FlagUsages())
 	}
 	if c.entry.help != "" {
-		fmt.Fprintf(c.out, "\n%s\n", c.entry.help)
+		fmt.Fprintf(c.Out, "\n%s\n", c.entry.help)
 	}
 	return exitDone
 }
 
 // options reads the options that define adds, and returns the other arguments. ok is false if the
 // command ends here, because its help was asked for or its arguments are wrong. There must be from
-// least to most arguments.
-func (c command) options(define func(*pflag.FlagSet), least, most int) (args []string, exit int, ok bool) {
+// minimum to maximum arguments.
+func (c command) options(define func(*pflag.FlagSet), minimum, maximum int) (args []string, exit int, ok bool) {
 	flags := c.flags(define)
 	err := flags.Parse(c.args)
 	switch n := flags.NArg(); {
@@ -120,10 +128,10 @@ func (c command) options(define func(*pflag.FlagSet), least, most int) (args []s
 		return nil, c.explain(flags), false
 	case err != nil:
 		return nil, c.misused("%v.\n%s", err, c.entry.usage()), false
-	case n < least:
+	case n < minimum:
 		return nil, c.misused("%s needs %s. In a shell, quote a word that begins with #.\n%s", c.entry.name, c.entry.args, c.entry.usage()), false
-	case n > most:
-		return nil, c.misused("%q is one argument too many.\n%s", flags.Arg(most), c.entry.usage()), false
+	case n > maximum:
+		return nil, c.misused("%q is one argument too many.\n%s", flags.Arg(maximum), c.entry.usage()), false
 	}
 	return flags.Args(), exitDone, true
 }

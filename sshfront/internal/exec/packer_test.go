@@ -1,4 +1,4 @@
-package sshfront
+package exec
 
 import (
 	"encoding/binary"

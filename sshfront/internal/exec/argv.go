@@ -1,4 +1,4 @@
-package sshfront
+package exec
 
 import (
 	"errors"
@@ -6,14 +6,14 @@ import (
 )
 
 const (
-	longestCommand = 16 << 10 // bytes
-	mostArgs       = 256
+	maxCommand = 16 << 10 // bytes
+	maxArgs    = 256
 )
 
-// split splits a command line into words at blanks. Quotes and \ work as in a shell, and nothing
+// Split splits a command line into words at blanks. Quotes and \ work as in a shell, and nothing
 // else does.
-func split(s string) ([]string, error) {
-	if len(s) > longestCommand {
+func Split(s string) ([]string, error) {
+	if len(s) > maxCommand {
 		return nil, errors.New("the command is too long")
 	}
 	var args []string
@@ -43,7 +43,7 @@ func split(s string) ([]string, error) {
 			begun = true
 			arg.WriteByte(c)
 		}
-		if len(args) > mostArgs {
+		if len(args) > maxArgs {
 			return nil, errors.New("the command has too many words")
 		}
 	}

@@ -1,4 +1,4 @@
-package sshfront
+package exec
 
 import (
 	"errors"
@@ -66,16 +66,16 @@ func (c command) send() int {
 	case strings.IndexByte(c.text, 0) >= 0:
 		return c.misused("the text has a zero byte.")
 	}
-	text := behind(c.text, len(words)-flags.NArg()+1)
+	text := afterWords(c.text, len(words)-flags.NArg()+1)
 	if lines {
 		s.text.rows = 1
 	}
-	s.c.h.conn.srv.View(func(st *fsm.State) { s.text.most = int(st.Settings().Get(setting.LimitText)) })
+	s.c.Host.View(func(st *fsm.State) { s.text.most = int(st.Settings().Get(setting.LimitText)) })
 	s.whole = again != "" || text != ""
 	if again != "" {
 		again += " " + flags.Arg(0)
 	}
-	to, err := c.h.client.NewSender(c.ctx, again)
+	to, err := c.Client.NewSender(c.ctx, again)
 	if err != nil {
 		return c.failed(err)
 	}
@@ -96,11 +96,11 @@ func (c command) send() int {
 // pieces reads what is piped in, until the end of the input or of the command.
 func (c command) pieces() <-chan []byte {
 	in := make(chan []byte)
-	c.h.wg.Go(func() {
+	c.Go(func() {
 		defer close(in)
 		buf := make([]byte, sendRead)
 		for {
-			n, err := c.in.Read(buf)
+			n, err := c.In.Read(buf)
 			if n > 0 {
 				select {
 				case in <- slices.Clone(buf[:n]):
@@ -153,7 +153,7 @@ func (s *sending) run() int {
 	case s.bad != nil:
 		return s.c.refuse("%v. Only the text before it was sent.", s.bad)
 	case s.sent == 0:
-		fmt.Fprint(s.c.err, "moniker: there was no text, so nothing was sent.\n")
+		fmt.Fprint(s.c.Err, "moniker: there was no text, so nothing was sent.\n")
 	}
 	return exitDone
 }
@@ -210,7 +210,7 @@ func (s *sending) say(text string) error {
 	for wait := s.to.Wait(); wait > 0; wait = s.to.Wait() {
 		if !s.slow && wait > sendPause {
 			s.slow = true
-			fmt.Fprint(s.c.err, "moniker: long text goes out slowly, in order. It takes as long as the command runs.\n")
+			fmt.Fprint(s.c.Err, "moniker: long text goes out slowly, in order. It takes as long as the command runs.\n")
 		}
 		select {
 		case <-time.After(wait):
@@ -227,7 +227,7 @@ func (s *sending) say(text string) error {
 		return nil
 	}
 	var said []history.Message
-	s.c.h.conn.srv.View(func(st *fsm.State) { said = st.History().From(s.place, at) })
+	s.c.Host.View(func(st *fsm.State) { said = st.History().From(s.place, at) })
 	if len(said) == 0 || said[0].ID != at {
 		return nil // the history is so short that the message is gone
 	}
@@ -238,7 +238,7 @@ func (s *sending) say(text string) error {
 func (s *sending) stopped(err error) int {
 	exit := s.c.failed(err)
 	if s.sent > 0 {
-		fmt.Fprintf(s.c.err, "  %s sent before that.\n", render.Plural(s.sent, "message"))
+		fmt.Fprintf(s.c.Err, "  %s sent before that.\n", render.Plural(s.sent, "message"))
 	}
 	return exit
 }
@@ -265,7 +265,7 @@ func (c command) enters(slash string) int {
 	if err != nil {
 		return c.refuse("%v", err)
 	}
-	to, err := c.h.client.NewSender(c.ctx, "")
+	to, err := c.Client.NewSender(c.ctx, "")
 	if err != nil {
 		return c.failed(err)
 	}
@@ -276,8 +276,8 @@ func (c command) enters(slash string) int {
 	return exitDone
 }
 
-// behind returns what follows the first n words of a text, as it was typed.
-func behind(text string, n int) string {
+// afterWords returns what follows the first n words of a text, as it was typed.
+func afterWords(text string, n int) string {
 	for range n {
 		text = strings.TrimLeft(text, " \t\r\n")
 		if at := strings.IndexAny(text, " \t\r\n"); at >= 0 {
