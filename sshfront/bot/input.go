@@ -21,6 +21,7 @@ type input struct {
 	request request
 	err     error
 	last    bool // nothing after it is read
+	blank   bool // it stands for maxLine bytes of empty lines, which count against the rate limit
 }
 
 // reader reads the lines of a bot.
@@ -34,9 +35,12 @@ func newReader(r io.Reader) reader {
 
 // next returns the next request, and false at the end of input. Empty lines are left out.
 func (r reader) next() (in input, ok bool) {
-	for r.lines.Scan() {
+	for blank := 0; r.lines.Scan(); {
 		if line := bytes.TrimSpace(r.lines.Bytes()); len(line) > 0 {
 			return parse(line), true
+		}
+		if blank += len(r.lines.Bytes()) + 1; blank >= maxLine {
+			return input{blank: true}, true
 		}
 	}
 	if errors.Is(r.lines.Err(), bufio.ErrTooLong) {

@@ -1,7 +1,10 @@
 package bot
 
 import (
+	"encoding/json"
+
 	"moniker/fsm"
+	"moniker/fsm/bot"
 	"moniker/fsm/id"
 	"moniker/sshfront/record"
 )
@@ -37,8 +40,23 @@ type request struct {
 	Text    string      `json:"text"`
 	Emote   bool        `json:"emote"`
 
-	Bot      *bool     `json:"bot"` // of offer; absent: true
-	Commands []command `json:"commands"`
+	Bot      *bool    `json:"bot"` // of offer; absent: true
+	Commands commands `json:"commands"`
+}
+
+// commands are those of an offer.
+type commands []command
+
+// UnmarshalJSON decodes at most one command more than a bot may offer, which is enough to refuse it.
+func (c *commands) UnmarshalJSON(text []byte) error {
+	var first [bot.MaxCommands + 1]json.RawMessage // the decoder skips what does not fit into an array
+	err := json.Unmarshal(text, &first)
+	*c = nil
+	for i := 0; err == nil && i < len(first) && first[i] != nil; i++ {
+		*c = append(*c, command{})
+		err = json.Unmarshal(first[i], &(*c)[i])
+	}
+	return err
 }
 
 // command is a slash command that a bot offers.

@@ -42,6 +42,10 @@ func (b *link) advance(now time.Time) error {
 		}
 		b.paid = true
 	}
+	if b.now.blank {
+		b.now = nil
+		return nil
+	}
 	if b.now.err != nil {
 		return b.refuse(badRequest, b.now.err.Error(), 0)
 	}
