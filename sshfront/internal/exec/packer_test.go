@@ -3,6 +3,7 @@ package exec
 import (
 	"encoding/binary"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -11,21 +12,26 @@ import (
 )
 
 // packed returns the messages of a text that comes in pieces of size bytes.
-func packed(t *testing.T, text string, size, rows int) ([]string, error) {
+func packed(t *testing.T, text string, size, rows int) (all []string, err error) {
 	t.Helper()
-	p := packer{most: 100, rows: rows}
+	p := packer{maxChars: 100, maxRows: rows}
+	drain := func() {
+		for m, ok := p.next(false); ok; m, ok = p.next(false) {
+			if n := utf8.RuneCountInString(m); n > 100 || strings.Count(m, "\n") >= rows {
+				t.Errorf("a message has %d characters: %.200q", n, m)
+			}
+			all = append(all, m)
+		}
+	}
 	for b := range slices.Chunk([]byte(text), size) {
-		if err := p.add(b); err != nil {
-			return p.ready, err
+		if !p.ended {
+			p.add(b)
+			drain()
 		}
 	}
-	err := p.end()
-	for _, m := range p.ready {
-		if n := utf8.RuneCountInString(m); n > 100 || strings.Count(m, "\n") >= rows {
-			t.Errorf("a message has %d characters: %q", n, m)
-		}
-	}
-	return p.ready, err
+	p.end()
+	drain()
+	return all, p.err
 }
 
 // However a text was saved, and in whatever pieces it comes, the messages are the same and have all
@@ -103,5 +109,56 @@ func TestBlankTextMakesNoMessage(t *testing.T) {
 	}
 	if got, _ := packed(t, "a\n\nb\n", 10, 1); !slices.Equal(got, []string{"a", "b"}) {
 		t.Errorf("%q", got)
+	}
+}
+
+func TestShortLinesTakeNoMoreMemoryThanTheBuffer(t *testing.T) {
+	piece := []byte(strings.Repeat("y\n", maxPiece/2))
+	p := packer{maxChars: 4000, maxRows: 1}
+	var before, after runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&before)
+	for !p.full() {
+		p.add(piece)
+	}
+	if m, _ := p.next(false); m != "y" || len(p.buf) < 1_000_000 {
+		t.Errorf("the first message is %q, and %d bytes are read ahead", m, len(p.buf))
+	}
+	runtime.GC()
+	runtime.ReadMemStats(&after)
+	if kept := int64(after.HeapAlloc) - int64(before.HeapAlloc); kept > maxAhead+4*maxPiece {
+		t.Errorf("%d bytes are kept", kept)
+	}
+	runtime.KeepAlive(&p)
+}
+
+func TestEndlessBlankTextIsRefused(t *testing.T) {
+	for _, blank := range []string{"\n", " ", "\u200b"} {
+		got, err := packed(t, "a\n"+strings.Repeat(blank, 2*maxBlank/len(blank))+"b\n", maxPiece, 1)
+		if err == nil || !strings.Contains(err.Error(), "1 MiB of empty lines") || !slices.Equal(got, []string{"a"}) {
+			t.Errorf("%q: %q, %v", blank, got, err)
+		}
+	}
+	half := strings.Repeat("\n", maxBlank/2)
+	if got, err := packed(t, half+"a"+half+"b"+half, maxPiece, 1); err != nil || len(got) != 2 {
+		t.Errorf("%q, %v", got, err)
+	}
+}
+
+// A command that is repeated with --id counts messages, so they must not depend on the pieces.
+func TestLongLineIsCutAlikeInAnyPieces(t *testing.T) {
+	text := strings.Repeat("é word", 30_000)
+	want, _ := packed(t, text, len(text), 20)
+	for _, size := range []int{999, maxPiece} {
+		if got, err := packed(t, text, size, 20); err != nil || !slices.Equal(got, want) {
+			t.Errorf("%d bytes at a time: %v, %d messages, want %d", size, err, len(got), len(want))
+		}
+	}
+}
+
+func TestLetterThatFitsNoMessageIsRefused(t *testing.T) {
+	got, err := packed(t, "one\nक"+strings.Repeat("\u093e", 20_000)+"\ntwo\n", maxPiece, 20)
+	if err == nil || !strings.Contains(err.Error(), "more marks than fit into a message of 100 characters") || !slices.Equal(got, []string{"one"}) {
+		t.Errorf("%.100q, %v", got, err)
 	}
 }

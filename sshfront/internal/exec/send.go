@@ -19,32 +19,25 @@ import (
 	"moniker/sshfront/session"
 )
 
-const (
-	// sendPause is how long piped text may pause before the lines that have come are sent.
-	sendPause = 300 * time.Millisecond
-	// sendAhead is how much text is read before the first message is sent, so that nothing is sent of
-	// a file that cannot be read.
-	sendAhead = 1 << 20
-	sendRead  = 32 << 10 // bytes at a time
-)
+// sendPause is how long piped text may pause before the lines that have come are sent.
+const sendPause = 300 * time.Millisecond
 
 // sending is what a user has asked to send.
 type sending struct {
-	c     command
-	to    *session.Sender
-	place string
-	json  bool
-	whole bool // messages must be the same when the command is repeated, so they do not depend on pauses
-	text  packer
-	bad   error         // why the rest of the text cannot be read
-	in    <-chan []byte // closed at the end of the text; nil after that
-	begun bool          // messages may be sent
-	sent  int           // messages
-	slow  bool          // the user knows that messages wait
+	c      command
+	to     *session.Sender
+	place  string
+	json   bool
+	whole  bool // messages must be the same when the command is repeated, so they do not depend on pauses
+	text   packer
+	in     <-chan []byte // closed at the end of the text
+	paused bool          // no text has come for sendPause
+	sent   int           // messages
+	slow   bool          // the user knows that messages wait
 }
 
 func (c command) send() int {
-	s := sending{c: c, text: packer{rows: messageRows}}
+	s := sending{c: c, text: packer{maxRows: session.MostRows}}
 	again, lines := "", false
 	flags := c.flags(func(f *pflag.FlagSet) {
 		f.BoolVar(&lines, "lines", false, "make each line a message of its own")
@@ -68,9 +61,9 @@ func (c command) send() int {
 	}
 	text := afterWords(c.text, len(words)-flags.NArg()+1)
 	if lines {
-		s.text.rows = 1
+		s.text.maxRows = 1
 	}
-	s.c.Host.View(func(st *fsm.State) { s.text.most = int(st.Settings().Get(setting.LimitText)) })
+	s.c.Host.View(func(st *fsm.State) { s.text.maxChars = int(st.Settings().Get(setting.LimitText)) })
 	s.whole = again != "" || text != ""
 	if again != "" {
 		again += " " + flags.Arg(0)
@@ -85,8 +78,8 @@ func (c command) send() int {
 		return c.failed(err)
 	}
 	if text != "" {
-		s.takes([]byte(text))
-		s.ends()
+		s.text.add([]byte(text))
+		s.text.end()
 	} else {
 		s.in = c.pieces()
 	}
@@ -98,7 +91,7 @@ func (c command) pieces() <-chan []byte {
 	in := make(chan []byte)
 	c.Go(func() {
 		defer close(in)
-		buf := make([]byte, sendRead)
+		buf := make([]byte, maxPiece)
 		for {
 			n, err := c.In.Read(buf)
 			if n > 0 {
@@ -129,17 +122,18 @@ func (s *sending) enter(typed string) (string, error) {
 	return name, s.to.Run(s.c.ctx, "/join "+name)
 }
 
-// run sends the text as it comes.
+// run sends the text as it comes. The first message waits until the text ends, pauses or fills the
+// buffer. If a line is unreadable by then, nothing is sent.
 func (s *sending) run() int {
-	for {
-		if s.begun || s.in == nil || s.text.bytes >= sendAhead {
-			if text, ok := s.text.next(); ok {
+	for s.sent > 0 || s.text.err == nil {
+		if s.sent > 0 || s.paused || s.text.ended || s.text.full() {
+			if text, ok := s.text.next(s.paused); ok {
 				if err := s.say(text); err != nil {
 					return s.stopped(err)
 				}
 				continue
 			}
-			if s.in == nil {
+			if s.text.ended {
 				break
 			}
 		}
@@ -148,65 +142,39 @@ func (s *sending) run() int {
 		}
 	}
 	switch {
-	case s.bad != nil && s.sent == 0:
-		return s.c.refuse("%v. Nothing was sent.", s.bad)
-	case s.bad != nil:
-		return s.c.refuse("%v. Only the text before it was sent.", s.bad)
+	case s.text.err != nil && s.sent == 0:
+		return s.c.refuse("%v. Nothing was sent.", s.text.err)
+	case s.text.err != nil:
+		return s.c.refuse("%v. Only the text before it was sent.", s.text.err)
 	case s.sent == 0:
 		fmt.Fprint(s.c.Err, "moniker: there was no text, so nothing was sent.\n")
 	}
 	return exitDone
 }
 
-// read takes more text. It reports false if the command is over. After a pause, the lines that have
-// come are a message.
+// read waits for more text, or for a pause in it. It reports false if the command is over.
 func (s *sending) read() bool {
 	var pause <-chan time.Time
-	if !s.whole {
-		timer := time.NewTimer(sendPause)
-		defer timer.Stop()
-		pause = timer.C
+	if !s.whole && !s.paused {
+		pause = time.After(sendPause)
 	}
 	select {
-	case b, more := <-s.in:
-		if more {
-			s.takes(b)
+	case piece, more := <-s.in:
+		if s.paused = false; more {
+			s.text.add(piece)
 		} else {
-			s.ends()
+			s.text.end()
 		}
 	case <-pause:
-		s.text.flush()
-		s.begun = s.begun || len(s.text.ready) > 0
+		s.paused = true
 	case <-s.c.ctx.Done():
 		return false
 	}
 	return true
 }
 
-func (s *sending) takes(b []byte) {
-	if s.bad = s.text.add(b); s.bad != nil {
-		s.unreadable()
-	}
-}
-
-func (s *sending) ends() {
-	s.in = nil
-	if s.bad = s.text.end(); s.bad != nil {
-		s.unreadable()
-	}
-}
-
-// unreadable ends the text at a line that cannot be read. If no message was sent yet, none is.
-func (s *sending) unreadable() {
-	s.in = nil
-	if s.text.flush(); !s.begun {
-		s.text.ready = nil
-	}
-}
-
 // say sends a message when it is its turn.
 func (s *sending) say(text string) error {
-	s.begun = true
 	for wait := s.to.Wait(); wait > 0; wait = s.to.Wait() {
 		if !s.slow && wait > sendPause {
 			s.slow = true
