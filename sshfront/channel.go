@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -39,6 +40,8 @@ type channel struct {
 	resized limited       // has the session look at the terminal's size
 	done    chan struct{} // closed when the server has closed the channel
 	late    *time.Timer   // drops the connection if nothing is started in time
+
+	abandoned atomic.Bool // a write is stuck, and nothing waits for it: see output
 }
 
 func newChannel(c *conn, ch ssh.Channel, wg *sync.WaitGroup) *channel {
@@ -209,11 +212,12 @@ func (h *channel) launch() {
 
 // finish sends the exit status and closes the channel. That can be stuck as a write can.
 func (h *channel) finish(status int) {
-	guard := time.AfterFunc(h.conn.srv.Limits.Stall, func() { h.conn.drop(stuckClose) })
-	defer guard.Stop()
+	defer h.conn.guardClose().stop()
 	m := struct{ Status uint32 }{uint32(status)}
 	_, _ = h.ssh.SendRequest("exit-status", false, ssh.Marshal(&m))
-	_ = h.ssh.CloseWrite()
+	if !h.abandoned.Load() { // CloseWrite is not safe beside a write
+		_ = h.ssh.CloseWrite()
+	}
 	_ = h.ssh.Close()
 }
 

@@ -70,7 +70,7 @@ type conn struct {
 
 	mu    sync.Mutex
 	talks []*session.Session // that run
-	quiet chan struct{}      // closed when the client stands still; nil unless a bot waits for it
+	quiet chan struct{}      // closed when still changes; nil unless a bot or a command waits for it
 }
 
 // serve runs the connection, and returns after all its goroutines.

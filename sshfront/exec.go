@@ -5,7 +5,6 @@ import (
 	"context"
 	"io"
 	"strings"
-	"sync"
 
 	"moniker/sshfront/gate"
 	"moniker/sshfront/internal/exec"
@@ -14,10 +13,10 @@ import (
 // exec runs a command line and returns the exit status.
 func (h *channel) exec(line string) int {
 	ctx, cancel := context.WithCancelCause(h.ctx)
-	var mu sync.Mutex
+	out := h.commandOutput(ctx)
 	ch := exec.Channel{
 		Host: h.conn.srv.Host, Client: h.client, In: proofReader{h.conn, h.ssh},
-		Out: h.guarded(&mu, h.ssh).mayRest(ctx), Err: h.guarded(&mu, h.stderr()).mayRest(ctx),
+		Out: out.stream(h.ssh), Err: out.stream(h.stderr()),
 		Server: h.server, Cancel: cancel, Go: h.wg.Go,
 	}
 	if h.term.PTY {
@@ -28,7 +27,7 @@ func (h *channel) exec(line string) int {
 	if h.conn.srv.admin != nil {
 		ch.Admin = func(ctx context.Context, args []string) int { return h.admin(ctx, ch, args) }
 	}
-	return exec.Run(ctx, ch, line)
+	return out.status(exec.Run(ctx, ch, line))
 }
 
 // admin passes an operator's command to the program.

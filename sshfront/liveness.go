@@ -110,31 +110,49 @@ func (c *conn) Answers(limit time.Duration) bool {
 	}
 }
 
-// watchdog calls a function once there has been silence for a time.
+// guardClose returns a watchdog that drops the connection if closing a channel is stuck. A client that
+// stands still is excused, because its terminals wait for it.
+func (c *conn) guardClose() *watchdog {
+	began := time.Now()
+	return watch(c.srv.Limits.Stall, func() time.Duration { return time.Since(began) }, func() {
+		if c.mayBeStuck() {
+			c.drop(stuckClose)
+		}
+	})
+}
+
+// watchdog calls a function when there has been silence for a time, and again for as long as the
+// silence lasts.
 type watchdog struct {
 	mu    sync.Mutex
 	timer *time.Timer
 	over  bool
 }
 
-// watch returns a watchdog that calls expired, unless it is stopped before.
+// watch returns a watchdog that calls expired until it is stopped.
 func watch(limit time.Duration, silence func() time.Duration, expired func()) *watchdog {
 	w := &watchdog{}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.timer = time.AfterFunc(max(limit-silence(), limit/2), func() {
-		w.mu.Lock()
 		left := limit - silence()
-		over := w.over
-		if !over && left > 0 {
-			w.timer.Reset(left)
-		}
-		w.mu.Unlock()
-		if !over && left <= 0 {
+		if left <= 0 && !w.stopped() {
 			expired()
+			left = limit / 2
+		}
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if !w.over {
+			w.timer.Reset(left)
 		}
 	})
 	return w
+}
+
+func (w *watchdog) stopped() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.over
 }
 
 func (w *watchdog) stop() {

@@ -2,39 +2,93 @@ package sshfront
 
 import (
 	"context"
+	"errors"
 	"io"
 	"sync"
 	"time"
 )
 
-const execWrite = 32 << 10 // bytes of one write, so that a slow reader does not look stuck
+const (
+	maxWrite   = 32 << 10    // bytes of one write, so that a slow reader does not look stuck
+	stuckCheck = time.Second // how often a write that does not end is looked at
+)
 
-// guardedWriter drops the connection if a write is stuck. It ends lines by CR LF for a terminal.
-type guardedWriter struct {
-	rests context.Context // until it ends, the reader may rest while its client answers; nil: it may not
-	mu    *sync.Mutex     // shared by a channel's two streams
-	w     io.Writer
+var errAbandoned = errors.New("the client does not read")
+
+// output writes to the channel of a command or a bot. The SSH library cannot interrupt a write, so
+// each write has a goroutine, which output abandons when the write is stuck. That ends only this
+// channel. The goroutine ends when the client closes the channel, or with the connection.
+type output struct {
 	h     *channel
-	last  byte
+	stuck func(began time.Time) bool // reports whether to abandon a write that has not ended
+	mu    sync.Mutex                 // is held during a write to either stream
 }
 
-func (h *channel) guarded(mu *sync.Mutex, w io.Writer) *guardedWriter {
-	return &guardedWriter{mu: mu, w: w, h: h}
+// commandOutput lets the reader of a command rest, for hours if it likes, until ctx ends.
+func (h *channel) commandOutput(ctx context.Context) *output {
+	return &output{h: h, stuck: func(began time.Time) bool { return ctx.Err() != nil && h.conn.stalled(began) }}
 }
 
-func (g *guardedWriter) Write(b []byte) (int, error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for done := 0; done < len(b); {
-		n := min(len(b)-done, execWrite)
-		piece := b[done : done+n]
-		if g.h.term.PTY {
-			piece = g.crlf(piece)
+// botOutput does not wait for a bot that is suspended, because a bot connects again by itself.
+func (h *channel) botOutput() *output {
+	return &output{h: h, stuck: func(began time.Time) bool { return h.conn.still.Load() || h.conn.stalled(began) }}
+}
+
+// stalled reports whether a write has taken too long by the client's fault.
+func (c *conn) stalled(began time.Time) bool {
+	return time.Since(began) >= c.srv.Limits.Stall && c.mayBeStuck()
+}
+
+// write writes b, which the caller must not change after an error.
+func (o *output) write(w io.Writer, b []byte) error {
+	h := o.h
+	if h.abandoned.Load() {
+		return errAbandoned
+	}
+	began, done := time.Now(), make(chan error, 1)
+	h.wg.Go(func() {
+		_, err := w.Write(b)
+		done <- err
+	})
+	check := time.NewTicker(min(stuckCheck, h.conn.srv.Limits.Stall))
+	defer check.Stop()
+	for {
+		select {
+		case err := <-done:
+			return err
+		case <-check.C:
 		}
-		guard := g.guard()
-		_, err := g.w.Write(piece)
-		guard.stop()
-		if err != nil {
+		if o.stuck(began) {
+			h.abandoned.Store(true)
+			h.conn.srv.Logger.Info("channel closed", "why", string(stuckWrite), "who", h.conn.key, "from", h.conn.net.RemoteAddr())
+			return errAbandoned
+		}
+	}
+}
+
+// status returns the exit status of a program. It is not 0 if some of its output is lost.
+func (o *output) status(exit int) int {
+	if exit == 0 && o.h.abandoned.Load() {
+		return 1
+	}
+	return exit
+}
+
+// outputStream is stdout or stderr of an output. It ends lines by CR LF for a terminal.
+type outputStream struct {
+	*output
+	w    io.Writer
+	last byte
+}
+
+func (o *output) stream(w io.Writer) *outputStream { return &outputStream{output: o, w: w} }
+
+func (s *outputStream) Write(b []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for done := 0; done < len(b); {
+		n := min(len(b)-done, maxWrite)
+		if err := s.write(s.w, s.encode(b[done:done+n])); err != nil {
 			return done, err
 		}
 		done += n
@@ -42,36 +96,18 @@ func (g *guardedWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// mayRest lets the reader of a command rest, for hours if it likes, while its client answers.
-func (g *guardedWriter) mayRest(ctx context.Context) *guardedWriter {
-	g.rests = ctx
-	return g
-}
-
-// guard returns what drops the connection if the write that begins now does not end: because the
-// client is silent, or because the command is over.
-func (g *guardedWriter) guard() *watchdog {
-	c, began, limit := g.h.conn, time.Now(), g.h.conn.srv.Limits.Stall
-	if g.rests != nil {
-		_, end := c.srv.keepaliveTimes()
-		limit = max(limit, end)
-	}
-	return watch(limit, func() time.Duration {
-		if g.rests == nil || g.rests.Err() != nil {
-			return time.Since(began)
-		}
-		return c.silence()
-	}, c.Stuck)
-}
-
-func (g *guardedWriter) crlf(b []byte) []byte {
+// encode returns the bytes to send for b. They are a copy, because an abandoned write keeps them.
+func (s *outputStream) encode(b []byte) []byte {
 	out := make([]byte, 0, len(b)+8)
+	if !s.h.term.PTY {
+		return append(out, b...)
+	}
 	for _, c := range b {
-		if c == '\n' && g.last != '\r' {
+		if c == '\n' && s.last != '\r' {
 			out = append(out, '\r')
 		}
 		out = append(out, c)
-		g.last = c
+		s.last = c
 	}
 	return out
 }

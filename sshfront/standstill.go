@@ -66,10 +66,7 @@ func (c *conn) standsStill() {
 	for _, talk := range c.talks {
 		talk.StandStill()
 	}
-	if c.quiet != nil {
-		close(c.quiet)
-		c.quiet = nil
-	}
+	c.changedLocked()
 }
 
 // goesOn tells the sessions, once, that the client is there again.
@@ -83,6 +80,24 @@ func (c *conn) goesOn() {
 	c.resumed.Store(int64(time.Since(c.began)))
 	for _, talk := range c.talks {
 		talk.GoOn()
+	}
+	c.changedLocked()
+}
+
+// suspension reports whether the client stands still. The channel is closed when that changes.
+func (c *conn) suspension() (suspended bool, changed <-chan struct{}) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.quiet == nil {
+		c.quiet = make(chan struct{})
+	}
+	return c.still.Load(), c.quiet
+}
+
+func (c *conn) changedLocked() {
+	if c.quiet != nil {
+		close(c.quiet)
+		c.quiet = nil
 	}
 }
 
