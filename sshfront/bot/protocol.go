@@ -1,6 +1,7 @@
 package bot
 
 import (
+	"cmp"
 	"encoding/json"
 
 	"moniker/fsm"
@@ -123,7 +124,10 @@ const (
 )
 
 // errorOf returns the error for a refusal of the state machine.
-func errorOf(c fsm.Code) string {
+func errorOf(c fsm.Code) string { return cmp.Or(listedError(c), refused) }
+
+// listedError returns the error for a code, or "" for a code that is not listed.
+func listedError(c fsm.Code) string {
 	switch c {
 	case fsm.BadName, fsm.BadValue:
 		return badRequest
@@ -155,6 +159,17 @@ func errorOf(c fsm.Code) string {
 		return "looks like another room"
 	case fsm.NeedsLevel:
 		return "upgrade needed"
+	case fsm.Unregistered:
+		return "not registered"
+	case fsm.Unwanted:
+		return "name refused"
+	case fsm.Stale, fsm.NoSession, fsm.Fenced:
+		return sessionEnded
+	case fsm.Denied:
+		return unreachable
+	case fsm.Superseded, fsm.NoSuchNode, fsm.NoSuchToken, fsm.NotThere, fsm.Exists, fsm.LastVoter, fsm.InUse, fsm.NoSuchCode,
+		fsm.LastKey, fsm.KeyTaken, fsm.NotAuthor, fsm.TooOld, fsm.LastOperator, fsm.IsOperator, fsm.Outdated, fsm.HeldBack:
+		return refused // no request of a bot is answered with these
 	}
-	return "refused"
+	return ""
 }

@@ -1,0 +1,35 @@
+package bot
+
+import (
+	"encoding/json"
+	"os"
+	"slices"
+	"testing"
+
+	"moniker/fsm"
+)
+
+func TestEachRefusalHasAnErrorOfTheSchema(t *testing.T) {
+	text, err := os.ReadFile("schema.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var schema struct {
+		Defs struct{ Error struct{ Enum []string } } `json:"$defs"`
+	}
+	if err := json.Unmarshal(text, &schema); err != nil {
+		t.Fatal(err)
+	}
+	code := fsm.OK + 1
+	for ; code.String() != fsm.Code(0).String(); code++ {
+		if e := listedError(code); !slices.Contains(schema.Defs.Error.Enum, e) {
+			t.Errorf("the refusal %q has the error %q: list it in listedError and in schema.json", code, e)
+		}
+	}
+	if code <= fsm.Unregistered {
+		t.Errorf("only the codes before %d were walked", code)
+	}
+	if e := errorOf(code); e != refused {
+		t.Errorf("an unknown code has the error %q", e)
+	}
+}
