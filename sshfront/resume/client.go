@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"sync"
 	"time"
@@ -154,13 +155,18 @@ func (c *client) post(ctx context.Context, f func()) bool {
 
 func (c *client) finish(status int, err error) { c.over, c.status, c.err = true, status, err }
 
+// leave ends the program while there is no node, and shows what was not sent.
+func (c *client) leave(status int, err error) {
+	var typed Typed
+	_ = c.state.field("typed", &typed)
+	c.local.leave(typed)
+	c.finish(status, err)
+}
+
 // types takes in what the user has typed.
 func (c *client) types(p []byte) {
 	if c.local != nil && c.local.mayLeave(time.Now()) && bytes.IndexByte(p, 0x03) >= 0 {
-		var typed Typed
-		_ = c.state.field("typed", &typed)
-		c.local.leave(typed)
-		c.finish(exitNoNode, nil)
+		c.leave(exitNoNode, nil)
 		return
 	}
 	c.typed = append(c.typed, p...)
@@ -305,9 +311,15 @@ func (c *client) takeTo(n *node) {
 	if c.local != nil {
 		state["gone"], _ = json.Marshal(int64(time.Since(c.local.since) / time.Second))
 	}
+	data, err := state.encode()
+	if err != nil {
+		n.conn.Close()
+		c.leave(exitFailed, fmt.Errorf("the terminal cannot move to another node: %w", err))
+		return
+	}
 	at := c.size
 	c.running.Go(func() {
-		l, err := c.open(n, state, at)
+		l, err := c.open(n, data, at)
 		if !c.post(c.ctx, func() { c.opened(n, l, at, err) }) && l != nil {
 			l.conn.Close()
 			for range l.frames {

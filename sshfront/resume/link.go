@@ -2,7 +2,6 @@ package resume
 
 import (
 	"bufio"
-	"encoding/json"
 	"errors"
 	"sync"
 	"time"
@@ -27,7 +26,7 @@ type link struct {
 type size struct{ width, height int }
 
 // open opens a session on a node that goes on with a state. It closes the connection if it fails.
-func (c *client) open(n *node, state held, at size) (*link, error) {
+func (c *client) open(n *node, state []byte, at size) (*link, error) {
 	late := time.AfterFunc(readyMost, func() { n.conn.Close() })
 	defer late.Stop()
 	l, err := c.openSession(n, state, at)
@@ -40,7 +39,7 @@ func (c *client) open(n *node, state held, at size) (*link, error) {
 	return l, nil
 }
 
-func (c *client) openSession(n *node, state held, at size) (*link, error) {
+func (c *client) openSession(n *node, state []byte, at size) (*link, error) {
 	ch, requests, err := n.conn.OpenChannel("session", nil)
 	if err != nil {
 		return nil, err
@@ -60,17 +59,9 @@ func (c *client) openSession(n *node, state held, at size) (*link, error) {
 		Width, Height, PW, PH uint32
 		Modes                 string
 	}{c.terminal.Term, uint32(at.width), uint32(at.height), 0, 0, "\x00"})
-	all := []byte{}
-	if len(state) > 0 && err == nil {
-		all, err = json.Marshal(state)
-	}
-	if len(all) > MostState && err == nil {
-		delete(state, "history") // what the user can do without
-		all, err = json.Marshal(state)
-	}
-	for len(all) > 0 && err == nil {
-		piece := all[:min(len(all), pieceSize)]
-		all = all[len(piece):]
+	for len(state) > 0 && err == nil {
+		piece := state[:min(len(state), pieceSize)]
+		state = state[len(piece):]
 		_, err = ch.SendRequest(StateRequest, false, piece)
 	}
 	if err != nil {
