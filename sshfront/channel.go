@@ -11,6 +11,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/sshfront/bot"
+	"moniker/sshfront/internal/budget"
 	"moniker/sshfront/resume"
 	"moniker/sshfront/session"
 )
@@ -26,26 +27,45 @@ const (
 // channel is one SSH session channel. It gathers what the client asks for, and then runs a
 // session or a command.
 type channel struct {
-	conn    *conn
-	client  *session.Client // it belongs to the session or the command
-	ssh     ssh.Channel
-	wg      *sync.WaitGroup // of the connection
-	server  context.Context // ends when the server is to stop
-	ctx     context.Context // ends with the channel
-	hangUp  context.CancelFunc
-	term    session.Terminal
-	state   []byte // of a terminal that was at another node
-	started bool
-	next    func() int    // the session or command that was accepted and does not run yet
-	resized limited       // has the session look at the terminal's size
-	done    chan struct{} // closed when the server has closed the channel
-	late    *time.Timer   // drops the connection if nothing is started in time
+	conn     *conn
+	client   *session.Client // it belongs to the session or the command
+	ssh      ssh.Channel
+	in       *budget.Input
+	wg       *sync.WaitGroup // of the connection
+	server   context.Context // ends when the server is to stop
+	ctx      context.Context // ends with the channel
+	hangUp   context.CancelFunc
+	term     session.Terminal
+	state    []byte // of a terminal that was at another node
+	stateErr error  // why the state is refused
+	started  bool
+	next     func() int    // the session or command that was accepted and does not run yet
+	resized  limited       // has the session look at the terminal's size
+	done     chan struct{} // closed when the server has closed the channel
+	late     *time.Timer   // drops the connection if nothing is started in time
 
 	abandoned atomic.Bool // a write is stuck, and nothing waits for it: see output
+
+	kept     atomic.Int64           // bytes that are charged to the connection
+	terminal atomic.Bool            // it runs a session
+	eviction atomic.Pointer[string] // the text with which it ends, because the connection holds too much
+	evicted  chan struct{}          // closed when eviction is set
 }
 
+// countedChannel is a channel whose input comes from another reader.
+type countedChannel struct {
+	ssh.Channel
+	in io.Reader
+}
+
+func (c countedChannel) Read(b []byte) (int, error) { return c.in.Read(b) }
+
 func newChannel(c *conn, ch ssh.Channel, wg *sync.WaitGroup) *channel {
-	h := &channel{conn: c, client: c.srv.NewClient(c.key, c.ssh.User(), c.net.RemoteAddr()), ssh: ch, wg: wg, done: make(chan struct{})}
+	h := &channel{
+		conn: c, client: c.srv.NewClient(c.key, c.ssh.User(), c.net.RemoteAddr()), in: c.account.Input(ch), wg: wg,
+		done: make(chan struct{}), evicted: make(chan struct{}),
+	}
+	h.ssh = countedChannel{ch, h.in}
 	h.client.Bare = c.bare
 	h.term.Resize(0, 0)
 	h.late = time.AfterFunc(c.srv.Limits.Handshake, func() { c.drop(noSession) })
@@ -53,17 +73,21 @@ func newChannel(c *conn, ch ssh.Channel, wg *sync.WaitGroup) *channel {
 }
 
 // serve takes requests until the client has closed the channel, and returns when the server has
-// closed it, too. A new window size is always taken, because it costs nothing.
+// closed it, too.
 func (h *channel) serve(reqs <-chan *ssh.Request) {
-	defer func() { h.conn.closed <- struct{}{} }()
-	for r := range reqs {
-		h.conn.Heard()
-		if h.over() || r.Type != "window-change" && !h.conn.spend() {
-			reply(r, false)
-			continue
+	h.wg.Go(h.conn.account.Input(h.ssh.Stderr()).Discard) // a client can send extended data, too
+	for evicted := h.evicted; reqs != nil; {
+		select {
+		case r, ok := <-reqs:
+			if ok {
+				h.answer(r)
+			} else {
+				reqs = nil
+			}
+		case <-evicted:
+			evicted = nil
+			h.giveUp()
 		}
-		reply(r, h.request(r))
-		h.launch()
 	}
 	h.late.Stop()
 	h.dropState()
@@ -71,6 +95,19 @@ func (h *channel) serve(reqs <-chan *ssh.Request) {
 	if h.started {
 		<-h.done
 	}
+	h.in.Discard()
+	h.conn.remove(h)
+}
+
+// answer answers a request. A new window size is always taken, because it costs nothing.
+func (h *channel) answer(r *ssh.Request) {
+	h.conn.Heard()
+	ok := !h.over() && (r.Type == "window-change" || h.conn.spend()) && h.request(r)
+	if !ok && r.Type == resume.StateRequest {
+		h.refuseState(errStateGap)
+	}
+	reply(r, ok)
+	h.launch()
 }
 
 // over reports whether the server has closed the channel.
@@ -104,7 +141,7 @@ func (h *channel) request(r *ssh.Request) bool {
 		return h.resume()
 	case "exec":
 		var m struct{ Command string }
-		return ssh.Unmarshal(r.Payload, &m) == nil && h.start(func() int { return h.exec(m.Command) })
+		return ssh.Unmarshal(r.Payload, &m) == nil && h.startCommand(m.Command)
 	}
 	return false
 }
@@ -182,7 +219,20 @@ func (h *channel) startSession(was *resume.State) bool {
 		Context: h.ctx, ServerContext: h.server, HangUp: h.hangUp, Go: h.wg.Go,
 	})
 	h.resized.f = s.Resized
+	h.terminal.Store(true)
 	return h.start(func() int { return c.talk(s) })
+}
+
+// startCommand starts a command. It reports false if the channel has already started something.
+func (h *channel) startCommand(line string) bool {
+	if !h.start(func() int { return h.exec(line) }) {
+		return false
+	}
+	h.keep(len(line))
+	p := newPipe()
+	h.ssh = countedChannel{h.ssh, p}
+	h.wg.Go(func() { p.fill(h.ctx, h.in, h.keep) })
+	return true
 }
 
 // start has launch run f. It reports false if the channel has already started something.
@@ -213,7 +263,7 @@ func (h *channel) launch() {
 // finish sends the exit status and closes the channel. That can be stuck as a write can.
 func (h *channel) finish(status int) {
 	defer h.conn.guardClose().stop()
-	m := struct{ Status uint32 }{uint32(status)}
+	m := struct{ Status uint32 }{uint32(h.reportEviction(status))}
 	_, _ = h.ssh.SendRequest("exit-status", false, ssh.Marshal(&m))
 	if !h.abandoned.Load() { // CloseWrite is not safe beside a write
 		_ = h.ssh.CloseWrite()

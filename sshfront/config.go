@@ -16,6 +16,10 @@ type Config struct {
 	session.Config
 	HostKeys func() []ssh.Signer                     // the first one is shown to clients, and they learn the others
 	Admin    func(context.Context, AdminRequest) int // runs an operator's command; nil: there is none
+
+	// ClientMemory is how many bytes all connections together may hold beyond the first MiB of each.
+	// For seconds they may hold twice as much. Zero stands for 1 GiB.
+	ClientMemory int64
 }
 
 // AdminRequest is one `ssh host admin ...` of an operator.
@@ -35,6 +39,9 @@ type AdminRequest struct {
 func (c Config) Validate() error {
 	if c.HostKeys == nil || len(c.HostKeys()) == 0 {
 		return errors.New("sshfront: no host key")
+	}
+	if c.ClientMemory < 0 {
+		return errors.New("sshfront: a negative amount of memory")
 	}
 	return c.Config.Validate()
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"moniker/fsm/id"
+	"moniker/sshfront/internal/budget"
 	"moniker/sshfront/render"
 	"moniker/sshfront/resume"
 	"moniker/sshfront/session"
@@ -43,6 +44,7 @@ const (
 	noSession   eviction = "no session was asked for"
 	manyNewKeys eviction = "new keys were asked for too often"
 	manyAsks    eviction = "too much was asked for"
+	muchMemory  eviction = "it holds too much memory"
 )
 
 // conn is one authenticated connection. It carries up to mostSessions sessions and commands at a
@@ -57,10 +59,13 @@ type conn struct {
 	reqs   <-chan *ssh.Request
 	began  time.Time
 	proof  atomic.Int64 // when the last sign of life came, counted from began
-	asks   *budget
+	asks   *requestLimit
 	states atomic.Int64  // bytes of states whose sessions have not begun
 	closed chan struct{} // receives one value for each channel that both sides have closed
 	proven bool          // the client has asked for a proof of the host keys
+
+	account *budget.Account
+	refusal atomic.Pointer[string] // why it takes no channel for now; nil if it does
 
 	rekeys  *atomic.Bool // there were too many key exchanges, so that the library ends it
 	evicted atomic.Bool
@@ -68,9 +73,10 @@ type conn struct {
 	still   atomic.Bool  // the client stands still
 	resumed atomic.Int64 // when it went on, counted from began
 
-	mu    sync.Mutex
-	talks []*session.Session // that run
-	quiet chan struct{}      // closed when still changes; nil unless a bot or a command waits for it
+	mu       sync.Mutex
+	channels []*channel         // that are open, the oldest first
+	talks    []*session.Session // that run
+	quiet    chan struct{}      // closed when still changes; nil unless a bot or a command waits for it
 }
 
 // serve runs the connection, and returns after all its goroutines.
@@ -82,7 +88,7 @@ func (c *conn) serve(ctx context.Context) {
 	defer unhook()
 	c.srv.open.add(c)
 	defer c.srv.open.remove(c)
-	c.asks, c.closed = newBudget(), make(chan struct{}, mostSessions)
+	c.asks, c.closed = newRequestLimit(), make(chan struct{}, mostSessions)
 	var wg sync.WaitGroup
 	wg.Go(func() { c.keepalive(alive) })
 	wg.Go(c.tellHostKeys)
@@ -162,18 +168,18 @@ func (c *conn) spend() bool {
 	return within
 }
 
-// budget limits the requests of a client. Its methods are safe for concurrent use.
-type budget struct {
+// requestLimit limits the requests of a client. Its methods are safe for concurrent use.
+type requestLimit struct {
 	limiter *rate.Limiter
 	over    atomic.Int64 // requests beyond the limit
 }
 
-func newBudget() *budget {
-	return &budget{limiter: rate.NewLimiter(rate.Every(requestPause), requestBurst)}
+func newRequestLimit() *requestLimit {
+	return &requestLimit{limiter: rate.NewLimiter(rate.Every(requestPause), requestBurst)}
 }
 
 // spend counts a request, and reports whether it is within the limit.
-func (b *budget) spend() bool {
+func (b *requestLimit) spend() bool {
 	if b.limiter.Allow() {
 		return true
 	}
@@ -181,11 +187,11 @@ func (b *budget) spend() bool {
 	return false
 }
 
-func (b *budget) exhausted() bool { return b.over.Load() >= mostRefusedRequests }
+func (b *requestLimit) exhausted() bool { return b.over.Load() >= mostRefusedRequests }
 
 // open accepts a session channel, if there are fewer than mostSessions.
 func (c *conn) open(ctx, alive context.Context, wg *sync.WaitGroup, nc ssh.NewChannel, others int) bool {
-	within := c.spend()
+	within, refusal := c.spend(), c.refusal.Load()
 	switch {
 	case nc.ChannelType() != "session":
 		_ = nc.Reject(ssh.UnknownChannelType, "moniker serves sessions only")
@@ -196,6 +202,9 @@ func (c *conn) open(ctx, alive context.Context, wg *sync.WaitGroup, nc ssh.NewCh
 	case !within:
 		_ = nc.Reject(ssh.ResourceShortage, "too many requests")
 		return false
+	case refusal != nil:
+		_ = nc.Reject(ssh.ResourceShortage, *refusal)
+		return false
 	}
 	ch, reqs, err := nc.Accept()
 	if err != nil {
@@ -204,8 +213,29 @@ func (c *conn) open(ctx, alive context.Context, wg *sync.WaitGroup, nc ssh.NewCh
 	h := newChannel(c, ch, wg)
 	h.server = ctx
 	h.ctx, h.hangUp = context.WithCancel(alive)
+	c.mu.Lock()
+	c.channels = append(slices.Clip(c.channels), h)
+	c.mu.Unlock()
+	h.keep(channelBytes + len(nc.ExtraData()))
 	wg.Go(func() { h.serve(reqs) })
 	return true
+}
+
+// remove forgets a channel that both sides have closed.
+func (c *conn) remove(h *channel) {
+	c.mu.Lock()
+	c.channels = slices.DeleteFunc(slices.Clone(c.channels), func(other *channel) bool { return other == h })
+	c.mu.Unlock()
+	h.release()
+	c.closed <- struct{}{}
+}
+
+// openChannels returns the channels that are open, the oldest first. The caller does not write to
+// the slice.
+func (c *conn) openChannels() []*channel {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.channels
 }
 
 // drain takes all requests that are left, so that the library's goroutine can end.

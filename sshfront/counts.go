@@ -2,8 +2,8 @@ package sshfront
 
 import "sync/atomic"
 
-// Counts are numbers of what has happened at a Server, for operators. All but the first two only
-// grow.
+// Counts are numbers of what has happened at a Server, for operators. All but the first two and
+// ClientBytes only grow.
 type Counts struct {
 	Connections int64 // open now
 	Unproven    int64 // of those, the ones that have not authenticated
@@ -31,6 +31,9 @@ type Counts struct {
 	EvictedIdle   int64 // no session asked for
 	EvictedRekeys int64 // too many key exchanges
 	EvictedFloods int64 // too many requests
+
+	ClientBytes int64 // that count against Config.ClientMemory now
+	OverBudget  int64 // times that a connection held too much memory, and lost channels or was dropped
 }
 
 // counters are where Counts come from, beside those of the sessions.
@@ -38,6 +41,7 @@ type counters struct {
 	accepted, refused                            atomic.Int64
 	failed, late, gaveWay, proven                atomic.Int64
 	evicted, silent, stuck, idle, rekeys, floods atomic.Int64
+	overBudget                                   atomic.Int64
 }
 
 // Counts returns the numbers so far. They may be of slightly different moments.
@@ -54,5 +58,6 @@ func (s *Server) Counts() Counts {
 		LinesSaid: in.LinesSaid, LinesHeldBack: in.LinesHeldBack, Skipped: in.Skipped,
 		Evicted: c.evicted.Load(), EvictedSilent: c.silent.Load(), EvictedStuck: c.stuck.Load(),
 		EvictedIdle: c.idle.Load(), EvictedRekeys: c.rekeys.Load(), EvictedFloods: c.floods.Load(),
+		ClientBytes: s.memory.Used(), OverBudget: c.overBudget.Load(),
 	}
 }

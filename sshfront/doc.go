@@ -21,6 +21,8 @@
 //	server.go     accepts connections that package gate admits; refuse.go refuses the others
 //	handshake.go  authenticates; keychoice.go finds the right one among a client's keys
 //	conn.go       carries one connection
+//	memory.go     charges channels to the budget, and ends those of a client that holds too much
+//	pipe.go       reads the input of a command
 //	liveness.go   finds out whether the client is there; standstill.go waits while it is not
 //	channel.go    turns the requests of a channel into a session or a command
 //	exec.go       connects a channel to `ssh host COMMAND`, and bot.go to a bot; output.go writes for both
@@ -31,6 +33,7 @@
 //
 //	session   one user in a terminal: login, what is typed, what is shown
 //	gate      admission of connections
+//	internal/budget  the bytes that each connection, and all of them, make the node keep
 //	resume    carries the terminal of moniker chat from node to node
 //	chat      the slash commands
 //	line      the line editor

@@ -84,7 +84,7 @@ func TestConnectionClosedForAnotherStaysClosed(t *testing.T) {
 		}()
 		nc, err := l.Accept()
 		h.must(err)
-		_, err = h.srv.handshake(t.Context(), nc, admitted)
+		_, err = h.srv.handshake(t.Context(), nc, admitted, h.srv.memory.Open(nil))
 		close(judged)
 		if in := err == nil; in == gaveWay || gaveWay && !errors.Is(err, errGaveWay) {
 			t.Errorf("gave way %v: %v", gaveWay, err)

@@ -19,6 +19,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront/gate"
+	"moniker/sshfront/internal/budget"
 	"moniker/sshfront/session"
 )
 
@@ -92,7 +93,7 @@ func (k hostKey) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
 
 // handshake authenticates the client within Limits.Handshake from now. The time that the
 // connection waits for a slot counts as well. It ends with ctx.
-func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Connection) (*conn, error) {
+func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Connection, account *budget.Account) (*conn, error) {
 	limit := s.Limits.Handshake
 	if err := nc.SetDeadline(time.Now().Add(limit)); err != nil {
 		return nil, err
@@ -108,7 +109,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	conf.KeyboardInteractiveCallback = keys.noneLeft
 	conf.AddHostKey(signs)
 	unhook := context.AfterFunc(ctx, func() { nc.Close() })
-	sc, chans, reqs, err := ssh.NewServerConn(hc, &conf)
+	sc, chans, reqs, err := ssh.NewServerConn(account.Socket(hc), &conf)
 	if err == nil {
 		hc.SetDone()
 	}
@@ -127,6 +128,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	key := printIn(sc.Permissions) // for a guest it is random, and takes the place of a key
 	c := &conn{
 		srv: s, net: nc, ssh: sc, key: key, bare: id.Fingerprint(sc.Permissions.Extensions[bareKey]), chans: chans, reqs: reqs, rekeys: signs.over, began: time.Now(),
+		account: account,
 	}
 	if err == nil && key == "" {
 		err = errors.New("it authenticated as nobody")

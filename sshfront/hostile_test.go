@@ -248,7 +248,7 @@ func TestFloodOfResizesIsHarmless(t *testing.T) {
 
 func TestRequestsHaveARateAndABurst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBudget()
+		b := newRequestLimit()
 		for i := range requestBurst {
 			if !b.spend() {
 				t.Fatalf("no after %d", i)

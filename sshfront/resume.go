@@ -1,8 +1,9 @@
 package sshfront
 
 import (
-	"encoding/json"
+	"errors"
 
+	"github.com/hashicorp/go-hclog"
 	"golang.org/x/crypto/ssh"
 
 	"moniker/sshfront/resume"
@@ -19,15 +20,26 @@ func (c *conn) tellReady(r *ssh.Request) {
 
 // addState takes a piece of the state of a terminal.
 func (h *channel) addState(piece []byte) bool {
-	if h.started {
+	if h.started || h.stateErr != nil {
 		return false
 	}
 	if n := int64(len(piece)); h.conn.states.Add(n) > resume.MostState {
 		h.conn.states.Add(-n)
 		return false
 	}
+	h.keep(stateCopies * len(piece))
 	h.state = append(h.state, piece...)
 	return true
+}
+
+var errStateGap = errors.New("a piece of the state was refused")
+
+// refuseState makes every later ResumeRequest of the channel fail, so that no session starts from a
+// part of a state.
+func (h *channel) refuseState(why error) {
+	h.keep(-stateCopies * len(h.state))
+	h.dropState()
+	h.stateErr = why
 }
 
 // dropState forgets the state, because the session has it now or will never begin.
@@ -36,12 +48,19 @@ func (h *channel) dropState() {
 	h.state = nil
 }
 
-// resume starts a session that goes on with the state that was sent before.
+// resume starts a session that continues with the state that was sent before.
 func (h *channel) resume() bool {
-	defer h.dropState()
-	var was resume.State
-	if !h.term.PTY || len(h.state) > 0 && json.Unmarshal(h.state, &was) != nil {
+	if h.started || !h.term.PTY {
 		return false
 	}
+	was, err := resume.Decode(h.state)
+	if err != nil {
+		h.refuseState(err)
+	}
+	if h.stateErr != nil {
+		h.conn.srv.LogSeldom(hclog.Info, "terminal not resumed", nil, "why", h.stateErr, "who", h.conn.key, "from", h.conn.net.RemoteAddr())
+		return false
+	}
+	h.dropState()
 	return h.startSession(&was)
 }

@@ -1,11 +1,13 @@
 package sshfront
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -13,6 +15,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/setting"
 	"moniker/sshfront/gate"
+	"moniker/sshfront/internal/budget"
 	"moniker/sshfront/session"
 )
 
@@ -22,6 +25,7 @@ type Server struct {
 	admin  func(context.Context, AdminRequest) int
 	ssh    *ssh.ServerConfig
 	gate   *gate.Gate
+	memory *budget.Node
 	counts counters
 	open   connections
 
@@ -39,6 +43,7 @@ func New(cfg Config) (*Server, error) {
 		Host: session.NewHost(cfg.Config), admin: cfg.Admin, hostKeys: cfg.HostKeys, ssh: serverConfig(), refusals: make(chan struct{}, mostRefusals),
 	}
 	s.gate = gate.New(s.admissionLimits)
+	s.memory = budget.NewNode(cmp.Or(cfg.ClientMemory, defaultClientMemory))
 	return s, nil
 }
 
@@ -95,20 +100,34 @@ func (s *Server) admit(ctx context.Context, wg *sync.WaitGroup, nc net.Conn) {
 	}
 	s.counts.accepted.Add(1)
 	setTCPTimeouts(nc, s.tcpTimeout())
+	var proven atomic.Pointer[conn]
+	var account *budget.Account
+	account = s.memory.Open(func(why budget.Reason, held int64) {
+		if c := proven.Load(); c != nil {
+			c.shed(why, held)
+			return
+		}
+		s.overBudget(why, held, "from", nc.RemoteAddr())
+		nc.Close()
+		account.Close()
+	})
 	wg.Go(func() {
-		c, err := s.handshake(ours, nc, admitted)
+		c, err := s.handshake(ours, nc, admitted, account)
 		end(nil)
 		if err != nil {
 			nc.Close()
+			account.Close()
 			s.gate.Leave(admitted)
 			s.handshakeFailed(ctx, nc, err)
 			return
 		}
+		proven.Store(c)
 		s.counts.proven.Add(1)
 		// This is another goroutine, because a handshake needs a large stack that an
 		// idle connection must not keep.
 		wg.Go(func() {
 			defer s.gate.Leave(admitted)
+			defer account.Close()
 			c.serve(ctx)
 		})
 	})
