@@ -22,7 +22,7 @@ import (
 // newFront returns the SSH server of a node.
 func newFront(p parts, n *cluster.Node, commands *admin.Commands) (*sshfront.Server, error) {
 	server, err := sshfront.New(sshfront.Config{
-		HostKeys: p.hostKeys.get, Admin: commands.Run,
+		HostKeys: p.hostKeys.get, Admin: commands.Run, ClientMemory: clientMemory(),
 		Config: session.Config{
 			NodeName: p.record.Name, Cluster: frontCluster{n}, Logger: p.log.Named("ssh"), Now: p.clock.Now,
 			Health: func() session.Health { return frontHealth(n.Health()) },

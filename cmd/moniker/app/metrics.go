@@ -80,6 +80,8 @@ func frontMetrics(c sshfront.Counts) []metrics.Metric {
 		counter("moniker_ssh_evicted_idle_total", "of these: no session was requested", c.EvictedIdle),
 		counter("moniker_ssh_evicted_rekeys_total", "of these: too many key exchanges", c.EvictedRekeys),
 		counter("moniker_ssh_evicted_floods_total", "of these: too many requests", c.EvictedFloods),
+		gauge("moniker_ssh_client_bytes", "bytes that SSH connections hold beyond the first MiB of each", c.ClientBytes),
+		counter("moniker_ssh_over_budget_total", "times that an SSH connection held too much memory, and lost sessions or was closed", c.OverBudget),
 	}
 }
 
