@@ -19,14 +19,6 @@ const (
 	minClientMemory = 16 << 20
 )
 
-// LimitMemory makes the garbage collector keep the process within three quarters of its rlimit or the
-// limit of its cgroup. It does nothing if there is none, or if the operator has set GOMEMLIMIT.
-func LimitMemory() {
-	if limit := processLimit(os.DirFS("/")); limit != unlimited && os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(limit / 4 * 3)
-	}
-}
-
 // clientMemory returns the node's budget for its clients, or zero if nothing shows how much memory
 // there is.
 func clientMemory() int64 {
