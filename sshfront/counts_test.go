@@ -21,6 +21,7 @@ func TestEveryCounterIsCounted(t *testing.T) {
 	n := int64(0)
 	for _, a := range []interface{ Store(int64) }{
 		&c.accepted, &c.refused, &c.failed, &c.late, &c.gaveWay, &c.proven, &c.evicted, &c.silent, &c.stuck, &c.idle, &c.rekeys, &c.floods,
+		&c.overBudget,
 	} {
 		n++
 		a.Store(n)

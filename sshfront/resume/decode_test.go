@@ -1,0 +1,154 @@
+package resume
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/crypto/ssh"
+
+	"moniker/fsm/id"
+	"moniker/sshfront/fake"
+	"moniker/sshfront/line"
+)
+
+// fullState returns a state with all that a session of 0.2.0 keeps, at its limits.
+func fullState() State {
+	long := strings.Repeat("🎉", 4000)
+	history := slices.Repeat([]string{strings.Repeat("<", 327)}, 100)
+	return State{
+		Who:   &Who{Name: "alice", Stream: "stream", Sessions: make([]id.Session, 8)},
+		Where: &Where{Place: "#lobby", Room: "#lobby"},
+		Shown: &Shown{Reads: reads(1000)},
+		Typed: &Typed{Lines: slices.Repeat([]Line{{ID: "a", Text: long}}, 21), Back: slices.Repeat([]string{"a, [b]"}, 52)},
+		Live: &line.Live{
+			Draft: strings.Repeat(`",`, line.DefaultLimit/2), Latest: make([]string, 400), Pending: slices.Repeat([]string{long[:1024]}, 64),
+		},
+		History: &history,
+	}
+}
+
+func reads(n int) (all []Read) {
+	for i := range n {
+		all = append(all, Read{Place: fmt.Sprintf("@%050d|%050d", i, i)})
+	}
+	return all
+}
+
+func marshal(v any) []byte {
+	data, err := json.Marshal(v)
+	if err != nil {
+		panic(err)
+	}
+	return data
+}
+
+// list returns a JSON list of n items.
+func list(item string, n int) string { return "[" + strings.Repeat(item+",", n-1) + item + "]" }
+
+func TestFullStateIsDecoded(t *testing.T) {
+	want := fullState()
+	data := append([]byte(`{"later":{"field":[1,2]},`), marshal(want)[1:]...)
+	if got, err := Decode(data); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("a state of %d bytes is not decoded as it was: %v", len(data), err)
+	}
+}
+
+func oversizedStates() []string {
+	name, text := `"`+strings.Repeat("a", maxName+1)+`"`, `"`+strings.Repeat("a", maxText+1)+`"`
+	return []string{
+		`{"typed":{"lines":` + list("{}", 340_000) + `}}`,
+		`{"trouble":"\\","typed":{"lines":` + list("{}", 340_000) + `,"lines":[]}}`,
+		`{"typed":{"lines":` + list("{}", maxValues-10) + `}}`,
+		`{"typed":{"back":` + list(`""`, maxLines+1) + `}}`,
+		`{"typed":{"lines":[{"text":` + text + `}]}}`,
+		`{"who":{"sessions":` + list("{}", maxLines+1) + `}}`,
+		`{"who":{"name":` + name + `}}`,
+		`{"where":{"place":` + name + `}}`,
+		`{"shown":{"reads":` + list("{}", maxReads+1) + `}}`,
+		`{"shown":{"reads":[{"place":` + name + `}]}}`,
+		`{"live":{"draft":` + text + `}}`,
+		`{"live":{"latest":` + list(`""`, maxRows+1) + `}}`,
+		`{"history":` + list(`""`, maxRows+1) + `}`,
+		`{"trouble":` + name + `}`,
+		`{"later":"` + strings.Repeat("a", MostState) + `"}`,
+	}
+}
+
+func TestOversizedStateIsRefused(t *testing.T) {
+	for _, state := range oversizedStates() {
+		if _, err := Decode([]byte(state)); err == nil || !json.Valid([]byte(state)) {
+			t.Errorf("%.60s: %v", state, err)
+		}
+	}
+}
+
+// Decode allocates in proportion to its input, and for lists no more than a fixed amount.
+func FuzzDecodeState(f *testing.F) {
+	f.Add([]byte(`{"who":{"name":"a","sessions":[{}]},"shown":{"reads":[{}]},"typed":{"lines":[{}],"back":[""]},"history":[""]}`), []byte{}, uint16(0), uint32(0))
+	f.Add([]byte(`{"typed":{"lines":[{}]}}`), []byte(`{},`), uint16(19), uint32(340_000))
+	f.Add([]byte(`{"typed":{"lines":[{}]}}`), []byte(`{},`), uint16(19), uint32(maxValues-10))
+	f.Add([]byte(`{"live":{"draft":""}}`), []byte("\xff"), uint16(18), uint32(1_000_000))
+	f.Add([]byte(`{"later":}`), []byte(`{"a":`), uint16(9), uint32(100_000))
+	// The fuzzer makes short inputs, so the target repeats a piece of them.
+	f.Fuzz(func(t *testing.T, frame, piece []byte, at uint16, times uint32) {
+		n := int(times) % (MostState/max(len(piece), 1) + 2)
+		data := slices.Insert(slices.Clone(frame), min(int(at), len(frame)), slices.Repeat(piece, n)...)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		state, err := Decode(data)
+		runtime.ReadMemStats(&after)
+		limit := 64<<10 + min(200*len(data), 4<<20) + 24*len(data) // a byte that is not UTF-8 becomes three
+		if spent := after.TotalAlloc - before.TotalAlloc; spent > uint64(limit) {
+			t.Fatalf("%d bytes of input took %d of memory", len(data), spent)
+		}
+		if field := state.oversized(); field != "" || err != nil && state != (State{}) {
+			t.Fatalf("Decode returns a state with too much in %q, or beside the error %v", field, err)
+		}
+	})
+}
+
+func TestClientLeavesOutWhatItsUserCanDoWithout(t *testing.T) {
+	manyPlaces, longHistory := fullState(), fullState()
+	manyPlaces.Shown.Reads = reads(maxReads + 1)
+	*longHistory.History = slices.Repeat([]string{strings.Repeat("a", 10_000)}, 100)
+	for state, hasHistory := range map[*State]bool{&manyPlaces: true, &longHistory: false} {
+		h := held{}
+		if err := h.merge(marshal(state)); err != nil {
+			t.Fatal(err)
+		}
+		data, _ := h.encode()
+		got, err := Decode(data)
+		if err != nil || !reflect.DeepEqual(got.Typed, state.Typed) || !reflect.DeepEqual(got.Live, state.Live) || (got.History != nil) != hasHistory {
+			t.Errorf("with history %v: the state lost too much or too little: %v", hasHistory, err)
+		}
+	}
+}
+
+func TestStateThatCannotMoveEndsWithTheUnsentText(t *testing.T) {
+	typed := Typed{Back: append(slices.Repeat([]string{strings.Repeat("<", 4000)}, 50), "my last line")}
+	dies, next := scriptedNode(t, AppendJSON(nil, Fields, State{Typed: &typed})), scriptedNode(t, AppendJSON(nil, End, Ending{}))
+	ctx, cancel := context.WithTimeout(t.Context(), fake.Patience)
+	defer cancel()
+	var screen fake.Tape
+	status, err := Run(ctx, Config{
+		Nodes: []string{dies, next},
+		Dial: func(_ context.Context, address string) (*ssh.Client, error) {
+			return ssh.Dial("tcp", address, &ssh.ClientConfig{HostKeyCallback: ssh.FixedHostKey(fake.Key("host").PublicKey())})
+		},
+		Open: func() (Terminal, error) {
+			return Terminal{Screen: &screen, Term: "xterm", Size: func() (int, int) { return 80, 24 }}, nil
+		},
+	})
+	if status != exitFailed || !strings.Contains(fmt.Sprint(err), "cannot move to another node") {
+		t.Errorf("status %d: %v", status, err)
+	}
+	if !strings.Contains(screen.String(), "Not sent: my last line") {
+		t.Error("the unsent text is not shown")
+	}
+}
