@@ -13,7 +13,6 @@ const (
 	garbageBytes = 256 << 20
 	leastGarbage = 100 // percent of the memory in use; Go's default
 	mostGarbage  = 400
-	tightGarbage = 10 // percent near a limit of the process; less would take too much CPU
 )
 
 // PaceCollector sets the pace of the garbage collector by the memory in use, now and after each
@@ -28,7 +27,10 @@ func paceCollector(limit int64) {
 	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}}
 	metrics.Read(samples)
 	used := samples[0].Value.Uint64() + samples[1].Value.Uint64()
-	debug.SetGCPercent(min(garbagePercent(used), percentBelow(limit, int64(used))))
+	debug.SetGCPercent(garbagePercent(used))
+	if limit != unlimited && os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(softLimit(limit, int64(used)))
+	}
 	runtime.AddCleanup(new(*byte), func(struct{}) { paceCollector(limit) }, struct{}{}) // the next collection finds it
 }
 
@@ -36,8 +38,7 @@ func garbagePercent(used uint64) int {
 	return int(min(max(100*garbageBytes/max(used, 1), leastGarbage), mostGarbage))
 }
 
-// percentBelow returns the pace at which garbage takes a third of what is left below limit. The rest is
-// for what the runtime needs beside the heap, and for growth during a collection.
-func percentBelow(limit, used int64) int {
-	return int(min(max((limit-used)/3/max(used/100, 1), tightGarbage), mostGarbage))
-}
+// softLimit returns how much memory the runtime may use before it collects, whatever the pace. The
+// pace alone is not safe, because it follows a sudden growth one collection late. Half of the limit is
+// left for threads and for growth during a collection, unless the state needs it.
+func softLimit(limit, used int64) int64 { return max(limit/2, used+used/2) }

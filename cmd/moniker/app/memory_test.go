@@ -36,13 +36,10 @@ func TestProcessLimitIsTheLowestOne(t *testing.T) {
 	}
 }
 
-func TestGarbageStaysBelowTheLimitOfTheProcess(t *testing.T) {
-	for used, want := range map[int64]int{0: mostGarbage, 128 << 20: 100, 256 << 20: 33, 600 << 20: tightGarbage} {
-		if got := percentBelow(512<<20, used); got != want {
-			t.Errorf("%d%% of %d bytes, want %d%%", got, used, want)
+func TestSoftLimitLeavesRoomForALargeState(t *testing.T) {
+	for used, want := range map[int64]int64{0: 256, 100: 256, 300: 450} {
+		if got := softLimit(512, used); got != want {
+			t.Errorf("%d with %d in use, want %d", got, used, want)
 		}
-	}
-	if got := percentBelow(unlimited, 1<<40); got != mostGarbage {
-		t.Errorf("%d%% without a limit", got)
 	}
 }
