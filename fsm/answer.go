@@ -4,6 +4,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/fsm/setting"
 	"moniker/fsm/stream"
 	"moniker/fsm/wire"
 )
@@ -57,7 +58,17 @@ const (
 	Full              // the state has no room for more about people (limit.all.people.bytes)
 	Unwanted          // operators refuse the name
 	Unregistered      // only users with a registered name may do that
+
+	codes // one more than the last code
 )
+
+// Codes returns all codes, so that tests can check that each one is handled.
+func Codes() (all []Code) {
+	for c := OK; c < codes; c++ {
+		all = append(all, c)
+	}
+	return all
+}
 
 // String returns a short text for logs.
 func (c Code) String() string {
@@ -91,6 +102,8 @@ type Refusal struct {
 	Ban   ban.Ban      // Barred, Silenced
 	Wait  id.Duration  // TooSoon: the shortest time to wait
 	Room  string       // Alike: the other room; empty if the identity may not know of it
+	// Setting is setting.LimitSessions in the answer of TooManySessions, and empty in all others.
+	Setting setting.Name
 }
 
 // Answer is the result of a proposal. The command was executed by this entry only if
@@ -116,5 +129,10 @@ func (a *Answer) encode(x *wire.Coder) {
 func refuse(c Code) Answer { return Answer{Code: c} }
 
 func tooMany(limit int64) Answer { return Answer{Code: TooMany, Refusal: &Refusal{Limit: limit}} }
+
+// TooManySessions returns the refusal of a command or bot whose user has limit sessions already.
+func TooManySessions(limit int64) Answer {
+	return Answer{Code: TooMany, Refusal: &Refusal{Limit: limit, Setting: setting.LimitSessions}}
+}
 
 func done(at id.Event) Answer { return Answer{Code: OK, Event: at} }

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
@@ -72,9 +74,19 @@ func (t *tx) removeFromRoom(name string, who id.Identity, why turn.Why, by room.
 // notifyOffline records a kick or ban, to be shown at the identity's next login. In a full
 // state it does not.
 func (t *tx) notifyOffline(who id.Identity, p people.PutOut) {
-	if p.Wall = t.Wall; len(t.lease.Of(who)) == 0 && !t.full() {
+	if p.Wall = t.Wall; !t.lease.Present(who) && !t.full() {
 		t.people.AddNotice(t.Turn, who, p)
 	}
+}
+
+// News returns the kicks and bans to show at an identity's login. It leaves out those from a room
+// whose name a newer room has, because the user would take them for news of that room.
+func (s *State) News(who id.Identity) []people.PutOut {
+	p, _ := s.people.Get(who)
+	return slices.DeleteFunc(slices.Clone(p.News), func(n people.PutOut) bool {
+		r, exists := s.rooms.Room(n.Place)
+		return exists && r.Wall > n.Wall
+	})
 }
 
 // MaxBan is the longest time after which a ban or mute can end by itself.

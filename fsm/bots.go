@@ -58,7 +58,17 @@ func (c SetBot) run(t *tx) Answer {
 	case t.full():
 		return refuse(Full)
 	}
-	t.bots.Put(t.Turn, bot.Bot{ID: s.Identity, Marked: was.Marked, Commands: c.Commands})
+	b := bot.Bot{ID: s.Identity, Marked: was.Marked, Commands: c.Commands}
+	if t.meta.level >= 3 {
+		for _, command := range c.Commands {
+			since, offered := was.OfferedSince(command.Name)
+			if !offered {
+				since = t.Index
+			}
+			b.Offered = append(b.Offered, since)
+		}
+	}
+	t.bots.Put(t.Turn, b)
 	return Answer{Code: OK}
 }
 
@@ -105,6 +115,7 @@ func (c MarkBot) run(t *tx) Answer {
 
 // CallBot sends a slash command to the bot that offers it. Both are in the room that it was
 // typed in, or it was typed in their conversation. Only the bot is told, and nothing is kept.
+// From level 3 on, it is refused if the bot may not write there.
 type CallBot struct {
 	Session id.Session
 	Token   id.Token
@@ -144,7 +155,7 @@ func (c CallBot) run(t *tx) Answer {
 		return refuse(NotInRoom)
 	}
 	b, _ := t.bots.Get(c.Bot)
-	if _, offered := b.Offers(c.Name); !offered || len(t.lease.Of(c.Bot)) == 0 {
+	if _, offered := b.Offers(c.Name); !offered || !t.lease.Present(c.Bot) || t.meta.level >= 3 && t.Muted(c.Place, c.Bot) {
 		return refuse(NotThere)
 	}
 	if t.muted(c.Place, s.Identity, &a) {

@@ -124,12 +124,12 @@ func specimenStory(t testing.TB) *story {
 	return st
 }
 
-// newestSpecimen returns a state of the newest level with a row in every table.
-func newestSpecimen(t testing.TB) *State {
+// level2Specimen returns a state of level 2 with a row in every table of that level.
+func level2Specimen(t testing.TB) *story {
 	st := specimenStory(t)
 	st.upgrade(nodeA, 78, incA)
 	st.upgrade(nodeB, 79, 77)
-	st.ok(0, RaiseLevel{Level: Newest})
+	st.ok(0, RaiseLevel{Level: 2})
 	st.ok(78, BeginAct{Who: alice, Address: "192.0.2.7", Command: "ban add mallory"})
 	at := st.attach(sess(78, 5), alice, like("alice", "aiice", "a1ice"))
 	st.ok(78, KeepDraft{sess(78, 5), at.Token, draft.Text{Place: "#r", Lines: []string{"half a li"}}})
@@ -138,6 +138,17 @@ func newestSpecimen(t testing.TB) *State {
 	st.ok(78, Attach{sess(78, 6), alice, like("alice", "aiice", "a1ice"), "", "192.0.2.7", 0})
 	st.ok(78, SetRegistered{sess(78, 5), at.Token, "#r", true})
 	st.ok(78, RemoveMember{nodeB})
+	return st
+}
+
+// newestSpecimen returns a state of the newest level with a row in every table.
+func newestSpecimen(t testing.TB) *State {
+	st, s := level2Specimen(t), sess(78, 7)
+	st.ok(0, RaiseLevel{Level: Newest})
+	token := st.ok(78, Attach{Session: s, Identity: alice, Nick: like("alice", "aiice", "a1ice"), For: ForBot}).Token
+	st.ok(78, join(s, token, "#new"))
+	st.ok(78, KeepDraft{s, token, draft.Text{Place: "#new", Lines: []string{"another"}}})
+	st.ok(78, SetBot{s, token, true, []bot.Command{{Name: "remind"}, {Name: "poll"}}})
 	return st.s
 }
 
@@ -249,16 +260,18 @@ func TestSnapshotBytesAreStable(t *testing.T) {
 		lines = append(lines, [2]string{fmt.Sprintf("section-%02d", sec.number), hex.EncodeToString(e.Bytes())})
 	}
 	lines = append(lines, [2]string{"whole", hex.EncodeToString(s.Image().Encode())})
-	for _, sec := range newestSpecimen(t).Image().sections {
-		if sec.number.Level() == 1 {
-			continue
+	for _, s := range []*State{level2Specimen(t).s, newestSpecimen(t)} {
+		for _, sec := range s.Image().sections {
+			if sec.number.Level() < s.Level() {
+				continue
+			}
+			var e wire.Encoder
+			sec.code(e.Coder())
+			if e.Len() < 3 {
+				t.Errorf("the specimen of level %d has nothing in section %d", s.Level(), sec.number)
+			}
+			lines = append(lines, [2]string{fmt.Sprintf("section-%02d", sec.number), hex.EncodeToString(e.Bytes())})
 		}
-		var e wire.Encoder
-		sec.code(e.Coder())
-		if e.Len() < 3 {
-			t.Errorf("the newest specimen has nothing in section %d", sec.number)
-		}
-		lines = append(lines, [2]string{fmt.Sprintf("section-%02d", sec.number), hex.EncodeToString(e.Bytes())})
 	}
 	golden(t, "snapshot.golden", lines)
 }
@@ -272,7 +285,7 @@ func TestNumbersOnTheWireArePinned(t *testing.T) {
 	}
 	pin("kinds", int(KindLeaderStart), int(kinds-1), 66)
 	pin("codes", int(OK), int(Unregistered), 44)
-	pin("sections", int(table.Meta), int(table.Removals), 31)
+	pin("sections", int(table.Meta), int(table.Offers), 35)
 	pin("event kinds", int(turn.LeaderStarted), int(turn.RoomForAll), 55)
 	pin("reasons", int(turn.WasFree), int(turn.Moved), 21)
 	pin("verdicts", int(stream.Next), int(stream.Ended), 4)

@@ -73,6 +73,15 @@
 //   - bots and their slash commands: SetBot, MarkBot, CallBot and the table of package bot
 //   - the setting page.names
 //
+// Level 3, of release 0.3.0, adds:
+//
+//   - what a session is for: a terminal, a command or a bot. At limit.sessions a command or a bot
+//     never ends a terminal (sessions.go). A user who has only commands counts as absent for
+//     news of kicks and bans, and for CallBot
+//   - the event that created a room: room.Room.Made
+//   - several drafts of one user
+//   - since when a bot offers each command, and no CallBot for a bot that is muted
+//
 // To add a command, write its type with the methods Kind, fields and run in the file of its
 // subject. Append its number, and its line in Kind.command with its feature level, to
 // command.go, and a specimen to codec_test.go; tests and fuzzing go through both lists. A
@@ -84,6 +93,10 @@
 // in the package's Parts under a new number in table.Section, which has a feature level. A
 // new package also needs a field and a line in tables, both in state.go. If users can add
 // rows, it is Counted and part of PeopleBytes (bounds.go).
+//
+// To add a field to the rows of a table, leave their Code alone, and list a table.Column in the
+// package's Parts under a new number. The field is zero below its level, and goes into the journal
+// where it is set.
 //
 // To add a setting, append its name and its definition, with its feature level, to
 // setting/setting.go. The admin commands, the help and the checks read the definition.

@@ -3,11 +3,12 @@ package fsm
 import (
 	"moniker/fsm/draft"
 	"moniker/fsm/id"
+	"moniker/fsm/room"
 	"moniker/fsm/wire"
 )
 
 // KeepDraft keeps what the user of a session had typed and not sent, because the connection was
-// lost. It replaces an older draft. A draft is private, so there is no event.
+// lost. Below level 3 it replaces an older draft. A draft is private, so there is no event.
 type KeepDraft struct {
 	Session id.Session
 	Token   id.Token
@@ -38,13 +39,16 @@ func (c KeepDraft) run(t *tx) Answer {
 		return refuse(NoKey)
 	case !c.Draft.Whole():
 		return Answer{Code: TooLong, Refusal: &Refusal{Limit: draft.MaxBytes}}
+	case t.meta.level < 3:
+		t.drafts.Keep(t.Turn, s.Identity, c.Draft)
+	default:
+		t.drafts.Add(t.Turn, s.Identity, c.Draft)
 	}
-	t.drafts.Keep(t.Turn, s.Identity, c.Draft)
 	return Answer{Code: OK}
 }
 
-// TakeDraft removes the draft of a session's user, because it is in their prompt. It is refused
-// if they have another one by now.
+// TakeDraft removes a draft of a session's user, because it is in their prompt. It is refused
+// if that draft is gone.
 type TakeDraft struct {
 	Session id.Session
 	Token   id.Token
@@ -71,9 +75,23 @@ func (c TakeDraft) run(t *tx) Answer {
 	if !ok {
 		return a
 	}
-	if d, has := t.drafts.Of(s.Identity); !has || d.Kept != c.Kept {
+	if !t.drafts.Take(t.Turn, s.Identity, c.Kept) {
 		return refuse(NotThere)
 	}
-	t.drafts.Drop(t.Turn, s.Identity)
 	return Answer{Code: OK}
+}
+
+// DraftFits reports whether a draft may go into the prompt of its place. It may not if its user has
+// left the room, or if the room may be a newer one of the same name.
+func (s *State) DraftFits(d draft.Draft) bool {
+	if _, _, private := room.Partners(d.Place); private {
+		return true
+	}
+	m, in := s.rooms.Member(room.Participant{Place: d.Place, Who: d.Who})
+	r, _ := s.rooms.Room(d.Place)
+	since := r.Made
+	if since == (id.Event{}) && r.Name != room.Lobby {
+		since = m.Since // the room is at least as old as this membership
+	}
+	return in && since.Index < d.Kept
 }

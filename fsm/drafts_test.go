@@ -14,7 +14,7 @@ import (
 func lines(place string, all ...string) draft.Text { return draft.Text{Place: place, Lines: all} }
 
 func TestDraftIsKeptUntilItIsTaken(t *testing.T) {
-	st, a, b := newestStory(t), incA+200, incB+200
+	st, a, b := storyAt(t, 2), incA+200, incB+200
 	s := sess(a, 1)
 	token := st.attach(s, alice, nick("alice")).Token
 	st.ok(a, KeepDraft{s, token, lines("#lobby", "old")})
@@ -86,4 +86,42 @@ func TestDraftIsForgottenWithItsUser(t *testing.T) {
 	if d, kept := st.s.Drafts().Of(bob); kept {
 		t.Fatalf("%+v is kept", d)
 	}
+}
+
+// drafts returns the first line of each of alice's drafts, oldest first.
+func (st *story) drafts() string {
+	var all []string
+	for _, d := range st.s.Drafts().All(alice) {
+		all = append(all, d.Place+" "+d.Lines[0])
+	}
+	return strings.Join(all, ", ")
+}
+
+func TestDraftsOfSeveralTerminalsAreKept(t *testing.T) {
+	st, inc := newestStory(t), incA+200
+	s := sess(inc, 1)
+	token := st.attach(s, alice, nick("alice")).Token
+	keep := func(place, text string) Proposal { return st.proposal(inc, KeepDraft{s, token, lines(place, text)}) }
+	want := func(drafts string) {
+		t.Helper()
+		if st.reload(); st.drafts() != drafts {
+			t.Fatalf("the drafts are %q, want %q", st.drafts(), drafts)
+		}
+	}
+	st.entry(keep("#a", "one"), keep("#b", "two"), keep("#a", "three")) // lost at the same moment
+	want("#a one, #b two, #a three")
+	second := st.s.Drafts().All(alice)[1].Kept
+	st.ok(inc, TakeDraft{s, token, second})
+	st.refused(inc, TakeDraft{s, token, second}, NotThere)
+	want("#a one, #a three")
+	st.entry(keep("#a", "one"))
+	want("#a three, #a one")
+	st.entry(keep("#c", "4"), keep("#c", "5"))
+	first := st.now.Add(draft.Life)
+	st.pass(id.Second)
+	st.entry(keep("#c", "6"))
+	want("#a one, #c 4, #c 5, #c 6")
+	st.now = first
+	st.tick()
+	want("#c 6")
 }

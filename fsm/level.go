@@ -16,7 +16,7 @@ import (
 // Newest is the newest feature level that this code knows. A node reports it when it
 // registers. Everything that changes what an entry does asks State.Level, so that all
 // replicas change at the same entry. The package documentation lists what each level has.
-const Newest = 2
+const Newest = 3
 
 // TooNew is the error of a replica that meets a feature level that it does not know.
 type TooNew struct{ Level uint64 }

@@ -21,13 +21,16 @@ func (st *story) upgrade(node id.Node, inc, replaces id.Incarnation) {
 }
 
 // newestStory returns a cluster of two nodes at the newest feature level.
-func newestStory(t testing.TB) *story {
+func newestStory(t testing.TB) *story { return storyAt(t, Newest) }
+
+// storyAt returns a cluster of two nodes at a feature level. Their incarnations are incA+200 and incB+200.
+func storyAt(t testing.TB, level uint64) *story {
 	st := newStory(t)
 	for node, inc := range map[id.Node]id.Incarnation{nodeA: incA, nodeB: incB} {
 		st.upgrade(node, inc+100, inc)
 		st.upgrade(node, inc+200, inc+100)
 	}
-	st.ok(0, RaiseLevel{Level: Newest})
+	st.ok(0, RaiseLevel{Level: level})
 	return st
 }
 

@@ -198,6 +198,9 @@ func (c *chaos) attach(from id.Incarnation) Attach {
 	if c.s.Level() > 1 && c.one(6) {
 		a.For = ForCommand
 	}
+	if c.s.Level() > 2 && c.one(6) {
+		a.For = ForBot
+	}
 	return a
 }
 

@@ -99,17 +99,20 @@ func (t *tx) mayEnterRoom(name string, who id.Identity) (Answer, bool) {
 	return Answer{}, true
 }
 
-// muted reports whether an identity may not write in a room or conversation, because it is muted
-// or not registered, and sets a to the refusal if so.
-func (t *tx) muted(place string, who id.Identity, a *Answer) bool {
+// Muted reports whether an identity may not write in a room or conversation, because it is muted
+// or not registered.
+func (s *State) Muted(place string, who id.Identity) bool { return s.muted(place, who, new(Answer)) }
+
+// muted is Muted, and sets a to the refusal.
+func (s *State) muted(place string, who id.Identity, a *Answer) bool {
 	if _, _, private := room.Partners(place); private {
 		place = ""
 	}
-	b, barred := t.Barred(place, ban.Mute, who)
+	b, barred := s.Barred(place, ban.Mute, who)
 	switch {
 	case barred:
 		*a = Answer{Code: Silenced, Refusal: &Refusal{Ban: b}}
-	case t.shutOut(place, who):
+	case s.shutOut(place, who):
 		*a = refuse(Unregistered)
 	default:
 		return false

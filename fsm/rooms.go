@@ -102,7 +102,11 @@ func (t *tx) refuseAlike(other string, who id.Identity) Answer {
 // enterRoom adds an identity to a room. Earlier messages count as read. skeletons are used
 // if the room is new.
 func (t *tx) enterRoom(seat room.Participant, skeletons [2]string, nick string) id.Event {
+	_, existed := t.rooms.Room(seat.Place)
 	at := t.rooms.Join(t.Turn, room.Member{Participant: seat}, skeletons, nick)
+	if !existed && t.meta.level >= 3 {
+		t.rooms.SetMade(t.Turn, seat.Place, at)
+	}
 	t.rooms.ReadTo(t.Turn, room.Read{Participant: seat, At: at})
 	return at
 }

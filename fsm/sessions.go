@@ -2,6 +2,8 @@ package fsm
 
 import (
 	"cmp"
+	"slices"
+
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/origin"
@@ -14,8 +16,9 @@ import (
 // Attach creates a session and puts it on a name. The owner of the name keeps its token; a
 // free name is granted under a new one. Attach is refused if the identity is banned or not
 // on the allowlist, or if another identity has the name or one that looks like it. If the
-// identity has too many sessions, the one heard from longest ago ends. The node may not
-// know yet that a key has moved to another identity, so the key is checked here too.
+// identity has too many sessions, one of them ends or Attach is refused, as displaced decides.
+// The node may not know yet that a key has moved to another identity, so the key is checked
+// here too.
 type Attach struct {
 	Session  id.Session
 	Identity id.Identity
@@ -32,14 +35,28 @@ type Purpose uint32
 const (
 	ForUser    Purpose = iota
 	ForCommand         // a command without a terminal; from level 2 on
+	ForBot             // a bot, which is announced as a user is; from level 3 on
 )
 
 // At returns the purpose that an Attach can state at a feature level.
 func (p Purpose) At(level uint64) Purpose {
-	if level < 2 {
+	if level < 2 || level < 3 && p == ForBot {
 		return ForUser
 	}
 	return p
+}
+
+// stored returns the purpose that the state records for a session at a feature level.
+func (p Purpose) stored(level uint64) lease.Purpose {
+	switch {
+	case level < 3:
+		return lease.ForUnknown
+	case p == ForCommand:
+		return lease.ForCommand
+	case p == ForBot:
+		return lease.ForBot
+	}
+	return lease.ForTerminal
 }
 
 // Kind implements Command.
@@ -79,15 +96,22 @@ func (c Attach) run(t *tx) Answer {
 	if _, sessions := t.lease.Counts(); int64(sessions) >= t.setting.Get(setting.LimitAllSessions) {
 		return tooMany(t.setting.Get(setting.LimitAllSessions))
 	}
+	purpose := c.For.stored(t.meta.level)
+	displaced, ok := t.displaced(c.Identity, purpose)
+	if !ok {
+		return TooManySessions(t.setting.Get(setting.LimitSessions))
+	}
 	if a, ok := t.makeRoomForPerson(c.Identity); !ok {
 		return a
 	}
-	t.endWeakestSessions(c.Identity)
+	for _, s := range displaced {
+		t.lease.Detach(t.Turn, s, t.keep(), turn.GaveWay)
+	}
 	if t.meta.level >= 2 {
 		t.lease.Compare(t.Turn, c.Nick)
 	}
 	token, at := t.lease.Attach(t.Turn, lease.Attachment{
-		Session: c.Session, Identity: c.Identity, By: c.By, Nick: c.Nick, Command: c.For == ForCommand,
+		Session: c.Session, Identity: c.Identity, By: c.By, Nick: c.Nick, Command: c.For == ForCommand, For: purpose,
 	})
 	t.endOldestGraces(c.Identity)
 	if c.For == ForCommand {
@@ -121,16 +145,46 @@ func (t *tx) keyAllowed(by id.Fingerprint, who id.Identity) (Answer, bool) {
 	return Answer{}, true
 }
 
-// endWeakestSessions ends sessions of an identity until it may have one more.
-func (t *tx) endWeakestSessions(who id.Identity) {
-	limit := int(t.setting.Get(setting.LimitSessions))
-	for len(t.lease.Of(who)) >= limit {
-		weakest, ok := t.lease.Weakest(who)
-		if !ok {
-			return
-		}
-		t.lease.Detach(t.Turn, weakest, t.keep(), turn.GaveWay)
+// displaced returns the sessions that must end so that an identity may have one more within
+// limit.sessions. It reports false if the new session may not end enough of them.
+//
+// Below level 3 the weakest sessions end. From level 3 on, sessions on a silent node end first,
+// and programs end before terminals. A command ends no session. A bot ends only other bots, and
+// commands on a silent node.
+func (t *tx) displaced(who id.Identity, by lease.Purpose) ([]lease.Session, bool) {
+	excess := len(t.lease.Of(who)) + 1 - int(t.setting.Get(setting.LimitSessions))
+	if excess <= 0 {
+		return nil, true
 	}
+	all := t.lease.WeakestFirst(who)
+	switch by {
+	case lease.ForUnknown:
+		return all[:excess], true
+	case lease.ForCommand:
+		return nil, false
+	case lease.ForBot:
+		all = slices.DeleteFunc(all, func(s lease.Session) bool {
+			return !s.For.Program() || s.For == lease.ForCommand && !t.silent(s)
+		})
+	}
+	rank := func(s lease.Session) (n int) {
+		if !t.silent(s) {
+			n += 2
+		}
+		if !s.For.Program() {
+			n++
+		}
+		return n
+	}
+	slices.SortStableFunc(all, func(a, b lease.Session) int { return rank(a) - rank(b) })
+	return all[:min(excess, len(all))], excess <= len(all)
+}
+
+// silent reports whether the node of a session has missed a renewal. One is due after a third of
+// the ttl, and may be a little late.
+func (t *tx) silent(s lease.Session) bool {
+	inc, _ := t.lease.Incarnation(s.ID.Incarnation)
+	return t.Now.Sub(inc.Renewed) > t.ttl()/2
 }
 
 // makeRoomForPerson forgets the people who have been gone longest, if there are too many.

@@ -66,6 +66,9 @@ type Bot struct {
 	Since    id.Index  // the entry that marked it
 	Marked   bool      // by an operator, so that the bot cannot remove the mark
 	Commands []Command // in the order in which the bot lists them; replaced, never modified
+	// Offered has for each command the entry since which the bot offers its name without a break.
+	// It is empty if the commands were set below feature level 3.
+	Offered []id.Index
 }
 
 // Key returns the identity.
@@ -80,8 +83,20 @@ func (b Bot) Offers(name string) (Command, bool) {
 	return b.Commands[i], true
 }
 
+// OfferedSince returns the entry since which the bot offers a name. If that is not known, it
+// returns the entry that marked the bot. It reports false if the bot does not offer the name.
+func (b Bot) OfferedSince(name string) (id.Index, bool) {
+	i := slices.IndexFunc(b.Commands, func(c Command) bool { return c.Name == name })
+	if i < 0 || len(b.Offered) == 0 {
+		return b.Since, i >= 0
+	}
+	return b.Offered[i], true
+}
+
+func (b *Bot) codeOffered(x *wire.Coder) { wire.List(x, &b.Offered, MaxCommands, wire.Uint[id.Index]) }
+
 func (b Bot) cost() int {
-	n := 300
+	n := 300 + 8*len(b.Offered)
 	for _, c := range b.Commands {
 		n += 60 + len(c.Name) + len(c.Usage) + len(c.Help)
 	}
@@ -138,12 +153,15 @@ func (t *Table) Put(tn *turn.Turn, b Bot) {
 	}
 	t.rows.Put(b)
 	b.Code(tn.Journal.Put(table.Bots))
+	if len(b.Offered) > 0 {
+		b.codeOffered(tn.Journal.Put(table.Offers))
+	}
 }
 
 // Withdraw removes the commands of an identity, if it has any. It stays a bot.
 func (t *Table) Withdraw(tn *turn.Turn, who id.Identity) {
 	if b, is := t.rows.Get(who); is && len(b.Commands) > 0 {
-		b.Commands = nil
+		b.Commands, b.Offered = nil, nil
 		t.Put(tn, b)
 	}
 }
@@ -156,14 +174,16 @@ func (t *Table) Drop(tn *turn.Turn, who id.Identity) {
 	}
 }
 
-// Parts returns the section of the table.
-func (t *Table) Parts() []table.Part { return []table.Part{table.Rows(table.Bots, &t.rows, nil)} }
+// Parts returns the sections of the table.
+func (t *Table) Parts() []table.Part {
+	return []table.Part{table.Rows(table.Bots, &t.rows, nil), table.Column(table.Offers, &t.rows, (*Bot).codeOffered, nil)}
+}
 
 // Check returns an error for the first invariant that is broken, or nil. No mark may be newer
 // than the newest entry.
 func (t *Table) Check(applied id.Index) error {
 	for _, b := range t.rows.Sorted() {
-		if b.Since > applied || b.ID.Guest() || !Whole(b.Commands) {
+		if b.Since > applied || b.ID.Guest() || !Whole(b.Commands) || len(b.Offered) > 0 && len(b.Offered) != len(b.Commands) {
 			return fmt.Errorf("bot: %s was marked by entry %d after entry %d, and offers %+v", b.ID, b.Since, applied, b.Commands)
 		}
 	}

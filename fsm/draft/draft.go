@@ -1,11 +1,12 @@
 // Package draft keeps what users had typed and not sent when their connection was lost, until
-// their next login. Each user has one draft at most. The table is bounded in bytes, and the
+// their next login. Each user has a few drafts at most. The table is bounded in bytes, and the
 // oldest drafts are dropped first.
 package draft
 
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"moniker/fsm/id"
 	"moniker/fsm/table"
@@ -24,6 +25,9 @@ const (
 	maxIdentity = 96
 	maxPlace    = 200
 )
+
+// MaxEach is the number of drafts that Add keeps for one user.
+const MaxEach = 4
 
 // MaxAll is about how much memory all drafts take at most.
 const MaxAll = 4 << 20
@@ -58,7 +62,7 @@ func (t *Text) Code(x *wire.Coder) {
 // Draft is the draft of a user. It never changes.
 type Draft struct {
 	Who   id.Identity
-	Kept  id.Index // the entry that it was kept by
+	Kept  id.Index // the entry that it was kept by, or one just before; no other draft of Who has it
 	Until id.Time
 	Text
 }
@@ -76,38 +80,123 @@ func (d *Draft) Code(x *wire.Coder) {
 	d.Text.Code(x)
 }
 
+// row holds the drafts of a user: the newest one, and those before it.
+type row struct {
+	Draft
+	earlier []Draft // oldest first; replaced, never modified
+}
+
+// all returns a new list of the drafts, oldest first.
+func (r row) all() []Draft { return append(slices.Clone(r.earlier), r.Draft) }
+
+func (r row) first() Draft {
+	if len(r.earlier) > 0 {
+		return r.earlier[0]
+	}
+	return r.Draft
+}
+
+func (r row) cost() int {
+	n := r.Draft.cost()
+	for _, d := range r.earlier {
+		n += d.cost()
+	}
+	return n
+}
+
+func (r *row) codeEarlier(x *wire.Coder) {
+	wire.List(x, &r.earlier, MaxEach-1, func(x *wire.Coder, d *Draft) { d.Code(x) })
+}
+
 // Table holds all drafts.
 type Table struct {
-	drafts table.Table[id.Identity, Draft]
+	drafts table.Table[id.Identity, row]
 	oldest table.Queue[id.Identity, id.Index] // worked out from the rows
 }
 
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		drafts: table.ByText[id.Identity, Draft]().Counted(Draft.cost),
+		drafts: table.ByText[id.Identity, row]().Counted(row.cost),
 		oldest: table.NewQueue(cmp.Compare[id.Index], cmp.Compare[id.Identity]),
 	}
 }
 
-// Of returns the draft of an identity.
-func (t *Table) Of(who id.Identity) (Draft, bool) { return t.drafts.Get(who) }
+// Of returns the newest draft of an identity.
+func (t *Table) Of(who id.Identity) (Draft, bool) {
+	r, ok := t.drafts.Get(who)
+	return r.Draft, ok
+}
 
-// Keep keeps a draft instead of the identity's last one, and drops the oldest ones over MaxAll.
-func (t *Table) Keep(tn *turn.Turn, who id.Identity, text Text) {
+// All returns the drafts of an identity, oldest first.
+func (t *Table) All(who id.Identity) []Draft {
+	if r, ok := t.drafts.Get(who); ok {
+		return r.all()
+	}
+	return nil
+}
+
+// Keep keeps a draft instead of the identity's other ones, and drops the oldest ones over MaxAll.
+func (t *Table) Keep(tn *turn.Turn, who id.Identity, text Text) { t.keep(tn, who, text, nil) }
+
+// Add keeps a draft beside the identity's other ones. It replaces one with the same text, and drops
+// the oldest ones over MaxEach and MaxAll.
+func (t *Table) Add(tn *turn.Turn, who id.Identity, text Text) {
+	others := slices.DeleteFunc(t.All(who), func(d Draft) bool {
+		return d.Place == text.Place && slices.Equal(d.Lines, text.Lines)
+	})
+	t.keep(tn, who, text, others[max(0, len(others)+1-MaxEach):])
+}
+
+func (t *Table) keep(tn *turn.Turn, who id.Identity, text Text, others []Draft) {
 	d := Draft{Who: who, Kept: tn.Index, Until: tn.Now.Add(Life), Text: text}
-	t.drafts.Put(d)
-	t.index(d)
-	d.Code(tn.Journal.Put(table.Drafts))
+	for find(others, d.Kept) >= 0 { // terminals that are lost together can share an entry
+		d.Kept--
+	}
+	t.put(tn, who, append(others, d))
 	for t.drafts.Bytes() > MaxAll {
-		old, _, _ := t.oldest.First()
-		t.Drop(tn, old)
+		t.dropOldest(tn)
 	}
 }
 
-func (t *Table) index(d Draft) { t.oldest.Set(d.Who, d.Kept) }
+func find(all []Draft, kept id.Index) int {
+	return slices.IndexFunc(all, func(d Draft) bool { return d.Kept == kept })
+}
 
-// Drop removes the draft of an identity, if there is one.
+// put replaces the drafts of an identity.
+func (t *Table) put(tn *turn.Turn, who id.Identity, all []Draft) {
+	if len(all) == 0 {
+		t.Drop(tn, who)
+		return
+	}
+	r := row{Draft: all[len(all)-1]}
+	r.Code(tn.Journal.Put(table.Drafts))
+	if len(all) > 1 {
+		r.earlier = slices.Clone(all[:len(all)-1])
+		r.codeEarlier(tn.Journal.Put(table.EarlierDrafts))
+	}
+	t.drafts.Put(r)
+	t.index(r)
+}
+
+func (t *Table) index(r row) { t.oldest.Set(r.Who, r.first().Kept) }
+
+// Take removes one draft of an identity, and reports whether it was there.
+func (t *Table) Take(tn *turn.Turn, who id.Identity, kept id.Index) bool {
+	all := t.All(who)
+	i := find(all, kept)
+	if i >= 0 {
+		t.put(tn, who, slices.Delete(all, i, i+1))
+	}
+	return i >= 0
+}
+
+func (t *Table) dropOldest(tn *turn.Turn) {
+	who, kept, _ := t.oldest.First()
+	t.Take(tn, who, kept)
+}
+
+// Drop removes all drafts of an identity.
 func (t *Table) Drop(tn *turn.Turn, who id.Identity) {
 	if !t.drafts.Has(who) {
 		return
@@ -120,8 +209,8 @@ func (t *Table) Drop(tn *turn.Turn, who id.Identity) {
 // Due returns when the next draft expires, or false if there is none.
 func (t *Table) Due() (id.Time, bool) {
 	who, _, some := t.oldest.First()
-	d, _ := t.drafts.Get(who)
-	return d.Until, some
+	r, _ := t.drafts.Get(who)
+	return r.first().Until, some
 }
 
 // Tick removes up to budget expired drafts, and returns the rest of the budget.
@@ -131,23 +220,28 @@ func (t *Table) Tick(tn *turn.Turn, budget int) int {
 		if !some || until > tn.Now {
 			break
 		}
-		who, _, _ := t.oldest.First()
-		t.Drop(tn, who)
+		t.dropOldest(tn)
 	}
 	return budget
 }
 
-// Parts returns the section of the table.
+// Parts returns the sections of the table.
 func (t *Table) Parts() []table.Part {
-	return []table.Part{table.Rows(table.Drafts, &t.drafts, t.index)}
+	return []table.Part{
+		table.Rows(table.Drafts, &t.drafts, t.index),
+		table.Column(table.EarlierDrafts, &t.drafts, (*row).codeEarlier, t.index),
+	}
 }
 
 // Check returns an error for the first invariant that is broken, or nil. No draft may be newer
 // than the newest entry.
 func (t *Table) Check(applied id.Index) error {
-	for _, d := range t.drafts.Sorted() {
-		if d.Kept > applied || !d.Whole() {
-			return fmt.Errorf("draft: %s has %d lines of %d bytes, kept by entry %d after entry %d", d.Who, len(d.Lines), d.bytes(), d.Kept, applied)
+	for _, r := range t.drafts.Sorted() {
+		all := r.all()
+		for i, d := range all {
+			if d.Kept > applied || !d.Whole() || d.Who != r.Who || find(all, d.Kept) != i {
+				return fmt.Errorf("draft: %s has %d lines of %d bytes, kept by entry %d after entry %d", d.Who, len(d.Lines), d.bytes(), d.Kept, applied)
+			}
 		}
 	}
 	if t.drafts.Bytes() > MaxAll || t.oldest.Len() != t.drafts.Len() {

@@ -1,9 +1,11 @@
 package lease
 
 import (
+	"cmp"
 	"slices"
 
 	"moniker/fsm/id"
+	"moniker/fsm/table"
 	"moniker/fsm/turn"
 )
 
@@ -14,17 +16,21 @@ type Attachment struct {
 	Identity id.Identity
 	By       id.Fingerprint // the key that authenticated; empty: the identity's first key
 	Nick     Nick
-	Command  bool // the session is only for a command
+	Command  bool    // the session is only for a command
+	For      Purpose // stored with the session
 }
 
 // Attach adds a session and puts it on a name. A name that the identity has keeps its
 // token; a free name is granted under a new one. Attach returns the token and the event
 // that reports it.
 func (t *Table) Attach(tn *turn.Turn, seat Attachment) (id.Token, id.Event) {
-	t.putSession(tn, Session{
+	s := Session{
 		ID: seat.Session, Identity: seat.Identity, Nick: seat.Nick.Key,
-		Since: tn.Now, Wall: tn.Wall, Heard: tn.Now, By: seat.By,
-	})
+		Since: tn.Now, Wall: tn.Wall, Heard: tn.Now, By: seat.By, For: seat.For,
+	}
+	if t.putSession(tn, s); s.For != ForUnknown {
+		s.codePurpose(tn.Journal.Put(table.Purposes))
+	}
 	return t.join(tn, seat, turn.Attached, turn.WasFree)
 }
 
@@ -269,20 +275,37 @@ func (t *Table) Touch(tn *turn.Turn, s Session) {
 	t.putSession(tn, s)
 }
 
-// Weakest returns the live session of an identity that was heard from longest ago. It is
-// the one that ends when there are too many. A renewal of the node counts for all its
-// sessions.
+// Weakest returns the first session of WeakestFirst, or false if there is none.
 func (t *Table) Weakest(who id.Identity) (Session, bool) {
-	var worst Session
-	var heard id.Time
+	if all := t.WeakestFirst(who); len(all) > 0 {
+		return all[0], true
+	}
+	return Session{}, false
+}
+
+// WeakestFirst returns the live sessions of an identity, the one that was heard from longest ago
+// first. A renewal of the node counts for all its sessions.
+func (t *Table) WeakestFirst(who id.Identity) (all []Session) {
 	for _, sid := range t.Of(who) {
 		s, _ := t.sessions.Get(sid)
-		inc, _ := t.incarnations.Get(sid.Incarnation)
-		if worst.ID == (id.Session{}) || inc.Renewed < heard || inc.Renewed == heard && s.Heard < worst.Heard {
-			worst, heard = s, inc.Renewed
-		}
+		all = append(all, s)
 	}
-	return worst, worst.ID != id.Session{}
+	renewed := func(s Session) id.Time {
+		inc, _ := t.incarnations.Get(s.ID.Incarnation)
+		return inc.Renewed
+	}
+	slices.SortStableFunc(all, func(a, b Session) int {
+		return cmp.Or(cmp.Compare(renewed(a), renewed(b)), cmp.Compare(a.Heard, b.Heard))
+	})
+	return all
+}
+
+// Present reports whether an identity has a live session that is not known to be a command.
+func (t *Table) Present(who id.Identity) bool {
+	return slices.ContainsFunc(t.ix.sessionsOf[who], func(sid id.Session) bool {
+		s, _ := t.sessions.Get(sid)
+		return s.For != ForCommand && t.Live(sid.Incarnation)
+	})
 }
 
 func (t *Table) node(s id.Session) id.Node {

@@ -58,7 +58,29 @@ type Session struct {
 	Wall     id.Wall        // Since, for display
 	Heard    id.Time        // when the last command came from it
 	By       id.Fingerprint // the key that authenticated; empty: the identity's first key
+	For      Purpose
 }
+
+// Purpose says what a session is for. Numbers are append-only.
+type Purpose byte
+
+// Purposes of sessions.
+const (
+	ForUnknown Purpose = iota // the session began below feature level 3, and may be a terminal
+	ForTerminal
+	ForCommand
+	ForBot
+)
+
+// Program reports whether the session is known to be a command or a bot.
+func (p Purpose) Program() bool { return p == ForCommand || p == ForBot }
+
+// String returns "terminal", "command" or "bot", and "" if the purpose is not known.
+func (p Purpose) String() string {
+	return [...]string{ForTerminal: "terminal", ForCommand: "command", ForBot: "bot"}[p]
+}
+
+func (s *Session) codePurpose(x *wire.Coder) { wire.Byte(x, &s.For) }
 
 func (s Session) cost() int { return 380 + len(s.Nick) + len(s.By) }
 

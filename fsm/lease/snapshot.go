@@ -33,6 +33,7 @@ func (t *Table) Parts() []table.Part {
 				}
 			},
 		},
+		table.Column(table.Purposes, &t.sessions, (*Session).codePurpose, nil),
 	}
 }
 
@@ -44,6 +45,9 @@ func (t *Table) Check() error {
 	for _, s := range t.sessions.Sorted() {
 		if _, ok := t.incarnations.Get(s.ID.Incarnation); !ok {
 			return fmt.Errorf("lease: session %v is under no incarnation", s.ID)
+		}
+		if s.For > ForBot {
+			return fmt.Errorf("lease: session %v has the unknown purpose %d", s.ID, s.For)
 		}
 		if s.Identity.Guest() && !t.Live(s.ID.Incarnation) {
 			return fmt.Errorf("lease: session %v of %s, a guest, is under an incarnation that has ended", s.ID, s.Identity)

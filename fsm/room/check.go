@@ -8,8 +8,11 @@ func (t *Table) Check() error {
 		return fmt.Errorf("room: there is no %s", Lobby)
 	}
 	for _, m := range t.members.Sorted() {
-		if !t.rooms.Has(m.Place) {
+		switch r, exists := t.rooms.Get(m.Place); {
+		case !exists:
 			return fmt.Errorf("room: %s is in %s, which does not exist", m.Who, m.Place)
+		case r.Made.After(m.Since):
+			return fmt.Errorf("room: %s joined %s before it was created", m.Who, m.Place)
 		}
 	}
 	for _, r := range t.reads.Sorted() {

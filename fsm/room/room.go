@@ -76,6 +76,9 @@ type Room struct {
 	Slow    id.Duration // the shortest interval between two messages of one person; zero: none
 	// Skeletons are the same for rooms that look alike. No two rooms share one.
 	Skeletons [2]string
+	// Made is the event that created the room. It tells the room from earlier ones of the same
+	// name. It is zero for the lobby, and for rooms that were created below feature level 3.
+	Made id.Event
 }
 
 // Key returns the room's name.
@@ -95,6 +98,8 @@ func (r *Room) Code(x *wire.Coder) {
 	wire.Int(x, &r.Slow)
 	CodeSkeletons(x, &r.Skeletons)
 }
+
+func (r *Room) codeMade(x *wire.Coder) { r.Made.Code(x) }
 
 // CodeSkeletons codes the skeletons of a room.
 func CodeSkeletons(x *wire.Coder, skeletons *[2]string) {
@@ -282,6 +287,14 @@ func (t *Table) Join(tn *turn.Turn, m Member, skeletons [2]string, nick string) 
 	t.addMember(m)
 	t.putMember(tn, m)
 	return at
+}
+
+// SetMade records the event that created a room, which must exist.
+func (t *Table) SetMade(tn *turn.Turn, name string, at id.Event) {
+	r, _ := t.rooms.Get(name)
+	r.Made = at
+	t.rooms.Put(r)
+	r.codeMade(tn.Journal.Put(table.RoomsMade))
 }
 
 // Departure says who leaves a room, and why.

@@ -12,5 +12,6 @@ func (t *Table) Parts() []table.Part {
 		table.Rows(table.Reads, &t.reads, func(r Read) { t.addRead(r.Participant) }),
 		table.Rows(table.Invitations, &t.invited, t.addInvitation),
 		table.Rows(table.RegisteredRooms, &t.closed, nil),
+		table.Column(table.RoomsMade, &t.rooms, (*Room).codeMade, nil),
 	}
 }

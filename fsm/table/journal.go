@@ -39,14 +39,21 @@ const (
 	Origins
 	RegisteredRooms
 	Removals
+	Purposes // from here on, of level 3
+	RoomsMade
+	EarlierDrafts
+	Offers
 )
 
 // Level returns the feature level from which on snapshots have the section.
 func (s Section) Level() uint64 {
-	if s <= Notices {
+	switch {
+	case s <= Notices:
 		return 1
+	case s <= Removals:
+		return 2
 	}
-	return 2
+	return 3
 }
 
 // Journal collects the changes of one log entry for the rolling hash, so that replicas

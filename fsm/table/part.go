@@ -33,6 +33,38 @@ func Rows[K comparable, R Row[K], P interface {
 	}
 }
 
+// Column returns the section that holds a field which a newer feature level has added to the rows
+// of t, so that the section of the rows keeps its bytes. It has the field of each row, in the
+// order of their keys. add is called for each row after its field was read; it may be nil.
+func Column[K comparable, R Row[K]](s Section, t *Table[K, R], field func(*R, *wire.Coder), add func(R)) Part {
+	row := func(x *wire.Coder, r *R) { field(r, x) }
+	return Part{
+		Section: s,
+		Code: func(x *wire.Coder) {
+			if !x.Reading() {
+				t.write(x, row)
+				return
+			}
+			if x.Count(0, maxRows) != t.Len() {
+				x.Fail(wire.ErrCanonical)
+			}
+			for _, k := range t.sortedKeys() {
+				r, _ := t.Get(k)
+				if field(&r, x); x.Err() != nil {
+					return
+				}
+				if t.Put(r); add != nil {
+					add(r)
+				}
+			}
+		},
+		Clone: func() func(*wire.Coder) {
+			clone := t.Clone()
+			return func(x *wire.Coder) { clone.write(x, row) }
+		},
+	}
+}
+
 // Code codes the number of rows, which is at most limit, and the rows in the order of their
 // keys. row codes one of them. add is called for each row after it was read; it may be nil.
 // Reading fails if a row is out of order or stands twice, so that a table has one form.

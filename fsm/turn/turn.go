@@ -96,7 +96,17 @@ const (
 	Cleared                           // By deleted Text messages of Identity in Place
 	RoomForRegistered                 // Identity limited Place to registered users
 	RoomForAll                        // Identity ended that
+
+	kinds // one more than the last kind
 )
+
+// Kinds returns all kinds of events, so that tests can check that each one is handled.
+func Kinds() (all []Kind) {
+	for k := LeaderStarted; k < kinds; k++ {
+		all = append(all, k)
+	}
+	return all
+}
 
 // Why is the reason for an event. Numbers are append-only.
 type Why byte

@@ -59,7 +59,7 @@ func TestRollingUpgrade(t *testing.T) {
 		users.talk(t)
 		n3.stop(t, syscall.SIGTERM)
 		if r.level < fsm.Newest {
-			refusesFolder(t, n3, released)
+			refusesFolder(t, n3, r, released)
 			n3.start(t, program)
 		} else {
 			n3.start(t, released) // the upgrade has changed nothing, so the way back stays open
@@ -78,11 +78,15 @@ func TestRollingUpgrade(t *testing.T) {
 }
 
 // refusesFolder checks that a release refuses the folder of a node that has stopped.
-func refusesFolder(t *testing.T, n *node, released string) {
+func refusesFolder(t *testing.T, n *node, r release, released string) {
 	t.Helper()
+	want := fmt.Sprintf("it is at feature level %d, and this version knows up to level %d", fsm.Newest, r.level)
+	if r.level == 1 {
+		want = "was written by another build of moniker"
+	}
 	n.launch(t, released)
 	eventually(t, "the release refuses the folder", n.ended)
-	if exit := n.cmd.ProcessState.ExitCode(); exit != 1 || !strings.Contains(n.err.String(), "was written by another build of moniker") {
+	if exit := n.cmd.ProcessState.ExitCode(); exit != 1 || !strings.Contains(n.err.String(), want) {
 		t.Errorf("exit status %d: %s", exit, n.err.String())
 	}
 }
