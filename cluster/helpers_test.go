@@ -91,7 +91,7 @@ func (s *testNode) register(t *testing.T, node id.Node, inc id.Incarnation) {
 	t.Helper()
 	var was id.Incarnation
 	s.View(func(st *fsm.State) { m, _ := st.Members().Member(node); was = m.Incarnation })
-	s.apply(t, 0, fsm.Register{Node: node, Incarnation: inc, Replaces: was})
+	s.apply(t, 0, fsm.Register{Node: node, Incarnation: inc, Replaces: was, Version: fsm.Newest})
 	s.View(func(st *fsm.State) {
 		if !st.Lease().Live(inc) {
 			t.Fatalf("%s has no live incarnation", node)

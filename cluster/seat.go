@@ -60,10 +60,16 @@ func (s *Seat) From(address string) {
 
 // ForCommand notes that the seat is only for a command, so that the others are not told of it. It is
 // called before Take.
-func (s *Seat) ForCommand() {
+func (s *Seat) ForCommand() { s.setPurpose(fsm.ForCommand) }
+
+// ForBot records that the seat is for a bot, so that it ends no terminal of its user from feature
+// level 3 on. It is called before Take.
+func (s *Seat) ForBot() { s.setPurpose(fsm.ForBot) }
+
+func (s *Seat) setPurpose(p fsm.Purpose) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.purpose = fsm.ForCommand
+	s.purpose = p
 }
 
 // Holds returns what the seat has now.

@@ -15,6 +15,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/fsm/setting"
 	"moniker/fsm/wire"
 )
 
@@ -453,4 +454,44 @@ func TestSeatLearnsOfRenameAndBan(t *testing.T) {
 			t.Errorf("is banned and holds %+v, woken %d times", h, woken)
 		}
 	})
+}
+
+// While the node has no lease, alice opens a terminal on another node. Her old terminal comes back,
+// and her programs find no room.
+func TestReattachedProgramEndsNoTerminal(t *testing.T) {
+	for _, level := range []uint64{2, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			n := servingNode(t)
+			const other = id.Incarnation(77)
+			n.apply(t, 0, fsm.RaiseLevel{Level: level})
+			var seats []*Seat
+			for _, purpose := range []func(*Seat){func(*Seat) {}, (*Seat).ForCommand, (*Seat).ForBot} {
+				s := n.Open(alice, "", func() {})
+				purpose(s)
+				if a, err := takeNow(t, n, s, "alice"); err != nil || a.Code != fsm.OK {
+					t.Fatalf("%+v, %v", a, err)
+				}
+				seats = append(seats, s)
+			}
+			n.serveOther(t, n.leaseKeeper.incarnation, "other", other)
+			n.apply(t, 0, fsm.Exit{Incarnation: n.leaseKeeper.incarnation})
+			elsewhere := id.Session{Incarnation: other, Number: 1}
+			n.apply(t, other, fsm.SetSetting{Name: setting.LimitSessions, Value: 2}, fsm.Attach{Session: elsewhere, Identity: alice, Nick: nick("alice")})
+			n.next(t)
+			n.drain()
+			n.View(func(st *fsm.State) {
+				if _, open := st.Lease().Session(elsewhere); !open || st.Level() != level {
+					t.Errorf("level %d, want %d: the terminal on the other node is open: %v", st.Level(), level, open)
+				}
+			})
+			if h := seats[0].Holds(); !h.Attached {
+				t.Errorf("level %d: the terminal holds %+v", level, h)
+			}
+			for _, s := range seats[1:] {
+				if h := s.Holds(); h.Attached || h.Refused == nil || h.Refused.Refusal.Setting != setting.LimitSessions {
+					t.Errorf("level %d: a program holds %+v", level, h)
+				}
+			}
+		})
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 )
 
@@ -132,23 +133,58 @@ func (s *Seat) update(session id.Session, name lease.Status, there bool) bool {
 
 // reattachAll attaches every seat that had a name again, under the new incarnation. No
 // command of the old one is under way, because this node's state has ended it.
+//
+// Terminals go first, so that programs are refused if their user has too many sessions by now.
+// Below feature level 3 the state would end a terminal instead, so the node refuses them itself.
 func (all *seats) reattachAll(inc id.Incarnation) {
+	var terminals, programs []*Seat
 	for _, s := range all.list() {
 		s.mu.Lock()
-		wants := s.lastName.Key != ""
-		s.mu.Unlock()
-		if !wants {
-			continue
-		}
-		if live, err := s.assignSession(); !live || err != nil {
-			continue
-		}
-		s.mu.Lock()
-		if s.holding.Session.Incarnation == inc && !s.proposed && !s.left && s.answered == nil {
-			_ = s.reattachLocked() // after ErrUnsent, the next incarnation calls reattachAll again
+		switch {
+		case s.lastName.Key == "":
+		case s.purpose == fsm.ForUser:
+			terminals = append(terminals, s)
+		default:
+			programs = append(programs, s)
 		}
 		s.mu.Unlock()
 	}
+	var limit int64
+	sessions := map[id.Identity]int64{} // of the users of programs; empty if the state decides
+	all.node.View(func(st *fsm.State) {
+		if limit = st.Settings().Get(setting.LimitSessions); st.Level() < 3 {
+			for _, s := range programs {
+				sessions[s.who] = int64(len(st.Lease().Of(s.who)))
+			}
+		}
+	})
+	for i, s := range append(terminals, programs...) {
+		var refusal *fsm.Answer
+		if n, counted := sessions[s.who]; counted {
+			if sessions[s.who]++; i >= len(terminals) && n >= limit {
+				refusal = new(fsm.TooManySessions(limit))
+			}
+		}
+		s.reattach(inc, refusal)
+	}
+}
+
+// reattach attaches the seat to its last name under inc, unless that is in flight already. With a
+// refusal it ends the seat instead.
+func (s *Seat) reattach(inc id.Incarnation, refusal *fsm.Answer) {
+	if live, err := s.assignSession(); !live || err != nil {
+		return
+	}
+	s.mu.Lock()
+	switch {
+	case s.holding.Session.Incarnation != inc || s.proposed || s.left || s.answered != nil:
+	case refusal != nil:
+		s.holding.Refused, s.lastName = refusal, lease.Nick{}
+		defer s.wake()
+	default:
+		_ = s.reattachLocked() // after ErrUnsent, the next incarnation calls reattachAll again
+	}
+	s.mu.Unlock()
 }
 
 func (all *seats) list() []*Seat {
