@@ -80,9 +80,9 @@ func TestAdminOutputAndExitStatuses(t *testing.T) {
 		if mine == nil || mine.Node != "n2" || mine.Identity != key || mine.Key != key || mine.Heard < 0 || !strings.HasPrefix(mine.ID, "n2-") {
 			t.Fatalf("%+v", mine)
 		}
-		checkFields(t, d.admin(t, "session", "list", "--json").out, "address", "away_ms", "id", "identity", "key", "last_heard_ms", "nick", "node", "since")
+		checkFields(t, d.admin(t, "session", "list", "--json").out, "address", "away_ms", "id", "identity", "key", "last_heard_ms", "nick", "node", "purpose", "since")
 		table := d.admin(t, "session", "list").wants(t, exitDone).out
-		matches(t, table, `^SESSION +NAME +NODE +SINCE \(UTC\) +LAST HEARD +ADDRESS +KEY +AWAY\n`)
+		matches(t, table, `^SESSION +NAME +NODE +SINCE \(UTC\) +LAST HEARD +ADDRESS +KEY +AWAY +FOR\n`)
 		matches(t, table, `(?m)^`+mine.ID+` +anna +n2 +`+timeOfDay+` +\d+ s ago +127\.0\.0\.1 +`+regexp.QuoteMeta(key[:15])+` +-$`)
 	})
 	t.Run("what it refuses", func(t *testing.T) {

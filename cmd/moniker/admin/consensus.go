@@ -222,7 +222,7 @@ func refusal(a fsm.Answer, subject string) error {
 	case fsm.BadName:
 		return cli.Failf("", "%s is not a valid name.", subject)
 	}
-	return cli.Failf("", "the cluster refused the command (code %d).", a.Code)
+	return cli.Failf("", "the cluster refused the command: %s (code %d).", a.Code, a.Code)
 }
 
 func tooLong(what string, limit int64) error {

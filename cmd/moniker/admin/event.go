@@ -42,44 +42,67 @@ type skippedJSON struct {
 	Events *int   `json:"events"` // null if the number is not known
 }
 
-// eventName returns the name of a kind of event, or "" if events of that kind are not shown.
-// Scripts compare these names.
-func eventName(k turn.Kind) string {
-	switch k {
-	case turn.Granted:
-		return "claimed"
-	case turn.Attached:
-		return "attached"
-	case turn.Detached:
-		return "detached"
-	case turn.Graced:
-		return "grace"
-	case turn.Freed:
-		return "freed"
-	case turn.Renamed:
-		return "renamed"
-	case turn.NodeUp:
-		return "up"
-	case turn.NodeDown:
-		return "down"
-	case turn.LeaderStarted:
-		return "leads"
-	case turn.SettingSet:
-		return "set"
-	case turn.Reserved:
-		return "reserved"
-	case turn.Registered:
-		return "registered"
-	case turn.NotRegistered:
-		return "unregistered"
-	case turn.KeyAdded:
-		return "key added"
-	case turn.KeyRemoved:
-		return "key removed"
-	case turn.LevelRaised:
-		return "upgraded"
+// subject says what an event is about. It decides the fields of the event, and the names whose
+// watch shows it.
+type subject int
+
+const (
+	notShown     subject = iota
+	ofName               // the name Key
+	ofUser               // a key of Identity
+	ofModeration         // who may be in a place, who may write there and who runs it
+	ofCluster
+)
+
+// watched is how `watch` shows a kind of event. Scripts compare the names.
+type watched struct {
+	name    string
+	subject subject
+}
+
+// watchedKinds has the kinds of events that `watch` shows.
+var watchedKinds = map[turn.Kind]watched{
+	turn.Granted:       {"claimed", ofName},
+	turn.Attached:      {"attached", ofName},
+	turn.Detached:      {"detached", ofName},
+	turn.Graced:        {"grace", ofName},
+	turn.Freed:         {"freed", ofName},
+	turn.Renamed:       {"renamed", ofName},
+	turn.Reserved:      {"reserved", ofName},
+	turn.Registered:    {"registered", ofName},
+	turn.NotRegistered: {"unregistered", ofName},
+
+	turn.KeyAdded:   {"key added", ofUser},
+	turn.KeyRemoved: {"key removed", ofUser},
+
+	turn.Banned:        {"banned", ofModeration},
+	turn.Unbanned:      {"unbanned", ofModeration},
+	turn.Muted:         {"muted", ofModeration},
+	turn.Unmuted:       {"unmuted", ofModeration},
+	turn.Allowed:       {"allowed", ofModeration},
+	turn.NotAllowed:    {"not allowed", ofModeration},
+	turn.RoomGiven:     {"room given", ofModeration},
+	turn.RoomTaken:     {"room taken", ofModeration},
+	turn.RoomParted:    {"put out", ofModeration},
+	turn.Amended:       {"deleted", ofModeration},
+	turn.Cleared:       {"cleared", ofModeration},
+	turn.NameRefused:   {"refused", ofModeration},
+	turn.NamePermitted: {"permitted", ofModeration},
+
+	turn.NodeUp:        {"up", ofCluster},
+	turn.NodeDown:      {"down", ofCluster},
+	turn.LeaderStarted: {"leads", ofCluster},
+	turn.SettingSet:    {"set", ofCluster},
+	turn.LevelRaised:   {"upgraded", ofCluster},
+}
+
+// subjectOf returns the subject of an event. A user who leaves a room or changes their own message
+// is not moderated, so that is not shown.
+func subjectOf(e *turn.Event) subject {
+	if e.Kind == turn.RoomParted && e.Why != turn.Kicked && e.Why != turn.Barred || e.Kind == turn.Amended && e.By == "" {
+		return notShown
 	}
-	return moderationName(k)
+	return watchedKinds[e.Kind].subject
 }
 
 // appendEvent appends the line for an event.
@@ -103,7 +126,7 @@ func (w *watcher) appendEvent(out []byte, e *turn.Event) []byte {
 	case turn.LevelRaised:
 		why = "to feature level " + j.Value
 	}
-	if moderationName(e.Kind) != "" {
+	if subjectOf(e) == ofModeration {
 		name, why = cmp.Or(j.Nick, j.Network), text(moderationDetails(e))
 	}
 	key := j.Owner
@@ -116,7 +139,7 @@ func (w *watcher) appendEvent(out []byte, e *turn.Event) []byte {
 }
 
 func (w *watcher) copyEvent(e *turn.Event) eventJSON {
-	j := eventJSON{Time: stamp(e.Wall), Index: e.ID.Index, Event: eventName(e.Kind), Why: text(record.Cause(e.Why))}
+	j := eventJSON{Time: stamp(e.Wall), Index: e.ID.Index, Event: watchedKinds[e.Kind].name, Why: text(record.Cause(e.Why))}
 	if e.Kind == turn.SettingSet {
 		j.Setting, j.Value, j.By = text(e.Key), text(e.Text), text(e.Identity)
 		return j
@@ -125,7 +148,7 @@ func (w *watcher) copyEvent(e *turn.Event) eventJSON {
 		j.Value, j.By = text(e.Text), text(e.Identity)
 		return j
 	}
-	if moderationName(e.Kind) != "" {
+	if subjectOf(e) == ofModeration {
 		w.copyModeration(&j, e)
 		return j
 	}
@@ -134,7 +157,7 @@ func (w *watcher) copyEvent(e *turn.Event) eventJSON {
 		j.Token = text(e.Token.String())
 	}
 	if e.Kind == turn.KeyAdded || e.Kind == turn.KeyRemoved {
-		j.Value = text(e.Key)
+		j.Nick, j.Value = text(w.nickOf(e)), text(e.Key)
 	}
 	node := e.Node
 	if node == "" {
@@ -218,52 +241,6 @@ func (s layout) line(cells ...string) string {
 	return out.String() + "\n"
 }
 
-// moderationName returns the name of an event about who may be in a place, who may write
-// there and who runs it, or "" for other events. Scripts compare these names.
-func moderationName(k turn.Kind) string {
-	switch k {
-	case turn.Banned:
-		return "banned"
-	case turn.Unbanned:
-		return "unbanned"
-	case turn.Muted:
-		return "muted"
-	case turn.Unmuted:
-		return "unmuted"
-	case turn.Allowed:
-		return "allowed"
-	case turn.NotAllowed:
-		return "not allowed"
-	case turn.RoomGiven:
-		return "room given"
-	case turn.RoomTaken:
-		return "room taken"
-	case turn.RoomParted:
-		return "put out"
-	case turn.Amended:
-		return "deleted"
-	case turn.Cleared:
-		return "cleared"
-	case turn.NameRefused:
-		return "refused"
-	case turn.NamePermitted:
-		return "permitted"
-	}
-	return ""
-}
-
-// isModeration reports whether an event is a decision about another user. A user who leaves
-// a room or edits their own message is not moderated.
-func isModeration(e *turn.Event) bool {
-	switch e.Kind {
-	case turn.RoomParted:
-		return e.Why == turn.Kicked || e.Why == turn.Barred
-	case turn.Amended:
-		return e.By != ""
-	}
-	return moderationName(e.Kind) != ""
-}
-
 // moderationDetails returns the place, the duration, the operator and the reason.
 func moderationDetails(e *turn.Event) string {
 	var parts []string
@@ -289,14 +266,20 @@ func moderationDetails(e *turn.Event) string {
 	return strings.TrimSpace(strings.Join(parts, " ") + " " + e.Text)
 }
 
-func (w *watcher) copyModeration(j *eventJSON, e *turn.Event) {
-	j.Nick, j.Owner, j.By, j.Room = text(e.Nick), text(e.Identity), text(e.By), text(e.Place)
-	if j.Nick == "" && e.Identity != "" {
+// nickOf returns the name in an event, or else the last name of its user.
+func (w *watcher) nickOf(e *turn.Event) string {
+	name := e.Nick
+	if name == "" && e.Identity != "" {
 		w.node.View(func(s *fsm.State) {
 			p, _ := s.People().Get(e.Identity)
-			j.Nick = text(p.Nick)
+			name = p.Nick
 		})
 	}
+	return name
+}
+
+func (w *watcher) copyModeration(j *eventJSON, e *turn.Event) {
+	j.Nick, j.Owner, j.By, j.Room = text(w.nickOf(e)), text(e.Identity), text(e.By), text(e.Place)
 	switch e.Kind {
 	case turn.Banned, turn.Unbanned:
 		if e.Identity == "" {

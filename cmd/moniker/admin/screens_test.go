@@ -118,7 +118,7 @@ func TestSessionListScreen(t *testing.T) {
 		"SESSION  NAME   NODE  SINCE (UTC)\n"+
 		"n2-4fc1  alice  n2    10:52:07\n", "")
 	golden(t, f.run(40, "session list -o json"), 0,
-		`[{"id":"n2-4fc1","nick":"alice","identity":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","key":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","node":"n2","since":"2026-01-06T10:52:07Z","last_heard_ms":1200,"away_ms":null,"address":null}]`+"\n", "")
+		`[{"id":"n2-4fc1","nick":"alice","identity":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","key":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","node":"n2","since":"2026-01-06T10:52:07Z","last_heard_ms":1200,"away_ms":null,"address":null,"purpose":null}]`+"\n", "")
 }
 
 func TestSessionListShowsAwayUsers(t *testing.T) {
@@ -130,7 +130,7 @@ func TestSessionListShowsAwayUsers(t *testing.T) {
 	golden(t, f.run(80, "session list"), 0, ""+
 		"SESSION  NAME   NODE  SINCE (UTC)  LAST HEARD  ADDRESS  KEY              AWAY\n"+
 		"n2-4fc1  alice  n2    10:52:07     4 s ago     -        SHA256:JKd708Me  4 s\n", "")
-	if got := f.run(40, "session list -o json").out; !strings.Contains(got, `"away_ms":4000,"address":null}]`) {
+	if got := f.run(40, "session list -o json").out; !strings.Contains(got, `"away_ms":4000,"address":null,"purpose":null}]`) {
 		t.Errorf("%s", got)
 	}
 }
@@ -163,7 +163,7 @@ func TestSettingListScreen(t *testing.T) {
 	if got := f.run(0, "setting list").out; strings.Contains(got, "...") {
 		t.Errorf("without a terminal nothing is cut:\n%s", got)
 	}
-	if got := f.run(0, "setting list").out; !strings.Contains(got, "sessions one identity may have; the one heard from longest ago gives way\n") {
+	if got := f.run(0, "setting list").out; !strings.Contains(got, "sessions one identity may have; for a terminal another one gives way, and a command is refused\n") {
 		t.Errorf("of limit.sessions it is not said who gives way:\n%s", got)
 	}
 	golden(t, f.run(80, "setting set rate.lines 0"), 1, "", "moniker: rate.lines is between 1 and 600000.\n")
@@ -256,7 +256,7 @@ func TestEmptyListHasOnlyHeader(t *testing.T) {
 	f := empty(t)
 	for line, want := range map[string]string{
 		"nick list":     "NAME  STATE  TOKEN  LEFT  KEY  SESSIONS\n",
-		"session list":  "SESSION  NAME  NODE  SINCE (UTC)  LAST HEARD  ADDRESS  KEY  AWAY\n",
+		"session list":  "SESSION  NAME  NODE  SINCE (UTC)  LAST HEARD  ADDRESS  KEY  AWAY  FOR\n",
 		"operator list": "KEY  NOTE  SINCE (UTC)  BY\n",
 	} {
 		golden(t, f.run(80, line), 0, want, "")

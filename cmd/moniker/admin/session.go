@@ -28,6 +28,7 @@ type sessionJSON struct {
 	Heard    int64          `json:"last_heard_ms"`
 	Away     *int64         `json:"away_ms"` // time since the user went away; null if the user is not away
 	Address  text           `json:"address"` // from where the user came; null if that is not known
+	Purpose  text           `json:"purpose"` // terminal, command or bot; null if the session began below feature level 3
 }
 
 func (c *call) sessionCommand() *cobra.Command {
@@ -54,14 +55,14 @@ func (c *call) sessionList(cmd *cobra.Command, _ []string) error {
 	})
 	return c.show(sessions, func() render.Table {
 		t := render.Table{Columns: []render.Column{
-			{Title: "SESSION"}, {Title: "NAME"}, {Title: "NODE"}, {Title: "SINCE (UTC)"}, {Title: "LAST HEARD"}, {Title: "ADDRESS"}, {Title: "KEY"}, {Title: "AWAY"},
+			{Title: "SESSION"}, {Title: "NAME"}, {Title: "NODE"}, {Title: "SINCE (UTC)"}, {Title: "LAST HEARD"}, {Title: "ADDRESS"}, {Title: "KEY"}, {Title: "AWAY"}, {Title: "FOR"},
 		}}
 		for _, s := range sessions {
 			heard, away := ago(s.Heard)+" ago", "-"
 			if s.Away != nil {
 				away = ago(*s.Away)
 			}
-			t.Rows = append(t.Rows, []string{s.ID, s.Nick, s.Node, s.Since.clock(now), heard, s.Address.orDash(), short(s.Key), away})
+			t.Rows = append(t.Rows, []string{s.ID, s.Nick, s.Node, s.Since.clock(now), heard, s.Address.orDash(), short(s.Key), away, s.Purpose.orDash()})
 		}
 		return t
 	})
@@ -78,7 +79,7 @@ func copySession(s *fsm.State, row lease.Session) sessionJSON {
 	return sessionJSON{
 		ID: sessionID(s, row.ID), Nick: s.Lease().Name(row.Nick).Display, Identity: row.Identity, Key: row.Print(),
 		Node: nodeName(s, row.ID.Incarnation), Since: stamp(row.Wall), Heard: until(s.Time(), heard), Away: away,
-		Address: text(s.Origins().Of(row.Identity).Address(row.ID)),
+		Address: text(s.Origins().Of(row.Identity).Address(row.ID)), Purpose: text(row.For.String()),
 	}
 }
 

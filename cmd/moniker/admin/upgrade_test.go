@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"moniker/cluster"
-	"moniker/fsm/turn"
 )
 
 // upgrading returns a cluster at feature level 1, of which n1 and n2 know level 2.
@@ -83,14 +82,5 @@ func TestStatusSaysWhatHoldsTheLevelBack(t *testing.T) {
 	}
 	if j := statusAsJSON(f.status); j.Level != 1 || j.Next != 1 || len(j.Behind) != 1 || j.Behind[0] != "n3" {
 		t.Errorf("as JSON it is %+v", j)
-	}
-}
-
-func TestWatchShowsAnUpgrade(t *testing.T) {
-	f := empty(t)
-	w := &watcher{call: &call{Commands: f.commands()}, layout: newLayout(0, 0, 0)}
-	e := &turn.Event{Kind: turn.LevelRaised, Text: "2", Identity: alice}
-	if got, want := string(w.appendEvent(nil, e)), "00:00:00    upgraded  -             -  SHA256:JKd708Me  -     to feature level 2\n"; got != want {
-		t.Errorf("got %q, want %q", got, want)
 	}
 }

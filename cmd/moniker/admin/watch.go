@@ -31,8 +31,9 @@ func (c *call) watchCommand() *cobra.Command {
 	cmd.Long = "Show events as this node applies them, one line each, until Ctrl-C or the end of the\n" +
 		"connection. With NAMEs, show only events of these names. The events are:\n" +
 		"  names       claimed, attached, detached, in grace, freed, renamed, registered, reserved\n" +
+		"  keys        added to a user, removed from a user\n" +
 		"  moderation  bans, mutes, kicks, deleted messages, the allowlist, operators of rooms\n" +
-		"  cluster     nodes that start and stop, new leaders, changed settings\n" +
+		"  cluster     nodes that start and stop, new leaders, changed settings, upgrades\n" +
 		"Messages are not shown. With -o json each line is an object with the fields time,\n" +
 		"index, event, nick, old, token, owner, node, session, setting, value, by, why, room,\n" +
 		"network, for_ms and reason. Fields that an event does not have are null."
@@ -178,16 +179,12 @@ func (w *watcher) drain(ctx context.Context) error {
 
 // wants reports whether to show an event.
 func (w *watcher) wants(e *turn.Event) bool {
-	if e.OfOwnership() {
-		return w.keys == nil || w.keys[e.Key]
-	}
-	if isModeration(e) {
-		return w.keys == nil || w.wantsName(e.Nick)
-	}
-	switch e.Kind {
-	case turn.Renamed:
-		return w.keys == nil || w.keys[e.Key] || w.wantsName(e.Old)
-	case turn.NodeUp, turn.NodeDown, turn.LeaderStarted, turn.SettingSet:
+	switch subjectOf(e) {
+	case ofName:
+		return w.keys == nil || w.keys[e.Key] || e.Kind == turn.Renamed && w.wantsName(e.Old)
+	case ofUser, ofModeration:
+		return w.keys == nil || w.wantsName(w.nickOf(e))
+	case ofCluster:
 		return w.keys == nil
 	}
 	return false
