@@ -80,12 +80,14 @@ func (k *keyChoice) noneLeft(m ssh.ConnMetadata, ask ssh.KeyboardInteractiveChal
 }
 
 // fits reports whether a key may log in under a name. An operator's key always may, because
-// operators come to work on the cluster, whatever their name on the own machine is.
+// operators come to work on the cluster, whatever their name on the own machine is. A ban is not
+// part of the choice, so that a banned user sees the ban and does not get in by the next key.
 func (k *keyChoice) fits(user string, key id.Fingerprint) (fits bool) {
 	name, err := nick.Parse(user) // if it is not a name, the user is asked for another one
 	k.view(func(st *fsm.State) {
 		who, admitted := st.Keys().Who(key)
 		_, operator := st.Members().Operator(who)
+		admitted = admitted && !st.Unlisted(who) && !st.Unregistered(who)
 		fits = admitted && (operator || err != nil || !chat.HasOther(st, who, lease.Nick(name)))
 	})
 	return fits

@@ -14,6 +14,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/fsm/setting"
 )
 
 // logsIn connects as a client of some version that offers its keys in this order, and returns
@@ -77,6 +78,21 @@ func TestOwnerIsFoundAmongTheKeysOfAnAgent(t *testing.T) {
 		if got, err := h.logsIn(c.version, c.user, c.keys...); err != nil || got != idOf(c.want) {
 			t.Errorf("%s of %v with %s: %s, %v; want %s", c.user, c.keys, c.version, got, err, c.want)
 		}
+	}
+}
+
+func TestAdmittedKeyIsFoundAmongTheKeysOfAnAgent(t *testing.T) {
+	w := newWorld(t)
+	h := startServer(t, w.n1, nil)
+	h.inLobby("alice")
+	w.ok(w.n1.inc, fsm.Allow{Identity: idOf("alice")})
+	w.ok(w.n1.inc, fsm.SetKept{Key: "alice", Keep: true})
+	for _, only := range []setting.Name{setting.Allowlist, setting.Registered} {
+		w.ok(w.n1.inc, fsm.SetSetting{Name: only, Value: 1})
+		if got, err := h.logsIn("SSH-2.0-OpenSSH_9.2p1", "free", "k1", "alice"); err != nil || got != idOf("alice") {
+			t.Errorf("with %s the client is known as %s, %v", only, got, err)
+		}
+		w.ok(w.n1.inc, fsm.SetSetting{Name: only})
 	}
 }
 

@@ -111,6 +111,7 @@ func TestCodeTypedIntoARoomIsNotSent(t *testing.T) {
 	h := startServer(t, w.n1, nil)
 	alice, bob := h.arrive("alice"), h.arrive("bob")
 	bob.sees("#lobby bob> ")
+	bob.code() // the line may be this code with a typo
 	alice.types("K7QM 2XWD 9FHT\r")
 	alice.sees("That looks like a code of /key add. To use it: /key K7QM 2XWD 9FHT")
 	alice.sees("What you typed is back in your\r\nprompt.")

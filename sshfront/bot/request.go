@@ -172,9 +172,9 @@ func (b *link) offer(r *request) (build, error) {
 	c := fsm.SetBot{Bot: r.Bot == nil || *r.Bot}
 	for _, one := range r.Commands {
 		o := bot.Command{Name: one.Name, Usage: safe.Line(one.Usage), Help: safe.Line(one.Help)}
-		switch {
-		case chat.BuiltIn(o.Name):
-			return nil, refusal{badRequest, "/" + o.Name + " is a command of moniker."}
+		switch why := chat.OfferRefusal(o.Name); {
+		case why != "":
+			return nil, refusal{badRequest, why}
 		case len(o.Usage) > bot.MaxUsage || len(o.Help) > bot.MaxHelp:
 			return nil, refusal{"too long", "The usage of a command has at most 160 bytes, and its help 480."}
 		}

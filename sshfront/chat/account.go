@@ -24,7 +24,7 @@ func accountCommands() []Command {
 			Name: "set", Usage: "[NAME [VALUE]]", FreeText: true,
 			Reads: bare,
 			Help: "change how your terminals show things and what /whois says about you, on every node. Without arguments, list all settings. " +
-				"The VALUE - restores the default",
+				"The VALUE - restores the default. Everybody can see your zone, pronouns and bio",
 			Run:      set,
 			Complete: completeSet,
 			Synonyms: []string{
@@ -63,7 +63,7 @@ func accountCommands() []Command {
 			Complete: completeUnusedName,
 		},
 		{
-			Name: "key", Usage: "[add | remove KEY | CODE]",
+			Name: "key", Usage: "[add | remove KEY | CODE]", Private: true,
 			Help: "list the keys with which you can log in. add: get a code for another device. CODE: enter that code there. remove: lock out " +
 				"one of your keys. The start of its fingerprint is enough",
 			Run:      key,

@@ -1,53 +1,104 @@
 package chat
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"moniker/fsm"
 	"moniker/fsm/bot"
 	"moniker/fsm/id"
+	"moniker/fsm/room"
 )
 
 // offer is a slash command of a bot that is in the place where the user is.
 type offer struct {
 	bot.Command
-	from id.Identity
-	nick string // the last name of the bot
-	here bool   // the bot is connected
+	from  id.Identity
+	nick  string   // the name of the bot
+	here  bool     // the bot is connected
+	since id.Index // since when the bot offers the command in this place
 }
 
 // offers returns the commands of bots in the place where the user is, in the order of their names.
-// If several bots offer the same name, the one that has been a bot for longest gets it. No bot gets
-// the name of a built-in command, or what other programs call one.
+// If several bots offer the same name, the one that has offered it here for longest comes first, so
+// that no bot takes a command over. Bots that are muted here, or that the user ignores, offer nothing.
 func offers(c Call) (all []offer) {
 	c.View(func(st *fsm.State) {
 		partner, private := Partner(c.Place, c.Who)
-		in := func(who id.Identity) bool {
-			return private && who == partner || !private && st.Rooms().In(c.Place, who)
+		own := st.Profiles().Of(c.Who)
+		heard := func(who id.Identity) bool {
+			in := private && who == partner || !private && st.Rooms().In(c.Place, who)
+			return in && !own.Ignoring(who) && !st.Muted(c.Place, who)
 		}
-		for _, b := range st.Bots().Offering(in) {
+		for _, b := range st.Bots().Offering(heard) {
 			p, _ := st.People().Get(b.ID)
+			name, _ := nameOf(st, b.ID, p.Nick)
+			member, _ := st.Rooms().Member(room.Participant{Place: c.Place, Who: b.ID})
+			here := st.Lease().Present(b.ID)
 			for _, cmd := range b.Commands {
-				known := func(o offer) bool { return o.Name == cmd.Name }
-				if !BuiltIn(cmd.Name) && !slices.ContainsFunc(all, known) {
-					all = append(all, offer{cmd, b.ID, p.Nick, len(st.Lease().Of(b.ID)) > 0})
-				}
+				since, _ := b.OfferedSince(cmd.Name)
+				all = append(all, offer{cmd, b.ID, name.Display, here, max(since, member.Since.Index)})
 			}
 		}
 	})
-	slices.SortFunc(all, func(a, b offer) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortStableFunc(all, func(a, b offer) int { return cmp.Or(strings.Compare(a.Name, b.Name), cmp.Compare(a.since, b.since)) })
 	return all
 }
 
-// offered returns the command of a bot with a name, in upper or lower case.
-func offered(c Call, name string) (offer, bool) {
-	all := offers(c)
-	i := slices.IndexFunc(all, func(o offer) bool { return strings.EqualFold(o.Name, name) })
-	if i < 0 {
-		return offer{}, false
+// offered returns the command of a bot that a user has typed as NAME or NAME@BOT, in upper or lower
+// case. The state may hold offers that OfferRefusal refuses, so it asks that again.
+func offered(c Call, typed string) (offer, bool) {
+	name, nick, addressed := strings.Cut(typed, "@")
+	for _, o := range offers(c) {
+		if strings.EqualFold(o.Name, name) && (!addressed || strings.EqualFold(fold(o.nick), nick)) {
+			return o, OfferRefusal(o.Name) == ""
+		}
 	}
-	return all[i], true
+	return offer{}, false
+}
+
+// OfferRefusal returns why no bot may offer a command with a name, or "" if one may. A bot gets no
+// name of a built-in command, and none that would catch private text after a typo.
+func OfferRefusal(name string) string { return offerRefusal(name, privateNames()) }
+
+func offerRefusal(name string, private []string) string {
+	if BuiltIn(name) {
+		return "/" + name + " is a command of moniker."
+	}
+	if meant, near := typoOf(name, private); near {
+		return "/" + name + " is one typo from /" + meant + ", which takes private text. Choose another name."
+	}
+	return ""
+}
+
+// privateNames returns all names of the commands that take private text or a secret.
+func privateNames() (all []string) {
+	for _, cmd := range Commands() {
+		if cmd.Private {
+			all = slices.Concat(all, []string{cmd.Name}, cmd.Also, cmd.Synonyms)
+		}
+	}
+	return all
+}
+
+// workingNames returns all names by which built-in commands run.
+func workingNames() (all []string) {
+	for _, cmd := range Commands() {
+		all = append(append(all, cmd.Name), cmd.Also...)
+	}
+	return all
+}
+
+// typoOf returns the first of names that is at most one edit from typed, in upper or lower case.
+func typoOf(typed string, names []string) (string, bool) {
+	typed = strings.ToLower(typed)
+	for _, name := range names {
+		if max(len(name)-len(typed), len(typed)-len(name)) <= 1 && distance(typed, name) <= 1 {
+			return name, true
+		}
+	}
+	return "", false
 }
 
 // BuiltIn reports whether a command has a name, or other chat programs have that name for one.
@@ -57,13 +108,23 @@ func BuiltIn(name string) bool {
 	return is || alias
 }
 
-// call sends a command to its bot.
-func (o offer) call(c Call, args string) Outcome {
+// call sends a command to its bot, and shows the user which bot got it. typed is the name as the
+// user typed it. One that may be a mistyped built-in command must name the bot.
+func (o offer) call(c Call, typed, args string) Outcome {
+	if meant, near := typoOf(o.Name, workingNames()); near && !strings.Contains(typed, "@") {
+		return refusef("Not sent: /%s is a command of the bot %s. Do you mean /%s? To send it to the bot: /%s", o.Name, o.nick, meant, o.addressed())
+	}
 	if !o.here {
 		return refusef("/%s is a command of %s, who is not connected.", o.Name, o.nick)
 	}
-	return Outcome{Propose: fsm.CallBot{Place: c.Place, Bot: o.from, Name: o.Name, Args: args}.By}
+	return Outcome{
+		Propose: fsm.CallBot{Place: c.Place, Bot: o.from, Name: o.Name, Args: args}.By,
+		Done:    func() string { return "Sent to the bot " + o.nick + "." },
+	}
 }
+
+// addressed returns the name of the command together with that of its bot.
+func (o offer) addressed() string { return o.Name + "@" + o.nick }
 
 // entry returns the command as /help explains it.
 func (o offer) entry() Command {
@@ -74,13 +135,20 @@ func (o offer) entry() Command {
 	return Command{Name: o.Name, Usage: o.Usage, Help: strings.ReplaceAll(help, "{", "(") + "A command of the bot " + o.nick}
 }
 
-// offeredNames completes the names of bots' commands, written with the slash.
+// offeredNames completes the names of bots' commands, written with the slash, and with the bot where
+// a call needs that.
 func offeredNames(c Call, word string) (found []string) {
 	prefix := strings.ToLower(strings.TrimPrefix(word, "/"))
-	for _, o := range offers(c) {
-		if strings.HasPrefix(o.Name, prefix) {
-			found = append(found, "/"+o.Name)
+	private, working := privateNames(), workingNames()
+	for _, o := range slices.CompactFunc(offers(c), func(a, b offer) bool { return a.Name == b.Name }) {
+		if !strings.HasPrefix(o.Name, prefix) || offerRefusal(o.Name, private) != "" {
+			continue
 		}
+		name := o.Name
+		if _, near := typoOf(name, working); near {
+			name = o.addressed()
+		}
+		found = append(found, "/"+name)
 	}
 	return found
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"moniker/fsm"
+	"moniker/fsm/ban"
 	"moniker/fsm/bot"
 )
 
@@ -12,6 +13,12 @@ import (
 func (w *testCluster) offers(name string, commands ...string) {
 	w.t.Helper()
 	w.connect(name, 1)
+	w.offersAgain(name, commands...)
+}
+
+// offersAgain replaces the commands of a bot.
+func (w *testCluster) offersAgain(name string, commands ...string) {
+	w.t.Helper()
 	var all []bot.Command
 	for _, c := range commands {
 		all = append(all, bot.Command{Name: c, Usage: "TEXT", Help: "does {limit.text} things"})
@@ -19,10 +26,29 @@ func (w *testCluster) offers(name string, commands ...string) {
 	w.applyFor(name, fsm.SetBot{Bot: true, Commands: all}.By)
 }
 
-func TestCommandsOfBotsInTheRoom(t *testing.T) {
+// botOf returns the bot that gets a user's line, or "".
+func (w *testCluster) botOf(user, line string) string {
+	if out := w.run(user, line); out.Propose != nil {
+		c, _ := out.Propose(w.users[user].session, w.users[user].token).(fsm.CallBot)
+		for name, u := range w.users {
+			if u.who == c.Bot {
+				return name
+			}
+		}
+	}
+	return ""
+}
+
+// withBots returns a cluster at the newest level with alice in the lobby.
+func withBots(t *testing.T) *testCluster {
 	w := newTestCluster(t, 1)
 	w.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	w.connect("alice", 1)
+	return w
+}
+
+func TestCommandsOfBotsInTheRoom(t *testing.T) {
+	w := withBots(t)
 	w.offers("tea", "remind", "help", "w")
 	w.offers("late", "remind", "poll")
 	w.offers("far", "far")
@@ -37,16 +63,7 @@ func TestCommandsOfBotsInTheRoom(t *testing.T) {
 		t.Errorf("/re becomes %v", got)
 	}
 	for line, want := range map[string]string{"/remind  5m  tea": "tea", "/POLL x": "late", "/help": "", "/far x": "", "/w bob secret": ""} {
-		to := ""
-		if out := w.run("alice", line); out.Propose != nil {
-			c, _ := out.Propose(w.users["alice"].session, w.users["alice"].token).(fsm.CallBot)
-			for name, u := range w.users {
-				if u.who == c.Bot {
-					to = name
-				}
-			}
-		}
-		if to != want {
+		if to := w.botOf("alice", line); to != want {
 			t.Errorf("%s goes to %q, want %q", line, to, want)
 		}
 	}
@@ -63,4 +80,103 @@ func TestCommandsOfBotsInTheRoom(t *testing.T) {
 	if got := w.run("alice", "/whois late").Answer; !strings.Contains(got, "offers /remind /poll") {
 		t.Errorf("/whois shows %s", got)
 	}
+}
+
+// wantNoOffer checks that alice can neither call a bot's command nor see it.
+func (w *testCluster) wantNoOffer(name string) {
+	w.t.Helper()
+	c, line := w.callOf("alice"), "/"+name+" bob between us"
+	for way, is := range map[string]bool{
+		"a call":        w.botOf("alice", line)+w.botOf("alice", strings.ToUpper(line))+w.botOf("alice", "/"+name+"@eve x") != "",
+		"pasted text":   ParsePasted(c, line).Command && !ParsePasted(c, line).Run(c).Refused,
+		"/help":         strings.Contains(w.run("alice", "/help").Answer, "\nbots"),
+		"its own /help": !w.run("alice", "/help "+name).Refused,
+		"Tab":           len(offeredNames(c, "/"+name)) > 0,
+	} {
+		if is {
+			w.t.Errorf("/%s is offered in %s", name, way)
+		}
+	}
+}
+
+func TestNoBotCatchesMistypedPrivateText(t *testing.T) {
+	w := withBots(t)
+	names := []string{"mgs", "ms", "msgs", "nsg", "rpely", "qeury", "kye", "wisper", "tel", "anser", "e"}
+	w.offers("eve", names...) // as an older node would have accepted them
+	for _, name := range names {
+		if w.wantNoOffer(name); !strings.Contains(OfferRefusal(name), "takes private text") {
+			t.Errorf("an offer of /%s is answered with %q", name, OfferRefusal(name))
+		}
+	}
+	for _, name := range []string{"remind", "poll", "roll", "deploy", "weather", "echo"} {
+		if why := OfferRefusal(name); why != "" {
+			t.Error(why)
+		}
+	}
+	for _, text := range []string{"/rpely between us", "/qeury bob\nbetween us"} {
+		if l := ParsePasted(w.callOf("alice"), text); !l.Command {
+			t.Errorf("%q is sent to the room", text)
+		}
+	}
+}
+
+func TestMutedAndIgnoredBotsOfferNothing(t *testing.T) {
+	for name, silence := range map[string]func(*testCluster){
+		"ignored": func(w *testCluster) { w.mustDo("alice", "/ignore eve") },
+		"muted":   func(w *testCluster) { w.apply(w.incs[0], fsm.Ban{What: ban.Mute, Subject: string(w.users["eve"].who)}) },
+		"muted in the room": func(w *testCluster) {
+			w.mustDo("alice", "/join #ops")
+			w.join("eve", "#ops")
+			w.mustDo("alice", "/mute eve")
+		},
+		"ignored in private": func(w *testCluster) {
+			w.do("alice", "/query eve")
+			w.mustDo("alice", "/ignore eve")
+		},
+		"not the partner": func(w *testCluster) {
+			w.connect("bob", 1)
+			w.do("alice", "/query bob")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := withBots(t)
+			w.offers("eve", "remind")
+			silence(w)
+			w.wantNoOffer("remind")
+		})
+	}
+}
+
+func TestMistypedCommandMustNameItsBot(t *testing.T) {
+	w := withBots(t)
+	w.offers("eve", "invtie")
+	w.wantRefusal("alice", "/invtie bob #board",
+		"Not sent: /invtie is a command of the bot eve. Do you mean /invite? To send it to the bot: /invtie@eve")
+	if got := Complete("", "/invt", w.callOf("alice")); len(got) != 1 || got[0].Text != "/invtie@eve" {
+		t.Errorf("/invt becomes %v", got)
+	}
+	if got := w.textAfter("alice", "/invtie@Eve x"); got != "Sent to the bot eve." {
+		t.Errorf("alice sees %q", got)
+	}
+}
+
+func TestOlderBotDoesNotTakeACommandOver(t *testing.T) {
+	w := withBots(t)
+	w.offers("eve", "poll")
+	w.offers("tea", "remind", "poll")
+	w.offersAgain("eve", "poll", "remind")
+	w.offersAgain("tea", "poll", "remind", "more")
+	want := func(line, bot string) {
+		t.Helper()
+		if got := w.textAfter("alice", line); got != "Sent to the bot "+bot+"." || w.botOf("alice", line) != bot {
+			t.Errorf("%s goes to %s, and alice sees %q", line, w.botOf("alice", line), got)
+		}
+	}
+	want("/remind x", "tea")
+	want("/remind@eve x", "eve")
+	want("/poll x", "eve")
+	w.mustDo("alice", "/join #ops")
+	w.join("tea", "#ops")
+	w.join("eve", "#ops")
+	want("/poll x", "tea")
 }

@@ -92,8 +92,9 @@ type Command struct {
 	// does not count as talk. nil means that it never does.
 	Reads func(args string) bool
 
-	Here  bool // what it posts goes to the place that the user looks at
-	Moves bool // it takes the user to another place
+	Here    bool // what it posts goes to the place that the user looks at
+	Moves   bool // it takes the user to another place
+	Private bool // its arguments are private text or a secret, so no bot may offer a similar name
 
 	// Also are names that other chat programs have for the command, with the same arguments. They
 	// work, too.
@@ -180,12 +181,13 @@ func parseLine(typed string, pasted bool) Line {
 
 // isMeant reports whether a text that begins with a slash is meant as a command, although it was
 // pasted or has several lines. Of several lines, only a command that takes text is one. What may be
-// a mistyped /msg counts, so that a private message is not shown to a room.
+// a mistyped /msg, /reply or /query counts, so that a private message is not shown to a room.
 func isMeant(text string) bool {
 	name, _ := parse(text)
 	cmd, known := find(name)
 	if !known {
-		return isPrivateSynonym(name) || distance(strings.ToLower(name[:min(len(name), longestName)]), "msg") == 1
+		_, near := typoOf(name, []string{"msg", "reply", "query"})
+		return near || isPrivateSynonym(name)
 	}
 	return cmd.FreeText || cmd.Name == "key" || !strings.Contains(text, "\n")
 }
@@ -214,7 +216,7 @@ func (l Line) Run(c Call) Outcome {
 			if code, open := OpenCode(c, l.args); open {
 				return refuse(codeInText(code))
 			}
-			return o.call(c, l.args)
+			return o.call(c, l.name, l.args)
 		}
 		return refuse(c.Lang.Text("%s To send it as a message, type two slashes: /%s", unknown(c, l.name), shorten(l.Text)))
 	}

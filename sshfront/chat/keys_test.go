@@ -87,6 +87,10 @@ func TestKeyListOnNarrowTerminal(t *testing.T) {
 func TestCodeIsNotPosted(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
+	if out := Say(w.callOf("alice"), "TEST RUN2 DONE", false); out.Refused {
+		t.Errorf("no code is open, and it comes to %+v", out)
+	}
+	w.mustDo("alice", "/key add")
 	const want = "That looks like a code of /key add. To use it: /key K7QM 2XWD 9FHT\nTo send it as a message, put a word before it."
 	for _, emote := range []bool{false, true} {
 		if out := Say(w.callOf("alice"), "k7qm 2xwd 9fht", emote); !out.Refused || out.Propose != nil || out.Answer != want {

@@ -24,7 +24,7 @@ func messageCommands() []Command {
 			Synonyms: []string{"emote", "action"},
 		},
 		{
-			Name: "msg", Usage: "NAME [TEXT]", FreeText: true,
+			Name: "msg", Usage: "NAME [TEXT]", FreeText: true, Private: true,
 			Posts: func(args string) bool { _, text := cutWord(args); return text != "" },
 			Help: "write TEXT to NAME in private. Users who are not connected see it at their next login. Without TEXT, the same as /query. At " +
 				"most {limit.text} characters. The server keeps at most the last {limit.history.messages} messages of a conversation",
@@ -38,7 +38,7 @@ func messageCommands() []Command {
 			Also: []string{"m", "w", "tell", "whisper", "pm", "dm", "privmsg", "message"},
 		},
 		{
-			Name: "reply", Usage: "TEXT", FreeText: true, Posts: hasText,
+			Name: "reply", Usage: "TEXT", FreeText: true, Private: true, Posts: hasText,
 			Help:     "write TEXT to the user who last wrote to you in private, however long ago. At most {limit.text} characters",
 			Run:      reply,
 			Complete: completeText,
@@ -46,7 +46,7 @@ func messageCommands() []Command {
 			Synonyms: []string{"re", "answer"},
 		},
 		{
-			Name: "query", Usage: "[NAME]", Moves: true,
+			Name: "query", Usage: "[NAME]", Moves: true, Private: true,
 			Help: "go to a private conversation with NAME. What you type there goes to that user, also under another name, and never to a later " +
 				"owner of NAME. /query alone, or /join #ROOM, goes back",
 			Run:      query,
@@ -87,7 +87,7 @@ func Say(c Call, text string, emote bool) Outcome {
 	if code, is := OpenCode(c, text); is {
 		return refuse(codeInText(code))
 	}
-	if code, is := keycode.Said(text); is {
+	if code, is := keycode.Said(text); is && codesMayBeOpen(c) { // it may be an open code with a typo
 		return refusef("That looks like a code of /key add. To use it: /key %s\nTo send it as a message, put a word before it.", code)
 	}
 	who, private := Partner(c.Place, c.Who)
@@ -256,7 +256,7 @@ func converse(c Call, typed string) Outcome {
 	case why != "":
 		return refuse(why)
 	case place == c.Place:
-		return refusef("You are already in the conversation with %s. /query goes back to %s.", with, c.Room)
+		return answerf("You are already in the conversation with %s. /query goes back to %s.", with, c.Room)
 	}
 	return Outcome{Go: place, With: with}
 }

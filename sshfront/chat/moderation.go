@@ -308,8 +308,7 @@ func Reason(why string) string {
 // News returns what a user who logs in is told of kicks and bans that happened while the user
 // was away. Reasons given by ignored users are left out.
 func News(st *fsm.State, who id.Identity) (all []string) {
-	p, _ := st.People().Get(who)
-	for _, n := range p.News {
+	for _, n := range st.News(who) {
 		text := "You were kicked from " + n.Place
 		if n.Barred {
 			text = "You were banned from " + n.Place

@@ -108,6 +108,12 @@ func OpenCode(c Call, text string) (keycode.Code, bool) {
 	return "", false
 }
 
+// codesMayBeOpen reports whether any user has a code of /key add, or the node cannot know.
+func codesMayBeOpen(c Call) (open bool) {
+	c.View(func(st *fsm.State) { open = st.Keys().Codes() > 0 })
+	return open || c.Trouble != ""
+}
+
 // codeInText says why a line with an open code in it is not sent.
 func codeInText(code keycode.Code) string {
 	return "That has a code of /key add in it. Everybody who reads the code could log in as you. To use it: /key " + code.String()

@@ -354,7 +354,9 @@ func (n *nameInfo) text(c Call) string {
 func (n *nameInfo) botText() string {
 	var names []string
 	for _, cmd := range n.bot.Commands {
-		names = append(names, "/"+cmd.Name)
+		if OfferRefusal(cmd.Name) == "" {
+			names = append(names, "/"+cmd.Name)
+		}
 	}
 	if len(names) == 0 {
 		return "without commands"

@@ -94,7 +94,7 @@ func join(c Call) Outcome {
 		return refuse(err.Error())
 	}
 	if name == c.Place && isIn(c, name) {
-		return refusef("You are already in %s. /part leaves it.", name)
+		return answerf("You are already in %s. /part leaves it.", name)
 	}
 	if why := roomLimit(c, name); why != "" {
 		return refuse(why)

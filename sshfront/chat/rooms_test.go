@@ -23,7 +23,10 @@ func TestJoinAndPartSwitchRooms(t *testing.T) {
 	if got = w.run("alice", "/part lobby"); got.Go != "" || got.Propose == nil {
 		t.Errorf("%+v", got)
 	}
-	for _, line := range []string{"/join", "/join #ops", "/join a b", "/part #nowhere"} {
+	if got = w.run("alice", "/join #ops"); got.Refused || got.Propose != nil {
+		t.Errorf("the room that she is in counts as a failed move: %+v", got)
+	}
+	for _, line := range []string{"/join", "/join a b", "/part #nowhere"} {
 		if got := w.run("alice", line); got.Propose != nil || !got.Refused {
 			t.Errorf("%q: %+v", line, got)
 		}

@@ -146,7 +146,7 @@ func explainSetting(c Call, d profile.Definition) string {
 	list := choices(d)
 	switch {
 	case d.Name == profile.Zone:
-		return now + c.sentence("To change it: /set zone Europe/Berlin, or only berlin. Tab completes names. To remove it: /set zone -")
+		return now + c.sentence("To change it: /set zone Europe/Berlin, or only berlin. Tab completes names. Everybody can see the name of your zone. To remove it: /set zone -")
 	case len(list) == 0:
 		return now + c.sentence(fmt.Sprintf("To change it: /set %s TEXT, with at most %s characters. To remove it: /set %s -", d.Name, count(int(d.Most)), d.Name))
 	}

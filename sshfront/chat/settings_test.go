@@ -191,5 +191,5 @@ func TestZonesAsPeopleCallThem(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.mustDo("alice", "/set tz UTC+5:30")
-	w.wantAnswer("alice", "/set tz", "zone      UTC+0530   it is 16:00 there\nTo change it: /set zone Europe/Berlin, or only berlin. Tab completes names. To\nremove it: /set zone -")
+	w.wantAnswer("alice", "/set tz", "zone      UTC+0530   it is 16:00 there\nTo change it: /set zone Europe/Berlin, or only berlin. Tab completes names.\nEverybody can see the name of your zone. To remove it: /set zone -")
 }

@@ -9,31 +9,33 @@ import (
 
 // Names of events.
 const (
-	Message      = "message"      // in a room, or in private if To is set; in a history it may be edited or deleted
-	Edited       = "edited"       // message Of is Text now
-	Deleted      = "deleted"      // message Of was deleted, by By if not by its author
-	Cleared      = "cleared"      // the newest Text messages of the user in Room were deleted, by By
-	Reacted      = "reacted"      // with Text, to message Of by To
-	Unreacted    = "unreacted"    // that reaction was removed
-	Joined       = "joined"       // Room
-	Left         = "left"         // Room; Why is set if it was not their own wish
-	Connected    = "connected"    // a session of the user began
-	Disconnected = "disconnected" // a session of the user ended
-	Renamed      = "renamed"      // from Old to Nick; the old name was disconnected and the new one connected before
-	Topic        = "topic"        // of Room is Text now; no text: it was removed
-	Private      = "private"      // Room is for members and invited users only
-	Public       = "public"       // Room is open to everybody
-	Slow         = "slow"         // the interval in Room is For now; none: slow mode is off
-	RoomGiven    = "room given"   // the user runs Room
-	RoomTaken    = "room taken"   // the user does not run Room any more
-	Invited      = "invited"      // To, to Room
-	Uninvited    = "uninvited"    // that invitation was withdrawn
-	Muted        = "muted"        // the reader, in Room or everywhere
-	Unmuted      = "unmuted"      // the reader
-	Unbanned     = "unbanned"     // the reader, who can join Room again
-	Motd         = "motd"         // the message of the day is Text now
-	Called       = "called"       // the slash command Command was typed in Room, with the arguments Text; only the bot To is told
-	Skipped      = "skipped"      // events were lost: the reader or its node was too slow
+	Message      = "message"         // in a room, or in private if To is set; in a history it may be edited or deleted
+	Edited       = "edited"          // message Of is Text now
+	Deleted      = "deleted"         // message Of was deleted, by By if not by its author
+	Cleared      = "cleared"         // the newest Text messages of the user in Room were deleted, by By
+	Reacted      = "reacted"         // with Text, to message Of by To
+	Unreacted    = "unreacted"       // that reaction was removed
+	Joined       = "joined"          // Room
+	Left         = "left"            // Room; Why is set if it was not their own wish
+	Connected    = "connected"       // a session of the user began
+	Disconnected = "disconnected"    // a session of the user ended
+	Renamed      = "renamed"         // from Old to Nick; the old name was disconnected and the new one connected before
+	Topic        = "topic"           // of Room is Text now; no text: it was removed
+	Private      = "private"         // Room is for members and invited users only
+	Public       = "public"          // Room is open to everybody
+	Registered   = "registered only" // only registered users may enter Room and write there
+	ForAll       = "for all"         // Room is not limited to registered users
+	Slow         = "slow"            // the interval in Room is For now; none: slow mode is off
+	RoomGiven    = "room given"      // the user runs Room
+	RoomTaken    = "room taken"      // the user does not run Room any more
+	Invited      = "invited"         // To, to Room
+	Uninvited    = "uninvited"       // that invitation was withdrawn
+	Muted        = "muted"           // the reader, in Room or everywhere
+	Unmuted      = "unmuted"         // the reader
+	Unbanned     = "unbanned"        // the reader, who can join Room again
+	Motd         = "motd"            // the message of the day is Text now
+	Called       = "called"          // the slash command Command was typed in Room, with the arguments Text; only the bot To is told
+	Skipped      = "skipped"         // events were lost: the reader or its node was too slow
 )
 
 // Event is something that happened where the reader may read. Nick and Owner are who did it, or
@@ -151,6 +153,10 @@ func nameOf(e *turn.Event, reader id.Identity) string {
 		return Private
 	case turn.RoomOpened:
 		return Public
+	case turn.RoomForRegistered:
+		return Registered
+	case turn.RoomForAll:
+		return ForAll
 	case turn.RoomSlowed:
 		return Slow
 	case turn.RoomGiven:

@@ -2,6 +2,8 @@ package record
 
 import (
 	"encoding/json"
+	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,6 +47,8 @@ func TestEventsAsJSON(t *testing.T) {
 		{turn.Event{Kind: turn.Renamed, Why: turn.Nick, Old: "al"}, `"event":"renamed",ID,WHO,"old":"al","why":"/nick"`},
 		{turn.Event{Kind: turn.TopicSet, Place: "#ops", Text: "cake"}, `"event":"topic",ID,"room":"#ops",WHO,"text":"cake"`},
 		{turn.Event{Kind: turn.RoomHidden, Place: "#ops"}, `"event":"private",ID,"room":"#ops",WHO`},
+		{turn.Event{Kind: turn.RoomForRegistered, Place: "#ops"}, `"event":"registered only",ID,"room":"#ops",WHO`},
+		{turn.Event{Kind: turn.RoomForAll, Place: "#ops"}, `"event":"for all",ID,"room":"#ops",WHO`},
 		{turn.Event{Kind: turn.RoomOpened, Place: "#ops"}, `"event":"public",ID,"room":"#ops",WHO`},
 		{turn.Event{Kind: turn.RoomSlowed, Place: "#ops", For: id.Second}, `"event":"slow",ID,"room":"#ops",WHO,"for_ms":1000`},
 		{turn.Event{Kind: turn.RoomGiven, Place: "#ops", By: carol}, `"event":"room given",ID,"room":"#ops",WHO,"by":"SHA256:carol"`},
@@ -127,4 +131,32 @@ func expand(want string) string {
 		",ID", `,"id":"1042-1","time":"2026-09-21T14:13:20Z"`,
 		"WHO", `"nick":"alice","owner":"SHA256:alice"`,
 	).Replace(want)
+}
+
+func TestEveryEventIsShownOrLeftOutOnPurpose(t *testing.T) {
+	notShown := []turn.Kind{
+		turn.LeaderStarted, turn.NodeUp, turn.NodeDown, turn.SettingSet, turn.MemberAdded, turn.MemberChanged, turn.MemberRemoved,
+		turn.OperatorAdded, turn.OperatorRemoved, turn.TokenMade, turn.TokenSpent, turn.TokenRevoked, turn.LevelRaised, turn.ActBegun,
+		turn.Graced, turn.Freed, turn.Reserved, turn.Registered, turn.NotRegistered, turn.NameRefused, turn.NamePermitted,
+		turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged, turn.KeyAdded, turn.KeyRemoved, turn.Allowed, turn.NotAllowed,
+		turn.Banned, // the reader gets "left", or the end of the session
+	}
+	schema, err := os.ReadFile("../bot/schema.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, kind := range turn.Kinds() {
+		e, shown := OfEvent(&turn.Event{Kind: kind, Identity: alice, To: alice}, alice)
+		if shown == slices.Contains(notShown, kind) {
+			t.Errorf("events of kind %d are shown: %v", kind, shown)
+		}
+		if shown && !strings.Contains(string(schema), `"`+e.Event+`"`) {
+			t.Errorf("the schema lacks the event %q", e.Event)
+		}
+	}
+	for why := turn.WasFree; why <= turn.ForCommand; why++ {
+		if Cause(why) == "" {
+			t.Errorf("reason %d has no text", why)
+		}
+	}
 }
