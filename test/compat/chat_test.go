@@ -29,6 +29,9 @@ func TestChatResumesAtNodesOfAnotherRelease(t *testing.T) {
 				own, other, base := programs[0], programs[1], t.TempDir()
 				n1, n2, n3 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")
 				n1.start(t, released, "--init") // at a level that both know
+				eventually(t, "the release has founded the cluster", func() bool {
+					return strings.Contains(n1.admin(t, "node", "list", "-o", "json").out, `"name":"n1"`)
+				})
 				n1.stop(t, syscall.SIGTERM)
 				n1.start(t, other)
 				n2.join(t, other, n1, "--non-voter") // so that n1 needs neither

@@ -83,7 +83,7 @@ func TestAdminOutputAndExitStatuses(t *testing.T) {
 		checkFields(t, d.admin(t, "session", "list", "--json").out, "address", "away_ms", "id", "identity", "key", "last_heard_ms", "nick", "node", "purpose", "since")
 		table := d.admin(t, "session", "list").wants(t, exitDone).out
 		matches(t, table, `^SESSION +NAME +NODE +SINCE \(UTC\) +LAST HEARD +ADDRESS +KEY +AWAY +FOR\n`)
-		matches(t, table, `(?m)^`+mine.ID+` +anna +n2 +`+timeOfDay+` +\d+ s ago +127\.0\.0\.1 +`+regexp.QuoteMeta(key[:15])+` +-$`)
+		matches(t, table, `(?m)^`+mine.ID+` +anna +n2 +`+timeOfDay+` +\d+ s ago +127\.0\.0\.1 +`+regexp.QuoteMeta(key[:15])+` +- +terminal$`)
 	})
 	t.Run("what it refuses", func(t *testing.T) {
 		for _, c := range []struct {

@@ -60,40 +60,42 @@ type watched struct {
 	subject subject
 }
 
-// watchedKinds has the kinds of events that `watch` shows.
-var watchedKinds = map[turn.Kind]watched{
-	turn.Granted:       {"claimed", ofName},
-	turn.Attached:      {"attached", ofName},
-	turn.Detached:      {"detached", ofName},
-	turn.Graced:        {"grace", ofName},
-	turn.Freed:         {"freed", ofName},
-	turn.Renamed:       {"renamed", ofName},
-	turn.Reserved:      {"reserved", ofName},
-	turn.Registered:    {"registered", ofName},
-	turn.NotRegistered: {"unregistered", ofName},
+// watchedAs returns how `watch` shows a kind of event, or zero if it does not.
+func watchedAs(k turn.Kind) watched {
+	return [256]watched{
+		turn.Granted:       {"claimed", ofName},
+		turn.Attached:      {"attached", ofName},
+		turn.Detached:      {"detached", ofName},
+		turn.Graced:        {"grace", ofName},
+		turn.Freed:         {"freed", ofName},
+		turn.Renamed:       {"renamed", ofName},
+		turn.Reserved:      {"reserved", ofName},
+		turn.Registered:    {"registered", ofName},
+		turn.NotRegistered: {"unregistered", ofName},
 
-	turn.KeyAdded:   {"key added", ofUser},
-	turn.KeyRemoved: {"key removed", ofUser},
+		turn.KeyAdded:   {"key added", ofUser},
+		turn.KeyRemoved: {"key removed", ofUser},
 
-	turn.Banned:        {"banned", ofModeration},
-	turn.Unbanned:      {"unbanned", ofModeration},
-	turn.Muted:         {"muted", ofModeration},
-	turn.Unmuted:       {"unmuted", ofModeration},
-	turn.Allowed:       {"allowed", ofModeration},
-	turn.NotAllowed:    {"not allowed", ofModeration},
-	turn.RoomGiven:     {"room given", ofModeration},
-	turn.RoomTaken:     {"room taken", ofModeration},
-	turn.RoomParted:    {"put out", ofModeration},
-	turn.Amended:       {"deleted", ofModeration},
-	turn.Cleared:       {"cleared", ofModeration},
-	turn.NameRefused:   {"refused", ofModeration},
-	turn.NamePermitted: {"permitted", ofModeration},
+		turn.Banned:        {"banned", ofModeration},
+		turn.Unbanned:      {"unbanned", ofModeration},
+		turn.Muted:         {"muted", ofModeration},
+		turn.Unmuted:       {"unmuted", ofModeration},
+		turn.Allowed:       {"allowed", ofModeration},
+		turn.NotAllowed:    {"not allowed", ofModeration},
+		turn.RoomGiven:     {"room given", ofModeration},
+		turn.RoomTaken:     {"room taken", ofModeration},
+		turn.RoomParted:    {"put out", ofModeration},
+		turn.Amended:       {"deleted", ofModeration},
+		turn.Cleared:       {"cleared", ofModeration},
+		turn.NameRefused:   {"refused", ofModeration},
+		turn.NamePermitted: {"permitted", ofModeration},
 
-	turn.NodeUp:        {"up", ofCluster},
-	turn.NodeDown:      {"down", ofCluster},
-	turn.LeaderStarted: {"leads", ofCluster},
-	turn.SettingSet:    {"set", ofCluster},
-	turn.LevelRaised:   {"upgraded", ofCluster},
+		turn.NodeUp:        {"up", ofCluster},
+		turn.NodeDown:      {"down", ofCluster},
+		turn.LeaderStarted: {"leads", ofCluster},
+		turn.SettingSet:    {"set", ofCluster},
+		turn.LevelRaised:   {"upgraded", ofCluster},
+	}[k]
 }
 
 // subjectOf returns the subject of an event. A user who leaves a room or changes their own message
@@ -102,7 +104,7 @@ func subjectOf(e *turn.Event) subject {
 	if e.Kind == turn.RoomParted && e.Why != turn.Kicked && e.Why != turn.Barred || e.Kind == turn.Amended && e.By == "" {
 		return notShown
 	}
-	return watchedKinds[e.Kind].subject
+	return watchedAs(e.Kind).subject
 }
 
 // appendEvent appends the line for an event.
@@ -139,7 +141,7 @@ func (w *watcher) appendEvent(out []byte, e *turn.Event) []byte {
 }
 
 func (w *watcher) copyEvent(e *turn.Event) eventJSON {
-	j := eventJSON{Time: stamp(e.Wall), Index: e.ID.Index, Event: watchedKinds[e.Kind].name, Why: text(record.Cause(e.Why))}
+	j := eventJSON{Time: stamp(e.Wall), Index: e.ID.Index, Event: watchedAs(e.Kind).name, Why: text(record.Cause(e.Why))}
 	if e.Kind == turn.SettingSet {
 		j.Setting, j.Value, j.By = text(e.Key), text(e.Text), text(e.Identity)
 		return j

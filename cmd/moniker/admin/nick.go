@@ -184,7 +184,7 @@ func (c *call) nickHistory(cmd *cobra.Command, args []string) error {
 // pastEvent returns an entry of the ownership log as watch shows it.
 func pastEvent(e ownerlog.Entry) eventJSON {
 	j := eventJSON{
-		Time: stamp(e.Wall), Index: e.ID.Index, Event: watchedKinds[e.Kind].name, Nick: text(e.Nick), Token: text(e.Token.String()),
+		Time: stamp(e.Wall), Index: e.ID.Index, Event: watchedAs(e.Kind).name, Nick: text(e.Nick), Token: text(e.Token.String()),
 		Owner: text(e.Identity), Node: text(e.Node), By: text(e.By), Why: text(record.Cause(e.Why)),
 	}
 	if e.Session.Number != 0 && e.Node != "" {
