@@ -369,6 +369,7 @@ type (
 		Node     string    `json:"node"`
 		Since    time.Time `json:"since"`
 		Heard    int64     `json:"last_heard_ms"`
+		Purpose  *string   `json:"purpose"`
 		Away     *int64    `json:"away_ms"`
 		Address  string    `json:"address"`
 	}
