@@ -87,6 +87,7 @@ func TestDraftIsNoAnswerToTheQuestionForAName(t *testing.T) {
 	alice.types("draft")
 	alice.sees("#lobby alice> draft")
 	m.w.feed.Mute(true) // its node hears of that late
+	m.w.ok(m.w.n1.inc, fsm.Detach{Session: m.seat().Holds().Session})
 	m.w.ok(m.w.n2.inc, fsm.FreeName{Key: "alice"})
 	m.w.ok(m.w.n2.inc, fsm.Attach{Session: id.Session{Incarnation: m.w.n2.inc, Number: 99}, Identity: idOf("mallory"), Nick: nameOf("alice"), By: idOf("mallory").First()})
 	refused := m.w.apply(m.w.n2.inc, fsm.Attach{Session: id.Session{Incarnation: m.w.n2.inc, Number: 98}, Identity: idOf("alice"), Nick: nameOf("alice"), By: idOf("alice").First()})

@@ -17,8 +17,8 @@ import (
 	"moniker/sshfront/session"
 )
 
-// world is a cluster of one replica that applies every command at once, to a real state. Its
-// nodes n1 and n2 implement session.Cluster.
+// world is a cluster whose nodes n1 and n2 share one replica of a real state, and implement
+// session.Cluster. The replica applies every command at once, unless it has fallen behind.
 type world struct {
 	t     testing.TB
 	n1    *worldNode
@@ -32,7 +32,31 @@ type world struct {
 	pause bool
 	feed  fake.Feed
 	seats []*worldSeat
+
+	leader  *fsm.State // has applied all entries; nil unless the replica can fall behind
+	behind  bool
+	missed  []worldEntry                   // what the replica has not applied
+	observe func(*fsm.State, []turn.Event) // gets each state that the nodes show, under mu; may be nil
 }
+
+// worldEntry is an entry of the log, with one command.
+type worldEntry struct {
+	index   id.Index
+	data    []byte
+	command fsm.Command
+	seat    *worldSeat       // that proposed it; may be nil
+	done    func(fsm.Answer) // called when the replica has applied it; may be nil
+	outcome fsm.Outcome      // on the replica
+}
+
+// recovery is how a replica gets the entries that it has missed.
+type recovery byte
+
+const (
+	byEntries  recovery = iota // all their events are in the feed
+	byHalf                     // the first half of the events has fallen off the feed's ring
+	bySnapshot                 // no event is in the feed
+)
 
 type worldNode struct {
 	w    *world
@@ -41,8 +65,13 @@ type worldNode struct {
 	last uint64
 }
 
-func newWorld(t testing.TB) *world {
-	w := &world{t: t, st: fsm.New(), next: map[id.Incarnation]uint64{}}
+func newWorld(t testing.TB) *world { return foundWorld(t, nil) }
+
+// newLaggingWorld returns a world whose replica can fall behind.
+func newLaggingWorld(t testing.TB) *world { return foundWorld(t, fsm.New()) }
+
+func foundWorld(t testing.TB, leader *fsm.State) *world {
+	w := &world{t: t, st: fsm.New(), leader: leader, next: map[id.Incarnation]uint64{}}
 	w.n1 = &worldNode{w: w, id: "SHA256:n1", inc: 0xa100000000000001}
 	w.n2 = &worldNode{w: w, id: "SHA256:n2", inc: 0xb200000000000002}
 	w.ok(0, fsm.Found{Cluster: "c", Node: w.n1.id, Name: "n1", Peer: "a:1", SSH: "127.0.0.1:2201"})
@@ -74,10 +103,16 @@ func (w *world) ok(from id.Incarnation, c fsm.Command) fsm.Answer {
 	return a
 }
 
+// apply commits a command and returns the leader's answer.
 func (w *world) apply(from id.Incarnation, c fsm.Command) fsm.Answer {
+	return w.commit(from, worldEntry{command: c})
+}
+
+// commit appends an entry to the log and returns the leader's answer.
+func (w *world) commit(from id.Incarnation, e worldEntry) (a fsm.Answer) {
 	w.mu.Lock()
-	p := fsm.Proposal{From: from, Command: c}
-	switch c.Kind() {
+	p := fsm.Proposal{From: from, Command: e.command}
+	switch e.command.Kind() {
 	case fsm.KindFound, fsm.KindRegister, fsm.KindRenew, fsm.KindTick, fsm.KindExit, fsm.KindRaiseLevel:
 	default:
 		w.next[from]++
@@ -85,34 +120,87 @@ func (w *world) apply(from id.Incarnation, c fsm.Command) fsm.Answer {
 	}
 	w.index++
 	stamp := fsm.Stamp{Term: 1, Now: w.now, Wall: id.Wall(w.wallLocked().UnixMicro())}
-	out, err := w.st.Apply(w.index, 1, fsm.EncodeEntry(nil, stamp, 1, p.Encode(nil)))
-	if err == nil {
-		w.feed.Publish(out.Events)
+	e.index, e.data = w.index, fsm.EncodeEntry(nil, stamp, 1, p.Encode(nil))
+	w.missed = append(w.missed, e)
+	if w.leader != nil {
+		a = e.applyTo(w.leader).Answers[0]
 	}
-	seats := slices.Clone(w.seats)
+	if w.behind {
+		w.mu.Unlock()
+		return a
+	}
+	applied, seats := w.applyMissedLocked(byEntries), slices.Clone(w.seats)
 	w.mu.Unlock()
+	w.announce(applied, seats)
+	return applied[0].outcome.Answers[0]
+}
+
+func (e worldEntry) applyTo(st *fsm.State) fsm.Outcome {
+	out, err := st.Apply(e.index, 1, e.data)
 	if err != nil {
 		panic(err)
 	}
-	for _, e := range out.Events {
-		if e.Kind == turn.Renamed && e.Why == turn.Moved {
-			w.moved(seats, e)
-		}
-	}
-	w.feed.Wake()
-	return out.Answers[0]
+	return out
 }
 
-// moved tells seats that an operator has renamed their user.
-func (w *world) moved(seats []*worldSeat, e turn.Event) {
-	for _, s := range seats {
-		s.mu.Lock()
-		if s.holding.Session == e.Session {
-			name := w.state(e.Key)
-			s.holding.Nick, s.holding.Token = name.Nick, e.Token
+// fallBehind stops the replica of a lagging world until catchUp. The leader continues to commit.
+func (w *world) fallBehind() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.behind = true
+}
+
+// catchUp applies all missed entries under one lock, as a node does with a batch.
+func (w *world) catchUp(how recovery) {
+	w.mu.Lock()
+	w.behind = false
+	applied, seats := w.applyMissedLocked(how), slices.Clone(w.seats)
+	w.mu.Unlock()
+	w.announce(applied, seats)
+}
+
+func (w *world) applyMissedLocked(how recovery) (applied []worldEntry) {
+	applied, w.missed = w.missed, nil
+	var events []turn.Event
+	for i, e := range applied {
+		applied[i].outcome = e.applyTo(w.st)
+		events = append(events, applied[i].outcome.Events...)
+		if how == bySnapshot {
+			applied[i].outcome.Answers[0].Refusal = nil // a snapshot does not keep it
 		}
-		s.mu.Unlock()
-		s.wake()
+	}
+	switch how {
+	case byEntries:
+		w.feed.Publish(events)
+	case byHalf:
+		w.feed.Skip(uint64(len(events) / 2))
+		w.feed.Publish(events[len(events)/2:])
+	case bySnapshot:
+		w.feed.Skip(uint64(len(events) + 1))
+	}
+	if w.observe != nil {
+		w.observe(w.st, events)
+	}
+	return applied
+}
+
+// announce passes what the replica has applied to seats, to readers of the feed and to proposers.
+func (w *world) announce(applied []worldEntry, seats []*worldSeat) {
+	for _, entry := range applied {
+		for _, e := range entry.outcome.Events {
+			if e.Kind == turn.Detached || e.Kind == turn.Renamed {
+				for _, s := range seats {
+					s.follow(e)
+				}
+			}
+		}
+		w.feed.Wake()
+		if entry.done != nil {
+			entry.done(entry.outcome.Answers[0])
+		}
+	}
+	if len(applied) == 0 {
+		w.feed.Wake()
 	}
 }
 
@@ -190,7 +278,7 @@ func (n *worldNode) View(f func(*fsm.State)) {
 
 func (n *worldNode) Propose(ctx context.Context, c fsm.Command) (fsm.Answer, error) {
 	answer := make(chan fsm.Answer, 1)
-	n.w.propose(func() { answer <- n.w.apply(n.inc, c) })
+	n.w.propose(func() { n.w.commit(n.inc, worldEntry{command: c, done: func(a fsm.Answer) { answer <- a }}) })
 	select {
 	case a := <-answer:
 		return a, nil
@@ -219,6 +307,7 @@ type worldSeat struct {
 	holding  session.Holding
 	from     string
 	proposed bool
+	left     bool
 	purpose  fsm.Purpose
 	reads    map[string]id.Event
 }
@@ -244,13 +333,15 @@ func (s *worldSeat) Take(ctx context.Context, n lease.Nick) (fsm.Answer, error) 
 		if !h.Attached {
 			c = fsm.Attach{Session: h.Session, Identity: s.who, Nick: n, By: s.key, Address: s.from, For: s.purpose}
 		}
-		a := s.node.w.apply(h.Session.Incarnation, c)
-		if a.Code == fsm.OK {
+		s.commit(c, func(a fsm.Answer) {
 			s.mu.Lock()
-			s.holding.Attached, s.holding.Nick, s.holding.Token, s.holding.Refused = true, n, a.Token, nil
+			if a.Code == fsm.OK && !s.left {
+				s.holding.Attached, s.holding.Nick, s.holding.Token, s.holding.Refused = true, n, a.Token, nil
+			}
 			s.mu.Unlock()
-		}
-		answer <- a
+			answer <- a
+			s.wake() // the caller may have stopped waiting
+		})
 	})
 	select {
 	case a := <-answer:
@@ -267,13 +358,13 @@ func (s *worldSeat) Do(build func(id.Session, id.Token) fsm.Command, done func(f
 		return
 	}
 	c := build(h.Session, h.Token)
-	s.node.w.propose(func() { done(s.node.w.apply(h.Session.Incarnation, c), nil) })
+	s.node.w.propose(func() { s.commit(c, func(a fsm.Answer) { done(a, nil) }) })
 }
 
 func (s *worldSeat) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
 	s.mu.Lock()
 	h, proposed := s.holding, s.proposed
-	s.holding.Attached = false
+	s.holding.Attached, s.left = false, true
 	var reads []fsm.Position
 	for place, at := range s.reads {
 		reads = append(reads, fsm.Position{Session: h.Session.Number, Place: place, At: at})
@@ -286,7 +377,7 @@ func (s *worldSeat) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, err
 	s.node.View(func(st *fsm.State) { level = st.Level() })
 	c := how.Leave(h.Session, reads, level)
 	answer := make(chan fsm.Answer, 1)
-	s.node.w.propose(func() { answer <- s.node.w.apply(h.Session.Incarnation, c) })
+	s.node.w.propose(func() { s.commit(c, func(a fsm.Answer) { answer <- a }) })
 	select {
 	case a := <-answer:
 		return a, nil
@@ -300,6 +391,34 @@ func (s *worldSeat) Read(place string, at id.Event) {
 	defer s.mu.Unlock()
 	if at.After(s.reads[place]) {
 		s.reads[place] = at
+	}
+}
+
+// commit commits a command of the seat. done gets the answer when the replica has applied it.
+func (s *worldSeat) commit(c fsm.Command, done func(fsm.Answer)) {
+	s.node.w.commit(s.node.inc, worldEntry{command: c, seat: s, done: done})
+}
+
+// follow updates the seat if an event has ended or renamed its session, as package cluster does.
+func (s *worldSeat) follow(e turn.Event) {
+	if s.Holds().Session != e.Session {
+		return
+	}
+	switch e.Why {
+	case turn.GaveWay, turn.ByOperator, turn.KeyMoved, turn.KeyGone, turn.Barred:
+		if e.Kind == turn.Detached {
+			s.lose(&fsm.Answer{Code: fsm.NoSession})
+		}
+	case turn.Moved:
+		if e.Kind == turn.Renamed {
+			name := s.node.w.state(e.Key)
+			s.mu.Lock()
+			if name.Token == e.Token { // else a later entry of the batch has changed it again
+				s.holding.Nick, s.holding.Token = name.Nick, e.Token
+			}
+			s.mu.Unlock()
+			s.wake()
+		}
 	}
 }
 
