@@ -1,0 +1,146 @@
+package fake
+
+import (
+	"bytes"
+	"io"
+	"net"
+	"net/netip"
+	"os"
+	"sync"
+	"time"
+)
+
+// Listener accepts connections in memory, for tests in virtual time. Its connections have TCP
+// addresses, so that bans of networks apply to them.
+type Listener struct {
+	conns  chan net.Conn
+	closed chan struct{}
+	once   sync.Once
+}
+
+// Listen returns an open Listener.
+func Listen() *Listener { return &Listener{conns: make(chan net.Conn), closed: make(chan struct{})} }
+
+// Accept implements net.Listener.
+func (l *Listener) Accept() (net.Conn, error) {
+	select {
+	case c := <-l.conns:
+		return c, nil
+	case <-l.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+// Close implements net.Listener.
+func (l *Listener) Close() error {
+	l.once.Do(func() { close(l.closed) })
+	return nil
+}
+
+// Addr implements net.Listener.
+func (*Listener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 22} }
+
+// Dial returns the client's end of a new connection that comes from an address.
+func (l *Listener) Dial(from netip.Addr) (*Conn, error) {
+	up, down := newStream(), newStream()
+	client := net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 50000))
+	select {
+	case l.conns <- &Conn{in: up, out: down, local: l.Addr(), remote: client}:
+		return &Conn{in: down, out: up, local: client, remote: l.Addr()}, nil
+	case <-l.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+// Conn is one end of a connection in memory. A write never blocks, because SSH holds a mutex
+// while it writes, and a goroutine that waits for a mutex stops virtual time.
+type Conn struct {
+	in, out       *stream
+	local, remote net.Addr
+}
+
+// stream is one direction of a connection.
+type stream struct {
+	changed   sync.Cond // its lock guards the other fields
+	data      bytes.Buffer
+	ended     bool // by the writer
+	closed    bool // by the reader
+	suspended bool
+	deadline  time.Time
+	timer     *time.Timer // wakes the reader at the deadline
+}
+
+func newStream() *stream { return &stream{changed: sync.Cond{L: new(sync.Mutex)}} }
+
+func (s *stream) change(f func()) {
+	s.changed.L.Lock()
+	defer s.changed.L.Unlock()
+	f()
+	s.changed.Broadcast()
+}
+
+// Suspend makes Read wait, as in a process that is stopped, until it is called with false.
+func (c *Conn) Suspend(on bool) { c.in.change(func() { c.in.suspended = on }) }
+
+// Read implements net.Conn.
+func (c *Conn) Read(p []byte) (int, error) {
+	s := c.in
+	s.changed.L.Lock()
+	defer s.changed.L.Unlock()
+	for ; ; s.changed.Wait() {
+		switch {
+		case s.closed:
+			return 0, net.ErrClosed
+		case !s.deadline.IsZero() && !time.Now().Before(s.deadline):
+			return 0, os.ErrDeadlineExceeded
+		case s.suspended:
+		case s.data.Len() > 0:
+			return s.data.Read(p)
+		case s.ended:
+			return 0, io.EOF
+		}
+	}
+}
+
+// Write implements net.Conn.
+func (c *Conn) Write(p []byte) (n int, err error) {
+	c.out.change(func() {
+		if err = net.ErrClosed; !c.out.ended {
+			n, err = c.out.data.Write(p)
+		}
+	})
+	return n, err
+}
+
+// Close implements net.Conn. The other end can still read what was written.
+func (c *Conn) Close() error {
+	c.in.change(func() { c.in.closed = true })
+	c.out.change(func() { c.out.ended = true })
+	return nil
+}
+
+// LocalAddr implements net.Conn.
+func (c *Conn) LocalAddr() net.Addr { return c.local }
+
+// RemoteAddr implements net.Conn.
+func (c *Conn) RemoteAddr() net.Addr { return c.remote }
+
+// SetDeadline implements net.Conn.
+func (c *Conn) SetDeadline(t time.Time) error { return c.SetReadDeadline(t) }
+
+// SetWriteDeadline implements net.Conn. It has no effect, because no write waits.
+func (*Conn) SetWriteDeadline(time.Time) error { return nil }
+
+// SetReadDeadline implements net.Conn.
+func (c *Conn) SetReadDeadline(t time.Time) error {
+	s := c.in
+	s.change(func() {
+		if s.timer != nil {
+			s.timer.Stop()
+		}
+		if s.deadline = t; !t.IsZero() {
+			s.timer = time.AfterFunc(time.Until(t), func() { s.change(func() {}) })
+		}
+	})
+	return nil
+}
