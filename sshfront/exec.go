@@ -15,9 +15,9 @@ func (h *channel) exec(line string) int {
 	ctx, cancel := context.WithCancelCause(h.ctx)
 	out := h.commandOutput(ctx)
 	ch := exec.Channel{
-		Host: h.conn.srv.Host, Client: h.client, In: proofReader{h.conn, h.ssh},
+		Host: h.conn.srv.Host.Host, Client: h.client, In: proofReader{h.conn, h.ssh},
 		Out: out.stream(h.ssh), Err: out.stream(h.stderr()),
-		Server: h.server, Cancel: cancel, Go: h.wg.Go,
+		Server: h.server, Suspension: h.conn.suspension, Cancel: cancel, Go: h.wg.Go,
 	}
 	if h.term.PTY {
 		ch.In = strings.NewReader("")

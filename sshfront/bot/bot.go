@@ -1,30 +1,28 @@
 package bot
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/host"
 	"moniker/sshfront/record"
 	"moniker/sshfront/session"
 )
-
-// again is how long a request waits that the cluster did not answer, before it is sent again.
-const again = 250 * time.Millisecond
 
 // Channel is what a bot is served on.
 type Channel struct {
 	Name   string // that the bot logged in with
 	Input  io.Reader
-	Output io.Writer       // a write that is stuck ends Context
+	Output io.Writer       // a write that is stuck fails
 	Silent <-chan struct{} // closed when the client does not answer any more
 	Server context.Context // ends when the server is to stop
 	Go     func(func())    // starts a goroutine that the connection waits for
@@ -32,25 +30,20 @@ type Channel struct {
 
 // link is the connection of a bot. The goroutine that calls Run owns it.
 type link struct {
-	host    *session.Host
-	client  *session.Client
+	host    *host.Host
+	client  *host.Client
 	ch      Channel
-	seat    session.Seat
-	program *session.Program
-	wake    chan struct{} // holds a value while there is something to look at
+	user    *host.Attachment
+	wake    host.Signal
 	in      <-chan input
 	answers chan result
+	events  events
+	outage  host.Outage // what the bot knows of its node
 
-	at   uint64   // the cursor in the feed
-	last id.Event // what is not after it has been sent
-	lost bool     // the feed has not all events after it
-
-	now    *input    // the request that is being done
-	asked  bool      // the cluster was asked for it, and has not answered yet
-	paid   bool      // it was counted as a line
-	next   time.Time // when to go on with it; zero: at the next wake-up
-	cutOff bool      // the bot was told that its node has no majority
-	look   time.Time // when to look at the health of the node again; zero: at the next wake-up
+	now   *input    // the request that is being done
+	asked bool      // the cluster was asked for it, and has not answered yet
+	paid  bool      // it was counted as a line
+	next  time.Time // when to continue with it; zero: at the next wake-up
 }
 
 // result is what the cluster has answered.
@@ -69,8 +62,8 @@ type ending struct {
 func (e ending) Error() string { return e.text }
 
 // Run serves a bot until it leaves or ctx ends, and returns the exit status.
-func Run(ctx context.Context, host *session.Host, client *session.Client, ch Channel) int {
-	b := &link{host: host, client: client, ch: ch, wake: make(chan struct{}, 1), answers: make(chan result, 1)}
+func Run(ctx context.Context, node *session.Host, client *session.Client, ch Channel) int {
+	b := &link{host: node.Host, client: client, ch: ch, wake: host.NewSignal(), answers: make(chan result, 1)}
 	quit := make(chan struct{})
 	defer close(quit)
 	b.in = b.read(quit)
@@ -107,45 +100,41 @@ func (b *link) read(quit <-chan struct{}) <-chan input {
 	return all
 }
 
-// poke has the loop look at everything. It does not block.
-func (b *link) poke() {
-	select {
-	case b.wake <- struct{}{}:
-	default:
-	}
-}
-
 // serve logs the bot in, and does what it asks for. It returns nil if the bot has left.
 func (b *link) serve(ctx context.Context) error {
-	if why := b.client.NotAdmitted(); why != "" {
-		b.client.TurnedAway()
-		return ending{notAllowed, why, 1}
+	if err := b.admit(); err != nil {
+		return err
 	}
 	first, err := b.hello(ctx)
 	if err != nil || first == nil {
 		return err
 	}
-	b.seat = b.host.Cluster.Open(b.client.Identity(), b.client.Key(), b.poke)
-	defer b.leave()
-	b.program = session.NewProgram(b.client, b.seat)
-	defer b.program.Close()
-	at, err := b.takeName(ctx)
+	if err := b.admit(); err != nil { // the hello may have taken a minute
+		return err
+	}
+	b.user = b.client.Attach(host.Bot, b.wake.Raise, b.wake.Raise)
+	defer b.user.Close(fsm.LinkLost, "the bot has left", b.host.Limits.Goodbye) // its name is kept for a while
+	at, err := b.login(ctx)
 	if err != nil {
 		return err
 	}
-	defer b.host.Cluster.Feed().Watch(b.poke)()
-	h := b.seat.Holds()
-	if err := b.write(greeting{hello, Version, record.ID(at), b.host.NodeName, h.Nick.Display, b.client.Identity()}); err != nil {
-		return nil
+	if err := b.write(greeting{hello, Version, record.ID(at), b.host.NodeName, b.user.Name().Display, b.client.Identity()}); err != nil {
+		return err
 	}
-	b.host.Logger.Info("bot connected", "name", h.Nick.Display, "key", b.client.Key())
 	if first.After != (record.ID{}) && !id.Event(first.After).After(at) {
 		at = id.Event(first.After)
 	}
-	if err := b.goOnAfter(at); err != nil {
-		return err
-	}
+	b.events = newEvents(b.user, at)
 	return b.loop(ctx)
+}
+
+// admit returns an error if the client may not log in.
+func (b *link) admit() error {
+	if why := b.client.NotAdmitted(); why != "" {
+		b.client.TurnedAway()
+		return ending{notAllowed, why, 1}
+	}
+	return nil
 }
 
 // hello waits for the bot's hello. It returns nil if the bot has left.
@@ -174,41 +163,42 @@ func (b *link) hello(ctx context.Context) (*request, error) {
 	}
 }
 
-// takeName gives the bot the name that it logged in with, and returns the event of that.
-func (b *link) takeName(ctx context.Context) (at id.Event, err error) {
+// login gives the bot the name that it logged in with, and returns the event of that.
+func (b *link) login(ctx context.Context) (at id.Event, err error) {
 	var n lease.Nick
 	b.host.View(func(st *fsm.State) { n, err = chat.NameFor(st, b.client.Identity(), b.ch.Name) })
 	if err != nil {
 		return at, ending{badRequest, err.Error(), 1}
 	}
-	ctx, cancel := context.WithTimeout(ctx, b.host.Limits.Commit)
-	defer cancel()
-	a, err := b.seat.Take(ctx, n)
-	switch {
-	case err != nil:
-		return at, ending{unreachable, b.host.NodeName + " has no answer from the other nodes.", 3}
-	case a.Code != fsm.OK:
-		return at, ending{errorOf(a.Code), b.program.NameRefused(a, n.Display), 1}
+	a, err := b.user.Login(ctx, n)
+	var end *host.End
+	if errors.As(err, &end) && end.Cause == host.NameRefused {
+		return at, ending{errorOf(end.Code), end.Text, 1}
 	}
-	b.host.View(func(st *fsm.State) { at = id.Event{Index: st.Applied(), Sub: math.MaxUint32} })
-	if a.Event != (id.Event{}) {
-		at = a.Event
-	}
-	return at, nil
+	b.host.View(func(st *fsm.State) { at = b.host.PositionOf(st).Event })
+	return cmp.Or(a.Event, at), endingOf(err)
 }
 
-// leave ends the bot's session. Its name is kept for a while, because it may come back.
-func (b *link) leave() {
-	ctx, cancel := context.WithTimeout(context.Background(), b.host.Limits.Goodbye)
-	defer cancel()
-	_, _ = b.seat.Leave(ctx, fsm.LinkLost) // without an answer, the lease of the node ends it
+// endingOf returns the end of a session in the words of the protocol. Other errors stay as they are.
+func endingOf(err error) error {
+	var end *host.End
+	if !errors.As(err, &end) {
+		return err
+	}
+	switch end.Cause {
+	case host.Unreachable:
+		return ending{unreachable, end.Text, 3}
+	case host.Excluded, host.KeyRemoved, host.KeyMoved:
+		return ending{notAllowed, end.Text, 1}
+	}
+	return ending{sessionEnded, end.Text, 1}
 }
 
 func (b *link) stops() error {
 	return ending{stopping, b.host.NodeName + " is stopping. Connect to another node.", 3}
 }
 
-// loop does what the bot asks for and tells it what happens. Events and requests take turns.
+// loop does what the bot asks for and reports what happens. Events and requests take turns.
 func (b *link) loop(ctx context.Context) error {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
@@ -223,7 +213,7 @@ func (b *link) loop(ctx context.Context) error {
 		if b.now != nil {
 			in = nil // the next request waits
 		}
-		for _, at := range []time.Time{b.next, b.look} {
+		for _, at := range []time.Time{b.next, b.outage.Next} {
 			if !at.IsZero() && (due.IsZero() || at.Before(due)) {
 				due = at
 			}
@@ -257,44 +247,33 @@ func (b *link) loop(ctx context.Context) error {
 
 // turn does what is possible now.
 func (b *link) turn(now time.Time) error {
-	if err := b.checkSeat(); err != nil {
+	if err := b.user.Check(); err != nil {
+		return endingOf(err)
+	}
+	if err := b.reportHealth(now); err != nil {
 		return err
 	}
-	if err := b.checkHealth(now); err != nil {
+	page, more, err := b.events.next()
+	if err != nil {
+		return cmp.Or(endingOf(b.user.Check()), error(ending{notAllowed, "The bot may not read any more.", 1}))
+	}
+	if more {
+		b.wake.Raise()
+	}
+	if err := b.write(page...); err != nil {
 		return err
 	}
-	if err := b.follow(); err != nil {
-		return err
-	}
-	return b.advance(now)
+	return b.advance(time.Now())
 }
 
-// checkSeat returns an error if the state has ended the session for good.
-func (b *link) checkSeat() error {
-	if h := b.seat.Holds(); h.Attached || h.Refused == nil {
-		return nil
-	}
-	if why := b.program.Ended(); why != "" {
-		return ending{sessionEnded, why, 1}
-	}
-	return ending{sessionEnded, "The session has ended. Connect again.", 1}
-}
-
-// checkHealth tells the bot that its node has lost the majority, or has it again. Most elections are
-// over before that.
-func (b *link) checkHealth(now time.Time) error {
-	b.look = time.Time{}
-	switch h, text := b.host.Health(), b.host.CutOff(); {
-	case h.Standing == session.Lost:
-		return ending{unreachable, b.host.NodeName + " has been cut off for too long. Connect to another node.", 3}
-	case h.Standing == session.Serving && b.cutOff:
-		b.cutOff = false
+// reportHealth reports that the node has lost the majority, or has it again.
+func (b *link) reportHealth(now time.Time) error {
+	was := b.outage.Level
+	switch worse, over, _ := b.outage.Follow(b.host.Health(), now); {
+	case worse && was == 0:
+		return b.write(answer{Event: cutOff, Text: cmp.Or(b.host.CutOff(), b.host.NoMajority()) + ". Requests wait."})
+	case over:
 		return b.write(answer{Event: serving})
-	case text != "" && !b.cutOff:
-		b.cutOff = true
-		return b.write(answer{Event: cutOff, Text: text + ". Requests wait."})
-	case h.Standing == session.Waiting && !b.cutOff:
-		b.look = now.Add(again)
 	}
 	return nil
 }
@@ -319,6 +298,3 @@ func (b *link) write(objects ...any) error {
 }
 
 var errGone = errors.New("the bot is gone")
-
-// nick returns the name that the bot has.
-func (b *link) nick() lease.Nick { return b.seat.Holds().Nick }

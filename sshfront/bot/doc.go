@@ -1,10 +1,10 @@
 // Package bot serves programs that chat: the SSH subsystem moniker-json. A bot and its node send
 // each other JSON objects, one a line. README.md explains the protocol to authors of bots, and
-// schema.json describes every object.
+// schema.json describes every object. Package host decides who may log in, read, and send how fast.
 //
 // # What it guarantees
 //
-//   - A bot is told the events of the places that it may read, in their order. If it connects
+//   - A bot gets the events of the places that it may read, in their order. If it connects
 //     again and names the last event that it has seen, it first gets what came after that.
 //   - Each request is answered once on a connection. The node sends a request again by itself when
 //     the cluster did not answer, until it does. A message that the bot sends again under the same

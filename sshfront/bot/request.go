@@ -8,18 +8,13 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/bot"
-	"moniker/fsm/id"
 	"moniker/fsm/people"
 	"moniker/fsm/room"
-	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/host"
 	"moniker/sshfront/record"
 	"moniker/sshfront/safe"
-	"moniker/sshfront/session"
 )
-
-// build returns a command of the state machine for a session.
-type build func(id.Session, id.Token) fsm.Command
 
 // refusal is why a request is not done.
 type refusal struct{ err, text string }
@@ -37,7 +32,7 @@ func (b *link) advance(now time.Time) error {
 		return nil
 	}
 	if !b.paid {
-		if b.next = b.program.Wait(now); !b.next.IsZero() {
+		if b.next = b.user.Wait(host.Line, now); !b.next.IsZero() {
 			return nil
 		}
 		b.paid = true
@@ -49,7 +44,7 @@ func (b *link) advance(now time.Time) error {
 	if b.now.err != nil {
 		return b.refuse(badRequest, b.now.err.Error(), 0)
 	}
-	if !b.seat.Holds().Attached || b.cutOff {
+	if !b.user.Seat().Holds().Attached || b.outage.Level > 0 {
 		return nil // until the seat or the health of the node changes
 	}
 	ask, err := b.command(&b.now.request)
@@ -58,16 +53,16 @@ func (b *link) advance(now time.Time) error {
 		return b.refuse(why.err, why.text, 0)
 	}
 	b.asked = true
-	b.seat.Do(ask, func(a fsm.Answer, err error) { b.answers <- result{a, err} })
+	b.user.Propose(b.now.request.line, ask, func(a fsm.Answer, err error) { b.answers <- result{a, err} })
 	return nil
 }
 
-// answered tells the bot what became of its request. If that is not known, or if the node has lost
+// answered reports what became of its request. If that is not known, or if the node has lost
 // the bot's session meanwhile, the request is sent again: doing it twice has the same effect.
 func (b *link) answered(r result) error {
 	switch a := r.answer; {
-	case r.err != nil, a.Code == fsm.NoSession, a.Code == fsm.Stale, a.Code == fsm.Fenced:
-		b.next = time.Now().Add(again)
+	case host.Repeats(a, r.err):
+		b.next = time.Now().Add(host.RetryPause)
 		return nil
 	case a.Code == fsm.OK, a.Code == fsm.NotInRoom && b.now.request.Do == doLeave:
 		id := b.now.request.ID
@@ -78,11 +73,11 @@ func (b *link) answered(r result) error {
 		if a.Refusal != nil {
 			wait = a.Refusal.Wait.Milliseconds()
 		}
-		return b.refuse(errorOf(a.Code), b.program.Refused(a), wait)
+		return b.refuse(errorOf(a.Code), b.user.Texts().Refused(a), wait)
 	}
 }
 
-// refuse tells the bot that its request was not done.
+// refuse reports that the request was not done.
 func (b *link) refuse(err, text string, wait int64) error {
 	in := b.now
 	b.now = nil
@@ -93,7 +88,7 @@ func (b *link) refuse(err, text string, wait int64) error {
 }
 
 // command returns what a request asks the state machine for.
-func (b *link) command(r *request) (build, error) {
+func (b *link) command(r *request) (host.Build, error) {
 	if len(r.ID) > people.MaxLine || r.ID != safe.Line(r.ID) {
 		return nil, refusal{badRequest, "An id has at most 32 bytes of plain text."}
 	}
@@ -116,22 +111,20 @@ func (b *link) command(r *request) (build, error) {
 }
 
 // say returns the command for a message. It is sent as a message, even if it begins with a slash.
-func (b *link) say(r *request) (build, error) {
+func (b *link) say(r *request) (host.Build, error) {
 	text := strings.Trim(safe.Text(r.Text), "\n")
 	switch {
 	case strings.TrimSpace(text) == "":
 		return nil, refusal{badRequest, "The text is empty."}
-	case strings.Count(text, "\n") >= session.MostRows:
+	case strings.Count(text, "\n") >= host.MaxRows:
 		return nil, refusal{"too long", "The text has too many lines."}
 	case (r.Room == "") == (r.To == ""):
 		return nil, refusal{badRequest, "Either room or to is needed."}
 	}
-	var limit int
-	b.host.View(func(st *fsm.State) { limit = int(st.Settings().Get(setting.LimitText)) })
-	if utf8.RuneCountInString(text) > limit {
-		return nil, refusal{"too long", b.program.Refused(fsm.Answer{Code: fsm.TooLong, Refusal: &fsm.Refusal{Limit: int64(limit)}})}
+	if limit := b.host.TextLimit(); utf8.RuneCountInString(text) > limit {
+		return nil, refusal{"too long", b.user.Texts().Refused(fsm.Answer{Code: fsm.TooLong, Refusal: &fsm.Refusal{Limit: int64(limit)}})}
 	}
-	call := chat.Call{Who: b.client.Identity(), Key: b.client.Key(), Nick: b.nick(), View: b.host.View}
+	call := b.user.Call("")
 	if r.Room != "" {
 		name, err := chat.Room(r.Room)
 		if err != nil {
@@ -145,11 +138,7 @@ func (b *link) say(r *request) (build, error) {
 	if out.Refused {
 		return nil, refusal{badRequest, out.Answer}
 	}
-	return func(s id.Session, token id.Token) fsm.Command {
-		post, _ := out.Propose(s, token).(fsm.Post)
-		post.Line = r.line
-		return post
-	}, nil
+	return out.Propose, nil
 }
 
 // address sets the conversation that a private message goes to.
@@ -159,7 +148,7 @@ func (b *link) address(call *chat.Call, r *request) error {
 	case err != nil:
 		return refusal{errorOf(fsm.NoSuchName), err.Error()}
 	case r.ToOwner != "" && r.ToOwner != has.Owner:
-		return refusal{errorOf(fsm.NotTheirs), b.program.Refused(fsm.Answer{Code: fsm.NotTheirs})}
+		return refusal{errorOf(fsm.NotTheirs), b.user.Texts().Refused(fsm.Answer{Code: fsm.NotTheirs})}
 	case has.Owner == call.Who:
 		return refusal{badRequest, has.Display + " is you."}
 	}
@@ -168,7 +157,7 @@ func (b *link) address(call *chat.Call, r *request) error {
 }
 
 // offer marks the bot as one, with the slash commands that it offers.
-func (b *link) offer(r *request) (build, error) {
+func (b *link) offer(r *request) (host.Build, error) {
 	c := fsm.SetBot{Bot: r.Bot == nil || *r.Bot}
 	for _, one := range r.Commands {
 		o := bot.Command{Name: one.Name, Usage: safe.Line(one.Usage), Help: safe.Line(one.Help)}

@@ -1,10 +1,15 @@
 // Package exec runs the commands that need no terminal: `ssh host COMMAND`. It gets all that it
-// needs in a Channel, and knows neither the server nor the connection.
+// needs in a Channel, and knows neither the server nor the connection. Package host decides who may
+// run a command, read, and send how fast.
+//
+// send, join, part and tail -f have a session, which operators list and end. The other commands have
+// none, and end as soon as their client would not be admitted.
 //
 // # Files
 //
 //	exec.go      Run, and the exit statuses; argv.go splits a command line into words
 //	commands.go  the table of commands, their options and their help
+//	session.go   keeps the session of a command while the command waits
 //	send.go      send, join and part; packer.go cuts piped text into messages
 //	read.go      tail and history
 //	list.go      who, whois and rooms

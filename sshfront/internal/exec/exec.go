@@ -2,18 +2,20 @@ package exec
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 
 	"moniker/fsm"
-	"moniker/sshfront/session"
+	"moniker/sshfront/internal/host"
 )
 
 // Channel is what a command runs on.
 type Channel struct {
-	Host     *session.Host
-	Client   *session.Client
+	Host     *host.Host
+	Client   *host.Client
 	In       io.Reader
 	Out, Err io.Writer // a write blocks for as long as the reader rests, until Cancel is called
 	Width    int       // of the terminal; 0 if there is none
@@ -22,6 +24,8 @@ type Channel struct {
 	Cancel context.CancelCauseFunc // ends the context of Run
 	Go     func(func())            // starts a goroutine that the connection waits for
 
+	// Suspension reports whether the client is suspended. The channel is closed when that changes.
+	Suspension func() (suspended bool, changed <-chan struct{})
 	// Admin runs an operator's command and returns its exit status. It is nil if the node has none.
 	Admin func(ctx context.Context, args []string) int
 }
@@ -30,10 +34,25 @@ type Channel struct {
 type command struct {
 	Channel
 	ctx   context.Context // ends with the channel, with the server, or when the client may not stay
+	state *state
 	entry entry
 	args  []string // without the first word
 	text  string   // what follows the first word, as it was typed
 }
+
+// state is what the copies of a command share.
+type state struct {
+	hasSession atomic.Bool
+	reported   bool // the user has the reason for which the session has ended
+}
+
+// errStopping is the cause for which a command ends with its server.
+var errStopping = errors.New("the server stops")
+
+// exclusion is the cause for which a command ends whose client may not stay.
+type exclusion string
+
+func (e exclusion) Error() string { return string(e) }
 
 // The exit statuses of commands without a terminal, as the page for users lists them.
 const (
@@ -47,17 +66,20 @@ const (
 // Run runs a command line and returns the exit status.
 func Run(ctx context.Context, ch Channel, line string) int {
 	defer ch.Cancel(nil)
-	c := command{Channel: ch, ctx: ctx}
-	c.Go(func() {
-		defer c.Cancel(nil)
-		c.waitUntilNotAllowed()
-	})
+	c := command{Channel: ch, ctx: ctx, state: &state{}}
 	if why := c.Client.NotAdmitted(); why != "" {
 		return c.turnedAway(why)
 	}
+	defer context.AfterFunc(c.Server, func() { c.Cancel(errStopping) })()
+	who := c.Client.Identity()
+	c.Go(func() {
+		if why := c.Client.AwaitExclusion(ctx, who, c.state.hasSession.Load); why != "" {
+			c.Cancel(exclusion(why))
+		}
+	})
 	exit := c.run(line)
-	if why := c.Client.NotAllowed(); why != "" && ctx.Err() != nil {
-		return c.turnedAway(why)
+	if why, excluded := context.Cause(ctx).(exclusion); excluded && !c.state.reported {
+		return c.turnedAway(string(why))
 	}
 	return exit
 }
@@ -65,6 +87,31 @@ func Run(ctx context.Context, ch Channel, line string) int {
 func (c command) turnedAway(why string) int {
 	c.Client.TurnedAway()
 	return c.refuse("%s", why)
+}
+
+// exit reports the error that a command has ended with, if any, and returns the exit status.
+func (c command) exit(err error) int {
+	if err == nil {
+		return exitDone
+	}
+	cause := context.Cause(c.ctx)
+	c.Cancel(nil) // so that the report does not wait for a reader that rests
+	var end *host.End
+	switch {
+	case errors.Is(err, host.ErrUnknown):
+		c.refuse("%v", err)
+		return exitUnknown
+	case cause == errStopping:
+		return c.refuse("%s stops. Run this again, through any node.", c.Host.NodeName)
+	case errors.As(err, &end) && end.Cause != host.Unreachable:
+		c.state.reported = true
+	case cause != nil: // the client has left, or Run reports an exclusion
+		return exitRefused
+	case errors.Is(err, host.ErrUnsent):
+		c.refuse("%v", err)
+		return exitUnreachable
+	}
+	return c.refuse("%v", err)
 }
 
 // run finds the command in the table, and runs it.
@@ -99,34 +146,6 @@ func (c command) refuse(format string, args ...any) int {
 func (c command) misused(format string, args ...any) int {
 	c.refuse(format, args...)
 	return exitUsage
-}
-
-// waitUntilNotAllowed returns when the client may not stay any more, because its key was removed
-// or because of a ban. It also returns when the server stops or the command ends.
-func (c command) waitUntilNotAllowed() {
-	news, unwatch := newsOf(c.Host.Cluster.Feed())
-	defer unwatch()
-	for c.Client.NotAllowed() == "" { // the first time without waiting, because it may have happened before Watch
-		select {
-		case <-news:
-		case <-c.Server.Done():
-			return
-		case <-c.ctx.Done():
-			return
-		}
-	}
-}
-
-// newsOf returns a channel that receives a value when a feed has more events, until unwatch is
-// called.
-func newsOf(feed session.Feed) (news <-chan struct{}, unwatch func()) {
-	ch := make(chan struct{}, 1)
-	return ch, feed.Watch(func() {
-		select {
-		case ch <- struct{}{}:
-		default:
-		}
-	})
 }
 
 // admin runs a command of an operator, and refuses those of other users.

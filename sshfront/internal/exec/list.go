@@ -2,6 +2,7 @@ package exec
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -12,11 +13,23 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/host"
 	"moniker/sshfront/record"
 	"moniker/sshfront/render"
 )
 
 const membersPerLock = 500 // looked at under one lock
+
+// beginRead waits for the rate limit, and warns the user if the answer may be out of date.
+func (c command) beginRead() error {
+	if err := c.Client.Throttle(c.ctx, host.Read); err != nil {
+		return err
+	}
+	if text := c.Host.CutOff(); text != "" {
+		fmt.Fprintf(c.Err, "moniker: %s. This is what it knew before.\n", text)
+	}
+	return nil
+}
 
 // table prints a table, without a limit on its width if there is no terminal.
 func (c command) table(columns []render.Column, rows [][]string) int {
@@ -34,7 +47,9 @@ func (c command) who() int {
 	if !ok {
 		return exit
 	}
-	c.warnIfCutOff()
+	if err := c.beginRead(); err != nil {
+		return c.exit(err)
+	}
 	all := c.held()
 	switch {
 	case array:
@@ -99,7 +114,9 @@ func (c command) rooms() int {
 	if !ok {
 		return exit
 	}
-	c.warnIfCutOff()
+	if err := c.beginRead(); err != nil {
+		return c.exit(err)
+	}
 	var all []record.Room
 	c.Host.View(func(st *fsm.State) {
 		for _, r := range st.Rooms().Rooms() {
@@ -147,7 +164,7 @@ func (c command) connected(room string) (n int) {
 	return n
 }
 
-// whois tells who has a name. As text it is the answer to /whois.
+// whois shows who has a name. As text it is the answer to /whois.
 func (c command) whois() int {
 	asJSON := false
 	args, exit, ok := c.options(func(f *pflag.FlagSet) {
@@ -156,7 +173,9 @@ func (c command) whois() int {
 	if !ok {
 		return exit
 	}
-	c.warnIfCutOff()
+	if err := c.beginRead(); err != nil {
+		return c.exit(err)
+	}
 	if !asJSON {
 		out := chat.Parse("/whois " + args[0]).Run(chat.Call{Who: c.Client.Identity(), Key: c.Client.Key(), View: c.Host.View})
 		if out.Refused {

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,20 +12,17 @@ import (
 	"github.com/spf13/pflag"
 
 	"moniker/fsm"
-	"moniker/fsm/history"
 	"moniker/fsm/id"
-	"moniker/fsm/profile"
 	"moniker/fsm/room"
-	"moniker/fsm/turn"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/host"
 	"moniker/sshfront/record"
+	"moniker/sshfront/render"
 	"moniker/sshfront/safe"
 )
 
-const (
-	tailed     = 10  // messages that tail shows unless it is told otherwise
-	tailEvents = 256 // events that are written at once
-)
+// tailed is how many messages tail shows without -n.
+const tailed = 10
 
 // errNotIn is the error for a room that the user could join.
 var errNotIn = errors.New("You are not in")
@@ -35,9 +33,24 @@ type reading struct {
 	place  string
 	last   int
 	after  record.ID
-	follow bool
 	json   bool
+	outage host.Outage
 }
+
+// notice is an event about the command itself. It has no id, because it is no position to continue at.
+type notice struct {
+	Event  string    `json:"event"`
+	Events int       `json:"events,omitempty"` // how many were skipped, if that is known
+	After  record.ID `json:"after,omitzero"`   // messages after this one may be missing
+	Until  record.ID `json:"until,omitzero"`   // up to this one, which is the oldest that is kept
+	Text   string    `json:"text,omitempty"`   // for people
+}
+
+// The events for a node that has lost the majority and that has it again, as bots get them.
+const (
+	cutOff  = "cut off"
+	serving = "serving"
+)
 
 func (c command) history() int { return c.read(math.MaxInt, false) }
 
@@ -45,10 +58,10 @@ func (c command) tail() int { return c.read(tailed, true) }
 
 func (c command) read(last int, mayFollow bool) int {
 	r := reading{c: c}
-	after := ""
+	after, follow := "", false
 	args, exit, ok := c.options(func(f *pflag.FlagSet) {
 		if mayFollow {
-			f.BoolVarP(&r.follow, "follow", "f", false, "go on with all that follows")
+			f.BoolVarP(&follow, "follow", "f", false, "go on with all that follows")
 		}
 		f.IntVarP(&r.last, "lines", "n", last, "show only the last `N` messages")
 		f.Lookup("lines").DefValue = "0" // the help does not name it
@@ -67,12 +80,10 @@ func (c command) read(last int, mayFollow bool) int {
 	if after != "" && r.last == last {
 		r.last = math.MaxInt
 	}
-	var err error
-	if r.place, err = c.place(args[0]); err != nil {
-		return c.refuse("%v", err)
+	if follow {
+		return c.exit(r.follow(args[0]))
 	}
-	c.warnIfCutOff()
-	return r.run()
+	return c.exit(r.showKept(args[0]))
 }
 
 // place returns the place that a user names, if they may read it: a room with # or without, or
@@ -104,124 +115,187 @@ func (c command) place(typed string) (string, error) {
 	return "", fmt.Errorf("There is no room %s that you can see.", name)
 }
 
-// warnIfCutOff tells the user that an answer may be out of date.
-func (c command) warnIfCutOff() {
-	if text := c.Host.CutOff(); text != "" {
-		fmt.Fprintf(c.Err, "moniker: %s. This is what it knew before.\n", text)
+// showKept shows the messages that the history has of a place.
+func (r *reading) showKept(typed string) (err error) {
+	if err := r.c.beginRead(); err != nil {
+		return err
 	}
+	if r.place, err = r.c.place(typed); err != nil {
+		return err
+	}
+	return r.showBacklog(r.backlog(), 0)
 }
 
-// run shows the messages that are kept, and then those that follow.
-func (r *reading) run() int {
-	feed := r.c.Host.Cluster.Feed()
-	news, unwatch := newsOf(feed)
-	defer unwatch()
-	at, err := r.catchUp()
-	for err == nil && r.follow {
-		events, next, skipped := feed.Next(at, tailEvents)
-		switch {
-		case skipped > 0:
-			if err = r.write(record.Event{Event: record.Skipped, Events: skipped}); err == nil {
-				at, err = r.catchUp()
-			}
-			continue
-		case len(events) > 0:
-			at, err = next, r.show(events)
-			continue
-		}
-		select {
-		case <-news:
-		case <-r.c.ctx.Done():
-			if r.c.Server.Err() != nil {
-				return r.c.refuse("%s stops. Run this again, through any node.", r.c.Host.NodeName)
-			}
-			return exitRefused
-		}
+// backlog returns the messages that the user has asked for.
+func (r *reading) backlog() *host.Backlog {
+	if r.after == (record.ID{}) {
+		return r.c.Client.Last(r.place, r.last)
 	}
-	if err != nil {
-		return r.c.refuse("%v", err)
-	}
-	return exitDone
+	return r.c.Client.After(r.place, id.Event(r.after), r.last)
 }
 
-// catchUp shows the kept messages that were not shown yet, and returns the cursor of the feed
-// behind them.
-func (r *reading) catchUp() (at uint64, err error) {
-	var kept []history.Message
-	allowed := false
-	who := r.c.Client.Identity()
-	r.c.Host.View(func(st *fsm.State) {
-		at, allowed = r.c.Host.Cluster.Feed().Head(), r.c.Client.Reads(st, r.place)
-		if r.after == (record.ID{}) {
-			kept = chat.LastHeard(st, who, r.place, r.last)
-		} else {
-			kept = chat.Heard(st, who, st.History().After(r.place, id.Event(r.after)))
+// follow shows the messages that are kept of a place, and then all its events. On a node without a
+// majority it begins without a session.
+func (r *reading) follow(typed string) (err error) {
+	if err := r.c.Client.Throttle(r.c.ctx, host.Read); err != nil {
+		return err
+	}
+	if r.place, err = r.c.place(typed); err != nil {
+		return err
+	}
+	return r.c.withSession(true, func(s *session) error {
+		r.c = s.c
+		reader := s.NewReader()
+		if err := s.keep(); err != nil {
+			return err
 		}
-		r.after = record.ID{Index: st.Applied(), Sub: math.MaxUint32}
+		if _, err := r.showHealth(); err != nil {
+			return err
+		}
+		backlog := r.backlog()
+		reader.Seek(backlog.End)
+		err := r.showBacklog(backlog, 0)
+		for err == nil {
+			err = r.showNext(s, reader)
+		}
+		return err
 	})
-	if !allowed {
-		return at, r.closed()
-	}
-	for _, m := range kept[max(0, len(kept)-r.last):] {
-		if err := r.write(record.OfMessage(r.place, m)); err != nil {
-			return at, err
-		}
-	}
-	r.last = math.MaxInt
-	return at, nil
 }
 
-// show shows events of the place. It looks first whether the user may still read there, because
-// they may have lost that before the events happened.
-func (r *reading) show(events []turn.Event) error {
-	who := r.c.Client.Identity()
-	allowed := r.c.Client.NotAllowed() == ""
-	var own profile.Row
-	r.c.Host.View(func(st *fsm.State) {
-		allowed, own = allowed && r.c.Client.Reads(st, r.place), st.Profiles().Of(who)
-	})
-	if !allowed {
+// showNext shows the next page of events, or waits for one.
+func (r *reading) showNext(s *session, reader *host.Reader) error {
+	if err := s.keep(); err != nil {
+		return err
+	}
+	if shown, err := r.showHealth(); shown {
+		return err
+	}
+	batch, more := reader.Next(reader.Head())
+	switch {
+	case s.Access.Live && !s.Access.Reads(r.place):
 		return r.closed()
+	case !more:
+		s.rest(r.outage.Next)
+		return nil
+	case batch.Lost > 0:
+		r.after, r.last = record.ID(batch.After), math.MaxInt
+		backlog := r.backlog()
+		reader.Seek(backlog.End)
+		return r.showBacklog(backlog, batch.Lost)
 	}
-	for i := range events {
-		e := &events[i]
-		r.after = record.ID(e.ID)
-		if e.Place != r.place || own.Ignoring(e.Identity) {
-			continue
+	var page []byte
+	for _, e := range batch.Events {
+		if shown, is := record.OfEvent(e, r.c.Client.Identity()); is && e.Place == r.place {
+			page = r.appendEvent(page, shown)
 		}
-		if told, is := record.OfEvent(e, who); is {
-			if err := r.write(told); err != nil {
+	}
+	return r.write(page)
+}
+
+// showHealth reports that the node has lost the majority, or has it again. It returns whether it did.
+func (r *reading) showHealth() (shown bool, err error) {
+	node, was := r.c.Host, r.outage.Level
+	switch worse, over, _ := r.outage.Follow(node.Health(), time.Now()); {
+	case worse && was == 0:
+		return true, r.notify(notice{Event: cutOff, Text: cmp.Or(node.CutOff(), node.NoMajority()) + ". New messages wait."})
+	case over:
+		return true, r.notify(notice{Event: serving, Text: node.NodeName + " has a majority again."})
+	}
+	return false, nil
+}
+
+// showBacklog shows kept messages a page at a time, after a report of what is missing before them.
+// lost is how many events the reader has missed.
+func (r *reading) showBacklog(b *host.Backlog, lost int) error {
+	if missing := (notice{Event: record.Skipped, Events: lost}); lost > 0 || len(b.Gaps) > 0 {
+		for _, gap := range b.Gaps {
+			missing.After, missing.Until = r.after, record.ID(gap.Oldest.ID)
+			missing.Text = fmt.Sprintf("messages may be missing, because the history of %s does not reach back to %s.", r.title(), r.after)
+		}
+		if err := r.notify(missing); err != nil {
+			return err
+		}
+	}
+	for {
+		messages, more, err := b.Next()
+		if err != nil {
+			return r.closed()
+		}
+		if !more {
+			return nil
+		}
+		if n := messages.Dropped; n > 0 {
+			text := "missing: " + render.Plural(n, "message") + ", which the history has dropped meanwhile."
+			if err := r.notify(notice{Event: record.Skipped, Events: n, Text: text}); err != nil {
 				return err
 			}
 		}
+		var page []byte
+		for _, m := range messages.Messages {
+			page = r.appendEvent(page, record.OfMessage(m.Place, m.Message))
+		}
+		if err := r.write(page); err != nil {
+			return err
+		}
 	}
-	return nil
 }
 
+// title returns the place as users name it.
+func (r *reading) title() string {
+	if _, _, private := room.Partners(r.place); private {
+		return "this conversation"
+	}
+	return r.place
+}
+
+// closed returns the error for a place that the user may not read any more.
 func (r *reading) closed() error {
-	return fmt.Errorf("You may not read %s any more.", r.place)
+	if why := r.c.Client.NotAllowed(); why != "" {
+		r.c.Cancel(exclusion(why))
+	}
+	return fmt.Errorf("You may not read %s any more.", r.title())
 }
 
-func (r *reading) write(e record.Event) error {
+// notify shows a notice among the events, and its text on stderr.
+func (r *reading) notify(n notice) (err error) {
+	switch {
+	case r.json:
+		err = r.c.writeJSON(n)
+	case n.Events > 0:
+		_, err = fmt.Fprintf(r.c.Out, "-- %d events skipped --\n", n.Events)
+	}
+	if err == nil && n.Text != "" {
+		_, err = fmt.Fprintf(r.c.Err, "moniker: %s\n", n.Text)
+	}
+	return err
+}
+
+func (r *reading) appendEvent(page []byte, e record.Event) []byte {
 	if r.json {
-		return r.c.writeJSON(e)
+		return appendJSON(page, e)
 	}
-	text := logLine(e)
-	if text == "" {
-		return nil
+	return append(page, logLine(e)...)
+}
+
+func (r *reading) write(page []byte) (err error) {
+	if len(page) > 0 {
+		_, err = r.c.Out.Write(page)
 	}
-	_, err := fmt.Fprint(r.c.Out, text)
 	return err
 }
 
 // writeJSON writes an object on a line of its own.
 func (c command) writeJSON(v any) error {
-	b, err := json.Marshal(v)
+	_, err := c.Out.Write(appendJSON(nil, v))
+	return err
+}
+
+func appendJSON(b []byte, v any) []byte {
+	line, err := json.Marshal(v)
 	if err != nil {
 		panic(fmt.Sprintf("exec: %T does not become JSON: %v", v, err))
 	}
-	_, err = c.Out.Write(append(b, '\n'))
-	return err
+	return append(append(b, line...), '\n')
 }
 
 // logLine returns an event as a line of text, or "" if it is shown only as JSON. Further rows of a
@@ -229,8 +303,6 @@ func (c command) writeJSON(v any) error {
 func logLine(e record.Event) string {
 	text := ""
 	switch {
-	case e.Event == record.Skipped:
-		return fmt.Sprintf("-- %d events skipped --\n", e.Events)
 	case e.Deleted:
 		return ""
 	case e.Event == record.Message && e.Emote:

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,12 +12,10 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/history"
-	"moniker/fsm/id"
-	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/host"
 	"moniker/sshfront/record"
 	"moniker/sshfront/render"
-	"moniker/sshfront/session"
 )
 
 // sendPause is how long piped text may pause before the lines that have come are sent.
@@ -24,20 +23,20 @@ const sendPause = 300 * time.Millisecond
 
 // sending is what a user has asked to send.
 type sending struct {
-	c      command
-	to     *session.Sender
-	place  string
-	json   bool
-	whole  bool // messages must be the same when the command is repeated, so they do not depend on pauses
-	text   packer
-	in     <-chan []byte // closed at the end of the text
-	paused bool          // no text has come for sendPause
-	sent   int           // messages
-	slow   bool          // the user knows that messages wait
+	session *session
+	to      *host.Sender
+	place   string
+	json    bool
+	whole   bool // messages must be the same when the command is repeated, so they do not depend on pauses
+	text    packer
+	in      <-chan []byte   // closed at the end of the text
+	paused  bool            // no text has come for sendPause
+	sent    int             // messages
+	noted   map[string]bool // the reasons for waiting that the user knows
 }
 
 func (c command) send() int {
-	s := sending{c: c, text: packer{maxRows: session.MostRows}}
+	s := sending{text: packer{maxChars: c.Host.TextLimit(), maxRows: host.MaxRows}, noted: map[string]bool{}}
 	again, lines := "", false
 	flags := c.flags(func(f *pflag.FlagSet) {
 		f.BoolVar(&lines, "lines", false, "make each line a message of its own")
@@ -63,27 +62,46 @@ func (c command) send() int {
 	if lines {
 		s.text.maxRows = 1
 	}
-	s.c.Host.View(func(st *fsm.State) { s.text.maxChars = int(st.Settings().Get(setting.LimitText)) })
 	s.whole = again != "" || text != ""
 	if again != "" {
 		again += " " + flags.Arg(0)
 	}
-	to, err := c.Client.NewSender(c.ctx, again)
-	if err != nil {
-		return c.failed(err)
+	err := c.withSession(false, func(session *session) error {
+		if err := session.open(); err != nil {
+			return err
+		}
+		s.session, s.to = session, session.NewSender(again, s.waitInSlowMode)
+		if err := s.enter(strings.Trim(flags.Arg(0), `'"`)); err != nil {
+			return err
+		}
+		if text != "" {
+			s.text.add([]byte(text))
+			s.text.end()
+		} else {
+			s.in = c.pieces()
+		}
+		return s.run()
+	})
+	return s.report(c, err)
+}
+
+// report says what became of the text, and returns the exit status.
+func (s *sending) report(c command, err error) int {
+	switch {
+	case err != nil:
+		exit := c.exit(err)
+		if s.sent > 0 {
+			fmt.Fprintf(c.Err, "  %s sent before that.\n", render.Plural(s.sent, "message"))
+		}
+		return exit
+	case s.text.err != nil && s.sent == 0:
+		return c.refuse("%v. Nothing was sent.", s.text.err)
+	case s.text.err != nil:
+		return c.refuse("%v. Only the text before it was sent.", s.text.err)
+	case s.sent == 0:
+		fmt.Fprint(c.Err, "moniker: there was no text, so nothing was sent.\n")
 	}
-	defer to.Close()
-	s.to = to
-	if s.place, err = s.enter(strings.Trim(flags.Arg(0), `'"`)); err != nil {
-		return c.failed(err)
-	}
-	if text != "" {
-		s.text.add([]byte(text))
-		s.text.end()
-	} else {
-		s.in = c.pieces()
-	}
-	return s.run()
+	return exitDone
 }
 
 // pieces reads what is piped in, until the end of the input or of the command.
@@ -109,118 +127,98 @@ func (c command) pieces() <-chan []byte {
 	return in
 }
 
-// enter returns the place that a user names, after joining it if it is a room.
-func (s *sending) enter(typed string) (string, error) {
-	place, err := s.c.place(typed)
-	if err == nil {
-		return place, nil
+// enter finds the place that a user names, and joins it if it is a room.
+func (s *sending) enter(typed string) (err error) {
+	c := s.session.c
+	if s.place, err = c.place(typed); !errors.Is(err, errNotIn) {
+		return err
 	}
-	name, why := chat.Room(typed)
-	if !errors.Is(err, errNotIn) || why != nil {
-		return "", session.Refusal(err.Error())
+	if s.place, err = chat.Room(typed); err != nil {
+		return err
 	}
-	return name, s.to.Run(s.c.ctx, "/join "+name)
+	return s.to.Run(c.ctx, "/join "+s.place)
 }
 
 // run sends the text as it comes. The first message waits until the text ends, pauses or fills the
 // buffer. If a line is unreadable by then, nothing is sent.
-func (s *sending) run() int {
-	for s.sent > 0 || s.text.err == nil {
+func (s *sending) run() (err error) {
+	for err == nil && (s.sent > 0 || s.text.err == nil) {
+		text, due := "", false
 		if s.sent > 0 || s.paused || s.text.ended || s.text.full() {
-			if text, ok := s.text.next(s.paused); ok {
-				if err := s.say(text); err != nil {
-					return s.stopped(err)
-				}
-				continue
-			}
-			if s.text.ended {
-				break
-			}
+			text, due = s.text.next(s.paused)
 		}
-		if !s.read() {
-			return exitRefused
+		switch {
+		case due:
+			err = s.say(text)
+		case s.text.ended:
+			return nil
+		default:
+			err = s.read()
 		}
 	}
-	switch {
-	case s.text.err != nil && s.sent == 0:
-		return s.c.refuse("%v. Nothing was sent.", s.text.err)
-	case s.text.err != nil:
-		return s.c.refuse("%v. Only the text before it was sent.", s.text.err)
-	case s.sent == 0:
-		fmt.Fprint(s.c.Err, "moniker: there was no text, so nothing was sent.\n")
-	}
-	return exitDone
+	return err
 }
 
-// read waits for more text, or for a pause in it. It reports false if the command is over.
-func (s *sending) read() bool {
-	var pause <-chan time.Time
+// read waits for more text, or for a pause in it.
+func (s *sending) read() error {
+	var until time.Time
 	if !s.whole && !s.paused {
-		pause = time.After(sendPause)
+		until = time.Now().Add(sendPause)
 	}
-	select {
-	case piece, more := <-s.in:
-		if s.paused = false; more {
-			s.text.add(piece)
-		} else {
-			s.text.end()
-		}
-	case <-pause:
-		s.paused = true
-	case <-s.c.ctx.Done():
-		return false
+	piece, received, err := receive(s.session, s.in, until)
+	switch s.paused = !received; {
+	case piece != nil:
+		s.text.add(piece)
+	case received:
+		s.text.end()
 	}
-	return true
+	return err
 }
 
 // say sends a message when it is its turn.
 func (s *sending) say(text string) error {
+	c := s.session.c
 	for wait := s.to.Wait(); wait > 0; wait = s.to.Wait() {
-		if !s.slow && wait > sendPause {
-			s.slow = true
-			fmt.Fprint(s.c.Err, "moniker: long text goes out slowly, in order. It takes as long as the command runs.\n")
-		}
-		select {
-		case <-time.After(wait):
-		case <-s.c.ctx.Done():
-			return session.ErrUnsent
+		if err := s.wait(wait, "long text goes out slowly, in order. It takes as long as the command runs."); err != nil {
+			return err
 		}
 	}
-	at, err := s.to.Send(s.c.ctx, s.place, text)
+	if err := s.session.open(); err != nil {
+		return err
+	}
+	at, err := s.to.Send(c.ctx, s.place, text)
 	if err != nil {
 		return err
 	}
 	s.sent++
-	if !s.json || at == (id.Event{}) {
+	if !s.json {
 		return nil
 	}
-	var said []history.Message
-	s.c.Host.View(func(st *fsm.State) { said = st.History().From(s.place, at) })
-	if len(said) == 0 || said[0].ID != at {
-		return nil // the history is so short that the message is gone
+	var said history.Message
+	kept := false
+	c.Host.View(func(st *fsm.State) { said, kept = host.Message(st, s.place, at) })
+	if !kept { // an earlier command has sent it, or the history is so short that it is gone
+		return nil
 	}
-	return s.c.writeJSON(record.OfMessage(s.place, said[0]))
+	return c.writeJSON(record.OfMessage(s.place, said))
 }
 
-// stopped says why the rest of the text was not sent.
-func (s *sending) stopped(err error) int {
-	exit := s.c.failed(err)
-	if s.sent > 0 {
-		fmt.Fprintf(s.c.Err, "  %s sent before that.\n", render.Plural(s.sent, "message"))
+// wait waits for a time. If that is long, the user gets the reason, once for the command.
+func (s *sending) wait(d time.Duration, reason string) error {
+	if d > sendPause && !s.noted[reason] {
+		s.noted[reason] = true
+		if _, err := fmt.Fprintf(s.session.c.Err, "moniker: %s\n", reason); err != nil {
+			return err
+		}
 	}
-	return exit
+	return s.session.sleep(d)
 }
 
-// failed says why something was not done in the cluster, and returns the exit status.
-func (c command) failed(err error) int {
-	c.refuse("%v", err)
-	switch {
-	case errors.Is(err, session.ErrUnknown):
-		return exitUnknown
-	case errors.Is(err, session.ErrUnsent):
-		return exitUnreachable
+func (s *sending) waitInSlowMode(_ context.Context, d time.Duration) error {
+	if err := s.wait(d, s.place+" is in slow mode, so messages wait for their turn. Ctrl-C gives up."); err != nil {
+		return err
 	}
-	return exitRefused
+	return s.session.open()
 }
 
 // enters runs /join or /part for a room.
@@ -233,15 +231,12 @@ func (c command) enters(slash string) int {
 	if err != nil {
 		return c.refuse("%v", err)
 	}
-	to, err := c.Client.NewSender(c.ctx, "")
-	if err != nil {
-		return c.failed(err)
-	}
-	defer to.Close()
-	if err := to.Run(c.ctx, slash+" "+name); err != nil {
-		return c.failed(err)
-	}
-	return exitDone
+	return c.exit(c.withSession(false, func(s *session) error {
+		if err := s.open(); err != nil {
+			return err
+		}
+		return s.NewSender("", nil).Run(c.ctx, slash+" "+name)
+	}))
 }
 
 // afterWords returns what follows the first n words of a text, as it was typed.

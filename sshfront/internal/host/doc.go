@@ -29,7 +29,8 @@
 //	host.go        what all clients of a node share: configuration, counters, the log
 //	client.go      who a client is, and whether it may enter and stay; networks.go: banned networks
 //	attachment.go  a client's session in the cluster: its seat, name and commands
-//	program.go     the login, the retries and the end of a command or a bot; sender.go sends piped text
+//	program.go     the login, the retries and the end of a command or a bot
+//	command.go     the session of a command that outlasts interruptions; sender.go sends piped text
 //	rate.go        how fast a user may send
 //	access.go      what a user may read
 //	reader.go      events; revisions.go keeps their texts current

@@ -84,6 +84,10 @@ func (r *Reader) Next(head uint64) (b Batch, more bool) {
 	if len(events)+lost == 0 {
 		return b, false
 	}
+	if user.way != Terminal {
+		n := firstPage(events)
+		events, next = events[:n], next-uint64(len(events)-n)
+	}
 	newest := r.feed.Head()
 	if lost > 0 || !access.covers(events, next, newest) {
 		user.Look()
@@ -108,6 +112,15 @@ func (r *Reader) Next(head uint64) (b Batch, more bool) {
 	}
 	b.Events = r.heard
 	return b, true
+}
+
+// firstPage returns how many events make a page. A program can take hours to read a batch, and the
+// texts in it are not refreshed meanwhile.
+func firstPage(events []turn.Event) (n int) {
+	for size := 0; n < len(events) && size < pageBytes; n++ {
+		size += len(events[n].Text)
+	}
+	return n
 }
 
 // filter sets heard to the events that the user gets. It reports whether the text of one may be out

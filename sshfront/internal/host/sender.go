@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
-	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -22,30 +21,38 @@ const senderIDLen = 16
 //
 // Its errors are a Refusal by errors.As, or ErrUnsent or ErrUnknown by errors.Is.
 type Sender struct {
-	user   *Attachment
-	wake   Signal
-	id     string // begins the ids of its messages
-	number int    // of the last message
-	sent   int    // the last message that a command with the same id has sent
+	user   *CommandSession
+	pause  func(context.Context, time.Duration) error // waits in slow mode
+	id     string                                     // begins the ids of its messages
+	number int                                        // of the last message
+	sent   int                                        // the last message that a command with the same id has sent
 }
 
 // NewSender logs the client in. If that fails, there is nothing to close. again is an id that the
 // user has chosen for all messages of the command, so that a repeated command sends none of them
 // twice; it may be empty.
 func (c *Client) NewSender(ctx context.Context, again string) (*Sender, error) {
-	if text := c.host.CutOff(); text != "" {
-		return nil, fmt.Errorf("%s: %w", text, ErrUnsent)
-	}
-	s := &Sender{wake: NewSignal(), id: rand.Text()[:senderIDLen]}
-	s.user = c.Attach(Command, s.wake.Raise, s.wake.Raise)
-	if _, err := s.user.Login(ctx, c.DefaultName()); err != nil {
-		s.Close()
+	user := c.NewCommandSession(false)
+	if err := user.Open(ctx); err != nil {
+		user.End()
 		return nil, err
 	}
+	return user.NewSender(again, func(ctx context.Context, d time.Duration) error {
+		if !pause(ctx, d, nil) {
+			return ErrUnsent
+		}
+		return nil
+	}), nil
+}
+
+// NewSender is Client.NewSender for a session that the caller opens and ends. In a room in slow mode
+// the sender calls wait, which returns after the given time with the session open, or with an error.
+func (s *CommandSession) NewSender(again string, wait func(context.Context, time.Duration) error) *Sender {
+	to := &Sender{user: s, pause: wait, id: rand.Text()[:senderIDLen]}
 	if again != "" {
-		s.repeats(again)
+		to.repeats(again)
 	}
-	return s, nil
+	return to
 }
 
 // repeats gives the messages ids that are the same in each command with the id again, and finds out
@@ -66,9 +73,7 @@ func (s *Sender) repeats(again string) {
 }
 
 // Close logs the client out.
-func (s *Sender) Close() {
-	_ = s.user.Close(fsm.Finished, "the command has ended", s.user.client.host.Limits.Goodbye)
-}
+func (s *Sender) Close() { s.user.End() }
 
 // Name returns the name that the messages are sent under.
 func (s *Sender) Name() string { return s.user.name.Display }
@@ -98,15 +103,17 @@ func (s *Sender) Send(ctx context.Context, place, text string) (id.Event, error)
 		return id.Event{}, Refusal(out.Answer)
 	}
 	for {
-		switch a, err := s.user.Do(ctx, s.wake, s.id+"-"+strconv.Itoa(s.number), out.Propose); {
+		switch a, err := s.user.Do(ctx, s.user.Wake, s.id+"-"+strconv.Itoa(s.number), out.Propose); {
 		case err != nil:
 			return id.Event{}, err
 		case a.Code == fsm.OK:
 			return a.Event, nil
 		case a.Code != fsm.TooSoon || a.Refusal == nil:
 			return id.Event{}, Refusal(s.user.Texts().Refused(a))
-		case !pause(ctx, time.Duration(a.Refusal.Wait)*time.Microsecond, nil): // the room is in slow mode
-			return id.Event{}, ErrUnsent
+		default: // the room is in slow mode
+			if err := s.pause(ctx, time.Duration(a.Refusal.Wait)*time.Microsecond); err != nil {
+				return id.Event{}, err
+			}
 		}
 	}
 }
@@ -123,7 +130,7 @@ func (s *Sender) Run(ctx context.Context, line string) error {
 	if out.Propose == nil {
 		return nil
 	}
-	a, err := s.user.Do(ctx, s.wake, "", out.Propose)
+	a, err := s.user.Do(ctx, s.user.Wake, "", out.Propose)
 	if err == nil && a.Code != fsm.OK {
 		return Refusal(s.user.Texts().Refused(a))
 	}
