@@ -33,68 +33,74 @@ func (d *drafts) keep(unsent []string) {
 	}
 }
 
-// kept returns what the cluster has kept for the user. with is the name of the other user if it
-// is for a conversation.
-func (d *drafts) kept() (kept draft.Draft, with string, is bool) {
+// kept is a draft that the cluster has kept.
+type kept struct {
+	draft.Draft
+	with string // the name of the other user, if it is for a conversation
+	fits bool   // its place is still the one that it was typed for, and no new room of that name
+}
+
+// kept returns the user's drafts, the newest first.
+func (d *drafts) kept() (all []kept) {
+	who := d.client.Identity()
 	d.host.View(func(st *fsm.State) {
-		if kept, is = st.Drafts().Of(d.client.Identity()); is {
-			with = chat.With(st, kept.Place, d.client.Identity())
+		for _, k := range slices.Backward(st.Drafts().All(who)) {
+			all = append(all, kept{k, chat.With(st, k.Place, who), st.DraftFits(k)})
 		}
 	})
-	return kept, with, is
+	return all
 }
 
 // forget does not wait for the answer. If the cluster does not answer, the user sees the draft once
 // more.
-func (d *drafts) forget(kept draft.Draft) {
-	d.user.Propose("", fsm.TakeDraft{Kept: kept.Kept}.By, func(fsm.Answer, error) {})
+func (d *drafts) forget(k kept) {
+	d.user.Propose("", fsm.TakeDraft{Kept: k.Kept}.By, func(fsm.Answer, error) {})
 }
 
-// take puts the kept draft into the prompt of a user who has just logged in. It calls enter to go to
-// the conversation that the draft is for; a room was entered already. If the user cannot go there,
-// the draft is in the history of the prompt, so that it is not sent to another place by mistake.
+// take puts the kept drafts into the prompt of a user who has just logged in. It calls enter to go to
+// the conversation that the newest one is for; a room was entered already. A draft for another place
+// is in the history of the prompt, so that it is not sent to this one by mistake.
 func (d *drafts) take(enter func(place, with string) bool) {
-	kept, with, is := d.kept()
-	if !is || d.kind == pipe {
+	if d.kind == pipe {
 		return
 	}
-	d.forget(kept)
-	here := d.queue.Unsent() // the name was lost while the client was suspended, and the draft was not
-	lines := slices.DeleteFunc(slices.Clone(kept.Lines), func(l string) bool { return slices.Contains(here, l) })
-	if len(lines) == 0 {
-		return
-	}
-	if kept.Place != d.timeline.Place && with != "" && len(here) == 0 && d.queue.Idle() {
-		enter(kept.Place, with)
-	}
-	switch _, private := chat.Partner(kept.Place, d.client.Identity()); {
-	case kept.Place == d.timeline.Place:
-		d.queue.Return(lines...)
-		d.screen.Answer("What you had typed for " + d.timeline.Title() + " when your connection was lost is in your prompt.")
-	case private && with != "":
-		d.queue.Shelve("@"+with, lines...)
-	case private:
-		d.queue.Shelve("a private conversation", lines...)
-	default:
-		d.queue.Shelve(kept.Place, lines...)
-	}
-}
-
-// forgetOwn makes the cluster forget a draft that an earlier session of this terminal has left,
-// because the terminal still has it. That session may have got fewer or more keys than this one. The
-// draft of another terminal stays.
-func (d *drafts) forgetOwn() {
-	kept, _, is := d.kept()
-	if !is {
-		return
-	}
-	unsent, entered := slices.Concat(d.brought, d.queue.Unsent()), d.screen.Editor.History()
-	for _, l := range kept.Lines {
-		continues := func(other string) bool { return strings.HasPrefix(other, l) }
-		related := func(other string) bool { return continues(other) || strings.HasPrefix(l, other) }
-		if !slices.ContainsFunc(unsent, related) && !slices.ContainsFunc(entered, continues) {
-			return
+	for i, k := range d.kept() {
+		d.forget(k)
+		here := d.queue.Unsent() // the name was lost while the client was suspended, and the draft was not
+		lines := slices.DeleteFunc(slices.Clone(k.Lines), func(l string) bool { return slices.Contains(here, l) })
+		if len(lines) == 0 {
+			continue
+		}
+		if i == 0 && k.Place != d.timeline.Place && k.with != "" && len(here) == 0 && d.queue.Idle() {
+			enter(k.Place, k.with)
+		}
+		switch _, private := chat.Partner(k.Place, d.client.Identity()); {
+		case k.Place == d.timeline.Place && k.fits:
+			d.queue.Return(lines...)
+			d.screen.Answer("What you had typed for " + d.timeline.Title() + " when your connection was lost is in your prompt.")
+		case private && k.with != "":
+			d.queue.Shelve("@"+k.with, lines...)
+		case private:
+			d.queue.Shelve("a private conversation", lines...)
+		default:
+			d.queue.Shelve(k.Place, lines...)
 		}
 	}
-	d.forget(kept)
+}
+
+// forgetOwn makes the cluster forget the drafts that earlier sessions of this terminal have left,
+// because the terminal still has them. Those sessions may have got fewer or more keys than this one.
+// The draft of another terminal stays.
+func (d *drafts) forgetOwn() {
+	unsent, entered := slices.Concat(d.brought, d.queue.Unsent()), d.screen.Editor.History()
+	foreign := func(l string) bool {
+		continues := func(other string) bool { return strings.HasPrefix(other, l) }
+		related := func(other string) bool { return continues(other) || other != "" && strings.HasPrefix(l, other) }
+		return !slices.ContainsFunc(unsent, related) && !slices.ContainsFunc(entered, continues)
+	}
+	for _, k := range d.kept() {
+		if !slices.ContainsFunc(k.Lines, foreign) {
+			d.forget(k)
+		}
+	}
 }

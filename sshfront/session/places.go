@@ -64,9 +64,11 @@ func (p places) firstRoom() string {
 		if p.kind == pipe && st.Rooms().In(room.Lobby, who) {
 			return
 		}
-		if d, kept := st.Drafts().Of(who); kept && p.kind != pipe && st.Rooms().In(d.Place, who) {
-			first = d.Place
-			return
+		for _, d := range slices.Backward(st.Drafts().All(who)) {
+			if p.kind != pipe && st.Rooms().In(d.Place, who) && st.DraftFits(d) {
+				first = d.Place
+				return
+			}
 		}
 		for i, place := range st.Rooms().Of(who) {
 			if at := st.Rooms().ReadAt(room.Participant{Place: place, Who: who}); i == 0 || at.After(newest) {

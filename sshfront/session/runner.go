@@ -192,13 +192,17 @@ func (r *runner) show(l chat.Line, out chat.Outcome) {
 		r.places.follow(l, out.Go, out.With)
 	}
 	r.timeline.Found(out.Shown, out.Bold)
-	if out.Refused {
+	switch {
+	case out.Refused:
 		if l.Says() {
 			r.echo(l.Typed) // so that the user sees what was refused
 		}
 		r.screen.Refuse(out.Answer)
 		r.places.refused(l)
-	} else {
+	case l.Moves() && out.Go == "" && out.Propose == nil: // the user is there already
+		r.queue.ReachedPlace()
+		fallthrough
+	default:
 		r.screen.Answer(out.Answer)
 	}
 	if out.Focus != 0 {

@@ -67,6 +67,9 @@ func (c command) send() int {
 		again += " " + flags.Arg(0)
 	}
 	err := c.withSession(false, func(session *session) error {
+		if err := c.Client.Throttle(c.ctx, host.Read); err != nil { // a command without text costs no line
+			return err
+		}
 		if err := session.open(); err != nil {
 			return err
 		}

@@ -11,7 +11,6 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
-	"moniker/sshfront/render"
 )
 
 // A command or a bot has no user who could decide. So it waits for its login, and repeats what the
@@ -45,8 +44,8 @@ func (a *Attachment) Login(ctx context.Context, n lease.Nick) (fsm.Answer, error
 			return fsm.Answer{}, unreachable
 		}
 		defer done()
-		if end := a.atSessionLimit(); end != nil {
-			return fsm.Answer{}, end
+		if answer, reached := a.atSessionLimit(); reached {
+			return answer, a.nameRefused(n, answer)
 		}
 	}
 	answer, err := a.Seat().Take(ctx, n)
@@ -61,20 +60,16 @@ func (a *Attachment) Login(ctx context.Context, n lease.Nick) (fsm.Answer, error
 }
 
 func (a *Attachment) nameRefused(n lease.Nick, answer fsm.Answer) *End {
-	if end := a.atSessionLimit(); end != nil && answer.Code == fsm.TooMany {
-		return end
-	}
 	return &End{Cause: NameRefused, Text: a.Texts().NameRefused(n, answer), Code: answer.Code}
 }
 
 // atSessionLimit returns a refusal if the user has as many sessions as they may have.
-func (a *Attachment) atSessionLimit() (end *End) {
+func (a *Attachment) atSessionLimit() (refusal fsm.Answer, reached bool) {
 	a.client.host.View(func(st *fsm.State) {
-		if limit := int(st.Settings().Get(setting.LimitSessions)); len(st.Lease().Of(a.client.who)) >= limit {
-			end = &End{Cause: NameRefused, Text: "You have " + render.Plural(limit, "session") + ", which is the limit.", Code: fsm.TooMany}
-		}
+		limit := st.Settings().Get(setting.LimitSessions)
+		refusal, reached = fsm.TooManySessions(limit), int64(len(st.Lease().Of(a.client.who))) >= limit
 	})
-	return end
+	return refusal, reached
 }
 
 // logins lets the programs of a user log in one after the other, so that each sees the sessions of

@@ -19,6 +19,9 @@ func (u User) NameRefused(n lease.Nick, a fsm.Answer) string {
 	case fsm.Taken:
 		return u.nameTaken(n, a.Refusal)
 	case fsm.TooMany:
+		if r := a.Refusal; r != nil && r.Setting == setting.LimitSessions {
+			return "You have " + render.Plural(int(r.Limit), "session") + ", which is the limit."
+		}
 		return u.tooManyNames(a.Refusal)
 	case fsm.Unwanted:
 		return u.Lang.Text("The operators of this server refuse the name %s. Choose another one.", n.Display)

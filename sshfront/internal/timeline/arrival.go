@@ -67,8 +67,7 @@ func (t *Timeline) gather(place string, why occasion) (a arrival) {
 			a.news = append(a.news, chat.Motd(m.Nick, m.Text))
 		}
 		a.news = slices.Concat(a.news, chat.News(st, who), chat.Invitations(st, who))
-		p, _ := st.People().Get(who)
-		for _, n := range p.News {
+		for _, n := range st.News(who) {
 			t.barred[n.Place] = n.Barred // so that the end of the ban is shown
 		}
 		for _, sid := range st.Lease().Name(t.user.Name().Key).Live {
