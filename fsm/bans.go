@@ -355,7 +355,7 @@ func (c Allow) run(t *tx) Answer {
 	return done(t.bans.Allow(t.Turn, ban.Allowance{Who: c.Identity, Note: c.Note, By: c.By}))
 }
 
-// Disallow takes an identity off the allowlist. Its sessions go on.
+// Disallow takes an identity off the allowlist. The nodes end its sessions if the list is in force.
 type Disallow struct{ Identity, By id.Identity }
 
 // Kind implements Command.

@@ -31,16 +31,17 @@
 //
 // The packages below it:
 //
-//	session   one user in a terminal: login, what is typed, what is shown
-//	gate      admission of connections
-//	internal/budget  the bytes that each connection, and all of them, make the node keep
-//	resume    carries the terminal of moniker chat from node to node
-//	chat      the slash commands
-//	line      the line editor
-//	bot       programs that chat: the protocol moniker-json, with examples
-//	exec      the commands without a terminal, in internal/exec
-//	charset   the encoding of piped text
-//	record    messages, events, rooms and users as JSON, for programs
-//	render    text, tables and colours on a terminal; markup reads what users write
-//	nick      which names look alike; keycode: codes for another device; safe: plain text
+//	internal/host    the rules for every way in: admission, the session, the rate limit, what a user may read
+//	session          one user at a terminal or a pipe: the login, and the way of a typed line
+//	internal/exec    the commands without a terminal
+//	bot              programs that chat: the protocol moniker-json, with examples
+//	resume           carries the terminal of moniker chat from node to node
+//	gate             admission of connections; internal/budget: the bytes that they make the node keep
+//	chat             the slash commands; internal/texts: refusals and notices
+//	line             the line editor; internal/queue: what was entered and is not done
+//	internal/screen  draws and writes; internal/timeline: events become lines
+//	record           messages, events, rooms and users as JSON, for programs
+//	render           text, tables and colours on a terminal; markup reads what users write
+//	nick             which names look alike; keycode: codes for another device
+//	safe             plain text; charset: the encoding of piped text
 package sshfront

@@ -387,9 +387,37 @@ func TestLinesForALostRoomAreNotSentToAnotherRoom(t *testing.T) {
 	if screen := alice.sees("#lobby alice> "); !strings.Contains(screen, "What you typed for #ops was not sent.") {
 		t.Fatalf("alice was shown\n%s", screen)
 	}
-	alice.types("/me is back\r") // a command, because other text would count as the rest of the draft
-	alice.sees("alice is back")
-	if all := w.said("#lobby"); len(all) != 1 {
+	alice.types("\x04") // the session ends after all its lines
+	alice.sees("Bye.")
+	if all := w.said("#lobby"); len(all) != 0 {
+		t.Errorf("said in the lobby: %q", all)
+	}
+}
+
+// What is typed while the terminal has no node reaches the next one only after the login.
+func TestLinesTypedWithoutANodeAreNotSentToAnotherRoom(t *testing.T) {
+	w := newWorld(t)
+	n1, n2 := startServer(t, w.n1, nil), startServer(t, w.n2, nil)
+	bob := n2.inLobby("bob")
+	bob.types("/join #ops\r")
+	bob.sees("#ops bob> ")
+	bobs := w.seats[0].Holds()
+	alice := carry(t, "alice", n1, n2)
+	alice.sees("#lobby alice> ")
+	alice.types("/join #ops\r")
+	alice.sees("#ops alice> ")
+	alice.kill("n2")
+	alice.kill("n1")
+	alice.sees("reconnecting: ")
+	alice.types("for ops alone\r")
+	alice.sees("unsent  for ops alone")
+	w.ok(w.n2.inc, fsm.RoomKick{Session: bobs.Session, Token: bobs.Token, Room: "#ops", Who: idOf("alice")})
+	alice.out.Clear()
+	alice.revive("n2")
+	alice.sees("What you typed for #ops was not sent.")
+	alice.types("\x04")
+	alice.sees("Bye.")
+	if all := w.said("#lobby"); len(all) != 0 {
 		t.Errorf("said in the lobby: %q", all)
 	}
 }

@@ -184,9 +184,12 @@ func TestNoInitAndNoMutablePackageState(t *testing.T) {
 }
 
 // constantLike reports whether a variable is effectively a constant: an error made by errors.New,
-// or an embedded file.
+// or that of another package.
 func constantLike(v *ast.ValueSpec) bool {
 	for _, val := range v.Values {
+		if other, is := val.(*ast.SelectorExpr); is && strings.HasPrefix(other.Sel.Name, "Err") {
+			continue
+		}
 		call, ok := val.(*ast.CallExpr)
 		if !ok {
 			return false

@@ -160,7 +160,11 @@ func (t *Timeline) greeting(a *arrival, before Visit) string {
 // terminal has come from another node.
 func (t *Timeline) Continue(away string, fromLostNode bool) {
 	t.terminals.returned(fromLostNode)
+	gaps := t.user.Client().After(t.Place, t.Past(), 0).Gaps
 	r := t.arrive(continued).recap
+	if len(gaps) > 0 {
+		t.screen.Marker("messages may be missing: the history does not reach back to here")
+	}
 	news := r.last[r.old-r.own:]
 	shown := len(slices.DeleteFunc(slices.Clone(news), func(p post) bool { return p.From == r.who }))
 	text := render.Plural(r.missed, "message")
@@ -172,7 +176,7 @@ func (t *Timeline) Continue(away string, fromLostNode bool) {
 		t.screen.Marker(text + ", here the last " + strconv.Itoa(shown) + "; /history " + strconv.Itoa(r.missed))
 	case away != "" && r.missed > 0:
 		t.screen.Marker(text)
-	case away != "":
+	case away != "" && len(gaps) == 0:
 		t.screen.System("Back after "+away+". Nothing was said.", false)
 	}
 	for i := range news {

@@ -1,0 +1,98 @@
+package session
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/setting"
+	"moniker/fsm/turn"
+	"moniker/sshfront/internal/texts"
+)
+
+func TestEachKindOfEventIsShownOrKnownNotToBe(t *testing.T) {
+	notShown := []turn.Kind{
+		turn.LeaderStarted, turn.NodeUp, turn.NodeDown, turn.MemberAdded, turn.MemberChanged, turn.MemberRemoved, // of nodes
+		turn.SettingSet, turn.OperatorAdded, turn.OperatorRemoved, turn.TokenMade, turn.TokenSpent, turn.TokenRevoked, // for operators
+		turn.Allowed, turn.NotAllowed, turn.LevelRaised, turn.ActBegun, turn.NameRefused, turn.NamePermitted,
+		turn.Registered, turn.NotRegistered, turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged, // their commands answer
+		turn.Banned,    // the user's departure is shown
+		turn.Unreacted, // the line with the reaction stays
+		turn.BotCalled, // for the bot
+	}
+	for _, kind := range turn.Kinds() {
+		lagTest(t, func(t *testing.T, r *run, alice *user) {
+			r.cluster.do(0, fsm.RaiseLevel{Level: fsm.Newest})
+			carols := id.Session{Incarnation: leaderNode, Number: 2} // she is in #ops, and has left by /quit
+			token := r.cluster.do(leaderNode, fsm.Attach{Session: carols, Identity: idOf("carol"), Nick: nameOf("carol")}).Token
+			r.do(fsm.Join{Session: carols, Token: token, Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
+			r.do(fsm.Detach{Session: carols, How: fsm.SaidBye})
+			r.bobSays("the message")
+			index, of := r.cluster.index, r.cluster.leader.History().Last("#ops", 1)[0].ID
+			publish := func(e turn.Event) {
+				index++
+				e.ID = id.Event{Index: index, Sub: math.MaxUint32}
+				r.cluster.feed.Publish([]turn.Event{e})
+				r.cluster.feed.Wake()
+				synctest.Wait()
+			}
+			publish(turn.Event{Kind: turn.RoomParted, Why: turn.Barred, Identity: idOf("alice"), Place: "#old"})
+			before := alice.out.Len()
+			for _, who := range []string{"alice", "carol"} {
+				for _, place := range []string{"#ops", "#old"} {
+					for _, why := range []turn.Why{0, turn.WasFree, turn.Quit, turn.NodeExpired} {
+						publish(turn.Event{
+							Kind: kind, Why: why, Identity: idOf(who), Nick: who, Key: who, Place: place, To: idOf("alice"), Of: of,
+							Text: "the message", Session: id.Session{Incarnation: leaderNode, Number: 9},
+						})
+					}
+				}
+			}
+			if shown := alice.out.String()[before:]; (shown == "") != slices.Contains(notShown, kind) {
+				t.Errorf("kind %d shows %q", kind, shown)
+			}
+		})
+	}
+}
+
+func TestEachRefusalHasATextOrIsKnownNotToReachUsers(t *testing.T) {
+	forNodesAndOperators := []fsm.Code{
+		fsm.OK, fsm.Superseded, fsm.Denied, fsm.NoSuchNode, fsm.NoSuchToken, fsm.LastVoter, fsm.InUse, fsm.Outdated, fsm.HeldBack,
+	}
+	st := fsm.New()
+	u := texts.User{View: func(f func(*fsm.State)) { f(st) }, Node: "n1"}
+	for _, code := range fsm.Codes() {
+		if text := u.Refused(fsm.Answer{Code: code}); strings.HasPrefix(text, "n1 does not do that") != slices.Contains(forNodesAndOperators, code) {
+			t.Errorf("%v: %q", code, text)
+		}
+	}
+}
+
+// The feed reaches further back than the history, so the later events decide.
+func TestLateReaderGetsNoDeletedTextThatTheHistoryHasDropped(t *testing.T) {
+	lagTest(t, func(t *testing.T, r *run, alice *user) {
+		r.cluster.do(0, fsm.RaiseLevel{Level: fsm.Newest})
+		r.do(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
+		r.cluster.fallBehind()
+		for text, instead := range map[string]string{"hunter2": "", "tpyo": "corrected"} {
+			r.bobSays(text)
+			of := r.cluster.leader.History().Last("#ops", 1)[0].ID
+			r.do(fsm.Amend{Session: bobs, Token: r.token("bob"), Place: "#ops", Of: of, Text: instead})
+		}
+		r.bobSays("untouched")
+		for range 300 {
+			r.bobSays("filler")
+		}
+		if n := len(r.cluster.leader.History().Last("#ops", 1000)); n > 100 {
+			t.Fatalf("the history has %d messages", n)
+		}
+		r.cluster.catchUp(byEntries)
+		if alice.shows("hunter2") || alice.shows("tpyo") || !alice.shows("corrected") || !alice.shows("untouched") {
+			t.Errorf("alice was shown\n%.1000s", alice.out.String())
+		}
+	})
+}

@@ -1,0 +1,70 @@
+package session
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/setting"
+)
+
+// The lines that were typed meanwhile arrive before and after the session has its name again.
+func TestSuspendedTerminalDoesNotSpeakInAnotherRoom(t *testing.T) {
+	lagTest(t, func(t *testing.T, r *run, alice *user) {
+		alice.talk.StandStill()
+		synctest.Wait()
+		r.do(fsm.RoomKick{Session: bobs, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
+		r.cluster.fallBehind()
+		alice.talk.GoOn()
+		alice.types("before\r")
+		synctest.Wait()
+		r.cluster.catchUp(byEntries)
+		if !alice.shows("#lobby alice> ") {
+			t.Fatalf("alice was shown\n%s", alice.out.String())
+		}
+		alice.types("after\r")
+		time.Sleep(r.host.Limits.Glance) // she has seen where she is
+		alice.types("hello\r")
+		if got := r.texts("#lobby"); got != "hello" {
+			t.Errorf("said in the lobby: %q", got)
+		}
+		if all := alice.talk.base.screen.Editor.History(); !slices.Contains(all, "before") || !slices.Contains(all, "after") {
+			t.Errorf("Up has %q", all)
+		}
+	})
+}
+
+func TestClientThatIsSuspendedDuringItsLoginLeaves(t *testing.T) {
+	lagTest(t, func(t *testing.T, r *run, _ *user) {
+		r.cluster.fallBehind()
+		carol := connect(r.host, "carol", idOf("carol").First())
+		defer carol.hangUp()
+		synctest.Wait()
+		carol.talk.StandStill()
+		synctest.Wait()
+		r.cluster.catchUp(byEntries)
+		synctest.Wait()
+		if name := r.cluster.leader.Lease().Name("carol"); name.Owner != idOf("carol") || len(name.Live) > 0 {
+			t.Errorf("the name is %+v", name)
+		}
+	})
+}
+
+func TestSuspendedTerminalIsShownThatMessagesAreMissing(t *testing.T) {
+	for said, missing := range map[int]bool{5: false, 50: true} {
+		lagTest(t, func(t *testing.T, r *run, alice *user) {
+			r.do(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
+			alice.talk.StandStill()
+			synctest.Wait()
+			for range said {
+				r.bobSays("meanwhile")
+			}
+			alice.talk.GoOn()
+			if !alice.shows("meanwhile") || alice.shows("may be missing") != missing {
+				t.Errorf("after %d messages alice was shown\n%s", said, alice.out.String())
+			}
+		})
+	}
+}
