@@ -25,11 +25,11 @@ func (c *call) allowCommand() *cobra.Command {
 	cmd := cli.Group("allow", "the allowlist: keys that may log in",
 		c.addKey("add a key", "\nIf the key is on the list already, its note is changed.", c.allow),
 		queryCommand("list", "list all keys on the allowlist", c.allowList),
-		c.removeKey("remove a key; its open sessions stay", func(cmd *cobra.Command, who id.Identity) error {
+		c.removeKey("remove a key; its sessions end if the list is in force", func(cmd *cobra.Command, who id.Identity) error {
 			return c.propose(cmd.Context(), fsm.Disallow{Identity: who, By: c.Who}, short(who)+" on the allowlist")
 		}))
 	cmd.Long = "The allowlist: keys that may log in while the setting allowlist is 1. Operators can\n" +
-		"always log in. Open sessions are not ended by a change of the list."
+		"always log in. Open sessions stay when the list is turned on."
 	return cmd
 }
 
