@@ -66,6 +66,9 @@ func (s *Seat) ForCommand() { s.setPurpose(fsm.ForCommand) }
 // level 3 on. It is called before Take.
 func (s *Seat) ForBot() { s.setPurpose(fsm.ForBot) }
 
+// ForPipe is ForBot for lines that are piped into a session without a terminal.
+func (s *Seat) ForPipe() { s.setPurpose(fsm.ForPipe) }
+
 func (s *Seat) setPurpose(p fsm.Purpose) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

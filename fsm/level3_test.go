@@ -18,6 +18,7 @@ import (
 func TestPurposeAtEachLevel(t *testing.T) {
 	for p, want := range map[Purpose][3]Purpose{
 		ForUser: {ForUser, ForUser, ForUser}, ForCommand: {ForUser, ForCommand, ForCommand}, ForBot: {ForUser, ForUser, ForBot},
+		ForPipe: {ForUser, ForUser, ForPipe},
 	} {
 		if got := [3]Purpose{p.At(1), p.At(2), p.At(3)}; got != want {
 			t.Errorf("purpose %d is %v, want %v", p, got, want)
@@ -25,11 +26,11 @@ func TestPurposeAtEachLevel(t *testing.T) {
 	}
 }
 
-// A letter is a session of alice, the oldest first: a terminal, a command, a bot, or one from before
+// A letter is a session of alice, the oldest first: a terminal, a command, a bot, a pipe, or one from before
 // the upgrade (u). Those in upper case are on a node that is silent.
 func TestProgramNeverEndsATerminal(t *testing.T) {
 	const refused = "refused"
-	purposes := map[string]Purpose{"t": ForUser, "c": ForCommand, "b": ForBot, "u": ForCommand}
+	purposes := map[string]Purpose{"t": ForUser, "c": ForCommand, "b": ForBot, "p": ForPipe, "u": ForCommand}
 	for _, c := range []struct {
 		has   string
 		limit int64
@@ -45,6 +46,10 @@ func TestProgramNeverEndsATerminal(t *testing.T) {
 		{"tbC", 3, "b", "2"},
 		{"ttb", 2, "b", refused}, // the limit was lowered, and one bot is not enough
 		{"btb", 2, "b", "02"},
+		{"Tbp", 3, "p", refused},
+		{"tbP", 3, "p", "2"},
+		{"tp", 2, "b", refused},
+		{"tp", 2, "t", "1"},
 		{"tt", 2, "t", "0"},
 		{"tcb", 3, "t", "1"},
 		{"utb", 3, "t", "2"},

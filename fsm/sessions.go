@@ -36,11 +36,12 @@ const (
 	ForUser    Purpose = iota
 	ForCommand         // a command without a terminal; from level 2 on
 	ForBot             // a bot, which is announced as a user is; from level 3 on
+	ForPipe            // lines that are piped into `ssh -T`; likewise
 )
 
 // At returns the purpose that an Attach can state at a feature level.
 func (p Purpose) At(level uint64) Purpose {
-	if level < 2 || level < 3 && p == ForBot {
+	if level < 2 || level < 3 && p > ForCommand {
 		return ForUser
 	}
 	return p
@@ -55,6 +56,8 @@ func (p Purpose) stored(level uint64) lease.Purpose {
 		return lease.ForCommand
 	case p == ForBot:
 		return lease.ForBot
+	case p == ForPipe:
+		return lease.ForPipe
 	}
 	return lease.ForTerminal
 }
@@ -149,8 +152,8 @@ func (t *tx) keyAllowed(by id.Fingerprint, who id.Identity) (Answer, bool) {
 // limit.sessions. It reports false if the new session may not end enough of them.
 //
 // Below level 3 the weakest sessions end. From level 3 on, sessions on a silent node end first,
-// and programs end before terminals. A command ends no session. A bot ends only other bots, and
-// commands on a silent node.
+// and programs end before terminals. A command ends no session. A pipe ends only programs on a
+// silent node, and a bot also other bots.
 func (t *tx) displaced(who id.Identity, by lease.Purpose) ([]lease.Session, bool) {
 	excess := len(t.lease.Of(who)) + 1 - int(t.setting.Get(setting.LimitSessions))
 	if excess <= 0 {
@@ -162,9 +165,9 @@ func (t *tx) displaced(who id.Identity, by lease.Purpose) ([]lease.Session, bool
 		return all[:excess], true
 	case lease.ForCommand:
 		return nil, false
-	case lease.ForBot:
+	case lease.ForBot, lease.ForPipe:
 		all = slices.DeleteFunc(all, func(s lease.Session) bool {
-			return !s.For.Program() || s.For == lease.ForCommand && !t.silent(s)
+			return !s.For.Program() || !t.silent(s) && (by != lease.ForBot || s.For != lease.ForBot)
 		})
 	}
 	rank := func(s lease.Session) (n int) {

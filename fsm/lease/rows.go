@@ -70,14 +70,15 @@ const (
 	ForTerminal
 	ForCommand
 	ForBot
+	ForPipe
 )
 
-// Program reports whether the session is known to be a command or a bot.
-func (p Purpose) Program() bool { return p == ForCommand || p == ForBot }
+// Program reports whether the session is known to be a command, a bot or a pipe.
+func (p Purpose) Program() bool { return p == ForCommand || p == ForBot || p == ForPipe }
 
-// String returns "terminal", "command" or "bot", and "" if the purpose is not known.
+// String returns "terminal", "command", "bot" or "pipe", and "" if the purpose is not known.
 func (p Purpose) String() string {
-	return [...]string{ForTerminal: "terminal", ForCommand: "command", ForBot: "bot"}[p]
+	return [...]string{ForTerminal: "terminal", ForCommand: "command", ForBot: "bot", ForPipe: "pipe"}[p]
 }
 
 func (s *Session) codePurpose(x *wire.Coder) { wire.Byte(x, &s.For) }

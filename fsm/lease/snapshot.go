@@ -46,7 +46,7 @@ func (t *Table) Check() error {
 		if _, ok := t.incarnations.Get(s.ID.Incarnation); !ok {
 			return fmt.Errorf("lease: session %v is under no incarnation", s.ID)
 		}
-		if s.For > ForBot {
+		if s.For > ForPipe {
 			return fmt.Errorf("lease: session %v has the unknown purpose %d", s.ID, s.For)
 		}
 		if s.Identity.Guest() && !t.Live(s.ID.Incarnation) {

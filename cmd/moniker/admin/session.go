@@ -28,7 +28,7 @@ type sessionJSON struct {
 	Heard    int64          `json:"last_heard_ms"`
 	Away     *int64         `json:"away_ms"` // time since the user went away; null if the user is not away
 	Address  text           `json:"address"` // from where the user came; null if that is not known
-	Purpose  text           `json:"purpose"` // terminal, command or bot; null if the session began below feature level 3
+	Purpose  text           `json:"purpose"` // terminal, pipe, command or bot; null if the session began below feature level 3
 }
 
 func (c *call) sessionCommand() *cobra.Command {
