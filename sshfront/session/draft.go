@@ -64,6 +64,7 @@ func (d *drafts) take(enter func(place, with string) bool) {
 	if d.kind == pipe {
 		return
 	}
+	announced := false
 	for i, k := range d.kept() {
 		d.forget(k)
 		here := d.queue.Unsent() // the name was lost while the client was suspended, and the draft was not
@@ -76,8 +77,10 @@ func (d *drafts) take(enter func(place, with string) bool) {
 		}
 		switch _, private := chat.Partner(k.Place, d.client.Identity()); {
 		case k.Place == d.timeline.Place && k.fits:
-			d.queue.Return(lines...)
-			d.screen.Answer("What you had typed for " + d.timeline.Title() + " when your connection was lost is in your prompt.")
+			if d.queue.Return(lines...); !announced {
+				d.screen.Answer("What you had typed for " + d.timeline.Title() + " when your connection was lost is in your prompt.")
+			}
+			announced = true
 		case private && k.with != "":
 			d.queue.Shelve("@"+k.with, lines...)
 		case private:
@@ -88,15 +91,12 @@ func (d *drafts) take(enter func(place, with string) bool) {
 	}
 }
 
-// forgetOwn makes the cluster forget the drafts that earlier sessions of this terminal have left,
-// because the terminal still has them. Those sessions may have got fewer or more keys than this one.
-// The draft of another terminal stays.
+// forgetOwn makes the cluster forget the drafts that earlier sessions of this terminal have left. It
+// knows them by their text, which the terminal still has, perhaps with more keys typed since.
 func (d *drafts) forgetOwn() {
-	unsent, entered := slices.Concat(d.brought, d.queue.Unsent()), d.screen.Editor.History()
+	own := slices.Concat(d.brought, d.queue.Unsent(), d.screen.Editor.History())
 	foreign := func(l string) bool {
-		continues := func(other string) bool { return strings.HasPrefix(other, l) }
-		related := func(other string) bool { return continues(other) || other != "" && strings.HasPrefix(l, other) }
-		return !slices.ContainsFunc(unsent, related) && !slices.ContainsFunc(entered, continues)
+		return !slices.ContainsFunc(own, func(text string) bool { return strings.HasPrefix(text, l) })
 	}
 	for _, k := range d.kept() {
 		if !slices.ContainsFunc(k.Lines, foreign) {

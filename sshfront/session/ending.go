@@ -38,7 +38,7 @@ func (f farewell) run() int {
 	if f.kind == resumable && f.why.ofNode() {
 		return f.moveOn()
 	}
-	if f.why == inputEnds && !f.user.Named() {
+	if f.why == inputEnds && !f.user.Named() && !(f.life.away() && f.queue.Idle()) {
 		if f.why = noName; !f.life.asks() { // the login was not answered in time
 			f.why = f.nameless(f.queue.Busy())
 		}
@@ -77,10 +77,10 @@ func (f *farewell) moveOn() int {
 // showUnsent shows what was typed and will never be sent.
 func (f *farewell) showUnsent() {
 	q, named, stopped := f.queue, f.user.Named(), f.why == serverStops && f.kind == pipe
-	if f.why == linkLost || !named && len(q.Returned()) == 0 && !stopped {
+	if f.why == linkLost || !named && !f.life.away() && len(q.Returned()) == 0 && !stopped {
 		return
 	}
-	busy := q.Busy() && (named || !stopped) // else it is the login, and no command
+	busy := q.Busy() && (named || !stopped && !f.life.away()) // else it is the login, and no command
 	if q.Sending() != "" {
 		f.screen.Refuse("It is not known whether this was sent: " + q.Sending())
 	} else if busy {

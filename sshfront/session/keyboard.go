@@ -162,17 +162,10 @@ func (k *keyboard) entered(a line.Action, more bool) {
 }
 
 // overtakes reports whether a command runs at once, because the messages before it cannot be sent.
-// It does not if it would leave their place. Otherwise it counts for the rate limit.
+// If so, it counts for the rate limit. A command that goes to another place keeps its turn, because
+// the lines before it are for this place and those after it for the other.
 func (k *keyboard) overtakes(l chat.Line) bool {
-	if !k.user.Named() || !k.held() || l.Says() {
-		return false
-	}
-	if !k.queue.Idle() {
-		if out := l.Run(k.call()); out.Go != "" && out.Propose == nil {
-			return false
-		}
-	}
-	return !k.runner.tooFast(l)
+	return k.user.Named() && k.held() && !l.Says() && !l.Moves() && !k.runner.tooFast(l)
 }
 
 // tooLong returns why a line is too long, or "". The text of a command is measured by the command.

@@ -83,9 +83,9 @@ func (l *login) takeFor(line chat.Line, n lease.Nick) {
 	}
 	l.asked = n.Display
 	l.queue.Start(line, false)
-	seat := l.user.Seat()
+	seat, request := l.user.Seat(), l.user.NameRequest(n)
 	l.ask(func(ctx context.Context) func() {
-		a, err := seat.Take(ctx, n)
+		a, err := request(ctx)
 		return func() {
 			if seat == l.user.Seat() { // else a code has given the session another identity, which asks anew
 				l.answered(n, a, err)

@@ -24,7 +24,11 @@ type places struct {
 
 // welcome begins in the first room, for a user who has just logged in.
 func (p places) welcome(before timeline.Visit) {
-	p.timeline.Where = timeline.InRoom(p.firstRoom())
+	first := p.firstRoom()
+	if t := p.timeline; t.Past() != (id.Event{}) && t.Place != first { // the session has had a name, and lost it
+		p.queue.SetAside(t.Title())
+	}
+	p.timeline.Where = timeline.InRoom(first)
 	p.timeline.Welcome(before)
 	p.drafts.take(p.enter)
 }
@@ -32,7 +36,10 @@ func (p places) welcome(before timeline.Visit) {
 // comeBack continues where a terminal was before its client was away for a time. fromLostNode
 // reports that it was on another node.
 func (p places) comeBack(away time.Duration, fromLostNode bool) {
-	if !p.stillThere() {
+	if open, same := p.stillThere(); !open || !same {
+		if !open {
+			p.screen.Answer(p.timeline.WhyClosed(p.timeline.Place))
+		}
 		p.queue.SetAsideUnaware(p.timeline.Title())
 		p.whenReceived(func() { p.queue.Informed(time.Now()) })
 		p.timeline.Where = timeline.InRoom(p.firstRoom())
@@ -42,17 +49,20 @@ func (p places) comeBack(away time.Duration, fromLostNode bool) {
 		shown = ""
 	}
 	p.timeline.Continue(shown, fromLostNode)
-	p.drafts.forgetOwn()
+	if p.drafts.forgetOwn(); fromLostNode {
+		p.whenReceived(p.drafts.forgetOwn) // the client sends again what the other node has got last
+	}
 }
 
-// stillThere reports whether the user has been able to read their place all the time since it was
-// last shown. A room that they have joined since may be another one under the same name.
-func (p places) stillThere() (is bool) {
+// stillThere reports whether the user may still read their place, and whether it is surely the same.
+// A room that they have joined since it was last shown may be another one under the same name.
+func (p places) stillThere() (open, same bool) {
 	place := p.timeline.Place
 	p.host.View(func(st *fsm.State) {
-		is = p.client.Reads(st, place) && !host.Joined(st, place, p.client.Identity()).After(p.timeline.Past())
+		open = p.client.Reads(st, place)
+		same = place == room.Lobby || !host.Joined(st, place, p.client.Identity()).After(p.timeline.Past())
 	})
-	return is
+	return open, same
 }
 
 // firstRoom returns the room to begin in: the one that the user has a draft for, or else read

@@ -16,6 +16,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 	"moniker/sshfront/fake"
+	"moniker/sshfront/resume"
 )
 
 // lagging is a cluster with a leader and one other replica, which the sessions under
@@ -291,6 +292,11 @@ func connect(host *Host, user string, key id.Fingerprint) *client {
 
 // connectWith begins a session with a terminal, or with a program if term has no PTY.
 func connectWith(host *Host, user string, key id.Fingerprint, term *Terminal) *client {
+	return connectFrom(host, user, key, term, nil)
+}
+
+// connectFrom is connectWith for moniker chat, which brings a state.
+func connectFrom(host *Host, user string, key id.Fingerprint, term *Terminal, was *resume.State) *client {
 	c := &client{keys: make(chan []byte), gone: make(chan struct{})}
 	ctx, cancel := context.WithCancel(context.Background())
 	server, stop := context.WithCancel(context.Background())
@@ -304,7 +310,7 @@ func connectWith(host *Host, user string, key id.Fingerprint, term *Terminal) *c
 	}
 	from := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1}
 	c.talk = New(host, host.NewClient(key, user, from), liveConn{}, Channel{
-		Terminal: term, Input: clientKeys{c}, Output: c, Errors: &c.err,
+		Terminal: term, Resume: was, Input: clientKeys{c}, Output: c, Errors: &c.err,
 		Context: ctx, ServerContext: server, HangUp: cancel, Go: wg.Go,
 	})
 	go func() {

@@ -79,7 +79,7 @@ func (r *resumeState) restoreLines(was *resume.Typed) {
 		l := chat.Parse(safe.Text(waited.Text))
 		l.ID = waited.ID[:min(len(waited.ID), people.MaxLine)]
 		switch {
-		case waited.Begun:
+		case waited.Begun && !l.Moves(): // a move is repeated, because the lines after it are for its place
 			r.login.absence.unsure = append(r.login.absence.unsure, l.Typed)
 		case strings.TrimSpace(l.Typed) == "":
 		case tooLong(l, limit) != "":

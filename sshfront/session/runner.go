@@ -175,6 +175,7 @@ func (r *runner) command(l chat.Line) {
 		r.life.finish(userQuits)
 	case (out.Take != nil || out.Propose != nil) && (r.held() || r.queue.Busy()):
 		r.screen.Refuse("Not done: " + r.host.NodeName + " cannot reach the others now. Nothing was changed.")
+		r.places.refused(l)
 	case out.Code != "" && r.queue.Busy():
 		r.screen.Refuse("Not done: what was typed before it is still under way.")
 	case out.Code != "":
@@ -245,6 +246,7 @@ func (r *runner) answered(p proposal, a fsm.Answer, err error) {
 	case err != nil:
 		r.screen.Refuse("It is not known whether this was sent: " + p.line.Typed)
 		r.unknown = true
+		r.places.refused(p.line)
 	case a.Code == fsm.OK && p.repeat:
 		p.again = true
 		r.propose(p)

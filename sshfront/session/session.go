@@ -72,7 +72,11 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 	h.View(func(st *fsm.State) { prefs = st.Profiles().Of(client.Identity()) })
 	b.screen = screen.New(h.screens, ch.Terminal, screen.Output{Out: ch.Output, Err: ch.Errors, Drained: b.inbox.poke, Stuck: conn.Stuck}, prefs)
 	s.deputy.out = b.screen.Out
-	b.user = client.Attach(host.Terminal, func() { b.inbox.tell(ofSeat) }, b.inbox.poke)
+	way := host.Terminal
+	if b.screen.Plain() {
+		b.kind, way = pipe, host.Pipe
+	}
+	b.user = client.Attach(way, func() { b.inbox.tell(ofSeat) }, b.inbox.poke)
 	b.queue, b.timeline = queue.New(b.screen, h.Limits.Glance), timeline.New(h.Host, b.user, b.screen)
 
 	s.drafts, s.idle, s.health = drafts{base: b}, idle{base: b}, health{b}
@@ -85,13 +89,10 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 	s.keyboard = keyboard{base: b, idle: &s.idle, runner: &s.runner}
 	s.status = status{base: b, idle: &s.idle, runner: &s.runner}
 
-	switch {
-	case was != nil:
+	if was != nil {
 		r := &resumeState{base: b, drafts: &s.drafts, login: &s.login, runner: &s.runner, keyboard: &s.keyboard}
 		b.kind, b.screen.Frame = resumable, r.frames
 		r.restore(was)
-	case b.screen.Plain():
-		b.kind = pipe
 	}
 	return s
 }

@@ -25,7 +25,7 @@ type suspension struct {
 // follow makes the phase fit the client. A login in flight is answered first.
 func (s *suspension) follow() {
 	switch p := s.life.phase; {
-	case s.life.closing():
+	case s.silent && s.life.closing():
 	case s.silent && p == attached:
 		s.suspend()
 	case s.silent && s.life.asks() && !s.queue.Busy():
@@ -40,7 +40,9 @@ func (s *suspension) follow() {
 func (s *suspension) suspend() {
 	s.login.absence = absence{name: s.user.Name(), since: time.Now()}
 	s.drafts.keep(s.queue.Unsent()) // the user may log in elsewhere, or the connection may be lost for good
-	s.queue.ReturnWaiting()         // their author may be at another terminal before they could be sent
+	if s.kind != pipe {
+		s.queue.ReturnWaiting() // their author may be at another terminal before they could be sent
+	}
 	s.dropName("the client is silent")
 	s.life.enter(suspended)
 	s.outage, s.left = host.Outage{}, false
@@ -72,7 +74,7 @@ func (s *suspension) wake() {
 // has a draft here.
 func (s *suspension) reattach() {
 	away := &s.login.absence
-	if away.retry = (time.Time{}); s.life.closing() {
+	if away.retry = (time.Time{}); s.life.phase != reattaching {
 		return
 	}
 	if s.queue.Busy() || s.host.CutOff() != "" {

@@ -2,11 +2,13 @@ package session
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"moniker/fsm"
+	"moniker/fsm/id"
 	"moniker/fsm/setting"
 )
 
@@ -67,4 +69,63 @@ func TestSuspendedTerminalIsShownThatMessagesAreMissing(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestInputThatEndsWhileSuspendedIsSent(t *testing.T) {
+	lagTest(t, func(t *testing.T, r *run, _ *user) {
+		program := piped(r)
+		defer program.hangUp()
+		synctest.Wait()
+		r.cluster.fallBehind() // so that lines wait
+		program.types(strings.Repeat("x\n", 30))
+		synctest.Wait()
+		program.talk.StandStill()
+		synctest.Wait()
+		r.cluster.catchUp(byEntries)
+		synctest.Wait()
+		program.types("")
+		program.talk.GoOn()
+		<-program.gone
+		if n := strings.Count(r.texts("#lobby"), "x"); n != 30 || program.status != 0 {
+			t.Errorf("%d lines are said, exit status %d: %s", n, program.status, program.err.String())
+		}
+	})
+}
+
+func TestLineAndEndThatWereTypedWhileSuspendedCount(t *testing.T) {
+	lagTest(t, func(t *testing.T, r *run, alice *user) {
+		alice.talk.StandStill()
+		synctest.Wait()
+		alice.types("bye all\r\x04")
+		synctest.Wait()
+		alice.talk.GoOn()
+		<-alice.gone
+		if got := r.texts("#ops"); got != "bye all" || alice.status != 0 {
+			t.Errorf("said %q, exit status %d after\n%s", got, alice.status, alice.out.String())
+		}
+	})
+}
+
+func TestPrivateDraftOfAUserWhoLostTheirNameStaysOutOfTheRoom(t *testing.T) {
+	lagTest(t, func(t *testing.T, r *run, alice *user) {
+		alice.types("/query bob\r")
+		synctest.Wait()
+		alice.types("for bob alone")
+		for _, u := range r.all[:2] {
+			synctest.Wait()
+			u.talk.StandStill()
+		}
+		synctest.Wait()
+		r.do(fsm.FreeName{Key: "alice"})
+		r.do(fsm.Attach{Session: id.Session{Incarnation: leaderNode, Number: 2}, Identity: idOf("eve"), Nick: nameOf("alice")})
+		alice.talk.GoOn()
+		if !alice.shows("Another name") {
+			t.Fatalf("alice was shown\n%s", alice.out.String())
+		}
+		time.Sleep(time.Minute / 2)
+		alice.types("anna\r")
+		if b := &alice.talk.base; !alice.shows("anna> ") || b.screen.Editor.Draft() != "" && b.timeline.Place != private {
+			t.Errorf("the prompt of %s has %q", b.timeline.Place, b.screen.Editor.Draft())
+		}
+	})
 }

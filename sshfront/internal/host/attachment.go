@@ -20,7 +20,8 @@ type Way string
 
 // Ways, as they stand in the log.
 const (
-	Terminal Way = "terminal" // also a pipe into `ssh -T`, and moniker chat
+	Terminal Way = "terminal" // also moniker chat
+	Pipe     Way = "pipe"     // lines that are piped into `ssh -T`
 	Command  Way = "command"  // its login and logout are not announced
 	Bot      Way = "bot"
 )
@@ -59,6 +60,12 @@ func (c *Client) AttachOn(seat Seat) *Attachment {
 	return a
 }
 
+// programSeat is a Seat that can tell more programs from terminals than commands.
+type programSeat interface {
+	ForBot()
+	ForPipe()
+}
+
 // Reopen takes a new seat for the identity that the client has now. The caller has left the old one.
 func (a *Attachment) Reopen() {
 	c := a.client
@@ -66,10 +73,13 @@ func (a *Attachment) Reopen() {
 	if from, ok := gate.AddressOf(c.addr); ok {
 		seat.From(from.String())
 	}
-	if bots, knows := seat.(interface{ ForBot() }); knows && a.way == Bot {
-		bots.ForBot()
-	} else if a.way == Command {
+	switch s, knows := seat.(programSeat); {
+	case a.way == Command:
 		seat.ForCommand()
+	case a.way == Bot && knows:
+		s.ForBot()
+	case a.way == Pipe && knows:
+		s.ForPipe()
 	}
 	a.seat.Store(&seat)
 }
@@ -97,7 +107,19 @@ func (a *Attachment) SetName(n lease.Nick) {
 	a.name = n
 }
 
-// NameAnswered records the answer to Seat.Take.
+// NameRequest returns a function that asks the present seat for a name. Any goroutine may call that,
+// and the owner of the attachment then calls NameAnswered.
+func (a *Attachment) NameRequest(n lease.Nick) func(context.Context) (fsm.Answer, error) {
+	h, who, seat, program := a.client.host, a.client.who, a.Seat(), a.way != Terminal && !a.Named()
+	return func(ctx context.Context) (fsm.Answer, error) {
+		if program {
+			return h.takeForProgram(ctx, seat, who, n)
+		}
+		return seat.Take(ctx, n)
+	}
+}
+
+// NameAnswered records the answer to a NameRequest.
 func (a *Attachment) NameAnswered(n lease.Nick, answer fsm.Answer) {
 	counts := &a.client.host.counts
 	switch {

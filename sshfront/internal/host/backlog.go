@@ -75,7 +75,9 @@ func (c *Client) After(place string, after id.Event, n int) *Backlog {
 	b := &Backlog{client: c, only: place != ""}
 	starts := map[string]start{}
 	c.host.View(func(st *fsm.State) {
-		b.End = c.host.PositionOf(st)
+		if b.End = c.host.PositionOf(st); after.After(b.End.Event) { // this node is behind the client's last one
+			b.End.Event = after
+		}
 		places := []string{place}
 		if !b.only {
 			places = Places(st, c.who)

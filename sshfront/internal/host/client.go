@@ -205,6 +205,7 @@ func (c *Client) DefaultName() (name lease.Nick) {
 			case key == asked.Key:
 				name = n.Nick
 				return
+			case isSpare(key):
 			case name.Key == "" || len(n.Live) > 0:
 				name = n.Nick
 			}
@@ -214,7 +215,7 @@ func (c *Client) DefaultName() (name lease.Nick) {
 		}
 		p, _ := st.People().Get(c.who)
 		name = asked
-		if last, err := chat.NameFor(st, c.who, p.Nick); err == nil && (asked.Key == "" || chat.HasOther(st, c.who, asked)) {
+		if last, err := chat.NameFor(st, c.who, p.Nick); err == nil && !isSpare(last.Key) && (asked.Key == "" || chat.HasOther(st, c.who, asked)) {
 			name = last
 		}
 	})

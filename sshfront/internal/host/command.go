@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
 )
 
@@ -58,13 +60,33 @@ func (s *CommandSession) Open(ctx context.Context) error {
 	}
 	answer, err := s.Login(ctx, s.client.DefaultName())
 	if s.passive && (answer.Code == fsm.Taken || answer.Code == fsm.Unwanted || answer.Code == fsm.BadName) {
-		spare, _ := chat.Name(fmt.Sprintf("reader-%06d", rand.N(1_000_000)))
-		_, err = s.Login(ctx, spare)
+		_, err = s.Login(ctx, s.client.spareName())
 	}
 	if errors.Is(err, ErrUnsent) {
 		s.release("no answer") // the cluster may still attach this seat
 	}
 	return err
+}
+
+// sparePrefix begins the name of a passive command whose user has no other.
+const sparePrefix = "reader-"
+
+func isSpare(key string) bool {
+	digits, is := strings.CutPrefix(key, sparePrefix)
+	return is && len(digits) == 6 && strings.Trim(digits, "0123456789") == ""
+}
+
+// spareName returns the spare name that the user has, or a new one. No message is sent under it.
+func (c *Client) spareName() lease.Nick {
+	name, _ := chat.Name(fmt.Sprintf("%s%06d", sparePrefix, rand.N(1_000_000)))
+	c.host.View(func(st *fsm.State) {
+		for _, key := range st.Lease().Owned(c.who) {
+			if isSpare(key) {
+				name = st.Lease().Name(key).Nick
+			}
+		}
+	})
+	return name
 }
 
 // Keep gives up the session while the client is suspended or the node has lost its names, and logs in

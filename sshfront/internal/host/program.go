@@ -36,21 +36,9 @@ func (a *Attachment) Login(ctx context.Context, n lease.Nick) (fsm.Answer, error
 	h := a.client.host
 	ctx, cancel := context.WithTimeout(ctx, h.Limits.Commit)
 	defer cancel()
-	unreachable := &End{Cause: Unreachable, Text: h.NodeName + " has no answer from the other nodes."}
-	var level uint64
-	if h.View(func(st *fsm.State) { level = st.Level() }); level < purposeLevel {
-		done, ok := h.logins.turn(ctx, a.client.who)
-		if !ok {
-			return fsm.Answer{}, unreachable
-		}
-		defer done()
-		if answer, reached := a.atSessionLimit(); reached {
-			return answer, a.nameRefused(n, answer)
-		}
-	}
-	answer, err := a.Seat().Take(ctx, n)
+	answer, err := a.NameRequest(n)(ctx)
 	if err != nil {
-		return answer, unreachable
+		return answer, &End{Cause: Unreachable, Text: h.NodeName + " has no answer from the other nodes."}
 	}
 	if a.NameAnswered(n, answer); answer.Code != fsm.OK {
 		return answer, a.nameRefused(n, answer)
@@ -63,13 +51,26 @@ func (a *Attachment) nameRefused(n lease.Nick, answer fsm.Answer) *End {
 	return &End{Cause: NameRefused, Text: a.Texts().NameRefused(n, answer), Code: answer.Code}
 }
 
-// atSessionLimit returns a refusal if the user has as many sessions as they may have.
-func (a *Attachment) atSessionLimit() (refusal fsm.Answer, reached bool) {
-	a.client.host.View(func(st *fsm.State) {
-		limit := st.Settings().Get(setting.LimitSessions)
-		refusal, reached = fsm.TooManySessions(limit), int64(len(st.Lease().Of(a.client.who))) >= limit
+// takeForProgram asks for the first name of a program, which must not end a terminal. Below
+// purposeLevel the node refuses it if the user has as many sessions as they may have.
+func (h *Host) takeForProgram(ctx context.Context, seat Seat, who id.Identity, n lease.Nick) (fsm.Answer, error) {
+	var level uint64
+	if h.View(func(st *fsm.State) { level = st.Level() }); level >= purposeLevel {
+		return seat.Take(ctx, n)
+	}
+	done, ok := h.logins.turn(ctx, who)
+	if !ok {
+		return fsm.Answer{}, ErrUnsent
+	}
+	defer done()
+	var limit, open int64
+	h.View(func(st *fsm.State) {
+		limit, open = st.Settings().Get(setting.LimitSessions), int64(len(st.Lease().Of(who)))
 	})
-	return refusal, reached
+	if open >= limit {
+		return fsm.TooManySessions(limit), nil
+	}
+	return seat.Take(ctx, n)
 }
 
 // logins lets the programs of a user log in one after the other, so that each sees the sessions of

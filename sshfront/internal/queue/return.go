@@ -41,6 +41,7 @@ func (q *Queue) ReturnAfterOutage(node string) {
 		switch {
 		case !l.Says() || q.screen.Plain():
 			q.screen.Refuse("Not sent: " + l.Typed)
+			q.wrongPlace = q.wrongPlace || q.screen.Plain() && l.Moves()
 			continue
 		case len(q.returned) > 0:
 		case q.screen.Editor.Typed() == "":

@@ -149,8 +149,9 @@ func (u User) NameAfter(released bool, err error) string {
 	var now lease.Status
 	var node string
 	u.View(func(st *fsm.State) {
-		if now = st.Lease().Name(u.Name.Key); now.Owner == u.Who && len(now.Live) > 0 {
-			node = NodeOf(st, now.Live[0])
+		now = st.Lease().Name(u.Name.Key)
+		if others := Terminals(st, now.Live); len(others) > 0 {
+			node = NodeOf(st, others[0])
 		}
 	})
 	switch {
@@ -158,6 +159,8 @@ func (u User) NameAfter(released bool, err error) string {
 		return u.NameKept()
 	case now.Owner != u.Who:
 		return name + " is free now."
+	case now.State == lease.Held && node == "":
+		return name + " stays yours: a script or a bot of yours is on it."
 	case now.State == lease.Held:
 		return name + " stays yours: your other terminal (" + node + ") is on it."
 	}

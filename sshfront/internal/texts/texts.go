@@ -61,6 +61,16 @@ func Short[S ~string](key S) string {
 	return string(key[:min(len(key), len(prefix)+digits)])
 }
 
+// Terminals returns those of some sessions that are not known to be of programs.
+func Terminals(st *fsm.State, sessions []id.Session) (all []id.Session) {
+	for _, sid := range sessions {
+		if row, _ := st.Lease().Session(sid); !row.For.Program() {
+			all = append(all, sid)
+		}
+	}
+	return all
+}
+
 // NodeOf returns the name of the node that a session is on.
 func NodeOf(st *fsm.State, sid id.Session) string {
 	inc, ok := st.Lease().Incarnation(sid.Incarnation)

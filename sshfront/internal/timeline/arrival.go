@@ -70,7 +70,8 @@ func (t *Timeline) gather(place string, why occasion) (a arrival) {
 		for _, n := range st.News(who) {
 			t.barred[n.Place] = n.Barred // so that the end of the ban is shown
 		}
-		for _, sid := range st.Lease().Name(t.user.Name().Key).Live {
+		t.terminals.findPrograms(st, who)
+		for _, sid := range texts.Terminals(st, st.Lease().Name(t.user.Name().Key).Live) {
 			if row, _ := st.Lease().Session(sid); sid != mine {
 				a.others = append(a.others, otherTerminal{texts.NodeOf(st, sid), row.Wall, chat.Silence(st, sid)})
 			}

@@ -10,6 +10,7 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/screen"
+	"moniker/sshfront/internal/texts"
 )
 
 // departure is the last event by which the user left a room.
@@ -71,6 +72,9 @@ func (t *Timeline) followOwn(e *turn.Event) {
 func (t *Timeline) showMove(events []*turn.Event, i int, session id.Session, present bool) {
 	e := events[i]
 	mine, here := e.Identity == t.who(), e.Place == t.Place
+	if mine && (e.Kind == turn.Attached || e.Kind == turn.Granted) {
+		t.host.View(func(st *fsm.State) { t.terminals.findPrograms(st, e.Identity) })
+	}
 	switch e.Kind {
 	case turn.Granted:
 		if (e.Why == turn.WasFree || e.Why == turn.WasReserved) && present {
@@ -106,7 +110,7 @@ func (t *Timeline) showMove(events []*turn.Event, i int, session id.Session, pre
 		}
 	case turn.Attached:
 		switch {
-		case e.Why == turn.ForCommand:
+		case e.Why == turn.ForCommand, t.terminals.programs[e.Session]:
 		case mine && e.Session != session:
 			t.screen.System(t.terminals.found(e), false)
 		case present && host.BeginsPresence(t.host.View, e) && !renames(events[i:], e):
@@ -117,6 +121,8 @@ func (t *Timeline) showMove(events []*turn.Event, i int, session id.Session, pre
 	case turn.Detached:
 		switch {
 		case !mine || e.Session == session:
+		case t.terminals.programs[e.Session]:
+			delete(t.terminals.programs, e.Session)
 		case slices.Contains(t.Earlier, e.Session):
 			t.changes.EarlierEnded = true
 		case e.Why == turn.NodeExpired:
@@ -214,7 +220,7 @@ func online(h *host.Host, who id.Identity) (is bool) {
 func too(h *host.Host, e *turn.Event) (text string) {
 	h.View(func(st *fsm.State) {
 		for _, key := range st.Lease().Owned(e.Identity) {
-			if n := st.Lease().Name(key); n.Display == e.Old && key != e.Key && len(n.Live) > 0 {
+			if n := st.Lease().Name(key); n.Display == e.Old && key != e.Key && len(texts.Terminals(st, n.Live)) > 0 {
 				text = " too"
 			}
 		}

@@ -1,6 +1,7 @@
 package timeline
 
 import (
+	"slices"
 	"time"
 
 	"moniker/fsm"
@@ -26,6 +27,23 @@ type terminals struct {
 	back time.Time                  // until then the status row says that the user came from a lost node
 	gone map[id.Node]bool           // nodes whose loss was shown
 	down map[id.Incarnation]id.Node // ended lately; the state forgets them before that is shown
+
+	programs map[id.Session]bool // the user's commands and bots, whose loss is not shown
+}
+
+// findPrograms records the sessions of a user's programs, because the state forgets an ended one
+// before its event is read.
+func (t *terminals) findPrograms(st *fsm.State, who id.Identity) {
+	all := st.Lease().Of(who)
+	terminals := texts.Terminals(st, all)
+	for _, sid := range all {
+		if !slices.Contains(terminals, sid) {
+			if t.programs == nil {
+				t.programs = map[id.Session]bool{}
+			}
+			t.programs[sid] = true
+		}
+	}
 }
 
 // nodeDown records on which node an incarnation ran that has ended.

@@ -1,0 +1,102 @@
+package session
+
+import (
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"moniker/fsm"
+	"moniker/fsm/setting"
+	"moniker/sshfront/line"
+	"moniker/sshfront/resume"
+)
+
+func TestLineAfterAJoinThatAnOutageRefusesIsNotSaid(t *testing.T) {
+	lagTest(t, func(t *testing.T, r *run, _ *user) {
+		var standing atomic.Int32
+		standing.Store(int32(Serving))
+		h := NewHost(Config{NodeName: "n2", Cluster: r.cluster, Health: func() Health { return Health{Standing: Standing(standing.Load())} }})
+		carol, dave := connect(h, "carol", idOf("carol").First()), connectWith(h, "dave", idOf("dave").First(), &Terminal{})
+		defer carol.hangUp()
+		defer dave.hangUp()
+		becomes := func(s Standing) {
+			synctest.Wait()
+			standing.Store(int32(s))
+			for _, seat := range r.cluster.seats {
+				seat.wake()
+			}
+			synctest.Wait()
+		}
+		becomes(ReadOnly)
+		carol.types("/join #secret\rtext\r")
+		dave.types("/join #secret\ntext\n")
+		becomes(Serving)
+		if got := r.texts("#lobby"); got != "" || !strings.Contains(dave.err.String(), "Not sent: text") {
+			t.Errorf("said in the lobby: %q; stderr: %s", got, dave.err.String())
+		}
+	})
+}
+
+// resumed begins a session of carol's with what moniker chat brings from another node.
+func resumed(r *run, where resume.Where, lines ...resume.Line) *client {
+	term := &Terminal{PTY: true, Term: "xterm"}
+	term.Resize(250, 60)
+	return connectFrom(r.host, "carol", idOf("carol").First(), term, &resume.State{
+		Who: &resume.Who{Name: "carol"}, Where: &where, Shown: &resume.Shown{}, Typed: &resume.Typed{Lines: lines}, Live: &line.Live{},
+	})
+}
+
+func TestJoinThatWasInFlightOnALostNodeIsRepeated(t *testing.T) {
+	lagTest(t, func(t *testing.T, r *run, _ *user) {
+		carol := resumed(r, resume.Where{Place: "#lobby", Room: "#lobby"}, resume.Line{ID: "a", Text: "/join #secret", Begun: true}, resume.Line{ID: "b", Text: "text"})
+		defer carol.hangUp()
+		if lobby, secret := r.texts("#lobby"), r.texts("#secret"); lobby != "" || secret != "text" {
+			t.Errorf("said in the lobby: %q, in #secret: %q", lobby, secret)
+		}
+	})
+}
+
+func TestResumeStateIsCheckedLikeWhatIsTyped(t *testing.T) {
+	lagTest(t, func(t *testing.T, r *run, _ *user) {
+		r.do(fsm.Post{Session: bobs, Token: r.token("bob"), To: "alice", Text: "psst"})
+		spy := resumed(r, resume.Where{Place: private, Room: "#lobby", With: "bob"})
+		defer spy.hangUp()
+		tall := resumed(r, resume.Where{Place: "#lobby", Room: "#lobby"}, resume.Line{Text: strings.Repeat("x\n", MostRows) + "x"})
+		defer tall.hangUp()
+		if said, shown := r.texts("#lobby"), spy.out.String(); said != "" || strings.Contains(shown, "1 message") || !strings.Contains(shown, "#lobby carol> ") {
+			t.Errorf("said in the lobby: %q; shown:\n%s", said, shown)
+		}
+	})
+}
+
+func TestPipeEndsNoTerminalBelowLevel3(t *testing.T) {
+	lagTest(t, func(t *testing.T, r *run, _ *user) {
+		r.do(fsm.SetSetting{Name: setting.LimitSessions, Value: 2})
+		script := connectWith(r.host, "alice", idOf("alice").First(), &Terminal{})
+		defer script.hangUp()
+		synctest.Wait()
+		if r.all[0].ended() || r.all[1].ended() || !script.ended() || !strings.Contains(script.err.String(), "2 sessions, which is the limit") {
+			t.Errorf("the script got %q", script.err.String())
+		}
+	})
+}
+
+func TestSpareNameOfAReaderIsNotUsedForMessages(t *testing.T) {
+	lagTest(t, func(t *testing.T, r *run, _ *user) {
+		as := func(name string) *Client {
+			c := r.host.NewClient(idOf("ci").First(), name, &net.TCPAddr{})
+			c.Identify()
+			return c
+		}
+		reader := as("bob").NewCommandSession(true)
+		defer reader.End()
+		if err := reader.Open(t.Context()); err != nil || !strings.HasPrefix(reader.Name().Display, "reader-") {
+			t.Fatalf("the reader is %q: %v", reader.Name().Display, err)
+		}
+		if name := as("deploy").DefaultName().Display; name != "deploy" {
+			t.Errorf("messages are sent as %s", name)
+		}
+	})
+}
