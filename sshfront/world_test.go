@@ -316,6 +316,8 @@ func (s *worldSeat) From(address string) { s.from = address }
 
 func (s *worldSeat) ForCommand() { s.purpose = fsm.ForCommand }
 
+func (s *worldSeat) ForBot() { s.purpose = fsm.ForBot }
+
 func (s *worldSeat) Holds() session.Holding {
 	s.mu.Lock()
 	defer s.mu.Unlock()
