@@ -52,6 +52,12 @@ var rules = []rule{
 	{"end/key of another user", waysWithout(isTerminal, staysOpen), keyMoved.ends},
 	{"end/kick", waysWith(staysOpen | hasSession), kicked.ends},
 	{"end/name released", waysWith(staysOpen | hasSession), nameFreed.ends},
+	{"end/ban in a snapshot", waysWith(staysOpen), userBan.inSnapshot().ends},
+	{"end/removed key in a snapshot", waysWith(staysOpen), keyRemoved.inSnapshot().ends},
+	{"end/taken off the allowlist in a snapshot", waysWith(staysOpen), delisted.inSnapshot().ends},
+	{"end/kick while lines wait", waysWith(canSay), kicked.dropsWaitingLines},
+	{"end/network ban while lines wait", waysWith(canSay), networkBan.dropsWaitingLines},
+	{"end/taken off the allowlist while lines wait", waysWith(canSay), delisted.dropsWaitingLines},
 	{"end/allowlist without a session", waysWithout(hasSession, staysOpen), allowlistOn.ends},
 	{"end/registered without a session", waysWithout(hasSession, staysOpen), registeredOn.ends},
 	{"stay/allowlist", waysWith(staysOpen | hasSession), allowlistOn.spares},
@@ -70,6 +76,8 @@ var rules = []rule{
 	{"privacy/deleted and edited", waysWith(showsKept), amendedTextIsGone},
 	{"privacy/deleted and edited before delivery", waysWith(showsNew), amendedTextIsNotDelivered},
 	{"privacy/room made again", waysWith(showsKept), newRoomHasNothingOfTheOld},
+	{"privacy/room made again before delivery", waysWith(showsNew), newRoomDeliversNothingOfTheOld},
+	{"privacy/room made again by another user", waysWith(showsNew), readerOfTheOldRoomGetsNothingOfTheNew},
 	{"privacy/conversations", waysWithAny(showsKept | showsNew), conversationsOfOthersAreHidden},
 	{"privacy/ignore", waysWithAny(showsKept | showsNew), ignoredUserIsHidden},
 
@@ -85,6 +93,7 @@ var rules = []rule{
 	{"rate/join", waysWith(canJoin), func(s *scene) { roomChangesAreLimited(s, canJoin) }},
 	{"rate/part", waysWith(canPart), func(s *scene) { roomChangesAreLimited(s, canPart) }},
 	{"rate/reads", waysWithAny(canRead | canList), readsAreLimited},
+	{"rate/reads at the start", func(w way) bool { return w.connect == nil && w.has(staysOpen|showsKept) }, startsAreLimited},
 	{"rate/budgets", waysWith(canSay), terminalsAndProgramsHaveOneBudgetEach},
 
 	{"accounting/session and address", waysWith(hasSession), sessionIsRecorded},
@@ -263,6 +272,37 @@ func (m measure) ends(s *scene) {
 		if len(own) > 0 && l.ID == own[0].ID {
 			s.Errorf("the session is still there: %+v", l)
 		}
+	}
+}
+
+// inSnapshot returns the measure for a node that gets no event of it.
+func (m measure) inSnapshot() measure {
+	take := m.take
+	m.take = func(s *scene) {
+		s.w.fallBehind()
+		take(s)
+		s.w.catchUp(bySnapshot)
+	}
+	return m
+}
+
+// dropsWaitingLines checks that the way ends at once while it waits for the rate limit, and says no more.
+func (m measure) dropsWaitingLines(s *scene) {
+	m.begin(s)
+	v := s.ready(s.way, "ops")
+	s.limitRate()
+	for range ruleBurst {
+		v.do(canSay, "burst")
+	}
+	v.do(canSay, "too late")
+	v.runs = v.runs[len(v.runs)-1:]
+	v.isOpen()
+	m.take(s)
+	s.settle()
+	v.hasEnded(1, m.reason)
+	s.wait(rulePause)
+	if said := s.said("ops"); len(said) != ruleBurst {
+		s.Errorf("alice has said %q", said)
 	}
 }
 
@@ -453,6 +493,31 @@ func newRoomHasNothingOfTheOld(s *scene) {
 	v.hides("classified")
 }
 
+func newRoomDeliversNothingOfTheOld(s *scene) {
+	v := s.open(s.way, s.connection(), "ops")
+	s.w.fallBehind()
+	s.makeVault()
+	s.as("bob", fsm.Part{Room: "#vault"})
+	s.joins("alice", "vault")
+	s.w.catchUp(byEntries)
+	s.settle()
+	v.works("ops")
+	v.hides("classified")
+}
+
+func readerOfTheOldRoomGetsNothingOfTheNew(s *scene) {
+	s.joins("alice", "vault")
+	v := s.open(s.way, s.connection(), "vault")
+	s.w.fallBehind()
+	s.as("alice", fsm.Part{Room: "#vault"})
+	s.makeVault()
+	s.w.catchUp(byEntries)
+	s.says("bob", "vault", "classified news")
+	s.settle()
+	v.shows(`have left #vault|not in #vault|may not read|"event":"left"`)
+	v.hides("classified")
+}
+
 // sees checks a reader of a place. talk says the text that it gets, and classified text.
 func (s *scene) sees(place string, talk func(text string)) {
 	talk("earlier")
@@ -514,6 +579,7 @@ func noMessageIsTooLong(s *scene) {
 const (
 	ruleBurst = 2
 	rulePause = 20 * time.Second
+	ruleReads = 5 // for each line
 )
 
 // limitRate sets the rate limit, and waits until the budgets are full.
@@ -563,18 +629,28 @@ func roomChangesAreLimited(s *scene, change ability) {
 }
 
 func readsAreLimited(s *scene) {
-	const readsPerLine = 5
 	s.says("bob", "ops", "landmark")
 	v, read := s.ready(s.way, "ops"), canRead
 	if !s.way.has(canRead) {
 		read = canList
 	}
 	v.out.Clear()
-	s.paced(readsPerLine*ruleBurst, rulePause/readsPerLine, func(int) { v.request(read, "") }, func() int {
+	s.paced(ruleReads*ruleBurst, rulePause/ruleReads, func(int) { v.request(read, "") }, func() int {
 		if s.way.has(staysOpen) {
 			return strings.Count(v.text(), "landmark")
 		}
 		return len(v.statuses())
+	})
+}
+
+func startsAreLimited(s *scene) {
+	s.says("bob", "ops", "landmark")
+	var all []*visit
+	s.paced(ruleReads*ruleBurst, rulePause/ruleReads, func(int) { all = append(all, s.start(s.way, s.connection(), "ops")) }, func() (n int) {
+		for _, v := range all {
+			n += strings.Count(v.text(), "landmark")
+		}
+		return n
 	})
 }
 
