@@ -49,7 +49,7 @@ var rules = []rule{
 	{"end/network ban", waysWith(staysOpen), networkBan.ends},
 	{"end/removed key", waysWith(staysOpen), keyRemoved.ends},
 	{"end/taken off the allowlist", waysWith(staysOpen), delisted.ends},
-	{"end/key of another user", waysWithout(isTerminal, staysOpen), keyMoved.ends},
+	{"end/key of another user", waysWithout(followsKey, staysOpen), keyMoved.ends},
 	{"end/kick", waysWith(staysOpen | hasSession), kicked.ends},
 	{"end/name released", waysWith(staysOpen | hasSession), nameFreed.ends},
 	{"end/ban in a snapshot", waysWith(staysOpen), userBan.inSnapshot().ends},
@@ -63,7 +63,7 @@ var rules = []rule{
 	{"stay/allowlist", waysWith(staysOpen | hasSession), allowlistOn.spares},
 	{"stay/registered", waysWith(staysOpen | hasSession), registeredOn.spares},
 	{"stay/guests", waysWith(staysOpen | hasSession), guestsOff.spares},
-	{"stay/key of another user", waysWith(isTerminal), terminalFollowsItsKey},
+	{"stay/key of another user", waysWith(followsKey), terminalFollowsItsKey},
 
 	{"sessions/program at the limit", waysWithout(isTerminal, hasSession), programIsRefusedAtTheLimit},
 	{"sessions/16 programs at once", waysWithout(isTerminal, hasSession), programsAtOnceEndNoTerminal},

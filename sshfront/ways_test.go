@@ -41,7 +41,8 @@ type ability uint
 const (
 	staysOpen    ability = 1 << iota // until something ends it
 	hasSession                       // while it runs
-	isTerminal                       // of a person, unlike commands and bots
+	isTerminal                       // of a person, unlike pipes, commands and bots
+	followsKey                       // to another user
 	hasPrompt                        // at which it can ask for a name or a code
 	movesOn                          // to another node by itself, and shows an outage only in its status row
 	forOperators                     // only
@@ -57,7 +58,7 @@ const (
 )
 
 const (
-	terminalTraits = staysOpen | hasSession | isTerminal | showsKept | showsNew
+	terminalTraits = staysOpen | hasSession | isTerminal | followsKey | showsKept | showsNew
 	followerTraits = staysOpen | hasSession | showsNew
 )
 
@@ -74,7 +75,7 @@ var botRequests = map[ability]string{
 // ways are the rows of TestEveryWayInKeepsEveryRule.
 var ways = []way{
 	{"terminal", terminalTraits | hasPrompt, (*visit).connectTerminal, "{enter}", terminalRequests},
-	{"ssh -T", terminalTraits, (*visit).connectPlain, "{enter}", terminalRequests},
+	{"ssh -T", terminalTraits &^ isTerminal, (*visit).connectPlain, "{enter}", terminalRequests},
 	{"moniker chat", terminalTraits | hasPrompt | movesOn, (*visit).connectChat, "{enter}", terminalRequests},
 	{"bot", followerTraits, (*visit).connectBot, `{"do":"hello","version":1}`, botRequests},
 	{"bot with after", followerTraits | showsKept | resumes, (*visit).connectBot, `{"do":"hello","version":1,"after":"{old}"}`, botRequests},

@@ -318,6 +318,8 @@ func (s *worldSeat) ForCommand() { s.purpose = fsm.ForCommand }
 
 func (s *worldSeat) ForBot() { s.purpose = fsm.ForBot }
 
+func (s *worldSeat) ForPipe() { s.purpose = fsm.ForPipe }
+
 func (s *worldSeat) Holds() session.Holding {
 	s.mu.Lock()
 	defer s.mu.Unlock()

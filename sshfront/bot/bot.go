@@ -185,10 +185,10 @@ func endingOf(err error) error {
 	if !errors.As(err, &end) {
 		return err
 	}
-	switch end.Cause {
-	case host.Unreachable:
+	switch {
+	case end.Cause == host.Unreachable:
 		return ending{unreachable, end.Text, 3}
-	case host.Excluded, host.KeyRemoved, host.KeyMoved:
+	case end.ByNode:
 		return ending{notAllowed, end.Text, 1}
 	}
 	return ending{sessionEnded, end.Text, 1}

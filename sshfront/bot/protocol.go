@@ -117,7 +117,7 @@ const (
 	badRequest   = "bad request"
 	badVersion   = "version"
 	notAllowed   = "not allowed"   // banned, not on the allowlist, or the key was removed
-	sessionEnded = "session ended" // by an operator, or the bot has too many sessions
+	sessionEnded = "session ended" // by an operator, by a ban or a removed key, or because the bot has too many sessions
 	unreachable  = "unreachable"   // the node has no answer from the others
 	stopping     = "stopping"      // the node stops
 	silent       = "silent"        // the bot sent no hello, or did not answer for too long

@@ -244,6 +244,8 @@ type End struct {
 	Cause Cause
 	Text  string // for the user
 	Code  fsm.Code
+
+	ByNode bool // the state still has the session, and the node does not let it stay
 }
 
 func (e *End) Error() string { return e.Text }
@@ -263,14 +265,18 @@ func (a *Attachment) WhyEnded() *End {
 	c, session := a.client, a.Seat().Holds().Session
 	var v verdict
 	var why turn.Why
-	c.host.View(func(st *fsm.State) { v, why = c.judge(st), endOf(st, c.who, session, a.name.Key) })
+	open := false
+	c.host.View(func(st *fsm.State) {
+		v, why = c.judge(st), endOf(st, c.who, session, a.name.Key)
+		_, open = st.Lease().Session(session)
+	})
 	switch {
 	case v.removed:
 		return &End{Cause: KeyRemoved, Text: a.Texts().SessionEnded(turn.KeyGone)}
 	case v.who != c.who:
 		return &End{Cause: KeyMoved, Text: a.Texts().Refused(fsm.Answer{Code: fsm.NotByKey})}
 	case !v.stays():
-		return &End{Cause: Excluded, Text: c.whyNotAllowed(v)}
+		return &End{Cause: Excluded, Text: c.whyNotAllowed(v), ByNode: open}
 	case why == turn.GaveWay || why == turn.ByOperator || why == turn.Barred:
 		return &End{Cause: Ended, Text: a.Texts().SessionEnded(why)}
 	}
