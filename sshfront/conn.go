@@ -62,6 +62,7 @@ type conn struct {
 	asks   *requestLimit
 	states atomic.Int64  // bytes of states whose sessions have not begun
 	closed chan struct{} // receives one value for each channel that both sides have closed
+	probe  chan struct{} // holds a value while a request for a sign of life is in flight
 	proven bool          // the client has asked for a proof of the host keys
 
 	account *budget.Account

@@ -128,7 +128,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	key := printIn(sc.Permissions) // for a guest it is random, and takes the place of a key
 	c := &conn{
 		srv: s, net: nc, ssh: sc, key: key, bare: id.Fingerprint(sc.Permissions.Extensions[bareKey]), chans: chans, reqs: reqs, rekeys: signs.over, began: time.Now(),
-		account: account,
+		account: account, probe: make(chan struct{}, 1),
 	}
 	if err == nil && key == "" {
 		err = errors.New("it authenticated as nobody")

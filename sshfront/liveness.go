@@ -80,10 +80,11 @@ func (c *conn) ask(ctx context.Context, end time.Duration) bool {
 	}
 	ctx, answered := context.WithCancel(ctx)
 	w := watch(end, c.silence, func() { c.awaitClient(ctx, end) })
-	_, _, err := c.ssh.SendRequest("keepalive@openssh.com", true, nil)
+	c.probe <- struct{}{}
+	ok := c.sendProbe()
 	answered()
 	w.stop()
-	if err != nil {
+	if !ok {
 		return false
 	}
 	c.Heard()
@@ -93,15 +94,26 @@ func (c *conn) ask(ctx context.Context, end time.Duration) bool {
 	return true
 }
 
-// Answers reports whether the client answers within limit.
+// sendProbe asks for a sign of life, and reports whether it came before the connection ended. The
+// caller has filled c.probe, and sendProbe empties it.
+func (c *conn) sendProbe() bool {
+	_, _, err := c.ssh.SendRequest("keepalive@openssh.com", true, nil)
+	<-c.probe
+	return err == nil
+}
+
+// Answers reports whether the client answers within limit. It sends no request while an earlier one
+// is unanswered, so that repeated calls for a silent client leave no goroutines.
 func (c *conn) Answers(limit time.Duration) bool {
-	answered := make(chan bool, 1)
-	go func() { // it ends with the connection, which the caller is about to close
-		_, _, err := c.ssh.SendRequest("keepalive@openssh.com", true, nil)
-		answered <- err == nil
-	}()
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
+	select {
+	case c.probe <- struct{}{}:
+	case <-timer.C:
+		return false
+	}
+	answered := make(chan bool, 1)
+	go func() { answered <- c.sendProbe() }() // it ends with the connection at the latest
 	select {
 	case ok := <-answered:
 		return ok

@@ -53,7 +53,7 @@ func TestSilentClientIsAskedBeforeItIsDropped(t *testing.T) {
 			client := silentConn{asked: make(chan struct{}), ended: ended}
 			c := &conn{
 				srv: srv, net: closingNetwork{ended: ended}, ssh: &ssh.ServerConn{Conn: client}, began: time.Now(),
-				key: id.Fingerprint(idOf("alice")),
+				key: id.Fingerprint(idOf("alice")), probe: make(chan struct{}, 1),
 			}
 			go c.keepalive(t.Context())
 			<-client.asked
