@@ -78,7 +78,7 @@ func (b *base) whenReceived(f func()) {
 	b.inbox.post(func() {
 		b.tasks.Go(func() {
 			for b.ctx.Err() == nil {
-				if b.screen.Out.Settle(maxSettle) && b.conn.Answers(maxSettle) {
+				if b.received() {
 					b.inbox.post(f)
 					return
 				}
@@ -86,6 +86,20 @@ func (b *base) whenReceived(f func()) {
 		})
 	})
 }
+
+// unlessReceived has the loop call f if the client does not soon receive all that was shown so far.
+func (b *base) unlessReceived(f func()) {
+	b.inbox.post(func() {
+		b.tasks.Go(func() {
+			if !b.received() {
+				b.inbox.post(f)
+			}
+		})
+	})
+}
+
+// received waits a moment, and reports whether the client has received all that was shown.
+func (b *base) received() bool { return b.screen.Out.Settle(maxSettle) && b.conn.Answers(maxSettle) }
 
 // requestDone records that the request in flight is answered. The seat is looked at again, because
 // its changes have waited for that.

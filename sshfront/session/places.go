@@ -40,8 +40,7 @@ func (p places) comeBack(away time.Duration, fromLostNode bool) {
 		if !open {
 			p.screen.Answer(p.timeline.WhyClosed(p.timeline.Place))
 		}
-		p.queue.SetAsideUnaware(p.timeline.Title())
-		p.whenReceived(func() { p.queue.Informed(time.Now()) })
+		p.setAsideUnaware(p.timeline.Title())
 		p.timeline.Where = timeline.InRoom(p.firstRoom())
 	}
 	shown := render.Ago(away)
@@ -52,6 +51,12 @@ func (p places) comeBack(away time.Duration, fromLostNode bool) {
 	if p.drafts.forgetOwn(); fromLostNode {
 		p.whenReceived(p.drafts.forgetOwn) // the client sends again what the other node has got last
 	}
+}
+
+// setAsideUnaware sets aside what is typed until the user has seen that they have lost a place.
+func (p places) setAsideUnaware(title string) {
+	p.queue.SetAsideUnaware(title)
+	p.whenReceived(func() { p.queue.Informed(time.Now()) })
 }
 
 // stillThere reports whether the user may still read their place, and whether it is surely the same.
@@ -128,7 +133,10 @@ func (p places) leaveClosed() {
 		return
 	}
 	p.screen.Answer(p.timeline.WhyClosed(place))
-	p.queue.SetAside(p.timeline.Title())
+	title := p.timeline.Title()
+	if p.queue.SetAside(title); !p.screen.Plain() {
+		p.unlessReceived(func() { p.setAsideUnaware(title) }) // the client may have just been suspended
+	}
 	to := access.Rooms[0]
 	if slices.Contains(access.Rooms, room.Lobby) {
 		to = room.Lobby
