@@ -118,7 +118,8 @@ func (q *Queue) BeforeTyping(p []byte, now time.Time) {
 		*l = interrupted{}
 	}
 	l.last = now
-	if u := q.unaware; !u.until.IsZero() && (!now.Before(u.until) || edits) {
+	up := string(p) == "\x1b[A" || string(p) == "\x1bOA" // other keys may have been typed before the news
+	if u := q.unaware; !u.until.IsZero() && (!now.Before(u.until) || up) {
 		q.unaware = unaware{}
 	}
 }
