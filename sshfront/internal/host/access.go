@@ -35,6 +35,7 @@ type Access struct {
 	at      uint64 // the cursor of the feed that fits the state
 	who     id.Identity
 	since   []id.Event  // when the user joined each of Rooms
+	newest  id.Event    // the last of since
 	profile profile.Row // has the users whom they ignore
 }
 
@@ -47,9 +48,12 @@ func (a *Access) load(st *fsm.State, c *Client, session id.Session) {
 	if rooms := st.Rooms().Of(c.who); !slices.Equal(rooms, a.Rooms) {
 		a.Rooms = slices.Clone(rooms)
 	}
-	a.since = a.since[:0]
+	a.since, a.newest = a.since[:0], id.Event{}
 	for _, name := range a.Rooms {
-		a.since = append(a.since, Joined(st, name, c.who))
+		joined := Joined(st, name, c.who)
+		if a.since = append(a.since, joined); joined.After(a.newest) {
+			a.newest = joined
+		}
 	}
 }
 
@@ -67,6 +71,9 @@ func (a *Access) Reads(place string) bool {
 // beforeJoining reports whether an event is of a room that the user has joined only after it. Names
 // are used again, so it may be of another room.
 func (a *Access) beforeJoining(e *turn.Event) bool {
+	if !a.newest.After(e.ID) {
+		return false // so it is with nearly all events
+	}
 	i := slices.Index(a.Rooms, e.Place)
 	return i >= 0 && a.since[i].After(e.ID)
 }
@@ -75,12 +82,14 @@ func (a *Access) beforeJoining(e *turn.Event) bool {
 // or it is about them and contains no message. A message from before they joined passes, and the
 // Reader drops it unless the history has it. Settings and the message of the day cannot be ignored.
 func (a *Access) Hears(e *turn.Event) bool {
+	if len(a.profile.Ignores) > 0 && e.Kind != turn.SettingSet && e.Kind != turn.MotdSet && a.profile.Ignoring(e.Identity) {
+		return false
+	}
+	if e.Kind == turn.Said {
+		return a.Reads(e.Place)
+	}
 	mine := e.Identity == a.who || e.To == a.who
 	switch {
-	case e.Kind != turn.SettingSet && e.Kind != turn.MotdSet && a.profile.Ignoring(e.Identity):
-		return false
-	case e.Kind == turn.Said:
-		return a.Reads(e.Place)
 	case e.Kind == turn.BotCalled:
 		return mine
 	case e.Place == "" || a.Reads(e.Place) && !a.beforeJoining(e):

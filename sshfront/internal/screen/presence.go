@@ -140,13 +140,11 @@ func (s *Screen) showPresenceLine() {
 // finishGathered makes finished lines of the reactions, joins and leaves that have gathered, before
 // anything else is shown.
 func (s *Screen) finishGathered() {
-	s.FinishReactions()
-	if s.presence.until.IsZero() {
-		return
+	if s.FinishReactions(); !s.presence.until.IsZero() {
+		s.above = s.appendPresenceLine(s.above)
+		s.presence = presenceLine{}
+		s.showPresenceLine()
 	}
-	s.above = s.appendPresenceLine(s.above)
-	s.presence = presenceLine{}
-	s.showPresenceLine()
 }
 
 func (s *Screen) appendPresenceLine(dst []byte) []byte {

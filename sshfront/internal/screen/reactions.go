@@ -40,7 +40,8 @@ func (s *Screen) Reaction(e *turn.Event, text string) {
 
 // FinishReactions shows the reactions that have gathered.
 func (s *Screen) FinishReactions() {
-	if r := s.reactions; r.by != nil {
+	if s.reactions.by != nil {
+		r := s.reactions
 		s.reactions = reactions{}
 		s.SystemAt(r.wall, r.line(), false)
 	}

@@ -24,18 +24,19 @@ type post struct {
 	bold   []string // words that a search has found
 }
 
-// postOf returns the message of an event.
-func postOf(e *turn.Event) post {
-	return post{place: e.Place, fresh: e.Kind == turn.Said, Message: history.Message{
-		ID: e.ID, Wall: e.Wall, From: e.Identity, Nick: e.Nick, To: e.To, ToNick: e.ToNick, Emote: e.Emote, Text: e.Text,
-	}}
+// set makes p the message of an event.
+func (p *post) set(e *turn.Event) {
+	p.place, p.fresh = e.Place, e.Kind == turn.Said
+	p.ID, p.Wall, p.From, p.Nick, p.To, p.ToNick, p.Emote, p.Text = e.ID, e.Wall, e.Identity, e.Nick, e.To, e.ToNick, e.Emote, e.Text
 }
 
 // said shows a new message. One in a place that the user does not look at is counted, and shown as
 // well if it is private or mentions the user. A private message is read by that, unless an earlier
 // one is unread. With a focus, such messages are only counted.
 func (t *Timeline) said(e *turn.Event) {
-	p, mine, private := postOf(e), e.Identity == t.who(), e.To != ""
+	var p post
+	p.set(e)
+	mine, private := e.Identity == t.who(), e.To != ""
 	if e.Place == t.Place || private && mine {
 		t.message(&p)
 		return
@@ -62,14 +63,13 @@ func (t *Timeline) Found(all []chat.Said, bold []string) {
 // message shows a message if the user may read its place. It counts as read then, unless an
 // earlier one in the same place has not been shown.
 func (t *Timeline) message(p *post) {
-	if !t.user.Access.Reads(p.place) {
+	if !p.fresh && !t.user.Access.Reads(p.place) { // the reader has just checked a fresh one
 		return
 	}
 	own, private := p.From == t.who(), p.To != ""
-	m := screen.Message{
-		Said: render.Said{Name: p.Nick, By: string(p.From)}, At: p.Wall, Reader: t.user.Name().Display,
-		Own: own, Mentioned: !own && t.mentioned(p), Bold: p.bold,
-	}
+	var m screen.Message // it is filled in place, because this runs for each reader of each message
+	m.Name, m.By, m.At, m.Bold = p.Nick, string(p.From), p.Wall, p.bold
+	m.Reader, m.Own, m.Mentioned = t.user.Name().Display, own, !own && t.mentioned(p)
 	m.Text, m.Note = p.textAndNote()
 	switch {
 	case private && own:
@@ -132,8 +132,8 @@ func (t *Timeline) amended(e *turn.Event) {
 	}
 	switch at := t.screen.Clock(t.original(e).Wall); {
 	case e.Text != "":
-		p := postOf(e)
-		p.edited = at
+		p := post{edited: at}
+		p.set(e)
 		t.message(&p)
 	case e.By != "":
 		t.screen.SystemAt(e.Wall, e.Old+" deleted what "+e.Nick+" said at "+at, false)
