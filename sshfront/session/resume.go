@@ -43,6 +43,10 @@ func (r *resumeState) restore(was *resume.State) {
 	}
 	if was.Typed != nil {
 		r.keyboard.taken = max(0, was.Typed.Taken)
+		moves := func(l resume.Line) bool { return chat.Parse(safe.Text(l.Text)).Moves() }
+		if i := slices.IndexFunc(was.Typed.Lines, moves); i >= 0 && who.Name == "" {
+			r.restoreLines(&resume.Typed{Lines: was.Typed.Lines[i:]}) // what is typed next is for that place
+		}
 	}
 	var name lease.Nick
 	var err error
