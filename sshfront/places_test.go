@@ -143,6 +143,8 @@ type placeWay struct {
 	plain bool   // it is a terminal without a line editor
 	place string // that a terminal's user believes to be in; empty if they have to ask for one
 	moved bool   // the node may have put the terminal into another place
+	asked bool   // the user has asked for place, and has not seen the answer
+	late  bool   // that answer was held up, so it may be a refusal
 	begun bool   // a line stands in the prompt
 
 	resumes bool // it is a program that prints JSON and has asked for all after an ID
@@ -540,10 +542,23 @@ func (way *placeWay) line(s string) {
 }
 
 func (way *placeWay) goTo(place string) {
-	if way.place = place; place == placeQuery {
+	if way.place, way.asked = place, true; place == placeQuery {
 		way.line("/query bob\r")
 	} else {
 		way.line("/join " + place + "\r")
+	}
+}
+
+// look lets a terminal's user forget their place, if the screen may show by now that they are not there.
+func (way *placeWay) look(behind bool) {
+	lost := way.moved && !way.away && way.place == placeRoom
+	if way.moved = way.moved && way.away; way.away || behind {
+		way.late = way.asked
+	} else {
+		lost, way.asked, way.late = lost || way.late, false, false
+	}
+	if lost {
+		way.place, way.begun = "", false
 	}
 }
 
@@ -594,18 +609,13 @@ func (r *placeRun) judge() string {
 	defer r.w.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(r.ways)) {
 		way := r.ways[name]
-		if way.away && way.online == nil {
+		if way.look(r.w.behind); way.away && way.online == nil {
 			continue
 		}
 		if broken := r.judgeOutput(way); broken != "" {
 			return fmt.Sprintf("%s %s\n%s", name, broken, way.screen())
 		}
 		clear(way.readable)
-		if way.moved && !way.away { // the user has seen it
-			if way.moved = false; way.place == placeRoom {
-				way.place, way.begun = "", false
-			}
-		}
 	}
 	r.observe(r.w.st, nil)
 	for _, place := range []string{placeRoom, room.Lobby, placeOf(placeQuery)} {
