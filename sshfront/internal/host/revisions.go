@@ -26,13 +26,13 @@ func messageOf(e *turn.Event) (message id.Event, hasText bool) {
 	return e.ID, e.Kind == turn.Said
 }
 
-// refresh gives the messages in heard their present texts, and drops deleted messages and edits that
-// were replaced. from is the cursor before them. It reports false if a text cannot be known.
+// refresh gives the messages in heard their present texts, and drops deleted messages, and edits and
+// topics that were replaced. from is the cursor before them. It reports false if a text cannot be known.
 //
 // The history decides. The feed reaches further back than a busy room's history, so a message that
 // the history has dropped gets the text that the later events leave it with.
 func (r *Reader) refresh(from uint64) (known bool) {
-	if !slices.ContainsFunc(r.heard, func(e *turn.Event) bool { _, has := messageOf(e); return has }) {
+	if !slices.ContainsFunc(r.heard, func(e *turn.Event) bool { _, has := messageOf(e); return has || e.Kind == turn.TopicSet }) {
 		return true
 	}
 	var dropped []int
@@ -40,6 +40,11 @@ func (r *Reader) refresh(from uint64) (known bool) {
 	r.user.client.host.View(func(st *fsm.State) {
 		head = r.feed.Head()
 		for i, e := range r.heard {
+			if e.Kind == turn.TopicSet && e.Text != "" {
+				if now, _ := st.Rooms().Room(e.Place); now.Topic.Text != e.Text {
+					r.heard[i] = nil
+				}
+			}
 			at, hasText := messageOf(e)
 			if !hasText {
 				continue
