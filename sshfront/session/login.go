@@ -128,6 +128,10 @@ func (l *login) granted() {
 	was, away := l.life.reached(), l.absence
 	l.life.enter(attached)
 	l.id, l.deadline, l.absence = l.user.Seat().Holds().Session, time.Time{}, absence{}
+	if why := l.client.Banned(); why != "" { // the node has applied a ban together with the login
+		l.turnAway(why)
+		return
+	}
 	l.adoptBareKey()
 	if was == reattaching {
 		l.places.comeBack(time.Since(away.since), away.resumed)
