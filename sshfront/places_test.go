@@ -138,7 +138,7 @@ type placeWay struct {
 
 	away   bool          // ssh is suspended, or moniker chat has no node
 	online chan struct{} // of moniker chat; has a value unless it is away
-	held   string        // typed while ssh is suspended
+	held   string        // typed and not flushed
 
 	plain bool   // it is a terminal without a line editor
 	place string // that a terminal's user believes to be in; empty if they have to ask for one
@@ -182,6 +182,7 @@ func newPlaceRun(t *testing.T) *placeRun {
 	}
 	for _, name := range placeTerminals {
 		r.terminal(name).goTo(placeRoom)
+		r.ways[name].flush()
 		synctest.Wait()
 	}
 	for _, name := range placeTerminals {
@@ -313,6 +314,7 @@ func (r *placeRun) bob(s placeStep) {
 
 // typeAt types at a terminal. A user who is not sure of their place first asks for one.
 func (r *placeRun) typeAt(way *placeWay, s placeStep) {
+	defer way.flush()
 	if way.begun {
 		way.begun = false
 		way.types("\r")
@@ -354,6 +356,7 @@ func (r *placeRun) program(s placeStep) {
 		way := r.open(s.What, func(c *ssh.Session) error { return c.RequestSubsystem(bot.Subsystem) })
 		way.resumes, way.after = true, after
 		way.types(fmt.Sprintf(`{"do":"hello","version":1,"after":"%s"}`+"\n", record.ID(after)))
+		way.flush()
 	case "bot: say":
 		if way := r.ways["bot"]; way != nil {
 			to := fmt.Sprintf(`"room":%q`, s.Place)
@@ -361,6 +364,7 @@ func (r *placeRun) program(s placeStep) {
 				to = `"to":"bob"`
 			}
 			way.types(fmt.Sprintf(`{"do":"say",%s,"text":%q}`+"\n", to, r.word("typed", s.Place)))
+			way.flush()
 		}
 	case "tail -f", "tail --after":
 		way := r.command(s.What, fmt.Sprintf("%s --json --after %s %s", strings.TrimSuffix(s.What, " --after"), record.ID(after), place))
@@ -516,20 +520,23 @@ func (way *placeWay) reconnect() {
 		way.online <- struct{}{}
 		return
 	}
-	way.types(way.held) // ssh reads the keyboard before the user can see the new output
-	way.held = ""
+	way.flush() // ssh reads the keyboard before the user can see the new output
 	synctest.Wait()
 	way.conn.Load().Suspend(false)
 }
 
 func (way *placeWay) types(s string) {
-	switch {
-	case way.away && way.online == nil:
-		way.held += s
-	case way.plain:
-		way.keys <- []byte(strings.ReplaceAll(s, "\r", "\n"))
-	default:
-		way.keys <- []byte(s)
+	if way.plain {
+		s = strings.ReplaceAll(s, "\r", "\n")
+	}
+	way.held += s
+}
+
+// flush passes what was typed to the client in one piece, unless that is suspended.
+func (way *placeWay) flush() {
+	if way.held != "" && (!way.away || way.online != nil) {
+		way.keys <- []byte(way.held)
+		way.held = ""
 	}
 }
 
