@@ -130,7 +130,7 @@ func (r *Reader) filter(events []turn.Event) (revised bool) {
 	r.heard = r.heard[:0]
 	for i := range events {
 		e := &events[i]
-		revised = revised || e.Kind == turn.Amended || e.Kind == turn.Cleared
+		revised = revised || e.Kind == turn.Amended || e.Kind == turn.Cleared || e.Kind == turn.TopicSet
 		if e.ID.After(r.at.Event) && access.Hears(e) {
 			r.heard = append(r.heard, e)
 			revised = revised || e.Kind == turn.Said && access.beforeJoining(e)
