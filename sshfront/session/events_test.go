@@ -31,6 +31,7 @@ func TestEachKindOfEventIsShownOrKnownNotToBe(t *testing.T) {
 			token := r.cluster.do(leaderNode, fsm.Attach{Session: carols, Identity: idOf("carol"), Nick: nameOf("carol")}).Token
 			r.do(fsm.Join{Session: carols, Token: token, Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
 			r.do(fsm.Detach{Session: carols, How: fsm.SaidBye})
+			r.do(fsm.SetTopic{Session: bobs, Token: r.token("bob"), Room: "#ops", Text: "the message"})
 			r.bobSays("the message")
 			index, of := r.cluster.index, r.cluster.leader.History().Last("#ops", 1)[0].ID
 			publish := func(e turn.Event) {
