@@ -90,14 +90,17 @@ func TestCutOffNodeKeepsTypedLinesUntilItIsBack(t *testing.T) {
 	alice.sees(" 1 unsent | n1: no majority for ")
 	alice.types("/names\r") // looking needs nobody
 	alice.sees("#lobby, 1: alice")
-	alice.types("/join ops\r")
+	alice.types("/away\r")
 	alice.sees("Not done: n1 cannot reach the others now. Nothing was changed.")
+	alice.types("/join ops\r") // it keeps its turn, because later lines are for that room
+	alice.sees(" unsent  /join ops")
 	if said := m.w.texts(); said != "" {
 		t.Fatalf("said %q while cut off", said)
 	}
 	m.is(session.Serving, 0)
 	alice.sees("--  n1 has a majority again after ")
 	alice.sees("alice  did it finish")
+	alice.sees("#ops alice> ")
 }
 
 // Most elections are over before users need to know.
