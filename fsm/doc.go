@@ -75,7 +75,7 @@
 //
 // Level 3, of release 0.3.0, adds:
 //
-//   - what a session is for: a terminal, a command or a bot. At limit.sessions a command or a bot
+//   - what a session is for: a terminal, a pipe, a command or a bot. At limit.sessions a program
 //     never ends a terminal (sessions.go). A user who has only commands counts as absent for
 //     news of kicks and bans, and for CallBot
 //   - the event that created a room: room.Room.Made
