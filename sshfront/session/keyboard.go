@@ -165,7 +165,10 @@ func (k *keyboard) entered(a line.Action, more bool) {
 // If so, it counts for the rate limit. A command that goes to another place keeps its turn, because
 // the lines before it are for this place and those after it for the other.
 func (k *keyboard) overtakes(l chat.Line) bool {
-	return k.user.Named() && k.held() && !l.Says() && !l.Moves() && !k.runner.tooFast(l)
+	if !k.user.Named() || !k.held() || l.Says() || l.Moves() {
+		return false
+	}
+	return l.Run(k.call()).Go == "" && !k.runner.tooFast(l) // /focus can go to a room, too
 }
 
 // tooLong returns why a line is too long, or "". The text of a command is measured by the command.
