@@ -6,7 +6,7 @@ import "moniker/sshfront/bot"
 func (h *channel) bot() int {
 	out := h.botOutput()
 	_, suspended := h.conn.suspension() // the client has just been heard, so this is the next change
-	return out.status(bot.Run(h.ctx, h.conn.srv.Host, h.client, bot.Channel{
+	return out.end(bot.Run(h.ctx, h.conn.srv.Host, h.client, bot.Channel{
 		Name: h.conn.ssh.User(), Input: proofReader{h.conn, h.ssh}, Output: out.stream(h.ssh),
 		Silent: suspended, Server: h.server, Go: h.wg.Go,
 	}))

@@ -27,7 +27,7 @@ func (h *channel) exec(line string) int {
 	if h.conn.srv.admin != nil {
 		ch.Admin = func(ctx context.Context, args []string) int { return h.admin(ctx, ch, args) }
 	}
-	return out.status(exec.Run(ctx, ch, line))
+	return out.end(exec.Run(ctx, ch, line))
 }
 
 // admin passes an operator's command to the program.

@@ -22,6 +22,7 @@ type output struct {
 	h     *channel
 	stuck func(began time.Time) bool // reports whether to abandon a write that has not ended
 	mu    sync.Mutex                 // is held during a write to either stream
+	ended bool                       // the program has, so a write that it has left behind must not begin
 }
 
 // commandOutput lets the reader of a command rest, for hours if it likes, until ctx ends.
@@ -42,7 +43,7 @@ func (c *conn) stalled(began time.Time) bool {
 // write writes b, which the caller must not change after an error.
 func (o *output) write(w io.Writer, b []byte) error {
 	h := o.h
-	if h.abandoned.Load() {
+	if o.ended || h.abandoned.Load() {
 		return errAbandoned
 	}
 	began, done := time.Now(), make(chan error, 1)
@@ -66,8 +67,12 @@ func (o *output) write(w io.Writer, b []byte) error {
 	}
 }
 
-// status returns the exit status of a program. It is not 0 if some of its output is lost.
-func (o *output) status(exit int) int {
+// end waits for a write that a program has left behind, and returns its exit status. That is not 0
+// if some of its output is lost.
+func (o *output) end(exit int) int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.ended = true
 	if exit == 0 && o.h.abandoned.Load() {
 		return 1
 	}
