@@ -9,6 +9,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/turn"
+	"moniker/sshfront/internal/host"
 	"moniker/sshfront/session"
 )
 
@@ -46,8 +47,8 @@ func (o *connections) list() []*conn {
 // It returns when ctx ends.
 func (s *Server) enforceBans(ctx context.Context) {
 	cluster := s.Cluster
-	news, unwatch := newsOf(cluster.Feed())
-	defer unwatch()
+	news := host.NewSignal()
+	defer cluster.Feed().Watch(news.Raise)()
 	var seen *ban.Networks
 	at := cluster.Feed().Head()
 	for {
@@ -93,16 +94,4 @@ func fewerOperators(feed session.Feed, at uint64) (next uint64, fewer bool) {
 func (s *Server) bannedNetworks() (list *ban.Networks) {
 	s.Cluster.View(func(st *fsm.State) { list = st.Bans().Networks() })
 	return list
-}
-
-// newsOf returns a channel that receives a value when a feed has more events, until unwatch is
-// called.
-func newsOf(feed session.Feed) (news <-chan struct{}, unwatch func()) {
-	ch := make(chan struct{}, 1)
-	return ch, feed.Watch(func() {
-		select {
-		case ch <- struct{}{}:
-		default:
-		}
-	})
 }

@@ -194,7 +194,7 @@ func (l *login) askForName(wanted lease.Nick) {
 // askForCode says that the client's key was removed. At a terminal the user may type a code for it.
 func (l *login) askForCode() {
 	l.loseName("the key was removed")
-	l.screen.Refuse("This key was removed, and cannot log in any more.\n  your key   " + string(l.client.Key()))
+	l.screen.Refuse(l.texts().Refused(fsm.Answer{Code: fsm.KeyDenied}) + "\n  your key   " + string(l.client.Key()))
 	if l.suggested = ""; l.kind != pipe {
 		l.screen.Answer("If you are its owner, connect with another key, or type /key add there, and its code here.")
 	}

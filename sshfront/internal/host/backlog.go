@@ -42,11 +42,6 @@ type placeLog struct {
 	rest  []history.Message
 }
 
-// Places returns the rooms of a user, and the conversations that they have messages in.
-func Places(st *fsm.State, who id.Identity) []string {
-	return append(slices.Clone(st.Rooms().Of(who)), Conversations(st, who)...)
-}
-
 // Conversations returns the conversations that a user has messages in.
 func Conversations(st *fsm.State, who id.Identity) (all []string) {
 	for _, place := range st.Rooms().Reads(who) {
@@ -80,7 +75,7 @@ func (c *Client) After(place string, after id.Event, n int) *Backlog {
 		}
 		places := []string{place}
 		if !b.only {
-			places = Places(st, c.who)
+			places = slices.Concat(st.Rooms().Of(c.who), Conversations(st, c.who))
 		}
 		for _, place := range places {
 			log := placeLog{place: place}
