@@ -5,8 +5,8 @@
 //
 //   - A user is the key that authenticated, never one that was merely offered.
 //   - Unauthenticated connections keep no other address out: see package gate.
-//   - A client that does not read costs its own connection, which is closed once a write has
-//     been stuck too long. It costs the others nothing.
+//   - A client that does not read costs the others nothing. Once a write has been stuck too
+//     long, a terminal loses its connection, and a bot its channel.
 //   - Everything from outside is bounded: connections, in all and of an address, handshakes,
 //     requests, new keys, sizes, input. A client that exceeds a bound is told so.
 //   - Serve returns after all its goroutines.

@@ -40,7 +40,7 @@ type Node struct {
 	evicted int64              // excess of the others
 }
 
-// share is what the node knows of an account.
+// share is the node's record of an account.
 type share struct {
 	excess  int64
 	ceiling int64 // the excess up to which an evicted account may still read; zero: it is not evicted

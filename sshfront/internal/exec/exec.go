@@ -12,7 +12,7 @@ import (
 	"moniker/sshfront/internal/host"
 )
 
-// Channel is what a command runs on.
+// Channel has the streams, the client and the node of a command.
 type Channel struct {
 	Host     *host.Host
 	Client   *host.Client
@@ -40,7 +40,7 @@ type command struct {
 	text  string   // what follows the first word, as it was typed
 }
 
-// state is what the copies of a command share.
+// state is shared by the copies of a command.
 type state struct {
 	hasSession atomic.Bool
 	reported   bool // the user has the reason for which the session has ended

@@ -27,7 +27,7 @@ const tailed = 10
 // errNotIn is the error for a room that the user could join.
 var errNotIn = errors.New("You are not in")
 
-// reading is what a user has asked to read.
+// reading is one run of tail or history.
 type reading struct {
 	c      command
 	place  string

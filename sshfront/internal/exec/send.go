@@ -21,7 +21,7 @@ import (
 // sendPause is how long piped text may pause before the lines that have come are sent.
 const sendPause = 300 * time.Millisecond
 
-// sending is what a user has asked to send.
+// sending is one run of send.
 type sending struct {
 	session *session
 	to      *host.Sender

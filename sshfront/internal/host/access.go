@@ -25,7 +25,7 @@ func (c *Client) Reads(st *fsm.State, place string) bool {
 	return mayRead(c.who, place, st.Rooms().In(place, c.who))
 }
 
-// Access is what the newest applied state lets a session read, and so where its user may speak.
+// Access caches the places that the newest applied state lets a session read and write.
 // Events cannot decide that, because many come at once when a node has fallen behind, and some
 // never come.
 type Access struct {

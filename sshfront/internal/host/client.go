@@ -54,7 +54,7 @@ func (c *Client) Identify() (admitted bool) {
 	return admitted
 }
 
-// verdict is what the state says about a client. All rules of admission read it.
+// verdict is the result of the rules of admission for a client.
 type verdict struct {
 	who     id.Identity // whose key it is
 	removed bool        // the key was removed

@@ -33,7 +33,7 @@ type Cluster interface {
 	Feed() Feed
 }
 
-// Standing is what a node can do for its users.
+// Standing grades how well a node can serve its users.
 type Standing byte
 
 // Standings, from best to worst.

@@ -38,7 +38,7 @@ func (h *Host) Trouble() string {
 // NoMajority says that the node is cut off.
 func (h *Host) NoMajority() string { return h.NodeName + " cannot reach a majority" }
 
-// Outage is what one client has learned of a node that has lost the majority. It is zero while
+// Outage records what one client was shown of a node without a majority. It is zero while
 // the node serves.
 type Outage struct {
 	Level Standing // the worst so far: Waiting, ReadOnly or Lost
