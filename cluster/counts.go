@@ -1,11 +1,5 @@
 package cluster
 
-import (
-	"sync/atomic"
-
-	"github.com/hashicorp/raft"
-)
-
 // Counts has the counters of a node since it started, which only rise, and some current
 // values.
 type Counts struct {
@@ -38,61 +32,8 @@ type Counts struct {
 	TakenAddresses int64 // addresses of members at which another cluster answers
 }
 
-// tally has the counters that no other type keeps.
-type tally struct {
-	leaders, timesLeading, lost, waiting, readOnly, reads, installed, messages atomic.Int64
-}
-
-// entered counts a change of standing.
-func (t *tally) entered(was, now Standing) {
-	switch {
-	case was == now:
-	case now == Waiting:
-		t.waiting.Add(1)
-	case now == ReadOnly:
-		t.readOnly.Add(1)
-	}
-}
-
-// Counts returns the node's counters and current values. It does not block.
-func (n *Node) Counts() Counts {
-	proposed, resent, pending := n.commands.counts()
-	c := Counts{
-		Applied: n.machine.entries.Load(), Proposed: proposed, Resent: resent,
-		LeaderChanges: n.counts.leaders.Load(), TimesLeading: n.counts.timesLeading.Load(),
-		IncarnationsLost: n.counts.lost.Load(), TimesWaiting: n.counts.waiting.Load(), TimesReadOnly: n.counts.readOnly.Load(),
-		ReadsConfirmed: n.counts.reads.Load(), SnapshotsTaken: n.machine.snapshots.Load(),
-		SnapshotsInstalled: n.counts.installed.Load(), FeedLost: n.feed.lost.Load(), Messages: n.counts.messages.Load(),
-		LogBytes: n.config.Store.Size(), OutboxPending: pending, Sessions: int64(n.seats.count()),
-		Standing: n.Health().Standing.gauge(), Level: int64(n.machine.level.Load()),
-		ClockAhead: n.pace.clocks(n.config.Self)[n.config.Self].Milliseconds(),
-	}
-	others, calls := n.otherClusters.seen()
-	c.OtherClusterCalls, c.TakenAddresses = calls, int64(len(others.Taken))
-	if n.leadership.Load() != nil {
-		c.Leads = 1
-	}
-	if r := n.startedRaft.Load(); r != nil {
-		c.Term = int64(r.CurrentTerm())
-	}
-	if _, _, ok := n.leader(); ok {
-		c.HasLeader = 1
-	}
-	for _, s := range n.servers() {
-		if s.Suffrage == raft.Voter {
-			c.Voters++
-		}
-	}
-	select {
-	case <-n.ready:
-		c.Ready = 1
-	default:
-	}
-	return c
-}
-
-// gauge returns the standing as a metric value. The numbers are append-only.
-func (s Standing) gauge() int64 {
+// standingGauge returns a standing as a metric value. The numbers are append-only.
+func standingGauge(s Standing) int64 {
 	switch s {
 	case Serving:
 		return 0
@@ -104,4 +45,11 @@ func (s Standing) gauge() int64 {
 		return 3
 	}
 	return 4
+}
+
+func gauge(is bool) int64 {
+	if is {
+		return 1
+	}
+	return 0
 }

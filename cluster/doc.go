@@ -30,15 +30,39 @@
 // entries for people to read. Clock, network and stores are handed to it, so that
 // whole clusters run in virtual time.
 //
+// # Parts
+//
+// Node (node.go) wires the packages in internal, and api.go has its methods. Each package has a doc with
+// its invariants, and imports only packages above it here. Where it needs one below, Node gives it a hook.
+//
+//	base         who this node is, its clock and log, errors, ways to wait
+//	replica      the state machine as raft calls it, the feed of events, snapshots
+//	view         who leads, who votes and who is a member, without a lock
+//	timing       time-outs that suit the disks and links
+//	peer         addresses of other nodes, and the messages to them
+//	roster       which nodes may connect
+//	raftguard    starts raft, and has every guard against its faults
+//	leader       the batcher and cluster time, forwarding, reads, handover
+//	outbox       this node's numbered commands, until it has applied them
+//	incarnation  this node's lease, its users' seats, its health
+//	integrity    stops a node whose state has diverged or was rolled back
+//	survey       status, measurements, other clusters
+//	secrets      SSH host keys and the CA, outside the log
+//	join         admits new nodes
+//	membership   changes raft's configuration, removal, search, feature level
+//
+// Package store has the files. epoch.go reads and writes them while no node runs. Package fake has
+// what the tests of the parts share.
+//
 // # One message, from end to end
 //
-// bob presses Enter on n2. His Seat proposes Post as number 9 of n2's stream. The
-// stream's sender hands it to n3, which leads, in a one-way frame. n3's batcher puts
-// it into an entry with a stamp and gives that to raft. Two of three disks have it:
-// raft commits. Every node's machine applies the entry to its State, appends the
-// event Said to its feed, and pokes a few wakers. On n2 the answer to number 9
-// completes bob's post. Sessions drain the feed from their own cursors and write.
-// If n3 dies before, n2 sends 9 again to the next leader.
+// bob presses Enter on n2. His Seat (incarnation) proposes Post as number 9 of n2's
+// stream (outbox). The Forwarder (leader) hands it to n3, which leads, in a one-way
+// frame (peer). n3's batcher puts it into an entry with a stamp and gives that to raft.
+// Two of three disks have it: raft commits. Every node's Machine (replica) applies the
+// entry to its State, appends the event Said to its feed, and wakes the readers. On n2
+// the answer to number 9 completes bob's post. Sessions drain the feed from their own
+// cursors and write. If n3 dies before, n2 sends 9 again to the next leader.
 //
-// DESIGN.md in this folder has the decisions and their reasons.
+// DESIGN.md in this folder has the decisions and their reasons, and RAFT.md the traps of Raft.
 package cluster

@@ -9,19 +9,12 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"moniker/cluster/internal/integrity"
 	"moniker/cluster/store"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 )
-
-// Image returns an image of the newest state that this node has applied. It takes
-// microseconds.
-func (n *Node) Image() *fsm.Image {
-	n.machine.mu.Lock() // taking an image marks the rows as shared
-	defer n.machine.mu.Unlock()
-	return n.machine.state.Image()
-}
 
 // Remains is what the store of a stopped node has.
 type Remains struct {
@@ -70,11 +63,11 @@ func ReadStore(ctx context.Context, s store.Store, self id.Node, progress func(d
 		left.Term, left.Index = l.Term, id.Index(index)
 		progress(index-first+1, last-first+1)
 	}
-	known, err := newWitness(s.Stable)
+	known, err := integrity.NewWitness(s.Stable)
 	if err != nil {
 		return Remains{}, err
 	}
-	left.Known = known.applied
+	left.Known = known.Known()
 	for _, server := range servers {
 		left.Alone = left.Alone && (server.Suffrage != raft.Voter || id.Node(server.ID) == self)
 	}

@@ -32,16 +32,16 @@ func All() []Bug {
 				{file: "fsm/lease/node.go", old: "\tif !ok || i.Ended {\n\t\treturn\n\t}\n\tfor", new: "\tif !ok || i.Ended {\n\t\treturn\n\t}\n" + keepSessions + "\tfor"},
 				{file: "fsm/lease/names.go", old: "\tr, _ := t.names.Get(s.Nick)\n\tn := r.Name\n\thow.free", new: "\tr, _ := t.names.Get(s.Nick)\n\tif r.Owner != s.Identity {\n\t\treturn id.Event{}\n\t}\n\tn := r.Name\n\thow.free"},
 				{file: "fsm/sessions.go", old: ".Token != token {", new: ".Token < token {"},
-				{file: "cluster/health.go", old: "\tcase e.age > lease+e.grace-e.grace/clockDrift:\n\t\treturn Lost\n", new: ""},
+				{file: "cluster/internal/incarnation/health.go", old: "\tcase e.age > lease+e.grace-e.grace/clockDrift:\n\t\treturn Lost\n", new: ""},
 			},
 		},
 		{
 			Name: "hasty", Summary: "nodes apply and acknowledge entries that they have stored but that are not committed",
 			Faults: "cut-leader,kill-leader", Duration: 40 * time.Second, Laws: []string{"Acknowledged is kept"},
 			replacements: []replacement{
-				{file: "cluster/machine.go", old: "\tm.level.Store(m.state.Level())\n\treturn m\n}\n", new: "\tm.level.Store(m.state.Level())\n\thasty = m\n\treturn m\n}\n" + applyStored},
-				{file: "cluster/machine.go", old: "\t\tserversChanged = serversChanged || l.Type == raft.LogConfiguration\n", new: "\t\tserversChanged = serversChanged || l.Type == raft.LogConfiguration\n" + skipApplied},
-				{file: "cluster/machine.go", old: "\n\t\"moniker/fsm\"\n", new: "\n\t\"moniker/cluster/store\"\n\t\"moniker/fsm\"\n"},
+				{file: "cluster/internal/replica/machine.go", old: "\treturn m\n}\n", new: "\thasty = m\n\treturn m\n}\n" + applyStored},
+				{file: "cluster/internal/replica/machine.go", old: "\t\tserversChanged = serversChanged || l.Type == raft.LogConfiguration\n", new: "\t\tserversChanged = serversChanged || l.Type == raft.LogConfiguration\n" + skipApplied},
+				{file: "cluster/internal/replica/machine.go", old: "\n\t\"moniker/fsm\"\n", new: "\n\t\"moniker/cluster/store\"\n\t\"moniker/fsm\"\n"},
 				{file: "cluster/store/watchdog.go", old: "return s.LogStore.StoreLog(l) })\n", new: "return Stored(s.LogStore, s.LogStore.StoreLog(l)) })\n"},
 				{file: "cluster/store/watchdog.go", old: "return s.LogStore.StoreLogs(ls) })\n", new: "return Stored(s.LogStore, s.LogStore.StoreLogs(ls)) })\n"},
 				{file: "cluster/store/watchdog.go", old: "\ntype guardedLog struct", new: "\nvar Stored func(raft.LogStore, error) error\n\ntype guardedLog struct"},
@@ -60,7 +60,7 @@ func All() []Bug {
 			Faults: "kill-one", Duration: 15 * time.Second, Laws: []string{"One log, one state"},
 			replacements: []replacement{
 				{file: "fsm/apply.go", old: "ok && have.Hash != c.Hash {", new: "ok && false {"},
-				{file: "cluster/node.go", old: "n.compareStates, ", new: ""},
+				{file: "cluster/node.go", old: "func() { n.comparer.Run(ctx, n.retire) },", new: ""},
 				{file: "fsm/messages.go", old: "\tat := t.Emit(e)\n\temptied", new: "\tat := t.Emit(e)\n\tfor n := range map[int]int{1: 1, 2: 2, 3: 3, 4: 4, 5: 5, 6: 6} { // in no order\n\t\tif n == 6 {\n\t\t\treturn at\n\t\t}\n\t\tbreak\n\t}\n\temptied"},
 			},
 		},
@@ -68,18 +68,18 @@ func All() []Bug {
 			Name: "wall-clock", Summary: "leaders take cluster time from the wall clock",
 			Faults: "clock", Duration: 60 * time.Second, Laws: []string{"Never early", "Never late"},
 			replacements: []replacement{
-				{file: "cluster/clock.go", old: "min(elapsed, maxStep)", new: "elapsed"},
-				{file: "cluster/leadership.go", old: "last: l.clock.Mono()}", new: "last: time.Duration(l.clock.Now().UnixNano())}"},
-				{file: "cluster/leadership.go", old: "now := l.clusterTime.advance(l.clock.Mono(),", new: "now := l.clusterTime.advance(time.Duration(l.clock.Now().UnixNano()),"},
-				{file: "cluster/leadership.go", old: "Now: l.clusterTime.advance(l.clock.Mono(),", new: "Now: l.clusterTime.advance(time.Duration(l.clock.Now().UnixNano()),"},
+				{file: "cluster/internal/leader/clock.go", old: "min(elapsed, maxStep)", new: "elapsed"},
+				{file: "cluster/internal/leader/batcher.go", old: "last: b.clock.Mono()}", new: "last: time.Duration(b.clock.Now().UnixNano())}"},
+				{file: "cluster/internal/leader/batcher.go", old: "now := b.clusterTime.advance(b.clock.Mono(),", new: "now := b.clusterTime.advance(time.Duration(b.clock.Now().UnixNano()),"},
+				{file: "cluster/internal/leader/batcher.go", old: "Now: b.clusterTime.advance(b.clock.Mono(),", new: "Now: b.clusterTime.advance(time.Duration(b.clock.Now().UnixNano()),"},
 			},
 		},
 		{
 			Name: "ghosts", Summary: "nodes do not report sessions whose connections have ended",
 			Faults: "client-kill,client-cable", Duration: 30 * time.Second, Laws: []string{"Everything is bounded", "Never late"},
 			replacements: []replacement{
-				{file: "cluster/seat.go", old: "if again || !proposed {", new: "if again || !proposed || how != fsm.GaveUp {"},
-				{file: "cluster/leasekeeper.go", old: "if k.steps++; k.steps%sweepEvery != 0 {", new: "if k.steps++; k.steps > 0 {"},
+				{file: "cluster/internal/incarnation/seat.go", old: "if again || !proposed {", new: "if again || !proposed || how != fsm.GaveUp {"},
+				{file: "cluster/internal/incarnation/keeper.go", old: "if k.steps++; k.steps%sweepEvery != 0 {", new: "if k.steps++; k.steps > 0 {"},
 			},
 		},
 	}
@@ -104,7 +104,7 @@ const keepSessions = `	if why == turn.NodeExpired {
 
 // applyStored applies every entry as soon as it is stored.
 const applyStored = `
-var hasty *machine
+var hasty *Machine
 
 func init() { store.Stored = hasten }
 
@@ -112,7 +112,7 @@ func hasten(log raft.LogStore, err error) error {
 	if err != nil {
 		return err
 	}
-	from := uint64(hasty.summary().applied) + 1
+	from := uint64(hasty.Summary().Applied) + 1
 	first, _ := log.FirstIndex()
 	last, err := log.LastIndex()
 	for i := from; i <= last && first <= from; i++ {
@@ -127,7 +127,7 @@ func hasten(log raft.LogStore, err error) error {
 
 // skipApplied ignores committed entries that applyStored has applied already.
 const skipApplied = `		if l.Type == raft.LogCommand && id.Index(l.Index) <= m.state.Applied() {
-			results[i] = result{l.Term}
+			results[i] = Result{l.Term}
 			continue
 		}
 `

@@ -1,0 +1,25 @@
+package base
+
+import (
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+type systemClock struct{ start time.Time }
+
+// SystemClock returns the machine's clock.
+func SystemClock() Clock { return systemClock{time.Now()} }
+
+func (systemClock) Now() time.Time        { return time.Now() }
+func (c systemClock) Mono() time.Duration { return time.Since(c.start) }
+
+// Boot reads CLOCK_BOOTTIME, which includes the time that the machine sleeps. Go's own
+// monotonic clock does not. A laptop that wakes up with it would take its lease for valid.
+func (c systemClock) Boot() time.Duration {
+	var ts unix.Timespec
+	if unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts) != nil {
+		return c.Mono()
+	}
+	return time.Duration(ts.Nano())
+}

@@ -1,0 +1,26 @@
+package base
+
+import (
+	"errors"
+	"fmt"
+)
+
+// Errors that callers branch on. Package cluster exports them, and says what each means.
+var (
+	ErrUnsent   = errors.New("it was not done: this node was replaced, stopped, or its lease ended first")
+	ErrUnknown  = errors.New("it is not known whether it was done")
+	ErrNoLeader = errors.New("no leader")
+	ErrBusy     = errors.New("too much is waiting for the leader")
+	ErrNotVoter = errors.New("it does not count for the majority")
+	ErrRemoved  = errors.New("this node was removed from the cluster; its folder is of no use any more")
+	ErrHeldBack = errors.New("a node does not know this feature level")
+	ErrNotTaken = errors.New("it is not up, or did not take over in time")
+)
+
+// TwinError means that another process runs with the key of this node. The two would take
+// the node's connections and names from each other.
+type TwinError struct{ Addr string } // where the other process answers
+
+func (e TwinError) Error() string {
+	return fmt.Sprintf("another process runs with the key of this node, at %s", e.Addr)
+}

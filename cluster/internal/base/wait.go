@@ -1,0 +1,107 @@
+package base
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// Signal wakes one goroutine. Pokes that arrive while it is busy count as one.
+type Signal chan struct{}
+
+// NewSignal returns a Signal that has not been poked.
+func NewSignal() Signal { return make(Signal, 1) }
+
+// Poke wakes the receiver. It does not block.
+func (s Signal) Poke() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// Latch is something that happens once.
+type Latch struct {
+	once sync.Once
+	done chan struct{}
+}
+
+// NewLatch returns a Latch that is not set.
+func NewLatch() *Latch { return &Latch{done: make(chan struct{})} }
+
+// Set sets the latch, unless it is set.
+func (l *Latch) Set() { l.once.Do(func() { close(l.done) }) }
+
+// Done returns a channel that is closed when the latch is set.
+func (l *Latch) Done() <-chan struct{} { return l.done }
+
+// IsSet reports whether Set was called.
+func (l *Latch) IsSet() bool {
+	select {
+	case <-l.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// Pause returns after d, or when ctx ends.
+func Pause(ctx context.Context, d time.Duration) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+}
+
+// Retry calls try until it returns true. It returns false when ctx ends.
+func Retry(ctx context.Context, try func() bool) bool {
+	for !try() {
+		if Pause(ctx, RetryInterval); ctx.Err() != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// Each calls ask for all items at the same time, and returns the results in the order of the items.
+func Each[T, R any](items []T, ask func(T) R) []R {
+	results := make([]R, len(items))
+	var asking sync.WaitGroup
+	for i, item := range items {
+		asking.Go(func() { results[i] = ask(item) })
+	}
+	asking.Wait()
+	return results
+}
+
+// Agree calls ask for all items at the same time, and reports whether at least needed of the calls
+// return true. It cancels the remaining calls as soon as they have.
+func Agree[T any](ctx context.Context, items []T, needed int, ask func(context.Context, T) bool) bool {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var agreed atomic.Int64
+	Each(items, func(item T) (yes bool) {
+		if yes = ask(ctx, item); yes && agreed.Add(1) == int64(needed) {
+			cancel()
+		}
+		return yes
+	})
+	return agreed.Load() >= int64(needed)
+}
+
+// AwaitFuture waits for a future until ctx ends.
+func AwaitFuture(ctx context.Context, f raft.Future) error {
+	done := make(chan error, 1)
+	go func() { done <- f.Error() }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}

@@ -1,0 +1,188 @@
+// Package fake has what the tests of the parts of a node share: a clock that stands still, a log
+// without raft, and ports on a network in memory. Only tests import it. Whole nodes are tested in test/sim.
+package fake
+
+import (
+	"bytes"
+	"crypto/rand"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"moniker/cluster/internal/base"
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/member"
+	"moniker/transport"
+	"moniker/transport/memnet"
+)
+
+// Clock is a clock that tests advance.
+type Clock struct{ at atomic.Int64 }
+
+// NewClock returns a clock that shows one hour.
+func NewClock() *Clock {
+	c := new(Clock)
+	c.Advance(time.Hour)
+	return c
+}
+
+// Advance moves the clock on.
+func (c *Clock) Advance(d time.Duration) { c.at.Add(int64(d)) }
+
+// Now implements base.Clock.
+func (c *Clock) Now() time.Time { return time.Unix(0, c.at.Load()) }
+
+// Mono implements base.Clock.
+func (c *Clock) Mono() time.Duration { return time.Duration(c.at.Load()) }
+
+// Boot implements base.Clock.
+func (c *Clock) Boot() time.Duration { return c.Mono() }
+
+// Env returns the Env of a node with this name and id, which logs nothing.
+func Env(self id.Node, clock base.Clock) *base.Env {
+	about := base.About{Self: self, Name: string(self), Cluster: "c", Peer: string(self) + ":1", Level: fsm.Newest, Process: 1}
+	return base.NewEnv(about, clock, hclog.NewNullLogger())
+}
+
+// Record makes env log into the returned buffer.
+func Record(env *base.Env) *bytes.Buffer {
+	var log bytes.Buffer
+	env.Log = hclog.New(&hclog.LoggerOptions{Output: &log, DisableTime: true})
+	return &log
+}
+
+// Machine is replica.Machine, whose own tests import this package.
+type Machine interface {
+	ApplyBatch([]*raft.Log) []any
+	View(func(*fsm.State))
+}
+
+// Log commits entries to a machine, all in term 1.
+type Log struct {
+	Index uint64  // of the last entry
+	Now   id.Time // the stamp of the next entries
+
+	t       testing.TB
+	machine Machine
+}
+
+// NewLog returns a log whose first entry has founded a cluster with the node founder.
+func NewLog(t testing.TB, m Machine, founder id.Node) *Log {
+	l := &Log{t: t, machine: m}
+	l.Apply(0, fsm.Found{Cluster: "c", Node: founder, Name: string(founder), Peer: string(founder) + ":1"})
+	return l
+}
+
+// Entry encodes proposals as the data of the next entry.
+func (l *Log) Entry(proposals ...[]byte) []byte {
+	return fsm.EncodeEntry(nil, fsm.Stamp{Term: 1, Now: l.Now}, len(proposals), bytes.Join(proposals, nil))
+}
+
+// Next returns the next entry, without applying it.
+func (l *Log) Next(typ raft.LogType, data []byte) *raft.Log {
+	l.Index++
+	return &raft.Log{Index: l.Index, Term: 1, Type: typ, Data: data}
+}
+
+// Commit applies encoded proposals as one entry.
+func (l *Log) Commit(proposals ...[]byte) {
+	l.machine.ApplyBatch([]*raft.Log{l.Next(raft.LogCommand, l.Entry(proposals...))})
+}
+
+// Apply applies commands as one entry. They are the next ones of the stream of from, or
+// have no number if from is zero.
+func (l *Log) Apply(from id.Incarnation, cs ...fsm.Command) {
+	var last uint64
+	l.machine.View(func(s *fsm.State) { last, _ = s.Streams().Last(from) })
+	var proposals [][]byte
+	for i, c := range cs {
+		p := fsm.Proposal{From: from, Command: c}
+		if from != 0 {
+			p.Number = last + 1 + uint64(i)
+		}
+		proposals = append(proposals, p.Encode(nil))
+	}
+	l.Commit(proposals...)
+}
+
+// Register makes inc the live incarnation of a member.
+func (l *Log) Register(node id.Node, inc id.Incarnation) {
+	l.t.Helper()
+	var was member.Member
+	l.machine.View(func(s *fsm.State) { was, _ = s.Members().Member(node) })
+	l.Apply(0, fsm.Register{Node: node, Incarnation: inc, Replaces: was.Incarnation, Peer: was.Peer, Version: fsm.Newest})
+	l.machine.View(func(s *fsm.State) {
+		if !s.Lease().Live(inc) {
+			l.t.Fatalf("%s has no live incarnation", node)
+		}
+	})
+}
+
+// Add makes the live incarnation by add a member. Its name is its id, unless that is a fingerprint.
+func (l *Log) Add(by id.Incarnation, node id.Node, role member.Role) {
+	token, name := fmt.Sprint("t", l.Index), string(node)
+	if strings.Contains(name, ":") {
+		name = fmt.Sprint("n", l.Index)
+	}
+	l.Apply(by, fsm.MakeToken{ID: token, Role: role, TTL: id.Day},
+		fsm.AddMember{Token: token, Node: node, Name: name, Peer: name + ":1"})
+}
+
+// Nick returns a name that is its own key.
+func Nick(s string) lease.Nick {
+	return lease.Nick{Display: s, Key: s, Skeletons: [2]string{s, s}}
+}
+
+// Raft returns a raft of its own for a node, whose configuration has these voters. It is connected to
+// no other, and never stands for election.
+func Raft(t testing.TB, self id.Node, voters ...id.Node) *raft.Raft {
+	c, log, snapshots := raft.DefaultConfig(), raft.NewInmemStore(), raft.NewInmemSnapshotStore()
+	c.LocalID, c.Logger, c.HeartbeatTimeout, c.ElectionTimeout = raft.ServerID(self), hclog.NewNullLogger(), 1000*time.Hour, 1000*time.Hour
+	_, trans := raft.NewInmemTransport(raft.ServerAddress(self))
+	var first raft.Configuration
+	for _, v := range voters {
+		first.Servers = append(first.Servers, raft.Server{ID: raft.ServerID(v), Address: raft.ServerAddress(v + ":1")})
+	}
+	if len(voters) > 0 {
+		if err := raft.BootstrapCluster(c, log, log, snapshots, trans, first); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r, err := raft.NewRaft(c, nil, log, log, snapshots, trans)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = r.Shutdown().Error() })
+	return r
+}
+
+// Ports returns the CA of a new cluster, and so many ports of it. They do not run yet.
+func Ports(t testing.TB, count int) (*transport.Authority, []*transport.Port) {
+	must := func(err error) {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	ca, err := transport.NewAuthority("c", rand.Reader)
+	must(err)
+	network, ports := memnet.New(), make([]*transport.Port, count)
+	for i := range ports {
+		name := fmt.Sprint("host", i)
+		c := transport.Credentials{CA: ca.Cert(), ClusterID: ca.ClusterID()}
+		c.Key, err = transport.NewNodeKey(rand.Reader)
+		must(err)
+		c.Cert, err = ca.Sign(c.Key.Public(), name)
+		must(err)
+		ports[i], err = transport.NewPort(transport.Config{Network: network.Host(name), Addr: name + ":1", Credentials: c})
+		must(err)
+		t.Cleanup(func() { _ = ports[i].Close() })
+	}
+	return ca, ports
+}

@@ -1,0 +1,61 @@
+package incarnation
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"moniker/cluster/internal/base"
+	"moniker/cluster/internal/fake"
+	"moniker/cluster/internal/outbox"
+	"moniker/cluster/internal/replica"
+	"moniker/cluster/internal/timing"
+	"moniker/fsm"
+	"moniker/fsm/id"
+)
+
+const inc = id.Incarnation(7)
+
+// testNode is a Keeper with its seats and stream, for which no node leads. Tests apply entries to it.
+type testNode struct {
+	*fake.Log
+	env     *base.Env
+	clock   *fake.Clock
+	machine *replica.Machine
+	stream  *outbox.Stream
+	seats   *Seats
+	keeper  *Keeper
+}
+
+// SendUrgent implements Sender.
+func (*testNode) SendUrgent(context.Context, id.Incarnation, fsm.Command) error {
+	return base.ErrNoLeader
+}
+
+func newTestNode(t *testing.T) *testNode {
+	n := &testNode{clock: fake.NewClock()}
+	n.env = fake.Env("me", n.clock)
+	n.machine = replica.New(n.env)
+	n.stream = outbox.New(n.clock, timing.New(), func() uint64 { return n.machine.Summary().Level })
+	n.seats = NewSeats(n.env, n.machine, n.stream)
+	n.keeper = NewKeeper(n.seats, timing.New(), n, rand.NewPCG(1, 2).Uint64, Hooks{Began: func() {}})
+	n.machine.Hooks = replica.Hooks{Applied: n.keeper.Applied, Restored: n.keeper.Restored}
+	n.Log = fake.NewLog(t, n.machine, "me")
+	return n
+}
+
+// drain applies the commands that the node's stream wants to send.
+func (s *testNode) drain() {
+	for bundle := s.stream.NextBundle(); len(bundle) > 0; bundle = s.stream.NextBundle() {
+		for some := range slices.Chunk(bundle, fsm.MaxBatch) {
+			s.Commit(some...)
+		}
+	}
+}
+
+func contextWithCancel(t *testing.T) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(t.Context())
+	t.Cleanup(cancel)
+	return ctx, cancel
+}

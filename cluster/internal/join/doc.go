@@ -1,0 +1,12 @@
+// Package join makes a new node a member: Join on the new node, and Serve on a voter. Package
+// transport proves the token and the keys of both ends.
+//
+// # Invariants
+//
+//   - One command spends the token and adds the member, so a token admits one key. The same key may
+//     ask again, because the answer may be lost.
+//   - The token is not spent if the new node cannot be reached, or does not know the cluster's
+//     feature level.
+//   - Secrets travel only over the proven connection, never through the log.
+//   - An unauthenticated caller causes no more than a look at this node's state.
+package join

@@ -1,0 +1,121 @@
+package join
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+
+	"moniker/cluster/internal/peer"
+	"moniker/fsm"
+	"moniker/fsm/wire"
+	"moniker/transport"
+)
+
+func TestJoinReportsASpentToken(t *testing.T) {
+	for code, want := range map[fsm.Code]bool{fsm.NoSuchToken: true, fsm.Exists: false, fsm.Denied: false} {
+		told := &transport.RefusedError{Text: admissionError(fsm.Answer{Code: code}, "n2").Error()}
+		if got := errors.Is(joinError(told), transport.ErrTokenRefused); got != want {
+			t.Errorf("%q is the refusal of a token: %v", told.Text, got)
+		}
+	}
+}
+
+// The text is what release 0.1.0 answers to version 2. It does not spend the token then.
+func TestJoinRecognisesTheFirstRelease(t *testing.T) {
+	for text, want := range map[string]bool{
+		"this node speaks version 1 of joining, the new one version 2": true, tokenSpent: false,
+	} {
+		if got := knowsOnlyVersion1(fmt.Errorf("join: %w", &transport.RefusedError{Text: text})); got != want {
+			t.Errorf("%q means that only version 1 is known: %v", text, got)
+		}
+	}
+}
+
+func TestApplicantIsReadInBothVersions(t *testing.T) {
+	a := Applicant{Name: "n2", Peer: "a:1", SSH: "a:2", Release: "v1.4.0", Level: 2, Answers: true}
+	if got, version, err := decodeApplicant(append(a.encode(joinVersion2), 7)); got != a || version != joinVersion2 || err != nil {
+		t.Errorf("with a field of a later release it is %+v, version %d, %v", got, version, err)
+	}
+	first := append([]byte{1}, "\x02n2\x03a:1\x03a:2"...) // as release 0.1.0 writes it
+	if got := a.encode(joinVersion1); !bytes.Equal(got, first) {
+		t.Errorf("in version 1 it is %q", got)
+	}
+	a.Release, a.Level, a.Answers = "", 1, false
+	if got, version, err := decodeApplicant(first); got != a || version != joinVersion1 || err != nil {
+		t.Errorf("from release 0.1.0 it is %+v, version %d, %v", got, version, err)
+	}
+	for _, bad := range [][]byte{nil, {3}, first[:5]} {
+		if _, _, err := decodeApplicant(bad); err == nil {
+			t.Errorf("%q is accepted", bad)
+		}
+	}
+}
+
+func TestJoinedIsBounded(t *testing.T) {
+	want := Joined{
+		Cluster: "c", CA: []byte("ca"), Cert: []byte("cert"), Secrets: []byte("key"), Authority: []byte("pem"),
+		Peers: []string{"a:1", "b:1"},
+	}
+	got, err := decodeJoined(want.encode(joinVersion2))
+	if err != nil || got.Cluster != "c" || string(got.Secrets) != "key" || string(got.Authority) != "pem" || !slices.Equal(got.Peers, want.Peers) {
+		t.Errorf("%+v, %v", got, err)
+	}
+	whole := want.encode(joinVersion2)
+	for n := range whole {
+		if _, err := decodeJoined(whole[:n]); err == nil {
+			t.Errorf("%d of %d bytes were taken", n, len(whole))
+		}
+	}
+	if _, err := decodeJoined(append(whole, 0)); err != nil {
+		t.Errorf("with a field of a later release: %v", err)
+	}
+	newer := slices.Clone(whole)
+	newer[0] = joinVersion2 + 1
+	if _, err := decodeJoined(newer); err == nil {
+		t.Error("another version was taken")
+	}
+	big := want
+	big.Secrets = make([]byte, peer.MaxSecret+1)
+	if _, err := decodeJoined(big.encode(joinVersion2)); err == nil {
+		t.Error("a secret over the limit was taken")
+	}
+	var e wire.Encoder
+	e.Byte(joinVersion2)
+	e.String("c")
+	for range 4 {
+		e.Blob(nil)
+	}
+	e.Uint(1 << 40)
+	if _, err := decodeJoined(e.Bytes()); err == nil {
+		t.Error("2^40 peers were believed")
+	}
+}
+
+func FuzzDecodeJoined(f *testing.F) {
+	f.Add(Joined{Cluster: "c", CA: []byte("x"), Peers: []string{"a:1"}}.encode(joinVersion2))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if j, err := decodeJoined(b); err == nil && !bytes.HasPrefix(b, j.encode(b[0])) {
+			t.Errorf("%x is read and written as %x", b, j.encode(b[0]))
+		}
+	})
+}
+
+func TestEveryRefusalToJoinHasItsOwnText(t *testing.T) {
+	seen := map[string]bool{}
+	for _, code := range []fsm.Code{fsm.NoSuchToken, fsm.Exists, fsm.Denied, fsm.BadName} {
+		err := admissionError(fsm.Answer{Code: code}, "n4")
+		if err == nil || seen[err.Error()] {
+			t.Errorf("code %d: %v", code, err)
+			continue
+		}
+		seen[err.Error()] = true
+	}
+	if err := admissionError(fsm.Answer{Code: fsm.TooMany, Refusal: &fsm.Refusal{Limit: 99}}, "n4"); err == nil {
+		t.Error("over the limit, and let in")
+	}
+	if err := admissionError(fsm.Answer{Code: fsm.OK}, "n4"); err != nil {
+		t.Error(err)
+	}
+}

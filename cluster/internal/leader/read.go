@@ -1,0 +1,132 @@
+package leader
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"moniker/cluster/internal/base"
+	"moniker/cluster/internal/peer"
+	"moniker/cluster/internal/replica"
+	"moniker/cluster/internal/timing"
+	"moniker/cluster/internal/view"
+	"moniker/fsm/id"
+)
+
+// Reader makes reads linearizable. Its methods are safe for concurrent use.
+type Reader struct {
+	env        *base.Env
+	view       *view.View
+	machine    *replica.Machine
+	timing     *timing.Timing
+	peers      *peer.Peers
+	leadership *Leadership
+	reads      atomic.Int64
+}
+
+// NewReader returns a Reader, which answers peer.MsgRead.
+func NewReader(l *Leadership, t *timing.Timing, peers *peer.Peers) *Reader {
+	r := &Reader{env: l.env, view: l.view, machine: l.machine, timing: t, peers: peers, leadership: l}
+	peers.Handle(peer.MsgRead, r.serve)
+	return r
+}
+
+// Confirmed returns how many reads have succeeded.
+func (r *Reader) Confirmed() int64 { return r.reads.Load() }
+
+// Read waits until this node has applied the index that the leader names. See cluster.Node.Read.
+func (r *Reader) Read(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(r.env.Stopped(), cancel)()
+	for {
+		index, err := r.askIndex(ctx)
+		if err == nil {
+			if err = r.machine.AwaitIndex(ctx, index); err == nil {
+				r.reads.Add(1)
+				return nil
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("%w: the newest state could not be confirmed in time", base.ErrNoLeader)
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
+}
+
+func (r *Reader) askIndex(ctx context.Context) (id.Index, error) {
+	leader, self, ok := r.view.Leader()
+	if !ok {
+		return 0, base.ErrNoLeader
+	}
+	if self {
+		return r.readIndex(ctx)
+	}
+	ctx, cancel := r.timing.Within(ctx, base.ProgressTimeout)
+	defer cancel()
+	answer, err := r.peers.Call(ctx, leader, peer.MsgRead, nil)
+	if err != nil {
+		return 0, err
+	}
+	if len(answer) < 8 {
+		return 0, errors.New("the answer is malformed")
+	}
+	return id.Index(binary.BigEndian.Uint64(answer)), nil
+}
+
+func (r *Reader) serve(ctx context.Context, _ id.Node, _ []byte) ([]byte, error) {
+	ctx, cancel := r.timing.Within(ctx, base.ProgressTimeout) // the caller does not wait any longer
+	defer cancel()
+	index, err := r.readIndex(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return binary.BigEndian.AppendUint64(nil, uint64(index)), nil
+}
+
+// readIndex runs on the leader. It returns an index that covers everything acknowledged so
+// far.
+//
+// Every acknowledged command went through the batcher of this leadership, or was in the
+// log when it began. So once all entries given to raft are applied here, this node's
+// applied index covers them. Then confirmLeadership shows that no other node has led
+// meanwhile. Raft's commit index cannot be used, because no-ops and barriers never reach
+// the state machine.
+func (r *Reader) readIndex(ctx context.Context) (id.Index, error) {
+	b := r.leadership.current.Load()
+	if b == nil || !r.view.Leads() {
+		return 0, base.ErrNoLeader
+	}
+	if err := b.awaitApplied(ctx); err != nil {
+		return 0, err
+	}
+	index := r.view.Applied()
+	if err := r.confirmLeadership(ctx, b.term); err != nil {
+		return 0, err
+	}
+	return index, nil
+}
+
+// confirmLeadership returns nil once a majority of voters, including this node, has
+// answered that it knows of no later term. The leader of a later term needs a vote from
+// that majority, so no other node has acknowledged anything before this call.
+//
+// raft.VerifyLeader cannot be used. It also accepts the answer to a heartbeat that was
+// sent before the call, and a process that was stopped for a minute finds such answers
+// when it continues. A heartbeat may also count as answered before it is (see package raftguard).
+func (r *Reader) confirmLeadership(ctx context.Context, term uint64) error {
+	ctx, cancel := r.timing.Within(ctx, base.AskTimeout)
+	defer cancel()
+	voters := r.view.Voters()
+	if !base.Agree(ctx, voters, len(voters)/2+1, func(ctx context.Context, node id.Node) bool {
+		report, err := r.peers.Report(ctx, node)
+		return err == nil && report.Term == term
+	}) {
+		return base.ErrNoLeader
+	}
+	return nil
+}

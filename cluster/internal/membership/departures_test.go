@@ -1,0 +1,35 @@
+package membership
+
+import (
+	"strings"
+	"testing"
+
+	"moniker/cluster/internal/fake"
+	"moniker/cluster/internal/replica"
+	"moniker/cluster/internal/view"
+	"moniker/fsm"
+	"moniker/fsm/id"
+)
+
+// More names may be put in grace while LogDepartures reads the feed.
+func TestDepartureIsLoggedWhenAllNamesAreInGrace(t *testing.T) {
+	env := fake.Env("me", fake.NewClock())
+	m, log := replica.New(env), fake.Record(env)
+	n := fake.NewLog(t, m, "me")
+	const inc = id.Incarnation(7)
+	n.Register("me", inc)
+	n.Apply(inc, fsm.Attach{Session: id.Session{Incarnation: inc, Number: 1}, Identity: "SHA256:alice", Nick: fake.Nick("alice")})
+	d := newDepartures(env, view.New("me", m, nil), m)
+	n.Apply(0, fsm.Exit{Incarnation: inc})
+	d.read()
+	for range 10 {
+		n.Apply(0, fsm.Tick{})
+	}
+	if d.log(); log.Len() > 0 {
+		t.Errorf("logged before the feed was read: %s", log)
+	}
+	d.read()
+	if d.log(); !strings.Contains(log.String(), "names_in_grace=1") {
+		t.Errorf("logged: %s", log)
+	}
+}

@@ -1,0 +1,53 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"moniker/cluster/internal/base"
+	"moniker/cluster/internal/replica"
+	"moniker/cluster/internal/view"
+	"moniker/fsm"
+	"moniker/fsm/id"
+)
+
+// Upgrade raises the feature level.
+type Upgrade struct {
+	View       *view.View
+	Machine    *replica.Machine
+	Read       func(context.Context) error                              // see leader.Reader
+	SendUrgent func(context.Context, id.Incarnation, fsm.Command) error // see leader.Forwarder
+}
+
+// RaiseLevel proposes a level until this node has applied it. See cluster.Node.RaiseLevel.
+//
+// A replica that does not know the command stops at it. So RaiseLevel proposes it only
+// after a read has shown that all nodes know the level, and the leader checks that again.
+// The command stands outside of streams, because a leader of an older release drops it.
+func (u Upgrade) RaiseLevel(ctx context.Context, level uint64, by id.Identity) error {
+	sent := false
+	for {
+		changed := u.Machine.Changed()
+		if err := u.Read(ctx); err != nil {
+			if sent {
+				return errors.Join(base.ErrUnknown, err)
+			}
+			return err
+		}
+		switch {
+		case u.View.Level() >= level:
+			return nil
+		case u.View.IsHeldBack(level) && sent:
+			return base.ErrUnknown // a node of an older release has just started, and the command may be in flight
+		case u.View.IsHeldBack(level):
+			return base.ErrHeldBack
+		}
+		sent = u.SendUrgent(ctx, 0, fsm.RaiseLevel{Level: level, By: by}) == nil || sent
+		select {
+		case <-changed:
+		case <-time.After(base.ResendInterval):
+		case <-ctx.Done():
+		}
+	}
+}

@@ -1,0 +1,12 @@
+// Package outbox keeps the commands of this node until it has applied them, and sends them to
+// whichever node leads. It is the sending half of "exactly once". Package fsm/stream is the other.
+//
+// # Invariants
+//
+//   - Commands are numbered from 1 in each incarnation, without gaps. A command that a leader or a
+//     replica could not read gets no number.
+//   - When commands may have been lost, they are sent again from the first unapplied one.
+//   - Each caller is completed exactly once, in the order of the numbers, and without a lock.
+//   - A caller gets ErrUnsent only if its command can never be applied.
+//   - The queue is bounded. Beyond the bound, callers get ErrBusy: that is the backpressure.
+package outbox

@@ -1,0 +1,55 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"moniker/cluster/internal/base"
+	"moniker/fsm/id"
+	"moniker/fsm/member"
+	"moniker/transport"
+)
+
+// Packets to the addresses at which the node is not get lost, so a dial there never ends by itself.
+func TestDialFindsANodeAtEachOfItsAddresses(t *testing.T) {
+	for _, at := range []string{"found", "state", "raft", "elsewhere"} {
+		synctest.Test(t, func(t *testing.T) {
+			b := &addressBook{
+				found:  map[id.Node]string{},
+				member: func(id.Node) (member.Member, bool) { return member.Member{Peer: "state", Role: member.Voter}, true },
+				servers: func() []raft.Server {
+					return []raft.Server{{ID: "n", Address: "raft"}, {ID: "other", Address: "elsewhere"}}
+				},
+				connect: func(ctx context.Context, _, addr string, want id.Node) (*transport.Conn, error) {
+					if addr != at || want != "n" {
+						<-ctx.Done()
+						return nil, errors.New(addr)
+					}
+					near, _ := net.Pipe()
+					return &transport.Conn{Conn: near}, nil
+				},
+			}
+			if !b.answeredAt("n", "found") || b.answeredAt("n", "found") {
+				t.Error("a move is not reported once")
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), base.AskTimeout)
+			defer cancel()
+			began := time.Now()
+			_, err := b.dial(ctx, Proto, "n")
+			switch {
+			case at == "elsewhere":
+				if err == nil || err.Error() != "found" {
+					t.Errorf("a node that is at none of its addresses: %v", err)
+				}
+			case err != nil || b.likeliest("n") != at || time.Since(began) == base.AskTimeout:
+				t.Errorf("a node at %q is expected at %q after %v: %v", at, b.likeliest("n"), time.Since(began), err)
+			}
+		})
+	}
+}

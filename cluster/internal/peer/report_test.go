@@ -1,0 +1,57 @@
+package peer
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"moniker/cluster/internal/timing"
+	"moniker/fsm/id"
+)
+
+// A decoded report encodes to a prefix of what was decoded, in one of its forms.
+func FuzzDecodeReport(f *testing.F) {
+	f.Add(Report{Applied: 1 << 40, Sessions: 7, Term: 3, Leader: "SHA256:x"}.encode(false))
+	f.Add(Report{Applied: 1, Leader: "SHA256:x", Release: "v1.2.3", Level: 2}.encode(true))
+	f.Add(Report{Applied: 1, Leader: "SHA256:x", Release: "v1.2.3", Level: 2, Write: 3000, Wall: 1 << 40}.encode(true))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if r, err := decodeReport(b); err == nil && !bytes.Equal(b, r.encode(false)) && !bytes.HasPrefix(b, r.encode(true)) && !bytes.HasPrefix(r.encode(true), b) {
+			t.Errorf("%x is read and written as %x", b, r.encode(true))
+		}
+	})
+}
+
+func TestReportIsBounded(t *testing.T) {
+	want := Report{Applied: 1 << 40, Sessions: 7, Term: 3, Leader: "SHA256:x", Release: "v1.2.3", Level: 2}
+	if got, err := decodeReport(want.encode(true)); err != nil || got != want {
+		t.Errorf("%+v, %v", got, err)
+	}
+	if got, err := decodeReport(append(want.encode(true), 1, 2, 3)); err != nil || got != want {
+		t.Errorf("with a field of a later Release: %+v, %v", got, err)
+	}
+	short := want
+	short.Release, short.Level = "", 1
+	if got, err := decodeReport(want.encode(false)); err != nil || got != short {
+		t.Errorf("from a node of release 0.1.0: %+v, %v", got, err)
+	}
+	long := want
+	long.Leader = id.Node(make([]byte, 200))
+	for name, b := range map[string][]byte{
+		"empty": nil, "cut short": want.encode(false)[:5], "a leader too long": long.encode(true),
+	} {
+		if _, err := decodeReport(b); err == nil {
+			t.Errorf("%s was taken", name)
+		}
+	}
+}
+
+func TestReportOfTheFirstReleaseShowsNeitherDiskNorClock(t *testing.T) {
+	now := time.UnixMilli(1_000_000)
+	if a := (Report{}).measure(time.Second, now); a.ReportsWrite || a.ReportsClock {
+		t.Errorf("from release 0.1.0: %+v", a)
+	}
+	want := timing.Answer{RoundTrip: 2 * time.Second, Write: time.Minute, ReportsWrite: true, Ahead: time.Second, ReportsClock: true}
+	if a := (Report{Process: 1, Write: 1 << 62, Wall: now.UnixMilli()}).measure(2*time.Second, now); a != want {
+		t.Errorf("%+v, want %+v", a, want)
+	}
+}

@@ -1,0 +1,50 @@
+package raftguard
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+func TestFailedAppendWaitsOnlyWhileItsFollowerIsAwaited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var (
+			a       *appendBackoff
+			stop    context.CancelFunc
+			deposed atomic.Bool
+		)
+		for reason, happen := range map[string]func(){
+			"the follower answers":  func() { a.end("n2") },
+			"the leader steps down": func() { deposed.Store(true) },
+			"a transfer fails":      func() { a.release(7) },
+			"the node is shut down": func() { stop() },
+		} {
+			var ctx context.Context
+			ctx, stop = context.WithCancel(t.Context())
+			deposed.Store(false)
+			a = newAppendBackoff(ctx, func(raft.ServerID, uint64) bool { return !deposed.Load() })
+			var returned atomic.Bool
+			go func() {
+				a.wait("n2", 7)
+				returned.Store(true)
+			}()
+			synctest.Wait()
+			a.end("n3")
+			a.release(6)
+			time.Sleep(time.Minute) // virtual time
+			if returned.Load() {
+				t.Errorf("the append returns before %s", reason)
+			}
+			happen()
+			time.Sleep(2 * absenceCheck)
+			if !returned.Load() {
+				t.Errorf("the append still waits after %s", reason)
+			}
+			stop()
+		}
+	})
+}

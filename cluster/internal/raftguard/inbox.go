@@ -1,0 +1,70 @@
+package raftguard
+
+import (
+	"context"
+	"sync"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+)
+
+// inbox stands between the network and raft's main loop. Every request of another node passes it,
+// one at a time, so that the rules which raft v1.7.3 lacks can be applied first. They are in
+// snapshots.go and votes.go.
+type inbox struct {
+	network <-chan raft.RPC
+	raft    chan raft.RPC
+	applied func() uint64        // the newest entry that raft has given to the state machine
+	servers func() []raft.Server // raft's newest configuration
+	log     hclog.Logger
+}
+
+// run passes requests to raft until ctx ends.
+func (in *inbox) run(ctx context.Context) {
+	var receiving sync.WaitGroup
+	defer receiving.Wait() // the port closes their connections when ctx ends
+	received := make(chan raft.RPC)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case rpc := <-received:
+			in.offerSnapshot(ctx, rpc)
+		case rpc := <-in.network:
+			if _, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok {
+				receiving.Go(func() { in.receiveSnapshot(ctx, rpc, received) })
+			} else {
+				in.pass(ctx, rpc)
+			}
+		}
+	}
+}
+
+// pass gives a request to raft. It returns when raft has taken it, or when ctx ends.
+func (in *inbox) pass(ctx context.Context, rpc raft.RPC) {
+	switch req := rpc.Command.(type) {
+	case *raft.AppendEntriesRequest:
+		skipApplied(req, in.applied())
+	case *raft.RequestVoteRequest:
+		presentAsVoter(&req.RPCHeader, in.servers())
+	case *raft.RequestPreVoteRequest:
+		presentAsVoter(&req.RPCHeader, in.servers())
+	}
+	select {
+	case in.raft <- rpc:
+	case <-ctx.Done():
+	}
+}
+
+// ask gives a request to raft and returns its answer, or the error of ctx.
+func (in *inbox) ask(ctx context.Context, rpc raft.RPC) raft.RPCResponse {
+	answers := make(chan raft.RPCResponse, 1)
+	rpc.RespChan = answers
+	in.pass(ctx, rpc)
+	select {
+	case answer := <-answers:
+		return answer
+	case <-ctx.Done():
+		return raft.RPCResponse{Error: ctx.Err()}
+	}
+}

@@ -1,0 +1,221 @@
+package raftguard
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"moniker/cluster/internal/replica"
+	"moniker/fsm"
+)
+
+// follower is a real raft behind an inbox. The test is its leader and its candidates.
+type follower struct {
+	*raft.InmemTransport
+	t         *testing.T
+	raft      *raft.Raft
+	inbox     *inbox
+	network   chan raft.RPC
+	restores  int
+	restoring time.Duration // how long a restore takes
+}
+
+func (f *follower) Consumer() <-chan raft.RPC         { return f.inbox.raft }
+func (*follower) Apply(*raft.Log) any                 { return nil }
+func (*follower) Snapshot() (raft.FSMSnapshot, error) { return nil, io.EOF }
+func (f *follower) Restore(io.ReadCloser) error {
+	time.Sleep(f.restoring) // virtual time
+	f.restores++
+	return nil
+}
+
+func newFollower(t *testing.T) *follower {
+	f := &follower{t: t, network: make(chan raft.RPC)}
+	_, f.InmemTransport = raft.NewInmemTransport("me")
+	f.inbox = &inbox{
+		network: f.network, raft: make(chan raft.RPC), log: hclog.NewNullLogger(),
+		applied: func() uint64 { return f.raft.AppliedIndex() },
+		servers: func() []raft.Server { return f.raft.GetConfiguration().Configuration().Servers },
+	}
+	config, log := raftConfig("me", hclog.NewNullLogger()), raft.NewInmemStore()
+	var err error
+	if f.raft, err = raft.NewRaft(config, f, log, log, raft.NewInmemSnapshotStore(), f); err != nil {
+		t.Fatal(err)
+	}
+	go f.inbox.run(t.Context())
+	t.Cleanup(func() { _ = f.raft.Shutdown().Error() })
+	return f
+}
+
+func from(node string) raft.RPCHeader {
+	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(node), Addr: []byte(node)}
+}
+
+// configurationOf encodes a configuration with this node and so many voters in all.
+func configurationOf(voters int) []byte {
+	c := raft.Configuration{Servers: []raft.Server{{ID: "me", Address: "me"}}}
+	for i := 1; i < voters; i++ {
+		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(fmt.Sprint("n", i)), Address: raft.ServerAddress(fmt.Sprint("n", i))})
+	}
+	return raft.EncodeConfiguration(c)
+}
+
+func (f *follower) call(command any, body io.Reader) any {
+	answers := make(chan raft.RPCResponse, 1)
+	f.network <- raft.RPC{Command: command, Reader: body, RespChan: answers}
+	answer := <-answers
+	if answer.Error != nil {
+		f.t.Error(answer.Error)
+	}
+	return answer.Response
+}
+
+// append sends the entries after prev up to last. Entry 11 has five voters.
+func (f *follower) append(prev, last, commit uint64) bool {
+	req := &raft.AppendEntriesRequest{RPCHeader: from("n1"), Term: 2, PrevLogEntry: prev, PrevLogTerm: 2, LeaderCommitIndex: commit}
+	for i := prev + 1; i <= last; i++ {
+		e := &raft.Log{Index: i, Term: 2}
+		if i == 11 {
+			e.Type, e.Data = raft.LogConfiguration, configurationOf(5)
+		}
+		req.Entries = append(req.Entries, e)
+	}
+	return f.call(req, nil).(*raft.AppendEntriesResponse).Success
+}
+
+// install sends a snapshot with three voters that ends at entry 10.
+func (f *follower) install(term uint64) *raft.InstallSnapshotResponse {
+	return f.installUpTo(10, term, 3)
+}
+
+func (f *follower) installUpTo(last, term uint64, voters int) *raft.InstallSnapshotResponse {
+	var data bytes.Buffer
+	if err := replica.WriteSnapshot(&data, fsm.New().Image()); err != nil {
+		f.t.Error(err)
+	}
+	return f.call(&raft.InstallSnapshotRequest{
+		RPCHeader: from("n1"), SnapshotVersion: 1, Term: term, LastLogIndex: last, LastLogTerm: 2,
+		Configuration: configurationOf(voters), ConfigurationIndex: 1, Size: int64(data.Len()),
+	}, &data).(*raft.InstallSnapshotResponse)
+}
+
+func TestSnapshotIsInstalledOnlyIfItsLastEntryIsMissing(t *testing.T) {
+	for _, c := range []struct {
+		what             string
+		before           func(*follower)
+		restores, voters int
+	}{
+		{"the log ends before it", func(f *follower) { f.append(0, 9, 9) }, 1, 3},
+		{"it was installed, and nothing since", func(f *follower) { f.install(2) }, 1, 3},
+		{"it was installed, and a configuration is not committed yet", func(f *follower) { f.install(2); f.append(10, 11, 10) }, 1, 5},
+		{"it was installed, and more is applied", func(f *follower) { f.install(2); f.append(10, 12, 12) }, 1, 5},
+		{"the log has it, and nothing is applied", func(f *follower) { f.append(0, 11, 0) }, 0, 5},
+	} {
+		t.Run(c.what, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFollower(t)
+				c.before(f)
+				if !f.install(2).Success {
+					t.Error("the leader would send it again")
+				}
+				if voters := len(f.inbox.servers()); f.restores != c.restores || voters != c.voters {
+					t.Errorf("%d snapshots were restored, and there are %d voters", f.restores, voters)
+				}
+				if old := f.install(1); old.Success || old.Term != 2 {
+					t.Errorf("a deposed leader gets %+v", old)
+				}
+			})
+		})
+	}
+}
+
+// Raft takes a while to install a snapshot with seven voters. A late request has fewer.
+func TestRequestThatArrivesDuringAnInstallPutsNothingBack(t *testing.T) {
+	for what, late := range map[string]func(*follower){
+		"an older snapshot": func(f *follower) { f.install(2) },
+		"the first entries": func(f *follower) { f.append(0, 11, 0) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFollower(t)
+			f.restoring = time.Second
+			go f.installUpTo(20, 2, 7)
+			synctest.Wait()
+			late(f)
+			if voters := len(f.inbox.servers()); voters != 7 || f.raft.AppliedIndex() != 20 {
+				t.Errorf("after %s there are %d voters, and entry %d is applied", what, voters, f.raft.AppliedIndex())
+			}
+		})
+	}
+}
+
+// A leader that has missed the answer to a snapshot may send entries that the snapshot has replaced.
+func TestAppendMayOverlapWhatASnapshotHasReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFollower(t)
+		f.install(2)
+		for _, last := range []uint64{7, 10, 12} {
+			if !f.append(5, last, last) || f.raft.LastIndex() != max(last, 10) || f.raft.AppliedIndex() != max(last, 10) {
+				t.Errorf("after entries 6 to %d the log ends at %d, and %d is applied", last, f.raft.LastIndex(), f.raft.AppliedIndex())
+			}
+		}
+	})
+}
+
+func TestCandidateOutsideTheConfigurationIsJudgedByItsLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFollower(t)
+		f.install(2)
+		time.Sleep(time.Second) // virtual time, in which it forgets the leader
+		for _, c := range []struct {
+			candidate     string
+			last          uint64
+			preVote, vote bool
+		}{{"behind", 9, false, false}, {"ahead", 12, true, true}, {"second", 12, true, false}} {
+			preVote := f.call(&raft.RequestPreVoteRequest{RPCHeader: from(c.candidate), Term: 3, LastLogIndex: c.last, LastLogTerm: 2}, nil)
+			vote := f.call(&raft.RequestVoteRequest{RPCHeader: from(c.candidate), Term: 3, LastLogIndex: c.last, LastLogTerm: 2}, nil)
+			if preVote.(*raft.RequestPreVoteResponse).Granted != c.preVote || vote.(*raft.RequestVoteResponse).Granted != c.vote {
+				t.Errorf("%s gets %+v and %+v", c.candidate, preVote, vote)
+			}
+		}
+	})
+}
+
+func TestRequestThatStallsClosesItsConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		conn := &requestConn{Conn: near}
+		ctx, closed := context.WithCancel(t.Context())
+		go func() { // answers requests of two bytes
+			defer closed()
+			for request := make([]byte, 2); ; {
+				if _, err := io.ReadFull(conn, request); err != nil {
+					return
+				}
+				conn.Write(request[:1])
+			}
+		}()
+		for range 2 {
+			time.Sleep(time.Hour) // virtual time
+			far.Write([]byte{1})
+			time.Sleep(stallLimit - time.Second)
+			far.Write([]byte{2})
+			if _, err := far.Read(make([]byte, 1)); err != nil {
+				t.Fatalf("an idle connection or a slow request gets: %v", err)
+			}
+		}
+		far.Write([]byte{1})
+		time.Sleep(stallLimit + time.Second)
+		if ctx.Err() == nil {
+			t.Error("half a request is still awaited")
+			far.Close()
+		}
+	})
+}

@@ -1,0 +1,136 @@
+package raftguard
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"moniker/cluster/internal/base"
+	"moniker/cluster/internal/replica"
+	"moniker/cluster/internal/timing"
+	"moniker/cluster/store"
+	"moniker/fsm/id"
+)
+
+const logCache = 512 // entries
+
+// raftConfig returns raft's settings. cluster/RAFT.md has the reasons for the timeouts.
+func raftConfig(self id.Node, log hclog.Logger) *raft.Config {
+	c := raft.DefaultConfig()
+	c.LocalID = raft.ServerID(self)
+	c.Logger = log
+	c.HeartbeatTimeout = timing.FastTimeout
+	c.ElectionTimeout = timing.FastTimeout
+	c.LeaderLeaseTimeout = 250 * time.Millisecond
+	c.CommitTimeout = 100 * time.Millisecond // commitNews is faster
+	c.MaxAppendEntries = 64
+	c.SnapshotThreshold = math.MaxUint64 // replica.Machine.TakeSnapshots decides
+	c.TrailingLogs = 1                   // the store keeps more: the log since the oldest snapshot
+	c.ShutdownOnRemove = false
+	c.PreVoteDisabled = false
+	c.BatchApplyCh = false // the leader's batcher puts commands into batches itself
+	return c
+}
+
+// Start starts raft on a store. If the node founds its cluster and the store is empty, the node becomes
+// the first voter. tune changes raft's settings in tests, and may be nil.
+func Start(env *base.Env, s store.Store, machine *replica.Machine, trans raft.Transport, tune func(*raft.Config)) (*raft.Raft, error) {
+	c := raftConfig(env.Self, base.NewDedupLog(env.Log.Named("raft"), env.Clock))
+	if tune != nil {
+		tune(c)
+	}
+	if env.Found {
+		if err := bootstrap(c, s, trans, env.Peer); err != nil {
+			return nil, err
+		}
+	}
+	log, err := s.RaftLog(logCache, env.Log)
+	if err != nil {
+		return nil, err
+	}
+	r, err := newRaft(c, machine, log, s, trans)
+	if err != nil {
+		return nil, s.StartError(err, context.Cause(env.Stopped()), machine.RestoreError())
+	}
+	return r, nil
+}
+
+// bootstrap writes a configuration with this node alone, unless the store has data.
+func bootstrap(c *raft.Config, s store.Store, trans raft.Transport, addr string) error {
+	switch has, err := raft.HasExistingState(s.Log, s.Stable, s.Snapshots); {
+	case err != nil:
+		return fmt.Errorf("read the store: %w", err)
+	case has:
+		return nil
+	}
+	first := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: c.LocalID, Address: raft.ServerAddress(addr)}}}
+	if err := raft.BootstrapCluster(c, s.Log, s.Stable, s.Snapshots, trans, first); err != nil {
+		return fmt.Errorf("make the cluster: %w", err)
+	}
+	return nil
+}
+
+// newRaft is raft.NewRaft with an error in place of a panic. Raft panics if it cannot write its term,
+// for example on a full disk, and if the log does not continue where the restored snapshot ends.
+func newRaft(c *raft.Config, machine raft.FSM, log raft.LogStore, s store.Store, trans raft.Transport) (r *raft.Raft, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("start raft: %v", p)
+		}
+	}()
+	return raft.NewRaft(c, machine, log, s.Stable, s.Snapshots, trans)
+}
+
+// Timeouts keeps raft's time-outs in line with the speed of the cluster.
+type Timeouts struct {
+	raft   *raft.Raft
+	fast   raft.ReloadableConfig // as raft has started
+	timing *timing.Timing
+	log    hclog.Logger
+}
+
+// NewTimeouts returns the Timeouts of a raft that has just started.
+func NewTimeouts(r *raft.Raft, t *timing.Timing, log hclog.Logger) *Timeouts {
+	return &Timeouts{raft: r, fast: r.ReloadableConfig(), timing: t, log: log}
+}
+
+// Update gives raft the time-outs that suit the cluster. A leader continues to send heartbeats as often
+// as in a fast cluster, because some followers may still have short time-outs.
+func (t *Timeouts) Update() {
+	old := t.raft.ReloadableConfig()
+	c := old
+	c.HeartbeatTimeout, c.ElectionTimeout = t.fast.HeartbeatTimeout, t.timing.Stretch(t.fast.ElectionTimeout)
+	if t.raft.State() != raft.Leader {
+		c.HeartbeatTimeout = max(c.HeartbeatTimeout, t.timing.Contact())
+	}
+	if c == old {
+		return
+	}
+	if err := t.raft.ReloadConfig(c); err != nil {
+		t.log.Warn("raft's time-outs could not be changed", "why", err)
+	}
+}
+
+// closingLog logs the transport's errors at level Debug while the node is stopping.
+// Transport.Shutdown closes the streams before raft stops, and the errors would make a
+// normal stop look like a crash.
+type closingLog struct {
+	hclog.Logger
+	ending func() bool
+}
+
+// Error implements hclog.Logger.
+func (l closingLog) Error(msg string, args ...any) {
+	switch msg {
+	case "failed to decode incoming command", "failed to flush response", "failed to accept connection":
+		if l.ending() {
+			l.Logger.Debug(msg, args...)
+			return
+		}
+	}
+	l.Logger.Error(msg, args...)
+}

@@ -1,0 +1,78 @@
+package raftguard
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"moniker/cluster/internal/base"
+)
+
+func TestRaftConfig(t *testing.T) {
+	c := raftConfig("me", hclog.NewNullLogger())
+	if err := raft.ValidateConfig(c); err != nil {
+		t.Error(err)
+	}
+	for _, n := range []struct {
+		what string
+		ok   bool
+		why  string
+	}{
+		{"CommitTimeout 100 ms", c.CommitTimeout == 100*time.Millisecond, "an idle leader sends few messages, because commitNews is faster"},
+		{"TrailingLogs 1", c.TrailingLogs == 1, "the store takes 0 for entries that conflict, and more may be large"},
+		{"time-outs 300 ms", c.HeartbeatTimeout == 300*time.Millisecond && c.ElectionTimeout == 300*time.Millisecond, "a dead leader is replaced in 0.7 s"},
+		{"leader lease 250 ms", c.LeaderLeaseTimeout == 250*time.Millisecond, "a leader that was cut off gives up before others elect"},
+		{"PreVote", !c.PreVoteDisabled, "a node that was cut off must not end a leader when it is back"},
+		{"no BatchApplyCh", !c.BatchApplyCh, "the leader's batcher does it"},
+		{"no ShutdownOnRemove", !c.ShutdownOnRemove, "the state says who is removed"},
+		{"no NotifyCh", c.NotifyCh == nil, "it blocks raft's main goroutine"},
+		{"a cache that holds an append", logCache >= 512 && c.MaxAppendEntries <= logCache, "otherwise the leader reads from disk what it sends"},
+	} {
+		if !n.ok {
+			t.Errorf("want %s: %s", n.what, n.why)
+		}
+	}
+}
+
+// Replicas can diverge if raft installs its fast path for heartbeats (hashicorp/raft#695).
+func TestRaftCannotInstallItsHeartbeatFastPath(t *testing.T) {
+	r := new(Transport) // reaching the nil transport would panic
+	r.SetHeartbeatHandler(func(raft.RPC) { t.Error("called") })
+}
+
+// An append of 64 large entries would not arrive in time over a narrow link, however often it is sent.
+func TestAppendIsLimitedInBytes(t *testing.T) {
+	for _, c := range []struct{ size, want int }{{100, 64}, {base.BundleBytes, base.MaxInFlight}, {2 * maxAppendBytes, 1}} {
+		trans := &Transport{
+			mayLead: func() error { return nil }, term: func() uint64 { return 2 }, // the term is over, so nothing is sent
+			news:    newCommitNews(nil, nil),
+			backoff: newAppendBackoff(t.Context(), func(raft.ServerID, uint64) bool { return false }),
+		}
+		args := &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 10, LeaderCommitIndex: 1000, Entries: slices.Repeat([]*raft.Log{{Data: make([]byte, c.size)}}, 64)}
+		_ = trans.AppendEntries("n", "n", args, new(raft.AppendEntriesResponse))
+		if len(args.Entries) != c.want || args.LeaderCommitIndex != uint64(10+c.want) {
+			t.Errorf("entries of %d bytes: %d are sent, and %d is committed", c.size, len(args.Entries), args.LeaderCommitIndex)
+		}
+	}
+}
+
+func TestStoppingNodeLogsNoTransportErrors(t *testing.T) {
+	var log bytes.Buffer
+	ending := false
+	l := closingLog{hclog.New(&hclog.LoggerOptions{Output: &log, DisableTime: true, Level: hclog.Debug}), func() bool { return ending }}
+	for _, ending = range []bool{false, true} {
+		l.Error("failed to decode incoming command", "error", "closed")
+		l.Error("failed to accept connection", "error", "closed")
+		l.Error("anything else")
+	}
+	for i, line := range strings.Split(strings.TrimSpace(log.String()), "\n") {
+		if want := i == 3 || i == 4; strings.HasPrefix(line, "[DEBUG]") != want {
+			t.Error(line)
+		}
+	}
+}

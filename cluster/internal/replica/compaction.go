@@ -1,0 +1,61 @@
+package replica
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"moniker/cluster/internal/base"
+)
+
+// A node starts from its newest snapshot and applies the log after it again. Writing a
+// snapshot takes as long as the state is large. So one is due when the log since the last
+// one has outgrown it: a large state is not written all the time, and the log that a node
+// keeps is in proportion to its state. A follower that was away for less than
+// snapshotInterval finds its next entries in the leader's log, however fast that grows.
+
+const (
+	minLog           = 1 << 20 // bytes; a shorter log is applied again at once
+	entryCost        = 1 << 10 // bytes that an entry counts beside its data, because small ones take time too
+	snapshotInterval = 20 * time.Second
+)
+
+// logGrowth measures the log in bytes, and each entry counts entryCost more. The machine's
+// lock protects it.
+type logGrowth struct {
+	length   int64 // of all entries that were applied since the start
+	snapshot int64 // the length at which the newest snapshot was taken
+	size     int64 // of the newest snapshot
+}
+
+// due reports whether it is time for a snapshot.
+func (g *logGrowth) due() bool { return g.length-g.snapshot > max(minLog, g.size) }
+
+// snapshotAt records a snapshot that was taken at this length.
+func (g *logGrowth) snapshotAt(length, size int64) {
+	if length >= g.snapshot { // else a newer one of the leader was installed meanwhile
+		g.snapshot, g.size = length, size
+	}
+}
+
+// isSnapshotDue reports whether it is time for a snapshot.
+func (m *Machine) isSnapshotDue() bool {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.growth.due()
+}
+
+// TakeSnapshots calls take when a snapshot is due, until ctx ends. The nodes of a cluster do not all
+// write theirs at the same time.
+func (m *Machine) TakeSnapshots(ctx context.Context, take func() raft.SnapshotFuture) {
+	for {
+		if base.Pause(ctx, snapshotInterval+rand.N(snapshotInterval)); ctx.Err() != nil {
+			return
+		}
+		if m.isSnapshotDue() {
+			_ = take().Error() // raft logs the reason, such as a full disk
+		}
+	}
+}

@@ -1,0 +1,193 @@
+package replica
+
+import (
+	"context"
+	"sort"
+	"sync"
+	"sync/atomic"
+
+	"moniker/cluster/internal/base"
+	"moniker/fsm/id"
+	"moniker/fsm/turn"
+)
+
+const (
+	feedSize   = 16 << 10 // events that are kept; a reader that falls further behind skips events
+	pageSize   = 512      // events in one page; divides feedSize
+	feedShards = 4        // goroutines that wake readers
+)
+
+// Feed has the events that this node has applied, in order, in a ring of bounded size.
+// Each reader has its own cursor. Publishing costs a few non-blocking sends, however many
+// readers there are.
+//
+// The ring consists of pages, and a written event is never overwritten. So readers get
+// parts of the pages instead of copies, and may keep them.
+type Feed struct {
+	mu    sync.RWMutex
+	ring  [feedSize/pageSize + 1][]turn.Event // one page more than is kept, for the page that is being written
+	first uint64                              // the cursor after the last restored snapshot
+	head  uint64                              // number of events published so far, which is the newest cursor
+	top   atomic.Uint64                       // a copy of head that Head reads without a lock, because each reader calls it for each event
+	shard [feedShards]shard
+	next  uint64       // number of watchers so far
+	lost  atomic.Int64 // events that readers have skipped
+}
+
+type shard struct {
+	mu    sync.Mutex
+	wakes map[uint64]func()
+	wake  base.Signal
+}
+
+func newFeed() *Feed {
+	f := &Feed{}
+	for i := range f.shard {
+		f.shard[i] = shard{wakes: map[uint64]func(){}, wake: base.NewSignal()}
+	}
+	return f
+}
+
+// publish appends events. Only the goroutine that applies entries calls it, while it holds
+// the machine's write lock. So a cursor that is read inside View fits the state that View
+// shows.
+func (f *Feed) publish(events []turn.Event) {
+	if len(events) == 0 {
+		return
+	}
+	f.mu.Lock()
+	for len(events) > 0 {
+		at := f.head % pageSize
+		page := f.pageLocked(f.head)
+		if at == 0 {
+			*page = make([]turn.Event, 0, pageSize)
+		}
+		n := min(len(events), int(pageSize-at))
+		*page = append(*page, events[:n]...)
+		f.head += uint64(n)
+		events = events[n:]
+	}
+	f.top.Store(f.head)
+	f.mu.Unlock()
+}
+
+// pageLocked returns the page that has the event at a cursor.
+func (f *Feed) pageLocked(at uint64) *[]turn.Event {
+	return &f.ring[at/pageSize%uint64(len(f.ring))]
+}
+
+// oldestLocked returns the cursor before the oldest event that is kept.
+func (f *Feed) oldestLocked() uint64 {
+	return max(f.first, f.head-min(f.head, feedSize))
+}
+
+// skip moves the head so far that every reader skips. It is called after a snapshot was
+// restored, because this node never sees the events that the snapshot replaces.
+func (f *Feed) skip() {
+	f.mu.Lock()
+	f.head = (f.head/feedSize + 2) * feedSize
+	f.first = f.head
+	f.top.Store(f.head)
+	clear(f.ring[:])
+	f.mu.Unlock()
+}
+
+// poke wakes the goroutines that wake the readers.
+func (f *Feed) poke() {
+	for i := range f.shard {
+		f.shard[i].wake.Poke()
+	}
+}
+
+// Head returns the newest cursor. It takes no lock.
+func (f *Feed) Head() uint64 { return f.top.Load() }
+
+// Next returns up to limit events after a cursor, and the cursor after them. The caller
+// must not change the events. skipped is the number of events that the reader has missed
+// because the ring no longer has them.
+func (f *Feed) Next(after uint64, limit int) (events []turn.Event, next uint64, skipped int) {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	if oldest := f.oldestLocked(); after < oldest {
+		skipped = int(oldest - after)
+		f.lost.Add(int64(skipped))
+		after = oldest
+	}
+	n := min(f.head-min(after, f.head), uint64(max(limit, 0)))
+	if n == 0 {
+		return nil, after, skipped
+	}
+	from := after % pageSize
+	if to := from + n; to <= pageSize {
+		return (*f.pageLocked(after))[from:to:to], after + n, skipped
+	}
+	return f.gatherLocked(after, n), after + n, skipped
+}
+
+// gatherLocked copies n events that lie in more than one page.
+func (f *Feed) gatherLocked(after, n uint64) []turn.Event {
+	events := make([]turn.Event, 0, n)
+	for end := after + n; after < end; {
+		from := after % pageSize
+		to := min(pageSize, from+end-after)
+		events = append(events, (*f.pageLocked(after))[from:to]...)
+		after += to - from
+	}
+	return events
+}
+
+// Since returns the cursor after an event. It reports false if the feed may have lost events that
+// came after it.
+func (f *Feed) Since(e id.Event) (cursor uint64, whole bool) {
+	f.mu.RLock()
+	defer f.mu.RUnlock()
+	oldest := f.oldestLocked()
+	before := sort.Search(int(f.head-oldest), func(i int) bool {
+		at := oldest + uint64(i)
+		return (*f.pageLocked(at))[at%pageSize].ID.After(e)
+	})
+	return oldest + uint64(before), before > 0
+}
+
+// Watch calls wake after events were published, from a goroutine of the node. One call may
+// stand for several events. wake must not block. A call that is in flight when stop
+// returns may still finish.
+func (f *Feed) Watch(wake func()) (stop func()) {
+	f.mu.Lock()
+	n := f.next
+	f.next++
+	f.mu.Unlock()
+	s := &f.shard[n%feedShards]
+	s.mu.Lock()
+	s.wakes[n] = wake
+	s.mu.Unlock()
+	return func() {
+		s.mu.Lock()
+		delete(s.wakes, n)
+		s.mu.Unlock()
+	}
+}
+
+// run wakes readers until ctx ends.
+func (f *Feed) run(ctx context.Context) {
+	var wg sync.WaitGroup
+	for i := range f.shard {
+		wg.Go(func() { f.shard[i].run(ctx) })
+	}
+	wg.Wait()
+}
+
+func (s *shard) run(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.wake:
+		}
+		s.mu.Lock()
+		for _, wake := range s.wakes {
+			wake() // does not block, see Watch
+		}
+		s.mu.Unlock()
+	}
+}

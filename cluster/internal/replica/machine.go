@@ -1,0 +1,267 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"moniker/cluster/internal/base"
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/member"
+	"moniker/fsm/turn"
+)
+
+// Hooks are called by the goroutine that applies entries, without the machine's lock. They must not
+// block. Each may be nil.
+type Hooks struct {
+	Committed func([]*raft.Log) // after each batch of entries of any type, before Applied
+	Applied   func(fsm.Outcome) // for each entry with commands
+	Servers   func()            // after a batch that has changed raft's configuration
+	Restored  func()            // after a snapshot has replaced the state
+}
+
+// Machine is the state machine as raft uses it. It adds a lock and the feed to fsm.State,
+// and wakes callers that wait for an entry.
+type Machine struct {
+	// Hooks must be set before raft starts.
+	Hooks Hooks
+
+	env      *base.Env
+	feed     *Feed
+	sum      atomic.Pointer[Summary]
+	mismatch base.Signal
+
+	mu        sync.RWMutex
+	state     *fsm.State
+	failed    error // why the replica has stopped; it applies nothing more
+	lastSeen  lastSeen
+	lastStamp time.Duration // boot clock when cluster time last moved here
+	growth    logGrowth
+
+	restoreError error // read while raft starts
+
+	entries, messages, snapshots atomic.Int64 // see Counts
+
+	waitMu  sync.Mutex
+	waiters chan struct{} // closed at the next entry
+}
+
+// Summary is what can be known of the state without its lock, as of the last batch of entries.
+// Raft's messages and connections must not wait for that lock.
+type Summary struct {
+	Members  []member.Member // shared, so callers must not change it
+	Applied  id.Index
+	Level    uint64
+	Time     id.Time
+	Check    fsm.Check
+	Due      id.Time // when the next lease or anything else expires, if HasDue
+	HasDue   bool
+	Restless bool // see fsm.State.Restless
+}
+
+// Result is the response of raft's future for an applied entry. It has the term in which
+// the entry was appended.
+type Result struct{ Term uint64 }
+
+// New returns a machine with an empty state.
+func New(env *base.Env) *Machine {
+	m := &Machine{env: env, state: fsm.New(), lastSeen: newLastSeen(), feed: newFeed(), mismatch: base.NewSignal(), waiters: make(chan struct{})}
+	m.sum.Store(&Summary{Level: m.state.Level()})
+	return m
+}
+
+// Run wakes the readers of the feed until ctx ends.
+func (m *Machine) Run(ctx context.Context) { m.feed.run(ctx) }
+
+// Feed returns the events that the machine has applied.
+func (m *Machine) Feed() *Feed { return m.feed }
+
+// View calls f with the state under a read lock. f must be short and copy what it needs.
+// It must not block or keep a reference to the state.
+func (m *Machine) View(f func(*fsm.State)) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	f(m.state)
+}
+
+// Image returns an image of the state. It takes microseconds.
+func (m *Machine) Image() *fsm.Image {
+	m.mu.Lock() // taking an image marks the rows as shared
+	defer m.mu.Unlock()
+	return m.state.Image()
+}
+
+// Summary returns the newest summary. It takes no lock.
+func (m *Machine) Summary() Summary { return *m.sum.Load() }
+
+// Mismatch receives after an entry whose check differs from this state.
+func (m *Machine) Mismatch() <-chan struct{} { return m.mismatch }
+
+// RestoreError returns why the last snapshot could not be restored, or nil. It is for a raft that
+// has failed to start.
+func (m *Machine) RestoreError() error { return m.restoreError }
+
+// Counts returns how many entries and users' messages were applied, how many snapshots were written,
+// and how many events the readers of the feed have missed.
+func (m *Machine) Counts() (entries, messages, snapshots, missed int64) {
+	return m.entries.Load(), m.messages.Load(), m.snapshots.Load(), m.feed.lost.Load()
+}
+
+// Apply implements raft.FSM.
+func (m *Machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0] }
+
+// ApplyBatch implements raft.BatchingFSM. It also gets raft's configuration entries, which
+// have no commands. It never gets no-ops and barriers, so the newest index here may be
+// lower than raft's while nothing is proposed.
+func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
+	results := make([]any, len(logs))
+	outcomes := make([]fsm.Outcome, 0, len(logs))
+	serversChanged := false
+	m.mu.Lock()
+	for i, l := range logs {
+		m.growth.length += int64(len(l.Data)) + entryCost
+		serversChanged = serversChanged || l.Type == raft.LogConfiguration
+		if l.Type != raft.LogCommand || m.failed != nil {
+			continue // without a result, a leadership that waits for the entry ends
+		}
+		out, err := m.state.Apply(id.Index(l.Index), l.Term, l.Data)
+		if errors.As(err, new(fsm.Diverged)) {
+			m.mismatch.Poke() // the leader that wrote the check may have been wrong
+			out, err = m.state.ApplyUnchecked(id.Index(l.Index), l.Term, l.Data)
+		}
+		if err != nil {
+			m.failed = err
+			break
+		}
+		results[i] = Result{l.Term}
+		m.feed.publish(out.Events)
+		m.lastSeen.recordEntry(out, m.state.Time())
+		outcomes = append(outcomes, out)
+	}
+	m.summariseLocked()
+	failed := m.failed
+	m.mu.Unlock()
+
+	m.announce(logs, outcomes, serversChanged)
+	m.feed.poke()
+	m.WakeWaiters()
+	if failed != nil {
+		m.env.Halt(failed)
+	}
+	return results
+}
+
+// announce counts what was applied, and calls the hooks.
+func (m *Machine) announce(logs []*raft.Log, outcomes []fsm.Outcome, serversChanged bool) {
+	if m.Hooks.Committed != nil {
+		m.Hooks.Committed(logs)
+	}
+	m.entries.Add(int64(len(outcomes)))
+	for _, out := range outcomes {
+		for _, e := range out.Events {
+			if e.Kind == turn.Said {
+				m.messages.Add(1)
+			}
+		}
+		if m.Hooks.Applied != nil {
+			m.Hooks.Applied(out)
+		}
+	}
+	if serversChanged && m.Hooks.Servers != nil {
+		m.Hooks.Servers()
+	}
+}
+
+func (m *Machine) summariseLocked() {
+	s := m.state
+	if s.Time() != m.Summary().Time {
+		m.lastStamp = m.env.Clock.Boot()
+	}
+	sum := Summary{Members: s.Members().Members(), Applied: s.Applied(), Level: s.Level(), Time: s.Time(), Check: s.Check(), Restless: s.Restless()}
+	sum.Due, sum.HasDue = s.Due()
+	m.sum.Store(&sum)
+}
+
+// WakeWaiters closes the channel that Changed has returned. Call it after a change outside the state
+// that callers wait for as well.
+func (m *Machine) WakeWaiters() {
+	m.waitMu.Lock()
+	close(m.waiters)
+	m.waiters = make(chan struct{})
+	m.waitMu.Unlock()
+}
+
+// Changed returns a channel that is closed after the next entries are applied. To wait for
+// a change, call it before reading the state.
+func (m *Machine) Changed() <-chan struct{} {
+	m.waitMu.Lock()
+	defer m.waitMu.Unlock()
+	return m.waiters
+}
+
+// AwaitIndex waits until the entry at index is applied here.
+func (m *Machine) AwaitIndex(ctx context.Context, index id.Index) error {
+	for {
+		changed := m.Changed()
+		if m.Summary().Applied >= index {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// Snapshot implements raft.FSM. It takes microseconds, because the rows are shared and not
+// copied.
+func (m *Machine) Snapshot() (raft.FSMSnapshot, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.failed != nil {
+		return nil, fmt.Errorf("this replica has stopped and takes no snapshot: %w", m.failed)
+	}
+	length := m.growth.length
+	return &snapshotWriter{m.state.Image(), m.env.IsEnding, func(size int64) {
+		m.snapshots.Add(1)
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.growth.snapshotAt(length, size)
+	}}, nil
+}
+
+// Restore implements raft.FSM. The index comes from the snapshot, because raft does not
+// pass it.
+func (m *Machine) Restore(rc io.ReadCloser) error {
+	in := &countingReader{Reader: rc}
+	state, err := ReadSnapshot(in)
+	if err = errors.Join(err, rc.Close()); err != nil {
+		m.restoreError = err
+		return err
+	}
+	m.mu.Lock()
+	if failed := m.failed; failed != nil {
+		m.mu.Unlock()
+		return fmt.Errorf("this replica has stopped and restores no snapshot: %w", failed)
+	}
+	m.state = state
+	m.lastSeen.restore(state)
+	m.feed.skip()
+	m.growth.snapshotAt(m.growth.length, in.n)
+	m.summariseLocked()
+	m.mu.Unlock()
+	if m.Hooks.Restored != nil {
+		m.Hooks.Restored()
+	}
+	m.feed.poke()
+	m.WakeWaiters()
+	return nil
+}

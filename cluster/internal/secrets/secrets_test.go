@@ -1,0 +1,72 @@
+package secrets
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"moniker/cluster/internal/base"
+	"moniker/cluster/internal/fake"
+	"moniker/cluster/internal/peer"
+	"moniker/cluster/internal/replica"
+	"moniker/cluster/internal/timing"
+	"moniker/cluster/internal/view"
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/member"
+)
+
+// The read is where a lagging node learns of a removal.
+func TestSecretsGoOnlyToMembersAndTheKeyOnlyToVoters(t *testing.T) {
+	for _, c := range []struct {
+		what          string
+		role          member.Role
+		read          func(log *fake.Log, asker id.Node) error
+		hostKeys, key bool
+	}{
+		{"a voter", member.Voter, nil, true, true},
+		{"a non-voter", member.NonVoter, nil, true, false},
+		{"no leader confirms", member.Voter, func(*fake.Log, id.Node) error { return base.ErrNoLeader }, false, false},
+		{"the read shows its removal", member.Voter, func(log *fake.Log, asker id.Node) error {
+			log.Apply(1, fsm.RemoveMember{Node: asker})
+			return nil
+		}, false, false},
+	} {
+		ca, ports := fake.Ports(t, 2)
+		env, asker := fake.Env("me", fake.NewClock()), id.Node(ports[1].ID())
+		m := replica.New(env)
+		log := fake.NewLog(t, m, "me")
+		log.Register("me", 1)
+		log.Add(1, asker, c.role)
+		k := &Keeper{env: env, view: view.New("me", m, nil), timing: timing.New(), port: ports[0], authority: ca, host: HostKeys{Version: 5, Now: []byte("key")}}
+		k.hooks.Read = func(context.Context) error {
+			if c.read == nil {
+				return nil
+			}
+			return c.read(log, asker)
+		}
+		credentials, version := ports[1].Credentials()
+		payload, err := k.serve(t.Context(), asker, peer.Encode(&request{wantsKey: true, ca: version, pub: credentials.Key.Public()}))
+		var a answer
+		if err == nil {
+			err = peer.Decode(payload, &a)
+		}
+		if (string(a.host.Now) == "key") != c.hostKeys || (a.grant.Authority != nil) != c.key || (err == nil) != c.hostKeys {
+			t.Errorf("%s: host key %q, %d bytes of the CA's key, %v", c.what, a.host.Now, len(a.grant.Authority), err)
+		}
+	}
+}
+
+func TestHostKeysAreStoredBeforeTheyAreUsedAndNeverGoBack(t *testing.T) {
+	var stored error
+	k := &Keeper{env: fake.Env("me", fake.NewClock()), hooks: Hooks{KeepHostKeys: func(HostKeys) error { return stored }}}
+	for _, c := range []struct {
+		version, want uint64
+		stored        error
+	}{{5, 5, nil}, {4, 5, nil}, {6, 5, errors.New("the disk is full")}, {6, 6, nil}} {
+		stored = c.stored
+		if err := k.takeHostKeys(HostKeys{Version: c.version}); err != c.stored || k.HostKeys().Version != c.want {
+			t.Errorf("after version %d it has %d: %v", c.version, k.HostKeys().Version, err)
+		}
+	}
+}

@@ -1,0 +1,68 @@
+package survey
+
+import (
+	"time"
+
+	"moniker/cluster/internal/timing"
+	"moniker/fsm/id"
+	"moniker/transport"
+)
+
+// NodeStatus is what is known of one node.
+type NodeStatus struct {
+	Name      string
+	ID        id.Node
+	Peer, SSH string
+	Leader    bool
+	Voter     bool          // raft's configuration has it as a voter
+	Leaving   bool          // it was removed, but raft still counts its vote, so it must keep running
+	Reachable bool          // it answered now, or is the node that was asked
+	Unheard   time.Duration // while not Reachable: time since it last answered this node or renewed its lease; negative if not known
+	Applied   id.Index      // zero if it did not answer
+	Sessions  int           // zero if it did not answer
+	Release   string        // the version of its program; empty if it did not answer, or runs release 0.1.0
+	Knows     uint64        // the newest feature level that it knows; zero if it has never run
+	Ahead     time.Duration // how far its wall clock is ahead of the others'; zero if that is not known
+	Admits    bool          // it has the key of the CA, with which nodes are admitted; false if it did not answer or runs release 0.1.0
+	HostKeys  uint64        // the version of its SSH host keys; zero if it did not answer
+	Stale     bool          // raft's configuration there has lost a change of members, so it does not stand for election
+
+	CA transport.CAVersion // the CA that it uses; zero if it did not answer or runs release 0.1.0
+}
+
+// ClockIsWrong reports whether the node's wall clock is far from the others'.
+func (s NodeStatus) ClockIsWrong() bool { return s.Ahead.Abs() >= timing.WrongClock }
+
+// Status is the cluster as one node sees it.
+type Status struct {
+	Self   string // name of the node that was asked
+	Leader string // name of the leader; empty if none is known
+	Term   uint64
+	Quorum bool // a leader is known and a majority of voters answers
+	Time   id.Time
+	Level  uint64       // the cluster's feature level
+	Nodes  []NodeStatus // sorted by name
+	Slow   *Slow        // what makes the cluster slow for the node that was asked; nil if nothing does
+	Waits  string       // why the node that was asked knows no leader, and what to do; empty if it knows one or has not found out yet
+
+	Cluster string // the cluster's id
+	Others  OtherClusters
+}
+
+// Levels returns the feature level to which the cluster can be raised, which is the newest
+// that all nodes know, the newest one that any node knows, and the nodes that do not know
+// that one. A node that is leaving counts, because raft still needs its vote.
+func (s Status) Levels() (possible, newest uint64, behind []NodeStatus) {
+	for i, n := range s.Nodes {
+		newest = max(newest, n.Knows)
+		if i == 0 || n.Knows < possible {
+			possible = n.Knows
+		}
+	}
+	for _, n := range s.Nodes {
+		if n.Knows < newest {
+			behind = append(behind, n)
+		}
+	}
+	return max(possible, s.Level), newest, behind
+}

@@ -1,0 +1,71 @@
+package survey
+
+import (
+	"fmt"
+	"time"
+
+	"moniker/cluster/internal/base"
+	"moniker/cluster/internal/timing"
+)
+
+// Slow is what makes a cluster slow: the disk of a node, or the way to it.
+type Slow struct {
+	Node string
+	Link bool          // a round trip to the node takes long, else a write to its disk
+	Took time.Duration // typically
+}
+
+func (s Slow) String() string {
+	took := s.Took.Round(time.Millisecond)
+	if s.Link {
+		return fmt.Sprintf("a message to %s and back takes %v", s.Node, took)
+	}
+	return fmt.Sprintf("the disk of %s takes %v for a write", s.Node, took)
+}
+
+// slowest returns what delays the commands of this node most, if it is slow: its own disk,
+// the way to the leader, or the leader's disk. For the leader, it is the last node that it
+// needs for a majority.
+func (s *Survey) slowest() (cause Slow, slow bool) {
+	other, self, known := s.view.Leader()
+	if self {
+		other, known = s.timing.LastOfMajority(s.env.Self, s.view.Voters())
+	}
+	cause = Slow{Node: s.env.Name, Took: s.timing.Write()}
+	if known {
+		roundTrip, write := s.timing.Of(other)
+		if write > cause.Took {
+			cause = Slow{Node: s.view.NameOf(other), Took: write}
+		}
+		if roundTrip > cause.Took {
+			cause = Slow{Node: s.view.NameOf(other), Link: true, Took: roundTrip}
+		}
+	}
+	return cause, cause.Took >= timing.SlowStep
+}
+
+// troubles is what was last logged about slowness and clocks.
+type troubles struct {
+	slow, clock base.Trouble
+	cause       Slow
+}
+
+// logTroubles logs what makes the cluster slow, and a wrong clock of this node.
+func (s *Survey) logTroubles(t *troubles) {
+	now := s.env.Clock.Boot()
+	cause, slow := s.slowest()
+	switch {
+	case slow && t.slow.Begins(now, cause.Node != t.cause.Node || cause.Link != t.cause.Link):
+		t.cause = cause
+		s.env.Log.Warn("lines take long to be accepted, because " + cause.String())
+	case cause.Took < timing.SlowStep/2 && t.slow.Ends():
+		s.env.Log.Info("disks and links are fast again")
+	}
+	ahead := s.ClockAhead()
+	switch {
+	case ahead.Abs() >= timing.WrongClock && t.clock.Begins(now, false):
+		s.env.Log.Warn("the clock of this node differs from the other nodes' clocks, so it shows wrong times", "ahead_by", ahead.Round(time.Second))
+	case ahead.Abs() < timing.WrongClock/2 && t.clock.Ends():
+		s.env.Log.Info("the clock of this node is right again")
+	}
+}

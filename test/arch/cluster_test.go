@@ -1,0 +1,57 @@
+package arch
+
+import (
+	"go/ast"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// The list of parts in cluster/doc.go is the order of their imports.
+func TestPartsOfANodeImportOnlyPartsAboveThem(t *testing.T) {
+	doc, err := os.ReadFile("../../cluster/doc.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	order := []string{"fake"}
+	for _, row := range regexp.MustCompile(`(?m)^//\t(\w+)  `).FindAllStringSubmatch(string(doc), -1) {
+		order = append(order, row[1])
+	}
+	for _, f := range repository(t) {
+		part, isPart := strings.CutPrefix(f.pkg, "cluster/internal/")
+		if isPart && !slices.Contains(order, part) {
+			t.Errorf("cluster/doc.go does not list %s", part)
+		}
+		for _, imp := range f.imports() {
+			switch other, ok := strings.CutPrefix(imp, "moniker/cluster/internal/"); {
+			case other == "fake" && !f.test:
+				t.Errorf("%s: only tests may import %s", f.path, imp)
+			case isPart && part != "fake" && ok && slices.Index(order, other) >= slices.Index(order, part):
+				t.Errorf("%s imports %s, which is not above it in cluster/doc.go", f.path, other)
+			}
+		}
+	}
+}
+
+// In a slow cluster a heartbeat counts as answered before it is. VerifyLeader would take that for a
+// confirmation, and a deposed leader would answer reads.
+func TestNothingCallsVerifyLeader(t *testing.T) {
+	const reason = "cluster/internal/raftguard/heartbeats.go"
+	files := repository(t)
+	if !slices.ContainsFunc(files, func(f file) bool { return f.path == reason }) {
+		t.Fatalf("%s is gone: see whether this rule is still needed", reason)
+	}
+	for _, f := range files {
+		if !under(f.pkg, "cluster") {
+			continue // no other package of the product may import raft
+		}
+		ast.Inspect(f.ast, func(n ast.Node) bool {
+			if sel, ok := n.(*ast.SelectorExpr); ok && sel.Sel.Name == "VerifyLeader" {
+				t.Errorf("%s: VerifyLeader is not safe while %s exists; use leader.Reader", f.line(n.Pos()), reason)
+			}
+			return true
+		})
+	}
+}
