@@ -228,7 +228,8 @@ func TestSnapshotWithoutAnswersReportsUnknown(t *testing.T) {
 		for _, o := range c.Others(away) {
 			c.Net.Cut(o.Name, away.Name)
 		}
-		time.Sleep(50 * time.Millisecond) // what is under way to it now will arrive after all
+		said(t, talker, "first")          // its append hangs, and arrives after the heal, so the next line is in none
+		time.Sleep(50 * time.Millisecond) // less than the node waits for a heartbeat
 		result := say(seat, "blind")
 		other := c.Others(away)[0]
 		c.Await("it is said", func() bool { return slices.Contains(other.lobby(), "blind") })
