@@ -19,7 +19,7 @@ import (
 // Remains is what the store of a stopped node has.
 type Remains struct {
 	State *fsm.State // with all entries of the log
-	Alone bool       // raft counts no vote but this node's, so it can go on as it is
+	Alone bool       // raft counts no vote but this node's, so it can continue as it is
 	// Term and Index are those of the last entry. Of two nodes, the one with the higher term has all
 	// accepted entries of the other, even if its index is lower. The index decides between equal terms.
 	Term  uint64

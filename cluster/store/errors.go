@@ -11,7 +11,7 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 )
 
-// Error says why a node cannot start or go on with its store.
+// Error says why a node cannot start or continue with its store.
 type Error struct {
 	What string // what is wrong; names the file
 	Do   string // what the operator can do; may be empty

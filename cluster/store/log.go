@@ -88,7 +88,7 @@ func (l *raftLog) deleteOldest(from, to uint64) error {
 // leader's snapshot, and deletes the whole log if it returns true. It returns true if the log
 // ends before that snapshot: the old entries may never have been committed, and if this node
 // leads before it appends another entry, raft would send them to others. It returns false for
-// a log that goes on after the snapshot, because those entries may have been acknowledged.
+// a log that continues after the snapshot, because those entries may have been acknowledged.
 func (l *raftLog) IsMonotonic() bool {
 	last, err := l.LastIndex()
 	if err != nil {

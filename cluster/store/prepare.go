@@ -30,7 +30,7 @@ var errReplaced = errors.New("the leader's snapshot has replaced entries that on
 
 // Close implements io.Closer and finishes the snapshot. If the log has an entry of another
 // term where the snapshot ends, the snapshot came from the leader and the entry was never
-// committed. Raft v1.7.3 goes on comparing that entry with the leader's until it starts
+// committed. Raft v1.7.3 keeps comparing that entry with the leader's until it starts
 // again, so Close ends the node.
 func (s *recordedSink) Close() error {
 	if s.done {

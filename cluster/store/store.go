@@ -1,7 +1,7 @@
 // Package store keeps what one node has on disk for raft: the log, the term and the vote
 // in raft.db, and snapshots in a folder beside it.
 //
-// It promises that raft finds a log without holes that goes on where a readable snapshot
+// It promises that raft finds a log without holes that continues where a readable snapshot
 // ends. Where that is not so, or the file has lost votes and entries that the node
 // acknowledged, Open returns an Error that says what is wrong and what the operator can
 // do. A disk that hangs or fails ends the node, because raft itself does not notice.

@@ -15,7 +15,7 @@ const deadline = 5 * time.Second
 
 // watchdog ends the node if an operation on its store takes over 5 s, or if a write fails,
 // so that the other nodes elect a leader that can write. Raft itself notices neither a
-// disk that hangs (hashicorp/raft#503, #666) nor that a node which cannot write goes on
+// disk that hangs (hashicorp/raft#503, #666) nor that a node which cannot write keeps
 // winning elections (#614).
 type watchdog struct {
 	mu      sync.Mutex
@@ -118,7 +118,7 @@ type guardedLog struct {
 	appended func(time.Duration) // may be nil
 }
 
-// append runs a write of entries, and tells how long it took.
+// append runs a write of entries, and reports how long it took.
 func (s *guardedLog) append(write func() error) error {
 	began := time.Now()
 	err := s.w.timed("append to the log", write)

@@ -42,7 +42,7 @@ type Transport struct {
 }
 
 // NewTransport returns a transport that accepts connections from layer. layer.Greet must be set.
-func NewTransport(env *base.Env, v *view.View, pace *timing.Timing, c *Configuration, layer *transport.Layer, nodes Directory) *Transport {
+func NewTransport(env *base.Env, v *view.View, speed *timing.Timing, c *Configuration, layer *transport.Layer, nodes Directory) *Transport {
 	log := closingLog{base.NewDedupLog(env.Log.Named("raft-net"), env.Clock), env.IsEnding}
 	net := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:                  &streamLayer{Layer: layer, ctx: env.Stopped(), dial: nodes.Dial, advertised: advertised(env.Peer)},
@@ -54,8 +54,8 @@ func NewTransport(env *base.Env, v *view.View, pace *timing.Timing, c *Configura
 		MsgpackUseNewTimeFormat: true,
 	})
 	t := &Transport{
-		NetworkTransport: net, timing: pace, term: v.Term, server: v.Server, mayLead: c.MayLead,
-		heartbeats: &heartbeats{contact: pace.Contact, to: map[raft.ServerID]*heartbeat{}},
+		NetworkTransport: net, timing: speed, term: v.Term, server: v.Server, mayLead: c.MayLead,
+		heartbeats: &heartbeats{contact: speed.Contact, to: map[raft.ServerID]*heartbeat{}},
 		backoff: newAppendBackoff(env.Stopped(), func(to raft.ServerID, term uint64) bool {
 			return v.LeadsIn(term) && v.IsServer(id.Node(to))
 		}),

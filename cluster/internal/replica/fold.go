@@ -18,7 +18,7 @@ import (
 //
 // After the last part the distance is ended. From feature level 2 on, a part that would be
 // long is cut, so that it need not be held in memory: the distance is cut then, and the next
-// part goes on. Release 0.1.0 cannot read that.
+// part continues it. Release 0.1.0 cannot read that.
 const (
 	ended = 0
 	cut   = 1
@@ -35,7 +35,7 @@ type identity [identityLen]byte
 var errFolded = errors.New("the folded state is malformed")
 
 // nextIdentity returns where the first identity in b begins. If there is none, whole is
-// false, and an identity that goes on after b cannot begin before at.
+// false, and an identity that continues after b cannot begin before at.
 func nextIdentity(b []byte) (at int, whole bool) {
 	at = bytes.Index(b, []byte(identityMark))
 	if at < 0 {
