@@ -165,7 +165,8 @@ func (n *Node) wireMembership(c Config) {
 	})
 	join.Serve(n.env, n.view, n.machine, n.port, n.peers, n.secrets, join.Cluster{Read: n.reader.Read, Propose: n.keeper.Propose})
 	n.reconciler = membership.NewReconciler(n.env, n.view, n.machine, n.timing, n.peers, membership.Hooks{
-		OpenTerm: n.leadership.OpenTerm, HandOver: n.handover.ToAny, Propose: n.keeper.Propose, LostElsewhere: n.configuration.IsLostElsewhere,
+		OpenTerm: n.leadership.OpenTerm, HandOver: n.handover.ToAny, Propose: n.keeper.Propose,
+		LostElsewhere: n.configuration.IsLostElsewhere, BeginMove: n.trans.BeginMove,
 	})
 	n.removal = membership.NewRemoval(n.env, n.view, n.timing, n.peers)
 	n.search = membership.NewSearch(n.env, n.view, n.peers, n.gate, n.configuration, c.Hints)
@@ -259,8 +260,8 @@ func (n *Node) end(loops *sync.WaitGroup) error {
 	return errors.Join(err, n.store.Close())
 }
 
-// The methods below pass the news of one part on to others. None of the first three may block, because
-// the goroutine that applies entries calls them.
+// The methods below pass the news of one part on to others. The goroutine that applies entries
+// calls the first three, so they wait for no other goroutine. Only restored reads the disk.
 
 // committed is called after each batch of entries.
 func (n *Node) committed(entries []*raft.Log) {

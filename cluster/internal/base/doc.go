@@ -6,6 +6,6 @@
 //
 //   - An Env does not change after NewEnv, except that its latches are set and it is stopped.
 //     Neither can be undone.
-//   - Poke, Set and Halt never block, so the goroutine that applies entries may call them.
+//   - Poke and Set never block, and Halt only logs. So the goroutine that applies entries may call them.
 //   - Each and Agree return only when all their goroutines have ended.
 package base

@@ -8,8 +8,8 @@
 // # Invariants
 //
 //   - The number of an incarnation is never used twice, nor that of a session.
-//   - The stream of commands is open exactly while the state shows the incarnation live. It opens
-//     inside a View, and only the goroutine that applies entries closes it while the node runs.
+//   - The stream of commands opens inside a View that shows the incarnation live. While the node runs,
+//     only the goroutine that applies the end of the incarnation closes it.
 //   - The node counts its lease from the sending of a command, on a clock that includes sleep. The
 //     state counts from the entry, which is later. So the node stops acting first.
 //   - The last command of a session that may be attached is the one that ends it.
@@ -17,5 +17,5 @@
 // # Locks
 //
 // The order is Judge.judging, the machine's lock, Seats.mu, Seat.mu, and the lock of the stream.
-// Keeper.mu is taken last, and never together with the last three.
+// No other lock is taken while Keeper.mu is held.
 package incarnation

@@ -9,7 +9,7 @@
 //   - A node stops only itself, and only on evidence: a majority of at least two voters with another
 //     hash, or a member that has seen it apply an entry which it no longer has.
 //   - Only a hash that a majority has is stamped into entries.
-//   - Raft uses no connection before both ends have greeted.
+//   - Raft uses no connection before both ends have greeted. Nodes of release 0.1.0 do not greet.
 //   - A rollback is found on a best-effort basis. A witness knows only what it has heard, and stores
 //     that once a minute.
 package integrity

@@ -5,8 +5,8 @@
 //
 //   - One command spends the token and adds the member, so a token admits one key. The same key may
 //     ask again, because the answer may be lost.
-//   - The token is not spent if the new node cannot be reached, or does not know the cluster's
-//     feature level.
+//   - The token is not spent if the new node does not know the cluster's feature level, or offers to
+//     be dialled (Applicant.Answers) and cannot be reached.
 //   - Secrets travel only over the proven connection, never through the log.
 //   - An unauthenticated caller causes no more than a look at this node's state.
 package join

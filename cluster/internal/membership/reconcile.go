@@ -30,6 +30,7 @@ type Hooks struct {
 	HandOver      func(context.Context) error                            // see leader.Handover.ToAny
 	Propose       func(context.Context, fsm.Command) (fsm.Answer, error) // see incarnation.Keeper
 	LostElsewhere func() bool                                            // see raftguard.Configuration
+	BeginMove     func(context.Context, id.Node, string) (end func())    // see raftguard.Transport
 }
 
 // Reconciler changes raft's configuration.
@@ -88,6 +89,12 @@ func (r *Reconciler) step(ctx context.Context) bool {
 	}
 	if c.kind == demote && c.id == r.env.Self && r.hooks.HandOver(ctx) == nil {
 		return false // the next leader takes the step, and no election is needed
+	}
+	if c.kind == readdress {
+		if r.view.Raft().Barrier(changeTimeout).Error() != nil { // raft waits for earlier changes to be committed, which may need this follower
+			return false
+		}
+		defer r.hooks.BeginMove(ctx, c.id, c.addr)()
 	}
 	if now, open := r.hooks.OpenTerm(); !open || now != term { // the plan took time, and another node may have led meanwhile
 		return false

@@ -3,10 +3,11 @@
 //
 // # Invariants
 //
-//   - Commands are numbered from 1 in each incarnation, without gaps. A command that a leader or a
-//     replica could not read gets no number.
+//   - Commands are numbered from 1 in each incarnation, without gaps. Propose gives no number to a
+//     command that a leader or a replica could not read.
 //   - When commands may have been lost, they are sent again from the first unapplied one.
 //   - Each caller is completed exactly once, in the order of the numbers, and without a lock.
 //   - A caller gets ErrUnsent only if its command can never be applied.
-//   - The queue is bounded. Beyond the bound, callers get ErrBusy: that is the backpressure.
+//   - Beyond MaxQueued commands, callers get ErrBusy: that is the backpressure. Only the commands that
+//     end a session or attach it again are accepted then.
 package outbox

@@ -6,9 +6,10 @@
 //
 // # Invariants
 //
-//   - The numbers of the kinds are append-only, and fields are added only at the end of a message. A
-//     node answers an unknown kind with an error, which the caller gets as a transport.RemoteError.
+//   - The numbers of the kinds are append-only, and Decode ignores added fields at the end. A node
+//     drops a one-way message of an unknown kind, and answers such a call with an error, which the
+//     caller gets as a transport.RemoteError.
 //   - A connection to a node is used only after that node has proven its key. An address is a hint.
-//   - A removed node gets reports and nothing else, and its one-way messages are dropped.
+//   - The only message that is accepted from a removed node is the call for a report.
 //   - Finding an address never waits for the state's lock, because raft asks for every message.
 package peer

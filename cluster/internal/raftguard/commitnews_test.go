@@ -11,7 +11,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"moniker/fsm/id"
 	"moniker/transport/memnet"
 )
 
@@ -60,7 +59,7 @@ func TestFollowerIsNotToldToCommitWhatItHasRefused(t *testing.T) {
 		var told atomic.Uint64
 		trans := &Transport{
 			NetworkTransport: both, mayLead: func() error { return nil }, term: func() uint64 { return 1 },
-			server: func(id.Node) (raft.Server, bool) { return raft.Server{}, false },
+			moves: newReaddressing(),
 			news: newCommitNews(func() uint64 { return 9 }, func(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest) {
 				told.Store(args.LeaderCommitIndex)
 			}),

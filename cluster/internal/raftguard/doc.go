@@ -26,6 +26,8 @@
 //	backoff.go        Replication backs off for up to 10 s, and nothing ends that early (replicateTo).
 //	heartbeats.go     The leader's lease cannot be changed while raft runs (ReloadConfig).
 //	commitnews.go     Followers learn of a commit only with the next entry or after CommitTimeout.
+//	readdressing.go   A follower's server is read without a lock while a move replaces it
+//	                  (updateLastAppended).
 //	start.go          NewRaft panics on a full disk and on a gap in the log.
 //
 // Faults in how raft writes its log and its vote are guarded against where the bytes are, in package

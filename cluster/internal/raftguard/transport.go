@@ -35,10 +35,10 @@ type Transport struct {
 	inbox      *inbox
 	heartbeats *heartbeats
 	backoff    *appendBackoff
+	moves      *readdressing
 	news       *commitNews
-	term       func() uint64                     // this node's current term
-	server     func(id.Node) (raft.Server, bool) // from raft's newest configuration
-	mayLead    func() error                      // see Configuration
+	term       func() uint64 // this node's current term
+	mayLead    func() error  // see Configuration
 }
 
 // NewTransport returns a transport that accepts connections from layer. layer.Greet must be set.
@@ -54,8 +54,9 @@ func NewTransport(env *base.Env, v *view.View, speed *timing.Timing, c *Configur
 		MsgpackUseNewTimeFormat: true,
 	})
 	t := &Transport{
-		NetworkTransport: net, timing: speed, term: v.Term, server: v.Server, mayLead: c.MayLead,
+		NetworkTransport: net, timing: speed, term: v.Term, mayLead: c.MayLead,
 		heartbeats: &heartbeats{contact: speed.Contact, to: map[raft.ServerID]*heartbeat{}},
+		moves:      newReaddressing(),
 		backoff: newAppendBackoff(env.Stopped(), func(to raft.ServerID, term uint64) bool {
 			return v.LeadsIn(term) && v.IsServer(id.Node(to))
 		}),
@@ -75,6 +76,12 @@ func (t *Transport) Run(ctx context.Context) { t.inbox.run(ctx) }
 
 // Committed must be called after entries were committed. It does not block.
 func (t *Transport) Committed() { t.news.committed() }
+
+// BeginMove must be called before the leader gives a follower another address in raft's configuration,
+// and end afterwards. Earlier changes must be committed, because the follower confirms nothing meanwhile.
+func (t *Transport) BeginMove(ctx context.Context, follower id.Node, to string) (end func()) {
+	return t.moves.begin(ctx, raft.ServerID(follower), raft.ServerAddress(to))
+}
 
 // Shutdown stops raft and closes the transport.
 func (t *Transport) Shutdown(r *raft.Raft) error {
@@ -127,25 +134,12 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	args.Entries = firstEntries(args.Entries, maxAppendBytes) // raft reads from args how far it got
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
 	done := t.news.appending(id, target, args)
-	err := t.sendInTerm(id, target, args, resp)
-	if err == nil && t.hasMoved(id, target) {
-		err = errMoved
-	}
+	err := t.moves.append(id, target, func() error { return t.sendInTerm(id, target, args, resp) })
 	done(err == nil && resp.Success)
 	if err != nil {
 		t.backoff.wait(id, args.Term)
 	}
 	return err
-}
-
-var errMoved = errors.New("the follower's address has changed")
-
-// hasMoved reports whether raft's configuration has another address for a follower than target. Raft
-// is replacing the follower's server then, which it reads without a lock after an append has succeeded
-// (updateLastAppended). The id that it reads stays the same, so only the race detector minds.
-func (t *Transport) hasMoved(follower raft.ServerID, target raft.ServerAddress) bool {
-	s, ok := t.server(id.Node(follower))
-	return ok && s.Address != target
 }
 
 // firstEntries returns as many entries as have at most limit bytes, and at least one.

@@ -12,6 +12,7 @@
 //   - No decision waits for the state's lock, the network or the disk.
 //   - A removed node may connect as long as raft's configuration here has it, because its vote may
 //     be needed. After that it is shut out for good.
-//   - A stranger is accepted only on the word of a member or of the operator. That word counts until
-//     this node has the members from the log.
+//   - A node that has joined accepts a stranger only on the word of a member or of the operator. That
+//     word counts until this node has the members from the log. Before it has joined, it knows no
+//     members, and accepts each certificate of the cluster.
 package roster

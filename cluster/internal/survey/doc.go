@@ -4,8 +4,8 @@
 //
 // # Invariants
 //
-//   - A survey needs no leader and no majority, and ends within a time-out. What it does not know is
-//     left zero, not guessed.
+//   - A survey needs no leader and no majority, and ends within a time-out. It guesses nothing: each
+//     field of NodeStatus has a value for "not known".
 //   - It changes nothing in the cluster. Other clusters cannot be authenticated, so they cause only
 //     warnings.
 //   - A trouble that lasts or comes back is logged rarely (see base.Trouble).

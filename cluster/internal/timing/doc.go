@@ -8,6 +8,6 @@
 // # Invariants
 //
 //   - Each node decides for itself, by what a majority needs, so one slow node delays no other.
-//   - A time-out is never shorter than in a fast cluster, and never stretched beyond 10 s.
+//   - Stretch never shortens a limit, and lengthens it to 10 s at most.
 //   - Safety depends on no time-out. Wrong measurements cost only time.
 package timing
