@@ -1,0 +1,146 @@
+package arch
+
+import (
+	"go/ast"
+	"go/types"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestNoTestSleepsInRealTime(t *testing.T) {
+	r := func(files []file, report reporter) {
+		for _, f := range files {
+			if slices.Contains(f.imports(), "testing/synctest") || f.pkg == "test/sim" || f.pkg == "test/year" {
+				continue // time is virtual
+			}
+			for n := range ast.Preorder(f.ast) {
+				if sel, ok := n.(*ast.SelectorExpr); ok && sel.Sel.Name == "Sleep" && types.ExprString(sel.X) == "time" {
+					report("%s: do not use time.Sleep in tests: wait for the event itself", f.line(n.Pos()))
+				}
+			}
+		}
+	}
+	enforce(t, r)
+	refuses(t, r, "wait for the event", example("cluster/a_test.go", `func f() { time.Sleep(1) }`))
+}
+
+// The only switch over command kinds is in the decoder.
+func TestCommandKindsAreSwitchedOnInOnePlace(t *testing.T) {
+	r := func(files []file, report reporter) {
+		for _, f := range files {
+			if f.pkg != "fsm" || f.test || f.path == "fsm/command.go" {
+				continue
+			}
+			for n := range ast.Preorder(f.ast) {
+				c, ok := n.(*ast.CaseClause)
+				if !ok {
+					continue
+				}
+				for _, e := range c.List {
+					if sel, ok := e.(*ast.SelectorExpr); ok {
+						e = sel.Sel
+					}
+					if name, ok := e.(*ast.Ident); ok && strings.HasPrefix(name.Name, "Kind") {
+						report("%s: a second switch over command kinds (%s)", f.line(c.Pos()), name.Name)
+					}
+				}
+			}
+		}
+	}
+	enforce(t, r)
+	refuses(t, r, "a second switch", example("fsm/rooms.go", `func f() { switch k { case KindPost: } }`))
+}
+
+func TestEveryPackageHasADoc(t *testing.T) {
+	r := func(files []file, report reporter) {
+		has := map[string]bool{}
+		for _, f := range files {
+			has[f.pkg] = has[f.pkg] || strings.TrimSpace(f.ast.Doc.Text()) != ""
+		}
+		for pkg, ok := range has {
+			if !ok {
+				report("%s has no package comment", pkg)
+			}
+		}
+	}
+	enforce(t, r)
+	refuses(t, r, "fsm/room has no", example("fsm/doc.go", "// Package fsm is documented.\npackage fsm"), example("fsm/room/a.go", ""))
+}
+
+func TestEveryExportedNameIsDocumented(t *testing.T) {
+	r := func(files []file, report reporter) {
+		for _, f := range files {
+			if f.test {
+				continue
+			}
+			for _, d := range f.ast.Decls {
+				for _, name := range undocumented(d) {
+					if name.IsExported() {
+						report("%s: %s has no comment", f.line(name.Pos()), name.Name)
+					}
+				}
+			}
+		}
+	}
+	enforce(t, r)
+	for _, text := range []string{`func A() {}`, `func (*T[K, V]) A() {}`, `type A int`, "const (\nA = 1\nB = 2 // B is documented.\n)"} {
+		refuses(t, r, "A has no comment", example("fsm/a.go", text))
+	}
+}
+
+// undocumented returns the names in a declaration that need a comment if they are exported, and have none.
+func undocumented(d ast.Decl) (names []*ast.Ident) {
+	switch d := d.(type) {
+	case *ast.FuncDecl:
+		wellKnown := d.Name.Name == "Error" || d.Name.Name == "String"
+		if d.Doc == nil && !wellKnown && (d.Recv == nil || ast.IsExported(receiver(d))) {
+			names = append(names, d.Name)
+		}
+	case *ast.GenDecl:
+		covered := d.Doc != nil // a comment in a group also covers the names after it
+		for _, s := range d.Specs {
+			switch s := s.(type) {
+			case *ast.TypeSpec:
+				if d.Doc == nil && s.Doc == nil {
+					names = append(names, s.Name)
+				}
+			case *ast.ValueSpec:
+				if covered = covered || s.Doc != nil || s.Comment != nil; !covered {
+					names = append(names, s.Names[0])
+				}
+			}
+		}
+	}
+	return names
+}
+
+// The tests that the table of laws names exist.
+func TestReadmeNamesExistingTests(t *testing.T) {
+	text, err := os.ReadFile("../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	named := regexp.MustCompile("`(Test[A-Za-z0-9]+)`").FindAllStringSubmatch(string(text), -1)
+	if len(named) < 20 {
+		t.Errorf("test/README.md names only %d tests", len(named))
+	}
+	r := func(files []file, report reporter) {
+		exists := map[string]bool{}
+		for _, f := range files {
+			for _, fn := range f.funcs() {
+				exists[fn.Name.Name] = exists[fn.Name.Name] || f.test
+			}
+		}
+		for _, n := range named {
+			if !exists[n[1]] {
+				report("test/README.md names %s, which does not exist", n[1])
+			}
+		}
+	}
+	enforce(t, r)
+	named = [][]string{{"", "TestKept"}, {"", "TestRenamed"}}
+	refuses(t, r, "names TestRenamed", example("fsm/a_test.go", `func TestKept() {}`))
+}

@@ -1,0 +1,163 @@
+package arch
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestNoInitAndNoMutablePackageState(t *testing.T) {
+	r := noMutablePackageState
+	enforce(t, r)
+
+	const table = `type row struct{ n int }; func (r *row) set() {}; func (r row) get() {}; var rows, more = []row{{1}}, []row{{2}}; `
+	for _, text := range []string{
+		`var ErrFull, ErrGone = errors.New("full"), other.ErrGone`,
+		`var word = regexp.MustCompile("[a-z]+"); func f() { word.MatchString("a") }`,
+		`var _ fmt.Stringer = thing{}`,
+		table + `func f() { for _, r := range rows { r.n++ }; rows[0].get(); slices.Contains(rows, row{}) }`,
+		table + `func f(m map[int]int) { m[rows[0].n] = 1; rows := slices.Clone(rows); rows[0].n = 2 }`,
+	} {
+		allows(t, r, example("fsm/a.go", text))
+	}
+
+	refuses(t, r, "init functions", example("fsm/a.go", `func init() {}`))
+	for _, text := range []string{
+		`var mu sync.Mutex`,
+		`var cache = map[string]int{}`,
+		`var count = new(atomic.Int64)`,
+		`var state = struct{ n int }{1}`,
+		`var Exported = []int{1}`,
+	} {
+		refuses(t, r, "only sentinel errors and constant tables", example("fsm/a.go", text))
+	}
+	for _, write := range []string{
+		`rows = nil`, `rows[0].n += 2`, `rows[0].n++`, `_ = &rows[0]`, `rows[0].set()`, `for _, rows[0] = range more {}`,
+		`clear(rows)`, `copy(rows[1:], more)`, `_ = append(rows[:0], row{})`, `slices.SortFunc(rows, nil)`,
+	} {
+		refuses(t, r, "rows is written", example("fsm/a.go", table), example("fsm/a_test.go", "func f() { "+write+" }"))
+	}
+}
+
+// noMutablePackageState allows a package variable only if its value is constant and no file of
+// its package writes it. The rule does not follow aliases, so it misses a write by a function that
+// gets a table as an argument or a result.
+func noMutablePackageState(files []file, report reporter) {
+	variables := map[string][]*ast.Ident{} // by folder
+	for _, f := range files {
+		if f.test {
+			continue
+		}
+		for _, fn := range f.funcs() {
+			if fn.Name.Name == "init" && fn.Recv == nil {
+				report("%s: init functions are not allowed", f.line(fn.Pos()))
+			}
+		}
+		for _, d := range f.ast.Decls {
+			g, ok := d.(*ast.GenDecl)
+			if !ok || g.Tok != token.VAR {
+				continue
+			}
+			for _, s := range g.Specs {
+				v := s.(*ast.ValueSpec)
+				for i, name := range v.Names {
+					switch {
+					case name.Name == "_":
+					case i < len(v.Values) && (sentinel(v.Values[i]) || constantTable(v.Values[i]) && !name.IsExported()):
+						variables[f.pkg] = append(variables[f.pkg], name)
+					default:
+						report("%s: package variable %s: only sentinel errors and constant tables are allowed, and a table must not be exported", f.line(v.Pos()), name.Name)
+					}
+				}
+			}
+		}
+	}
+	for pkg, names := range variables {
+		reportWrites(slices.DeleteFunc(slices.Clone(files), func(f file) bool { return f.pkg != pkg }), names, report)
+	}
+}
+
+// sentinel reports whether a value is an error made by errors.New, or an error of another package.
+func sentinel(value ast.Expr) bool {
+	other, ok := value.(*ast.SelectorExpr)
+	return ok && strings.HasPrefix(other.Sel.Name, "Err") || callee(value) == "errors.New"
+}
+
+// constantTable reports whether a value is a slice, array or map literal with elements, a regular
+// expression or a replacer.
+func constantTable(value ast.Expr) bool {
+	if literal, ok := value.(*ast.CompositeLit); ok {
+		switch literal.Type.(type) {
+		case *ast.ArrayType, *ast.MapType:
+			return len(literal.Elts) > 0
+		}
+	}
+	return callee(value) == "regexp.MustCompile" || callee(value) == "strings.NewReplacer"
+}
+
+// callee returns the function of a call as it is written, or "" if e is not a call.
+func callee(e ast.Expr) string {
+	if call, ok := e.(*ast.CallExpr); ok {
+		return types.ExprString(call.Fun)
+	}
+	return ""
+}
+
+// reportWrites reports each write to one of the variables in the files of their package.
+func reportWrites(files []file, variables []*ast.Ident, report reporter) {
+	// The type checker distinguishes the variables from local ones with the same names. It does not
+	// need the imported packages for that, so its errors are ignored.
+	var trees []*ast.File
+	for _, f := range files {
+		if !strings.HasSuffix(f.ast.Name.Name, "_test") {
+			trees = append(trees, f.ast)
+		}
+	}
+	info := &types.Info{Uses: map[*ast.Ident]types.Object{}}
+	(&types.Config{Error: func(error) {}}).Check("", positions, trees, info)
+
+	for _, f := range files {
+		for n := range ast.Preorder(f.ast) {
+			for _, e := range written(n, info) {
+				name := root(e)
+				if used := info.Uses[name]; used != nil && slices.ContainsFunc(variables, func(v *ast.Ident) bool { return v.Pos() == used.Pos() }) {
+					report("%s: package variable %s is written", f.line(n.Pos()), name.Name)
+				}
+			}
+		}
+	}
+}
+
+// mutator matches the functions of Go and its library that may write to their first argument.
+var mutator = regexp.MustCompile(`^(append|clear|copy|delete|sort\.(Slice|SliceStable|Strings|Ints)|(slices|maps)\.(Sort|SortFunc|SortStableFunc|Reverse|Replace|Insert|Copy|(Delete|Compact)(Func)?))$`)
+
+// written returns the expressions that a node writes or takes the address of.
+func written(n ast.Node, info *types.Info) []ast.Expr {
+	switch n := n.(type) {
+	case *ast.AssignStmt:
+		return n.Lhs
+	case *ast.IncDecStmt:
+		return []ast.Expr{n.X}
+	case *ast.RangeStmt:
+		return []ast.Expr{n.Key, n.Value}
+	case *ast.UnaryExpr:
+		if n.Op == token.AND {
+			return []ast.Expr{n.X}
+		}
+	case *ast.CallExpr:
+		if len(n.Args) > 0 && mutator.MatchString(callee(n)) {
+			return n.Args[:1]
+		}
+	case *ast.SelectorExpr:
+		if method, ok := info.Uses[n.Sel].(*types.Func); ok && method.Signature().Recv() != nil {
+			if _, pointer := method.Signature().Recv().Type().(*types.Pointer); pointer {
+				return []ast.Expr{n.X}
+			}
+		}
+	}
+	return nil
+}
