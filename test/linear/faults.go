@@ -13,43 +13,41 @@ type fault struct {
 	begin  func(w *testCluster, r *rand.Rand, long time.Duration) (did string, end func())
 }
 
-// faults returns all faults by name.
-func faults() map[string]fault {
-	return map[string]fault{
-		"halves": {4, splitInTwo},
-		"isolate": {4, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
-			return w.isolate(w.randomIdle(r))
-		}},
-		"isolate leader":   {4, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.isolate(w.leader()) }},
-		"mute":             {2, muteNode},
-		"deaf":             {2, deafenNode},
-		"one way":          {2, cutOneWay},
-		"flap":             {3, cutRepeatedly},
-		"crash":            {4, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) { return w.crash(w.randomIdle(r)) }},
-		"crash leader":     {3, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.crash(w.leader()) }},
-		"crash all":        {1, crashAll},
-		"slow":             {3, slowLinks},
-		"hang leader":      {3, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.hang(w.leader()) }},
-		"hang":             {2, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) { return w.hang(w.randomIdle(r)) }},
-		"freeze":           {3, freezeNode},
-		"wall clocks":      {2, skewClocks},
-		"stop":             {2, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) { return w.stop(w.randomIdle(r)) }},
-		"hand over":        {3, transferLeadership},
-		"join":             {2, joinNode},
-		"demote, promote":  {2, demoteVoter},
-		"remove":           {2, removeNode},
-		"replace a leader": {2, transferAndCut},
-		"replace":          {2, replaceVoter},
-		"snapshot":         {4, takeSnapshots},
-		"late connection":  {3, delayConnection},
-		"frozen sender":    {2, freezeSender},
-		"slow disk":        {3, slowDisk},
-		"move":             {2, moveNode},
-		"move back":        {1, moveBack},
-		"move all":         {1, moveAll},
-		"absence":          {0, beginAbsence},
-		"return":           {0, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.endAbsence(), nil }},
-	}
+// faults holds all faults by name.
+var faults = map[string]fault{
+	"halves": {4, splitInTwo},
+	"isolate": {4, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+		return w.isolate(w.randomIdle(r))
+	}},
+	"isolate leader":   {4, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.isolate(w.leader()) }},
+	"mute":             {2, muteNode},
+	"deaf":             {2, deafenNode},
+	"one way":          {2, cutOneWay},
+	"flap":             {3, cutRepeatedly},
+	"crash":            {4, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) { return w.crash(w.randomIdle(r)) }},
+	"crash leader":     {3, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.crash(w.leader()) }},
+	"crash all":        {1, crashAll},
+	"slow":             {3, slowLinks},
+	"hang leader":      {3, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.hang(w.leader()) }},
+	"hang":             {2, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) { return w.hang(w.randomIdle(r)) }},
+	"freeze":           {3, freezeNode},
+	"wall clocks":      {2, skewClocks},
+	"stop":             {2, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) { return w.stop(w.randomIdle(r)) }},
+	"hand over":        {3, transferLeadership},
+	"join":             {2, joinNode},
+	"demote, promote":  {2, demoteVoter},
+	"remove":           {2, removeNode},
+	"replace a leader": {2, transferAndCut},
+	"replace":          {2, replaceVoter},
+	"snapshot":         {4, takeSnapshots},
+	"late connection":  {3, delayConnection},
+	"frozen sender":    {2, freezeSender},
+	"slow disk":        {3, slowDisk},
+	"move":             {2, moveNode},
+	"move back":        {1, moveBack},
+	"move all":         {1, moveAll},
+	"absence":          {0, beginAbsence},
+	"return":           {0, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.endAbsence(), nil }},
 }
 
 // idle returns the running hosts that no other fault stops.

@@ -61,7 +61,7 @@ func newSteps(r *rand.Rand, n int) []Step {
 	steps := []Step{{At: time.Second, For: 2*ttl + grace + 2*time.Second, Fault: first, Seed: r.Uint64()}}
 	at := steps[0].At + steps[0].For
 	weights := map[string]int{}
-	for name, f := range faults() {
+	for name, f := range faults {
 		weights[name] = f.weight
 	}
 	what := []string{"isolate leader"}

@@ -38,7 +38,7 @@ func (w *testCluster) runFaults(p Plan) {
 
 // begin starts the fault of a step, like fault.begin, and records its start and its end.
 func (w *testCluster) begin(s Step) (did string, end func()) {
-	did, undo := faults()[s.Fault].begin(w, rand.New(rand.NewPCG(s.Seed, 1)), s.For)
+	did, undo := faults[s.Fault].begin(w, rand.New(rand.NewPCG(s.Seed, 1)), s.For)
 	if did == "" {
 		return "", nil
 	}

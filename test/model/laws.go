@@ -171,9 +171,7 @@ func (w *move) isGhost(s uint8) bool {
 	return true
 }
 
-func laws() []string {
-	return []string{
-		lawOwner, lawEarly, lawBurned, lawInTime, lawReplaced, lawGrace, lawLate, lawPace, lawReturns, lawMissed, lawFenced,
-		lawBelief, lawRobbed, lawTokens, lawTime, lawFinal, lawOnce, lawSkipped, lawGhost,
-	}
+var laws = []string{
+	lawOwner, lawEarly, lawBurned, lawInTime, lawReplaced, lawGrace, lawLate, lawPace, lawReturns, lawMissed, lawFenced,
+	lawBelief, lawRobbed, lawTokens, lawTime, lawFinal, lawOnce, lawSkipped, lawGhost,
 }

@@ -163,7 +163,7 @@ func TestEveryRuleIsShownOrListed(t *testing.T) {
 			t.Errorf("%v: shown %v, listed as not shown %v", r, shown[r], listed)
 		}
 	}
-	for _, law := range laws() {
+	for _, law := range laws {
 		if !broken[law] {
 			t.Errorf("no corner shows that the checker can find: %s", law)
 		}

@@ -19,24 +19,22 @@ type event struct {
 	run  func(*year)
 }
 
-// calendar returns the events of a year, in their order within a week.
-func calendar() []event {
-	return []event{
-		{"a node fell behind", every(1, 0), fallBehind},
-		{"a node was replaced", every(4, 2), replaceNode},
-		{"a node moved", every(9, 5), moveNode},
-		{"a disk was full", every(6, 3), fillDisk},
-		{"graces ended while nodes ran", every(26, 7), waitForGraces},
-		{"a backup was taken", every(26, 10), backUp},
-		{"a backup was restored", every(26, 11), restoreBackup},
-		{"a survivor was recovered", every(26, 17), recoverSurvivor},
-		{"a user registered and never came back", between(18, 18), abandonName},
-		{"a program was upgraded", between(20, 23), upgradeProgram},
-		{"a program went back", between(21, 21), downgradeProgram},
-		{"the feature level was raised", between(24, 24), raiseLevel},
-		{"the CA was rotated", between(32, 33), rotateCA},
-		{"removed nodes were forgotten", between(35, 35), awaitForgetting},
-	}
+// calendar holds the events of a year, in their order within a week.
+var calendar = []event{
+	{"a node fell behind", every(1, 0), fallBehind},
+	{"a node was replaced", every(4, 2), replaceNode},
+	{"a node moved", every(9, 5), moveNode},
+	{"a disk was full", every(6, 3), fillDisk},
+	{"graces ended while nodes ran", every(26, 7), waitForGraces},
+	{"a backup was taken", every(26, 10), backUp},
+	{"a backup was restored", every(26, 11), restoreBackup},
+	{"a survivor was recovered", every(26, 17), recoverSurvivor},
+	{"a user registered and never came back", between(18, 18), abandonName},
+	{"a program was upgraded", between(20, 23), upgradeProgram},
+	{"a program went back", between(21, 21), downgradeProgram},
+	{"the feature level was raised", between(24, 24), raiseLevel},
+	{"the CA was rotated", between(32, 33), rotateCA},
+	{"removed nodes were forgotten", between(35, 35), awaitForgetting},
 }
 
 func every(n, first int) func(int) bool { return func(week int) bool { return week%n == first%n } }

@@ -136,7 +136,7 @@ func (y *year) checkEffort() {
 			y.t.Errorf("%s %d times, want at least %d: the year proves nothing", what, y.did[what], least)
 		}
 	}
-	for _, e := range calendar() {
+	for _, e := range calendar {
 		if y.did[e.name] == 0 {
 			y.t.Errorf("%s never", e.name)
 		}

@@ -90,7 +90,7 @@ func (y *year) playWeek() {
 		}
 	}
 	y.live(y.acts / 2)
-	for _, e := range calendar() {
+	for _, e := range calendar {
 		if e.in(y.week) {
 			y.did[e.name]++
 			e.run(y)
