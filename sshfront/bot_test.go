@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
@@ -390,22 +391,24 @@ func TestCommandsOfABotAreOffered(t *testing.T) {
 }
 
 func TestRequestsWaitWhileTheNodeIsCutOff(t *testing.T) {
-	w := newWorld(t)
-	h := startServer(t, w.n1, nil)
-	b := h.bot("echo", "")
-	w.hold()
-	b.sends(`{"do":"say","id":"1","room":"#lobby","text":"held"}`)
-	until(t, "proposed", func() bool { return w.waiting() > 0 })
-	w.release()
-	if r := b.gets("done"); r.Request != "1" {
-		t.Errorf("%+v", r)
-	}
-	if err := h.stop(); err != nil {
-		t.Error(err)
-	}
-	if r := b.gets("bye"); r.Error != "stopping" {
-		t.Errorf("%+v", r)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		h := startServer(t, w.n1, nil)
+		b := h.bot("echo", "")
+		w.hold()
+		b.sends(`{"do":"say","id":"1","room":"#lobby","text":"held"}`)
+		until(t, "proposed", func() bool { return w.waiting() > 0 })
+		w.release()
+		if r := b.gets("done"); r.Request != "1" {
+			t.Errorf("%+v", r)
+		}
+		if err := h.stop(); err != nil {
+			t.Error(err)
+		}
+		if r := b.gets("bye"); r.Error != "stopping" {
+			t.Errorf("%+v", r)
+		}
+	})
 }
 
 func TestBotIsToldThatItsNodeIsCutOff(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -45,40 +46,44 @@ func TestNoTerminal(t *testing.T) {
 
 // The exit status must not be 0 for a line that may not have been sent.
 func TestPipedLineWithoutAnAnswerIsReported(t *testing.T) {
-	w := newWorld(t)
-	h := startServer(t, w.n1, func(c *Config) { c.Limits.Commit = time.Second / 2 })
-	p := h.come("alice", "alice", false)
-	p.sees("#lobby on n1. Here: alice.")
-	w.hold()
-	defer w.release()
-	p.types("one\ntwo\n")
-	p.in.Close()
-	if got := p.ends(); got != 4 {
-		t.Errorf("exit status %d", got)
-	}
-	if got := p.err.String(); !strings.Contains(got, "Not sent: two") || !strings.Contains(got, "It is not known whether this was sent: one") {
-		t.Errorf("stderr %q", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		h := startServer(t, w.n1, func(c *Config) { c.Limits.Commit = time.Second / 2 })
+		p := h.come("alice", "alice", false)
+		p.sees("#lobby on n1. Here: alice.")
+		w.hold()
+		defer w.release()
+		p.types("one\ntwo\n")
+		p.in.Close()
+		if got := p.ends(); got != 4 {
+			t.Errorf("exit status %d", got)
+		}
+		if got := p.err.String(); !strings.Contains(got, "Not sent: two") || !strings.Contains(got, "It is not known whether this was sent: one") {
+			t.Errorf("stderr %q", got)
+		}
+	})
 }
 
 // A user who has typed /nick must not believe that it was done because the node stopped.
 func TestUnansweredCommandIsReported(t *testing.T) {
-	w := newWorld(t)
-	h := startServer(t, w.n1, nil)
-	p := h.come("alice", "alice", false)
-	p.sees("#lobby on n1")
-	w.hold()
-	p.types("/nick nova\n/names\n")
-	until(t, "asked for", func() bool { return w.waiting() == 1 })
-	h.stop()
-	if exit := p.ends(); exit != 4 {
-		t.Errorf("exit status %d, want 4: not known", exit)
-	}
-	if got := p.err.String(); got != "It is not known whether your last command was done.\nNot sent: /names\n"+
-		"Your input was not read to its end, because n1 is stopping. The rest was not sent.\n" {
-		t.Errorf("%q", got)
-	}
-	w.release()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		h := startServer(t, w.n1, nil)
+		p := h.come("alice", "alice", false)
+		p.sees("#lobby on n1")
+		w.hold()
+		p.types("/nick nova\n/names\n")
+		until(t, "asked for", func() bool { return w.waiting() == 1 })
+		h.stop()
+		if exit := p.ends(); exit != 4 {
+			t.Errorf("exit status %d, want 4: not known", exit)
+		}
+		if got := p.err.String(); got != "It is not known whether your last command was done.\nNot sent: /names\n"+
+			"Your input was not read to its end, because n1 is stopping. The rest was not sent.\n" {
+			t.Errorf("%q", got)
+		}
+		w.release()
+	})
 }
 
 func TestManyPipedLinesAreAllSent(t *testing.T) {
@@ -388,16 +393,18 @@ func TestOnlyTheLongPipedLineIsRefused(t *testing.T) {
 
 // A script must not believe that the name is free.
 func TestUnansweredPipedReleaseIsReported(t *testing.T) {
-	w := newWorld(t)
-	h := startServer(t, w.n1, func(c *Config) { c.Limits.Commit = time.Second / 2 })
-	p := h.come("alice", "alice", false)
-	p.sees("Here: alice.")
-	w.hold()
-	p.types("/release\n")
-	if got := p.ends(); got != 4 {
-		t.Errorf("exit status %d", got)
-	}
-	if got := p.err.String(); got != "It is not known yet whether alice is free.\n" {
-		t.Errorf("stderr %q", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		h := startServer(t, w.n1, func(c *Config) { c.Limits.Commit = time.Second / 2 })
+		p := h.come("alice", "alice", false)
+		p.sees("Here: alice.")
+		w.hold()
+		p.types("/release\n")
+		if got := p.ends(); got != 4 {
+			t.Errorf("exit status %d", got)
+		}
+		if got := p.err.String(); got != "It is not known yet whether alice is free.\n" {
+			t.Errorf("stderr %q", got)
+		}
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"moniker/fsm"
@@ -139,17 +140,19 @@ func TestReadOnlyNamesTheOtherNodes(t *testing.T) {
 // A request without an answer may still be granted, so the user is not told that it was
 // refused.
 func TestUnansweredNameRequestIsNotCalledRefused(t *testing.T) {
-	m, h := newMoodyOf(t, func(l *session.Limits) { l.Commit = time.Minute })
-	h.w.hold()
-	bob := h.arrive("bob")
-	until(t, "asked", func() bool { return h.w.waiting() > 0 })
-	m.is(session.Waiting, 4*time.Second)
-	bob.sees("n1 has no answer from the other nodes, so nobody knows yet whether you are bob")
-	bob.sees("    ssh -p 2202 bob@127.0.0.1")
-	if got := bob.ends(); got != 4 {
-		t.Errorf("bob's exit status is %d", got)
-	}
-	h.w.release()
+	synctest.Test(t, func(t *testing.T) {
+		m, h := newMoodyOf(t, func(l *session.Limits) { l.Commit = time.Minute })
+		h.w.hold()
+		bob := h.arrive("bob")
+		until(t, "asked", func() bool { return h.w.waiting() > 0 })
+		m.is(session.Waiting, 4*time.Second)
+		bob.sees("n1 has no answer from the other nodes, so nobody knows yet whether you are bob")
+		bob.sees("    ssh -p 2202 bob@127.0.0.1")
+		if got := bob.ends(); got != 4 {
+			t.Errorf("bob's exit status is %d", got)
+		}
+		h.w.release()
+	})
 }
 
 // keepsUnsent cuts the node off and ends the session in the log, while its user types on.
@@ -303,25 +306,27 @@ func TestRemovedNodeTellsItsUsers(t *testing.T) {
 }
 
 func TestFastUserIsSlowedDownAndLosesNothing(t *testing.T) {
-	w := newWorld(t)
-	w.set(setting.RateBurst, 3)
-	w.set(setting.RateLines, 300)
-	h := startServer(t, w.n1, nil)
-	alice := h.inLobby("alice")
-	for i := range 6 {
-		alice.types(strconv.Itoa(i) + "\r")
-	}
-	alice.sees(" waiting | you are fast: 300 lines a minute, in order")
-	alice.sees("alice  5")
-	if said := w.texts(); said != "0|1|2|3|4|5" {
-		t.Errorf("said %q", said)
-	}
-	w.set(setting.RateLines, 60)
-	again := h.arrive("alice") // coming anew makes nobody faster
-	again.sees("#lobby alice> ")
-	again.types("6\r7\r8\r")
-	again.sees("you are fast")
-	again.sees("alice  8")
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.set(setting.RateBurst, 3)
+		w.set(setting.RateLines, 300)
+		h := startServer(t, w.n1, nil)
+		alice := h.inLobby("alice")
+		for i := range 6 {
+			alice.types(strconv.Itoa(i) + "\r")
+		}
+		alice.sees(" waiting | you are fast: 300 lines a minute, in order")
+		alice.sees("alice  5")
+		if said := w.texts(); said != "0|1|2|3|4|5" {
+			t.Errorf("said %q", said)
+		}
+		w.set(setting.RateLines, 60)
+		again := h.arrive("alice") // coming anew makes nobody faster
+		again.sees("#lobby alice> ")
+		again.types("6\r7\r8\r")
+		again.sees("you are fast")
+		again.sees("alice  8")
+	})
 }
 
 func TestReadingDoesNotCountAsTalk(t *testing.T) {
@@ -340,28 +345,30 @@ func TestReadingDoesNotCountAsTalk(t *testing.T) {
 }
 
 func TestPipedLinesAreSlowedDownAndAllSent(t *testing.T) {
-	w := newWorld(t)
-	w.set(setting.RateBurst, 1)
-	w.set(setting.RateLines, 1200)
-	h := startServer(t, w.n1, nil)
-	bob := h.come("bob", "bob", false)
-	var want []string
-	for i := range 50 {
-		want = append(want, strconv.Itoa(i))
-	}
-	bob.types(strings.Join(want, "\n") + "\n")
-	if err := bob.in.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if got := bob.ends(); got != 0 {
-		t.Errorf("exit status %d, stderr %s", got, bob.err.String())
-	}
-	if said := w.texts(); said != strings.Join(want, "|") {
-		t.Errorf("said %q", said)
-	}
-	if n := strings.Count(bob.err.String(), "You are fast: 1,200 lines a minute, in order."); n != 1 {
-		t.Errorf("told %d times: %s", n, bob.err.String())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.set(setting.RateBurst, 1)
+		w.set(setting.RateLines, 1200)
+		h := startServer(t, w.n1, nil)
+		bob := h.come("bob", "bob", false)
+		var want []string
+		for i := range 50 {
+			want = append(want, strconv.Itoa(i))
+		}
+		bob.types(strings.Join(want, "\n") + "\n")
+		if err := bob.in.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if got := bob.ends(); got != 0 {
+			t.Errorf("exit status %d, stderr %s", got, bob.err.String())
+		}
+		if said := w.texts(); said != strings.Join(want, "|") {
+			t.Errorf("said %q", said)
+		}
+		if n := strings.Count(bob.err.String(), "You are fast: 1,200 lines a minute, in order."); n != 1 {
+			t.Errorf("told %d times: %s", n, bob.err.String())
+		}
+	})
 }
 
 func TestWelcomeTellsOfATerminalOnADeadNode(t *testing.T) {

@@ -2,6 +2,7 @@ package sshfront
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"moniker/fsm"
 	"moniker/fsm/lease"
@@ -105,20 +106,22 @@ func TestDraftForAClosedRoomIsInTheHistory(t *testing.T) {
 // The draft of a client that stands still is at the next login, too. Where it is still in the
 // prompt, it is not shown again.
 func TestDraftDuringAStandstill(t *testing.T) {
-	w := restless(t)
-	h1, h2 := startServer(t, w.n1, nil), startServer(t, w.n2, nil)
-	alice, tap := h1.tapped("alice")
-	alice.sees("#lobby alice> ")
-	alice.types("half a li")
-	alice.sees("alice> half a li")
-	tap.shut()
-	until(t, "kept", func() bool { return w.keptDraft("alice") })
-	tap.open()
-	alice.sees("Nothing was said.")
-	until(t, "forgotten", func() bool { return !w.keptDraft("alice") })
-	tap.shut()
-	until(t, "kept", func() bool { return w.keptDraft("alice") })
-	other := h2.arrive("alice")
-	other.sees("What you had typed for #lobby" + inPrompt)
-	other.sees("#lobby alice> half a li")
+	synctest.Test(t, func(t *testing.T) {
+		w := restless(t)
+		h1, h2 := startServer(t, w.n1, nil), startServer(t, w.n2, nil)
+		alice, tap := h1.tapped("alice")
+		alice.sees("#lobby alice> ")
+		alice.types("half a li")
+		alice.sees("alice> half a li")
+		tap.shut()
+		until(t, "kept", func() bool { return w.keptDraft("alice") })
+		tap.open()
+		alice.sees("Nothing was said.")
+		until(t, "forgotten", func() bool { return !w.keptDraft("alice") })
+		tap.shut()
+		until(t, "kept", func() bool { return w.keptDraft("alice") })
+		other := h2.arrive("alice")
+		other.sees("What you had typed for #lobby" + inPrompt)
+		other.sees("#lobby alice> half a li")
+	})
 }

@@ -76,6 +76,7 @@ func starts(t *testing.T, name string, args ...string) {
 // example builds an example and returns its path.
 func example(t *testing.T, name string) string {
 	t.Helper()
+	skipIfShort(t, "it builds a program")
 	sources.Depend(t, "./bot/examples/"+name)
 	file := filepath.Join(t.TempDir(), name)
 	if out, err := exec.Command("go", "build", "-o", file, "./bot/examples/"+name).CombinedOutput(); err != nil {
@@ -111,6 +112,7 @@ func TestExampleComesBackAndMissesNothing(t *testing.T) {
 }
 
 func TestExampleReminds(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	h := startServer(t, w.n1, nil)
 	alice := h.inLobby("alice")
@@ -127,6 +129,7 @@ func TestExampleReminds(t *testing.T) {
 }
 
 func TestExampleJoinsARoomToIRC(t *testing.T) {
+	t.Parallel()
 	server := tool(t, "ngircd")
 	w := newWorld(t)
 	h := startServer(t, w.n1, nil)

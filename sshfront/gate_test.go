@@ -27,6 +27,7 @@ func (s thinking) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
 // A flood from other addresses, of more connections than are admitted, does not end the
 // login of a user who types a passphrase.
 func TestPassphraseMayTakeItsTime(t *testing.T) {
+	skipIfShort(t, "its flood lasts for seconds of real time")
 	h := startServer(t, newWorld(t).n1, func(c *Config) { c.Limits.Handshake = 2 * patience })
 	s := thinking{key("alice"), make(chan struct{}), make(chan struct{})}
 	result := make(chan error, 1)

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -131,7 +132,7 @@ func TestShortRSAKeyIsRefused(t *testing.T) {
 
 func TestOnlyListedAlgorithmsAreOffered(t *testing.T) {
 	h := startServer(t, newWorld(t).n1, nil)
-	nc, err := net.Dial("tcp", h.addr)
+	nc, err := h.connect()
 	h.must(err)
 	defer nc.Close()
 	banner, lists := kexInit(t, nc)
@@ -188,33 +189,37 @@ func kexInit(t *testing.T, nc net.Conn) (string, [][]string) {
 }
 
 func TestHandshakeThatStallsIsDropped(t *testing.T) {
-	h := startServer(t, newWorld(t).n1, func(c *Config) { c.Limits.Handshake = 3 * time.Second }) // alice's, too
-	var all []net.Conn
-	stalls := []string{"", "SSH-2.0-test\r\n", "SSH-2.0-test\r\n\x00\x00\x01"}
-	for _, sent := range stalls {
-		nc, err := net.Dial("tcp", h.addr)
-		h.must(err)
-		defer nc.Close()
-		_, err = io.WriteString(nc, sent)
-		h.must(err)
-		all = append(all, nc)
-	}
-	for i, nc := range all {
-		nc.SetReadDeadline(time.Now().Add(patience))
-		if _, err := io.Copy(io.Discard, nc); errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("%q: the handshake was not dropped", stalls[i])
+	synctest.Test(t, func(t *testing.T) {
+		h := startServer(t, newWorld(t).n1, func(c *Config) { c.Limits.Handshake = 3 * time.Second }) // alice's, too
+		var all []net.Conn
+		stalls := []string{"", "SSH-2.0-test\r\n", "SSH-2.0-test\r\n\x00\x00\x01"}
+		for _, sent := range stalls {
+			nc, err := h.connect()
+			h.must(err)
+			defer nc.Close()
+			_, err = io.WriteString(nc, sent)
+			h.must(err)
+			all = append(all, nc)
 		}
-	}
-	until(t, "counted", func() bool { n := h.srv.Counts(); return n.HandshakesLate == 3 && n.HandshakesFailed == 3 })
-	h.inLobby("alice")
+		for i, nc := range all {
+			nc.SetReadDeadline(time.Now().Add(patience))
+			if _, err := io.Copy(io.Discard, nc); errors.Is(err, os.ErrDeadlineExceeded) {
+				t.Errorf("%q: the handshake was not dropped", stalls[i])
+			}
+		}
+		until(t, "counted", func() bool { n := h.srv.Counts(); return n.HandshakesLate == 3 && n.HandshakesFailed == 3 })
+		h.inLobby("alice")
+	})
 }
 
 func TestConnectionWithoutASessionIsClosed(t *testing.T) {
-	h := startServer(t, newWorld(t).n1, func(c *Config) { c.Limits.Idle = 3 * time.Second })
-	c := h.dial("alice", "alice")
-	if err := c.Wait(); err == nil {
-		t.Error("it ended without a word, and without an error")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		h := startServer(t, newWorld(t).n1, func(c *Config) { c.Limits.Idle = 3 * time.Second })
+		c := h.dial("alice", "alice")
+		if err := c.Wait(); err == nil {
+			t.Error("it ended without a word, and without an error")
+		}
+	})
 }
 
 // eager is the client side of a connection. It tells how many bytes the client has sent.
@@ -265,7 +270,7 @@ func (c *lostConn) SetDeadline(at time.Time) error {
 func TestConnectionLostAfterItsHandshakeLeavesNothing(t *testing.T) {
 	ln := &lostLate{Listener: listens(t), asked: make(chan struct{})}
 	h := startServerAt(t, ln, newWorld(t).n1, nil)
-	nc, err := net.Dial("tcp", h.addr)
+	nc, err := h.connect()
 	h.must(err)
 	client := &eager{Conn: nc}
 	sc, chans, reqs, err := ssh.NewClientConn(client, h.addr, clientConfig("alice", ssh.PublicKeys(key("alice"))))

@@ -3,8 +3,10 @@ package sshfront
 import (
 	"context"
 	"errors"
+	"flag"
 	"io"
 	"net"
+	"net/netip"
 	"os"
 	"strings"
 	"sync"
@@ -23,7 +25,27 @@ func TestMain(m *testing.M) {
 		crowd(addr)
 		return
 	}
+	// The parallel tests mostly wait for timeouts of real connections, so that more of them than
+	// there are processors can run at a time. The command line overrides this.
+	if err := flag.Set("test.parallel", "16"); err != nil {
+		panic(err)
+	}
 	goleak.VerifyTestMain(settled{m})
+}
+
+// waitsInRealTime marks a test that waits seconds for a timeout of a real TCP connection. It runs
+// beside the other such tests. A test that needs no socket uses synctest.Test instead.
+func waitsInRealTime(t *testing.T) {
+	t.Helper()
+	skipIfShort(t, "it waits for a timeout in real time")
+	t.Parallel()
+}
+
+func skipIfShort(t *testing.T, reason string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("-short: " + reason)
+	}
 }
 
 // settled runs the tests, and then gives goroutines time to end. goleak waits for half a
@@ -41,19 +63,33 @@ func (s settled) Run() int {
 const patience = fake.Patience
 
 var (
-	key    = fake.Key
-	idOf   = fake.ID
+	key    = cached(fake.Key)
+	idOf   = cached(fake.ID)
 	born   = fake.Born()
 	nameOf = fake.Name
 )
 
+// cached calls derive once for each name, because deriving a key is slow.
+func cached[T any](derive func(name string) T) func(string) T {
+	var values sync.Map
+	return func(name string) T {
+		v, ok := values.Load(name)
+		if !ok {
+			v, _ = values.LoadOrStore(name, derive(name))
+		}
+		return v.(T)
+	}
+}
+
 type tape = fake.Tape
 
-// testServer is a server on loopback, on one node of a world.
+// testServer is a server on one node of a world. It listens on loopback, or in memory if the test
+// runs in virtual time.
 type testServer struct {
 	t    testing.TB
 	w    *world
 	srv  *Server
+	ln   net.Listener
 	addr string
 	stop func() error // ends Serve and waits for it
 }
@@ -63,6 +99,10 @@ func startServer(t testing.TB, node *worldNode, change func(*Config)) *testServe
 }
 
 func listens(t testing.TB) net.Listener {
+	// The clock of a synctest bubble starts in 2000. A goroutine that reads a socket would stop it.
+	if time.Now().Year() == 2000 {
+		return fake.Listen()
+	}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -89,7 +129,7 @@ func startServerAt(t testing.TB, ln net.Listener, node *worldNode, change func(*
 	ctx, cancel := context.WithCancel(context.Background())
 	served := make(chan error, 1)
 	go func() { served <- srv.Serve(ctx, ln) }()
-	h := &testServer{t: t, w: node.w, srv: srv, addr: ln.Addr().String()}
+	h := &testServer{t: t, w: node.w, srv: srv, ln: ln, addr: ln.Addr().String()}
 	h.stop = sync.OnceValue(func() error { cancel(); return <-served })
 	t.Cleanup(func() {
 		node.w.release()
@@ -100,13 +140,22 @@ func startServerAt(t testing.TB, ln net.Listener, node *worldNode, change func(*
 	return h
 }
 
+// connect opens a connection to the server, without a handshake.
+func (h *testServer) connect() (net.Conn, error) {
+	if ln, ok := h.ln.(*fake.Listener); ok {
+		return ln.Dial(netip.MustParseAddr("127.0.0.1"))
+	}
+	return net.Dial("tcp", h.addr)
+}
+
 // dial connects as user, with somebody's key.
 func (h *testServer) dial(user, somebody string) *ssh.Client {
 	h.t.Helper()
-	c, err := ssh.Dial("tcp", h.addr, clientConfig(user, ssh.PublicKeys(key(somebody))))
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	nc, err := h.connect()
+	h.must(err)
+	sc, chans, reqs, err := ssh.NewClientConn(nc, h.addr, clientConfig(user, ssh.PublicKeys(key(somebody))))
+	h.must(err)
+	c := ssh.NewClient(sc, chans, reqs)
 	h.t.Cleanup(func() { c.Close() })
 	return c
 }

@@ -3,6 +3,7 @@ package sshfront
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -16,27 +17,29 @@ func (w *world) away(name string) (a fsm.Away, is bool) {
 }
 
 func TestUserIsAwayUntilTheyType(t *testing.T) {
-	w := newWorld(t)
-	w.set(setting.IdleAway, int64(id.Second))
-	one, two := startServer(t, w.n1, nil), startServer(t, w.n2, nil)
-	here, there := one.arrive("alice"), two.arrive("alice")
-	here.sees("#lobby alice> ")
-	there.sees("#lobby alice> ")
-	until(t, "away", func() bool { _, is := w.away("alice"); return is })
-	here.sees(" away   ")
-	there.sees(" away   ")
-	var before id.Index
-	w.n1.View(func(st *fsm.State) { before = st.Applied() })
-	w.set(setting.IdleAway, int64(id.Hour)) // and nothing of it is told again and again
-	there.types("h")
-	until(t, "back", func() bool { _, is := w.away("alice"); return !is })
-	there.types("ello\r")
-	here.sees("alice  hello")
-	var after id.Index
-	w.n1.View(func(st *fsm.State) { after = st.Applied() })
-	if n := after - before; n > 4 { // the setting, both terminals, the message
-		t.Errorf("%d entries", n)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.set(setting.IdleAway, int64(id.Second))
+		one, two := startServer(t, w.n1, nil), startServer(t, w.n2, nil)
+		here, there := one.arrive("alice"), two.arrive("alice")
+		here.sees("#lobby alice> ")
+		there.sees("#lobby alice> ")
+		until(t, "away", func() bool { _, is := w.away("alice"); return is })
+		here.sees(" away   ")
+		there.sees(" away   ")
+		var before id.Index
+		w.n1.View(func(st *fsm.State) { before = st.Applied() })
+		w.set(setting.IdleAway, int64(id.Hour)) // and nothing of it is told again and again
+		there.types("h")
+		until(t, "back", func() bool { _, is := w.away("alice"); return !is })
+		there.types("ello\r")
+		here.sees("alice  hello")
+		var after id.Index
+		w.n1.View(func(st *fsm.State) { after = st.Applied() })
+		if n := after - before; n > 4 { // the setting, both terminals, the message
+			t.Errorf("%d entries", n)
+		}
+	})
 }
 
 func TestOwnStatusRowShowsAwayOnEveryTerminal(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -52,9 +53,11 @@ func (c *tap) open() {
 // tapped is a user whose connection can be made to stop reading.
 func (h *testServer) tapped(name string) (*testUser, *tap) {
 	h.t.Helper()
-	nc, err := net.Dial("tcp", h.addr)
+	nc, err := h.connect()
 	h.must(err)
-	h.must(nc.(*net.TCPConn).SetReadBuffer(16 << 10))
+	if tcp, ok := nc.(*net.TCPConn); ok {
+		h.must(tcp.SetReadBuffer(16 << 10))
+	}
 	c := &tap{Conn: nc}
 	sc, chans, reqs, err := ssh.NewClientConn(c, h.addr, clientConfig(name, ssh.PublicKeys(key(name))))
 	h.must(err)
@@ -64,6 +67,7 @@ func (h *testServer) tapped(name string) (*testUser, *tap) {
 }
 
 func TestSlowReaderCostsOthersNothing(t *testing.T) {
+	waitsInRealTime(t)
 	w := newWorld(t)
 	w.set(setting.LimitRoomBytes, 16<<20)
 	h := startServer(t, w.n1, func(c *Config) { c.Limits.Stall = 3 * time.Second })
@@ -99,6 +103,7 @@ func TestSlowReaderCostsOthersNothing(t *testing.T) {
 }
 
 func TestSilentClientIsDropped(t *testing.T) {
+	waitsInRealTime(t)
 	w := newWorld(t)
 	w.set(setting.KeepaliveInterval, int64(id.Second))
 	w.set(setting.KeepaliveMisses, 2)
@@ -120,7 +125,7 @@ func TestSilentClientIsDropped(t *testing.T) {
 // mute is a user whose client answers no request.
 func (h *testServer) mute(name string) *testUser {
 	h.t.Helper()
-	nc, err := net.Dial("tcp", h.addr)
+	nc, err := h.connect()
 	h.must(err)
 	sc, chans, _, err := ssh.NewClientConn(nc, h.addr, clientConfig(name, ssh.PublicKeys(key(name))))
 	h.must(err)
@@ -131,48 +136,52 @@ func (h *testServer) mute(name string) *testUser {
 }
 
 func TestTypingIsProofOfLife(t *testing.T) {
-	w := newWorld(t)
-	w.set(setting.KeepaliveInterval, int64(id.Second))
-	w.set(setting.KeepaliveMisses, 2)
-	h := startServer(t, w.n1, nil)
-	mute := h.mute("mute")
-	mute.sees("#lobby mute> ")
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for began := time.Now(); time.Since(began) < 5*time.Second; <-tick.C {
-		mute.types("x")
-	}
-	if n := w.state("mute"); n.State != lease.Held {
-		t.Fatalf("dropped while typing: %+v", n)
-	}
-	until(t, "in grace", func() bool { return w.state("mute").State == lease.Grace })
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.set(setting.KeepaliveInterval, int64(id.Second))
+		w.set(setting.KeepaliveMisses, 2)
+		h := startServer(t, w.n1, nil)
+		mute := h.mute("mute")
+		mute.sees("#lobby mute> ")
+		tick := time.NewTicker(100 * time.Millisecond)
+		defer tick.Stop()
+		for began := time.Now(); time.Since(began) < 5*time.Second; <-tick.C {
+			mute.types("x")
+		}
+		if n := w.state("mute"); n.State != lease.Held {
+			t.Fatalf("dropped while typing: %+v", n)
+		}
+		until(t, "in grace", func() bool { return w.state("mute").State == lease.Grace })
+	})
 }
 
 // What was written into a dead connection is unread.
 func TestReadIsWhatWasWrittenBeforeProofOfLife(t *testing.T) {
-	w := newWorld(t)
-	w.set(setting.KeepaliveInterval, int64(id.Second/2))
-	w.set(setting.KeepaliveMisses, 4)
-	h := startServer(t, w.n1, nil)
-	alice, tap := h.tapped("alice")
-	alice.sees("#lobby alice> ")
-	bob := h.arrive("bob")
-	alice.sees("--  bob joined")
-	bob.types("seen\r")
-	alice.sees("bob  seen")
-	alice.types("x\x7f") // proof of life after it
-	until(t, "read", func() bool { return len(readOf(h, "alice")) > 0 })
-	seen := readOf(h, "alice")[0]
-	tap.shut()
-	bob.types("unseen\r")
-	bob.sees("bob  unseen")
-	until(t, "in grace", func() bool { return w.state("alice").State == lease.Grace })
-	w.n1.View(func(st *fsm.State) {
-		at := st.Rooms().ReadAt(room.Participant{Place: room.Lobby, Who: idOf("alice")})
-		missed := st.History().After(room.Lobby, at)
-		if at != seen || len(missed) != 1 || missed[0].Text != "unseen" {
-			t.Errorf("read up to %v, want %v; missed %v", at, seen, missed)
-		}
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.set(setting.KeepaliveInterval, int64(id.Second/2))
+		w.set(setting.KeepaliveMisses, 4)
+		h := startServer(t, w.n1, nil)
+		alice, tap := h.tapped("alice")
+		alice.sees("#lobby alice> ")
+		bob := h.arrive("bob")
+		alice.sees("--  bob joined")
+		bob.types("seen\r")
+		alice.sees("bob  seen")
+		alice.types("x\x7f") // proof of life after it
+		until(t, "read", func() bool { return len(readOf(h, "alice")) > 0 })
+		seen := readOf(h, "alice")[0]
+		tap.shut()
+		bob.types("unseen\r")
+		bob.sees("bob  unseen")
+		until(t, "in grace", func() bool { return w.state("alice").State == lease.Grace })
+		w.n1.View(func(st *fsm.State) {
+			at := st.Rooms().ReadAt(room.Participant{Place: room.Lobby, Who: idOf("alice")})
+			missed := st.History().After(room.Lobby, at)
+			if at != seen || len(missed) != 1 || missed[0].Text != "unseen" {
+				t.Errorf("read up to %v, want %v; missed %v", at, seen, missed)
+			}
+		})
 	})
 }
 
@@ -193,12 +202,13 @@ func readOf(h *testServer, name string) []id.Event {
 }
 
 func TestStoppingServerTellsAndDetaches(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	h := startServer(t, w.n1, nil)
 	alice, nobody := h.arrive("alice"), h.come("no name", "bob", true)
 	alice.sees("#lobby alice> ")
 	nobody.sees("Another name: ")
-	idle, err := net.Dial("tcp", h.addr)
+	idle, err := h.connect()
 	h.must(err)
 	defer idle.Close()
 	alice.types("half a line")
@@ -222,19 +232,21 @@ func TestStoppingServerTellsAndDetaches(t *testing.T) {
 }
 
 func TestStoppingServerDoesNotWaitForAMajority(t *testing.T) {
-	w := newWorld(t)
-	h := startServer(t, w.n1, func(c *Config) { c.Limits.Goodbye = 200 * time.Millisecond })
-	h.inLobby("alice")
-	w.hold() // no majority
-	began := time.Now()
-	if err := h.stop(); err != nil {
-		t.Fatal(err)
-	}
-	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("stopping took %v", took)
-	}
-	w.release()
-	if n := w.state("alice"); n.State != lease.Grace {
-		t.Errorf("alice is %+v: the Detach was not proposed", n)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		h := startServer(t, w.n1, func(c *Config) { c.Limits.Goodbye = 200 * time.Millisecond })
+		h.inLobby("alice")
+		w.hold() // no majority
+		began := time.Now()
+		if err := h.stop(); err != nil {
+			t.Fatal(err)
+		}
+		if took := time.Since(began); took > 5*time.Second {
+			t.Errorf("stopping took %v", took)
+		}
+		w.release()
+		if n := w.state("alice"); n.State != lease.Grace {
+			t.Errorf("alice is %+v: the Detach was not proposed", n)
+		}
+	})
 }

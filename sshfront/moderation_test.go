@@ -3,6 +3,7 @@ package sshfront
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"moniker/fsm"
@@ -366,22 +367,24 @@ func TestCommandIsNotTypedBehindALineThatCameBack(t *testing.T) {
 
 // The draft that was in the prompt before a search counts like any other.
 func TestDraftUnderASearchIsSetAside(t *testing.T) {
-	w := newWorld(t)
-	h := startServer(t, w.n1, nil)
-	alice, bob := h.inOps("alice"), h.inOps("bob")
-	bob.types("for ops only\x12")
-	bob.sees("not found [for ops only]:")
-	alice.types("/kick bob out\r")
-	bob.sees("What you typed for #ops was not sent. To get it back, press Up.")
-	bob.types("\x1b[27u\r") // Esc
-	bob.types("here\r")
-	alice.types("/join #lobby\r")
-	alice.sees("bob  here")
-	bob.types("unfinished\x12")
-	bob.sees("not found [unfinished]:")
-	h.stop()
-	bob.sees("Not sent: unfinished")
-	if strings.Contains(w.texts(), "for ops only") {
-		t.Errorf("said: %s", w.texts())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		h := startServer(t, w.n1, nil)
+		alice, bob := h.inOps("alice"), h.inOps("bob")
+		bob.types("for ops only\x12")
+		bob.sees("not found [for ops only]:")
+		alice.types("/kick bob out\r")
+		bob.sees("What you typed for #ops was not sent. To get it back, press Up.")
+		bob.types("\x1b[27u\r") // Esc
+		bob.types("here\r")
+		alice.types("/join #lobby\r")
+		alice.sees("bob  here")
+		bob.types("unfinished\x12")
+		bob.sees("not found [unfinished]:")
+		h.stop()
+		bob.sees("Not sent: unfinished")
+		if strings.Contains(w.texts(), "for ops only") {
+			t.Errorf("said: %s", w.texts())
+		}
+	})
 }

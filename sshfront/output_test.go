@@ -58,6 +58,7 @@ func (h *testServer) stuckBot(c *ssh.Client) <-chan *ssh.Request {
 }
 
 func TestBotThatDoesNotReadLosesOnlyItsChannel(t *testing.T) {
+	waitsInRealTime(t)
 	w := newWorld(t)
 	h := startServer(t, w.n1, func(c *Config) { c.Limits.Stall = 2 * time.Second })
 	alice := h.inLobby("alice")
@@ -77,6 +78,7 @@ func TestBotThatDoesNotReadLosesOnlyItsChannel(t *testing.T) {
 }
 
 func TestSuspendedBotGivesUpItsSessionInAStuckWrite(t *testing.T) {
+	waitsInRealTime(t)
 	w := newWorld(t)
 	h := startServer(t, w.n1, func(c *Config) { c.Limits.Stall = time.Hour })
 	w.set(setting.KeepaliveInterval, int64(id.Second))

@@ -3,6 +3,7 @@ package sshfront
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"moniker/fsm"
 	"moniker/fsm/lease"
@@ -67,24 +68,26 @@ func TestPrivateLineComesBackIfTheNameHasANewOwner(t *testing.T) {
 
 // The name changes its owner between the typing and the commit.
 func TestPrivateLineComesBackIfTheNameChangesItsOwnerMeanwhile(t *testing.T) {
-	w := newWorld(t)
-	h := startServer(t, w.n1, nil)
-	alice, bob := h.arrive("alice"), h.arrive("bob")
-	bob.sees("#lobby bob> ")
-	alice.types("/query bob\r")
-	alice.sees("@bob alice> ")
-	w.hold()
-	bob.types("/release\r")
-	until(t, "on its way", func() bool { return w.waiting() == 1 })
-	alice.types("late\r")
-	until(t, "on its way", func() bool { return w.waiting() == 2 })
-	alice.types("later\r")
-	alice.sees(" waiting  later")
-	w.release()
-	alice.sees("No user has that name. What you typed is back in your prompt.")
-	alice.sees("@bob alice> late")
-	alice.types("\x03")
-	alice.sees("@bob alice> later")
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		h := startServer(t, w.n1, nil)
+		alice, bob := h.arrive("alice"), h.arrive("bob")
+		bob.sees("#lobby bob> ")
+		alice.types("/query bob\r")
+		alice.sees("@bob alice> ")
+		w.hold()
+		bob.types("/release\r")
+		until(t, "on its way", func() bool { return w.waiting() == 1 })
+		alice.types("late\r")
+		until(t, "on its way", func() bool { return w.waiting() == 2 })
+		alice.types("later\r")
+		alice.sees(" waiting  later")
+		w.release()
+		alice.sees("No user has that name. What you typed is back in your prompt.")
+		alice.sees("@bob alice> late")
+		alice.types("\x03")
+		alice.sees("@bob alice> later")
+	})
 }
 
 func TestFocusHidesOtherPlaces(t *testing.T) {

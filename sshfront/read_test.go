@@ -179,6 +179,7 @@ func TestHelpExplainsEachCommand(t *testing.T) {
 
 // A follower whose reader rests gets the rest later, as long as its client answers.
 func TestFollowerMayRest(t *testing.T) {
+	waitsInRealTime(t)
 	w := newWorld(t)
 	w.set(setting.KeepaliveInterval, int64(id.Second))
 	w.set(setting.KeepaliveMisses, 2)

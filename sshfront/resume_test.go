@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -123,7 +124,7 @@ func (c *carrier) dial(user, node string) (*ssh.Client, error) {
 	if c.down[node] {
 		return nil, errors.New("does not answer")
 	}
-	nc, err := net.Dial("tcp", c.nodes[node].addr)
+	nc, err := c.nodes[node].connect()
 	if err != nil {
 		return nil, err
 	}
@@ -214,6 +215,7 @@ func TestNoLineIsLostOrTwiceWhileNodesDie(t *testing.T) {
 }
 
 func TestTerminalLeavesANodeThatHangs(t *testing.T) {
+	waitsInRealTime(t)
 	w := newWorld(t)
 	n1, n2 := startServer(t, w.n1, nil), startServer(t, w.n2, nil)
 	alice := carry(t, "alice", n1, n2)
@@ -300,27 +302,29 @@ func TestClientEndsWhenTheUserHasToLeave(t *testing.T) {
 
 // While there is no node, the terminal shows what is typed, in whatever size.
 func TestTerminalIsDrawnWithoutANode(t *testing.T) {
-	w := newWorld(t)
-	n1, n2 := startServer(t, w.n1, nil), startServer(t, w.n2, nil)
-	alice := carry(t, "alice", n1, n2)
-	alice.sees("#lobby alice> ")
-	alice.types("a draft ")
-	alice.sees("a draft ")
-	alice.kill("n2")
-	alice.kill("n1")
-	alice.sees("reconnecting: ")
-	alice.out.Clear()
-	alice.mu.Lock()
-	alice.width, alice.height = 60, 20
-	alice.mu.Unlock()
-	alice.sized <- struct{}{}
-	alice.types("is sent later\rand the next")
-	alice.sees(" unsent  a draft is sent later")
-	alice.revive("n2")
-	alice.sees("reconnected to n2")
-	alice.sees("alice  a draft is sent later")
-	alice.types(" one\r")
-	alice.sees("alice  and the next one")
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		n1, n2 := startServer(t, w.n1, nil), startServer(t, w.n2, nil)
+		alice := carry(t, "alice", n1, n2)
+		alice.sees("#lobby alice> ")
+		alice.types("a draft ")
+		alice.sees("a draft ")
+		alice.kill("n2")
+		alice.kill("n1")
+		alice.sees("reconnecting: ")
+		alice.out.Clear()
+		alice.mu.Lock()
+		alice.width, alice.height = 60, 20
+		alice.mu.Unlock()
+		alice.sized <- struct{}{}
+		alice.types("is sent later\rand the next")
+		alice.sees(" unsent  a draft is sent later")
+		alice.revive("n2")
+		alice.sees("reconnected to n2")
+		alice.sees("alice  a draft is sent later")
+		alice.types(" one\r")
+		alice.sees("alice  and the next one")
+	})
 }
 
 // A node that has lost the majority hands its terminals over while it still runs.
@@ -396,28 +400,30 @@ func TestLinesForALostRoomAreNotSentToAnotherRoom(t *testing.T) {
 
 // What is typed while the terminal has no node reaches the next one only after the login.
 func TestLinesTypedWithoutANodeAreNotSentToAnotherRoom(t *testing.T) {
-	w := newWorld(t)
-	n1, n2 := startServer(t, w.n1, nil), startServer(t, w.n2, nil)
-	bob := n2.inLobby("bob")
-	bob.types("/join #ops\r")
-	bob.sees("#ops bob> ")
-	bobs := w.seats[0].Holds()
-	alice := carry(t, "alice", n1, n2)
-	alice.sees("#lobby alice> ")
-	alice.types("/join #ops\r")
-	alice.sees("#ops alice> ")
-	alice.kill("n2")
-	alice.kill("n1")
-	alice.sees("reconnecting: ")
-	alice.types("for ops alone\r")
-	alice.sees("unsent  for ops alone")
-	w.ok(w.n2.inc, fsm.RoomKick{Session: bobs.Session, Token: bobs.Token, Room: "#ops", Who: idOf("alice")})
-	alice.out.Clear()
-	alice.revive("n2")
-	alice.sees("What you typed for #ops was not sent.")
-	alice.types("\x04")
-	alice.sees("Bye.")
-	if all := w.said("#lobby"); len(all) != 0 {
-		t.Errorf("said in the lobby: %q", all)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		n1, n2 := startServer(t, w.n1, nil), startServer(t, w.n2, nil)
+		bob := n2.inLobby("bob")
+		bob.types("/join #ops\r")
+		bob.sees("#ops bob> ")
+		bobs := w.seats[0].Holds()
+		alice := carry(t, "alice", n1, n2)
+		alice.sees("#lobby alice> ")
+		alice.types("/join #ops\r")
+		alice.sees("#ops alice> ")
+		alice.kill("n2")
+		alice.kill("n1")
+		alice.sees("reconnecting: ")
+		alice.types("for ops alone\r")
+		alice.sees("unsent  for ops alone")
+		w.ok(w.n2.inc, fsm.RoomKick{Session: bobs.Session, Token: bobs.Token, Room: "#ops", Who: idOf("alice")})
+		alice.out.Clear()
+		alice.revive("n2")
+		alice.sees("What you typed for #ops was not sent.")
+		alice.types("\x04")
+		alice.sees("Bye.")
+		if all := w.said("#lobby"); len(all) != 0 {
+			t.Errorf("said in the lobby: %q", all)
+		}
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -33,37 +34,41 @@ func TestTwoPeopleTalk(t *testing.T) {
 }
 
 func TestLineAppearsWhenCommitted(t *testing.T) {
-	w := newWorld(t)
-	h := startServer(t, w.n1, nil)
-	alice := h.inLobby("alice")
-	w.hold()
-	alice.types("is it safe\r")
-	until(t, "proposed", func() bool { return w.waiting() == 1 })
-	alice.sees(" 1 sending")
-	alice.sawNot("alice  is it safe")
-	w.release()
-	alice.sees("10:30    alice  is it safe")
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		h := startServer(t, w.n1, nil)
+		alice := h.inLobby("alice")
+		w.hold()
+		alice.types("is it safe\r")
+		until(t, "proposed", func() bool { return w.waiting() == 1 })
+		alice.sees(" 1 sending")
+		alice.sawNot("alice  is it safe")
+		w.release()
+		alice.sees("10:30    alice  is it safe")
+	})
 }
 
 func TestLinesAreSentInTheirOrder(t *testing.T) {
-	w := newWorld(t)
-	h := startServer(t, w.n1, nil)
-	alice := h.inLobby("alice")
-	w.hold()
-	alice.types("one\rtwo\r")
-	alice.types("three\r")
-	alice.sees(" 1 sending | 2 waiting")
-	w.release()
-	alice.sees("alice  three")
-	var all []string
-	w.n1.View(func(st *fsm.State) {
-		for _, m := range st.History().Last("#lobby", 10) {
-			all = append(all, m.Text)
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		h := startServer(t, w.n1, nil)
+		alice := h.inLobby("alice")
+		w.hold()
+		alice.types("one\rtwo\r")
+		alice.types("three\r")
+		alice.sees(" 1 sending | 2 waiting")
+		w.release()
+		alice.sees("alice  three")
+		var all []string
+		w.n1.View(func(st *fsm.State) {
+			for _, m := range st.History().Last("#lobby", 10) {
+				all = append(all, m.Text)
+			}
+		})
+		if got := strings.Join(all, " "); got != "one two three" {
+			t.Errorf("said %q", got)
 		}
 	})
-	if got := strings.Join(all, " "); got != "one two three" {
-		t.Errorf("said %q", got)
-	}
 }
 
 func TestPastedNickThenLine(t *testing.T) {

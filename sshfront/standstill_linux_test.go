@@ -13,6 +13,7 @@ import (
 // A user who opens the laptop types before TCP has sent the lost bytes again. A timeout below the
 // age of those bytes would make TCP close the connection.
 func TestTCPTimeoutStaysRaisedUntilTheClientAnswers(t *testing.T) {
+	waitsInRealTime(t)
 	const asleep = 7 * time.Minute
 	h := startServer(t, newWorld(t).n1, nil)
 	nc, err := net.Dial("tcp", h.addr) // any socket serves, because only its option is read

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"moniker/fsm/id"
@@ -20,6 +21,7 @@ func restless(t *testing.T) *world {
 }
 
 func TestTerminalGoesOnAfterAStandstill(t *testing.T) {
+	t.Parallel()
 	w := restless(t)
 	h := startServer(t, w.n1, nil)
 	alice, tap := h.tapped("alice")
@@ -67,57 +69,63 @@ func TestTerminalGoesOnAfterAStandstill(t *testing.T) {
 }
 
 func TestNameIsAskedForIfItWasTakenDuringAStandstill(t *testing.T) {
-	w := restless(t)
-	w.set(setting.LeaseGrace, 0)
-	h := startServer(t, w.n1, nil)
-	alice, tap := h.tapped("alice")
-	alice.sees("#lobby alice> ")
-	alice.types("my draft")
-	alice.sees("my draft")
-	tap.shut()
-	until(t, "free", func() bool {
-		w.pass(id.Millisecond)
-		return w.state("alice").State == lease.Free
+	synctest.Test(t, func(t *testing.T) {
+		w := restless(t)
+		w.set(setting.LeaseGrace, 0)
+		h := startServer(t, w.n1, nil)
+		alice, tap := h.tapped("alice")
+		alice.sees("#lobby alice> ")
+		alice.types("my draft")
+		alice.sees("my draft")
+		tap.shut()
+		until(t, "free", func() bool {
+			w.pass(id.Millisecond)
+			return w.state("alice").State == lease.Free
+		})
+		h.come("alice", "mallory", true).sees("#lobby alice> ")
+		tap.open()
+		alice.sees("alice belongs to another key, and its owner is here.")
+		alice.sees("Another name [alice2]: ")
+		alice.types("\r")
+		alice.sees("#lobby alice2> ")
+		alice.types("\r")
+		alice.sees("alice2  my draft")
 	})
-	h.come("alice", "mallory", true).sees("#lobby alice> ")
-	tap.open()
-	alice.sees("alice belongs to another key, and its owner is here.")
-	alice.sees("Another name [alice2]: ")
-	alice.types("\r")
-	alice.sees("#lobby alice2> ")
-	alice.types("\r")
-	alice.sees("alice2  my draft")
 }
 
 func TestStandstillEndsAtItsLimit(t *testing.T) {
-	w := restless(t)
-	w.set(setting.KeepaliveHold, int64(3*id.Second))
-	h := startServer(t, w.n1, nil)
-	alice, tap := h.tapped("alice")
-	alice.sees("#lobby alice> ")
-	tap.shut()
-	until(t, "in grace", func() bool { return w.state("alice").State == lease.Grace })
-	if n := h.srv.Counts(); n.Connections != 1 {
-		t.Errorf("%+v", n)
-	}
-	until(t, "given up", func() bool { return h.srv.Counts().EvictedSilent == 1 })
+	synctest.Test(t, func(t *testing.T) {
+		w := restless(t)
+		w.set(setting.KeepaliveHold, int64(3*id.Second))
+		h := startServer(t, w.n1, nil)
+		alice, tap := h.tapped("alice")
+		alice.sees("#lobby alice> ")
+		tap.shut()
+		until(t, "in grace", func() bool { return w.state("alice").State == lease.Grace })
+		if n := h.srv.Counts(); n.Connections != 1 {
+			t.Errorf("%+v", n)
+		}
+		until(t, "given up", func() bool { return h.srv.Counts().EvictedSilent == 1 })
+	})
 }
 
 // While the node is cut off, a user who comes back waits with their draft.
 func TestComingBackWaitsForTheOtherNodes(t *testing.T) {
-	w := restless(t)
-	h := startServer(t, w.n1, func(c *Config) { c.Limits.Commit = time.Second / 2 })
-	alice, tap := h.tapped("alice")
-	alice.sees("#lobby alice> ")
-	alice.types("my draft")
-	alice.sees("my draft")
-	tap.shut()
-	until(t, "in grace", func() bool { return w.state("alice").State == lease.Grace })
-	w.hold()
-	tap.open()
-	until(t, "asked for twice", func() bool { return w.waiting() >= 2 })
-	w.release()
-	alice.sees("Nothing was said.")
-	alice.types("\r")
-	alice.sees("alice  my draft")
+	synctest.Test(t, func(t *testing.T) {
+		w := restless(t)
+		h := startServer(t, w.n1, func(c *Config) { c.Limits.Commit = time.Second / 2 })
+		alice, tap := h.tapped("alice")
+		alice.sees("#lobby alice> ")
+		alice.types("my draft")
+		alice.sees("my draft")
+		tap.shut()
+		until(t, "in grace", func() bool { return w.state("alice").State == lease.Grace })
+		w.hold()
+		tap.open()
+		until(t, "asked for twice", func() bool { return w.waiting() >= 2 })
+		w.release()
+		alice.sees("Nothing was said.")
+		alice.types("\r")
+		alice.sees("alice  my draft")
+	})
 }
