@@ -15,6 +15,7 @@ import (
 // TestNodeComesBackAtAnotherAddress moves a node twice and back, once while it leads. The others
 // know only its old address.
 func TestNodeComesBackAtAnotherAddress(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 3, often)
 		defer c.Close()
@@ -53,6 +54,7 @@ func moveAll(c *Cluster, port int) {
 // TestAllNodesComeBackAtOtherAddresses moves a whole cluster twice at once. No node is where the
 // others know it.
 func TestAllNodesComeBackAtOtherAddresses(t *testing.T) {
+	t.Parallel()
 	for _, size := range []int{2, 5} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -79,6 +81,7 @@ func TestAllNodesComeBackAtOtherAddresses(t *testing.T) {
 // TestNodeFindsMembersThatHaveAllMoved starts a node at its old and at a new address after all
 // others have moved while it was down.
 func TestNodeFindsMembersThatHaveAllMoved(t *testing.T) {
+	t.Parallel()
 	for _, port := range []int{7201, 7301} {
 		synctest.Test(t, func(t *testing.T) {
 			c := New(t, 3)
@@ -103,6 +106,7 @@ func TestNodeFindsMembersThatHaveAllMoved(t *testing.T) {
 // TestNodeFindsItsClusterAfterAllOthersWereReplaced starts a node that knows none of the members
 // any more, except for the address of one.
 func TestNodeFindsItsClusterAfterAllOthersWereReplaced(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -123,6 +127,7 @@ func TestNodeFindsItsClusterAfterAllOthersWereReplaced(t *testing.T) {
 
 // TestSecondProcessWithTheKeyOfANodeEnds starts a copy of a running node on another machine.
 func TestSecondProcessWithTheKeyOfANodeEnds(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -152,6 +157,7 @@ func TestSecondProcessWithTheKeyOfANodeEnds(t *testing.T) {
 // TestMovedClusterStartsAgain moves the nodes one after the other and restarts them without hints.
 // Their snapshots have the old addresses, and the state stays at the snapshot until there is a leader.
 func TestMovedClusterStartsAgain(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewTuned(t, 3, snapshotByHand)
 		defer c.Close()
@@ -170,6 +176,7 @@ func TestMovedClusterStartsAgain(t *testing.T) {
 // TestNodeThatMovedBackIsFound lets a node lead that has moved and moved back. One node was cut
 // off during the second move.
 func TestNodeThatMovedBackIsFound(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -189,6 +196,7 @@ func TestNodeThatMovedBackIsFound(t *testing.T) {
 // TestNodeThatMovesLastFindsTheOthers moves the nodes so quickly that raft's configuration has none
 // of the new addresses on the last one. It knows them only from its earlier process.
 func TestNodeThatMovesLastFindsTheOthers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -210,6 +218,7 @@ func TestNodeThatMovesLastFindsTheOthers(t *testing.T) {
 
 // TestNodesThatSwapAddressesFindEachOther has each node at the address at which it expects the other.
 func TestNodesThatSwapAddressesFindEachOther(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 2)
 		defer c.Close()

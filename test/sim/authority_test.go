@@ -40,6 +40,7 @@ func (c *Cluster) awaitCA(ca string) {
 }
 
 func TestCAIsRotatedWithoutAnElectionAndSurvivesRestarts(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 4)
 		defer c.Close()
@@ -65,6 +66,7 @@ func TestCAIsRotatedWithoutAnElectionAndSurvivesRestarts(t *testing.T) {
 
 // TestNodeThatMissedRotationsComesBack has a leader whose key and CA the node does not know.
 func TestNodeThatMissedRotationsComesBack(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -82,6 +84,7 @@ func TestNodeThatMissedRotationsComesBack(t *testing.T) {
 // TestJoinsOutlastARotation has a token that is made before the rotation, and a node that is admitted
 // before it and starts after it.
 func TestJoinsOutlastARotation(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)
 		defer c.Close()
@@ -100,6 +103,7 @@ func TestJoinsOutlastARotation(t *testing.T) {
 }
 
 func TestOverlappingRotationsEndWithOneCA(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -113,6 +117,7 @@ func TestOverlappingRotationsEndWithOneCA(t *testing.T) {
 }
 
 func TestCAIsRotatedOverLongDistances(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()

@@ -12,6 +12,7 @@ import (
 
 // TestBanEndsSessionsOnEveryNode also checks that the ban survives crashes and snapshots.
 func TestBanEndsSessionsOnEveryNode(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewTuned(t, 3, often)
 		defer c.Close()

@@ -11,6 +11,7 @@ import (
 
 // Users of all nodes see a single message at once, also after a quiet time.
 func TestFollowersApplyASingleEntryAtOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -40,6 +41,7 @@ func TestFollowersApplyASingleEntryAtOnce(t *testing.T) {
 // TestDeposedLeaderPassesOnNoCommits cuts off a leader with one follower, which stores an entry that
 // is never committed. Then the old leader alone learns what the others have committed in its place.
 func TestDeposedLeaderPassesOnNoCommits(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 5)
 		defer c.Close()

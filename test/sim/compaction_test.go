@@ -10,6 +10,7 @@ import (
 // TestLongLogIsReplacedBySnapshot posts long lines. Each node then takes one snapshot, and
 // no other while the cluster is quiet.
 func TestLongLogIsReplacedBySnapshot(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()

@@ -14,6 +14,7 @@ import (
 // TestNodeWithAStaleConfigurationElectsNoSecondLeader gives n3 the snapshot that a late one leaves
 // in release 0.2.0: three voters, where the others have five. n2 and n3 would be a majority of those.
 func TestNodeWithAStaleConfigurationElectsNoSecondLeader(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		book := &logbook{}
 		c := NewLogged(t, 3, snapshotByHand, book.of)

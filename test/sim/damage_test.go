@@ -11,6 +11,7 @@ import (
 // TestNodeWithMissingSnapshotRefusesToStart deletes the only snapshot of a node whose log begins
 // after it. Without the check, raft panics with "log not found".
 func TestNodeWithMissingSnapshotRefusesToStart(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 3, often)
 		defer c.Close()

@@ -22,6 +22,7 @@ import (
 // TestNodeRestartsAfterSnapshotInstall checks a node that was offline for long. It gets the
 // leader's snapshot, so its log has a gap between its old entries and the new ones.
 func TestNodeRestartsAfterSnapshotInstall(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 3, often)
 		defer c.Close()
@@ -53,6 +54,8 @@ func post(t *testing.T, n *Node, lines int) {
 // TestNodeKilledDuringSnapshotInstallRestarts kills the process before each write, from the start
 // until the log continues after the installed snapshot.
 func TestNodeKilledDuringSnapshotInstallRestarts(t *testing.T) {
+	takesLong(t)
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 3, func(c *raft.Config) {
 			c.SnapshotThreshold, c.TrailingLogs, c.SnapshotInterval = 5, 5, 150*time.Millisecond
@@ -99,6 +102,7 @@ func TestNodeKilledDuringSnapshotInstallRestarts(t *testing.T) {
 // TestNodeStartsWithOneDamagedSnapshot damages either of the two snapshots that are kept. The node
 // must start from the other one with all accepted posts, even if many entries lie between the two.
 func TestNodeStartsWithOneDamagedSnapshot(t *testing.T) {
+	t.Parallel()
 	for i, which := range []string{"older", "newer"} {
 		t.Run(which, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -132,6 +136,7 @@ func TestNodeStartsWithOneDamagedSnapshot(t *testing.T) {
 // TestStartOnFullDiskReportsTheReason checks the error of a node that cannot write its term. Raft
 // itself panics in that case.
 func TestStartOnFullDiskReportsTheReason(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 1, nil)
 		defer c.Close()

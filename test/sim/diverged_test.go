@@ -43,6 +43,7 @@ func forge(t *testing.T, n *Node, text, other string) {
 // TestDivergedReplicaStops checks that a replica stops with an error when a majority has another
 // state, and that it stays stopped after a restart.
 func TestDivergedReplicaStops(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		book := &logbook{}
 		c := NewLogged(t, 3, nil, book.of)
@@ -88,6 +89,7 @@ func TestDivergedReplicaStops(t *testing.T) {
 // TestOnlyTheDivergedLeaderStops corrupts the leader's state. The leader must transfer leadership
 // and stop. The other two must keep running, also after a restart.
 func TestOnlyTheDivergedLeaderStops(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		book := &logbook{}
 		c := NewLogged(t, 3, nil, book.of)
@@ -127,6 +129,7 @@ func TestOnlyTheDivergedLeaderStops(t *testing.T) {
 // TestWrongHashInTheLogStopsNoReplica checks a log entry with a wrong state hash. A leader with a
 // wrong state writes its own hash into entries, and all replicas read these entries at each start.
 func TestWrongHashInTheLogStopsNoReplica(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -178,6 +181,7 @@ func TestWrongHashInTheLogStopsNoReplica(t *testing.T) {
 // TestTwoDivergedVotersKeepRunning checks that two voters with different states both report it and
 // keep running, because it is unknown which one is right.
 func TestTwoDivergedVotersKeepRunning(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		book := &logbook{}
 		c := NewLogged(t, 2, nil, book.of)

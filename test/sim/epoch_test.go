@@ -19,6 +19,7 @@ import (
 // TestSurvivorIsRecoveredWithEveryEntryOfItsLog recovers a leader whose newest entry it has never
 // seen committed. The others may have acknowledged it.
 func TestSurvivorIsRecoveredWithEveryEntryOfItsLog(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 3, often)
 		defer c.Close()
@@ -59,6 +60,7 @@ func TestSurvivorIsRecoveredWithEveryEntryOfItsLog(t *testing.T) {
 
 // TestClusterIsRestoredAgainAndAgain restores a snapshot of each cluster into the next one.
 func TestClusterIsRestoredAgainAndAgain(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 1, often)
 		defer c.Close()
@@ -85,6 +87,8 @@ func TestClusterIsRestoredAgainAndAgain(t *testing.T) {
 // nodes refuse each other then, because the later copies know what the earlier ones lack. One of
 // them is recovered, and others join it.
 func TestNodesCopiedWhileTheyRanAreRecovered(t *testing.T) {
+	takesLong(t)
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 3, often)
 		defer c.Close()

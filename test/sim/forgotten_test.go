@@ -31,6 +31,7 @@ func (c *Cluster) passDays(days time.Duration) {
 }
 
 func TestForgottenNodeIsRefusedAndStops(t *testing.T) {
+	t.Parallel()
 	for _, rotate := range []bool{false, true} {
 		t.Run(fmt.Sprint("rotate=", rotate), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -71,6 +72,7 @@ func TestForgottenNodeIsRefusedAndStops(t *testing.T) {
 // TestNewNodeOutlivesTheRefusalOfOneThatLags checks that a node does not believe it was forgotten
 // because a member has not heard of it yet.
 func TestNewNodeOutlivesTheRefusalOfOneThatLags(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()

@@ -25,6 +25,7 @@ func lead(on, target *Node) (time.Duration, error) {
 // TestLeadershipTransfersLoseNoPosts transfers leadership again and again under load. Clients must
 // notice only short delays.
 func TestLeadershipTransfersLoseNoPosts(t *testing.T) {
+	t.Parallel()
 	const rounds = 20
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
@@ -136,6 +137,7 @@ func chatter(ctx context.Context, seat *cluster.Seat, who string) talk {
 }
 
 func TestLeadReportsTheReasonOfAFailure(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -178,10 +180,11 @@ func TestLeadReportsTheReasonOfAFailure(t *testing.T) {
 // TestTransferToSilentNodeDoesNotBlockTheCluster cuts off the new leader during the transfer.
 // Posts must wait only until that is noticed, and repeated attempts must not block the cluster.
 func TestTransferToSilentNodeDoesNotBlockTheCluster(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
-		for i := range 12 {
+		for i := range tries(12) {
 			leader := c.Leader()
 			heir, third := c.Others(leader)[i%2], c.Others(leader)[1-i%2]
 			seat, _ := must(t, third, id.Identity(fmt.Sprint("SHA256:", i)), fmt.Sprint("p", i))
@@ -218,7 +221,8 @@ func TestTransferToSilentNodeDoesNotBlockTheCluster(t *testing.T) {
 // node that lacks entries, and a leader that steps down during one. Raft's goroutines would remain
 // after the test, and the node would refuse everything as the next leader.
 func TestRepeatedTransfersToSilentNode(t *testing.T) {
-	for i := range 6 {
+	t.Parallel()
+	for i := range tries(6) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := New(t, 3)

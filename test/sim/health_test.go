@@ -46,6 +46,7 @@ func setTime(t *testing.T, n *Node, name setting.Name, d time.Duration) {
 // TestSeatsAreWokenWhenNodeHealthChanges checks that every seat is woken at every change, even if
 // other callers read the health meanwhile.
 func TestSeatsAreWokenWhenNodeHealthChanges(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -120,6 +121,8 @@ func poke(ch chan struct{}) {
 // TestUnreachableSinceLastRenewal checks that the time counts from the node's last renewal and not
 // from the last status request.
 func TestUnreachableSinceLastRenewal(t *testing.T) {
+	takesLong(t)
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -158,6 +161,8 @@ func TestUnreachableSinceLastRenewal(t *testing.T) {
 // TestUnreachableSinceEndOfRemovedIncarnation checks an incarnation without sessions, whose row is
 // deleted at its end. All nodes must still report the right time, whatever they were asked before.
 func TestUnreachableSinceEndOfRemovedIncarnation(t *testing.T) {
+	takesLong(t)
+	t.Parallel()
 	for _, how := range []string{"killed", "stopped"} {
 		t.Run(how, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -197,6 +202,7 @@ func TestUnreachableSinceEndOfRemovedIncarnation(t *testing.T) {
 // TestAwaySinceLastServing checks that the time continues through all health states and that the
 // log reports its total.
 func TestAwaySinceLastServing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		book := &logbook{}
 		c := NewLogged(t, 3, nil, book.of)

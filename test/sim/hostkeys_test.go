@@ -22,6 +22,7 @@ func missRotation(c *Cluster, rotate func(ctx context.Context, leader *Node)) *N
 }
 
 func TestNodeBackFromACutFetchesTheHostKeys(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -46,6 +47,7 @@ func TestNodeBackFromACutFetchesTheHostKeys(t *testing.T) {
 
 // A new CA takes nothing from the present one, so its node need not fetch that first.
 func TestCAOfANodeBackFromACutReplacesTheOneThatItMissed(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()

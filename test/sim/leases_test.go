@@ -29,6 +29,7 @@ func calm(c *raft.Config) {
 
 // TestRenewalsKeepNames covers a whole day if MONIKER_LONG=1.
 func TestRenewalsKeepNames(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewTuned(t, 3, calm)
 		defer c.Close()
@@ -56,6 +57,7 @@ func TestRenewalsKeepNames(t *testing.T) {
 }
 
 func TestLeaderChangesNeitherExtendNorShortenLeases(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -93,6 +95,7 @@ func TestLeaderChangesNeitherExtendNorShortenLeases(t *testing.T) {
 }
 
 func TestShortCutKeepsSessions(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -122,6 +125,7 @@ func TestShortCutKeepsSessions(t *testing.T) {
 }
 
 func TestWallClocksDoNotMatter(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -161,6 +165,7 @@ func TestWallClocksDoNotMatter(t *testing.T) {
 }
 
 func TestRestartedNodeEndsItsOldIncarnation(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -183,6 +188,7 @@ func TestRestartedNodeEndsItsOldIncarnation(t *testing.T) {
 }
 
 func TestGracefulStopEndsLeaseAndTransfersLeadership(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -215,6 +221,7 @@ func TestGracefulStopEndsLeaseAndTransfersLeadership(t *testing.T) {
 }
 
 func TestStopDoesNotWaitForSilentPeers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -233,6 +240,7 @@ func TestStopDoesNotWaitForSilentPeers(t *testing.T) {
 }
 
 func TestTwoSeatsOfOneIdentityShareAName(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()

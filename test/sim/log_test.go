@@ -76,6 +76,7 @@ func matching(lines []string, want string) (some []string) {
 // TestGracefulStopIsLoggedAsSuch checks leaders and followers, even if the process runs for a
 // while after its incarnation has ended.
 func TestGracefulStopIsLoggedAsSuch(t *testing.T) {
+	t.Parallel()
 	for _, which := range []string{"leader", "follower"} {
 		t.Run(which, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -106,6 +107,7 @@ func TestGracefulStopIsLoggedAsSuch(t *testing.T) {
 }
 
 func TestEachLeaderIsLoggedOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		book := &logbook{}
 		c := NewLogged(t, 3, nil, book.of)
@@ -125,6 +127,7 @@ func TestEachLeaderIsLoggedOnce(t *testing.T) {
 }
 
 func TestImportantEventsAreLogged(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		book := &logbook{}
 		c := NewLogged(t, 3, often, book.of)
@@ -160,6 +163,7 @@ func TestImportantEventsAreLogged(t *testing.T) {
 
 // TestIsolatedNodeLogsLittle checks that raft's four lines per second are suppressed.
 func TestIsolatedNodeLogsLittle(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		book := &logbook{}
 		c := NewLogged(t, 3, nil, book.of)
@@ -178,6 +182,7 @@ func TestIsolatedNodeLogsLittle(t *testing.T) {
 }
 
 func TestCountsMatchEvents(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewTuned(t, 3, often)
 		defer c.Close()

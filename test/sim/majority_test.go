@@ -14,7 +14,8 @@ import (
 // TestSlowFollowerAndFastOneElect kills the leader at several moments. Without the slow follower
 // there is no majority.
 func TestSlowFollowerAndFastOneElect(t *testing.T) {
-	for i := range 12 {
+	t.Parallel()
+	for i := range tries(12) {
 		write := []time.Duration{200 * time.Millisecond, 500 * time.Millisecond, time.Second}[i%3]
 		t.Run(fmt.Sprint(i, " ", write), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -32,6 +33,8 @@ func TestSlowFollowerAndFastOneElect(t *testing.T) {
 }
 
 func TestLeaderWithASlowDiskHandsOver(t *testing.T) {
+	takesLong(t)
+	t.Parallel()
 	for _, write := range []time.Duration{200 * time.Millisecond, time.Second, 4 * time.Second} {
 		t.Run(write.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -59,6 +62,8 @@ func TestLeaderWithASlowDiskHandsOver(t *testing.T) {
 
 // TestSlowLeaderStaysIfNoMajorityIsFaster checks that there is no election which gains nothing.
 func TestSlowLeaderStaysIfNoMajorityIsFaster(t *testing.T) {
+	takesLong(t)
+	t.Parallel()
 	for name, happen := range map[string]func(other *Node){
 		"another node is slow": func(other *Node) { other.SlowDisk(150 * time.Millisecond) },
 		"another node is dead": (*Node).Crash,
@@ -83,6 +88,7 @@ func TestSlowLeaderStaysIfNoMajorityIsFaster(t *testing.T) {
 // TestVoterThatMissedAReplacementVotes has n3 down while n4 replaces n2. Then n1 dies, and n3 knows
 // no member that runs. Both nodes must name the way out, and it must work.
 func TestVoterThatMissedAReplacementVotes(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		book := &logbook{}
 		c := NewLogged(t, 3, nil, book.of)
@@ -115,6 +121,7 @@ func TestVoterThatMissedAReplacementVotes(t *testing.T) {
 // TestVoterThatMissedAPromotionVotes has a candidate that is a non-voter for the only other voter
 // that runs.
 func TestVoterThatMissedAPromotionVotes(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -134,6 +141,7 @@ func TestVoterThatMissedAPromotionVotes(t *testing.T) {
 // TestRestartedLeaderUndoesNoChangeOfMembers restarts a cluster whose snapshots are older than a
 // change of members. A new leader has the snapshot's members until it has applied its log.
 func TestRestartedLeaderUndoesNoChangeOfMembers(t *testing.T) {
+	t.Parallel()
 	for name, change := range map[string]func(*Node) fsm.Command{
 		"promotion": func(n *Node) fsm.Command { return fsm.SetRole{Node: n.ID, Role: member.Voter} },
 		"removal":   func(n *Node) fsm.Command { return fsm.RemoveMember{Node: n.ID} },

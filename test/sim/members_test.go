@@ -26,6 +26,7 @@ func server(on, of *Node) (st cluster.NodeStatus, found bool) {
 }
 
 func TestFourthAndFifthNodeJoin(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -60,6 +61,7 @@ func seatOf(t *testing.T, n *Node) *cluster.Seat {
 }
 
 func TestRemovedNodeStopsAndReleasesItsNames(t *testing.T) {
+	t.Parallel()
 	for _, which := range []string{"follower", "leader"} {
 		t.Run(which, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -100,6 +102,7 @@ func TestRemovedNodeStopsAndReleasesItsNames(t *testing.T) {
 // TestNodeRemovedWhileOfflineIsToldWhenItConnects checks a node that never receives the log entry
 // of its removal.
 func TestNodeRemovedWhileOfflineIsToldWhenItConnects(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -119,6 +122,7 @@ func TestNodeRemovedWhileOfflineIsToldWhenItConnects(t *testing.T) {
 // TestNewNodeTakesTheAddressOfARemovedOne checks a machine that lost its disk and joins with a new
 // key at its old address.
 func TestNewNodeTakesTheAddressOfARemovedOne(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -136,6 +140,7 @@ func TestNewNodeTakesTheAddressOfARemovedOne(t *testing.T) {
 }
 
 func TestNodeWithHangingDiskStops(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -161,6 +166,7 @@ func TestNodeWithHangingDiskStops(t *testing.T) {
 // the write that hangs, 1 s until the watchdog checks, and 5 s for parts that hang as well. Then a
 // service manager can restart the node.
 func TestNodeWithHangingDiskEndsWithin11Seconds(t *testing.T) {
+	t.Parallel()
 	const notBefore, within = 5 * time.Second, 11*time.Second + 100*time.Millisecond
 	for _, who := range []string{"who leads", "who follows"} {
 		t.Run(who, func(t *testing.T) {
@@ -195,6 +201,7 @@ func TestNodeWithHangingDiskEndsWithin11Seconds(t *testing.T) {
 
 // TestNewNodeThatCannotBeReachedKeepsItsToken joins with an address at which nothing answers.
 func TestNewNodeThatCannotBeReachedKeepsItsToken(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)
 		defer c.Close()

@@ -11,6 +11,7 @@ import (
 )
 
 func TestDivergedNonVotersDoNotStopAVoter(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		book := &logbook{}
 		c := NewLogged(t, 1, nil, book.of)
@@ -32,6 +33,7 @@ func TestDivergedNonVotersDoNotStopAVoter(t *testing.T) {
 }
 
 func TestDivergedVoterStopsWhileNonVotersAreDown(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()

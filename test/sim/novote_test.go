@@ -15,6 +15,7 @@ import (
 // The leader has the configuration without the removed node, but the other voter has not stored it.
 // If the leader failed, that voter would need the removed node for a majority.
 func TestRemovalIsNotReportedBeforeItIsCommitted(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()

@@ -81,6 +81,7 @@ func flood(t *testing.T, seats []*cluster.Seat, lines int, meanwhile func()) (ac
 }
 
 func TestPendingPostsAreAppliedOnceAfterLeaderFailure(t *testing.T) {
+	t.Parallel()
 	for _, delay := range []time.Duration{0, time.Millisecond, 4 * time.Millisecond, 12 * time.Millisecond} {
 		t.Run(delay.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -119,6 +120,7 @@ func TestPendingPostsAreAppliedOnceAfterLeaderFailure(t *testing.T) {
 // crashes. Acknowledged posts are kept. Each other post exists once or not at all, and no existing
 // post was reported as unsent.
 func TestPostsThroughAFailedLeaderAreNotMisreported(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -153,6 +155,7 @@ func TestPostsThroughAFailedLeaderAreNotMisreported(t *testing.T) {
 // TestStoppedNodeReportsPendingPostsAsUnknown checks a node that stops while the leader has its
 // posts.
 func TestStoppedNodeReportsPendingPostsAsUnknown(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -178,6 +181,7 @@ func often(c *raft.Config) {
 }
 
 func TestSnapshotInstallAnswersPendingCommands(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewTuned(t, 3, often)
 		defer c.Close()
@@ -219,6 +223,7 @@ func TestSnapshotInstallAnswersPendingCommands(t *testing.T) {
 // TestSnapshotWithoutAnswersReportsUnknown checks a snapshot install that skips the end of the
 // node's incarnation, so that the answers are gone.
 func TestSnapshotWithoutAnswersReportsUnknown(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewTuned(t, 3, often)
 		defer c.Close()
@@ -256,6 +261,7 @@ func TestSnapshotWithoutAnswersReportsUnknown(t *testing.T) {
 // TestSnapshotInstallReportsEndedSession checks that a client learns of the end of its session if
 // a snapshot install skips the entry that ended it.
 func TestSnapshotInstallReportsEndedSession(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewTuned(t, 3, often)
 		defer c.Close()

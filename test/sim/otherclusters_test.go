@@ -14,6 +14,7 @@ import (
 // --init listens for 2 s to learn that its address is a member's. So the other nodes must not pause for
 // longer between two dials, however long the member has been down.
 func TestLostNodeIsDialledWhileInitListens(t *testing.T) {
+	t.Parallel()
 	for name, others := range map[string][]member.Role{
 		"a majority": {member.Voter, member.Voter}, "a voter without a leader": {member.Voter}, "a non-voter without a leader": {member.NonVoter},
 	} {
@@ -56,6 +57,7 @@ func TestLostNodeIsDialledWhileInitListens(t *testing.T) {
 // A caller of release 0.2.0 does not name its cluster. It may be a member that looks for a replaced node,
 // unless there is no other member.
 func TestUnnamedCallerIsAWarningOnlyForTheOnlyMember(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)
 		defer c.Close()

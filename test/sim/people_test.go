@@ -110,6 +110,7 @@ func sameState(t *testing.T, c *Cluster) {
 // TestUnreadableCommandIsRefused checks that a command that no replica could decode is refused
 // before it reaches the log.
 func TestUnreadableCommandIsRefused(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()

@@ -14,6 +14,7 @@ import (
 // vote then, so its operator may switch it off. If raft counted its vote afterwards, the
 // others could decide nothing, because one of them is down.
 func TestNodeRemovedBeforeItsPromotionGetsNoVote(t *testing.T) {
+	t.Parallel()
 	const far = 100 * time.Millisecond // so that the leader has to wait for how far the node is
 	for after := time.Duration(0); after < 2*far; after += far / 2 {
 		t.Run(fmt.Sprint(after), func(t *testing.T) {

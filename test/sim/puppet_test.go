@@ -126,6 +126,7 @@ func (p *puppet) remove() {
 }
 
 func TestLaggingNodeTakesNoHostKeysFromARemovedNode(t *testing.T) {
+	t.Parallel()
 	puppetTest(t, func(t *testing.T, c *Cluster, p *puppet) {
 		p.offer(cluster.HostKeys{Version: 1, Now: []byte("from a member")}, nil, nil)
 		p.remove()
@@ -137,6 +138,7 @@ func TestLaggingNodeTakesNoHostKeysFromARemovedNode(t *testing.T) {
 }
 
 func TestLaggingNodeGivesNoHostKeysToARemovedNode(t *testing.T) {
+	t.Parallel()
 	puppetTest(t, func(t *testing.T, c *Cluster, p *puppet) {
 		getsNewKey := func(key string) bool {
 			ctx, cancel := context.WithTimeout(t.Context(), removalLag/10) // it waits for the puppet in vain
@@ -157,6 +159,7 @@ func TestLaggingNodeGivesNoHostKeysToARemovedNode(t *testing.T) {
 }
 
 func TestLateAnswerDoesNotBringAnOlderCABack(t *testing.T) {
+	t.Parallel()
 	puppetTest(t, func(t *testing.T, c *Cluster, p *puppet) {
 		oldCert, err := c.authority.Sign(p.to.key.Public(), p.to.Name)
 		c.must(err)
@@ -179,6 +182,7 @@ func TestLateAnswerDoesNotBringAnOlderCABack(t *testing.T) {
 
 // A node that lags accepts a stranger if another node says that it is a member.
 func TestNodeDoesNotVouchForARemovedNode(t *testing.T) {
+	t.Parallel()
 	puppetTest(t, func(t *testing.T, c *Cluster, p *puppet) {
 		gone := c.Join(member.NonVoter)
 		vouches := func() bool {

@@ -24,6 +24,7 @@ func read(n *Node, limit time.Duration) error {
 }
 
 func TestReadShowsPostsAcknowledgedByOtherNodes(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -57,6 +58,7 @@ func TestReadShowsPostsAcknowledgedByOtherNodes(t *testing.T) {
 }
 
 func TestIsolatedLeaderRefusesReads(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -86,7 +88,8 @@ func TestIsolatedLeaderRefusesReads(t *testing.T) {
 // its isolation. When the disk continues, answers to old heartbeats have just arrived, but the
 // others have elected a new leader.
 func TestOldHeartbeatAnswersDoNotConfirmALeader(t *testing.T) {
-	for i := range 12 {
+	t.Parallel()
+	for i := range tries(12) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := New(t, 3)
@@ -126,6 +129,7 @@ func TestOldHeartbeatAnswersDoNotConfirmALeader(t *testing.T) {
 
 // TestStoppingNodeEndsPendingReads checks reads without a time limit of their own.
 func TestStoppingNodeEndsPendingReads(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -146,6 +150,7 @@ func TestStoppingNodeEndsPendingReads(t *testing.T) {
 // TestReadWaitsForUnappliedEntries checks an entry that a majority has committed and a follower
 // has acknowledged before the leader applied it. A read through the leader must wait for it.
 func TestReadWaitsForUnappliedEntries(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()

@@ -23,6 +23,7 @@ func (n *Node) remains() cluster.Remains {
 
 // The deposed leader has the longer log, and lacks an accepted message.
 func TestSurvivorWithTheHighestTermHasWhatWasAccepted(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 3, nil)
 		defer c.Close()
@@ -48,6 +49,7 @@ func TestSurvivorWithTheHighestTermHasWhatWasAccepted(t *testing.T) {
 }
 
 func TestStoreKnowsWhetherANodeHasEverJoined(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 1, often)
 		defer c.Close()

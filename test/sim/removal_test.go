@@ -87,6 +87,7 @@ func keepServing(t *testing.T, nodes []*Node, voters int) {
 }
 
 func TestOneOfTwoVotersCanBeRemoved(t *testing.T) {
+	t.Parallel()
 	for _, which := range []string{"leader", "follower"} {
 		for _, through := range []string{"itself", "the other"} {
 			t.Run(which+" through "+through, func(t *testing.T) {
@@ -136,6 +137,7 @@ func isMember(on, of *Node) (is bool) {
 // another one is down. The remaining two could not decide anything, so raft keeps the vote of the
 // removed node until the other is back or removed. The removed node serves no clients meanwhile.
 func TestRemovedVoterKeepsItsVoteWhileTheOthersLackAMajority(t *testing.T) {
+	t.Parallel()
 	for _, which := range []string{"leader", "follower"} {
 		for _, then := range []string{"comes back", "is removed"} {
 			t.Run(which+", the dead one "+then, func(t *testing.T) {
@@ -199,7 +201,8 @@ func TestRemovedVoterKeepsItsVoteWhileTheOthersLackAMajority(t *testing.T) {
 
 // TestNodeIsRemovedDuringAnElection checks that a new leader completes the removal.
 func TestNodeIsRemovedDuringAnElection(t *testing.T) {
-	for i := range 8 {
+	t.Parallel()
+	for i := range tries(8) {
 		for _, voters := range []int{2, 3} {
 			t.Run(fmt.Sprintf("%d voters, try %d", voters, i), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
@@ -237,7 +240,8 @@ func TestNodeIsRemovedDuringAnElection(t *testing.T) {
 // TestRemovalIsFinishedByTheNextLeader crashes the leader after the state machine has removed the
 // node but before raft has. The others complete the removal with the vote of the removed node.
 func TestRemovalIsFinishedByTheNextLeader(t *testing.T) {
-	for i := range 6 {
+	t.Parallel()
+	for i := range tries(6) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := New(t, 2)
@@ -281,6 +285,8 @@ func TestRemovalIsFinishedByTheNextLeader(t *testing.T) {
 // TestRemovedNodeMayStopAfterAwaitNoVote checks that AwaitNoVote returns only when the others can
 // decide without the removed node. Operators switch the node off when the command returns.
 func TestRemovedNodeMayStopAfterAwaitNoVote(t *testing.T) {
+	takesLong(t)
+	t.Parallel()
 	for _, through := range []string{"leader", "follower", "itself"} {
 		t.Run("through "+through, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 // TestReturningFollowerGetsEntriesAtOnce takes the followers down in turn, so that the leader needs
 // the one that has just come back. The times away cover raft's longest pause between two attempts.
 func TestReturningFollowerGetsEntriesAtOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -38,6 +39,7 @@ func TestReturningFollowerGetsEntriesAtOnce(t *testing.T) {
 
 // TestLeaderStopsCallingADeadFollower checks that the wait for a follower ends with its reason.
 func TestLeaderStopsCallingADeadFollower(t *testing.T) {
+	t.Parallel()
 	for name, happen := range map[string]func(c *Cluster, leader, dead *Node){
 		"it is removed":         func(c *Cluster, leader, dead *Node) { c.must(leader.Do(fsm.RemoveMember{Node: dead.ID})) },
 		"the leader steps down": func(c *Cluster, leader, dead *Node) { c.Others(leader, dead)[0].Crash() },
@@ -71,6 +73,7 @@ func TestLeaderStopsCallingADeadFollower(t *testing.T) {
 // TestReturningFollowerGetsASnapshotAtOnce is the same for a follower that has died while it was
 // sent a snapshot.
 func TestReturningFollowerGetsASnapshotAtOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewTuned(t, 3, snapshotByHand)
 		defer c.Close()

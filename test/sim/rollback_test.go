@@ -18,6 +18,7 @@ import (
 // and n3 had accepted. Only n2 is running, it never had these posts, and it was restarted since.
 // n3 must not form a majority with n2.
 func TestNodeWithOldCopyOfItsDataStops(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 3, nil)
 		defer c.Close()
@@ -61,6 +62,7 @@ func TestNodeWithOldCopyOfItsDataStops(t *testing.T) {
 // TestNodesRestartOnTheirOwnData checks that the protection against old data does not stop correct
 // nodes: one that crashed, one that installed a snapshot, and all nodes one after the other.
 func TestNodesRestartOnTheirOwnData(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 3, often)
 		defer c.Close()
@@ -95,6 +97,8 @@ func TestNodesRestartOnTheirOwnData(t *testing.T) {
 // stopped one after the other, so the first one's data is the oldest. That is how a whole
 // cluster is restored from a backup.
 func TestWholeClusterStartsFromCopiesMadeWhileItWasStopped(t *testing.T) {
+	takesLong(t)
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 3, often)
 		defer c.Close()

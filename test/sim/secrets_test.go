@@ -14,6 +14,7 @@ import (
 // TestPromotedNodesCanAdmitOthersWhenTheFirstVoterIsGone promotes two nodes that joined without a
 // vote, and so without the key of the CA.
 func TestPromotedNodesCanAdmitOthersWhenTheFirstVoterIsGone(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)
 		defer c.Close()
@@ -34,6 +35,7 @@ func TestPromotedNodesCanAdmitOthersWhenTheFirstVoterIsGone(t *testing.T) {
 
 // TestHostKeysReachAllNodes changes the host keys while a node is down.
 func TestHostKeysReachAllNodes(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()

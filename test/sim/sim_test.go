@@ -11,10 +11,30 @@ import (
 	"moniker/fsm/lease"
 )
 
+func TestMain(m *testing.M) { Main(m) }
+
+// tries returns how often a test repeats a scenario with other timing: n times, or a quarter of
+// that with -short.
+func tries(n int) int {
+	if testing.Short() {
+		return (n + 3) / 4
+	}
+	return n
+}
+
+// takesLong skips a test with -short, because it simulates minutes or many restarts.
+func takesLong(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("-short: it simulates minutes or many restarts")
+	}
+}
+
 // TestNameIsFreeOnlyAfterLeaseOfIsolatedNodeEnds claims a name through the leader, isolates that
 // node, and checks that another user gets the name after the lease and the grace period, and not
 // before.
 func TestNameIsFreeOnlyAfterLeaseOfIsolatedNodeEnds(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -52,6 +72,7 @@ func TestNameIsFreeOnlyAfterLeaseOfIsolatedNodeEnds(t *testing.T) {
 }
 
 func TestAcceptedPostsSurviveKilledLeader(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -100,6 +121,7 @@ func TestAcceptedPostsSurviveKilledLeader(t *testing.T) {
 }
 
 func TestClusterRestartsFromDisk(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()

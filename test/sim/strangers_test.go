@@ -28,6 +28,7 @@ func (c *Cluster) portFor(host string, key transport.NodeKey) *transport.Port {
 // TestCertificateOfTheClusterIsNotEnoughToConnect checks a key that is no member and never was. A
 // removed voter still has the CA's key, and can sign a certificate for it.
 func TestCertificateOfTheClusterIsNotEnoughToConnect(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -51,6 +52,7 @@ func TestCertificateOfTheClusterIsNotEnoughToConnect(t *testing.T) {
 // TestNodeThatLagsAcceptsANewLeader replaces the other nodes while one is down. It knows only one
 // member then, and another one leads.
 func TestNodeThatLagsAcceptsANewLeader(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
@@ -81,6 +83,7 @@ func TestNodeThatLagsAcceptsANewLeader(t *testing.T) {
 // TestStrangerLosesItsConnectionWhenANewNodeKnowsItsCluster checks a connection that a new node has
 // accepted while it could not know the members.
 func TestStrangerLosesItsConnectionWhenANewNodeKnowsItsCluster(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)
 		defer c.Close()
@@ -107,6 +110,7 @@ func TestStrangerLosesItsConnectionWhenANewNodeKnowsItsCluster(t *testing.T) {
 // TestJoinIsNotCutOffAsAStranger has slow joins follow each other, so that one is in progress when
 // the node checks the strangers that it has accepted.
 func TestJoinIsNotCutOffAsAStranger(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)
 		defer c.Close()

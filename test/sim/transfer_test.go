@@ -51,6 +51,7 @@ func behindBySnapshot(t *testing.T, change func(*raft.SnapshotMeta, io.Reader) i
 // TestLateSnapshotChangesNothing delays the one connection that has a snapshot from before two
 // joins. The leader sends it again, and the first copy arrives when the follower has caught up.
 func TestLateSnapshotChangesNothing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var c *Cluster
 		c, start := behindBySnapshot(t, func(_ *raft.SnapshotMeta, r io.Reader) io.Reader {
@@ -80,6 +81,7 @@ func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
 // TestLeaderThatFreezesDuringASnapshotIsReplaced stops the leader in the middle of a snapshot. Its
 // connection stays open, and the receiver is needed for a majority.
 func TestLeaderThatFreezesDuringASnapshotIsReplaced(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		frozen, thaw := make(chan struct{}), make(chan struct{})
 		var c *Cluster
@@ -102,6 +104,7 @@ func TestLeaderThatFreezesDuringASnapshotIsReplaced(t *testing.T) {
 // TestSnapshotThatDoesNotOpenReplacesNoLog sends a follower a snapshot with other bytes than the
 // leader has stored. The follower dies as soon as it has refused or stored it.
 func TestSnapshotThatDoesNotOpenReplacesNoLog(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		sent := make(chan struct{})
 		c, start := behindBySnapshot(t, func(meta *raft.SnapshotMeta, _ io.Reader) io.Reader {

@@ -27,6 +27,7 @@ func (n *Node) raise(level uint64) error {
 }
 
 func TestNewClusterStartsAtTheNewestLevel(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)
 		defer c.Close()
@@ -38,6 +39,7 @@ func TestNewClusterStartsAtTheNewestLevel(t *testing.T) {
 
 // TestLevelIsRaisedOnceAllNodesKnowIt replaces the nodes one at a time, as an upgrade does.
 func TestLevelIsRaisedOnceAllNodesKnowIt(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewAtLevel(t, 3, 1)
 		defer c.Close()
@@ -71,6 +73,7 @@ func TestLevelIsRaisedOnceAllNodesKnowIt(t *testing.T) {
 // TestRemovedNodeThatStillVotesHoldsTheLevelBack checks a removed node whose vote the others
 // need. At the entry that raises the level it would stop.
 func TestRemovedNodeThatStillVotesHoldsTheLevelBack(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewAtLevel(t, 3, 1)
 		defer c.Close()
@@ -95,6 +98,7 @@ func TestRemovedNodeThatStillVotesHoldsTheLevelBack(t *testing.T) {
 }
 
 func TestRaisingTheLevelNeedsAMajority(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewAtLevel(t, 3, 1)
 		defer c.Close()
@@ -109,6 +113,7 @@ func TestRaisingTheLevelNeedsAMajority(t *testing.T) {
 // TestOutdatedNodeIsRefusedBeforeItsTokenIsSpent checks that the same token lets the node join
 // after its upgrade.
 func TestOutdatedNodeIsRefusedBeforeItsTokenIsSpent(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 1)
 		defer c.Close()

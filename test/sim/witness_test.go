@@ -13,6 +13,7 @@ import (
 // A node saves the progress of others once a minute. Here n1 stops before that minute is over, and
 // must still detect the rollback of n2's folder.
 func TestRollbackOfSecondsIsDetectedAfterAGracefulStop(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 2, nil)
 		defer c.Close()

@@ -2,6 +2,7 @@ package year
 
 import (
 	"bytes"
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -63,6 +64,7 @@ func found(t testing.TB, o Options) *year {
 // Options are the settings of a year.
 type Options struct {
 	Seed   uint64
+	Weeks  int                            // if not zero, only the first weeks are simulated
 	Acts   int                            // how often users act in a week, beside what they do during events
 	Logger func(node string) hclog.Logger // if nil, nothing is logged
 }
@@ -71,12 +73,14 @@ type Options struct {
 func Play(t testing.TB, o Options) {
 	y := found(t, o)
 	defer y.c.Close()
-	for y.week = 1; y.week <= weeks; y.week++ {
+	for y.week = 1; y.week <= cmp.Or(o.Weeks, weeks); y.week++ {
 		y.playWeek()
 		y.report(y.check())
 		y.rest()
 	}
-	y.checkEffort()
+	if o.Weeks == 0 {
+		y.checkEffort()
+	}
 }
 
 // playWeek has some minutes of traffic, with the events of the week.

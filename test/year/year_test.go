@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 
 	"github.com/hashicorp/go-hclog"
+
+	"moniker/test/sim"
 )
 
 var (
@@ -17,18 +19,14 @@ var (
 	logs  = flag.Bool("logs", false, "print what the nodes log")
 )
 
-// TestMain keeps the nodes' files in memory if it can, because they are synced all the time.
-func TestMain(m *testing.M) {
-	flag.Parse()
-	if info, err := os.Stat("/dev/shm"); err == nil && info.IsDir() {
-		os.Setenv("TMPDIR", "/dev/shm")
-	}
-	os.Exit(m.Run())
-}
+func TestMain(m *testing.M) { sim.Main(m) }
 
 func TestYear(t *testing.T) {
 	for i := range *years {
 		o := Options{Seed: *seed + uint64(i), Acts: *acts}
+		if testing.Short() {
+			o.Weeks = 5 // nodes fall behind, are replaced, run out of disk space and move
+		}
 		if *logs {
 			o.Logger = func(node string) hclog.Logger {
 				return hclog.New(&hclog.LoggerOptions{Name: node, Output: os.Stderr})
