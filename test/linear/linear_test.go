@@ -1,6 +1,7 @@
 package linear
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -12,11 +13,23 @@ import (
 	"time"
 )
 
+const shortSeeds = 2
+
 var (
-	seedCount  = flag.Int("seeds", fewSeeds, "how many seeds TestSeeds runs")
+	seedCount  = flag.Int("seeds", 0, fmt.Sprintf("how many seeds TestSeeds runs; 0: %d, or %d with -short", fewSeeds, shortSeeds))
 	firstSeed  = flag.Uint64("from", 1, "the first of them")
 	rerunsFlag = flag.Int("again", 20, "how often a failing seed is run again")
 )
+
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if testing.Short() {
+		*seedCount = cmp.Or(*seedCount, shortSeeds)
+	}
+	*seedCount = cmp.Or(*seedCount, fewSeeds)
+	debug.SetGCPercent(400) // a simulation allocates much and keeps little
+	os.Exit(m.Run())
+}
 
 // markRunning creates a file that exists while a seed runs. A panic in a node's goroutine ends the
 // process without telling which seed it was.
@@ -48,7 +61,6 @@ func TestSeeds(t *testing.T) {
 	var sum Effort
 	var passed, done, undecided int
 	began := time.Now()
-	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	t.Run("all", func(t *testing.T) {
 		for seed := *firstSeed; seed < *firstSeed+uint64(*seedCount); seed++ {
 			t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {

@@ -25,7 +25,7 @@ const searchStates = 400_000
 
 // states returns how many states are visited to check that there is no error.
 func states() int {
-	if underRace {
+	if underRace || testing.Short() {
 		return 500
 	}
 	return 10_000

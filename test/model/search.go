@@ -25,8 +25,8 @@ type visit struct {
 // Search visits states breadth-first until a law breaks, no state is left, or more than most
 // states were visited. The moves that it returns are a shortest way.
 func (c *Config) Search(most int) Found {
-	seed := maphash.MakeSeed() // the seed affects only the storage of states, never the result
-	all := []visit{{state: c.Start(), from: -1, next: -1}}
+	seed := maphash.MakeSeed()                              // the seed affects only the storage of states, never the result
+	all := []*visit{{state: c.Start(), from: -1, next: -1}} // pointers, so that growing copies no states
 	seen := map[uint64]int32{maphash.Comparable(seed, all[0].state): 0}
 	found := Found{}
 	level := 1 // start of the next level
@@ -52,7 +52,7 @@ func (c *Config) Search(most int) Found {
 				continue
 			}
 			seen[h] = int32(len(all))
-			all = append(all, visit{s, int32(at), first, m})
+			all = append(all, &visit{s, int32(at), first, m})
 		}
 		if len(all) > most {
 			found.States = len(all)
@@ -63,7 +63,7 @@ func (c *Config) Search(most int) Found {
 	return found
 }
 
-func known(all []visit, at int32, s *State) bool {
+func known(all []*visit, at int32, s *State) bool {
 	for ; at >= 0; at = all[at].next {
 		if all[at].state == *s {
 			return true
@@ -73,7 +73,7 @@ func known(all []visit, at int32, s *State) bool {
 }
 
 // way returns the moves that lead to a visit.
-func way(all []visit, at int) []Move {
+func way(all []*visit, at int) []Move {
 	var moves []Move
 	for i := int32(at); all[i].from >= 0; i = all[i].from {
 		moves = append(moves, all[i].move)
