@@ -275,6 +275,9 @@ func TestStateOfAHostileCrowdIsBounded(t *testing.T) {
 		scale = 1
 	}
 	for what, fill := range ways() {
+		if testing.Short() && what != "names" {
+			continue
+		}
 		t.Run(what, func(t *testing.T) {
 			before := heap()
 			m := newMob(t, scale)

@@ -288,6 +288,7 @@ func (st *story) many(n int) {
 }
 
 func TestNeverLate(t *testing.T) {
+	t.Parallel()
 	const people = 2*TickBudget + 500
 	st := newStory(t)
 	st.many(people)

@@ -140,7 +140,12 @@ func live(t testing.TB, seed uint64, rules rules) *breach {
 // Through all changes of leaders, a node that renews keeps its lease, and a dead node
 // loses it.
 func TestLeasesExpireOnTimeThroughLeaderChanges(t *testing.T) {
-	for seed := range uint64(200) {
+	t.Parallel()
+	seeds := uint64(200)
+	if testing.Short() {
+		seeds = 20
+	}
+	for seed := range seeds {
 		if b := live(t, seed, rules{}); b != nil {
 			t.Fatalf("seed %d: %v", seed, b)
 		}

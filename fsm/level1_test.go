@@ -24,6 +24,7 @@ const hashOfLevel1 = "b3279404ad5db3893fb89941a47e6a46967109b3aa7ba58dc24b01b0aa
 // people, messages and changes of ownership again and again. Answers, events and rows are
 // part of the rolling hash.
 func TestEntriesOfLevel1KeepTheirHashes(t *testing.T) {
+	t.Parallel()
 	sum := sha256.New()
 	for seed := range uint64(60) {
 		town := &town{story: openStory(t), rand: rand.New(rand.NewPCG(seed, 7)), inc: incA}

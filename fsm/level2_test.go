@@ -26,6 +26,7 @@ const hashOfLevel2 = "4b617cd1fc6947607a6b8ad205db6182983bf1fcd4687b5cd9085c0122
 // command of both levels. Answers, events and rows are part of the rolling hash, and the digest has
 // the bytes of a snapshot.
 func TestEntriesOfLevel2KeepTheirHashes(t *testing.T) {
+	t.Parallel()
 	sum := sha256.New()
 	accepted := map[Kind]bool{KindFound: true} // by openStory
 	for seed := range uint64(24) {

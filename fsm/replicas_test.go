@@ -66,6 +66,7 @@ func restored(t rapid.TB, s *State) *State {
 }
 
 func TestOneLogOneState(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		begin := newStory(t)
 		if rapid.Bool().Draw(rt, "newest level") {

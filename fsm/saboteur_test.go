@@ -150,6 +150,7 @@ func compare(honest, other *State, index id.Index, term uint64, data []byte, out
 
 // No check finds a fault in a sound replica, whatever the log.
 func TestInvariantsHoldOnRandomLogs(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		if noticed := watch(t, drawn(rt), fault{}, mood(rapid.IntRange(0, int(moods)-1).Draw(rt, "mood")), 80); len(noticed) > 0 {
 			rt.Fatalf("an honest replica is suspected: %v", noticed)
@@ -177,8 +178,12 @@ var telling = []uint64{1, 5, 62, 16, 60, 64, 35, 97, 159, 85, 68, 54, 26, 179, 3
 
 // Every fault is noticed by the required checks within a number of logs.
 func TestSaboteursAreCaught(t *testing.T) {
+	t.Parallel()
 	const logs, entries = 400, 80
-	for _, f := range faults() {
+	for n, f := range faults() {
+		if testing.Short() && n%5 != 0 {
+			continue
+		}
 		t.Run(f.name, func(t *testing.T) {
 			noticed := map[string]string{}
 			missing := func() []string {

@@ -468,6 +468,7 @@ func (w *twin) differs(s *State) string {
 }
 
 func TestOwnershipAgreesWithModel(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		begin := openStory(t)
 		c := newChaos(drawn(rt), begin)

@@ -31,6 +31,7 @@ func (s *State) visits(f func()) (n int) {
 // No command may walk through a table that grows with the number of users, because all nodes
 // apply it and nothing else can happen meanwhile.
 func TestNoCommandWalksThroughTheState(t *testing.T) {
+	t.Parallel()
 	t.Run("level 1", func(t *testing.T) { fewRowsAreVisited(newStory(t), incA) })
 	t.Run("newest level", func(t *testing.T) { fewRowsAreVisited(newestStory(t), incA+200) })
 }
