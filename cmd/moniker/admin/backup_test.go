@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"moniker/cluster"
@@ -23,12 +24,14 @@ func TestBackupIsWrittenToFilesOnly(t *testing.T) {
 }
 
 func TestBackupWithoutMajorityNeedsStale(t *testing.T) {
-	f := empty(t)
-	f.readErr = cluster.ErrNoLeader
-	if got := f.run(0, "backup"); got.exit != cli.NoLeader || got.out != "" {
-		t.Errorf("without a leader: %+v", got)
-	}
-	golden(t, f.run(0, "backup --stale"), 0, "a backup", "n1's own copy, up to 41 s old\n"+secretNote)
+	synctest.Test(t, func(t *testing.T) {
+		f := empty(t)
+		f.readErr = cluster.ErrNoLeader
+		if got := f.run(0, "backup"); got.exit != cli.NoLeader || got.out != "" {
+			t.Errorf("without a leader: %+v", got)
+		}
+		golden(t, f.run(0, "backup --stale"), 0, "a backup", "n1's own copy, up to 41 s old\n"+secretNote)
+	})
 }
 
 func TestNodeWithoutDataMakesNoBackup(t *testing.T) {

@@ -129,6 +129,7 @@ func TestRestoredBackupIsAClusterThatOthersJoin(t *testing.T) {
 }
 
 func TestRestoreRefusesWhatItCannotUse(t *testing.T) {
+	t.Parallel()
 	n1, _, stop := pair(t)
 	whole := adminOf(t, n1, "backup")
 	stop()

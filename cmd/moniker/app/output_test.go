@@ -59,6 +59,7 @@ func untilHolds(t *testing.T, what string, holds func() bool) {
 }
 
 func TestNodeRunsWhileOutputIsBlocked(t *testing.T) {
+	t.Parallel()
 	nobody := make(stuck)
 	dir, stop, ended := serving(t, Streams{In: strings.NewReader(""), Out: nobody, Err: nobody})
 	t.Cleanup(func() { close(nobody) })

@@ -23,6 +23,7 @@ import (
 )
 
 func TestServeInitJoinAndRestart(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	n1 := Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
 	first, stopFirst := start(t, n1)

@@ -142,6 +142,10 @@ func eventually(t *testing.T, what string, ok func() bool) {
 
 // TestPromptCommands uses the prompt of a demo with real nodes.
 func TestPromptCommands(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: it waits for node processes to restart and elect leaders")
+	}
+	t.Parallel()
 	dir := t.TempDir()
 	port := ports.Free(t)
 	s := sit(t, "moniker", "xterm", os.Args[0], "demo", "--dir", dir, "--ssh-port", strconv.Itoa(port))
@@ -212,6 +216,10 @@ func TestPromptCommands(t *testing.T) {
 // TestRemovedNodeStaysOut removes a node that is down. The node learns of it from the others
 // when it is started again.
 func TestRemovedNodeStaysOut(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: it waits for node processes to restart and elect leaders")
+	}
+	t.Parallel()
 	dir := t.TempDir()
 	command := []string{os.Args[0], "demo", "--dir", dir, "--ssh-port", strconv.Itoa(ports.Free(t))}
 	s := sit(t, "moniker", "xterm", command...)
