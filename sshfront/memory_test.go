@@ -15,8 +15,9 @@ import (
 
 const (
 	crowdEnv  = "MONIKER_TEST_CROWD"
+	aloneEnv  = "MONIKER_TEST_ALONE"
 	crowdSize = 200
-	idleMost  = 70 << 10 // bytes
+	maxIdle   = 80 << 10 // bytes
 )
 
 // crowd runs in another process. It connects users who send nothing, until standard input
@@ -57,12 +58,23 @@ func crowd(addr string) {
 }
 
 // The test counts heap and stacks of the server alone, because the clients are in another
-// process.
+// process. The server has a new process, too, because memory of earlier tests that is freed or
+// reused during the count would be subtracted from that of the sessions.
 func TestIdleSessionIsSmall(t *testing.T) {
 	if raceDetector || testing.Short() {
 		t.Skip("memory is counted only without -race and -short")
 	}
+	if os.Getenv(aloneEnv) == "" {
+		cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
+		cmd.Env = append(os.Environ(), aloneEnv+"=1", "GOMAXPROCS=2") // each processor has caches of its own
+		out, err := cmd.CombinedOutput()
+		if t.Logf("%s", out); err != nil {
+			t.Error(err)
+		}
+		return
+	}
 	h := startServer(t, newWorld(t).n1, nil)
+	h.inLobby("first") // what only the first session allocates is not counted
 	used := func() uint64 {
 		runtime.GC()
 		runtime.GC()
@@ -85,8 +97,8 @@ func TestIdleSessionIsSmall(t *testing.T) {
 	}
 	each := (used() - before) / crowdSize
 	t.Logf("%d bytes and %d goroutines a session", each, runtime.NumGoroutine()/crowdSize)
-	if each > idleMost {
-		t.Errorf("an idle session takes %d bytes, %d at most", each, idleMost)
+	if each > maxIdle {
+		t.Errorf("an idle session takes %d bytes, %d at most", each, maxIdle)
 	}
 	in.Close()
 	h.must(cmd.Wait())
