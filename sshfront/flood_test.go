@@ -191,7 +191,6 @@ func TestOpenSSHPrintsARefusal(t *testing.T) {
 
 // Clients that are told why they are refused do not delay others.
 func TestRefusalsAreBounded(t *testing.T) {
-	t.Parallel()
 	w := newWorld(t)
 	w.set(setting.LimitAddress, 1)
 	h := startServer(t, w.n1, nil)

@@ -26,9 +26,12 @@ func TestMain(m *testing.M) {
 		return
 	}
 	// The parallel tests mostly wait for timeouts of real connections, so that more of them than
-	// there are processors can run at a time. The command line overrides this.
-	if err := flag.Set("test.parallel", "16"); err != nil {
-		panic(err)
+	// there are processors can run at a time. The command line overrides this. Fuzzing keeps the
+	// default, because the flag is also its number of processes.
+	if !strings.Contains(strings.Join(os.Args, " "), "-test.fuzz") {
+		if err := flag.Set("test.parallel", "16"); err != nil {
+			panic(err)
+		}
 	}
 	goleak.VerifyTestMain(settled{m})
 }

@@ -202,7 +202,6 @@ func readOf(h *testServer, name string) []id.Event {
 }
 
 func TestStoppingServerTellsAndDetaches(t *testing.T) {
-	t.Parallel()
 	w := newWorld(t)
 	h := startServer(t, w.n1, nil)
 	alice, nobody := h.arrive("alice"), h.come("no name", "bob", true)

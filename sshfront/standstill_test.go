@@ -21,7 +21,6 @@ func restless(t *testing.T) *world {
 }
 
 func TestTerminalGoesOnAfterAStandstill(t *testing.T) {
-	t.Parallel()
 	w := restless(t)
 	h := startServer(t, w.n1, nil)
 	alice, tap := h.tapped("alice")
