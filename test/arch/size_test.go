@@ -36,7 +36,6 @@ var spreadTypes = map[string]exception{
 	"test/model.move":         {9, "each actor of the model has a file, and all actors change one state"},
 
 	// These types have several jobs.
-	"cluster.Node":                  {32, "it holds the state of all parts of a node"},
 	"cmd/moniker/demo.demo":         {8, "it starts the nodes, writes the users' SSH files and runs the console"},
 	"sshfront.Server":               {8, "it accepts connections, runs their handshakes and watches them"},
 	"sshfront.conn":                 {7, "it serves a connection's requests and watches whether its client responds"},
