@@ -1,14 +1,12 @@
 package sshfront
 
 import (
-	"bytes"
 	"strings"
 	"testing"
 
-	"github.com/gdamore/tcell/v3/vt"
-
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/test/rig"
 )
 
 // screen returns what a terminal of 80 by 24 shows after the output of p, without blanks at
@@ -17,30 +15,12 @@ func (p *testUser) screen() string { return p.screenOf(80, 24) }
 
 // screenOf is screen for a terminal of another size.
 func (p *testUser) screenOf(width, height int) string {
-	mt := vt.NewMockTerm(vt.MockOptSize{X: vt.Col(width), Y: vt.Row(height)})
-	if err := mt.Start(); err != nil {
+	screen := rig.NewScreen(width, height)
+	defer screen.Close()
+	if _, err := screen.Write([]byte(p.out.String())); err != nil {
 		p.t.Fatal(err)
 	}
-	defer func() { _ = mt.Stop() }()
-	// This emulator forgets that CR ends a pending wrap.
-	out := bytes.ReplaceAll([]byte("\x1b[?2027h"+p.out.String()), []byte("\r"), []byte("\r\x1b[1G"))
-	if _, err := mt.Write(out); err != nil {
-		p.t.Fatal(err)
-	}
-	var rows []string
-	for y := range height {
-		var b strings.Builder
-		for x := 0; x < width; {
-			c := mt.GetCell(vt.Coord{X: vt.Col(x), Y: vt.Row(y)})
-			if c.C == "" {
-				b.WriteByte(' ')
-			}
-			b.WriteString(c.C)
-			x += max(1, c.W)
-		}
-		rows = append(rows, strings.TrimRight(b.String(), " "))
-	}
-	return strings.TrimRight(strings.Join(rows, "\n"), "\n")
+	return screen.Text()
 }
 
 // shows waits until the screen is want.

@@ -8,44 +8,39 @@ import (
 	"testing"
 
 	"github.com/clipperhouse/displaywidth"
-	"github.com/gdamore/tcell/v3/vt"
+
+	"moniker/test/rig"
 )
 
 // terminal is an editor connected to a terminal emulator.
 type terminal struct {
 	t      testing.TB
 	e      *Editor
-	mt     vt.MockTerm
+	screen *rig.Screen
 	w, h   int
 	acts   []Action
 	silent bool // the terminal does not answer questions
 }
 
 func newTerminal(t testing.TB, w, h int, prompt string) *terminal {
-	d := &terminal{t: t, e: New(w, h), w: w, h: h}
-	d.mt = vt.NewMockTerm(vt.MockOptSize{X: vt.Col(w), Y: vt.Row(h)})
-	if err := d.mt.Start(); err != nil {
-		t.Fatal(err)
-	}
-	d.write([]byte("\x1b[?2027h"))
+	d := &terminal{t: t, e: New(w, h), screen: rig.NewScreen(w, h), w: w, h: h}
 	d.e.SetPrompt(prompt)
 	d.redraw("")
 	return d
 }
 
-func (d *terminal) close() { _ = d.mt.Stop() }
+func (d *terminal) close() { d.screen.Close() }
 
-// write sends b to the emulator and feeds the answers to the editor. The emulator does not end
-// a pending wrap at CR, so a column address is added to each CR.
+// write sends b to the emulator and feeds the answers to the editor.
 func (d *terminal) write(b []byte) {
 	if i := bytes.Index(b, []byte(askPosition)); i >= 0 && !d.silent {
 		d.write(b[:i])
-		at := d.mt.Pos()
+		at := d.screen.Cursor()
 		d.write(b[i+len(askPosition):])
 		d.press(fmt.Sprintf("\x1b[%d;%dR\x1b[%d;%dR", at.Y+1, at.X+1, at.Y+1, d.w))
 		return
 	}
-	if _, err := d.mt.Write(bytes.ReplaceAll(b, []byte("\r"), []byte("\r\x1b[1G"))); err != nil {
+	if _, err := d.screen.Write(b); err != nil {
 		d.t.Fatal(err)
 	}
 }
@@ -60,33 +55,14 @@ func (d *terminal) press(s string) {
 
 func (d *terminal) resize(w int) {
 	d.w = w
-	d.mt.SetSize(vt.Coord{X: vt.Col(w), Y: vt.Row(d.h)})
-	_ = d.mt.Drain()
+	d.screen.SetWidth(w)
 	d.e.Resize(w, d.h)
 	d.redraw("")
 }
 
 // rows returns the rows on the screen, without blanks at the right and empty rows at the
 // bottom.
-func (d *terminal) rows() []string {
-	var rows []string
-	for y := range d.h {
-		var b strings.Builder
-		for x := 0; x < d.w; {
-			c := d.mt.GetCell(vt.Coord{X: vt.Col(x), Y: vt.Row(y)})
-			if c.C == "" {
-				b.WriteByte(' ')
-			}
-			b.WriteString(c.C)
-			x += max(1, c.W)
-		}
-		rows = append(rows, strings.TrimRight(b.String(), " "))
-	}
-	for len(rows) > 0 && rows[len(rows)-1] == "" {
-		rows = rows[:len(rows)-1]
-	}
-	return rows
-}
+func (d *terminal) rows() []string { return d.screen.Rows() }
 
 // shows checks the rows on the screen and the position of the cursor.
 func (d *terminal) shows(row, col int, want ...string) {
@@ -94,7 +70,7 @@ func (d *terminal) shows(row, col int, want ...string) {
 	if got := d.rows(); !slices.Equal(got, want) {
 		d.t.Errorf("screen\n%s\nwant\n%s", frame(got), frame(want))
 	}
-	if p := d.mt.Pos(); int(p.Y) != row || int(p.X) != col {
+	if p := d.screen.Cursor(); int(p.Y) != row || int(p.X) != col {
 		d.t.Errorf("cursor at row %d, column %d, want %d, %d", p.Y, p.X, row, col)
 	}
 }
@@ -216,7 +192,7 @@ func (p *screenModel) check(d *terminal, status, prompt string) error {
 			return fmt.Errorf("row %d: %q, want %q\nscreen\n%s\nmodel\n%s", y, have, want, frame(got), frame(all))
 		}
 	}
-	at := d.mt.Pos()
+	at := d.screen.Cursor()
 	if y := len(p.finished) - p.scrolled + row; int(at.Y) != y || int(at.X) != col {
 		return fmt.Errorf("cursor %d,%d, want %d,%d\n%s", at.Y, at.X, y, col, frame(got))
 	}

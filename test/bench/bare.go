@@ -8,6 +8,8 @@ import (
 	"sync"
 
 	"golang.org/x/crypto/ssh"
+
+	"moniker/test/rig"
 )
 
 // bare is the least that a chat on golang.org/x/crypto/ssh has to do. It writes what a client sends
@@ -22,7 +24,7 @@ type bare struct {
 func runBare(addr string) error {
 	b := &bare{terminals: map[chan []byte]struct{}{}}
 	b.config.PublicKeyCallback = func(ssh.ConnMetadata, ssh.PublicKey) (*ssh.Permissions, error) { return nil, nil }
-	b.config.AddHostKey(keyOf("host"))
+	b.config.AddHostKey(rig.Key("host"))
 	ln, err := net.Listen("tcp", addr)
 	if err != nil {
 		return err

@@ -3,8 +3,6 @@ package main
 import (
 	"bytes"
 	"cmp"
-	"crypto/ed25519"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ssh"
+
+	"moniker/test/rig"
 )
 
 const (
@@ -41,13 +41,6 @@ func newCrowd() *crowd { return &crowd{born: time.Now(), reached: make(chan stru
 
 func userName(i int) string { return fmt.Sprint("p", i) }
 
-// keyOf derives a key from a name.
-func keyOf(name string) ssh.Signer {
-	seed := sha256.Sum256([]byte(name))
-	key, _ := ssh.NewSignerFromKey(ed25519.NewKeyFromSeed(seed[:])) // it fails only for unknown kinds of keys
-	return key
-}
-
 // come logs in the users with the numbers from first on, spread over addrs, atOnce at a time.
 func (c *crowd) come(addrs []string, first, users, atOnce int) error {
 	slots, errs := make(chan struct{}, atOnce), make([]error, users)
@@ -75,10 +68,7 @@ func (c *crowd) addSpeakers(addrs []string, speakers int, name func(int) string)
 
 // login connects one client, and waits for its first screen.
 func (c *crowd) login(addr, name string, terminal bool) error {
-	client, err := ssh.Dial("tcp", addr, &ssh.ClientConfig{
-		User: name, Auth: []ssh.AuthMethod{ssh.PublicKeys(keyOf(name))}, Timeout: patience,
-		HostKeyCallback: ssh.InsecureIgnoreHostKey(), // a temporary server on this machine
-	})
+	client, err := rig.Dial(addr, name, patience)
 	if err != nil {
 		return err
 	}

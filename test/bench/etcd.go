@@ -16,7 +16,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"moniker/test/child"
+	"moniker/test/rig"
 )
 
 // measureEtcd measures claims on three members of etcd. A claim is a new lease, and a transaction
@@ -35,11 +35,11 @@ func measureEtcd(g *group, length time.Duration) (s speed, err error) {
 		client, peer := "http://"+g.clientAddr(i), "http://"+g.peerAddr(i)
 		cmd := exec.Command(program, "--name", nodeName(i), "--data-dir", g.folder(i), "--initial-cluster", strings.Join(members, ","),
 			"--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer)
-		child.EndWithParent(cmd)
-		if err := cmd.Start(); err != nil {
+		p, err := rig.Start(cmd)
+		if err != nil {
 			return s, err
 		}
-		defer func() { _, _ = cmd.Process.Kill(), cmd.Wait() }()
+		defer p.Kill()
 	}
 	var h2 http.Protocols
 	h2.SetUnencryptedHTTP2(true)

@@ -16,6 +16,7 @@ import (
 
 	"moniker/cmd/moniker/app"
 	"moniker/test/ports"
+	"moniker/test/rig"
 )
 
 const (
@@ -102,7 +103,7 @@ func sum(all []float64) (total float64) {
 type process struct {
 	name string
 	args []string
-	cmd  *exec.Cmd
+	proc *rig.Process
 	in   io.Writer
 	out  chan string // closed when the process has ended
 }
@@ -117,20 +118,24 @@ func (p *process) start() error {
 	if p.in, err = cmd.StdinPipe(); err != nil {
 		return err
 	}
-	out, err := cmd.StdoutPipe()
+	out, childOut, err := os.Pipe()
 	if err != nil {
 		return err
 	}
-	if err := cmd.Start(); err != nil {
+	cmd.Stdout = childOut
+	p.proc, err = rig.Start(cmd)
+	childOut.Close()
+	if err != nil {
+		out.Close()
 		return err
 	}
-	p.cmd, p.out = cmd, make(chan string)
+	p.out = make(chan string)
 	go func() {
 		defer close(p.out)
+		defer out.Close()
 		for s := bufio.NewScanner(out); s.Scan(); {
 			p.out <- s.Text()
 		}
-		_ = cmd.Wait()
 	}()
 	_, err = p.answer()
 	return err
@@ -138,10 +143,11 @@ func (p *process) start() error {
 
 // end sends a signal, and waits for the end of the process.
 func (p *process) end(sig os.Signal) {
-	if p.cmd != nil {
-		_ = p.cmd.Process.Signal(sig) // it may have ended
+	if p.proc != nil {
+		_ = p.proc.Signal(sig) // it may have ended
 		for range p.out {
 		}
+		<-p.proc.Done()
 	}
 }
 
@@ -168,13 +174,9 @@ func (p *process) answer() (float64, error) {
 }
 
 // retry calls f until it succeeds. It returns the last error if that takes too long.
-func retry(f func() error) error {
-	tick := time.Tick(20 * time.Millisecond)
-	for end := time.Now().Add(patience); ; <-tick {
-		if err := f(); err == nil || time.Now().After(end) {
-			return err
-		}
-	}
+func retry(f func() error) (err error) {
+	rig.HoldsEvery(patience, 20*time.Millisecond, func() bool { err = f(); return err == nil })
+	return err
 }
 
 // runChild is the main function of a child process.

@@ -17,6 +17,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/sshfront/nick"
+	"moniker/test/rig"
 )
 
 // wideLimits returns the settings that let a state grow to millions of users.
@@ -44,7 +45,7 @@ func crowdedState(users, ofCrowd, roomSize int) (*fsm.State, error) {
 		if err != nil {
 			return nil, err
 		}
-		session := b.attach(id.Identity(ssh.FingerprintSHA256(keyOf(userName(i)).PublicKey())), lease.Nick(name))
+		session := b.attach(id.Identity(ssh.FingerprintSHA256(rig.Key(userName(i)).PublicKey())), lease.Nick(name))
 		b.apply()
 		token, place := b.state.Lease().Name(name.Key).Token, fmt.Sprint("#r", i/roomSize)
 		b.do(fsm.Join{Session: session, Token: token, Room: place, Skeletons: [2]string{place, place}})

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"moniker/test/chaos/report"
 	"moniker/test/chaos/sabotage"
 	"moniker/test/chaos/stage"
+	"moniker/test/rig"
 )
 
 // Settings of the cluster. They are short, so that leases, grace periods and silences end within a
@@ -115,13 +115,12 @@ func (c *chaos) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	args := []string{"build", "-o", c.program(), "-overlay", overlay}
+	flags := []string{"-overlay", overlay}
 	if c.race {
-		args = append(args, "-race")
+		flags = append(flags, "-race")
 	}
-	build := exec.CommandContext(ctx, "go", append(args, "moniker/test/chaos/node")...)
-	if said, err := build.CombinedOutput(); err != nil {
-		return fmt.Errorf("build the node program (run this in moniker's source folder): %w\n%s", err, said)
+	if err := rig.Build(ctx, c.program(), "moniker/test/chaos/node", flags...); err != nil {
+		return fmt.Errorf("run this in moniker's source folder: %w", err)
 	}
 	return nil
 }

@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"moniker/test/rig"
 )
 
 // recordedNodes returns the three nodes whose data is recorded for a release. Their
@@ -16,7 +18,7 @@ import (
 func recordedNodes(t *testing.T, r release) []*node {
 	t.Helper()
 	var turn net.Listener
-	eventually(t, "no other test uses the recorded addresses", func() (ok bool) {
+	rig.Eventually(t, deadline, "no other test uses the recorded addresses", func() (ok bool) {
 		l, err := net.Listen("tcp", r.network+"1:7640")
 		turn = l
 		return err == nil

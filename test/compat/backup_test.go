@@ -35,7 +35,7 @@ func TestRecordedBackupIsRestored(t *testing.T) {
 func restore(t *testing.T, program, file string) *node {
 	t.Helper()
 	n := newNode(t, t.TempDir(), "n1")
-	if r := run(t, program, "restore", "--from", file, "--dir", n.dir, "--name", n.name, "--ssh", n.ssh, "--peer", n.peer); r.exit != 0 {
+	if r := run(t, program, "restore", "--from", file, "--dir", n.dir, "--name", n.name, "--ssh", n.ssh, "--peer", n.peer); r.Exit != 0 {
 		t.Fatalf("restore: %s", r)
 	}
 	n.start(t, program)

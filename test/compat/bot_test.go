@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"golang.org/x/crypto/ssh"
+
+	"moniker/test/rig"
 )
 
 // bot is a connection that speaks moniker-json.
@@ -25,7 +27,7 @@ func connectBot(t *testing.T, n *node, user string) *bot {
 // next waits for the oldest line with one of these events that it has not returned before.
 func (b *bot) next(events ...string) (found map[string]any) {
 	b.t.Helper()
-	eventually(b.t, fmt.Sprintf("the bot gets one of %q", events), func() bool {
+	rig.Eventually(b.t, deadline, fmt.Sprintf("the bot gets one of %q", events), func() bool {
 		lines := strings.Split(b.out.String(), "\n")
 		for i, line := range lines[:len(lines)-1] {
 			found, _ = parse(b.t, []byte(line)).(map[string]any)

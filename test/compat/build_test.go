@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
+
+	"moniker/test/rig"
 )
 
 // build returns the program of a release. It is built from the history of this repository, once a
@@ -13,11 +15,7 @@ import (
 func build(t *testing.T, r release) string {
 	t.Helper()
 	if exec.Command("git", "cat-file", "-e", r.commit+"^{commit}").Run() != nil {
-		missing := "NOT TESTED: this checkout has no history that reaches " + r.commit + "; git fetch --unshallow --tags brings it"
-		if os.Getenv("MONIKER_CI") == "1" {
-			t.Fatal(missing)
-		}
-		t.Skip(missing)
+		rig.Unavailable(t, "this checkout has no history that reaches "+r.commit+"; git fetch --unshallow --tags brings it")
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"moniker/test/rig"
 )
 
 const noArguments = "none"
@@ -63,17 +65,18 @@ func readInterface(t *testing.T) map[string]list {
 // interrupted makes a call that cannot be answered, because the other voter does not
 // take part, and stops waiting. It looks at the status before the other one goes on.
 func (c *caller) interrupted(other *node) {
-	other.cmd.Process.Signal(syscall.SIGSTOP)
-	defer other.cmd.Process.Signal(syscall.SIGCONT)
+	other.Signal(syscall.SIGSTOP)
+	defer other.Signal(syscall.SIGCONT)
 	p := start(c.t, program, nil, "admin", "--dir", c.n1.dir, "motd", "clear")
-	eventually(c.t, "the call is connected to the node", func() bool {
-		files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", p.cmd.Process.Pid))
+	rig.Eventually(c.t, deadline, "the call is connected to the node", func() bool {
+		files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", p.Pid()))
 		return slices.ContainsFunc(files, func(file string) bool {
 			to, _ := os.Readlink(file)
 			return strings.HasPrefix(to, "socket:")
 		})
 	})
-	c.note("moniker", "admin motd clear", "^C", result{exit: p.stop(c.t, syscall.SIGINT)})
+	must(c.t, p.Stop(syscall.SIGINT, deadline))
+	c.note("moniker", "admin motd clear", "^C", rig.Result{Exit: p.Exit()})
 	c.admin("status", "")
 }
 
@@ -100,15 +103,15 @@ func (c *caller) checkComplete(commands, slashCommands list) {
 
 // note stores how a call ended and, if it was to answer in JSON, the types of the
 // answer. A call that is made again may end differently.
-func (c *caller) note(door, command, args string, r result) result {
+func (c *caller) note(door, command, args string, r rig.Result) rig.Result {
 	call := strings.TrimSpace(door + " " + command + " " + args)
-	exit := fmt.Sprintf("exit %d", r.exit)
+	exit := fmt.Sprintf("exit %d", r.Exit)
 	if before, again := c.calls[call]; again && !strings.HasSuffix(before, exit) {
 		exit = before + ", then " + exit
 	}
 	c.calls[call] = exit
 	if strings.Contains(call, "json") {
-		c.fields.add(command, r.out)
+		c.fields.add(command, r.Out)
 	}
 	return r
 }
@@ -130,20 +133,20 @@ func (c *caller) expand(args string) string {
 }
 
 // local calls `moniker admin command args`.
-func (c *caller) local(command, args string) result {
+func (c *caller) local(command, args string) rig.Result {
 	c.t.Helper()
 	return c.note("moniker", "admin "+command, args, c.n1.admin(c.t, strings.Fields(command+" "+c.expand(args))...))
 }
 
 // ssh calls `ssh HOST command args` as alice, who is an operator.
-func (c *caller) ssh(command, args string) result {
+func (c *caller) ssh(command, args string) rig.Result {
 	c.t.Helper()
 	return c.note("ssh HOST", command, args, execute(c.t, c.n1.ssh, "alice", command+" "+c.expand(args)))
 }
 
 // admin calls `ssh HOST admin command args -o json` as alice. That is quicker than a
 // process for each call, and the node runs them alike.
-func (c *caller) admin(command, args string) result {
+func (c *caller) admin(command, args string) rig.Result {
 	c.t.Helper()
 	return c.ssh("admin "+command, strings.TrimSpace(args+" -o json"))
 }
@@ -152,10 +155,10 @@ func (c *caller) admin(command, args string) result {
 // nodes change has no leader at times.
 func (c *caller) succeeds(command, args string) {
 	c.t.Helper()
-	var r result
-	eventually(c.t, command+" "+args+" succeeds", func() bool {
+	var r rig.Result
+	rig.Eventually(c.t, deadline, command+" "+args+" succeeds", func() bool {
 		r = execute(c.t, c.n1.ssh, "alice", "admin "+command+" "+args)
-		return r.exit == 0
+		return r.Exit == 0
 	})
 	c.note("ssh HOST", "admin "+command, args, r)
 }
@@ -169,10 +172,10 @@ func (c *caller) says(user string, lines ...string) {
 
 // take sets c.id to the id of the first element of a JSON answer whose field has a
 // value.
-func (c *caller) take(r result, field, value string) {
+func (c *caller) take(r rig.Result, field, value string) {
 	c.t.Helper()
 	var all []map[string]any
-	if err := json.Unmarshal([]byte(r.out), &all); err != nil {
+	if err := json.Unmarshal([]byte(r.Out), &all); err != nil {
 		c.t.Fatalf("%v: %s", err, r)
 	}
 	for _, v := range all {
@@ -189,14 +192,14 @@ func (c *caller) take(r result, field, value string) {
 func (c *caller) slashCommands() list {
 	l := list{}
 	overview := chat(c.t, c.n1.ssh, "alice", "/help")
-	for _, command := range regexp.MustCompile(`(?:^|\s)(/[a-z]+)`).FindAllStringSubmatch(overview.out, -1) {
+	for _, command := range regexp.MustCompile(`(?:^|\s)(/[a-z]+)`).FindAllStringSubmatch(overview.Out, -1) {
 		l[command[1]] = ""
 	}
 	var ask []string
 	for command := range l {
 		ask = append(ask, "/help "+command[1:])
 	}
-	for line := range strings.Lines(chat(c.t, c.n1.ssh, "alice", ask...).out) {
+	for line := range strings.Lines(chat(c.t, c.n1.ssh, "alice", ask...).Out) {
 		command, arguments, _ := strings.Cut(line, " ")
 		if _, ok := l[command]; ok {
 			arguments, _, _ = strings.Cut(arguments, "  ")
@@ -210,7 +213,7 @@ func (c *caller) slashCommands() list {
 func (c *caller) settings() list {
 	var all []struct{ Name, Value, Default, Min, Max string }
 	r := c.admin("setting list", "")
-	if err := json.Unmarshal([]byte(r.out), &all); err != nil {
+	if err := json.Unmarshal([]byte(r.Out), &all); err != nil {
 		c.t.Fatalf("setting list: %v: %s", err, r)
 	}
 	l := list{}
@@ -257,15 +260,15 @@ func readMetrics(t *testing.T, addr string) list {
 // showed.
 func (c *caller) watch() (end func()) {
 	p := start(c.t, program, nil, "admin", "--dir", c.n1.dir, "watch", "-o", "json")
-	eventually(c.t, "watch shows a change", func() bool {
+	rig.Eventually(c.t, deadline, "watch shows a change", func() bool {
 		execute(c.t, c.n1.ssh, "alice", "admin setting set rate.burst 9998")
-		return p.out.String() != ""
+		return p.Out.String() != ""
 	})
 	return func() {
 		execute(c.t, c.n1.ssh, "alice", "admin setting set rate.burst 9999")
-		eventually(c.t, "watch shows the last change", func() bool { return strings.Contains(p.out.String(), `"9999"`) })
-		exit := p.stop(c.t, syscall.SIGINT)
-		c.note("moniker", "admin watch", "-o json", result{exit, p.out.String(), p.err.String()})
+		rig.Eventually(c.t, deadline, "watch shows the last change", func() bool { return strings.Contains(p.Out.String(), `"9999"`) })
+		must(c.t, p.Stop(syscall.SIGINT, deadline))
+		c.note("moniker", "admin watch", "-o json", rig.Result{Exit: p.Exit(), Out: p.Out.String(), Err: p.Err.String()})
 	}
 }
 

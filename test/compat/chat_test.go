@@ -3,7 +3,6 @@ package compat
 import (
 	"encoding/pem"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,9 +11,10 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/creack/pty"
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
+
+	"moniker/test/rig"
 )
 
 // TestChatResumesAtNodesOfAnotherRelease runs the `moniker chat` of each release and today's. The
@@ -29,8 +29,8 @@ func TestChatResumesAtNodesOfAnotherRelease(t *testing.T) {
 				own, other, base := programs[0], programs[1], t.TempDir()
 				n1, n2, n3 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")
 				n1.start(t, released, "--init") // at a level that both know
-				eventually(t, "the release has founded the cluster", func() bool {
-					return strings.Contains(n1.admin(t, "node", "list", "-o", "json").out, `"name":"n1"`)
+				rig.Eventually(t, deadline, "the release has founded the cluster", func() bool {
+					return strings.Contains(n1.admin(t, "node", "list", "-o", "json").Out, `"name":"n1"`)
 				})
 				n1.stop(t, syscall.SIGTERM)
 				n1.start(t, other)
@@ -45,11 +45,11 @@ func TestChatResumesAtNodesOfAnotherRelease(t *testing.T) {
 					n.stop(t, syscall.SIGKILL)
 					alice.types(" and ended later\r")
 					want = append(want, "begun at "+n.name+" and ended later")
-					eventually(t, "the line is said", func() bool { return len(lobby(t, n1)) >= len(want) })
+					rig.Eventually(t, deadline, "the line is said", func() bool { return len(lobby(t, n1)) >= len(want) })
 				}
 				alice.types("/quit\r")
-				eventually(t, "moniker chat ends", client.ended)
-				if got, exit := lobby(t, n1), client.cmd.ProcessState.ExitCode(); !slices.Equal(got, want) || exit != 0 {
+				rig.Eventually(t, deadline, "moniker chat ends", client.Ended)
+				if got, exit := lobby(t, n1), client.Exit(); !slices.Equal(got, want) || exit != 0 {
 					t.Errorf("the lobby has %q, and the exit status is %d; want %q and 0", got, exit, want)
 				}
 			})
@@ -61,7 +61,7 @@ func TestChatResumesAtNodesOfAnotherRelease(t *testing.T) {
 func lobby(t *testing.T, n *node) (texts []string) {
 	t.Helper()
 	r := recorder{t, n}.succeeded("history", execute(t, n.ssh, "alice", "history --json lobby"))
-	for line := range strings.Lines(r.out) {
+	for line := range strings.Lines(r.Out) {
 		texts = append(texts, fmt.Sprint(parse(t, []byte(line)).(map[string]any)["text"]))
 	}
 	return texts
@@ -69,33 +69,28 @@ func lobby(t *testing.T, n *node) (texts []string) {
 
 // startChat runs `moniker chat` in a terminal, and waits for its prompt. The user has a home
 // folder with a key and the nodes' host key, and no OpenSSH.
-func startChat(t *testing.T, program, user string, nodes ...*node) (*process, *conversation) {
+func startChat(t *testing.T, program, user string, nodes ...*node) (*rig.Process, *conversation) {
 	t.Helper()
 	var addrs []string
 	for _, n := range nodes {
 		addrs = append(addrs, n.ssh)
 	}
 	home := t.TempDir()
-	private, err := ssh.MarshalPrivateKey(privateKey(user), "")
+	private, err := ssh.MarshalPrivateKey(rig.PrivateKey(user), "")
 	must(t, err)
 	must(t, os.Mkdir(filepath.Join(home, ".ssh"), 0o700))
 	must(t, os.WriteFile(filepath.Join(home, ".ssh", "id_ed25519"), pem.EncodeToMemory(private), 0o600))
 	must(t, os.WriteFile(filepath.Join(home, ".ssh", "known_hosts"), []byte(knownhosts.Line(addrs, hostKey(t, nodes[0].dir))+"\n"), 0o600))
 
-	screen, tty, err := pty.Open()
-	must(t, err)
-	defer tty.Close()
-	t.Cleanup(func() { screen.Close() })
-	must(t, pty.Setsize(screen, &pty.Winsize{Cols: 120, Rows: 40}))
 	cmd := exec.Command(program, "chat", user+"@"+strings.Join(addrs, ","))
 	cmd.Env = []string{"HOME=" + home, "TERM=xterm", "NO_COLOR=1"}
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = tty, tty, tty
-	p := &process{cmd: cmd}
-	p.start(t)
-	go io.Copy(&p.out, screen) // until the process ends
-	c := &conversation{t: t, in: screen, out: &p.out}
+	term, err := rig.StartInTerminal(cmd, 120, 40)
+	must(t, err)
+	t.Cleanup(term.Close)
+	killAtEnd(t, term.Process)
+	c := &conversation{t: t, in: term.Keyboard, out: &term.Out}
 	c.sees(user + "> ")
-	return p, c
+	return term.Process, c
 }
 
 // hostKey returns the SSH host key in the folder of a node.

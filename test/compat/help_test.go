@@ -3,6 +3,8 @@ package compat
 import (
 	"regexp"
 	"strings"
+
+	"moniker/test/rig"
 )
 
 // commands lists the program's commands and their flags, as --help shows them.
@@ -14,7 +16,7 @@ func (c *caller) commands() list {
 
 // help calls a command with --help. A node answers that for admin commands, which
 // takes less time than a process.
-func (c *caller) help(command string, flags ...string) result {
+func (c *caller) help(command string, flags ...string) rig.Result {
 	c.t.Helper()
 	words := append(strings.Fields(command)[1:], append(flags, "--help")...)
 	if strings.HasPrefix(command, "moniker admin ") {
@@ -26,12 +28,12 @@ func (c *caller) help(command string, flags ...string) result {
 func (c *caller) addCommand(l list, command string) {
 	c.t.Helper()
 	r := c.help(command)
-	if r.exit != 0 {
+	if r.Exit != 0 {
 		c.t.Fatalf("%s --help: %s", command, r)
 	}
 	l[command] = "command"
 	section := ""
-	_, usage, _ := strings.Cut(r.out, "Usage:\n")
+	_, usage, _ := strings.Cut(r.Out, "Usage:\n")
 	for line := range strings.Lines(usage) {
 		line = strings.TrimRight(line, "\n")
 		switch {
@@ -68,7 +70,7 @@ func (c *caller) addFlag(l list, command, line string) {
 	typ := "switch"
 	if value != "" {
 		typ = "text"
-		if c.help(command, "--"+name+"=x").exit != 0 {
+		if c.help(command, "--"+name+"=x").Exit != 0 {
 			typ = "number"
 		}
 	}

@@ -17,7 +17,7 @@ func TestRecordedNodesStartAndTalk(t *testing.T) {
 func findWhatWasLeft(t *testing.T, of release, nodes ...*node) {
 	t.Helper()
 	for i, user := range []string{"alice", "bob", "erin"} {
-		if r := chat(t, nodes[i].ssh, user, "here again"); r.exit != 0 {
+		if r := chat(t, nodes[i].ssh, user, "here again"); r.Exit != 0 {
 			t.Errorf("%s cannot talk: %s", user, r)
 		}
 	}
@@ -26,14 +26,14 @@ func findWhatWasLeft(t *testing.T, of release, nodes ...*node) {
 		"大家好，備份完成了", "all green 🎉", "edited: 日本語も", "after the snapshot, edited", "between us: 🤫", "the pager is mine",
 		"the disks of n3 💽", "maintenance is over", "Europe/Berlin", "備份管理員", fingerprint("laptop")[:12],
 	} {
-		if !strings.Contains(r.out, said) {
+		if !strings.Contains(r.Out, said) {
 			t.Errorf("alice does not see %q: %s", said, r)
 		}
 	}
-	if r := chat(t, nodes[0].ssh, "mallory", "hello"); r.exit == 0 {
+	if r := chat(t, nodes[0].ssh, "mallory", "hello"); r.Exit == 0 {
 		t.Errorf("mallory, who is banned, can talk: %s", r)
 	}
-	if r := chat(t, nodes[1].ssh, "team", "hello"); r.exit == 0 {
+	if r := chat(t, nodes[1].ssh, "team", "hello"); r.Exit == 0 {
 		t.Errorf("another key can have a name that is reserved: %s", r)
 	}
 	if of.level < 2 {
@@ -41,13 +41,13 @@ func findWhatWasLeft(t *testing.T, of release, nodes ...*node) {
 	}
 	for i, when := range []string{"early", "late"} {
 		atTerminal(t, nodes[i], when+"-user").sees("half a line of " + when)
-		if !strings.Contains(r.out, when+" from a script") || strings.Contains(r.out, "spam in the lobby") {
+		if !strings.Contains(r.Out, when+" from a script") || strings.Contains(r.Out, "spam in the lobby") {
 			t.Errorf("alice must see what a script sent, and no deleted spam: %s", r)
 		}
-		if r := chat(t, nodes[i].ssh, when+"-refused", "hello"); r.exit == 0 {
+		if r := chat(t, nodes[i].ssh, when+"-refused", "hello"); r.Exit == 0 {
 			t.Errorf("a name that is refused can be taken: %s", r)
 		}
-		if r := chat(t, nodes[i].ssh, "erin", "/join #"+when, "hello"); r.exit == 0 {
+		if r := chat(t, nodes[i].ssh, "erin", "/join #"+when, "hello"); r.Exit == 0 {
 			t.Errorf("erin, who is not registered, can talk in #%s: %s", when, r)
 		}
 	}

@@ -1,14 +1,15 @@
 package compat
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"testing"
 
+	"moniker/test/rig"
 	"moniker/test/sources"
 )
 
@@ -42,8 +43,8 @@ func runAll(m *testing.M) int {
 	}
 	defer os.RemoveAll(dir)
 	program = filepath.Join(dir, "moniker")
-	if out, err := exec.Command("go", "build", "-o", program, "moniker/cmd/moniker").CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "%v\n%s", err, out)
+	if err := rig.Build(context.Background(), program, rig.Moniker); err != nil {
+		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	return sources.Run(m, product()...)

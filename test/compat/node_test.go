@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"moniker/test/ports"
+	"moniker/test/rig"
 )
 
 // node is a `moniker serve` process and the folder that it runs on.
@@ -14,7 +15,7 @@ type node struct {
 	name, dir          string
 	ssh, peer, metrics string // addresses; metrics may be empty
 	program            string // that it runs
-	*process
+	*rig.Process
 }
 
 // newNode returns a node that is not started yet.
@@ -44,26 +45,32 @@ func (n *node) launch(t *testing.T, program string, more ...string) {
 		env = append(env, "MONIKER_METRICS="+n.metrics)
 	}
 	n.program = program
-	n.process = start(t, program, env, append(args, more...)...)
+	n.Process = start(t, program, env, append(args, more...)...)
 }
 
 func (n *node) ready(t *testing.T) {
 	t.Helper()
-	eventually(t, n.name+" serves", func() bool {
-		if n.ended() {
-			t.Fatalf("%s ended:\n%s%s", n.name, n.out.String(), n.err.String())
+	rig.Eventually(t, deadline, n.name+" serves", func() bool {
+		if n.Ended() {
+			t.Fatalf("%s ended:\n%s%s", n.name, n.Out.String(), n.Err.String())
 		}
 		client, err := dial(n.ssh, "alice")
 		if err != nil {
 			return false
 		}
 		client.Close()
-		return n.admin(t, "setting", "get", "guests").exit == 0
+		return n.admin(t, "setting", "get", "guests").Exit == 0
 	})
 }
 
+// stop sends a signal and waits for the end of the node.
+func (n *node) stop(t *testing.T, sig os.Signal) {
+	t.Helper()
+	must(t, n.Stop(sig, deadline))
+}
+
 // admin runs an admin command on the node, with the program that it runs.
-func (n *node) admin(t *testing.T, args ...string) result {
+func (n *node) admin(t *testing.T, args ...string) rig.Result {
 	t.Helper()
 	return run(t, n.program, append([]string{"admin", "--dir", n.dir}, args...)...)
 }
@@ -78,11 +85,11 @@ func (n *node) join(t *testing.T, program string, member *node, tokenFlags ...st
 func (n *node) token(t *testing.T, member *node, flags ...string) string {
 	t.Helper()
 	r := member.admin(t, append([]string{"token", "create"}, flags...)...)
-	if r.exit != 0 {
+	if r.Exit != 0 {
 		t.Fatalf("token create: %s", r)
 	}
 	file := filepath.Join(t.TempDir(), "token")
-	if err := os.WriteFile(file, []byte(strings.TrimSpace(r.out)), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(strings.TrimSpace(r.Out)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return "@" + file

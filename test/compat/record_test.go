@@ -13,6 +13,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/test/chaos/autopsy"
+	"moniker/test/rig"
 )
 
 // recordData has a release write its data: three nodes on which users leave something
@@ -43,7 +44,7 @@ func recordData(t *testing.T, of release) {
 	r.backup(of.data("backup"))
 	index := settled(t, n1)
 	for _, n := range nodes {
-		n.cmd.Process.Kill()
+		n.Kill()
 	}
 	for _, n := range nodes {
 		n.stop(t, syscall.SIGKILL)
@@ -73,14 +74,14 @@ func (r recorder) admin(command string) {
 	r.succeeded(command, execute(r.t, r.n1.ssh, "alice", "admin "+command))
 }
 
-func (r recorder) says(user string, lines ...string) result {
+func (r recorder) says(user string, lines ...string) rig.Result {
 	r.t.Helper()
 	return r.succeeded(user, chat(r.t, r.n1.ssh, user, lines...))
 }
 
-func (r recorder) succeeded(what string, res result) result {
+func (r recorder) succeeded(what string, res rig.Result) rig.Result {
 	r.t.Helper()
-	if res.exit != 0 {
+	if res.Exit != 0 {
 		r.t.Fatalf("%s: %s", what, res)
 	}
 	return res
@@ -131,7 +132,7 @@ func (r recorder) beforeSnapshot() {
 func (r recorder) secondKey(user, other string) {
 	r.t.Helper()
 	said := r.says(user, "/key add")
-	code := regexp.MustCompile(`\b([A-Z0-9]{4}( [A-Z0-9]{4}){2})\b`).FindStringSubmatch(said.out)
+	code := regexp.MustCompile(`\b([A-Z0-9]{4}( [A-Z0-9]{4}){2})\b`).FindStringSubmatch(said.Out)
 	if code == nil {
 		r.t.Fatalf("no code: %s", said)
 	}
@@ -146,7 +147,7 @@ func (r recorder) snapshots(nodes []*node) {
 		r.says("bob", slices.Repeat([]string{"/set emoji off", "/set emoji on"}, 50)...)
 	}
 	for _, n := range nodes {
-		eventually(r.t, n.name+" has a snapshot", func() bool {
+		rig.Eventually(r.t, deadline, n.name+" has a snapshot", func() bool {
 			done, _ := filepath.Glob(filepath.Join(n.dir, "snapshots", "*[0-9]", "state.bin"))
 			return len(done) > 0
 		})
@@ -202,7 +203,7 @@ func (r recorder) ofLevel2(when string) {
 		c.types(typed)
 		c.sees(typed)
 		c.close()
-		eventually(t, "the draft is kept", func() bool { return !strings.Contains(r.n1.admin(t, "session", "list").out, user) })
+		rig.Eventually(t, deadline, "the draft is kept", func() bool { return !strings.Contains(r.n1.admin(t, "session", "list").Out, user) })
 	}
 
 	gone := newNode(t, t.TempDir(), when)
@@ -214,7 +215,7 @@ func (r recorder) ofLevel2(when string) {
 // backup writes a backup to a file.
 func (r recorder) backup(path string) {
 	r.t.Helper()
-	must(r.t, os.WriteFile(path, []byte(r.succeeded("backup", r.n1.admin(r.t, "backup")).out), 0o644))
+	must(r.t, os.WriteFile(path, []byte(r.succeeded("backup", r.n1.admin(r.t, "backup")).Out), 0o644))
 }
 
 // settled returns the index of a log entry that all nodes have applied, with all that was
@@ -227,7 +228,7 @@ func settled(t *testing.T, n *node) uint64 {
 				Applied uint64 `json:"applied_index"`
 			}
 		}
-		if err := json.Unmarshal([]byte(n.admin(t, "status", "-o", "json").out), &status); err != nil {
+		if err := json.Unmarshal([]byte(n.admin(t, "status", "-o", "json").Out), &status); err != nil {
 			t.Fatal(err)
 		}
 		var all []uint64
@@ -237,7 +238,7 @@ func settled(t *testing.T, n *node) uint64 {
 		return all
 	}
 	index := slices.Max(applied())
-	eventually(t, "all nodes have applied the same", func() bool { return slices.Min(applied()) >= index })
+	rig.Eventually(t, deadline, "all nodes have applied the same", func() bool { return slices.Min(applied()) >= index })
 	return index
 }
 

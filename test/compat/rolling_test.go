@@ -15,6 +15,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/room"
 	"moniker/test/chaos/autopsy"
+	"moniker/test/rig"
 )
 
 // TestRollingUpgrade replaces the nodes of a running cluster of each release by today's
@@ -45,7 +46,7 @@ func TestRollingUpgrade(t *testing.T) {
 			lead(t, step.leader)
 			users.talk(t)
 			if r.level < fsm.Newest && step.node.program == released && step.leader.program == program {
-				if r := step.leader.admin(t, "upgrade"); r.exit != 1 || !strings.Contains(r.err, step.node.name+" runs ") {
+				if r := step.leader.admin(t, "upgrade"); r.Exit != 1 || !strings.Contains(r.Err, step.node.name+" runs ") {
 					t.Errorf("%s holds the upgrade back, and the answer is %s", step.node.name, r)
 				}
 			}
@@ -53,7 +54,7 @@ func TestRollingUpgrade(t *testing.T) {
 			step.node.start(t, step.program)
 			users.talk(t)
 		}
-		if r := n2.admin(t, "upgrade"); r.exit != 0 {
+		if r := n2.admin(t, "upgrade"); r.Exit != 0 {
 			t.Fatalf("upgrade: %s", r)
 		}
 		users.talk(t)
@@ -85,9 +86,9 @@ func refusesFolder(t *testing.T, n *node, r release, released string) {
 		want = "was written by another build of moniker"
 	}
 	n.launch(t, released)
-	eventually(t, "the release refuses the folder", n.ended)
-	if exit := n.cmd.ProcessState.ExitCode(); exit != 1 || !strings.Contains(n.err.String(), want) {
-		t.Errorf("exit status %d: %s", exit, n.err.String())
+	rig.Eventually(t, deadline, "the release refuses the folder", n.Ended)
+	if exit := n.Exit(); exit != 1 || !strings.Contains(n.Err.String(), want) {
+		t.Errorf("exit status %d: %s", exit, n.Err.String())
 	}
 }
 
@@ -106,15 +107,15 @@ func TestNodesOfTwoReleasesJoinEachOther(t *testing.T) {
 			old.stop(t, syscall.SIGTERM)
 			old.start(t, program)
 		}
-		eventually(t, "the cluster is upgraded", func() bool { return n1.admin(t, "upgrade").exit == 0 })
+		rig.Eventually(t, deadline, "the cluster is upgraded", func() bool { return n1.admin(t, "upgrade").Exit == 0 })
 		if r.level == fsm.Newest {
 			n4.join(t, released, n1)
 			return
 		}
 		token := n4.token(t, n1)
 		n4.launch(t, released, "--join", n1.peer, "--token", token)
-		eventually(t, "the release is refused", n4.ended)
-		if said := n4.err.String(); !strings.Contains(said, "install the release of n1 there") {
+		rig.Eventually(t, deadline, "the release is refused", n4.Ended)
+		if said := n4.Err.String(); !strings.Contains(said, "install the release of n1 there") {
 			t.Errorf("it is refused with: %s", said)
 		}
 		n4.start(t, program, "--join", n1.peer, "--token", token)
@@ -126,7 +127,7 @@ func tokens(t *testing.T, n *node) any {
 	t.Helper()
 	var names []struct{ Nick, Owner, Token string }
 	r := n.admin(t, "nick", "list", "-o", "json")
-	if err := json.Unmarshal([]byte(r.out), &names); err != nil {
+	if err := json.Unmarshal([]byte(r.Out), &names); err != nil {
 		t.Fatalf("%v: %s", err, r)
 	}
 	all := map[string]any{}
@@ -139,7 +140,7 @@ func tokens(t *testing.T, n *node) any {
 // lead makes a node the leader.
 func lead(t *testing.T, n *node) {
 	t.Helper()
-	eventually(t, n.name+" leads", func() bool { return n.admin(t, "node", "lead", n.name).exit == 0 })
+	rig.Eventually(t, deadline, n.name+" leads", func() bool { return n.admin(t, "node", "lead", n.name).Exit == 0 })
 }
 
 // talkers are users who talk all the time, each line in a session of its own.
@@ -202,10 +203,10 @@ func (u *talker) say(addr, line string) bool {
 	defer client.Close()
 	r, err := typeLines(client, line)
 	switch {
-	case err == nil && r.exit == 0 && strings.Contains(r.out, line):
+	case err == nil && r.Exit == 0 && strings.Contains(r.Out, line):
 		u.counts[line] = 1
 		u.lines.Add(1)
-	case err == nil && (r.exit == 1 || r.exit == 3):
+	case err == nil && (r.Exit == 1 || r.Exit == 3):
 		return false
 	default:
 		u.counts[line] = 0
@@ -219,7 +220,7 @@ func (s *talkers) talk(t *testing.T) {
 	const more = 3
 	for _, u := range s.users {
 		until := u.lines.Load() + more
-		eventually(t, u.name+" is heard", func() bool { return u.lines.Load() >= until })
+		rig.Eventually(t, deadline, u.name+" is heard", func() bool { return u.lines.Load() >= until })
 	}
 }
 

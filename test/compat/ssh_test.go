@@ -2,47 +2,28 @@ package compat
 
 import (
 	"bytes"
-	"crypto/ed25519"
-	"crypto/sha256"
 	"errors"
 	"io"
 	"strings"
 	"testing"
-	"time"
 
 	"golang.org/x/crypto/ssh"
+
+	"moniker/test/rig"
 )
 
-// privateKey returns the key of a test user. It is derived from the name, so that
-// tests can log in to clusters that were recorded long ago.
-func privateKey(user string) ed25519.PrivateKey {
-	seed := sha256.Sum256([]byte("moniker test key of " + user))
-	return ed25519.NewKeyFromSeed(seed[:])
-}
-
-func key(user string) ssh.Signer {
-	signer, err := ssh.NewSignerFromKey(privateKey(user))
-	if err != nil {
-		panic(err)
-	}
-	return signer
-}
-
 // fingerprint returns the fingerprint of a test user's key.
-func fingerprint(user string) string { return ssh.FingerprintSHA256(key(user).PublicKey()) }
+func fingerprint(user string) string { return ssh.FingerprintSHA256(rig.Key(user).PublicKey()) }
 
 // guest is a user without a key.
 const guest = "visitor"
 
 // dial connects a test user to a node.
 func dial(addr, user string) (*ssh.Client, error) {
-	auth := ssh.PublicKeys(key(user))
 	if user == guest {
-		auth = ssh.KeyboardInteractive(func(string, string, []string, []bool) ([]string, error) { return nil, nil })
+		return rig.Login{User: user, Within: deadline}.Dial(addr)
 	}
-	return ssh.Dial("tcp", addr, &ssh.ClientConfig{
-		User: user, Auth: []ssh.AuthMethod{auth}, HostKeyCallback: ssh.InsecureIgnoreHostKey(), Timeout: 10 * time.Second,
-	})
+	return rig.Dial(addr, user, deadline)
 }
 
 // connect is dial for tests that need the connection. It lasts until their end.
@@ -57,7 +38,7 @@ func connect(t *testing.T, addr, user string) *ssh.Client {
 }
 
 // execute runs a command as `ssh HOST command` does.
-func execute(t *testing.T, addr, user, command string) result {
+func execute(t *testing.T, addr, user, command string) rig.Result {
 	t.Helper()
 	client := connect(t, addr, user)
 	defer client.Close()
@@ -70,7 +51,7 @@ func execute(t *testing.T, addr, user, command string) result {
 
 // chat opens a session without a terminal in which a user types lines, and waits for
 // its end.
-func chat(t *testing.T, addr, user string, lines ...string) result {
+func chat(t *testing.T, addr, user string, lines ...string) rig.Result {
 	t.Helper()
 	client := connect(t, addr, user)
 	defer client.Close()
@@ -81,7 +62,7 @@ func chat(t *testing.T, addr, user string, lines ...string) result {
 	return r
 }
 
-func typeLines(client *ssh.Client, lines ...string) (result, error) {
+func typeLines(client *ssh.Client, lines ...string) (rig.Result, error) {
 	return session(client, func(s *ssh.Session) error {
 		s.Stdin = strings.NewReader(strings.Join(lines, "\n") + "\n")
 		if err := s.Shell(); err != nil {
@@ -92,19 +73,19 @@ func typeLines(client *ssh.Client, lines ...string) (result, error) {
 }
 
 // session opens a session, which run runs to its end. An exit status is no error.
-func session(client *ssh.Client, run func(*ssh.Session) error) (result, error) {
+func session(client *ssh.Client, run func(*ssh.Session) error) (rig.Result, error) {
 	s, err := client.NewSession()
 	if err != nil {
-		return result{}, err
+		return rig.Result{}, err
 	}
 	defer s.Close()
 	var out, errs bytes.Buffer
 	s.Stdout, s.Stderr = &out, &errs
 	err = run(s)
-	r := result{out: out.String(), err: errs.String()}
+	r := rig.Result{Out: out.String(), Err: errs.String()}
 	var exit *ssh.ExitError
 	if errors.As(err, &exit) {
-		r.exit, err = exit.ExitStatus(), nil
+		r.Exit, err = exit.ExitStatus(), nil
 	}
 	return r, err
 }
@@ -113,7 +94,7 @@ func session(client *ssh.Client, run func(*ssh.Session) error) (result, error) {
 type conversation struct {
 	t     *testing.T
 	in    io.Writer
-	out   *output
+	out   *rig.Output
 	close func() // ends the connection as if it were lost
 }
 
@@ -123,7 +104,7 @@ func converse(t *testing.T, n *node, user string, begin func(*ssh.Session) error
 	client := connect(t, n.ssh, user)
 	s, err := client.NewSession()
 	must(t, err)
-	c := &conversation{t: t, out: &output{}, close: func() { client.Close() }}
+	c := &conversation{t: t, out: &rig.Output{}, close: func() { client.Close() }}
 	c.in, err = s.StdinPipe()
 	must(t, err)
 	out, err := s.StdoutPipe()
@@ -132,7 +113,7 @@ func converse(t *testing.T, n *node, user string, begin func(*ssh.Session) error
 	must(t, begin(s))
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("%s has read:\n%s", user, c.out.last())
+			t.Logf("%s has read:\n%s", user, c.out.Tail())
 		}
 	})
 	return c
@@ -147,7 +128,7 @@ func (c *conversation) types(text string) {
 // sees waits until the session has shown a text.
 func (c *conversation) sees(text string) {
 	c.t.Helper()
-	eventually(c.t, "the session shows "+text, func() bool { return strings.Contains(c.out.String(), text) })
+	rig.Eventually(c.t, deadline, "the session shows "+text, func() bool { return strings.Contains(c.out.String(), text) })
 }
 
 // atTerminal opens a session with a terminal, and waits for its prompt.
@@ -165,8 +146,8 @@ func atTerminal(t *testing.T, n *node, user string) *conversation {
 func stay(t *testing.T, n *node, user string) (leave func()) {
 	t.Helper()
 	c := converse(t, n, user, (*ssh.Session).Shell)
-	eventually(t, user+" is there", func() bool {
-		return strings.Contains(execute(t, n.ssh, "alice", "who --json").out, `"`+user+`"`)
+	rig.Eventually(t, deadline, user+" is there", func() bool {
+		return strings.Contains(execute(t, n.ssh, "alice", "who --json").Out, `"`+user+`"`)
 	})
 	return c.close
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"moniker/test/rig"
 )
 
 // Exit statuses of the contract.
@@ -49,8 +51,8 @@ func TestAdminOutputAndExitStatuses(t *testing.T) {
 		if states["anna"] != "held" || states["zoe"] != "grace" {
 			t.Errorf("states are %v", states)
 		}
-		checkFields(t, d.admin(t, "nick", "list", "--json").out, "expires_in_ms", "nick", "owner", "registered", "sessions", "state", "token")
-		table := d.admin(t, "nick", "list").wants(t, exitDone).out
+		checkFields(t, d.admin(t, "nick", "list", "--json").Out, "expires_in_ms", "nick", "owner", "registered", "sessions", "state", "token")
+		table := d.admin(t, "nick", "list").Want(t, exitDone).Out
 		matches(t, table, `^NAME +STATE  TOKEN  LEFT +KEY +SESSIONS\n`)
 		matches(t, table, `(?m)^anna +held +\d+  `+leaseLeft+` +`+regexp.QuoteMeta(key[:15])+`  n2$`)
 		matches(t, table, `(?m)^zoe +grace +\d+  ([5-9] min( \d+ s)?|10 min) +SHA256:\S{8}  -$`)
@@ -61,12 +63,12 @@ func TestAdminOutputAndExitStatuses(t *testing.T) {
 			n.Sessions[0].Since.Location().String() != "UTC" || *n.Expires <= 0 || *n.Expires > 10_000 {
 			t.Errorf("%+v", n)
 		}
-		out := d.admin(t, "nick", "show", "anna").wants(t, exitDone).out
+		out := d.admin(t, "nick", "show", "anna").Want(t, exitDone).Out
 		matches(t, out, `^anna +held, token `+n.Token+`; `+leaseLeft+` left, then 10 min of grace\nkey +`+regexp.QuoteMeta(key)+
 			`\nsession +`+n.Sessions[0].ID+` on n2 since `+timeOfDay+` UTC\n$`)
-		d.admin(t, "nick", "show", "ANNA").wants(t, exitDone, "anna ")
-		d.admin(t, "nick", "show", "nobody-at-all").wants(t, exitRefused, "moniker: no user has the name nobody-at-all.\n  To list all names: moniker admin nick list\n")
-		if r := d.admin(t, "nick", "show", "nobody-at-all", "-o", "json"); r.exit != exitRefused || r.out != "" {
+		d.admin(t, "nick", "show", "ANNA").Want(t, exitDone, "anna ")
+		d.admin(t, "nick", "show", "nobody-at-all").Want(t, exitRefused, "moniker: no user has the name nobody-at-all.\n  To list all names: moniker admin nick list\n")
+		if r := d.admin(t, "nick", "show", "nobody-at-all", "-o", "json"); r.Exit != exitRefused || r.Out != "" {
 			t.Errorf("%s", r)
 		}
 	})
@@ -80,8 +82,8 @@ func TestAdminOutputAndExitStatuses(t *testing.T) {
 		if mine == nil || mine.Node != "n2" || mine.Identity != key || mine.Key != key || mine.Heard < 0 || !strings.HasPrefix(mine.ID, "n2-") {
 			t.Fatalf("%+v", mine)
 		}
-		checkFields(t, d.admin(t, "session", "list", "--json").out, "address", "away_ms", "id", "identity", "key", "last_heard_ms", "nick", "node", "purpose", "since")
-		table := d.admin(t, "session", "list").wants(t, exitDone).out
+		checkFields(t, d.admin(t, "session", "list", "--json").Out, "address", "away_ms", "id", "identity", "key", "last_heard_ms", "nick", "node", "purpose", "since")
+		table := d.admin(t, "session", "list").Want(t, exitDone).Out
 		matches(t, table, `^SESSION +NAME +NODE +SINCE \(UTC\) +LAST HEARD +ADDRESS +KEY +AWAY +FOR\n`)
 		matches(t, table, `(?m)^`+mine.ID+` +anna +n2 +`+timeOfDay+` +\d+ s ago +127\.0\.0\.1 +`+regexp.QuoteMeta(key[:15])+` +- +terminal$`)
 	})
@@ -101,29 +103,29 @@ func TestAdminOutputAndExitStatuses(t *testing.T) {
 			{"setting set lease.ttl 12s --stale", "moniker: --stale is for commands that only read.\n", exitUsage},
 			{"node remove n9", "moniker: there is no node n9.\n  To list all nodes: moniker admin node list\n", exitRefused},
 		} {
-			if r := d.admin(t, strings.Fields(c.line)...).wants(t, c.exit, c.says); r.out != "" {
-				t.Errorf("%s: stdout has %q", c.line, r.out)
+			if r := d.admin(t, strings.Fields(c.line)...).Want(t, c.exit, c.says); r.Out != "" {
+				t.Errorf("%s: stdout has %q", c.line, r.Out)
 			}
 		}
-		d.admin(t, "--help").wants(t, exitDone, "status", "nick", "session")
+		d.admin(t, "--help").Want(t, exitDone, "status", "nick", "session")
 	})
 	t.Run("stale", func(t *testing.T) {
-		var r result
-		eventually(t, waitMax, "n3 knows anna", func() bool {
-			r = d.admin(t, "n3", "nick", "list", "--stale", "-o", "json").wants(t, exitDone)
-			return strings.Contains(r.out, `"nick":"anna"`)
+		var r rig.Result
+		rig.Eventually(t, waitMax, "n3 knows anna", func() bool {
+			r = d.admin(t, "n3", "nick", "list", "--stale", "-o", "json").Want(t, exitDone)
+			return strings.Contains(r.Out, `"nick":"anna"`)
 		})
-		matches(t, r.err, `^n3's own copy, up to \d+ s old\n$`)
-		if r := d.admin(t, "nick", "list"); r.err != "" {
-			t.Errorf("without --stale: stderr has %q", r.err)
+		matches(t, r.Err, `^n3's own copy, up to \d+ s old\n$`)
+		if r := d.admin(t, "nick", "list"); r.Err != "" {
+			t.Errorf("without --stale: stderr has %q", r.Err)
 		}
 	})
 	t.Run("by ssh", func(t *testing.T) { checkAdminOverSSH(t, d) })
 	t.Run("no node", func(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "nothing")
-		moniker(t, d.env, "admin", "--dir", dir, "status").wants(t, exitNoLeader, "moniker: there is no folder "+dir+".\n  Nothing was changed.")
+		moniker(t, d.env, "admin", "--dir", dir, "status").Want(t, exitNoLeader, "moniker: there is no folder "+dir+".\n  Nothing was changed.")
 		dir = t.TempDir()
-		moniker(t, d.env, "admin", "--dir", dir, "status").wants(t, exitNoLeader, "moniker: "+dir+" is not the folder of a node or a demo.\n  Nothing was changed.")
+		moniker(t, d.env, "admin", "--dir", dir, "status").Want(t, exitNoLeader, "moniker: "+dir+" is not the folder of a node or a demo.\n  Nothing was changed.")
 	})
 	anna.say("still here")
 	anna.hears("anna", "still here", waitMax)
@@ -132,8 +134,8 @@ func TestAdminOutputAndExitStatuses(t *testing.T) {
 func checkStatus(t *testing.T, d *demo) {
 	var s statusAnswer
 	var out string
-	eventually(t, waitMax, "all three answer", func() bool {
-		s, out = d.status(t), d.admin(t, "status").wants(t, exitDone).out
+	rig.Eventually(t, waitMax, "all three answer", func() bool {
+		s, out = d.status(t), d.admin(t, "status").Want(t, exitDone).Out
 		return !slices.ContainsFunc(s.Nodes, func(n nodeAnswer) bool { return !n.Reachable }) &&
 			strings.Contains(out, "leader "+s.Leader+" ") && strings.Contains(out, "3 of 3 voters up")
 	})
@@ -155,7 +157,7 @@ func checkStatus(t *testing.T, d *demo) {
 	if *s.Nodes[1].Sessions < 1 {
 		t.Errorf("anna is on n2, which has %d sessions", *s.Nodes[1].Sessions)
 	}
-	checkFields(t, "["+strings.TrimSpace(d.admin(t, "status", "--json").out)+"]", "cluster_id", "cluster_time_ms", "feature_level", "held_back_by", "leader", "nodes", "possible_feature_level", "quorum", "slow", "term")
+	checkFields(t, "["+strings.TrimSpace(d.admin(t, "status", "--json").Out)+"]", "cluster_id", "cluster_time_ms", "feature_level", "held_back_by", "leader", "nodes", "possible_feature_level", "quorum", "slow", "term")
 	matches(t, out, `^leader `+s.Leader+`   term \d+   quorum yes, 3 of 3 voters up   cluster time \d+ (s|min)\n`+
 		`NODE  VOTER  STATE +APPLIED  SESSIONS  SSH +RELEASE\n`+
 		`n1 +yes +(up|leader) +[\d,]+ +\d+  127\.0\.0\.1:\d+  \S.*\nn2 .*\nn3 .*\ncluster id [0-9a-f]{16}\nfeature level \d+\n$`)
@@ -178,49 +180,49 @@ func checkFields(t *testing.T, array string, want ...string) {
 // checkAdminOverSSH checks that admin commands over SSH give the same results as through the
 // socket.
 func checkAdminOverSSH(t *testing.T, d *demo) {
-	asOperator := func(words ...string) result {
+	asOperator := func(words ...string) rig.Result {
 		t.Helper()
 		args := []string{"-F", d.path("ssh_config"), "-i", d.own, "-o", "IdentitiesOnly=yes", "-l", "whoever", "n3", "admin"}
 		return run(t, d.env, "", "ssh", append(args, words...)...)
 	}
 	for _, words := range [][]string{{"node", "list"}, {"node", "list", "-o", "json"}, {"setting", "list"}, {"nick", "show", "nobody-at-all"}, {"frob"}, {"--help"}} {
 		there, here := asOperator(words...), d.admin(t, words...)
-		here.out = regexp.MustCompile(`(?m)^ +--dir .*\n`).ReplaceAllString(here.out, "") // there is no folder to choose by ssh
+		here.Out = regexp.MustCompile(`(?m)^ +--dir .*\n`).ReplaceAllString(here.Out, "") // there is no folder to choose by ssh
 		if there != here {
 			t.Errorf("%v by ssh: %s\nby the socket: %s", words, there, here)
 		}
 	}
-	asOperator("nick", "list").wants(t, exitDone, "anna ", "held")
-	eventually(t, waitMax, "all three answer", func() bool {
-		return strings.Contains(asOperator("status").wants(t, exitDone).out, "quorum yes, 3 of 3 voters up")
+	asOperator("nick", "list").Want(t, exitDone, "anna ", "held")
+	rig.Eventually(t, waitMax, "all three answer", func() bool {
+		return strings.Contains(asOperator("status").Want(t, exitDone).Out, "quorum yes, 3 of 3 voters up")
 	})
 	// Quoted words arrive as one argument and are not taken for a name.
-	asOperator("nick", "show", "'no body'").wants(t, exitRefused, `" " cannot be in a name`)
-	d.admin(t, "nick", "show", "whoever").wants(t, exitRefused, "no user has the name whoever")
+	asOperator("nick", "show", "'no body'").Want(t, exitRefused, `" " cannot be in a name`)
+	d.admin(t, "nick", "show", "whoever").Want(t, exitRefused, "no user has the name whoever")
 
 	r := d.pipe(t, "mallory", "mallory", "n1", "", "admin", "nick", "list")
-	r.wants(t, exitRefused, "moniker: admin is for operators, and this key is not one's.\n  your key   "+fingerprint(t, d.path("keys", "mallory.pub"))+"\n")
-	if r.out != "" {
-		t.Errorf("stdout has %q", r.out)
+	r.Want(t, exitRefused, "moniker: admin is for operators, and this key is not one's.\n  your key   "+fingerprint(t, d.path("keys", "mallory.pub"))+"\n")
+	if r.Out != "" {
+		t.Errorf("stdout has %q", r.Out)
 	}
 	mallory := fingerprint(t, d.path("keys", "mallory.pub"))
-	asOperator("operator", "add", mallory).wants(t, exitDone)
-	eventually(t, waitMax, "she is an operator", func() bool {
+	asOperator("operator", "add", mallory).Want(t, exitDone)
+	rig.Eventually(t, waitMax, "she is an operator", func() bool {
 		r := d.pipe(t, "mallory", "mallory", "n2", "", "admin", "status")
-		return r.exit == exitDone && strings.HasPrefix(r.out, "leader ")
+		return r.Exit == exitDone && strings.HasPrefix(r.Out, "leader ")
 	})
-	asOperator("operator", "remove", mallory).wants(t, exitDone)
-	eventually(t, waitMax, "she is no operator any more", func() bool {
-		return d.pipe(t, "mallory", "mallory", "n2", "", "admin", "status").exit == exitRefused
+	asOperator("operator", "remove", mallory).Want(t, exitDone)
+	rig.Eventually(t, waitMax, "she is no operator any more", func() bool {
+		return d.pipe(t, "mallory", "mallory", "n2", "", "admin", "status").Exit == exitRefused
 	})
 }
 
 func TestAdminReportsStoppedNodes(t *testing.T) {
 	d := startDemo(t)
 	d.kill(t, "n2", syscall.SIGKILL)
-	d.admin(t, "n2", "status").wants(t, exitNoLeader, "moniker: the node of "+d.path("n2")+" is not running.\n  Nothing was changed.")
-	eventually(t, waitMax, "the other two go on without it", func() bool {
-		out := d.admin(t, "status").wants(t, exitDone).out
+	d.admin(t, "n2", "status").Want(t, exitNoLeader, "moniker: the node of "+d.path("n2")+" is not running.\n  Nothing was changed.")
+	rig.Eventually(t, waitMax, "the other two go on without it", func() bool {
+		out := d.admin(t, "status").Want(t, exitDone).Out
 		return strings.Contains(out, "quorum yes, 2 of 3 voters up") && strings.Contains(out, "n2    yes    unreachable")
 	})
 }

@@ -3,6 +3,8 @@ package e2e
 import (
 	"strings"
 	"testing"
+
+	"moniker/test/rig"
 )
 
 // TestNetworkBanAndUnban checks with OpenSSH that clients from a banned network are told the
@@ -11,32 +13,32 @@ import (
 func TestNetworkBanAndUnban(t *testing.T) {
 	d := startDemo(t)
 	alice := d.person(t, "alice", "n2")
-	d.admin(t, "operator", "add", fingerprint(t, d.path("keys", "bob.pub"))).wants(t, exitDone)
-	asOperator := func(words ...string) result {
+	d.admin(t, "operator", "add", fingerprint(t, d.path("keys", "bob.pub"))).Want(t, exitDone)
+	asOperator := func(words ...string) rig.Result {
 		t.Helper()
 		return d.pipe(t, "bob", "bob", "n1", "", append([]string{"admin"}, words...)...)
 	}
-	eventually(t, waitMax, "bob is an operator", func() bool { return asOperator("ban", "list").exit == exitDone })
-	asOperator("ban", "add", "127.0.0.1/8", "--for", "2d", "--reason", "'a drill'").wants(t, exitDone, "127.0.0.0/8 is banned for 2 d.")
+	rig.Eventually(t, waitMax, "bob is an operator", func() bool { return asOperator("ban", "list").Exit == exitDone })
+	asOperator("ban", "add", "127.0.0.1/8", "--for", "2d", "--reason", "'a drill'").Want(t, exitDone, "127.0.0.0/8 is banned for 2 d.")
 	alice.waitFor("127.0.0.0/8, which is your network, is banned from this cluster", waitMax)
 	if exit := alice.gone(); exit != exitRefused {
 		t.Errorf("alice is put out with exit status %d", exit)
 	}
 	const told = "127.0.0.0/8, which is your network, is banned from this cluster for 2 d more: a drill."
-	eventually(t, waitMax, "n3 has heard of it", func() bool {
+	rig.Eventually(t, waitMax, "n3 has heard of it", func() bool {
 		r := d.pipe(t, "alice", "alice", "n3", "hello\n")
-		return r.exit == exitRefused && strings.Contains(r.err, told)
+		return r.Exit == exitRefused && strings.Contains(r.Err, told)
 	})
-	d.pipe(t, "alice", "alice", "n3", "", "who").wants(t, exitRefused, "moniker: "+told)
+	d.pipe(t, "alice", "alice", "n3", "", "who").Want(t, exitRefused, "moniker: "+told)
 	d.settled(t)
 	back := d.terminal(t, "alice", "alice", "n1")
 	back.waitFor("is banned from this cluster", waitMax)
 	if back.gone() != exitRefused || back.saw("Another name") {
 		t.Errorf("alice, who came back, saw\n%s", back.text())
 	}
-	asOperator("ban", "list").wants(t, exitDone, "127.0.0.0/8", "a drill")
-	asOperator("ban", "remove", "127.0.0.0/8").wants(t, exitDone, "127.0.0.0/8 is no longer banned.")
-	eventually(t, waitMax, "alice may come in again", func() bool { return d.pipe(t, "alice", "alice", "n3", "", "who").exit == exitDone })
+	asOperator("ban", "list").Want(t, exitDone, "127.0.0.0/8", "a drill")
+	asOperator("ban", "remove", "127.0.0.0/8").Want(t, exitDone, "127.0.0.0/8 is no longer banned.")
+	rig.Eventually(t, waitMax, "alice may come in again", func() bool { return d.pipe(t, "alice", "alice", "n3", "", "who").Exit == exitDone })
 	d.person(t, "alice", "n3").waitFor("Welcome back, alice.", waitMax)
 }
 
@@ -44,32 +46,32 @@ func TestNetworkBanAndUnban(t *testing.T) {
 func TestUserBanAndUnban(t *testing.T) {
 	d := startDemo(t)
 	alice, mallory := d.person(t, "alice", "n1"), d.person(t, "mallory", "n2")
-	d.admin(t, "mute", "add", "mallory", "--for", "10m").wants(t, exitDone, "mallory (SHA256:")
+	d.admin(t, "mute", "add", "mallory", "--for", "10m").Want(t, exitDone, "mallory (SHA256:")
 	mallory.waitFor("You are muted in this cluster", waitMax)
-	d.admin(t, "nick", "rename", "mallory", "guest-1").wants(t, exitDone, "mallory is now called guest-1.")
+	d.admin(t, "nick", "rename", "mallory", "guest-1").Want(t, exitDone, "mallory is now called guest-1.")
 	mallory.waitForPrompt("#lobby guest-1>")
-	d.admin(t, "ban", "add", "guest-1", "--reason", "a drill").wants(t, exitDone, "guest-1 (SHA256:", " is banned. 1 session ended.")
+	d.admin(t, "ban", "add", "guest-1", "--reason", "a drill").Want(t, exitDone, "guest-1 (SHA256:", " is banned. 1 session ended.")
 	mallory.waitFor("You are banned from this cluster: a drill.", waitMax)
 	if exit := mallory.gone(); exit != exitRefused {
 		t.Errorf("mallory is put out with exit status %d", exit)
 	}
 	for _, node := range []string{"n1", "n3"} {
-		eventually(t, waitMax, node+" has heard of it", func() bool {
+		rig.Eventually(t, waitMax, node+" has heard of it", func() bool {
 			r := d.pipe(t, "mallory", "another", node, "hello\n")
-			return r.exit == exitRefused && r.err == "You are banned from this cluster: a drill.\n"
+			return r.Exit == exitRefused && r.Err == "You are banned from this cluster: a drill.\n"
 		})
 	}
-	d.admin(t, "ban", "remove", "guest-1").wants(t, exitDone, "guest-1 is no longer banned.")
-	d.admin(t, "mute", "remove", "guest-1").wants(t, exitDone, "mallory is no longer muted.")
+	d.admin(t, "ban", "remove", "guest-1").Want(t, exitDone, "guest-1 is no longer banned.")
+	d.admin(t, "mute", "remove", "guest-1").Want(t, exitDone, "mallory is no longer muted.")
 	d.settled(t)
-	if r := d.pipe(t, "mallory", "mallory", "n3", "hello\n"); r.exit != exitRefused || !strings.Contains(r.err, "refuse the name mallory") {
+	if r := d.pipe(t, "mallory", "mallory", "n3", "hello\n"); r.Exit != exitRefused || !strings.Contains(r.Err, "refuse the name mallory") {
 		t.Errorf("with the name that an operator took away: %s", r)
 	}
 	back := d.terminal(t, "mallory", "guest-1", "n3")
 	back.waitForPrompt("#lobby guest-1>")
-	d.admin(t, "nick", "rename", "guest-1", "mallory").wants(t, exitDone, "guest-1 is now called mallory.")
+	d.admin(t, "nick", "rename", "guest-1", "mallory").Want(t, exitDone, "guest-1 is now called mallory.")
 	back.waitForPrompt("#lobby mallory>")
 	back.say("that was a drill")
 	alice.hears("mallory", "that was a drill", waitMax)
-	d.admin(t, "nick", "history", "mallory").wants(t, exitDone, "renamed by an operator")
+	d.admin(t, "nick", "history", "mallory").Want(t, exitDone, "renamed by an operator")
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"moniker/sshfront/bot/examples/client"
+	"moniker/test/rig"
 )
 
 // A bot says numbered lines and another one reads them, while the nodes are killed in turn.
@@ -48,12 +49,12 @@ func TestBotsLoseNothingWhileNodesAreKilled(t *testing.T) {
 		counter.Do(client.Request{Do: "say", Room: "#lobby", Text: fmt.Sprint("line ", i)})
 	}
 	for i, node := range nodes() {
-		eventually(t, waitMax, "lines are said", func() bool { return heard() > (i+1)*lines/8 })
+		rig.Eventually(t, waitMax, "lines are said", func() bool { return heard() > (i+1)*lines/8 })
 		d.kill(t, node, syscall.SIGKILL)
-		eventually(t, waitMax, "lines are said without "+node, func() bool { return heard() > (i+1)*lines/8+lines/16 })
+		rig.Eventually(t, waitMax, "lines are said without "+node, func() bool { return heard() > (i+1)*lines/8+lines/16 })
 		d.serve(t, node)
 	}
-	eventually(t, waitMax, "all lines are said", func() bool { return heard() >= lines })
+	rig.Eventually(t, waitMax, "all lines are said", func() bool { return heard() >= lines })
 	mu.Lock()
 	defer mu.Unlock()
 	for i, text := range said {

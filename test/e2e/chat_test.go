@@ -32,7 +32,7 @@ func TestLoginShowsTheLobby(t *testing.T) {
 		alice.heardOnce("bob", fmt.Sprintf("message %d", i+6))
 	}
 	alice.waitForPrompt("#lobby alice>")
-	alice.close()
+	alice.Close()
 
 	if raceDetector {
 		return // the race detector would dominate the time
@@ -47,7 +47,7 @@ func TestLoginShowsTheLobby(t *testing.T) {
 		p := d.terminal(t, "alice", "alice", "n1")
 		p.waitFor("#lobby alice>", waitMax)
 		took = append(took, time.Since(began))
-		p.close()
+		p.Close()
 		if took[len(took)-1] < limit {
 			t.Logf("from ssh to the prompt: %v", took)
 			return
@@ -130,14 +130,14 @@ func TestUsersOnDifferentNodesChat(t *testing.T) {
 
 func TestChatWithoutTerminal(t *testing.T) {
 	d := sharedDemo(t)
-	r := d.pipe(t, "dora", "dora", "n2", "said through a pipe\n").wants(t, 0, "dora  said through a pipe\n")
-	if strings.Contains(r.out, "\x1b") || strings.Contains(r.out, "lobby dora>") || r.err != "" {
+	r := d.pipe(t, "dora", "dora", "n2", "said through a pipe\n").Want(t, 0, "dora  said through a pipe\n")
+	if strings.Contains(r.Out, "\x1b") || strings.Contains(r.Out, "lobby dora>") || r.Err != "" {
 		t.Errorf("a pipe got %s", r)
 	}
 	// The output of a command follows the messages before it.
-	r = d.pipe(t, "dora", "dora", "n2", "first this\n/names\n").wants(t, 0)
-	matches(t, r.out, `(?s)dora  first this\n.*#lobby, \d`) // notices about other users may appear in between
-	r = d.pipe(t, "dora", "dora", "n3", "", "who", "--json").wants(t, 0)
+	r = d.pipe(t, "dora", "dora", "n2", "first this\n/names\n").Want(t, 0)
+	matches(t, r.Out, `(?s)dora  first this\n.*#lobby, \d`) // notices about other users may appear in between
+	r = d.pipe(t, "dora", "dora", "n3", "", "who", "--json").Want(t, 0)
 	type row struct {
 		Nick     string `json:"nick"`
 		Owner    string `json:"owner"`
@@ -147,8 +147,8 @@ func TestChatWithoutTerminal(t *testing.T) {
 		} `json:"sessions"`
 		Away *int64 `json:"away_ms"`
 	}
-	decode[[]row](t, r.out)
-	d.pipe(t, "dora", "dora", "n3", "", "frob").wants(t, 2, "moniker: there is no command \"frob\".")
+	decode[[]row](t, r.Out)
+	d.pipe(t, "dora", "dora", "n3", "", "frob").Want(t, 2, "moniker: there is no command \"frob\".")
 }
 
 func TestNameOfAnotherUserIsRefused(t *testing.T) {
@@ -186,17 +186,17 @@ func TestNameOfAnotherUserIsRefused(t *testing.T) {
 		t.Helper()
 		for _, n := range nodes() {
 			r := d.pipe(t, "mallory", "alice", n, "hello\n")
-			if r.exit != 1 || r.out != "" {
+			if r.Exit != 1 || r.Out != "" {
 				t.Errorf("through %s: %s", n, r)
 			}
-			matches(t, r.err, pattern)
+			matches(t, r.Err, pattern)
 		}
 		// Cyrillic letters and other look-alikes: similar names count as one.
 		for like, says := range map[string]string{
 			"аlice": "letters of different alphabets", "a1ice": "belongs to another key", "ALICE": "belongs to another key", "alicе": "letters of different alphabets",
 		} {
 			r := d.pipe(t, "mallory", like, "n3", "hello\n")
-			if r.exit != 1 || r.out != "" || !strings.Contains(r.err, says) {
+			if r.Exit != 1 || r.Out != "" || !strings.Contains(r.Err, says) {
 				t.Errorf("as %s: %s", like, r)
 			}
 		}
@@ -228,7 +228,7 @@ func TestNameOfAnotherUserIsRefused(t *testing.T) {
 	alice.waitFor("Bye. alice is free now.", waitMax)
 	alice.gone()
 	d.settled(t)
-	d.pipe(t, "mallory", "alice", "n1", "now it is mine\n").wants(t, 0, "alice  now it is mine\n")
+	d.pipe(t, "mallory", "alice", "n1", "now it is mine\n").Want(t, 0, "alice  now it is mine\n")
 	if now := ask[nickAnswer](t, d, "nick", "show", "alice"); number(t, now.Token) <= number(t, token) || now.Owner != yours {
 		t.Errorf("alice is %+v, want mallory's with a token larger than %s", now, token)
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"moniker/test/ports"
+	"moniker/test/rig"
 )
 
 // step is a command as a user types it, and a pattern of what it shows at its end.
@@ -45,19 +46,12 @@ func (d *demo) startOnTerminal(t *testing.T) *terminal {
 	return p
 }
 
-// shown returns everything that was ever on the screen, without control sequences.
-func (p *terminal) shown() string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return string(controls.ReplaceAll(p.came.Bytes(), nil))
-}
-
 // shows waits until text that matches the pattern was shown after a position in shown, and returns
 // the match.
 func (p *terminal) shows(behind int, pattern string, within time.Duration) string {
 	p.t.Helper()
 	re, found := regexp.MustCompile(pattern), ""
-	if !holdsWithin(within, func() bool {
+	if !rig.Holds(within, func() bool {
 		found = re.FindString(p.shown()[behind:])
 		return found != ""
 	}) {
@@ -95,25 +89,25 @@ func runFirstScreen(t *testing.T, d *demo, prompt *terminal) {
 		if len(words) == 0 {
 			t.Fatalf("the first screen does not tell how to reach %s:\n%s", n, prompt.shown())
 		}
-		run(t, d.env, "hello\n", words[0], words[1:]...).wants(t, exitDone, "hello")
+		run(t, d.env, "hello\n", words[0], words[1:]...).Want(t, exitDone, "hello")
 	}
 	look := regexp.MustCompile(`moniker (admin --dir \S+ status)`).FindStringSubmatch(prompt.shown())
 	if look == nil {
 		t.Fatalf("the first screen does not tell how to look:\n%s", prompt.shown())
 	}
-	moniker(t, d.env, strings.Fields(look[1])...).wants(t, exitDone, "leader n")
+	moniker(t, d.env, strings.Fields(look[1])...).Want(t, exitDone, "leader n")
 }
 
 // runSSHHelp runs what `ssh HOST help` lists.
 func runSSHHelp(t *testing.T, d *demo) {
-	help := d.pipe(t, "alice", "alice", "n1", "", "help").wants(t, exitDone)
+	help := d.pipe(t, "alice", "alice", "n1", "", "help").Want(t, exitDone)
 	key := fingerprint(t, d.path("keys", "alice.pub"))
 	d.change(t, "operator", "add", key)
 	answers := func(want string, args ...string) func() {
-		return func() { d.pipe(t, "alice", "alice", "n2", "", args...).wants(t, exitDone, want) }
+		return func() { d.pipe(t, "alice", "alice", "n2", "", args...).Want(t, exitDone, want) }
 	}
 	commands := map[string]func(){
-		"NAME@HOST":                  func() { d.pipe(t, "alice", "alice", "n2", "by ssh\n").wants(t, exitDone, "by ssh") },
+		"NAME@HOST":                  func() { d.pipe(t, "alice", "alice", "n2", "by ssh\n").Want(t, exitDone, "by ssh") },
 		"HOST send ROOM [TEXT]":      answers(`"text":"by a script"`, "send", "--json", "lobby", "by a script"),
 		"HOST join ROOM":             answers("", "join", "scripts"),
 		"HOST part ROOM":             answers("", "part", "scripts"),
@@ -123,11 +117,11 @@ func runSSHHelp(t *testing.T, d *demo) {
 		"HOST who [--json]":          answers("[", "who", "--json"),
 		"HOST whois [--json] NAME":   answers(`"nick":"alice"`, "whois", "--json", "alice"),
 		"HOST help [COMMAND]":        answers("--after ID", "help", "tail"),
-		"HOST admin ...":             func() { d.pipe(t, "alice", "alice", "n1", "", "admin", "nick", "list").wants(t, exitDone, "alice") },
+		"HOST admin ...":             func() { d.pipe(t, "alice", "alice", "n1", "", "admin", "nick", "list").Want(t, exitDone, "alice") },
 	}
-	found := regexp.MustCompile(`(?m)^  ssh (.+?)   `).FindAllStringSubmatch(help.out, -1)
+	found := regexp.MustCompile(`(?m)^  ssh (.+?)   `).FindAllStringSubmatch(help.Out, -1)
 	if len(found) < len(commands) {
-		t.Errorf("the help text lists %d commands:\n%s", len(found), help.out)
+		t.Errorf("the help text lists %d commands:\n%s", len(found), help.Out)
 	}
 	for _, m := range found {
 		if commands[m[1]] == nil {
@@ -252,7 +246,7 @@ func runDemoHelp(t *testing.T, prompt *terminal) {
 	for _, s := range steps[:last] {
 		prompt.does(s)
 	}
-	eventually(t, waitMax, "chaos begins", func() bool { // there may be no leader for a moment
+	rig.Eventually(t, waitMax, "chaos begins", func() bool { // there may be no leader for a moment
 		return prompt.does(steps[last]) != "chaos requires"
 	})
 	prompt.shows(begin, `(?s)n3 cut off.*n3 reconnected.*chaos is over, and all nodes are connected`, 2*waitMax)
@@ -341,7 +335,7 @@ func programSteps() []step {
 // runProgramHelp runs every command of the tree that `moniker --help` opens.
 func runProgramHelp(t *testing.T, d *demo) {
 	carol := d.person(t, "carol", "n1")
-	defer carol.close()
+	defer carol.Close()
 	key := fingerprint(t, d.key(t, "dave")+".pub")
 	first := func(list ...string) string { // returns the ID in the first row of a list
 		t.Helper()
@@ -375,13 +369,13 @@ func runProgramHelp(t *testing.T, d *demo) {
 			args = inDemo(d, args)
 		}
 		r := moniker(t, d.env, args...)
-		eventually(t, waitMax, "there is a leader", func() bool {
-			if r.exit == exitNoLeader {
+		rig.Eventually(t, waitMax, "there is a leader", func() bool {
+			if r.Exit == exitNoLeader {
 				r = moniker(t, d.env, args...)
 			}
-			return r.exit != exitNoLeader
+			return r.Exit != exitNoLeader
 		})
-		if want := strings.ReplaceAll(s.shows, "KEY", regexp.QuoteMeta(key[:15])); r.exit != exitDone || !regexp.MustCompile(want).MatchString(r.out) {
+		if want := strings.ReplaceAll(s.shows, "KEY", regexp.QuoteMeta(key[:15])); r.Exit != exitDone || !regexp.MustCompile(want).MatchString(r.Out) {
 			t.Errorf("moniker %s: want %q, got %s", s.line, want, r)
 		}
 	}
@@ -395,15 +389,15 @@ func runWatch(t *testing.T, d *demo) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer c.end()
-	eventually(t, waitMax, "watch shows a change", func() bool {
+	defer interrupt(c)
+	rig.Eventually(t, waitMax, "watch shows a change", func() bool {
 		d.change(t, "setting", "set", "rate.lines", "61")
 		d.change(t, "setting", "set", "rate.lines", "60")
-		return c.out.has("rate.lines") || c.ended()
+		return c.Out.Has("rate.lines") || c.Ended()
 	})
-	c.cmd.Process.Signal(syscall.SIGINT)
-	if exit, ok := c.wait(waitMax); !ok || exit != exitDone {
-		t.Errorf("watch ended with status %d, %t: %s%s", exit, ok, c.out.String(), c.err.String())
+	c.Signal(syscall.SIGINT)
+	if exit, ok := c.Wait(waitMax); !ok || exit != exitDone {
+		t.Errorf("watch ended with status %d, %t: %s%s", exit, ok, c.Out.String(), c.Err.String())
 	}
 }
 
@@ -411,7 +405,7 @@ func runWatch(t *testing.T, d *demo) {
 // commands that its text mentions.
 func leaves(t *testing.T, d *demo, command []string) []string {
 	t.Helper()
-	help := moniker(t, d.env, append(slices.Clone(command), "--help")...).wants(t, exitDone).out
+	help := moniker(t, d.env, append(slices.Clone(command), "--help")...).Want(t, exitDone).Out
 	var all []string
 	for _, mentioned := range regexp.MustCompile(`moniker admin [a-z]+( [a-z]+)?`).FindAllString(help, -1) {
 		if _, name := commandIn(mentioned); name != "" {

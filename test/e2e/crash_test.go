@@ -5,6 +5,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"moniker/test/rig"
 )
 
 func TestKilledLeaderIsReplacedQuickly(t *testing.T) {
@@ -23,7 +25,7 @@ func TestKilledLeaderIsReplacedQuickly(t *testing.T) {
 	// client has answered a keepalive, which is sent after 3 s.
 	const renewed = 8000 // in cluster time
 	told := d.status(t).ClusterTime + renewed
-	eventually(t, waitMax, "her node's lease is renewed", func() bool { return d.status(t).ClusterTime > told })
+	rig.Eventually(t, waitMax, "her node's lease is renewed", func() bool { return d.status(t).ClusterTime > told })
 
 	bob.press("the leader is gone")
 	bob.waitForPrompt("#lobby bob> the leader is gone")
@@ -32,7 +34,7 @@ func TestKilledLeaderIsReplacedQuickly(t *testing.T) {
 	bob.press("\r")
 	bob.hears("bob", "the leader is gone", 2*time.Second*leeway)
 	t.Logf("the next message after the leader's death was accepted after %s", time.Since(killed))
-	eventually(t, waitMax, "the demo tells of the death", func() bool { return d.main.out.has(leader + " killed.\n") })
+	rig.Eventually(t, waitMax, "the demo tells of the death", func() bool { return d.main.Out.Has(leader + " killed.\n") })
 	alice.gone()
 
 	killed = time.Now()
@@ -63,7 +65,7 @@ func TestKilledLeaderIsReplacedQuickly(t *testing.T) {
 
 // statusWithoutMajority checks what the only running node reports.
 func statusWithoutMajority(t *testing.T, d *demo, up string) {
-	d.admin(t, "status").wants(t, 0, "leader none ", "quorum no, 1 of 3 voters up", "n1    yes    unreachable")
+	d.admin(t, "status").Want(t, 0, "leader none ", "quorum no, 1 of 3 voters up", "n1    yes    unreachable")
 	s := ask[statusAnswer](t, d, "status")
 	if s.Quorum || s.Leader != "" || len(s.Nodes) != 3 {
 		t.Errorf("status is %+v", s)
@@ -73,9 +75,9 @@ func statusWithoutMajority(t *testing.T, d *demo, up string) {
 			t.Errorf("status of %s is %+v", n.Name, n)
 		}
 	}
-	r := d.admin(t, "nick", "list", "--stale").wants(t, 0, "alice  held")
-	if !strings.HasPrefix(r.err, up+"'s own copy, up to ") || !strings.HasSuffix(r.err, " old\n") {
-		t.Errorf("the age is told as %q", r.err)
+	r := d.admin(t, "nick", "list", "--stale").Want(t, 0, "alice  held")
+	if !strings.HasPrefix(r.Err, up+"'s own copy, up to ") || !strings.HasSuffix(r.Err, " old\n") {
+		t.Errorf("the age is told as %q", r.Err)
 	}
 }
 
@@ -94,17 +96,17 @@ func TestMinorityAcceptsNoPosts(t *testing.T) {
 	t.Run("meanwhile", func(t *testing.T) { // each attempt waits as long as a user would
 		t.Run("a list is refused", func(t *testing.T) {
 			t.Parallel()
-			d.admin(t, "nick", "list").wants(t, 3, "moniker: no leader: n2 reaches 1 of 3 voters, and a majority is 2.\n"+
+			d.admin(t, "nick", "list").Want(t, 3, "moniker: no leader: n2 reaches 1 of 3 voters, and a majority is 2.\n"+
 				"  Nothing was changed. To read n2's own copy, which may be out of date: add --stale\n")
 		})
 		t.Run("a change is refused", func(t *testing.T) {
 			t.Parallel()
-			d.admin(t, "setting", "set", "lease.ttl", "12s").wants(t, 3, "moniker: no leader: n2 reaches 1 of 3 voters, and a majority is 2.\n  Nothing was changed.")
+			d.admin(t, "setting", "set", "lease.ttl", "12s").Want(t, 3, "moniker: no leader: n2 reaches 1 of 3 voters, and a majority is 2.\n  Nothing was changed.")
 		})
 		t.Run("somebody new is told", func(t *testing.T) {
 			t.Parallel()
 			bob := d.pipe(t, "bob", "bob", "n2", "let me in\n")
-			if bob.exit != 3 || bob.out != "" || !strings.Contains(bob.err, "n2 has no answer from the other nodes, so it cannot give out names now.") {
+			if bob.Exit != 3 || bob.Out != "" || !strings.Contains(bob.Err, "n2 has no answer from the other nodes, so it cannot give out names now.") {
 				t.Errorf("%s", bob)
 			}
 		})
@@ -123,7 +125,7 @@ func TestMinorityAcceptsNoPosts(t *testing.T) {
 
 	d.serve(t, "n3")
 	d.status(t)
-	eventually(t, waitMax, "what waited is sent, or said not to be", func() bool {
+	rig.Eventually(t, waitMax, "what waited is sent, or said not to be", func() bool {
 		return accepted() || alice.sees("Not sent")
 	})
 	sent := accepted()

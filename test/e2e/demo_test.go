@@ -15,11 +15,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"moniker/test/rig"
 )
 
 func TestDemoStartsThreeNodes(t *testing.T) {
 	d := sharedDemo(t)
-	said := strings.TrimPrefix(d.main.out.String(), "starting n1, n2, n3\n")
+	said := strings.TrimPrefix(d.main.Out.String(), "starting n1, n2, n3\n")
 	quoted := regexp.QuoteMeta(d.dir)
 	lines := []string{`Three nodes on this machine, data in ` + quoted + ` \(new\), ready in \d+\.\d s\.`}
 	for i, n := range nodes() {
@@ -129,9 +131,9 @@ func checkSSHConfig(t *testing.T, d *demo, hosts string) {
 	}
 	for _, n := range nodes() {
 		for _, who := range []string{"alice", "bob", "mallory"} {
-			r := run(t, d.env, "", "ssh", "-F", d.path("ssh_config"), "-o", "BatchMode=yes", who+"@"+n, "who").wants(t, 0, "NAME")
-			if r.err != "" {
-				t.Errorf("%s@%s is told %q", who, n, r.err)
+			r := run(t, d.env, "", "ssh", "-F", d.path("ssh_config"), "-o", "BatchMode=yes", who+"@"+n, "who").Want(t, 0, "NAME")
+			if r.Err != "" {
+				t.Errorf("%s@%s is told %q", who, n, r.Err)
 			}
 		}
 	}
@@ -156,12 +158,12 @@ func TestDemoRestartsOnItsData(t *testing.T) {
 	for _, n := range d.status(t).Nodes {
 		ids[n.Name], peers[n.Name] = n.ID, n.Peer
 	}
-	if exit := d.stop(t, syscall.SIGINT); exit != 0 || !d.main.out.has("stopped. To continue, run the same command again.") {
-		t.Errorf("exit %d, %s", exit, d.main.out.String())
+	if exit := d.stop(t, syscall.SIGINT); exit != 0 || !d.main.Out.Has("stopped. To continue, run the same command again.") {
+		t.Errorf("exit %d, %s", exit, d.main.Out.String())
 	}
 	bob.waitFor(" is stopping. bob stays yours", waitMax)
 	bob.gone()
-	d.admin(t, "status").wants(t, 3, "moniker: none of the 3 nodes in "+d.dir+" is running.\n  Nothing was changed.")
+	d.admin(t, "status").Want(t, 3, "moniker: none of the 3 nodes in "+d.dir+" is running.\n  Nothing was changed.")
 
 	for _, addr := range peers { // all nodes have to move, and must find each other
 		l, err := net.Listen("tcp", addr)
@@ -173,7 +175,7 @@ func TestDemoRestartsOnItsData(t *testing.T) {
 	if err := d.start(); err != nil {
 		t.Fatal(err)
 	}
-	if first, _, _ := strings.Cut(strings.TrimPrefix(d.main.out.String(), "starting n1, n2, n3\n"), "\n"); !strings.Contains(first, "(2 names, 1 message, since ") {
+	if first, _, _ := strings.Cut(strings.TrimPrefix(d.main.Out.String(), "starting n1, n2, n3\n"), "\n"); !strings.Contains(first, "(2 names, 1 message, since ") {
 		t.Errorf("the first line is %q", first)
 	}
 	after := ask[nickAnswer](t, d, "nick", "show", "alice")
@@ -208,21 +210,21 @@ func TestEndingTheDemoEndsAllNodes(t *testing.T) {
 		}
 		how()
 		for n, pid := range pids {
-			eventually(t, waitMax, fmt.Sprintf("%s (pid %d) is gone", n, pid), func() bool { return !alive(pid) })
+			rig.Eventually(t, waitMax, fmt.Sprintf("%s (pid %d) is gone", n, pid), func() bool { return !alive(pid) })
 		}
-		if _, ok := d.main.wait(waitMax); !ok {
+		if _, ok := d.main.Wait(waitMax); !ok {
 			t.Error("the demo itself is still there")
 		}
 		d.scan()
 	}
 	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGKILL} {
 		t.Run(sig.String(), func(t *testing.T) {
-			if d.main.ended() {
+			if d.main.Ended() {
 				if err := d.start(); err != nil {
 					t.Fatal(err)
 				}
 			}
-			end(t, func() { d.main.cmd.Process.Signal(sig) })
+			end(t, func() { d.main.Signal(sig) })
 		})
 	}
 	t.Run("go run killed", func(t *testing.T) {
@@ -236,10 +238,10 @@ func TestEndingTheDemoEndsAllNodes(t *testing.T) {
 		}
 		d.main = c
 		// Linking the program takes longer on a busy machine.
-		if !holdsWithin(4*readyWithin, func() bool { return c.out.has("Check  ") || c.ended() }) || c.ended() {
-			t.Fatalf("%s%s", c.out.String(), c.err.String())
+		if err := c.AwaitOutput("Check  ", 4*readyWithin); err != nil {
+			t.Fatal(err)
 		}
-		end(t, func() { c.cmd.Process.Kill() })
+		end(t, func() { c.Signal(syscall.SIGKILL) })
 	})
 }
 
@@ -253,9 +255,9 @@ func TestPortInUse(t *testing.T) {
 	before := digest(t, d.dir)
 	for i, n := range nodes() {
 		l := listen(t, d.port+i)
-		moniker(t, d.env, "demo", "--dir", d.dir).wants(t, 1,
+		moniker(t, d.env, "demo", "--dir", d.dir).Want(t, 1,
 			fmt.Sprintf("moniker: 127.0.0.1:%d is in use by another program.\n  To use other ports: --ssh-port ", d.port+i))
-		moniker(t, d.env, "serve", "--dir", d.path(n)).wants(t, 1,
+		moniker(t, d.env, "serve", "--dir", d.path(n)).Want(t, 1,
 			fmt.Sprintf("moniker: 127.0.0.1:%d is in use by another program.\n  To use another address: --ssh HOST:PORT\n", d.port+i))
 		l.Close()
 	}
@@ -263,7 +265,7 @@ func TestPortInUse(t *testing.T) {
 
 	fresh := filepath.Join(d.base, "fresh")
 	l := listen(t, d.port)
-	moniker(t, d.env, "demo", "--dir", fresh, "--ssh-port", strconv.Itoa(d.port)).wants(t, 1,
+	moniker(t, d.env, "demo", "--dir", fresh, "--ssh-port", strconv.Itoa(d.port)).Want(t, 1,
 		fmt.Sprintf("moniker: 127.0.0.1:%d is in use by another program.\n  To use other ports: --ssh-port ", d.port))
 	l.Close()
 	if left := digest(t, fresh); len(left) != 0 {
@@ -277,15 +279,15 @@ func TestPortInUse(t *testing.T) {
 func TestFolderInUse(t *testing.T) {
 	d := sharedDemo(t)
 	before := digest(t, d.dir, "raft.db", "log")
-	moniker(t, d.env, "demo", "--dir", d.dir).wants(t, 1,
-		fmt.Sprintf("moniker: %s is in use by a running demo (pid %d).\n  Stop it with Ctrl-C there, or use another folder: --dir OTHER\n", d.dir, d.main.pid()))
+	moniker(t, d.env, "demo", "--dir", d.dir).Want(t, 1,
+		fmt.Sprintf("moniker: %s is in use by a running demo (pid %d).\n  Stop it with Ctrl-C there, or use another folder: --dir OTHER\n", d.dir, d.main.Pid()))
 	for n, pid := range d.pids() {
-		moniker(t, d.env, "serve", "--dir", d.path(n)).wants(t, 1,
+		moniker(t, d.env, "serve", "--dir", d.path(n)).Want(t, 1,
 			fmt.Sprintf("moniker: %s is in use by a running node (pid %d).\n", d.path(n), pid))
 	}
 	sameDigest(t, before, digest(t, d.dir, "raft.db", "log"))
-	eventually(t, waitMax, "all three go on", func() bool {
-		return strings.Contains(d.admin(t, "status").wants(t, 0).out, "quorum yes, 3 of 3 voters up")
+	rig.Eventually(t, waitMax, "all three go on", func() bool {
+		return strings.Contains(d.admin(t, "status").Want(t, 0).Out, "quorum yes, 3 of 3 voters up")
 	})
 }
 
@@ -334,9 +336,9 @@ func TestCorruptFolder(t *testing.T) {
 				t.Fatal(err)
 			}
 			before := digest(t, d.path("n2"), c.touched)
-			moniker(t, d.env, "serve", "--dir", d.path("n2")).wants(t, 1, "moniker: "+d.path("n2")+string(filepath.Separator)+c.want)
+			moniker(t, d.env, "serve", "--dir", d.path("n2")).Want(t, 1, "moniker: "+d.path("n2")+string(filepath.Separator)+c.want)
 			sameDigest(t, before, digest(t, d.path("n2"), c.touched))
-			moniker(t, d.env, "demo", "--dir", d.dir).wants(t, 1, "moniker: ", d.path("n2")+string(filepath.Separator)+c.want)
+			moniker(t, d.env, "demo", "--dir", d.dir).Want(t, 1, "moniker: ", d.path("n2")+string(filepath.Separator)+c.want)
 			sameDigest(t, before, digest(t, d.path("n2"), c.touched))
 			if pids := d.pids(); len(pids) > 0 {
 				t.Errorf("these were left running: %v", pids)
@@ -356,7 +358,7 @@ func TestCorruptFolder(t *testing.T) {
 			t.Fatal(err)
 		}
 		before := digest(t, d.dir)
-		moniker(t, d.env, "demo", "--dir", d.dir).wants(t, 1, "moniker: "+path+" is damaged")
+		moniker(t, d.env, "demo", "--dir", d.dir).Want(t, 1, "moniker: "+path+" is damaged")
 		sameDigest(t, before, digest(t, d.dir))
 		if err := os.WriteFile(path, sound, 0o600); err != nil {
 			t.Fatal(err)

@@ -1,15 +1,19 @@
 package e2e
 
-import "testing"
+import (
+	"testing"
+
+	"moniker/test/rig"
+)
 
 func TestDraftOutlivesKilledClient(t *testing.T) {
 	d := sharedDemo(t)
 	greta := d.person(t, "greta", "n1")
 	greta.press("half a li")
 	greta.waitForPrompt("#lobby greta> half a li")
-	greta.cmd.Process.Kill()
+	greta.Kill()
 	greta.gone()
-	eventually(t, waitMax, "her name is in grace", func() bool {
+	rig.Eventually(t, waitMax, "her name is in grace", func() bool {
 		return ask[nickAnswer](t, d, "nick", "show", "greta").State == "grace"
 	})
 	greta = d.terminal(t, "greta", "greta", "n2")

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"moniker/test/rig"
 )
 
 // Limits of the laws with the default settings.
@@ -42,7 +44,7 @@ func clientFaults() []clientFault {
 	signal := func(sig syscall.Signal) func(*testing.T, *machine, []*terminal) {
 		return func(t *testing.T, _ *machine, clients []*terminal) {
 			for _, p := range clients {
-				if err := p.cmd.Process.Signal(sig); err != nil {
+				if err := p.Signal(sig); err != nil {
 					t.Error(err)
 				}
 			}
@@ -171,7 +173,7 @@ func testClientFault(t *testing.T, h clientFault, i int, name string) {
 		open = 1 // the new connection
 	}
 	// The names were checked before. This checks that the node closes the connections.
-	eventually(t, waitMax, "the node has closed its connections", func() bool {
+	rig.Eventually(t, waitMax, "the node has closed its connections", func() bool {
 		return connections(t, w.pids()[home], m) == open
 	})
 	again, took := w.openPrompt(t, sharedCluster.cafe, stay.name, away)
@@ -184,21 +186,21 @@ func testClientFault(t *testing.T, h clientFault, i int, name string) {
 	w.checkSameToken(t, stay)
 
 	if !h.gone {
-		holdsWithin(left(struck, h.asleep), func() bool { return false })
+		rig.Holds(left(struck, h.asleep), func() bool { return false })
 		h.soothe(t, m, []*terminal{back.terminal, stay.terminal})
 		if h.heard {
 			ghostTalk()
 		}
 		for _, p := range []faultyUser{back, stay} {
-			p.tty.WriteString("x") // an idle connection does not notice that it was closed
+			p.Keyboard.WriteString("x") // an idle connection does not notice that it was closed
 			// TCP retransmits lost data only after a pause as long as the previous silence.
 			p.goneWithin(waitMax + time.Since(struck))
 		}
 	}
 	again.say("the end of " + name)
-	eventually(t, waitMax, "the judge hears the end", func() bool { return judge.count(stay.name, "the end of "+name) == 1 })
+	rig.Eventually(t, waitMax, "the judge hears the end", func() bool { return judge.count(stay.name, "the end of "+name) == 1 })
 	for _, p := range []faultyUser{back, stay} {
-		if strings.Contains(judge.out.String(), "ghost of "+p.name) {
+		if strings.Contains(judge.Out.String(), "ghost of "+p.name) {
 			t.Errorf("the ghost of %s has spoken", p.name)
 		}
 	}
@@ -223,7 +225,7 @@ func (w *faultCluster) logIn(t *testing.T, m *machine, name, node string) faulty
 	t.Helper()
 	p, _ := w.openPrompt(t, m, name, node)
 	p.say(name + " is here")
-	eventually(t, waitMax, "the judge hears "+name, func() bool { return sharedCluster.judge.count(name, name+" is here") == 1 })
+	rig.Eventually(t, waitMax, "the judge hears "+name, func() bool { return sharedCluster.judge.count(name, name+" is here") == 1 })
 	n := w.nextGlance(t).names[name]
 	if n.State != "held" || len(n.Sessions) != 1 || n.Sessions[0].Node != node {
 		t.Fatalf("%s is %+v", name, n)
@@ -296,7 +298,7 @@ func testReturn(t *testing.T, h clientFault, m *machine, p faultyUser, home, awa
 		again.wants("Welcome back, " + p.name + ".")
 		said := fmt.Sprintf("back %d of %s", i, p.name)
 		again.say(said)
-		eventually(t, waitMax, "the judge hears "+said, func() bool { return judge.count(p.name, said) == 1 })
+		rig.Eventually(t, waitMax, "the judge hears "+said, func() bool { return judge.count(p.name, said) == 1 })
 		if n := w.nextGlance(t).names[p.name]; !h.gone && !n.has(p.ghost) && time.Since(struck) < stands {
 			t.Errorf("%s has no ghost any more: %+v", p.name, n)
 		}
@@ -305,12 +307,12 @@ func testReturn(t *testing.T, h clientFault, m *machine, p faultyUser, home, awa
 	// The server sends keepalives to the dead connections before this time and closes them after
 	// it.
 	if !h.gone {
-		holdsWithin(left(struck, stands), func() bool { return false })
+		rig.Holds(left(struck, stands), func() bool { return false })
 	}
 	for i := range recap + 1 {
 		said := fmt.Sprintf("late word %d of %s", i, p.name)
 		last.say(said)
-		eventually(t, waitMax, "the judge hears "+said, func() bool { return judge.count(p.name, said) == 1 })
+		rig.Eventually(t, waitMax, "the judge hears "+said, func() bool { return judge.count(p.name, said) == 1 })
 	}
 	gone := moment{after: struck}
 	for gone.by.IsZero() {

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"errors"
@@ -16,6 +15,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"moniker/test/rig"
 )
 
 // faultCluster is a cluster on a simulated network. Each of the three nodes and each client runs
@@ -49,7 +50,7 @@ func newFaultCluster(t *testing.T) *faultCluster {
 	w.join(t, "n1", "--init")
 	for _, name := range []string{"n2", "n3"} {
 		path := filepath.Join(w.base, "token-"+name)
-		token := w.change(t, "n1", "token", "create").out
+		token := w.change(t, "n1", "token", "create").Out
 		if err := os.WriteFile(path, []byte(token), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -57,7 +58,7 @@ func newFaultCluster(t *testing.T) *faultCluster {
 	}
 	w.change(t, "n1", "setting", "set", "keepalive.hold", "0s") // clients that are gone do not come back here
 	w.settled(t)
-	eventually(t, waitMax, "all vote", func() bool {
+	rig.Eventually(t, waitMax, "all vote", func() bool {
 		for _, n := range ask[statusAnswer](t, w.demo, "status").Nodes {
 			if !n.Voter {
 				return false
@@ -91,19 +92,9 @@ func (w *faultCluster) join(t *testing.T, name string, how ...string) {
 }
 
 // serve starts a node on its machine and waits until it serves users.
-func (w *faultCluster) serve(t *testing.T, name string, how ...string) *process {
+func (w *faultCluster) serve(t *testing.T, name string, how ...string) *rig.Process {
 	t.Helper()
-	line := w.nodes[name].on(append([]string{program, "serve", "--dir", w.path(name)}, how...)...)
-	c, err := spawn(line[0], w.env, line[1:]...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	w.serves = append(w.serves, c)
-	eventually(t, readyWithin, name+" is ready", func() bool { return c.ended() || c.out.has(name+" is ready") })
-	if c.ended() {
-		t.Fatalf("%s ended: %s%s", name, c.out.String(), c.err.String())
-	}
-	return c
+	return w.startNode(t, name+" is ready", w.nodes[name].on(append([]string{program, "serve", "--dir", w.path(name)}, how...)...)...)
 }
 
 // report fails the test for errors in the nodes' logs, and prints the logs if the test failed.
@@ -123,7 +114,7 @@ func (w *faultCluster) end() error { return errors.Join(w.demo.end(), w.net.clos
 
 func (w *faultCluster) writeConfig(t *testing.T) {
 	t.Helper()
-	key := run(t, os.Environ(), "", "ssh-keygen", "-y", "-f", w.path("n1", "ssh_host_key")).wants(t, 0).out
+	key := run(t, os.Environ(), "", "ssh-keygen", "-y", "-f", w.path("n1", "ssh_host_key")).Want(t, 0).Out
 	known := filepath.Join(w.base, "known_hosts")
 	var config strings.Builder
 	for _, n := range nodes() {
@@ -158,7 +149,7 @@ func (w *faultCluster) openPrompt(t *testing.T, from *machine, who, node string)
 	began := time.Now()
 	p := w.openTerminal(t, from, who, node)
 	prompt := "#lobby " + who + ">"
-	if !holdsWithinEvery(waitMax, 4*time.Millisecond*slower, func() bool { return strings.HasPrefix(p.last(), prompt) }) {
+	if !rig.HoldsEvery(waitMax, 4*time.Millisecond*slower, func() bool { return strings.HasPrefix(p.last(), prompt) }) {
 		t.Fatalf("%s has no prompt on %s within %s; the screen is\n%s", who, node, waitMax, p.text())
 	}
 	took := time.Since(began)
@@ -167,19 +158,6 @@ func (w *faultCluster) openPrompt(t *testing.T, from *machine, who, node string)
 		p.waitForPrompt(prompt)
 	}
 	return p, took
-}
-
-// holdsWithinEvery is holdsWithin with another polling interval.
-func holdsWithinEvery(within, every time.Duration, ok func() bool) bool {
-	deadline := time.Now().Add(within)
-	look := time.NewTicker(every)
-	defer look.Stop()
-	for !ok() {
-		if (<-look.C).After(deadline) {
-			return ok()
-		}
-	}
-	return true
 }
 
 // glance is the state of all names, read at some moment between two times.
@@ -219,7 +197,7 @@ func (w *faultCluster) lookForAll() {
 	w.mu.Unlock()
 	// A busy cluster, or one without a leader, may not answer in time. That breaks no law.
 	var g glance
-	holdsWithin(waitMax, func() bool {
+	rig.Holds(waitMax, func() bool {
 		g = w.lookOnce()
 		return g.err == nil
 	})
@@ -281,12 +259,14 @@ func (n nickAnswer) has(session string) bool {
 
 // listener is a client that only listens and records when each message arrives.
 type listener struct {
-	*process
-	in io.Closer
-	mu sync.Mutex
+	*rig.Process
+	in  io.Closer
+	Out rig.Output // hides that of the process, which stays empty
 
-	at  map[int]time.Time
-	seq []int // numbers of the numbered lines in order of arrival
+	mu   sync.Mutex
+	tail []byte // the end of the output, if it may be the beginning of a number
+	at   map[int]time.Time
+	seq  []int // numbers of the numbered lines in order of arrival
 }
 
 // numberedLine returns a test message that begins with its number.
@@ -301,68 +281,42 @@ const numberLen = len("L000000x")
 func (w *faultCluster) startListener(t *testing.T, from *machine, who, node string, options ...string) *listener {
 	t.Helper()
 	e := &listener{at: map[int]time.Time{}}
-	line := w.ssh(t, from, who, node, options...)
-	c := &process{cmd: exec.Command(line[0], line[1:]...), done: make(chan struct{})}
-	c.cmd.Env, c.cmd.Stderr = w.env, &c.err
-	in, err := c.cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	out, err := c.cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	e.process, e.in = c, in
-	if err := c.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() {
-		defer close(c.done)
-		e.listen(out)
-		c.cmd.Wait()
-	}()
-	eventually(t, waitMax, who+" listens", func() bool { return c.out.has("Here: ") || c.ended() })
-	if c.ended() {
-		t.Fatalf("%s: %s%s", who, c.out.String(), c.err.String())
+	cmd := command(w.env, w.ssh(t, from, who, node, options...)...)
+	cmd.Stdout = e
+	e.Process, e.in = startPiped(t, cmd)
+	rig.Eventually(t, waitMax, who+" listens", func() bool { return e.Out.Has("Here: ") || e.Ended() })
+	if e.Ended() {
+		t.Fatalf("%s: %s%s", who, &e.Out, &e.Err)
 	}
 	return e
 }
 
-// listen reads until the connection ends.
-func (e *listener) listen(from io.Reader) {
-	r := bufio.NewReaderSize(from, 64<<10)
-	var tail []byte
-	buf := make([]byte, 64<<10)
-	for {
-		n, err := r.Read(buf)
-		now := time.Now()
-		e.out.Write(buf[:n])
-		tail = append(tail, buf[:n]...)
-		e.mu.Lock()
-		for _, m := range number6.FindAllSubmatch(tail, -1) {
-			i, _ := strconv.Atoi(string(m[1]))
-			if _, twice := e.at[i]; !twice {
-				e.at[i] = now
-			}
-			e.seq = append(e.seq, i)
+// Write records output of ssh.
+func (e *listener) Write(p []byte) (int, error) {
+	now := time.Now()
+	e.Out.Write(p)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	tail := append(e.tail, p...)
+	for _, m := range number6.FindAllSubmatch(tail, -1) {
+		i, _ := strconv.Atoi(string(m[1]))
+		if _, twice := e.at[i]; !twice {
+			e.at[i] = now
 		}
-		e.mu.Unlock()
-		// Keep the end of the data, because it may contain the beginning of a number.
-		keep := min(len(tail), numberLen-1)
-		if last := bytes.LastIndexByte(tail, 'x'); last >= 0 {
-			keep = min(keep, len(tail)-last-1)
-		}
-		tail = append(tail[:0], tail[len(tail)-keep:]...)
-		if err != nil {
-			return
-		}
+		e.seq = append(e.seq, i)
 	}
+	keep := min(len(tail), numberLen-1)
+	if last := bytes.LastIndexByte(tail, 'x'); last >= 0 {
+		keep = min(keep, len(tail)-last-1)
+	}
+	e.tail = append(tail[:0], tail[len(tail)-keep:]...)
+	return len(p), nil
 }
 
 // count returns how often a message arrived.
 func (e *listener) count(author, text string) int {
 	line := regexp.MustCompile(`(?m)^\d\d:\d\d[ >] *` + regexp.QuoteMeta(author) + `  ` + regexp.QuoteMeta(text) + `\r?$`)
-	return len(line.FindAllString(e.out.String(), -1))
+	return len(line.FindAllString(e.Out.String(), -1))
 }
 
 // numbers returns the numbers of all received messages in order.
@@ -375,8 +329,6 @@ func (e *listener) numbers() []int {
 // disconnect closes the connection.
 func (e *listener) disconnect() {
 	e.in.Close()
-	if _, ok := e.wait(waitMax); !ok {
-		e.cmd.Process.Kill()
-		<-e.done
-	}
+	e.Wait(waitMax)
+	e.Kill()
 }

@@ -3,13 +3,14 @@ package e2e
 import (
 	"fmt"
 	"io"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"moniker/test/rig"
 )
 
 const (
@@ -24,8 +25,6 @@ const (
 
 // talker posts numbered lines until it is stopped.
 type talker struct {
-	cmd    *exec.Cmd
-	in     io.WriteCloser
 	ending chan struct{}
 	last   chan int
 }
@@ -34,22 +33,14 @@ type talker struct {
 // a node saves its read positions still fit on a screen.
 func (w *faultCluster) startTalker(t *testing.T, from *machine, who, node string, every time.Duration) *talker {
 	t.Helper()
-	line := w.ssh(t, from, who, node, "-T")
-	k := &talker{cmd: exec.Command(line[0], line[1:]...), ending: make(chan struct{}), last: make(chan int, 1)}
-	k.cmd.Env = w.env
-	in, err := k.cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	k.in = in
-	if err := k.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	ssh, in := startPiped(t, command(w.env, w.ssh(t, from, who, node, "-T")...))
+	t.Cleanup(ssh.Kill)
+	k := &talker{ending: make(chan struct{}), last: make(chan int, 1)}
 	go func() {
 		beat := time.NewTicker(every)
 		defer beat.Stop()
 		for i := 0; ; i++ {
-			if _, err := io.WriteString(k.in, numberedLine(i, "")+"\n"); err != nil {
+			if _, err := io.WriteString(in, numberedLine(i, "")+"\n"); err != nil {
 				k.last <- i - 1
 				return
 			}
@@ -61,11 +52,6 @@ func (w *faultCluster) startTalker(t *testing.T, from *machine, who, node string
 			}
 		}
 	}()
-	t.Cleanup(func() {
-		k.in.Close()
-		k.cmd.Process.Kill()
-		k.cmd.Wait()
-	})
 	return k
 }
 
@@ -102,17 +88,17 @@ func testKilledNode(t *testing.T, leads bool) {
 	bob := w.startTalker(t, w.net.machine(t, "bob"), "bob", away, time.Second)
 	// The read position is known after the client has answered a keepalive and its node has
 	// renewed its lease. That takes 6.4 s at most, and longer on a busy machine.
-	eventually(t, 2*waitMax, "alice hears some", func() bool { return len(alice.numbers()) >= 15 })
+	rig.Eventually(t, 2*waitMax, "alice hears some", func() bool { return len(alice.numbers()) >= 15 })
 
 	term := w.status(t).Term
 	w.kill(t, home, syscall.SIGKILL)
 	killed := time.Now()
-	if _, ok := alice.wait(waitMax); !ok {
+	if _, ok := alice.Wait(waitMax); !ok {
 		t.Fatal("her ssh has not noticed")
 	}
 	began := time.Now()
 	again := w.startListener(t, at, "alice", away, "-tt")
-	eventually(t, waitMax, "her prompt", func() bool { return again.out.has("#lobby alice>") })
+	rig.Eventually(t, waitMax, "her prompt", func() bool { return again.Out.Has("#lobby alice>") })
 	took := time.Since(began)
 	faults.add(row, ghostBack, took)
 	t.Logf("alice was back in %s, %s after", took, time.Since(killed))
@@ -120,9 +106,9 @@ func testKilledNode(t *testing.T, leads bool) {
 		t.Errorf("alice was back in %s", took)
 	}
 	shown := len(again.numbers())
-	eventually(t, waitMax, "she hears what is said now", func() bool { return len(again.numbers()) >= shown+3 })
+	rig.Eventually(t, waitMax, "she hears what is said now", func() bool { return len(again.numbers()) >= shown+3 })
 	last := bob.stop()
-	eventually(t, waitMax, "she hears the last", func() bool { return slices.Contains(again.numbers(), last) })
+	rig.Eventually(t, waitMax, "she hears the last", func() bool { return slices.Contains(again.numbers(), last) })
 	noGap(t, alice.numbers(), again.numbers(), aboveMarker(t, again), last)
 
 	m := w.until(t, 2*leaderDiesWithin, "dora is let go", func(names map[string]nickAnswer) bool { return names["dora"].State == "grace" })
@@ -159,7 +145,7 @@ var (
 // reconnecting.
 func aboveMarker(t *testing.T, e *listener) []int {
 	t.Helper()
-	screen := colours.ReplaceAllString(e.out.String(), "")
+	screen := colours.ReplaceAllString(e.Out.String(), "")
 	at := marked.FindStringIndex(screen)
 	if at == nil {
 		t.Fatalf("no marker:\n%s", screen)
@@ -216,7 +202,7 @@ func testStoppedNode(t *testing.T) {
 	dora, _ := w.openPrompt(t, at, "dora", leader)
 	judge := w.startListener(t, w.net.machine(t, "judge"), "judge", away, "-T")
 	alice.say("before")
-	eventually(t, waitMax, "the judge hears alice", func() bool { return judge.count("alice", "before") == 1 })
+	rig.Eventually(t, waitMax, "the judge hears alice", func() bool { return judge.count("alice", "before") == 1 })
 	alice.press("and if not, shall I")
 	alice.waitForPrompt("#lobby alice> and if not, shall I")
 	token := w.nextGlance(t).names["alice"].Token
@@ -264,8 +250,8 @@ func testStoppedNode(t *testing.T) {
 		t.Errorf("alice is %+v, want it under token %s", now, token)
 	}
 	again.say("after")
-	eventually(t, waitMax, "the judge hears alice again", func() bool { return judge.count("alice", "after") == 1 })
-	if judge.out.has("shall I") {
+	rig.Eventually(t, waitMax, "the judge hears alice again", func() bool { return judge.count("alice", "after") == 1 })
+	if judge.Out.Has("shall I") {
 		t.Error("a draft was said")
 	}
 }
@@ -342,7 +328,7 @@ func (c *isolatedNode) longCut(t *testing.T) {
 	}
 	again.wants("Welcome back, alice.")
 	again.say("I am on the other side")
-	eventually(t, waitMax, "the others go on", func() bool { return c.judge.count("alice", "I am on the other side") == 1 })
+	rig.Eventually(t, waitMax, "the others go on", func() bool { return c.judge.count("alice", "I am on the other side") == 1 })
 	c.alice.waitFor(c.home+" cannot reach a majority. What you type waits here, unsent.", left(cutOff, told+took))
 	c.alice.waitFor(" | "+c.home+": no majority for ", waitMax)
 	c.alice.say(waiting[1])
@@ -360,16 +346,16 @@ func (c *isolatedNode) longCut(t *testing.T) {
 	c.alice.waitForPrompt("#lobby alice> " + waiting[0])
 	c.dora.waitForPrompt("#lobby dora> nobody is to say this for me")
 	again.say("nothing went out by itself")
-	eventually(t, waitMax, "the others go on", func() bool { return c.judge.count("alice", "nothing went out by itself") == 1 })
+	rig.Eventually(t, waitMax, "the others go on", func() bool { return c.judge.count("alice", "nothing went out by itself") == 1 })
 	for i, line := range waiting {
 		c.checkNotPosted(t, waiting[i:], "it was of a session that had ended, and went out by itself")
 		c.alice.waitForPrompt("#lobby alice> " + line)
 		c.alice.press("\r")
-		eventually(t, waitMax, line+" is said now", func() bool { return c.judge.count("alice", line) == 1 })
+		rig.Eventually(t, waitMax, line+" is said now", func() bool { return c.judge.count("alice", line) == 1 })
 	}
 	c.dora.press("\x15")
 	c.dora.say("dora goes on")
-	eventually(t, waitMax, "dora goes on", func() bool { return c.judge.count("dora", "dora goes on") == 1 })
+	rig.Eventually(t, waitMax, "dora goes on", func() bool { return c.judge.count("dora", "dora goes on") == 1 })
 	for _, said := range append(waiting, "I am on the other side", "nothing went out by itself") {
 		c.checkPostedOnce(t, said)
 		c.alice.hears("alice", said, waitMax)
@@ -436,12 +422,12 @@ func (c *isolatedNode) tryShortCut(t *testing.T, line string) bool {
 	c.alice.waitFor(c.home+" has a majority again after ", waitMax)
 	took := time.Since(cutOff)
 	said := func() bool { return c.alice.said("alice", line) > 0 }
-	eventually(t, waitMax, "what waited goes out, or comes back", func() bool { return said() || c.alice.last() == "#lobby alice> "+line })
+	rig.Eventually(t, waitMax, "what waited goes out, or comes back", func() bool { return said() || c.alice.last() == "#lobby alice> "+line })
 	out := said()
 	switch {
 	case out:
 		c.alice.heardOnce("alice", line)
-		eventually(t, waitMax, "the others hear it", func() bool { return c.judge.count("alice", line) == 1 })
+		rig.Eventually(t, waitMax, "the others hear it", func() bool { return c.judge.count("alice", line) == 1 })
 	case took < ttl/2:
 		t.Fatalf("what waited for %s did not go out by itself; the screen is\n%s", took, c.alice.text())
 	default:
@@ -453,7 +439,7 @@ func (c *isolatedNode) tryShortCut(t *testing.T, line string) bool {
 	// Wait until the screen shows the end of this cut before the next one.
 	c.alice.press("\x0c")
 	c.alice.waitForPrompt("#lobby alice>")
-	eventually(t, waitMax, "an empty screen", func() bool { return len(c.alice.rows()) == 1 })
+	rig.Eventually(t, waitMax, "an empty screen", func() bool { return len(c.alice.rows()) == 1 })
 	return out
 }
 

@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"moniker/test/rig"
 )
 
 const (
@@ -35,10 +37,9 @@ const (
 // that a write to a client that does not read blocks at once and not only after megabytes.
 type roomTest struct {
 	*faultCluster
-	bob  *exec.Cmd
-	in   io.WriteCloser
-	home string // bob's node
-	said int    // number of the last line
+	in   io.Writer // of bob's ssh
+	home string    // bob's node
+	said int       // number of the last line
 	ears map[string]*listener
 	// later has checks of faulty clients that do not affect the measurements.
 	later []func()
@@ -57,21 +58,10 @@ func TestBlockedClientDelaysNoOthers(t *testing.T) {
 		"dave":  w.startListener(t, w.net.machine(t, "dave"), "dave", rest[1], "-T"),
 		"eve":   w.startListener(t, w.net.machine(t, "eve"), "eve", leader, "-T"),
 	}}
-	bob := w.ssh(t, w.net.machine(t, "bob"), "bob", leader, "-T")
-	a.bob = exec.Command(bob[0], bob[1:]...)
-	a.bob.Env = w.env
-	in, err := a.bob.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	bob, in := startPiped(t, command(w.env, w.ssh(t, w.net.machine(t, "bob"), "bob", leader, "-T")...))
 	a.in = in
-	if err := a.bob.Start(); err != nil {
-		t.Fatal(err)
-	}
 	t.Cleanup(func() {
-		a.in.Close()
-		a.bob.Process.Kill()
-		a.bob.Wait()
+		bob.Kill()
 		for _, e := range a.ears {
 			e.disconnect()
 		}
@@ -133,7 +123,7 @@ func (a *roomTest) post(t *testing.T, lines int, every time.Duration) []time.Dur
 		// On a slow machine bob posts less often. If the room waits for a blocked client, more
 		// than one percent of the lines are late.
 		if behind := first + i - ahead; behind >= first {
-			eventually(t, 3*waitMax, "bob is heard", func() bool { return len(a.ears["eve"].numbers()) > behind })
+			rig.Eventually(t, 3*waitMax, "bob is heard", func() bool { return len(a.ears["eve"].numbers()) > behind })
 		}
 		at[i] = time.Now()
 		if _, err := io.WriteString(a.in, numberedLine(first+i, filler)+"\n"); err != nil {
@@ -142,7 +132,7 @@ func (a *roomTest) post(t *testing.T, lines int, every time.Duration) []time.Dur
 	}
 	var late []time.Duration
 	for name, e := range a.ears {
-		eventually(t, 3*waitMax, name+" has heard all", func() bool { return len(e.numbers()) >= first+lines })
+		rig.Eventually(t, 3*waitMax, name+" has heard all", func() bool { return len(e.numbers()) >= first+lines })
 		for i, n := range e.numbers()[first:] {
 			if n != first+i {
 				t.Fatalf("%s heard number %d as the %dth", name, n, first+i)
@@ -209,7 +199,7 @@ func (a *roomTest) withDead(t *testing.T, run int) {
 			far := a.net.machine(t, "far")
 			away, _ := a.openPrompt(t, far, "away-"+name, n)
 			dead = append(dead, still, away)
-			still.cmd.Process.Signal(syscall.SIGSTOP)
+			still.Signal(syscall.SIGSTOP)
 			far.lose(t, far.sends(), far.gets())
 		}
 		return func() { a.awaitRelease(t, dead, proofWithin) }
@@ -239,7 +229,7 @@ func (a *roomTest) awaitRelease(t *testing.T, gone []*terminal, d time.Duration)
 		return !slices.ContainsFunc(gone, func(p *terminal) bool { return names[p.name].State == "held" })
 	})
 	for _, p := range gone {
-		p.close()
+		p.Close()
 	}
 }
 
@@ -263,34 +253,27 @@ func (a *roomTest) withSlow(t *testing.T, run int) {
 			}
 			again, took := a.openPrompt(t, a.net.machine(t, "again"), name, others(a.home)[0])
 			faults.add(slowRow, graceBack, took)
-			again.close()
-			s.cmd.Process.Kill()
-			s.cmd.Wait()
+			again.Close()
+			s.Kill()
 		}
 	})
 }
 
 type slowReader struct {
-	cmd  *exec.Cmd
+	*rig.Process
 	read atomic.Int64
 }
 
 func (a *roomTest) slow(t *testing.T, name, node string) *slowReader {
 	t.Helper()
-	line := a.ssh(t, a.net.machine(t, "slow"), name, node, "-tt")
-	s := &slowReader{cmd: exec.Command(line[0], line[1:]...)}
 	r, w, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	in, err := s.cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.cmd.Env, s.cmd.Stdout = a.env, w
-	if err := s.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	cmd := command(a.env, a.ssh(t, a.net.machine(t, "slow"), name, node, "-tt")...)
+	cmd.Stdout = w
+	s := &slowReader{}
+	s.Process, _ = startPiped(t, cmd)
 	w.Close()
 	buf := make([]byte, 1<<10)
 	var got bytes.Buffer
@@ -304,7 +287,7 @@ func (a *roomTest) slow(t *testing.T, name, node string) *slowReader {
 	stop := make(chan struct{})
 	t.Cleanup(func() {
 		close(stop)
-		in.Close()
+		s.Kill()
 		r.Close()
 	})
 	go func() {

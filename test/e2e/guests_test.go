@@ -19,7 +19,7 @@ func TestGuestsLogInWithoutKey(t *testing.T) {
 	if status := out.gone(); status == 0 {
 		t.Error("somebody without a key is let in")
 	}
-	if r := d.admin(t, "setting", "set", "guests", "1"); r.exit != 0 {
+	if r := d.admin(t, "setting", "set", "guests", "1"); r.Exit != 0 {
 		t.Fatalf("%+v", r)
 	}
 	d.settled(t)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"moniker/test/ports"
+	"moniker/test/rig"
 )
 
 const readyWithin = 40 * time.Second * slower
@@ -24,9 +25,9 @@ type demo struct {
 	port   int    // SSH port of n1
 	free   func() // releases the ports; nil if there are none or the test releases them
 	env    []string
-	own    string   // path of the user's key; empty if there is none
-	main   *process // moniker demo
-	serves []*process
+	own    string       // path of the user's key; empty if there is none
+	main   *rig.Process // moniker demo
+	serves []*rig.Process
 	found  []string // errors found in logs
 }
 
@@ -58,7 +59,7 @@ func startDemo(t *testing.T) *demo {
 // unstartedDemo returns a demo that the test starts itself.
 func unstartedDemo(t *testing.T) *demo {
 	t.Helper()
-	requireTools(t, "ssh", "ssh-keygen")
+	rig.RequireTools(t, "ssh", "ssh-keygen")
 	d := newDemo(t.TempDir(), false)
 	t.Cleanup(func() {
 		if err := d.end(); err != nil {
@@ -72,7 +73,7 @@ func unstartedDemo(t *testing.T) *demo {
 // sharedDemo returns a demo that all tests share and must not damage. Its user has a key.
 func sharedDemo(t *testing.T) *demo {
 	t.Helper()
-	requireTools(t, "ssh", "ssh-keygen")
+	rig.RequireTools(t, "ssh", "ssh-keygen")
 	shared.once.Do(func() {
 		var base string
 		if base, shared.err = os.MkdirTemp("", "e2e-"); shared.err != nil {
@@ -104,9 +105,8 @@ func (d *demo) start() error {
 		return err
 	}
 	d.main = c
-	holdsWithin(readyWithin, func() bool { return c.out.has("Check  ") || c.ended() })
-	if c.ended() || !c.out.has("ready in") {
-		return fmt.Errorf("the demo is not ready within %s:\n%s\n%s\n%s", readyWithin, c.out.String(), c.err.String(), d.logs())
+	if err := c.AwaitOutput("Check  ", readyWithin); err != nil || !c.Out.Has("ready in") {
+		return fmt.Errorf("the demo is not ready: %v\n%s\n%s", err, &c.Out, d.logs())
 	}
 	return nil
 }
@@ -114,8 +114,8 @@ func (d *demo) start() error {
 // stop ends the demo with a signal and returns its exit status.
 func (d *demo) stop(t *testing.T, sig syscall.Signal) int {
 	t.Helper()
-	d.main.cmd.Process.Signal(sig)
-	exit, ok := d.main.wait(waitMax)
+	d.main.Signal(sig)
+	exit, ok := d.main.Wait(waitMax)
 	if !ok {
 		t.Fatalf("the demo did not end within %s of %v", waitMax, sig)
 	}
@@ -128,13 +128,13 @@ func (d *demo) end() error {
 	var errs []error
 	pids := d.pids()
 	for _, c := range d.serves {
-		errs = append(errs, c.end())
+		errs = append(errs, interrupt(c))
 	}
 	if d.main != nil {
-		errs = append(errs, d.main.end())
+		errs = append(errs, interrupt(d.main))
 	}
 	for node, pid := range pids {
-		if !holdsWithin(waitMax, func() bool { return !alive(pid) }) {
+		if !rig.Holds(waitMax, func() bool { return !alive(pid) }) {
 			syscall.Kill(pid, syscall.SIGKILL)
 			errs = append(errs, fmt.Errorf("%s (pid %d) outlived the demo", node, pid))
 		}
@@ -163,7 +163,7 @@ func (d *demo) scan() {
 	}
 	for _, c := range append(d.serves, d.main) {
 		if c != nil {
-			d.find("a process", c.err.String())
+			d.find("a process", c.Err.String())
 		}
 	}
 }
@@ -188,7 +188,7 @@ func (d *demo) report(t *testing.T) {
 	}
 	d.found = nil
 	if t.Failed() && d.main != nil {
-		t.Logf("demo:\n%s%s\n%s", d.main.out.String(), d.main.err.String(), d.logs())
+		t.Logf("demo:\n%s%s\n%s", d.main.Out.String(), d.main.Err.String(), d.logs())
 	}
 }
 
@@ -242,28 +242,40 @@ func (d *demo) kill(t *testing.T, node string, sig syscall.Signal) {
 		t.Fatal(err)
 	}
 	if sig == syscall.SIGKILL {
-		eventually(t, waitMax, node+" is dead", func() bool { return !alive(pid) })
+		rig.Eventually(t, waitMax, node+" is dead", func() bool { return !alive(pid) })
 	}
 }
 
 // serve restarts a killed node with only its folder as an argument, and waits until it serves
 // users.
-func (d *demo) serve(t *testing.T, node string) *process {
+func (d *demo) serve(t *testing.T, node string) *rig.Process {
 	t.Helper()
-	c, err := spawn(program, d.env, "serve", "--dir", d.path(node))
+	return d.startNode(t, node+" is ready", program, "serve", "--dir", d.path(node))
+}
+
+// launch starts a process that ends with the demo.
+func (d *demo) launch(t *testing.T, line ...string) *rig.Process {
+	t.Helper()
+	p, err := rig.Start(command(d.env, line...))
 	if err != nil {
 		t.Fatal(err)
 	}
-	d.serves = append(d.serves, c)
-	eventually(t, readyWithin, node+" is ready", func() bool { return c.ended() || c.out.has(node+" is ready") })
-	if c.ended() {
-		t.Fatalf("%s ended: %s%s", node, c.out.String(), c.err.String())
+	d.serves = append(d.serves, p)
+	return p
+}
+
+// startNode launches a node and waits until it has printed a text.
+func (d *demo) startNode(t *testing.T, ready string, line ...string) *rig.Process {
+	t.Helper()
+	p := d.launch(t, line...)
+	if err := p.AwaitOutput(ready, readyWithin); err != nil {
+		t.Fatal(err)
 	}
-	return c
+	return p
 }
 
 // admin runs an admin command on the demo or on one node, as in admin(t, "n2", ...).
-func (d *demo) admin(t *testing.T, args ...string) result {
+func (d *demo) admin(t *testing.T, args ...string) rig.Result {
 	t.Helper()
 	dir := d.dir
 	if len(args) > 0 && len(args[0]) == 2 && args[0][0] == 'n' {
@@ -273,20 +285,20 @@ func (d *demo) admin(t *testing.T, args ...string) result {
 }
 
 // change is admin with retries while there is no leader, which can happen on a busy machine.
-func (d *demo) change(t *testing.T, args ...string) result {
+func (d *demo) change(t *testing.T, args ...string) rig.Result {
 	t.Helper()
-	var r result
-	eventually(t, waitMax, "there is a leader", func() bool {
+	var r rig.Result
+	rig.Eventually(t, waitMax, "there is a leader", func() bool {
 		r = d.admin(t, args...)
-		return r.exit != exitNoLeader
+		return r.Exit != exitNoLeader
 	})
-	return r.wants(t, exitDone)
+	return r.Want(t, exitDone)
 }
 
 // lead makes a node the leader. It tries again if another node has become the leader meanwhile.
 func (d *demo) lead(t *testing.T, node string) {
 	t.Helper()
-	eventually(t, waitMax, node+" leads", func() bool {
+	rig.Eventually(t, waitMax, node+" leads", func() bool {
 		if d.status(t).Leader == node {
 			return true
 		}
@@ -298,8 +310,8 @@ func (d *demo) lead(t *testing.T, node string) {
 // ask runs an admin command and decodes its JSON output.
 func ask[T any](t *testing.T, d *demo, args ...string) T {
 	t.Helper()
-	r := d.admin(t, append(args, "-o", "json")...).wants(t, 0)
-	return decode[T](t, r.out)
+	r := d.admin(t, append(args, "-o", "json")...).Want(t, 0)
+	return decode[T](t, r.Out)
 }
 
 // decode decodes one JSON value and fails on unknown fields.
@@ -379,7 +391,7 @@ type (
 func (d *demo) status(t *testing.T, args ...string) statusAnswer {
 	t.Helper()
 	var s statusAnswer
-	eventually(t, waitMax, "there is a leader", func() bool {
+	rig.Eventually(t, waitMax, "there is a leader", func() bool {
 		s = ask[statusAnswer](t, d, append(args, "status")...)
 		return s.Leader != "" && s.Quorum
 	})
@@ -401,7 +413,7 @@ func others(node string) []string {
 // them.
 func (d *demo) settled(t *testing.T) {
 	t.Helper()
-	eventually(t, waitMax, "all nodes have the same", func() bool {
+	rig.Eventually(t, waitMax, "all nodes have the same", func() bool {
 		s := ask[statusAnswer](t, d, "status")
 		for _, n := range s.Nodes {
 			if !n.Reachable || n.Applied == nil || *n.Applied != *s.Nodes[0].Applied {
@@ -422,7 +434,7 @@ func (d *demo) settled(t *testing.T) {
 		}
 		return names["n2"] == names["n1"] && names["n3"] == names["n1"]
 	}
-	if !holdsWithin(waitMax, same) {
+	if !rig.Holds(waitMax, same) {
 		t.Fatalf("names differ for %s: %v", waitMax, names)
 	}
 }
@@ -470,7 +482,7 @@ func (d *demo) sshArgs(t *testing.T, who, name, node string, more ...string) []s
 }
 
 // pipe connects without a terminal.
-func (d *demo) pipe(t *testing.T, who, name, node, stdin string, command ...string) result {
+func (d *demo) pipe(t *testing.T, who, name, node, stdin string, command ...string) rig.Result {
 	t.Helper()
 	args := append([]string{"-T"}, d.sshArgs(t, who, name, node, command...)...)
 	return run(t, d.env, stdin, "ssh", args...)

@@ -9,17 +9,11 @@ import (
 	"testing"
 
 	"moniker/test/ports"
+	"moniker/test/rig"
 )
 
 func TestJoinByHand(t *testing.T) {
-	requireTools(t, "ssh", "ssh-keygen")
-	d := newDemo(t.TempDir(), false)
-	t.Cleanup(func() {
-		if err := d.end(); err != nil {
-			t.Error(err)
-		}
-		d.report(t)
-	})
+	d := unstartedDemo(t)
 	port := ports.Free(t)
 	people := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", port+i) }
 	peers := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", port+ports.Offset+i) }
@@ -27,50 +21,41 @@ func TestJoinByHand(t *testing.T) {
 		name := nodes()[i]
 		return append([]string{"serve", "--dir", d.path(name), "--name", name, "--ssh", people(i), "--peer", peers(i)}, more...)
 	}
-	start := func(i int, more ...string) *process {
+	start := func(i int, more ...string) *rig.Process {
 		t.Helper()
-		c, err := spawn(program, d.env, line(i, more...)...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		d.serves = append(d.serves, c)
-		said := fmt.Sprintf("%s is ready: ssh -p %d 127.0.0.1\n", nodes()[i], port+i)
-		eventually(t, readyWithin, said, func() bool { return c.ended() || c.out.has(said) })
-		if c.ended() {
-			t.Fatalf("it ended: %s%s", c.out.String(), c.err.String())
-		}
-		return c
+		ready := fmt.Sprintf("%s is ready: ssh -p %d 127.0.0.1\n", nodes()[i], port+i)
+		return d.startNode(t, ready, append([]string{program}, line(i, more...)...)...)
 	}
 	token := func(file string, more ...string) string {
 		t.Helper()
-		r := d.admin(t, append([]string{"n1", "token", "create"}, more...)...).wants(t, 0)
-		if strings.Count(r.out, "\n") != 1 || !strings.HasPrefix(r.err, "One node can join with this token within ") {
+		r := d.admin(t, append([]string{"n1", "token", "create"}, more...)...).Want(t, 0)
+		if strings.Count(r.Out, "\n") != 1 || !strings.HasPrefix(r.Err, "One node can join with this token within ") {
 			t.Fatalf("%s", r)
 		}
 		path := filepath.Join(d.base, file)
-		if err := os.WriteFile(path, []byte(r.out), 0o600); err != nil {
+		if err := os.WriteFile(path, []byte(r.Out), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		return path
 	}
 	refused := func(i int, file string) {
 		t.Helper()
-		moniker(t, d.env, line(i, "--join", peers(0), "--token", "@"+file)...).wants(t, 1,
+		moniker(t, d.env, line(i, "--join", peers(0), "--token", "@"+file)...).Want(t, 1,
 			"moniker: "+peers(0)+" does not ", "token", "used", "expired", "admin token create")
 	}
 
-	moniker(t, d.env, line(0)...).wants(t, 2, "moniker: n1 is not in a cluster yet.\n  To make a new cluster: --init\n")
+	moniker(t, d.env, line(0)...).Want(t, 2, "moniker: n1 is not in a cluster yet.\n  To make a new cluster: --init\n")
 	n1 := start(0, "--init")
 	first := token("first")
 	n2 := start(1, "--join", peers(0), "--token", "@"+first)
-	eventually(t, waitMax, "n2 counts", func() bool {
+	rig.Eventually(t, waitMax, "n2 counts", func() bool {
 		s := ask[statusAnswer](t, d, "n1", "status")
 		return len(s.Nodes) == 2 && s.Nodes[1].Voter && s.Nodes[1].Reachable
 	})
 
 	refused(2, first)
 	expired := token("expired", "--ttl", "1s")
-	eventually(t, waitMax, "the token has expired", func() bool {
+	rig.Eventually(t, waitMax, "the token has expired", func() bool {
 		return len(ask[[]map[string]any](t, d, "n1", "token", "list")) == 1
 	})
 	refused(2, expired)
@@ -83,11 +68,11 @@ func TestJoinByHand(t *testing.T) {
 	if err := os.WriteFile(mistyped, swapCharacters(data), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	moniker(t, d.env, line(2, "--join", peers(0), "--token", "@"+mistyped)...).wants(t, 1, "moniker: ", "admin token create\n")
-	moniker(t, d.env, line(2, "--join", peers(0), "--token", "@"+filepath.Join(d.base, "none"))...).wants(t, 1, "cannot read ", "none: no such file or directory.")
-	moniker(t, d.env, line(2, "--join", peers(0), "--token", strings.TrimSpace(string(data)))...).wants(t, 2, "moniker: --token requires a file: --token @FILE.\n")
-	moniker(t, d.env, line(2, "--join", peers(0))...).wants(t, 2, "moniker: --join requires a token.\n")
-	moniker(t, d.env, line(2, "--advertise-peer", "127.0.0.1:1", "--join", peers(0), "--token", "@"+good)...).wants(t, 1,
+	moniker(t, d.env, line(2, "--join", peers(0), "--token", "@"+mistyped)...).Want(t, 1, "moniker: ", "admin token create\n")
+	moniker(t, d.env, line(2, "--join", peers(0), "--token", "@"+filepath.Join(d.base, "none"))...).Want(t, 1, "cannot read ", "none: no such file or directory.")
+	moniker(t, d.env, line(2, "--join", peers(0), "--token", strings.TrimSpace(string(data)))...).Want(t, 2, "moniker: --token requires a file: --token @FILE.\n")
+	moniker(t, d.env, line(2, "--join", peers(0))...).Want(t, 2, "moniker: --join requires a token.\n")
+	moniker(t, d.env, line(2, "--advertise-peer", "127.0.0.1:1", "--join", peers(0), "--token", "@"+good)...).Want(t, 1,
 		"moniker: "+peers(0)+" refused the join: n1 cannot reach n3 at 127.0.0.1:1; ", "use the same token")
 	// After the refusals, the folder and the valid token can still be used.
 	n3 := start(2, "--join", peers(0), "--token", "@"+good)
@@ -99,27 +84,21 @@ func TestJoinByHand(t *testing.T) {
 	}
 
 	// Stop all nodes in any order, and start them with the same commands.
-	for _, c := range []*process{n3, n1, n2} {
-		c.cmd.Process.Signal(syscall.SIGTERM)
+	for _, c := range []*rig.Process{n3, n1, n2} {
+		c.Signal(syscall.SIGTERM)
 	}
-	for _, c := range []*process{n1, n2, n3} {
-		if exit, ok := c.wait(waitMax); !ok || exit != 0 {
-			t.Fatalf("exit %d, %v: %s", exit, ok, c.err.String())
+	for _, c := range []*rig.Process{n1, n2, n3} {
+		if exit, ok := c.Wait(waitMax); !ok || exit != 0 {
+			t.Fatalf("exit %d, %v: %s", exit, ok, c.Err.String())
 		}
 	}
-	again := make([]*process, 3)
+	again := make([]*rig.Process, 3)
 	for i, more := range [][]string{{"--init"}, {"--join", peers(0), "--token", "@" + first}, {"--join", peers(0), "--token", "@" + good}} {
-		c, err := spawn(program, d.env, line(i, more...)...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		d.serves = append(d.serves, c)
-		again[i] = c
+		again[i] = d.launch(t, append([]string{program}, line(i, more...)...)...)
 	}
 	for i, c := range again {
-		eventually(t, readyWithin, nodes()[i]+" is ready again", func() bool { return c.ended() || c.out.has(nodes()[i]+" is ready") })
-		if c.ended() {
-			t.Fatalf("it ended: %s%s", c.out.String(), c.err.String())
+		if err := c.AwaitOutput(nodes()[i]+" is ready", readyWithin); err != nil {
+			t.Fatal(err)
 		}
 	}
 	d.settled(t)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"moniker/test/rig"
 )
 
 // TestTwoKeysOfOneUser adds a second key to a user: one device requests a code, and the other one
@@ -46,7 +48,7 @@ func TestTwoKeysOfOneUser(t *testing.T) {
 // with none of the owner's keys still gets an answer.
 func TestOwnerIsFoundInAnAgent(t *testing.T) {
 	d := sharedDemo(t)
-	requireTools(t, "ssh-agent", "ssh-add")
+	rig.RequireTools(t, "ssh-agent", "ssh-add")
 	zelda := d.terminal(t, "zelda-laptop", "zelda", "n1")
 	zelda.waitForPrompt("#lobby zelda>")
 	sock := filepath.Join(t.TempDir(), "agent")
@@ -54,25 +56,25 @@ func TestOwnerIsFoundInAnAgent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { agent.end() })
-	eventually(t, waitMax, "there is an agent", func() bool { _, err := os.Stat(sock); return err == nil })
+	t.Cleanup(func() { interrupt(agent) })
+	rig.Eventually(t, waitMax, "there is an agent", func() bool { _, err := os.Stat(sock); return err == nil })
 	env := append(slices.Clone(d.env), "SSH_AUTH_SOCK="+sock)
-	add := func(options ...string) { run(t, env, "", "ssh-add", append([]string{"-q"}, options...)...).wants(t, 0) }
+	add := func(options ...string) { run(t, env, "", "ssh-add", append([]string{"-q"}, options...)...).Want(t, 0) }
 	for _, who := range []string{"zelda-work", "zelda-home", "zelda-laptop"} {
 		add(d.key(t, who))
 	}
-	whois := func() result {
+	whois := func() rig.Result {
 		return run(t, env, "/whois zelda\n", "ssh", "-F", d.path("ssh_config"), "-o", "BatchMode=yes", "-l", "zelda", "n2")
 	}
-	if r := whois().wants(t, 0); !strings.Contains(r.out, fingerprint(t, d.key(t, "zelda-laptop")+".pub")) {
+	if r := whois().Want(t, 0); !strings.Contains(r.Out, fingerprint(t, d.key(t, "zelda-laptop")+".pub")) {
 		t.Errorf("%s", r)
 	}
 	add("-d", d.key(t, "zelda-laptop"))
-	if r := whois().wants(t, 1); !strings.Contains(r.err, "zelda belongs to another key") || !strings.Contains(r.err, fingerprint(t, d.key(t, "zelda-work")+".pub")) {
+	if r := whois().Want(t, 1); !strings.Contains(r.Err, "zelda belongs to another key") || !strings.Contains(r.Err, fingerprint(t, d.key(t, "zelda-work")+".pub")) {
 		t.Errorf("%s", r)
 	}
 	// The refusal advises -i, which has to work although the agent's keys are offered first.
-	run(t, env, "/whois zelda\n", "ssh", "-F", d.path("ssh_config"), "-i", d.key(t, "zelda-laptop"), "-l", "zelda", "n2").wants(t, 0)
+	run(t, env, "/whois zelda\n", "ssh", "-F", d.path("ssh_config"), "-i", d.key(t, "zelda-laptop"), "-l", "zelda", "n2").Want(t, 0)
 }
 
 // TestSessionsShareAConnectionOfOpenSSH uses ControlMaster: a master without a session, and two
@@ -85,8 +87,8 @@ func TestSessionsShareAConnectionOfOpenSSH(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { master.end() })
-	eventually(t, waitMax, "there is a master", func() bool { _, err := os.Stat(sock); return err == nil })
+	t.Cleanup(func() { interrupt(master) })
+	rig.Eventually(t, waitMax, "there is a master", func() bool { _, err := os.Stat(sock); return err == nil })
 	onMaster := append([]string{"ssh", "-S", sock, "-o", "ProxyCommand=false"}, args...) // it cannot connect by itself
 	one, two := newPerson(t, "yan", d.env, onMaster...), newPerson(t, "yan", d.env, onMaster...)
 	one.waitForPrompt("#lobby yan>")
@@ -97,8 +99,8 @@ func TestSessionsShareAConnectionOfOpenSSH(t *testing.T) {
 	one.waitFor("Bye.", waitMax)
 	two.say("still here")
 	two.hears("yan", "still here", waitMax)
-	if master.ended() {
-		t.Errorf("the master has ended: %s", master.err.String())
+	if master.Ended() {
+		t.Errorf("the master has ended: %s", master.Err.String())
 	}
 }
 
@@ -111,11 +113,11 @@ func TestCertificateOfOpenSSHCountsAsItsKey(t *testing.T) {
 	whois := func(more ...string) string {
 		t.Helper()
 		args := append([]string{"-T"}, more...)
-		return run(t, d.env, "/whois xia\n", "ssh", append(args, d.sshArgs(t, "xia", "xia", "n1")...)...).wants(t, 0).out
+		return run(t, d.env, "/whois xia\n", "ssh", append(args, d.sshArgs(t, "xia", "xia", "n1")...)...).Want(t, 0).Out
 	}
 	print := fingerprint(t, key+".pub")
 	for _, day := range []string{"1", "2"} {
-		run(t, d.env, "", "ssh-keygen", "-q", "-s", ca, "-I", "xia", "-z", day, key+".pub").wants(t, 0)
+		run(t, d.env, "", "ssh-keygen", "-q", "-s", ca, "-I", "xia", "-z", day, key+".pub").Want(t, 0)
 		if got := whois("-o", "CertificateFile="+key+"-cert.pub"); !strings.Contains(got, "  key     "+print) {
 			t.Errorf("day %s: %s", day, got)
 		}

@@ -1,15 +1,16 @@
 package e2e
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"sync"
 	"testing"
 
+	"moniker/test/rig"
 	"moniker/test/sources"
 )
 
@@ -33,19 +34,18 @@ func runAll(m *testing.M) int {
 	}
 	defer os.RemoveAll(dir)
 	program = filepath.Join(dir, "moniker")
-	args := []string{"build", "-o", program}
+	var flags []string
 	if raceDetector {
-		args = append(args, "-race")
+		flags = []string{"-race"}
 	}
-	build := exec.Command("go", append(args, "moniker/cmd/moniker")...)
-	if said, err := build.CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "%v\n%s", err, said)
+	if err := rig.Build(context.Background(), program, rig.Moniker, flags...); err != nil {
+		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	if err := flag.Set("test.parallel", strconv.Itoa(together)); err != nil {
 		panic(err)
 	}
-	exit := sources.Run(m, "moniker/cmd/moniker", "moniker/test/chaos/node")
+	exit := sources.Run(m, rig.Moniker, "moniker/test/chaos/node")
 	if shared.demo != nil {
 		if err := shared.demo.end(); err != nil {
 			fmt.Fprintln(os.Stderr, "the shared demo:", err)
@@ -61,24 +61,4 @@ func runAll(m *testing.M) int {
 		fmt.Print(faults.String())
 	}
 	return exit
-}
-
-// requireTools skips the test if a tool is missing. In CI it fails instead.
-func requireTools(t *testing.T, tools ...string) {
-	t.Helper()
-	for _, tool := range tools {
-		if _, err := exec.LookPath(tool); err == nil {
-			continue
-		}
-		skipOrFail(t, tool+" is not installed")
-	}
-}
-
-// skipOrFail skips the test with a message. In CI it fails instead.
-func skipOrFail(t *testing.T, why string) {
-	t.Helper()
-	if os.Getenv("MONIKER_CI") == "1" {
-		t.Fatal(why)
-	}
-	t.Skip("NOT TESTED: " + why)
 }

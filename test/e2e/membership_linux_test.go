@@ -5,13 +5,14 @@ import (
 	"maps"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"moniker/test/rig"
 )
 
 const (
@@ -24,7 +25,7 @@ type fleet struct {
 	*faultCluster
 	t       *testing.T
 	lines   map[string][]string // the command line of each member
-	running map[string]*process
+	running map[string]*rig.Process
 	doors   map[string]string // where users reach each member
 	router  *router
 	desk    *machine // of the users
@@ -34,7 +35,7 @@ type fleet struct {
 // TestFiveNodesComeMoveAndGo takes one cluster through all that happens to nodes over the years.
 // After each step every node accepts a message and has all earlier ones.
 func TestFiveNodesComeMoveAndGo(t *testing.T) {
-	requireTools(t, "strace")
+	rig.RequireTools(t, "strace")
 	f := newFleet(t)
 	for _, step := range []struct {
 		name string
@@ -60,12 +61,12 @@ func newFleet(t *testing.T) *fleet {
 	n := newNetwork(t)
 	f := &fleet{
 		faultCluster: &faultCluster{demo: newDemo(n.dir, false), net: n, nodes: map[string]*machine{}},
-		t:            t, lines: map[string][]string{}, running: map[string]*process{}, doors: map[string]string{},
+		t:            t, lines: map[string][]string{}, running: map[string]*rig.Process{}, doors: map[string]string{},
 	}
 	t.Cleanup(func() {
 		f.report(t)
 		for _, p := range f.running {
-			p.cmd.Process.Kill() // a graceful stop waits for a majority
+			p.Kill() // a graceful stop waits for a majority
 		}
 		if err := f.end(); err != nil {
 			t.Error(err)
@@ -81,16 +82,16 @@ func (f *fleet) peer(name string) string { return f.nodes[name].ip + ":" + peers
 
 func (f *fleet) await(what string, ok func() bool) {
 	f.t.Helper()
-	if !holdsWithinEvery(stepWithin, 5*pollEvery, ok) {
+	if !rig.HoldsEvery(stepWithin, 5*pollEvery, ok) {
 		f.t.Fatalf("not within %s: %s\n%s", stepWithin, what, f.admin(f.t, "n2", "status"))
 	}
 }
 
 // retry repeats a command until ok accepts its result, because a busy machine can cause an election
 // at any time.
-func (f *fleet) retry(command func() result, ok func(result) bool) (r result) {
+func (f *fleet) retry(command func() rig.Result, ok func(rig.Result) bool) (r rig.Result) {
 	f.t.Helper()
-	if !holdsWithinEvery(stepWithin, 5*pollEvery, func() bool { r = command(); return ok(r) }) {
+	if !rig.HoldsEvery(stepWithin, 5*pollEvery, func() bool { r = command(); return ok(r) }) {
 		f.t.Fatalf("after %s the result is still %s", stepWithin, r)
 	}
 	return r
@@ -99,13 +100,13 @@ func (f *fleet) retry(command func() result, ok func(result) bool) (r result) {
 // says repeats an admin command until it prints a text.
 func (f *fleet) says(text string, args ...string) {
 	f.t.Helper()
-	f.retry(func() result { return f.admin(f.t, args...) }, func(r result) bool { return strings.Contains(r.out+r.err, text) })
+	f.retry(func() rig.Result { return f.admin(f.t, args...) }, func(r rig.Result) bool { return strings.Contains(r.Out+r.Err, text) })
 }
 
 // do repeats an admin command until it succeeds, and returns its output.
 func (f *fleet) do(args ...string) string {
 	f.t.Helper()
-	return f.retry(func() result { return f.admin(f.t, args...) }, func(r result) bool { return r.exit == exitDone }).out
+	return f.retry(func() rig.Result { return f.admin(f.t, args...) }, func(r rig.Result) bool { return r.Exit == exitDone }).Out
 }
 
 func (f *fleet) logged(name, text string) {
@@ -138,22 +139,12 @@ func (f *fleet) invitation(through string, options ...string) []string {
 	return []string{"--join", f.peer(through), "--token", "@" + f.write("token", token)}
 }
 
-func (f *fleet) spawn(line ...string) *process {
-	p, err := spawn(line[0], f.env, line[1:]...)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	f.serves = append(f.serves, p)
-	return p
-}
+func (f *fleet) run(line ...string) rig.Result { return run(f.t, f.env, "", line[0], line[1:]...) }
 
-func (f *fleet) run(line ...string) result { return run(f.t, f.env, "", line[0], line[1:]...) }
-
-func (f *fleet) start(name string) { f.running[name] = f.spawn(f.lines[name]...) }
+func (f *fleet) start(name string) { f.running[name] = f.launch(f.t, f.lines[name]...) }
 
 func (f *fleet) crash(name string) {
-	f.running[name].cmd.Process.Kill()
-	f.await(name+" has ended", f.running[name].ended)
+	f.running[name].Kill()
 }
 
 // admit starts a new node and waits until it serves. A join fails during an election, and the same
@@ -161,11 +152,11 @@ func (f *fleet) crash(name string) {
 func (f *fleet) admit(name string) {
 	f.start(name)
 	f.await(name+" is ready", func() bool {
-		if p := f.running[name]; p.ended() {
-			f.t.Logf("%s: %s", name, p.err.String())
+		if p := f.running[name]; p.Ended() {
+			f.t.Logf("%s: %s", name, p.Err.String())
 			f.start(name)
 		}
-		return f.running[name].out.has(name + " is ready")
+		return f.running[name].Out.Has(name + " is ready")
 	})
 }
 
@@ -189,7 +180,7 @@ func (f *fleet) login(who, node string, command ...string) []string {
 func (f *fleet) post(node string) (text string) {
 	f.t.Helper()
 	text = fmt.Sprintf("message %d through %s", len(f.posted), node)
-	f.retry(func() result { return f.run(f.login("alice", node, "send", "lobby", text)...) }, func(r result) bool { return r.exit == exitDone })
+	f.retry(func() rig.Result { return f.run(f.login("alice", node, "send", "lobby", text)...) }, func(r rig.Result) bool { return r.Exit == exitDone })
 	f.posted = append(f.posted, text)
 	return text
 }
@@ -199,8 +190,8 @@ func (f *fleet) talk() {
 	f.awaitVoters()
 	for _, node := range f.names() {
 		f.post(node)
-		f.retry(func() result { return f.run(f.login("alice", node, "history", "-n", "200", "lobby")...) },
-			func(r result) bool { return r.exit == exitDone }).wants(f.t, exitDone, f.posted...)
+		f.retry(func() rig.Result { return f.run(f.login("alice", node, "history", "-n", "200", "lobby")...) },
+			func(r rig.Result) bool { return r.Exit == exitDone }).Want(f.t, exitDone, f.posted...)
 	}
 }
 
@@ -212,8 +203,8 @@ func (f *fleet) joinAndPromote() {
 	for _, name := range []string{"n2", "n3", "n4", "n5"} {
 		f.place(name, f.invitation("n1", "--non-voter")...)
 		wrong := f.router.ip + ":1"
-		f.retry(func() result { return f.run(slices.Concat(f.lines[name], []string{"--advertise-peer", wrong})...) },
-			func(r result) bool { return strings.Contains(r.err, "n1 cannot reach "+name+" at "+wrong) })
+		f.retry(func() rig.Result { return f.run(slices.Concat(f.lines[name], []string{"--advertise-peer", wrong})...) },
+			func(r rig.Result) bool { return strings.Contains(r.Err, "n1 cannot reach "+name+" at "+wrong) })
 		f.admit(name) // with the same token
 	}
 	f.writeConfig(f.t)
@@ -225,13 +216,13 @@ func (f *fleet) joinAndPromote() {
 // startTwin starts a copy of a node's folder on another machine.
 func (f *fleet) startTwin() {
 	f.crash("n5")
-	f.run("cp", "-a", f.path("n5"), f.path("twin")).wants(f.t, 0)
+	f.run("cp", "-a", f.path("n5"), f.path("twin")).Want(f.t, 0)
 	f.start("n5")
 	f.post("n5")
 	f.awaitVoters()
 	m := f.net.machine(f.t, "twin")
 	f.run(m.on(program, "serve", "--dir", f.path("twin"), "--ssh", m.ip+":"+peoplePort, "--peer", m.ip+":"+peersPort)...).
-		wants(f.t, exitRefused, "another process runs with the key of this node")
+		Want(f.t, exitRefused, "another process runs with the key of this node")
 }
 
 func (f *fleet) moveOne() {
@@ -243,7 +234,7 @@ func (f *fleet) moveOne() {
 // rotateSecrets changes the host key, and the CA while a node is down. A user stays connected.
 func (f *fleet) rotateSecrets() {
 	bob := newPerson(f.t, "bob", f.env, f.login("bob", "n3")...)
-	defer bob.close()
+	defer bob.Close()
 	bob.waitForPrompt("#lobby bob>")
 	old := fingerprint(f.t, f.path("n2", "ssh_host_key"))
 	f.says("there is a new host key already", "n2", "hostkey", "rotate")
@@ -272,14 +263,14 @@ func (f *fleet) rotateSecrets() {
 
 // replaceFounder removes n1. A node that was promoted and missed the rotation admits its successor.
 func (f *fleet) replaceFounder() {
-	f.retry(func() result {
+	f.retry(func() rig.Result {
 		f.admin(f.t, "n2", "node", "lead", "n2")
 		return f.admin(f.t, "n2", "node", "remove", "n1")
-	}, func(r result) bool { return r.exit == exitDone || strings.Contains(r.err, "there is no node") })
-	if exit, ok := f.running["n1"].wait(stepWithin); !ok || exit != exitRemoved {
+	}, func(r rig.Result) bool { return r.Exit == exitDone || strings.Contains(r.Err, "there is no node") })
+	if exit, ok := f.running["n1"].Wait(stepWithin); !ok || exit != exitRemoved {
 		f.t.Fatalf("the removed node has ended: %t, with status %d", ok, exit)
 	}
-	f.run(f.lines["n1"]...).wants(f.t, exitRemoved, "removed")
+	f.run(f.lines["n1"]...).Want(f.t, exitRemoved, "removed")
 	if err := os.RemoveAll(f.path("n1")); err != nil {
 		f.t.Fatal(err)
 	}
@@ -315,22 +306,19 @@ func (f *fleet) moveAllFarApart() {
 
 // slowDisk delays each fsync of a node.
 func (f *fleet) slowDisk() {
-	tracer := f.spawn("strace", "-f", "-qq", "-o", "/dev/null", "-e", "trace=fdatasync,fsync", "-e", "inject=fdatasync,fsync:delay_enter=200000",
-		"-p", strconv.Itoa(f.running["n5"].pid()))
+	tracer := f.launch(f.t, "strace", "-f", "-qq", "-o", "/dev/null", "-e", "trace=fdatasync,fsync", "-e", "inject=fdatasync,fsync:delay_enter=200000",
+		"-p", strconv.Itoa(f.running["n5"].Pid()))
 	f.await("status names the disk", func() bool {
 		f.post("n5")
 		return strings.Contains(f.do("n5", "status"), "the disk of n5 takes")
 	})
-	tracer.cmd.Process.Kill()
+	tracer.Kill()
 }
 
 // wrongClock runs a node with the program of test/chaos, whose clock can be set. That program ends
 // with its input, so it gets a terminal.
 func (f *fleet) wrongClock() {
-	node := filepath.Join(f.base, "node")
-	if said, err := exec.Command("go", "build", "-o", node, "moniker/test/chaos/node").CombinedOutput(); err != nil {
-		f.t.Fatalf("%v\n%s", err, said)
-	}
+	node := rig.Program(f.t, "moniker/test/chaos/node")
 	f.crash("n4")
 	newPerson(f.t, "n4", f.env, f.nodes["n4"].on("env", "MONIKER_CHAOS_CLOCK="+f.write("clock", "1h"), node, "--dir", f.path("n4"))...)
 	f.logged("n4", "the clock of this node differs")

@@ -2,11 +2,9 @@ package e2e
 
 import (
 	"bytes"
-	"crypto/ed25519"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -20,6 +18,7 @@ import (
 	"moniker/sshfront/bot"
 	"moniker/sshfront/resume"
 	"moniker/test/ports"
+	"moniker/test/rig"
 )
 
 const (
@@ -105,32 +104,16 @@ func (g greedy) attack(c *ssh.Client, refused *atomic.Int64) {
 }
 
 // startCapped starts a node that cannot get more than memoryCap.
-func startCapped(t *testing.T, d *demo, port int) *process {
+func startCapped(t *testing.T, d *demo, port int) *rig.Process {
 	path := program
 	if raceDetector { // it needs many times the memory
-		path = filepath.Join(d.base, "moniker")
-		build, err := spawn("go", os.Environ(), "build", "-o", path, "moniker/cmd/moniker")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if exit, ok := build.wait(2 * readyWithin); exit != 0 || !ok {
-			t.Fatalf("go build: %v\n%s", build.end(), build.err.String())
-		}
+		path = rig.Program(t, rig.Moniker)
 	}
 	// The stack of each thread counts against the cap, so their number must not depend on the machine.
-	env := append(slices.Clip(d.env), "GOMAXPROCS=2", "GOMEMLIMIT=", "GOGC=")
-	node, err := spawn("sh", env, "-c", fmt.Sprintf(`ulimit -d %d && exec "$0" "$@"`, memoryCap>>10), path,
+	return d.startNode(t, "n1 is ready", "env", "GOMAXPROCS=2", "GOMEMLIMIT=", "GOGC=",
+		"sh", "-c", fmt.Sprintf(`ulimit -d %d && exec "$0" "$@"`, memoryCap>>10), path,
 		"serve", "--init", "--dir", d.path("n1"), "--name", "n1",
 		"--ssh", fmt.Sprint("127.0.0.1:", port), "--peer", fmt.Sprint("127.0.0.1:", port+ports.Offset))
-	if err != nil {
-		t.Fatal(err)
-	}
-	d.serves = append(d.serves, node)
-	eventually(t, readyWithin, "n1 is ready", func() bool { return node.ended() || node.out.has("n1 is ready") })
-	if node.ended() {
-		t.Fatalf("n1 ended: %s%s", node.out.String(), node.err.String())
-	}
-	return node
 }
 
 // The test does not run beside others, because it takes all the CPU that it gets.
@@ -145,20 +128,16 @@ func TestCappedNodeSurvivesTheWorstInput(t *testing.T) {
 	chats := func(text string) {
 		t.Helper()
 		alice.say(text)
-		holdsWithin(waitMax, func() bool { return node.ended() || alice.said("alice", text) > 0 })
-		if node.ended() {
-			t.Fatalf("the node has ended: %.300s", node.err.String())
+		rig.Holds(waitMax, func() bool { return node.Ended() || alice.said("alice", text) > 0 })
+		if node.Ended() {
+			t.Fatalf("the node has ended: %.300s", node.Err.String())
 		}
 		alice.heardOnce("alice", text)
 	}
 
 	var clients []*ssh.Client
 	for i := range greedyCount {
-		_, private, _ := ed25519.GenerateKey(nil)
-		signer, _ := ssh.NewSignerFromKey(private)
-		c, err := ssh.Dial("tcp", fmt.Sprint("127.0.0.1:", port), &ssh.ClientConfig{
-			User: fmt.Sprint("greedy", i), Auth: []ssh.AuthMethod{ssh.PublicKeys(signer)}, HostKeyCallback: ssh.InsecureIgnoreHostKey(),
-		})
+		c, err := rig.Dial(fmt.Sprint("127.0.0.1:", port), fmt.Sprint("greedy", i), waitMax)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -174,7 +153,7 @@ func TestCappedNodeSurvivesTheWorstInput(t *testing.T) {
 		}()
 	}
 	for _, n := range []int64{1, greedyCount / 2, greedyCount} {
-		eventually(t, 3*waitMax, fmt.Sprint(n, " clients have sent their input"), func() bool { return done.Load() >= n })
+		rig.Eventually(t, 3*waitMax, fmt.Sprint(n, " clients have sent their input"), func() bool { return done.Load() >= n })
 		chats(fmt.Sprint("hello beside ", n))
 	}
 	for _, c := range clients {
@@ -184,6 +163,6 @@ func TestCappedNodeSurvivesTheWorstInput(t *testing.T) {
 	if refused.Load() == 0 {
 		t.Error("no client got the reason for its end")
 	}
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", node.pid()))
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", node.Pid()))
 	t.Logf("%d channels were ended with the reason; %s", refused.Load(), regexp.MustCompile(`Vm(HWM|Data):.*`).FindAll(status, -1))
 }

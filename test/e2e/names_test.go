@@ -22,8 +22,8 @@ func TestQuitAndNickKeepANameAndReleaseFreesIt(t *testing.T) {
 	d.settled(t)
 	for _, name := range []string{"frank", "frank-lunch"} {
 		// The input of this terminal ends before the name is refused.
-		r := run(t, d.env, "", "ssh", append([]string{"-tt"}, d.sshArgs(t, "mallory", name, "n2")...)...).wants(t, 1)
-		if !strings.Contains(r.out, name+" belongs to another key") {
+		r := run(t, d.env, "", "ssh", append([]string{"-tt"}, d.sshArgs(t, "mallory", name, "n2")...)...).Want(t, 1)
+		if !strings.Contains(r.Out, name+" belongs to another key") {
 			t.Errorf("%s: %s", name, r)
 		}
 	}
@@ -63,11 +63,11 @@ func TestKeyFromAnOperatorBringsRoomsMessagesAndSettings(t *testing.T) {
 	nora.enters("/private", "nora made #den private")
 	nora.enters("the plan", "nora  the plan")
 	d.settled(t)
-	d.pipe(t, "bob", "bob", "n2", "", "send", "@nora", "between us").wants(t, exitDone)
+	d.pipe(t, "bob", "bob", "n2", "", "send", "@nora", "between us").Want(t, exitDone)
 	nora.enters("/quit", "Bye.")
 	nora.gone()
 	d.change(t, "key", "add", "nora", fingerprint(t, d.key(t, "nora-new")+".pub"))
 	d.settled(t)
-	d.pipe(t, "nora-new", "nora", "n3", "", "history", "den").wants(t, exitDone, "the plan")
-	d.pipe(t, "nora-new", "nora", "n3", "/query bob\n/set tz\n").wants(t, exitDone, "between us", "Europe/Berlin")
+	d.pipe(t, "nora-new", "nora", "n3", "", "history", "den").Want(t, exitDone, "the plan")
+	d.pipe(t, "nora-new", "nora", "n3", "/query bob\n/set tz\n").Want(t, exitDone, "between us", "Europe/Berlin")
 }

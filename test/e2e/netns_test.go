@@ -16,6 +16,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"moniker/test/rig"
 )
 
 // network is a simulated network: each machine is a network namespace, connected to a bridge in
@@ -74,19 +76,19 @@ func newNetwork(t *testing.T) *network {
 	needsNetworks(t)
 	n, err := openNetwork()
 	if err != nil {
-		skipOrFail(t, "no network namespaces: "+err.Error())
+		rig.Unavailable(t, "no network namespaces: "+err.Error())
 	}
 	return n
 }
 
 func needsNetworks(t *testing.T) {
 	t.Helper()
-	requireTools(t, "ssh", "ssh-keygen", "sh", "ip", "nft")
+	rig.RequireTools(t, "ssh", "ssh-keygen", "sh", "ip", "nft")
 	switch {
 	case runtime.GOOS != "linux":
-		skipOrFail(t, "network namespaces are Linux's")
+		rig.Unavailable(t, "network namespaces are Linux's")
 	case os.Geteuid() != 0:
-		skipOrFail(t, "network namespaces want root")
+		rig.Unavailable(t, "network namespaces want root")
 	}
 }
 
@@ -270,10 +272,10 @@ func TestNetworkIsRemovedAfterTest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, waitMax, "both run", func() bool {
-		for m, c := range map[*machine]*process{a: sleeper, b: listener} {
+	rig.Eventually(t, waitMax, "both run", func() bool {
+		for m, c := range map[*machine]*rig.Process{a: sleeper, b: listener} {
 			said, _ := exec.Command("ip", "netns", "pids", m.ns).Output()
-			if strings.TrimSpace(string(said)) != strconv.Itoa(c.pid()) {
+			if strings.TrimSpace(string(said)) != strconv.Itoa(c.Pid()) {
 				return false
 			}
 		}
@@ -282,9 +284,9 @@ func TestNetworkIsRemovedAfterTest(t *testing.T) {
 	if err := n.close(); err != nil {
 		t.Error(err)
 	}
-	for _, c := range []*process{sleeper, listener} {
-		if _, ok := c.wait(waitMax); !ok {
-			t.Errorf("process %d outlived its machine", c.pid())
+	for _, c := range []*rig.Process{sleeper, listener} {
+		if _, ok := c.Wait(waitMax); !ok {
+			t.Errorf("process %d outlived its machine", c.Pid())
 		}
 	}
 	said, err := exec.Command("ip", "netns", "list").Output()

@@ -1,18 +1,13 @@
 package e2e
 
 import (
-	"bytes"
-	"os"
-	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
-	"unicode/utf8"
 
-	"github.com/creack/pty"
-	"github.com/gdamore/tcell/v3/vt"
+	"moniker/test/rig"
 )
 
 const (
@@ -22,16 +17,9 @@ const (
 
 // terminal is an emulated terminal that runs OpenSSH.
 type terminal struct {
+	*rig.Terminal
 	t    *testing.T
 	name string
-	cmd  *exec.Cmd
-	tty  *os.File
-	done chan struct{} // closed when ssh has ended and its screen is complete
-
-	mu     sync.Mutex
-	screen vt.MockTerm
-	rest   []byte       // the first bytes of an incomplete character
-	came   bytes.Buffer // all output
 }
 
 // person logs in with the user's own name and waits for the prompt.
@@ -49,55 +37,14 @@ func (d *demo) terminal(t *testing.T, who, name, node string) *terminal {
 }
 
 // newPerson runs a command in an emulated terminal.
-func newPerson(t *testing.T, name string, env []string, command ...string) *terminal {
+func newPerson(t *testing.T, name string, env []string, line ...string) *terminal {
 	t.Helper()
-	p := &terminal{t: t, name: name, done: make(chan struct{})}
-	p.screen = vt.NewMockTerm(vt.MockOptSize{X: screenWidth, Y: screenHeight})
-	if err := p.screen.Start(); err != nil {
-		t.Fatal(err)
-	}
-	p.show([]byte("\x1b[?2027h"))
-	p.cmd = exec.Command(command[0], command[1:]...)
-	p.cmd.Env = env
-	tty, err := pty.StartWithSize(p.cmd, &pty.Winsize{Cols: screenWidth, Rows: screenHeight})
+	term, err := rig.StartInTerminal(command(env, line...), screenWidth, screenHeight)
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.tty = tty
-	go p.watch()
-	t.Cleanup(p.close)
-	return p
-}
-
-// watch draws the output until ssh ends.
-func (p *terminal) watch() {
-	defer close(p.done)
-	buf := make([]byte, 16<<10)
-	for {
-		n, err := p.tty.Read(buf)
-		p.show(buf[:n])
-		if err != nil {
-			p.cmd.Wait()
-			return
-		}
-	}
-}
-
-// show writes complete characters to the screen. The emulator does not clear a pending wrap at a
-// carriage return, so show adds a column address to each.
-func (p *terminal) show(b []byte) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	b = append(p.rest, b...)
-	whole := len(b)
-	for i := max(0, len(b)-utf8.UTFMax); i < len(b); i++ {
-		if utf8.RuneStart(b[i]) && !utf8.FullRune(b[i:]) {
-			whole = i
-		}
-	}
-	p.rest = bytes.Clone(b[whole:])
-	p.came.Write(b[:whole])
-	p.screen.Write(bytes.ReplaceAll(b[:whole], []byte("\r"), []byte("\r\x1b[1G")))
+	t.Cleanup(term.Close)
+	return &terminal{term, t, name}
 }
 
 // dayLine matches the row above the first message of another day.
@@ -105,27 +52,7 @@ var dayLine = regexp.MustCompile(`^-- (Mon|Tue|Wed|Thu|Fri|Sat|Sun) \d+ [A-Z][a-
 
 // rows returns the rows of the screen without trailing blanks and without the row for another day.
 func (p *terminal) rows() []string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	var rows []string
-	for y := range screenHeight {
-		var b strings.Builder
-		for x := 0; x < screenWidth; {
-			c := p.screen.GetCell(vt.Coord{X: vt.Col(x), Y: vt.Row(y)})
-			if c.C == "" {
-				b.WriteByte(' ')
-			}
-			b.WriteString(c.C)
-			x += max(1, c.W)
-		}
-		if r := strings.TrimRight(b.String(), " "); !dayLine.MatchString(r) {
-			rows = append(rows, r)
-		}
-	}
-	for len(rows) > 0 && rows[len(rows)-1] == "" {
-		rows = rows[:len(rows)-1]
-	}
-	return rows
+	return slices.DeleteFunc(p.Screen.Rows(), dayLine.MatchString)
 }
 
 func (p *terminal) text() string { return strings.Join(p.rows(), "\n") }
@@ -134,17 +61,16 @@ func (p *terminal) sees(s string) bool { return strings.Contains(p.text(), s) }
 
 var controls = regexp.MustCompile(`\x1b\[[0-?]*[ -/]*[@-~]|\x1b\][^\x07\x1b]*(\x07|\x1b\\)`)
 
+// shown returns everything that was ever on the screen, without control sequences.
+func (p *terminal) shown() string { return controls.ReplaceAllString(p.Out.String(), "") }
+
 // saw reports whether the text is or was on the screen.
-func (p *terminal) saw(s string) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return bytes.Contains(controls.ReplaceAll(p.came.Bytes(), nil), []byte(s))
-}
+func (p *terminal) saw(s string) bool { return strings.Contains(p.shown(), s) }
 
 // waitFor waits until the text is on the screen.
 func (p *terminal) waitFor(s string, within time.Duration) {
 	p.t.Helper()
-	if !holdsWithin(within, func() bool { return p.sees(s) }) {
+	if !rig.Holds(within, func() bool { return p.sees(s) }) {
 		p.t.Fatalf("%s does not see %q within %s; the screen is\n%s", p.name, s, within, p.text())
 	}
 }
@@ -152,7 +78,7 @@ func (p *terminal) waitFor(s string, within time.Duration) {
 // waitForPrompt waits until the last row is an empty prompt.
 func (p *terminal) waitForPrompt(prompt string) {
 	p.t.Helper()
-	if !holdsWithin(waitMax, func() bool { return p.last() == prompt }) {
+	if !rig.Holds(waitMax, func() bool { return p.last() == prompt }) {
 		p.t.Fatalf("%s has no prompt %q within %s; the screen is\n%s", p.name, prompt, waitMax, p.text())
 	}
 }
@@ -176,7 +102,7 @@ func (p *terminal) wants(s string) {
 // press sends keys.
 func (p *terminal) press(keys string) {
 	p.t.Helper()
-	if _, err := p.tty.WriteString(keys); err != nil {
+	if _, err := p.Keyboard.WriteString(keys); err != nil {
 		p.t.Fatalf("%s cannot type: %v; the screen is\n%s", p.name, err, p.text())
 	}
 }
@@ -202,7 +128,7 @@ func (p *terminal) said(author, text string) int {
 // hears waits for a message.
 func (p *terminal) hears(author, text string, within time.Duration) {
 	p.t.Helper()
-	if !holdsWithin(within, func() bool { return p.said(author, text) > 0 }) {
+	if !rig.Holds(within, func() bool { return p.said(author, text) > 0 }) {
 		p.t.Fatalf("%s does not hear %q of %s within %s; the screen is\n%s", p.name, text, author, within, p.text())
 	}
 }
@@ -233,21 +159,9 @@ func (p *terminal) gone() int {
 
 func (p *terminal) goneWithin(within time.Duration) int {
 	p.t.Helper()
-	late := time.NewTimer(within)
-	defer late.Stop()
-	select {
-	case <-p.done:
-		return p.cmd.ProcessState.ExitCode()
-	case <-late.C:
+	exit, ok := p.Wait(within)
+	if !ok {
 		p.t.Fatalf("%s is still connected after %s; the screen is\n%s", p.name, within, p.text())
-		return 0
 	}
-}
-
-// close closes the terminal and kills ssh if it does not end.
-func (p *terminal) close() {
-	p.cmd.Process.Kill() // uses the process handle, because ssh may have ended long ago
-	<-p.done
-	p.tty.Close()
-	p.screen.Stop()
+	return exit
 }

@@ -13,12 +13,13 @@ import (
 
 	"moniker/fsm/setting"
 	"moniker/test/ports"
+	"moniker/test/rig"
 )
 
 // TestReadmeCommands runs every command line in the README's sh blocks against a demo, except
 // those that are known to run elsewhere. Unknown lines fail the test.
 func TestReadmeCommands(t *testing.T) {
-	requireTools(t, "ssh", "ssh-keygen")
+	rig.RequireTools(t, "ssh", "ssh-keygen")
 	text := readme(t)
 	lines := shellLines(text)
 	if len(lines) < 2 {
@@ -75,16 +76,16 @@ func kindOf(t *testing.T, d *demo, own *handmade, l string) string {
 	case strings.HasPrefix(l, "ssh -F moniker-demo/ssh_config "):
 		args := strings.Fields(strings.ReplaceAll(l, "moniker-demo/", d.dir+"/"))
 		p := run(t, d.env, "hello from the README\n", args[0], append([]string{"-T"}, args[1:]...)...)
-		p.wants(t, 0)
+		p.Want(t, 0)
 		return "ssh"
 	case strings.HasPrefix(l, "moniker chat --print-config "):
-		moniker(t, d.env, strings.Fields(strings.Split(l, " > ")[0])[1:]...).wants(t, 0, "Host chat1", "ConnectTimeout")
+		moniker(t, d.env, strings.Fields(strings.Split(l, " > ")[0])[1:]...).Want(t, 0, "Host chat1", "ConnectTimeout")
 		return "ssh"
 	case strings.HasPrefix(l, "set -- chat1 "): // for the next line
 		return "ssh"
 	case strings.HasPrefix(l, "until ssh -F moniker.conf "):
 		script := "set -- nowhere n1 n2; " + strings.ReplaceAll(l, "moniker.conf", d.path("ssh_config")+" -l alice")
-		run(t, d.env, "hello from the loop\n", "sh", "-c", script).wants(t, 0, "hello from the loop")
+		run(t, d.env, "hello from the loop\n", "sh", "-c", script).Want(t, 0, "hello from the loop")
 		return "ssh"
 	case regexp.MustCompile(`^moniker (serve|restore|recover|admin --dir n1) `).MatchString(l):
 		own.run(t, words[1:])
@@ -92,7 +93,7 @@ func kindOf(t *testing.T, d *demo, own *handmade, l string) string {
 	case short != l && strings.HasPrefix(short, "admin "), strings.HasPrefix(l, "moniker admin "):
 		args := strings.Fields(strings.TrimPrefix(short, "moniker "))
 		r := moniker(t, d.env, inDemo(d, args)...)
-		if r.exit != 0 {
+		if r.Exit != 0 {
 			t.Errorf("%s: %s", l, r)
 		}
 		return "admin"
@@ -116,7 +117,7 @@ func inDemo(d *demo, args []string) []string {
 // those of the text.
 type handmade struct {
 	demo  *demo // ends its nodes
-	nodes []*process
+	nodes []*rig.Process
 	dir   string
 	port  int
 	token string // the file called FILE in the text
@@ -155,32 +156,23 @@ func (h *handmade) run(t *testing.T, words []string) {
 	}
 	if args[0] == "recover" {
 		for _, n := range h.nodes {
-			n.cmd.Process.Kill()
-			n.wait(waitMax)
+			n.Kill()
 		}
 	}
 	if args[0] != "serve" {
-		r := run(t, h.demo.env, "yes\n", program, args...).wants(t, exitDone)
+		r := run(t, h.demo.env, "yes\n", program, args...).Want(t, exitDone)
 		if slices.Contains(args, "token") {
 			into = h.token
 		}
 		if into == "" {
 			return
 		}
-		if err := os.WriteFile(into, []byte(r.out), 0o600); err != nil {
+		if err := os.WriteFile(into, []byte(r.Out), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		return
 	}
-	c, err := spawn(program, h.demo.env, args...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	h.demo.serves, h.nodes = append(h.demo.serves, c), append(h.nodes, c)
-	eventually(t, readyWithin, strings.Join(words, " ")+" is ready", func() bool { return c.ended() || c.out.has(" is ready") })
-	if c.ended() {
-		t.Fatalf("moniker %s ended: %s%s", strings.Join(words, " "), c.out.String(), c.err.String())
-	}
+	h.nodes = append(h.nodes, h.demo.startNode(t, " is ready", append([]string{program}, args...)...))
 }
 
 // readme returns the text of the README and of the manuals for users and for operators.

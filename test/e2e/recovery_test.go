@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"moniker/test/ports"
+	"moniker/test/rig"
 )
 
 // addresses returns the --ssh and --peer options of the demo's node with a number, so that
@@ -25,7 +26,7 @@ func (d *demo) addresses(number int) []string {
 func (d *demo) joins(t *testing.T, node string, number int, member string) {
 	t.Helper()
 	token := filepath.Join(d.base, "token")
-	if err := os.WriteFile(token, []byte(d.admin(t, member, "token", "create").wants(t, exitDone).out), 0o600); err != nil {
+	if err := os.WriteFile(token, []byte(d.admin(t, member, "token", "create").Want(t, exitDone).Out), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.RemoveAll(d.path(node)); err != nil {
@@ -33,23 +34,15 @@ func (d *demo) joins(t *testing.T, node string, number int, member string) {
 	}
 	var at int
 	fmt.Sscanf(member, "n%d", &at)
-	args := append([]string{"serve", "--dir", d.path(node), "--name", node, "--join", d.addresses(at)[3], "--token", "@" + token}, d.addresses(number)...)
-	c, err := spawn(program, d.env, args...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	d.serves = append(d.serves, c)
-	eventually(t, readyWithin, node+" is ready", func() bool { return c.ended() || c.out.has(node+" is ready") })
-	if c.ended() {
-		t.Fatalf("%s ended: %s%s", node, c.out.String(), c.err.String())
-	}
+	line := []string{program, "serve", "--dir", d.path(node), "--name", node, "--join", d.addresses(at)[3], "--token", "@" + token}
+	d.startNode(t, node+" is ready", append(line, d.addresses(number)...)...)
 }
 
 // awaitVoters waits until all n nodes of the cluster vote.
 func (d *demo) awaitVoters(t *testing.T, node string, n int) {
 	t.Helper()
-	eventually(t, waitMax, fmt.Sprintf("%d nodes vote", n), func() bool {
-		return strings.Contains(d.admin(t, node, "status").out, fmt.Sprintf("%d of %d voters up", n, n))
+	rig.Eventually(t, waitMax, fmt.Sprintf("%d nodes vote", n), func() bool {
+		return strings.Contains(d.admin(t, node, "status").Out, fmt.Sprintf("%d of %d voters up", n, n))
 	})
 }
 
@@ -70,7 +63,7 @@ func talk(t *testing.T, d *demo) uint64 {
 // that nobody else can have the name.
 func goesOn(t *testing.T, d *demo, node string, before uint64) {
 	t.Helper()
-	if r := d.pipe(t, "mallory", "alice", node, "me\n"); r.exit == exitDone {
+	if r := d.pipe(t, "mallory", "alice", node, "me\n"); r.Exit == exitDone {
 		t.Errorf("mallory is alice: %s", r)
 	}
 	alice := d.terminal(t, "alice", "alice", node)
@@ -81,7 +74,7 @@ func goesOn(t *testing.T, d *demo, node string, before uint64) {
 	alice.waitFor("between us", waitMax)
 	alice.say("/query")
 	alice.say("hello from after")
-	eventually(t, waitMax, "alice is heard", func() bool {
+	rig.Eventually(t, waitMax, "alice is heard", func() bool {
 		return regexp.MustCompile(`\d\d:\d\d:\d\d[ >] *alice  hello from after`).MatchString(alice.text())
 	})
 	if token := number(t, ask[nickAnswer](t, d, node, "nick", "show", "alice").Token); token <= before {
@@ -95,11 +88,11 @@ func TestBackupIsRestoredAfterTheLossOfAllNodes(t *testing.T) {
 	token := talk(t, d)
 	d.change(t, "operator", "add", fingerprint(t, d.path("keys", "bob.pub")))
 	backup := filepath.Join(d.base, "moniker.backup")
-	saved := d.pipe(t, "bob", "bob", "n2", "", "admin", "backup").wants(t, exitDone)
-	if !strings.HasPrefix(saved.err, "Keep this backup secret") {
-		t.Errorf("stderr is %q", saved.err)
+	saved := d.pipe(t, "bob", "bob", "n2", "", "admin", "backup").Want(t, exitDone)
+	if !strings.HasPrefix(saved.Err, "Keep this backup secret") {
+		t.Errorf("stderr is %q", saved.Err)
 	}
-	if err := os.WriteFile(backup, []byte(saved.out), 0o600); err != nil {
+	if err := os.WriteFile(backup, []byte(saved.Out), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if exit := d.stop(t, syscall.SIGTERM); exit != exitDone {
@@ -112,8 +105,8 @@ func TestBackupIsRestoredAfterTheLossOfAllNodes(t *testing.T) {
 	}
 
 	restore := append([]string{"restore", "--dir", d.path("n1"), "--from", backup, "--name", "n1"}, d.addresses(1)...)
-	moniker(t, d.env, restore...).wants(t, exitDone, "Restored the backup that n2 made on ", "moniker serve --dir ")
-	moniker(t, d.env, restore...).wants(t, exitRefused, "n1 is not empty.")
+	moniker(t, d.env, restore...).Want(t, exitDone, "Restored the backup that n2 made on ", "moniker serve --dir ")
+	moniker(t, d.env, restore...).Want(t, exitRefused, "n1 is not empty.")
 	d.serve(t, "n1")
 	goesOn(t, d, "n1", token)
 	d.joins(t, "n2", 2, "n1")
@@ -122,7 +115,7 @@ func TestBackupIsRestoredAfterTheLossOfAllNodes(t *testing.T) {
 	bob := d.person(t, "bob", "n2")
 	bob.heardOnce("alice", "hello from before")
 	bob.heardOnce("alice", "hello from after")
-	d.pipe(t, "bob", "bob", "n2", "", "admin", "status").wants(t, exitDone, "quorum yes")
+	d.pipe(t, "bob", "bob", "n2", "", "admin", "status").Want(t, exitDone, "quorum yes")
 }
 
 // TestSurvivorOfThreeIsRecovered answers the command's question in a terminal. Another node of the
@@ -130,7 +123,7 @@ func TestBackupIsRestoredAfterTheLossOfAllNodes(t *testing.T) {
 func TestSurvivorOfThreeIsRecovered(t *testing.T) {
 	d := startDemo(t)
 	token := talk(t, d)
-	moniker(t, d.env, "recover", "--dir", d.path("n2"), "--yes").wants(t, exitRefused, "n2 is in use by a running node")
+	moniker(t, d.env, "recover", "--dir", d.path("n2"), "--yes").Want(t, exitRefused, "n2 is in use by a running node")
 	d.stop(t, syscall.SIGTERM)
 	if err := os.RemoveAll(d.path("n3")); err != nil {
 		t.Fatal(err)
@@ -147,23 +140,19 @@ func TestSurvivorOfThreeIsRecovered(t *testing.T) {
 	d.serve(t, "n2")
 	goesOn(t, d, "n2", token)
 
-	old, err := spawn(program, d.env, "serve", "--dir", d.path("n1"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	d.serves = append(d.serves, old)
-	eventually(t, waitMax, "n1 runs alone", func() bool {
-		return strings.Contains(d.admin(t, "n1", "status").out, "quorum no")
+	old := d.launch(t, program, "serve", "--dir", d.path("n1"))
+	rig.Eventually(t, waitMax, "n1 runs alone", func() bool {
+		return strings.Contains(d.admin(t, "n1", "status").Out, "quorum no")
 	})
 	d.joins(t, "n3", 3, "n2")
 	if s := d.status(t, "n2"); len(s.Nodes) != 2 {
 		t.Errorf("the new cluster has %+v", s.Nodes)
 	}
-	if old.out.has("n1 is ready") {
+	if old.Out.Has("n1 is ready") {
 		t.Error("a node of the old cluster serves users")
 	}
-	old.cmd.Process.Signal(syscall.SIGTERM)
-	old.wait(waitMax)
+	old.Signal(syscall.SIGTERM)
+	old.Wait(waitMax)
 	d.joins(t, "n1", 1, "n2")
 	d.awaitVoters(t, "n1", 3)
 	d.person(t, "bob", "n1").heardOnce("alice", "hello from after")
@@ -179,10 +168,8 @@ func (d *demo) killed(t *testing.T, args []string, before, after func()) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, ended = c.wait(delay); !ended {
-			c.cmd.Process.Kill()
-			c.wait(waitMax)
-		}
+		_, ended = c.Wait(delay)
+		c.Kill()
 		after()
 	}
 }
@@ -193,7 +180,7 @@ func TestKilledRecoveryCanBeRepeated(t *testing.T) {
 	d := startDemo(t)
 	token := talk(t, d)
 	saved, backup := filepath.Join(d.base, "saved"), filepath.Join(d.base, "backup")
-	if err := os.WriteFile(backup, []byte(d.admin(t, "n1", "backup").wants(t, exitDone).out), 0o600); err != nil {
+	if err := os.WriteFile(backup, []byte(d.admin(t, "n1", "backup").Want(t, exitDone).Out), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	d.stop(t, syscall.SIGTERM)
@@ -213,16 +200,16 @@ func TestKilledRecoveryCanBeRepeated(t *testing.T) {
 			t.Fatalf("%v: %s", err, out)
 		}
 	}, func() {
-		moniker(t, d.env, again...).wants(t, exitDone, "\n  moniker serve --dir ")
+		moniker(t, d.env, again...).Want(t, exitDone, "\n  moniker serve --dir ")
 	})
 	d.serve(t, "n2")
 	goesOn(t, d, "n2", token)
 
 	restore := append([]string{"restore", "--dir", d.path("n1"), "--from", backup, "--name", "n1"}, d.addresses(1)...)
 	d.killed(t, restore, func() { remove("n1") }, func() {
-		if r := moniker(t, d.env, restore...); r.exit == exitRefused { // it was done already
-			r.wants(t, exitRefused, "n1 is not empty.")
-			moniker(t, d.env, "recover", "--dir", d.path("n1")).wants(t, exitDone, "n1 needs no other node for a majority.")
+		if r := moniker(t, d.env, restore...); r.Exit == exitRefused { // it was done already
+			r.Want(t, exitRefused, "n1 is not empty.")
+			moniker(t, d.env, "recover", "--dir", d.path("n1")).Want(t, exitDone, "n1 needs no other node for a majority.")
 		}
 	})
 	d.serve(t, "n1")
@@ -241,11 +228,11 @@ func TestCronLineOfTheManual(t *testing.T) {
 		t.Fatal("the manual has no line for cron")
 	}
 	into := t.TempDir()
-	cron := func(dir string) result {
+	cron := func(dir string) rig.Result {
 		line := strings.NewReplacer(`\%`, "%", "/var/backups/moniker", into, "/var/lib/moniker", dir, " moniker admin", " "+program+" admin").Replace(string(m[1]))
 		return run(t, d.env, "", "sh", "-c", line)
 	}
-	if r := cron(d.path("n1")).wants(t, exitDone); r.out+r.err != "" {
+	if r := cron(d.path("n1")).Want(t, exitDone); r.Out+r.Err != "" {
 		t.Errorf("it is not silent: %s", r)
 	}
 	backups, _ := filepath.Glob(filepath.Join(into, "20??-??-??"))
@@ -255,7 +242,7 @@ func TestCronLineOfTheManual(t *testing.T) {
 	if info, err := os.Stat(backups[0]); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("%v, %v", info.Mode(), err)
 	}
-	if r := cron(d.path("none")); r.exit != exitNoLeader || !strings.Contains(r.out, "there is no folder ") {
+	if r := cron(d.path("none")); r.Exit != exitNoLeader || !strings.Contains(r.Out, "there is no folder ") {
 		t.Errorf("without a node: %s", r)
 	}
 }

@@ -3,6 +3,8 @@ package e2e
 import (
 	"syscall"
 	"testing"
+
+	"moniker/test/rig"
 )
 
 // TestSuspendedClientGoesOn stops OpenSSH for longer than a client may be silent, as a closed laptop
@@ -15,22 +17,22 @@ func TestSuspendedClientGoesOn(t *testing.T) {
 	alice, bob := d.person(t, "alice", "n1"), d.person(t, "bob", "n2")
 	alice.press("half a ")
 	alice.waitForPrompt("#lobby alice> half a")
-	if err := alice.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+	if err := alice.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
 	state := func(want string) func() bool {
 		return func() bool { return ask[nickAnswer](t, d, "nick", "show", "alice").State == want }
 	}
-	eventually(t, waitMax, "alice is gone", state("grace"))
+	rig.Eventually(t, waitMax, "alice is gone", state("grace"))
 	bob.say("while you sleep")
 	bob.hears("bob", "while you sleep", waitMax)
-	if err := alice.cmd.Process.Signal(syscall.SIGCONT); err != nil {
+	if err := alice.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
 	alice.waitFor("1 message in the ", waitMax)
 	alice.hears("bob", "while you sleep", waitMax)
 	alice.waitForPrompt("#lobby alice> half a")
-	eventually(t, waitMax, "alice is back", state("held"))
+	rig.Eventually(t, waitMax, "alice is back", state("held"))
 	alice.say("line")
 	bob.hears("alice", "half a line", waitMax)
 }

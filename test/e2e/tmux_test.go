@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"moniker/test/rig"
 )
 
 // pane is OpenSSH in tmux, a terminal that many users have.
@@ -24,7 +26,7 @@ type pane struct {
 // pane logs in inside a tmux server of its own with the given size.
 func (d *demo) pane(t *testing.T, name, node string, width, height int) *pane {
 	t.Helper()
-	requireTools(t, "tmux")
+	rig.RequireTools(t, "tmux")
 	dir := t.TempDir()
 	p := &pane{
 		t: t, name: name, env: append(d.env, "LANG=C.UTF-8", "NO_COLOR=1"),
@@ -40,9 +42,9 @@ func (d *demo) pane(t *testing.T, name, node string, width, height int) *pane {
 	}
 	t.Cleanup(func() {
 		p.tmux("kill-server")
-		eventually(t, waitMax, "tmux has ended", func() bool { return !alive(pid) })
+		rig.Eventually(t, waitMax, "tmux has ended", func() bool { return !alive(pid) })
 	})
-	eventually(t, waitMax, name+" has a prompt", func() bool { return strings.HasSuffix(p.screen(), "#lobby "+name+">") })
+	rig.Eventually(t, waitMax, name+" has a prompt", func() bool { return strings.HasSuffix(p.screen(), "#lobby "+name+">") })
 	return p
 }
 
@@ -110,7 +112,7 @@ func (p *pane) shows(cursor, want string) {
 		s := p.screen()
 		return (s == want || strings.HasSuffix(s, "\n"+want)) && (cursor == "" || p.cursor() == cursor)
 	}
-	if !holdsWithin(waitMax, ends) {
+	if !rig.Holds(waitMax, ends) {
 		p.t.Fatalf("%s's cursor is at %s, want %s; the screen is\n%s\nwant\n%s", p.name, p.cursor(), cursor, p.screen(), want)
 	}
 }
@@ -118,7 +120,7 @@ func (p *pane) shows(cursor, want string) {
 // has waits until the text is on the screen.
 func (p *pane) has(want string) {
 	p.t.Helper()
-	if !holdsWithin(waitMax, func() bool { return strings.Contains(p.screen()+"\n", want) }) {
+	if !rig.Holds(waitMax, func() bool { return strings.Contains(p.screen()+"\n", want) }) {
 		p.t.Fatalf("%s's screen is\n%s\nwant on it\n%s", p.name, p.screen(), want)
 	}
 }
@@ -128,7 +130,7 @@ func (p *pane) has(want string) {
 func (p *pane) gone() string {
 	p.t.Helper()
 	var status string
-	if !holdsWithin(waitMax, func() bool {
+	if !rig.Holds(waitMax, func() bool {
 		b, _ := os.ReadFile(p.status)
 		status = strings.TrimSpace(string(b))
 		return status != ""
@@ -139,7 +141,7 @@ func (p *pane) gone() string {
 }
 
 func TestTypingInARealTerminal(t *testing.T) {
-	requireTools(t, "tmux")
+	rig.RequireTools(t, "tmux")
 	d := startDemo(t) // the test counts rows, so it needs a cluster without other users
 	p := d.pane(t, "erin", "n1", 80, 24)
 	y := strconv.Itoa(strings.Count(p.screen(), "\n"))
@@ -198,7 +200,7 @@ func TestTypingInARealTerminal(t *testing.T) {
 // TestDraftsInARealTerminal checks that a typed line stays complete while others post, while the
 // window is resized and while text is pasted, and that no remains of it stay on the screen.
 func TestDraftsInARealTerminal(t *testing.T) {
-	requireTools(t, "tmux")
+	rig.RequireTools(t, "tmux")
 	d := startDemo(t)
 	alice, bob := d.pane(t, "alice", "n1", 60, 16), d.pane(t, "bob", "n2", 80, 24)
 	alice.shows("", "10:30       --  bob joined\n#lobby alice>")
@@ -252,7 +254,7 @@ func TestDraftsInARealTerminal(t *testing.T) {
 // TestNothingRedrawnEntersTheScrollback checks that the scrollback has the finished lines of before
 // Ctrl-L and nothing else, whatever is typed at the top of the screen, and while others log in.
 func TestNothingRedrawnEntersTheScrollback(t *testing.T) {
-	requireTools(t, "tmux")
+	rig.RequireTools(t, "tmux")
 	d := startDemo(t)
 	for _, width := range []int{40, 80, 200} {
 		name := "anna" + strconv.Itoa(width)
@@ -291,7 +293,7 @@ func TestNothingRedrawnEntersTheScrollback(t *testing.T) {
 // TestNodeKilledUnderADraft checks that the typed line stays on the screen, that ssh prints why it
 // ends, and that the user can continue through another node.
 func TestNodeKilledUnderADraft(t *testing.T) {
-	requireTools(t, "tmux")
+	rig.RequireTools(t, "tmux")
 	d := startDemo(t)
 	node := others(d.status(t).Leader)[0]
 	alice := d.pane(t, "alice", node, 60, 20)

@@ -9,21 +9,18 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
 	"moniker/test/ports"
+	"moniker/test/rig"
 )
 
 const (
@@ -50,53 +47,27 @@ func picture(ctx context.Context) ([]byte, error) {
 	}
 	defer os.RemoveAll(tmp)
 	program := filepath.Join(tmp, "moniker")
-	if out, err := exec.CommandContext(ctx, "go", "build", "-o", program, "moniker/cmd/moniker").CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("go build: %w\n%s", err, out)
+	if err := rig.Build(ctx, program, rig.Moniker); err != nil {
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, maxDuration)
 	defer cancel()
 	dir := filepath.Join(tmp, "demo")
-	stop, err := startDemo(ctx, program, dir)
-	if err != nil {
-		return nil, err
-	}
-	defer stop()
-	return talk(ctx, dir)
-}
-
-// startDemo starts three nodes and waits until they are ready. stop ends them.
-func startDemo(ctx context.Context, program, dir string) (stop func(), err error) {
 	port, release, err := ports.Take()
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	cmd := exec.CommandContext(ctx, program, "demo", "--dir", dir, "--ssh-port", strconv.Itoa(port))
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
-	cmd.WaitDelay = stopTimeout // then it is killed, and its nodes end with it
-	cmd.Stderr = os.Stderr
-	out, err := cmd.StdoutPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
+	defer release()
+	demo, err := rig.Start(exec.Command(program, "demo", "--dir", dir, "--ssh-port", strconv.Itoa(port)))
 	if err != nil {
-		cancel()
-		release()
 		return nil, err
 	}
-	stop = func() {
-		cancel()
-		io.Copy(io.Discard, out)
-		cmd.Wait()
-		release()
+	defer demo.Stop(os.Interrupt, stopTimeout) // if it is killed, its nodes end with it
+	// This is the last line of the demo's first screen.
+	if err := demo.AwaitOutput("Check  ", maxDuration); err != nil {
+		return nil, err
 	}
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		if strings.HasPrefix(lines.Text(), "Check ") { // the last line of the demo's first screen
-			return stop, nil
-		}
-	}
-	stop()
-	return nil, errors.New("the demo ended before it was ready")
+	return talk(ctx, dir)
 }
 
 // talk connects the users, each to another node, and returns alice's screen after their
@@ -108,11 +79,11 @@ func talk(ctx context.Context, dir string) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		defer u.close()
+		defer u.Close()
 		if err := u.waitFor(ctx, "Welcome, "+name); err != nil {
 			return nil, err
 		}
-		if _, err := u.tty.WriteString(darkBackground); err != nil {
+		if _, err := u.Keyboard.WriteString(darkBackground); err != nil {
 			return nil, err
 		}
 		users = append(users, u)
@@ -145,5 +116,5 @@ func talk(ctx context.Context, dir string) ([]byte, error) {
 			}
 		}
 	}
-	return drawSVG("ssh alice@n1", alice.cells(), alice.cursor()), nil
+	return drawSVG("ssh alice@n1", alice.Screen.Cells(), alice.Screen.Cursor()), nil
 }

@@ -10,21 +10,18 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gdamore/tcell/v3/vt"
+	"moniker/test/rig"
 )
 
 // draw returns the SVG of a screen to which output was written.
 func draw(t *testing.T, output string) string {
 	t.Helper()
-	screen := vt.NewMockTerm(vt.MockOptSize{X: columns, Y: rows})
-	if err := screen.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer screen.Stop()
+	screen := rig.NewScreen(columns, rows)
+	defer screen.Close()
 	if _, err := screen.Write([]byte(output)); err != nil {
 		t.Fatal(err)
 	}
-	return string(drawSVG("a <title>", cells(screen), screen.Pos()))
+	return string(drawSVG("a <title>", screen.Cells(), screen.Cursor()))
 }
 
 func TestDrawSVG(t *testing.T) {

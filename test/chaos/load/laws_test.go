@@ -1,8 +1,6 @@
 package load
 
 import (
-	"crypto/ed25519"
-	"crypto/rand"
 	"net"
 	"os"
 	"os/exec"
@@ -18,43 +16,24 @@ import (
 	"moniker/test/chaos/record"
 	"moniker/test/chaos/verdict"
 	"moniker/test/ports"
-	"moniker/test/sources"
+	"moniker/test/rig"
 )
 
 // TestLawsHoldWhenANodeIsKilled is a small chaos run on loopback, without package stage: ten
 // clients and one killed node. CHAOS_PROGRAM names a program that is already built, CHAOS_RECORD a
 // file for the record, and CHAOS_FOR the length of the run.
 func TestLawsHoldWhenANodeIsKilled(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts processes and takes half a minute")
-	}
-	sources.Depend(t, "moniker/cmd/moniker")
+	rig.SkipIfShort(t, "ten clients use three node processes for 12 s")
 	dir := t.TempDir()
 	operator := ownKey(t, filepath.Join(dir, "home"))
-	program := filepath.Join(dir, "moniker")
-	if p := os.Getenv("CHAOS_PROGRAM"); p != "" {
-		program = p
-	} else if out, err := exec.Command("go", "build", "-o", program, "moniker/cmd/moniker").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+	program := os.Getenv("CHAOS_PROGRAM")
+	if program == "" {
+		program = rig.Program(t, rig.Moniker)
 	}
 	port := ports.Free(t)
-	demo := exec.Command(program, "demo", "--dir", filepath.Join(dir, "d"), "--ssh-port", strconv.Itoa(port))
-	demo.Env = append(os.Environ(), "HOME="+filepath.Join(dir, "home"), "SSH_AUTH_SOCK=")
-	ready := make(chan struct{})
-	demo.Stdout = &waitWriter{what: "Check  ", seen: ready}
-	demo.Stderr = os.Stderr
-	if err := demo.Start(); err != nil {
+	demo := start(t, program, dir, "demo", "--dir", filepath.Join(dir, "d"), "--ssh-port", strconv.Itoa(port))
+	if err := demo.AwaitOutput("Check  ", time.Minute); err != nil {
 		t.Fatal(err)
-	}
-	ended := make(chan struct{})
-	go func() { _ = demo.Wait(); close(ended) }()
-	defer func() { _ = demo.Process.Signal(syscall.SIGTERM); <-ended }()
-	select {
-	case <-ready:
-	case <-ended:
-		t.Fatal("the demo has ended")
-	case <-time.After(time.Minute):
-		t.Fatal("the demo is not ready after a minute")
 	}
 	run := &record.Run{
 		Seed: 7, Began: time.Now(), Environment: "loopback",
@@ -101,7 +80,7 @@ func TestLawsHoldWhenANodeIsKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	sampleFor(t, run, crowd, step)
-	restartNode(t, program, dir)
+	start(t, program, dir, "serve", "--dir", filepath.Join(dir, "d", "n2"))
 	f.To = time.Since(run.Began)
 	run.Faults = append(run.Faults, f)
 	sampleFor(t, run, crowd, step)
@@ -163,16 +142,21 @@ func pidOf(t *testing.T, dir string) int {
 	return pid
 }
 
-func restartNode(t *testing.T, program, dir string) {
-	serve := exec.Command(program, "serve", "--dir", filepath.Join(dir, "d", "n2"))
-	serve.Env = append(os.Environ(), "HOME="+filepath.Join(dir, "home"))
-	if err := serve.Start(); err != nil {
+// start runs the program until the test ends, with a home folder in dir.
+func start(t *testing.T, program, dir string, args ...string) *rig.Process {
+	cmd := exec.Command(program, args...)
+	cmd.Env = append(os.Environ(), "HOME="+filepath.Join(dir, "home"), "SSH_AUTH_SOCK=")
+	cmd.Stderr = os.Stderr
+	p, err := rig.Start(cmd)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = serve.Process.Signal(syscall.SIGTERM)
-		_ = serve.Wait()
+		if err := p.Stop(syscall.SIGTERM, time.Minute); err != nil {
+			t.Error(err)
+		}
 	})
+	return p
 }
 
 func saveRecord(t *testing.T, run *record.Run) {
@@ -192,14 +176,7 @@ func saveRecord(t *testing.T, run *record.Run) {
 
 // ownKey creates a key where the demo finds it, so that it becomes an operator's key.
 func ownKey(t *testing.T, home string) ssh.Signer {
-	_, secret, err := ed25519.GenerateKey(rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	signer, err := ssh.NewSignerFromKey(secret)
-	if err != nil {
-		t.Fatal(err)
-	}
+	signer := rig.Key("operator")
 	if err := os.MkdirAll(filepath.Join(home, ".ssh"), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -208,21 +185,4 @@ func ownKey(t *testing.T, home string) ssh.Signer {
 		t.Fatal(err)
 	}
 	return signer
-}
-
-// waitWriter closes seen when the text has been written.
-type waitWriter struct {
-	what string
-	all  strings.Builder
-	seen chan struct{}
-	done bool
-}
-
-func (u *waitWriter) Write(p []byte) (int, error) {
-	u.all.Write(p)
-	if !u.done && strings.Contains(u.all.String(), u.what) {
-		u.done = true
-		close(u.seen)
-	}
-	return len(p), nil
 }

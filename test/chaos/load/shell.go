@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ssh"
+
+	"moniker/test/rig"
 )
 
 const (
@@ -62,24 +64,7 @@ func dial(ctx context.Context, n Node) (*faultyConn, error) {
 
 // handshake performs the SSH handshake. It closes the connection if that fails.
 func handshake(w *faultyConn, name string, key ssh.Signer, host ssh.PublicKey) (*ssh.Client, error) {
-	check := ssh.InsecureIgnoreHostKey()
-	if host != nil {
-		check = ssh.FixedHostKey(host)
-	}
-	guard := time.AfterFunc(dialWithin, func() { w.Close() })
-	conn, chans, reqs, err := ssh.NewClientConn(w, "node", &ssh.ClientConfig{
-		User: name, Auth: []ssh.AuthMethod{ssh.PublicKeys(key)}, HostKeyCallback: check,
-	})
-	if err != nil {
-		guard.Stop()
-		w.Close()
-		return nil, err
-	}
-	if !guard.Stop() {
-		conn.Close()
-		return nil, errors.New("the handshake took too long")
-	}
-	return ssh.NewClient(conn, chans, reqs), nil
+	return rig.Login{User: name, Key: key, HostKey: host, Within: dialWithin}.Handshake(w)
 }
 
 // openNative opens a shell with the Go client.
@@ -159,7 +144,8 @@ func openSSH(w *faultyConn, name string, key clientKey, begun time.Duration) (*s
 	out, outW := io.Pipe()
 	errs, errW := io.Pipe()
 	cmd.Stdout, cmd.Stderr, l.out, l.err = outW, errW, out, errs
-	if err := cmd.Start(); err != nil {
+	client, err := rig.Start(cmd)
+	if err != nil {
 		bridge.Close()
 		w.Close()
 		return nil, fmt.Errorf("ssh: %w", err)
@@ -182,18 +168,16 @@ func openSSH(w *faultyConn, name string, key clientKey, begun time.Duration) (*s
 	l.end = func() {
 		w.Close()
 		bridge.Close()
-		_ = cmd.Process.Kill()
+		_ = client.Signal(os.Kill) // its output is read until the pipes are closed
 		out.Close()
 		errs.Close()
 		<-l.done
 		wg.Wait()
 	}
 	go func() { // returns when end kills the process
-		if err := cmd.Wait(); cmd.ProcessState != nil {
-			_ = err // the exit status is enough; 255 is an error of ssh itself
-			if l.exit = cmd.ProcessState.ExitCode(); l.exit == 255 {
-				l.exit = -1
-			}
+		<-client.Done()
+		if exit := client.Exit(); exit != 255 { // an error of ssh itself
+			l.exit = exit
 		}
 		outW.Close()
 		errW.Close()

@@ -47,7 +47,7 @@ func damageNode(damageFiles func(*node, *random) (string, error)) func(context.C
 				return err
 			}
 			n.expectEnd()
-			n.latest().endsWithin(2 * time.Second)
+			n.latest().Wait(2 * time.Second)
 			b.What += s.survival(n)
 			s.scheduleRepair(n, "damage", n.name+" is brought back, with its data or as a new node", func(ctx context.Context) error { return s.restoreVoter(ctx, n) })
 			return nil

@@ -60,7 +60,7 @@ func (s *Stage) survival(n *node) string {
 	n.mu.Lock()
 	p := n.current
 	n.mu.Unlock()
-	if p == nil || !p.ended() {
+	if p == nil || !p.Ended() {
 		return "; the node kept running"
 	}
 	words, _, _ := strings.Cut(n.lastOutput(p), "\n")
@@ -109,26 +109,14 @@ func injectFsync(inject, what string) func(context.Context, *Stage, *random) (*A
 func (s *Stage) traceFsync(n *node, how string) (stop func(), err error) {
 	n.expectEnd()
 	cmd := exec.Command("strace", "-f", "-qq", "-e", "trace=fdatasync,fsync", "-e", "inject=fdatasync,fsync:"+how, "-o", "/dev/null", "-p", strconv.Itoa(n.pid()))
-	var words strings.Builder
-	cmd.Stderr = &words
-	if err := n.machine.start(cmd); err != nil {
+	strace, err := n.startOnMachine(cmd)
+	if err != nil {
 		return nil, err
 	}
-	done := make(chan struct{})
-	go func() {
-		cmd.Wait()
-		if words.Len() > 0 {
-			s.cfg.Logf("strace: %s", words.String())
-		}
-		close(done)
-	}()
 	return func() {
-		cmd.Process.Signal(syscall.SIGINT)
-		select {
-		case <-done:
-		case <-time.After(3 * time.Second):
-			cmd.Process.Kill() // delayed calls continue then
-			<-done
+		strace.Stop(syscall.SIGINT, 3*time.Second) // if it is killed, delayed calls continue
+		if printed := strace.Err.String(); printed != "" {
+			s.cfg.Logf("strace: %s", printed)
 		}
 	}, nil
 }

@@ -141,7 +141,7 @@ func (s *Stage) lockNodes(d *random, why string, count int, first *node) ([]*nod
 	var taken []*node
 	for _, n := range all {
 		n.mu.Lock()
-		if len(taken) < count && n.lockedBy == "" && n.current != nil && !n.current.ended() {
+		if len(taken) < count && n.lockedBy == "" && n.current != nil && !n.current.Ended() {
 			n.lockedBy = why
 			taken = append(taken, n)
 		}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 )
 
@@ -188,10 +187,7 @@ func (s *loopbackMachine) env() []string {
 	return []string{"MONIKER_CHAOS_WAYS=" + strings.Join(pairs, ",")}
 }
 
-func (s *loopbackMachine) start(cmd *exec.Cmd) error {
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	return cmd.Start()
-}
+func (s *loopbackMachine) start(cmd *exec.Cmd) error { return cmd.Start() }
 
 func (s *loopbackMachine) dial(ctx context.Context, addr string) (net.Conn, error) {
 	s.network.mu.Lock()

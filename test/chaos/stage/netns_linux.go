@@ -250,7 +250,6 @@ func (p *nsMachine) move(by int)   { p.moves.Add(int64(by)) }
 func (p *nsMachine) env() []string { return nil }
 
 func (p *nsMachine) start(cmd *exec.Cmd) error {
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	return p.network.inNamespace(p.ns, cmd.Start)
 }
 

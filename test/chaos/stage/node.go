@@ -10,6 +10,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"moniker/test/rig"
 )
 
 // node is a node of the cluster, whether its process runs or not.
@@ -33,22 +35,19 @@ type node struct {
 
 // process is a running or ended process of a node.
 type process struct {
-	cmd          *exec.Cmd
-	stdin        interface{ Close() error }
+	*rig.Process
 	began        time.Time
-	outputOffset int64         // where its output begins in node.outputFile
-	done         chan struct{} // closed when it has ended
-	expected     bool          // it may end without being reported; guarded by the node's lock, as the fields below
-	endedBy      string        // killed or stopped; empty if it ended by itself
-	termSent     time.Time     // when it was first asked to stop
-	endedAt      time.Time
+	outputOffset int64     // where its output begins in node.outputFile
+	expected     bool      // it may end without being reported; guarded by the node's lock, as the fields below
+	endedBy      string    // killed or stopped; empty if it ended by itself
+	termSent     time.Time // when it was first asked to stop
 }
 
 // start starts the node's process unless it runs. args are needed for a new data folder only.
 func (n *node) start(args ...string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.current != nil && !n.current.ended() {
+	if n.current != nil && !n.current.Ended() {
 		return nil
 	}
 	out, err := os.OpenFile(n.outputFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
@@ -63,52 +62,30 @@ func (n *node) start(args ...string) error {
 	cmd := exec.Command(n.program, append([]string{"--dir", n.dir, "--name", n.name, "--ssh", n.machine.ssh(), "--peer", n.machine.peer()}, args...)...)
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.Env = append(os.Environ(), append(n.machine.env(), "MONIKER_CHAOS_CLOCK="+n.clockFile, "MONIKER_CHAOS_COUNT="+n.goroutineFile, "MONIKER_CHAOS_ORDER="+n.orderFile, "GORACE=atexit_sleep_ms=20")...)
-	hold, err := cmd.StdinPipe()
-	if err != nil {
+	if _, err := cmd.StdinPipe(); err != nil { // the node ends with its input, which cmd keeps open
 		return err
 	}
-	if err := n.machine.start(cmd); err != nil {
+	started, err := n.startOnMachine(cmd)
+	if err != nil {
 		return fmt.Errorf("start %s: %w", n.name, err)
 	}
-	p := &process{cmd: cmd, stdin: hold, began: time.Now(), outputOffset: at, done: make(chan struct{})}
-	n.current = p
-	n.processes = append(n.processes, p)
-	go func() {
-		cmd.Wait()
-		n.mu.Lock()
-		p.endedAt = time.Now()
-		n.mu.Unlock()
-		close(p.done)
-	}()
+	n.current = &process{Process: started, began: time.Now(), outputOffset: at}
+	n.processes = append(n.processes, n.current)
 	return nil
 }
 
-func (p *process) ended() bool {
-	select {
-	case <-p.done:
-		return true
-	default:
-		return false
-	}
-}
-
-// endsWithin waits for the end of the process and reports whether it ended in time.
-func (p *process) endsWithin(d time.Duration) bool {
-	late := time.NewTimer(d)
-	defer late.Stop()
-	select {
-	case <-p.done:
-		return true
-	case <-late.C:
-		return false
-	}
+// startOnMachine starts a command on the node's machine. It gets a process group of its own, so that
+// Ctrl-C reaches only the harness.
+func (n *node) startOnMachine(cmd *exec.Cmd) (*rig.Process, error) {
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	return rig.StartWith(cmd, n.machine.start)
 }
 
 // process returns the running process, or nil.
 func (n *node) process() *process {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.current == nil || n.current.ended() {
+	if n.current == nil || n.current.Ended() {
 		return nil
 	}
 	return n.current
@@ -117,7 +94,7 @@ func (n *node) process() *process {
 // pid returns the id of the running process, or 0.
 func (n *node) pid() int {
 	if p := n.process(); p != nil {
-		return p.cmd.Process.Pid
+		return p.Pid()
 	}
 	return 0
 }
@@ -127,7 +104,7 @@ func (n *node) pid() int {
 func (n *node) signal(sig syscall.Signal) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.current == nil || n.current.ended() {
+	if n.current == nil || n.current.Ended() {
 		return
 	}
 	switch sig {
@@ -139,7 +116,7 @@ func (n *node) signal(sig syscall.Signal) {
 			n.current.termSent = time.Now()
 		}
 	}
-	n.current.cmd.Process.Signal(sig)
+	n.current.Signal(sig)
 }
 
 // expectEnd marks that the process may end by itself because of a fault.
@@ -155,7 +132,7 @@ func (n *node) expectEnd() {
 func (n *node) expectKill() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.current != nil && !n.current.ended() {
+	if n.current != nil && !n.current.Ended() {
 		n.current.expected, n.current.endedBy = true, "killed"
 	}
 }
@@ -168,7 +145,7 @@ func (n *node) kill() {
 		return
 	}
 	n.signal(syscall.SIGKILL)
-	<-p.done
+	<-p.Done()
 }
 
 const stopWithin = 20 * time.Second
@@ -181,11 +158,11 @@ func (n *node) stop() error {
 	}
 	n.signal(syscall.SIGTERM)
 	n.signal(syscall.SIGCONT)
-	if p.endsWithin(stopWithin) {
+	if _, ok := p.Wait(stopWithin); ok {
 		return nil
 	}
 	n.signal(syscall.SIGQUIT) // prints the stacks of all goroutines
-	p.endsWithin(time.Second)
+	p.Wait(time.Second)
 	n.kill()
 	return fmt.Errorf("%s did not exit within %s of SIGTERM", n.name, stopWithin)
 }

@@ -301,7 +301,7 @@ func (s *Stage) exitMessages() error {
 		n.mu.Lock()
 		p := n.current
 		n.mu.Unlock()
-		if p != nil && p.ended() {
+		if p != nil && p.Ended() {
 			said = append(said, n.name+": "+n.lastOutput(p))
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"moniker/cmd/moniker/socket"
 	"moniker/test/chaos/record"
+	"moniker/test/rig"
 )
 
 // status is the part of `admin status -o json` that is used here.
@@ -212,14 +213,5 @@ func (s *Stage) leaderRow(ctx context.Context, n *node) statusRow {
 
 // poll calls try until it returns true or ctx ends.
 func poll(ctx context.Context, try func(context.Context) bool) error {
-	look := time.NewTicker(50 * time.Millisecond)
-	defer look.Stop()
-	for !try(ctx) {
-		select {
-		case <-look.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return nil
+	return rig.Poll(ctx, 50*time.Millisecond, func() bool { return try(ctx) })
 }

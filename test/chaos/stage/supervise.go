@@ -36,7 +36,7 @@ func (s *Stage) supervise() {
 func (s *Stage) superviseNode(n *node) {
 	n.mu.Lock()
 	p := n.current
-	dead := p != nil && p.ended()
+	dead := p != nil && p.Ended()
 	surprise := dead && !p.expected
 	free := dead && n.lockedBy == ""
 	if surprise {
@@ -148,8 +148,8 @@ func (s *Stage) Lives() []record.Life {
 		n.mu.Lock()
 		for _, p := range n.processes {
 			life := record.Life{Node: n.name, From: p.began.Sub(s.cfg.Began)}
-			if !p.endedAt.IsZero() {
-				life.To, life.End = p.endedAt.Sub(s.cfg.Began), cmp.Or(p.endedBy, "itself")
+			if p.Ended() {
+				life.To, life.End = p.EndedAt().Sub(s.cfg.Began), cmp.Or(p.endedBy, "itself")
 			}
 			if !p.termSent.IsZero() {
 				life.Asked = p.termSent.Sub(s.cfg.Began)

@@ -1,4 +1,4 @@
-package child
+package rig
 
 import (
 	"bufio"
@@ -52,11 +52,11 @@ func TestChildEndsWhenItsParentIsKilled(t *testing.T) {
 func beParent() {
 	cmd := exec.Command("sleep", "3600")
 	cmd.Stdout = os.Stdout
-	EndWithParent(cmd)
-	if err := cmd.Start(); err != nil {
+	p, err := Start(cmd)
+	if err != nil {
 		fmt.Println(err)
 		return
 	}
-	fmt.Println(cmd.Process.Pid)
-	cmd.Wait()
+	fmt.Println(p.Pid())
+	<-p.Done()
 }

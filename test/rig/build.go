@@ -1,0 +1,41 @@
+package rig
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"moniker/test/sources"
+)
+
+// Moniker is the package of the product's program.
+const Moniker = "moniker/cmd/moniker"
+
+// Build writes the program of a package to a file. flags are flags of go build. The working
+// directory must be inside the module.
+//
+// It copies the program that go run would start, because go run keeps linked programs in the build
+// cache and go build does not. So all harnesses together link a program once.
+func Build(ctx context.Context, file, pkg string, flags ...string) error {
+	args := slices.Concat([]string{"run", "-exec", "cp"}, flags, []string{pkg, file})
+	if out, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("build %s: %w\n%s", pkg, err, out)
+	}
+	return nil
+}
+
+// Program builds a program for one test and returns its path. The go command runs the test again
+// after a change to the program's sources.
+func Program(t testing.TB, pkg string) string {
+	t.Helper()
+	sources.Depend(t, pkg)
+	file := filepath.Join(t.TempDir(), path.Base(pkg))
+	if err := Build(t.Context(), file, pkg); err != nil {
+		t.Fatal(err)
+	}
+	return file
+}

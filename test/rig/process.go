@@ -1,0 +1,216 @@
+package rig
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// pipeDelay is how long the children of a process that has ended may keep its output open.
+const pipeDelay = 20 * time.Second
+
+// Output is a buffer that may be read while a process writes to it.
+type Output struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+// Write appends to the buffer and never fails.
+func (o *Output) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.Write(p)
+}
+
+func (o *Output) String() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.String()
+}
+
+// Has reports whether the output contains a text.
+func (o *Output) Has(text string) bool { return strings.Contains(o.String(), text) }
+
+// Tail returns the end of the output, for the log of a test that has failed.
+func (o *Output) Tail() string {
+	const maxBytes = 3000
+	s := o.String()
+	return s[max(0, len(s)-maxBytes):]
+}
+
+// Process is a child process. Its methods may be called from any goroutine, also after its end.
+type Process struct {
+	Out, Err Output // its standard output and error, unless the command sends them elsewhere
+
+	cmd     *exec.Cmd
+	done    chan struct{}
+	waitErr error     // set before done is closed
+	endedAt time.Time // likewise
+}
+
+// Start starts a command. The caller must end the process with Kill or Stop, or wait for it.
+func Start(cmd *exec.Cmd) (*Process, error) { return StartWith(cmd, (*exec.Cmd).Start) }
+
+// StartWith is Start with a function in the place of cmd.Start, such as one that enters a namespace.
+func StartWith(cmd *exec.Cmd, start func(*exec.Cmd) error) (*Process, error) {
+	p := &Process{}
+	if cmd.Stdout == nil {
+		cmd.Stdout = &p.Out
+	}
+	if cmd.Stderr == nil {
+		cmd.Stderr = &p.Err
+	}
+	if err := p.start(cmd, start, func() {}); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// start starts the process. It counts as ended when it has exited and readOutput has returned.
+func (p *Process) start(cmd *exec.Cmd, start func(*exec.Cmd) error, readOutput func()) error {
+	p.cmd, p.done = cmd, make(chan struct{})
+	if cmd.WaitDelay == 0 {
+		cmd.WaitDelay = pipeDelay
+	}
+	endWithParent(cmd)
+	if err := start(cmd); err != nil {
+		return err
+	}
+	go func() {
+		defer close(p.done)
+		readOutput()
+		p.waitErr = cmd.Wait()
+		p.endedAt = time.Now()
+	}()
+	return nil
+}
+
+// String returns the command line.
+func (p *Process) String() string { return strings.Join(p.cmd.Args, " ") }
+
+// Pid returns the process id.
+func (p *Process) Pid() int { return p.cmd.Process.Pid }
+
+// Signal sends a signal. It fails if the process has ended.
+func (p *Process) Signal(sig os.Signal) error { return p.cmd.Process.Signal(sig) }
+
+// Done returns a channel that is closed when the process has ended and its output is complete.
+func (p *Process) Done() <-chan struct{} { return p.done }
+
+// Ended reports whether the channel of Done is closed.
+func (p *Process) Ended() bool {
+	select {
+	case <-p.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// EndedAt returns when the process ended, or the zero time while it runs.
+func (p *Process) EndedAt() time.Time {
+	if !p.Ended() {
+		return time.Time{}
+	}
+	return p.endedAt
+}
+
+// Exit returns the exit status. It is -1 while the process runs, and if a signal ended it.
+func (p *Process) Exit() int {
+	if !p.Ended() {
+		return -1
+	}
+	return p.cmd.ProcessState.ExitCode()
+}
+
+// Wait returns the exit status. ok is false if the process did not end in time.
+func (p *Process) Wait(within time.Duration) (exit int, ok bool) {
+	select {
+	case <-p.done:
+		return p.Exit(), true
+	case <-time.After(within):
+		return -1, false
+	}
+}
+
+// Kill kills the process and waits for its end.
+func (p *Process) Kill() {
+	p.Signal(os.Kill)
+	<-p.done
+}
+
+// Stop sends a signal and waits for the end of the process. If that takes too long, Stop kills the
+// process and returns an error.
+func (p *Process) Stop(sig os.Signal, within time.Duration) error {
+	p.Signal(sig)
+	if _, ok := p.Wait(within); ok {
+		return nil
+	}
+	p.Kill()
+	return fmt.Errorf("%s did not end within %s of the signal %q", p, within, sig)
+}
+
+// AwaitOutput waits until the process has printed a text to Out and still runs.
+func (p *Process) AwaitOutput(text string, within time.Duration) error {
+	switch printed := Holds(within, func() bool { return p.Ended() || p.Out.Has(text) }); {
+	case p.Ended():
+		return fmt.Errorf("%s has ended with status %d:\n%s%s", p, p.Exit(), &p.Out, &p.Err)
+	case !printed:
+		return fmt.Errorf("%s has not printed %q within %s:\n%s%s", p, text, within, &p.Out, &p.Err)
+	}
+	return nil
+}
+
+// Result is the exit status and the output of a command that has ended.
+type Result struct {
+	Exit     int
+	Out, Err string
+}
+
+func (r Result) String() string {
+	return fmt.Sprintf("exit status %d\nstdout:\n%s\nstderr:\n%s", r.Exit, r.Out, r.Err)
+}
+
+// Want ends the test unless the command had this exit status and printed all the texts: to Out if
+// the status is 0, and to Err otherwise.
+func (r Result) Want(t testing.TB, exit int, texts ...string) Result {
+	t.Helper()
+	if r.Exit != exit {
+		t.Fatalf("want exit status %d, got %s", exit, r)
+	}
+	printed := r.Out
+	if exit != 0 {
+		printed = r.Err
+	}
+	for _, text := range texts {
+		if !strings.Contains(printed, text) {
+			t.Fatalf("want %q, got %s", text, r)
+		}
+	}
+	return r
+}
+
+// Run runs a command to its end. It ends the test if the command does not start or takes too long,
+// but not because of its exit status.
+func Run(t testing.TB, cmd *exec.Cmd, within time.Duration) Result {
+	t.Helper()
+	p, err := Start(cmd)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, ok := p.Wait(within)
+	p.Kill()
+	r := Result{p.Exit(), p.Out.String(), p.Err.String()}
+	if !ok {
+		t.Fatalf("%s did not end within %s: %s", p, within, r)
+	}
+	if _, exited := errors.AsType[*exec.ExitError](p.waitErr); p.waitErr != nil && !exited {
+		t.Fatalf("%s: %v: %s", p, p.waitErr, r)
+	}
+	return r
+}

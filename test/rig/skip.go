@@ -1,0 +1,34 @@
+package rig
+
+import (
+	"os"
+	"os/exec"
+	"testing"
+)
+
+// SkipIfShort skips the test under -short. why says what takes the time.
+func SkipIfShort(t testing.TB, why string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("not with -short: " + why)
+	}
+}
+
+// Unavailable skips a test that this machine cannot run. With MONIKER_CI=1 the test fails instead.
+func Unavailable(t testing.TB, why string) {
+	t.Helper()
+	if os.Getenv("MONIKER_CI") == "1" {
+		t.Fatal(why)
+	}
+	t.Skip("NOT TESTED: " + why)
+}
+
+// RequireTools calls Unavailable if one of the programs is not installed.
+func RequireTools(t testing.TB, tools ...string) {
+	t.Helper()
+	for _, tool := range tools {
+		if _, err := exec.LookPath(tool); err != nil {
+			Unavailable(t, tool+" is not installed")
+		}
+	}
+}

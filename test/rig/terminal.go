@@ -1,0 +1,39 @@
+package rig
+
+import (
+	"io"
+	"os"
+	"os/exec"
+
+	"github.com/creack/pty"
+)
+
+// Terminal is a process on a pseudo-terminal. Its output goes to the Screen and, as it is, to Out.
+type Terminal struct {
+	*Process
+	Screen   *Screen
+	Keyboard *os.File // the process reads what is written here
+}
+
+// StartInTerminal starts a command on a terminal of its own, which the caller must close.
+func StartInTerminal(cmd *exec.Cmd, width, height int) (*Terminal, error) {
+	t := &Terminal{Process: &Process{}, Screen: NewScreen(width, height)}
+	start := func(cmd *exec.Cmd) (err error) {
+		t.Keyboard, err = pty.StartWithSize(cmd, &pty.Winsize{Cols: uint16(width), Rows: uint16(height)})
+		return err
+	}
+	// Out comes first, so that it has everything that the screen shows.
+	draw := func() { io.Copy(io.MultiWriter(&t.Out, t.Screen), t.Keyboard) }
+	if err := t.start(cmd, start, draw); err != nil {
+		t.Screen.Close()
+		return nil, err
+	}
+	return t, nil
+}
+
+// Close kills the process and frees the terminal. It may be called again.
+func (t *Terminal) Close() {
+	t.Kill()
+	t.Keyboard.Close()
+	t.Screen.Close()
+}
