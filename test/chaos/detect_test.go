@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"moniker/test/chaos/sabotage"
+	"moniker/test/rig"
 	"moniker/test/sources"
 )
 
@@ -34,6 +35,8 @@ func TestCorrectNodesHoldOneOwner(t *testing.T) {
 // clients. It also returns quickBug.
 func startRun(t *testing.T, nodes string) (*chaos, sabotage.Bug) {
 	t.Helper()
+	rig.SkipIfShort(t, "it compiles a copy of the product and runs its nodes")
+	t.Parallel()
 	s, err := sabotage.Find(quickBug)
 	if err != nil {
 		t.Fatal(err)
@@ -48,12 +51,15 @@ func startRun(t *testing.T, nodes string) (*chaos, sabotage.Bug) {
 	}
 	sources.Depend(t, "moniker/test/chaos/node")
 	c := &chaos{options: o}
+	if nodes != "" { // the bug is in a package that nearly all others import
+		c.buildFlags = []string{rig.Unoptimized}
+	}
 	t.Cleanup(func() {
 		if err := c.close(); err != nil {
 			t.Error(err)
 		}
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute) // includes building the nodes
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute) // includes building the nodes
 	defer cancel()
 	if err := c.prepare(ctx); err != nil {
 		t.Fatal(err)
@@ -67,19 +73,9 @@ func startRun(t *testing.T, nodes string) (*chaos, sabotage.Bug) {
 // detects reports whether the bug's laws are seen to be broken within the given time.
 func detects(t *testing.T, c *chaos, s sabotage.Bug, within time.Duration) bool {
 	t.Helper()
-	look := time.NewTicker(500 * time.Millisecond)
-	defer look.Stop()
-	late := time.After(within)
-	for {
-		select {
-		case <-look.C:
-		case <-late:
-			return false
-		}
+	return rig.HoldsEvery(within, 500*time.Millisecond, func() bool {
 		c.run.Ops, c.run.Lines, c.run.Skips = c.crowd.SoFar()
 		findings, _ := judgeRun(&c.run, "")
-		if slices.Equal(detectedBy(s, findings), s.Laws) {
-			return true
-		}
-	}
+		return slices.Equal(detectedBy(s, findings), s.Laws)
+	})
 }

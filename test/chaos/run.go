@@ -54,6 +54,8 @@ type chaos struct {
 	crowd    *load.Crowd
 	injector *injector
 
+	buildFlags []string // more flags for building the nodes
+
 	faults   []fault
 	findings []report.Finding
 }
@@ -115,7 +117,7 @@ func (c *chaos) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	flags := []string{"-overlay", overlay}
+	flags := append([]string{"-overlay", overlay}, c.buildFlags...)
 	if c.race {
 		flags = append(flags, "-race")
 	}

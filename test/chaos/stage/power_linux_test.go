@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"moniker/test/rig"
 )
 
 // TestPowerCutLosesDataWithoutFsync checks that data is kept after fsync and lost without it.
@@ -18,7 +20,7 @@ func TestPowerCutLosesDataWithoutFsync(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := errors.Join(privateMounts(), makeDisk(dir)); err != nil {
-		skipWithoutPowerCuts(t, err)
+		rig.Unavailable(t, "power failures cannot be simulated: "+err.Error())
 	}
 	t.Cleanup(func() {
 		if err := unmount(dir, true); err != nil {
@@ -65,14 +67,4 @@ func privateMounts() error {
 		return err
 	}
 	return unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, "")
-}
-
-// skipWithoutPowerCuts skips the test where power failures cannot be simulated. In CI it fails
-// instead.
-func skipWithoutPowerCuts(t *testing.T, why error) {
-	t.Helper()
-	if os.Getenv("MONIKER_CI") == "1" {
-		t.Fatalf("power failures cannot be simulated on this machine: %v", why)
-	}
-	t.Skipf("power failures cannot be simulated on this machine: %v", why)
 }
