@@ -15,6 +15,10 @@ import (
 // Moniker is the package of the product's program.
 const Moniker = "moniker/cmd/moniker"
 
+// Unoptimized is a flag of go build that almost halves the time to compile this module. It is for
+// copies of the product whose packages are not in the build cache, and whose speed does not matter.
+const Unoptimized = "-gcflags=moniker/...=-N -l -dwarf=false"
+
 // Build writes the program of a package to a file. flags are flags of go build. The working
 // directory must be inside the module.
 //

@@ -1,0 +1,6 @@
+//go:build !race
+
+package rig
+
+// Race is true if the race detector is on, which makes code several times slower.
+const Race = false
