@@ -13,6 +13,8 @@ import (
 // TestRecordedBackupIsRestored makes a new cluster from the backup of each release. Its users find
 // the same server and what they left. The release can restore a backup of that cluster in turn.
 func TestRecordedBackupIsRestored(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
 	each(t, since("0.2.0"), func(t *testing.T, r release) {
 		checkAnswers(t, readBackup(t, r.data("backup")), readAnswers(t, r.data("backup.json")))
 

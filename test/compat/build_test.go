@@ -5,10 +5,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"sync"
 	"testing"
 
 	"moniker/test/rig"
 )
+
+// building is held while a release is built, so that parallel tests do not build it twice.
+var building sync.Mutex
 
 // build returns the program of a release. It is built from the history of this repository, once a
 // machine.
@@ -26,6 +30,11 @@ func build(t *testing.T, r release) string {
 	if _, err := os.Stat(built); err == nil {
 		return built
 	}
+	building.Lock()
+	defer building.Unlock()
+	if _, err := os.Stat(built); err == nil {
+		return built
+	}
 	if err := os.MkdirAll(cache, 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -34,8 +43,8 @@ func build(t *testing.T, r release) string {
 		t.Fatal(err)
 	}
 	defer os.RemoveAll(work)
-	const script = `git -C ../.. archive "$1" | tar -x -C "$2" && cd "$2" && go build -buildvcs=false -o program ./cmd/moniker`
-	if out, err := exec.Command("bash", "-o", "pipefail", "-c", script, "build", r.commit, work).CombinedOutput(); err != nil {
+	const script = `git -C ../.. archive "$1" | tar -x -C "$2" && cd "$2" && go build -buildvcs=false "$3" -ldflags=-s -o program ./cmd/moniker`
+	if out, err := exec.Command("bash", "-o", "pipefail", "-c", script, "build", r.commit, work, rig.Unoptimized).CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v\n%s", r.name, err, out)
 	}
 	if err := os.Rename(filepath.Join(work, "program"), built); err != nil {

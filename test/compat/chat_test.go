@@ -21,6 +21,8 @@ import (
 // client logs in at a node of the other program, resumes at one of its own, and then at one of the
 // other again. Each node is killed in the middle of a line, and every line is said whole and once.
 func TestChatResumesAtNodesOfAnotherRelease(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
 	each(t, since("0.2.0"), func(t *testing.T, r release) {
 		released := build(t, r)
 		for name, programs := range map[string][2]string{"its client": {released, program}, "its nodes": {program, released}} {

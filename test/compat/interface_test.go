@@ -41,7 +41,10 @@ func parts() []part {
 // New entries are fine. An entry that is gone or has another type breaks somebody's
 // scripts, habits or dashboards.
 func TestInterface(t *testing.T) {
-	if *recordAs != "" {
+	skipIfShort(t)
+	if *recordAs == "" {
+		t.Parallel()
+	} else {
 		defer func(built string) { program = built }(program)
 		program = build(t, since(*recordAs)[0])
 	}

@@ -6,8 +6,9 @@ import (
 )
 
 // TestRecordedNodesStartAndTalk starts the program on the data of each release. Its users
-// find what they left, and talk.
+// find what they left, and talk. It ends before TestRollingUpgrade begins, which needs the same addresses.
 func TestRecordedNodesStartAndTalk(t *testing.T) {
+	skipIfShort(t)
 	each(t, releases(), func(t *testing.T, r release) {
 		findWhatWasLeft(t, r, startRecorded(t, r, program)...)
 	})

@@ -32,9 +32,15 @@ func runAll(m *testing.M) int {
 		fmt.Println("NOT TESTED: releases are recorded on Linux, and compared there")
 		return 0
 	}
+	if !rig.Race {
+		flag.Set("test.parallel", "6") // the tests mostly wait for nodes to start and to stop
+	}
 	if *programFlag != "" {
 		program = *programFlag
 		return m.Run()
+	}
+	if testing.Short() {
+		return m.Run() // no test runs the program
 	}
 	dir, err := os.MkdirTemp("", "compat-")
 	if err != nil {
@@ -48,4 +54,10 @@ func runAll(m *testing.M) int {
 		return 1
 	}
 	return sources.Run(m, product()...)
+}
+
+// skipIfShort is called by every test that runs a program.
+func skipIfShort(t *testing.T) {
+	t.Helper()
+	rig.SkipIfShort(t, "it runs this program or a release")
 }

@@ -24,6 +24,8 @@ import (
 // there is a newer level. Users talk all the time: no line is lost or said twice, and all names and
 // their tokens stay.
 func TestRollingUpgrade(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
 	each(t, releases(), func(t *testing.T, r release) {
 		released := build(t, r)
 		nodes := startRecorded(t, r, released)
@@ -96,6 +98,8 @@ func refusesFolder(t *testing.T, n *node, r release, released string) {
 // of the release join it through each other until it is upgraded. If that raises the level, the
 // release is refused, and its token stays valid.
 func TestNodesOfTwoReleasesJoinEachOther(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
 	each(t, releases(), func(t *testing.T, r release) {
 		released, base := build(t, r), t.TempDir()
 		n1, n2, n3, n4 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3"), newNode(t, base, "n4")

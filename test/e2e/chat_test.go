@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"moniker/test/rig"
 )
 
 // recap is the number of old messages shown when a user enters a room.
@@ -34,7 +36,7 @@ func TestLoginShowsTheLobby(t *testing.T) {
 	alice.waitForPrompt("#lobby alice>")
 	alice.Close()
 
-	if raceDetector {
+	if rig.Race {
 		return // the race detector would dominate the time
 	}
 	// This takes about 120 ms on an idle machine with two cores, and three times as long beside
@@ -56,8 +58,13 @@ func TestLoginShowsTheLobby(t *testing.T) {
 	t.Errorf("from ssh to the prompt: %v, want one under %s", took, limit)
 }
 
+// TestUsersOnDifferentNodesChat is the main path, and runs with -short, too.
 func TestUsersOnDifferentNodesChat(t *testing.T) {
-	d := startDemo(t)
+	inLane(t)
+	d := ownDemo(t)
+	if err := d.start(); err != nil {
+		t.Fatal(err)
+	}
 	alice, bob := d.person(t, "alice", "n1"), d.person(t, "bob", "n2")
 	alice.say("hello bob")
 	bob.hears("alice", "hello bob", waitMax)

@@ -229,7 +229,7 @@ func TestEndingTheDemoEndsAllNodes(t *testing.T) {
 	}
 	t.Run("go run killed", func(t *testing.T) {
 		args := []string{"run"}
-		if raceDetector {
+		if rig.Race {
 			args = append(args, "-race")
 		}
 		c, err := spawn("go", d.env, append(args, "moniker/cmd/moniker", "demo", "--dir", d.dir)...)

@@ -7,6 +7,11 @@
 // waits poll with a deadline. Each test ends the processes that it started, by process id. After
 // each test, the logs of its nodes are searched for panics and data races.
 //
+// The tests of a shared demo, the test of a node's memory and the measurement of delays run first,
+// one at a time. Then the tests of faults run side by side, because they mostly wait for leases and
+// keepalives, and beside them the tests with a demo of their own, three at a time.
+//
 // The tests are skipped with a message if ssh is missing. Those with network namespaces need
-// Linux, root, ip and nft. With MONIKER_CI=1 a missing tool is a failure.
+// Linux, root, ip and nft. With MONIKER_CI=1 a missing tool is a failure. With -short only one
+// test starts nodes.
 package e2e

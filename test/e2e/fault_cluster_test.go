@@ -32,9 +32,15 @@ type faultCluster struct {
 
 const peoplePort, peersPort = "2222", "7222"
 
+// starting is held while a cluster starts. That takes more CPU time than the rest of most tests, and
+// all tests of faults begin at the same moment.
+var starting sync.Mutex
+
 // newFaultCluster starts a cluster that the caller must end.
 func newFaultCluster(t *testing.T) *faultCluster {
 	t.Helper()
+	starting.Lock()
+	defer starting.Unlock()
 	n := newNetwork(t)
 	w := &faultCluster{demo: newDemo(n.dir, false), net: n, nodes: map[string]*machine{}}
 	ok := false
@@ -160,6 +166,15 @@ func (w *faultCluster) openPrompt(t *testing.T, from *machine, who, node string)
 	return p, took
 }
 
+// glancePause returns the time between two reads of all names. Each read starts a process, so only a
+// run that measures reads often.
+func glancePause() time.Duration {
+	if *faultRuns > 1 {
+		return 20 * time.Millisecond
+	}
+	return 100 * time.Millisecond
+}
+
 // glance is the state of all names, read at some moment between two times.
 type glance struct {
 	began, ended time.Time
@@ -184,7 +199,7 @@ func (w *faultCluster) glance() glance {
 	w.mu.Lock()
 	w.fresh = append(w.fresh, c)
 	if len(w.fresh) == 1 {
-		time.AfterFunc(pollEvery, w.lookForAll)
+		time.AfterFunc(glancePause(), w.lookForAll)
 	}
 	w.mu.Unlock()
 	return <-c
@@ -243,6 +258,22 @@ func (w *faultCluster) until(t *testing.T, within time.Duration, what string, ok
 		}
 		if m.after = g.began; time.Since(began) > within {
 			t.Fatalf("not within %s: %s; the names are %+v", within, what, g.names)
+		}
+	}
+}
+
+// untilAt is until for a cluster of which only some nodes may be asked. The event is after since.
+func (w *faultCluster) untilAt(t *testing.T, node string, since time.Time, within time.Duration, ok func(map[string]nickAnswer) bool) moment {
+	t.Helper()
+	for m := (moment{after: since}); ; <-time.After(glancePause()) {
+		switch g := w.lookOnce(node); {
+		case g.err == nil && ok(g.names):
+			m.by = g.ended
+			return m
+		case time.Since(since) > within:
+			t.Fatalf("%v: names are %+v", g.err, g.names)
+		case g.err == nil:
+			m.after = g.began
 		}
 	}
 }

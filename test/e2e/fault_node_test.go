@@ -212,18 +212,7 @@ func testStoppedNode(t *testing.T) {
 	inGrace := func(names map[string]nickAnswer) bool {
 		return names["alice"].State == "grace" && names["dora"].State == "grace"
 	}
-	m := moment{after: stopped}
-	for m.by.IsZero() { // do not ask the node that stops
-		g := w.lookOnce(away)
-		switch {
-		case g.err == nil && inGrace(g.names):
-			m.by = g.ended
-		case time.Since(stopped) > waitMax:
-			t.Fatalf("%v: names are %+v", g.err, g.names)
-		case g.err == nil:
-			m.after = g.began
-		}
-	}
+	m := w.untilAt(t, away, stopped, waitMax, inGrace)
 	most, proven := m.since(stopped)
 	t.Logf("both were in grace after %s", most)
 	faults.add(row, staysHeld, most)
@@ -369,18 +358,7 @@ func (c *isolatedNode) longCut(t *testing.T) {
 func (c *isolatedNode) losesItsLease(t *testing.T, cutOff time.Time) {
 	t.Helper()
 	within := diesWithin
-	m := moment{after: cutOff}
-	for m.by.IsZero() { // do not ask the isolated node
-		g := c.lookOnce(c.away)
-		switch {
-		case g.err == nil && g.names["dora"].State == "grace":
-			m.by = g.ended
-		case time.Since(cutOff) > 2*leaderDiesWithin:
-			t.Fatalf("%v: names are %+v", g.err, g.names)
-		case g.err == nil:
-			m.after = g.began
-		}
-	}
+	m := c.untilAt(t, c.away, cutOff, 2*leaderDiesWithin, func(names map[string]nickAnswer) bool { return names["dora"].State == "grace" })
 	most, proven := m.since(cutOff)
 	faults.add(c.row, staysHeld, most)
 	if s := c.status(t, c.away); s.Term != c.term {

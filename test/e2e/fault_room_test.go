@@ -94,7 +94,7 @@ func (w *faultCluster) raiseRateLimits(t *testing.T) {
 // the rest is for other load on the machine. With the race detector, the test only detects a room
 // that waits for a blocked client.
 func addedLate() time.Duration {
-	if raceDetector {
+	if rig.Race {
 		return 15 * time.Second
 	}
 	return 50*time.Millisecond + 200*time.Millisecond*leeway
@@ -123,7 +123,9 @@ func (a *roomTest) post(t *testing.T, lines int, every time.Duration) []time.Dur
 		// On a slow machine bob posts less often. If the room waits for a blocked client, more
 		// than one percent of the lines are late.
 		if behind := first + i - ahead; behind >= first {
-			rig.Eventually(t, 3*waitMax, "bob is heard", func() bool { return len(a.ears["eve"].numbers()) > behind })
+			if !rig.HoldsEvery(3*waitMax, pace, func() bool { return len(a.ears["eve"].numbers()) > behind }) {
+				t.Fatalf("eve has not heard line %d within %s", behind, 3*waitMax)
+			}
 		}
 		at[i] = time.Now()
 		if _, err := io.WriteString(a.in, numberedLine(first+i, filler)+"\n"); err != nil {

@@ -46,7 +46,7 @@ func newDemo(base string, withKey bool) *demo {
 	return d
 }
 
-// startDemo starts a demo for one test.
+// startDemo starts a demo for one test, which runs in a lane from then on.
 func startDemo(t *testing.T) *demo {
 	t.Helper()
 	d := unstartedDemo(t)
@@ -56,8 +56,16 @@ func startDemo(t *testing.T) *demo {
 	return d
 }
 
-// unstartedDemo returns a demo that the test starts itself.
+// unstartedDemo is startDemo for a test that starts the demo itself.
 func unstartedDemo(t *testing.T) *demo {
+	t.Helper()
+	skipIfShort(t)
+	inLane(t)
+	return ownDemo(t)
+}
+
+// ownDemo returns a demo that is not started yet, and ends with the test.
+func ownDemo(t *testing.T) *demo {
 	t.Helper()
 	rig.RequireTools(t, "ssh", "ssh-keygen")
 	d := newDemo(t.TempDir(), false)
@@ -70,9 +78,11 @@ func unstartedDemo(t *testing.T) *demo {
 	return d
 }
 
-// sharedDemo returns a demo that all tests share and must not damage. Its user has a key.
+// sharedDemo returns a demo that all tests share and must not damage. Its user has a key. These
+// tests run one after the other.
 func sharedDemo(t *testing.T) *demo {
 	t.Helper()
+	skipIfShort(t)
 	rig.RequireTools(t, "ssh", "ssh-keygen")
 	shared.once.Do(func() {
 		var base string
@@ -344,6 +354,7 @@ type (
 		Calls       any          `json:"other_cluster_calls"`
 		Taken       any          `json:"other_cluster_addresses"`
 		Slow        any          `json:"slow"`
+		Waits       string       `json:"waits_for_leader"`
 	}
 	nodeAnswer struct {
 		Name      string `json:"name"`
@@ -358,6 +369,8 @@ type (
 		Release   string `json:"release"`
 		Knows     int    `json:"known_feature_level"`
 		Ahead     int64  `json:"clock_ahead_ms"`
+		Leaving   bool   `json:"leaving"`
+		Stale     bool   `json:"stale_configuration"`
 	}
 	nickAnswer struct {
 		Nick       string       `json:"nick"`

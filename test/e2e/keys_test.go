@@ -56,7 +56,7 @@ func TestOwnerIsFoundInAnAgent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { interrupt(agent) })
+	t.Cleanup(agent.Kill)
 	rig.Eventually(t, waitMax, "there is an agent", func() bool { _, err := os.Stat(sock); return err == nil })
 	env := append(slices.Clone(d.env), "SSH_AUTH_SOCK="+sock)
 	add := func(options ...string) { run(t, env, "", "ssh-add", append([]string{"-q"}, options...)...).Want(t, 0) }
@@ -87,7 +87,7 @@ func TestSessionsShareAConnectionOfOpenSSH(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { interrupt(master) })
+	t.Cleanup(master.Kill)
 	rig.Eventually(t, waitMax, "there is a master", func() bool { _, err := os.Stat(sock); return err == nil })
 	onMaster := append([]string{"ssh", "-S", sock, "-o", "ProxyCommand=false"}, args...) // it cannot connect by itself
 	one, two := newPerson(t, "yan", d.env, onMaster...), newPerson(t, "yan", d.env, onMaster...)

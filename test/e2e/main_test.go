@@ -24,6 +24,27 @@ var shared struct {
 	err  error
 }
 
+// lanes has an element for each test that runs a demo beside other tests. A demo is idle for much of
+// its test, but more of them would take the CPU from the tests of faults, which check time limits.
+var lanes = make(chan struct{}, 3)
+
+// inLane runs the test in parallel with others once a lane is free. With the race detector the test
+// runs alone.
+func inLane(t *testing.T) {
+	if rig.Race || *faultRuns > 1 {
+		return
+	}
+	t.Parallel()
+	lanes <- struct{}{}
+	t.Cleanup(func() { <-lanes })
+}
+
+// skipIfShort is called by everything that starts nodes, except for one test of the main path.
+func skipIfShort(t *testing.T) {
+	t.Helper()
+	rig.SkipIfShort(t, "it starts processes of the program")
+}
+
 func TestMain(m *testing.M) { os.Exit(runAll(m)) }
 
 func runAll(m *testing.M) int {
@@ -35,7 +56,7 @@ func runAll(m *testing.M) int {
 	defer os.RemoveAll(dir)
 	program = filepath.Join(dir, "moniker")
 	var flags []string
-	if raceDetector {
+	if rig.Race {
 		flags = []string{"-race"}
 	}
 	if err := rig.Build(context.Background(), program, rig.Moniker, flags...); err != nil {

@@ -36,6 +36,9 @@ type fleet struct {
 // After each step every node accepts a message and has all earlier ones.
 func TestFiveNodesComeMoveAndGo(t *testing.T) {
 	rig.RequireTools(t, "strace")
+	if !rig.Race {
+		inParallel(t) // not in a lane, because the longest test must start at once
+	}
 	f := newFleet(t)
 	for _, step := range []struct {
 		name string
@@ -82,7 +85,7 @@ func (f *fleet) peer(name string) string { return f.nodes[name].ip + ":" + peers
 
 func (f *fleet) await(what string, ok func() bool) {
 	f.t.Helper()
-	if !rig.HoldsEvery(stepWithin, 5*pollEvery, ok) {
+	if !rig.Holds(stepWithin, ok) {
 		f.t.Fatalf("not within %s: %s\n%s", stepWithin, what, f.admin(f.t, "n2", "status"))
 	}
 }
@@ -91,7 +94,7 @@ func (f *fleet) await(what string, ok func() bool) {
 // at any time.
 func (f *fleet) retry(command func() rig.Result, ok func(rig.Result) bool) (r rig.Result) {
 	f.t.Helper()
-	if !rig.HoldsEvery(stepWithin, 5*pollEvery, func() bool { r = command(); return ok(r) }) {
+	if !rig.Holds(stepWithin, func() bool { r = command(); return ok(r) }) {
 		f.t.Fatalf("after %s the result is still %s", stepWithin, r)
 	}
 	return r

@@ -106,7 +106,7 @@ func (g greedy) attack(c *ssh.Client, refused *atomic.Int64) {
 // startCapped starts a node that cannot get more than memoryCap.
 func startCapped(t *testing.T, d *demo, port int) *rig.Process {
 	path := program
-	if raceDetector { // it needs many times the memory
+	if rig.Race { // it needs many times the memory
 		path = rig.Program(t, rig.Moniker)
 	}
 	// The stack of each thread counts against the cap, so their number must not depend on the machine.
@@ -118,7 +118,8 @@ func startCapped(t *testing.T, d *demo, port int) *rig.Process {
 
 // The test does not run beside others, because it takes all the CPU that it gets.
 func TestCappedNodeSurvivesTheWorstInput(t *testing.T) {
-	d, port := unstartedDemo(t), ports.Free(t)
+	skipIfShort(t)
+	d, port := ownDemo(t), ports.Free(t)
 	node := startCapped(t, d, port)
 	alice := newPerson(t, "alice", d.env, "ssh", "-F", "/dev/null", "-i", d.key(t, "alice"), "-o", "IdentitiesOnly=yes",
 		"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "-p", strconv.Itoa(port), "alice@127.0.0.1")

@@ -3,8 +3,9 @@
 package e2e
 
 const (
-	raceDetector = false
-	slower       = 1
-	leeway       = 3  // factor for measurements without a limit in a law, because the tests run in parallel
-	together     = 16 // maximum number of parallel tests; they mostly wait for leases and keepalives
+	slower = 1
+	leeway = 3 // factor for measurements without a limit in a law, because the tests run in parallel
+	// together is the maximum number of parallel tests. It is more than there are, because tests that
+	// wait for one of the lanes count, too.
+	together = 100
 )

@@ -15,12 +15,9 @@ import (
 	"moniker/test/rig"
 )
 
-const (
-	pollEvery = 20 * time.Millisecond * slower
-	// waitMax is the deadline for things that a healthy cluster does in less than a second. The
-	// machine also runs other tests.
-	waitMax = 20 * time.Second * slower
-)
+// waitMax is the deadline for things that a healthy cluster does in less than a second. The machine
+// also runs other tests.
+const waitMax = 20 * time.Second * slower
 
 // never checks for a while that something does not happen.
 func never(t *testing.T, during time.Duration, what string, happened func() bool) {

@@ -3,8 +3,7 @@
 package e2e
 
 const (
-	raceDetector = true
-	slower       = 5 // factor for all time limits
-	leeway       = slower
-	together     = 4 // maximum number of parallel tests, because every process needs CPU time
+	slower   = 5 // factor for all time limits
+	leeway   = slower
+	together = 4 // maximum number of parallel tests, because every process needs CPU time
 )

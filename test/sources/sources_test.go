@@ -1,4 +1,4 @@
-package sources
+package sources_test
 
 import (
 	"errors"
@@ -8,11 +8,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"moniker/test/rig"
 )
 
 // The module of this test has a program, a package that only the program imports, and tests that
 // import neither.
 func TestChangedProgramIsNotAnsweredFromTheCache(t *testing.T) {
+	rig.SkipIfShort(t, "it runs go test three times")
 	own, err := os.ReadFile("sources.go")
 	if err != nil {
 		t.Fatal(err)
