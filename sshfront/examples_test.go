@@ -21,7 +21,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/test/ports"
-	"moniker/test/sources"
+	"moniker/test/rig"
 )
 
 // tool returns the path of a program. Without it the test is skipped, and fails in CI.
@@ -58,17 +58,15 @@ func (h *testServer) openSSH(t *testing.T, somebody string) []string {
 func starts(t *testing.T, name string, args ...string) {
 	t.Helper()
 	cmd := exec.Command(name, args...)
-	var out tape
-	cmd.Stdout, cmd.Stderr = &out, &out
-	cmd.WaitDelay = 5 * time.Second
-	if err := cmd.Start(); err != nil {
+	cmd.WaitDelay = 5 * time.Second // its ssh may keep the output open
+	p, err := rig.Start(cmd)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
+		p.Kill()
 		if t.Failed() {
-			t.Logf("%s:\n%s", name, out.String())
+			t.Logf("%s:\n%s%s", name, &p.Out, &p.Err)
 		}
 	})
 }
@@ -77,12 +75,7 @@ func starts(t *testing.T, name string, args ...string) {
 func example(t *testing.T, name string) string {
 	t.Helper()
 	skipIfShort(t, "it builds a program")
-	sources.Depend(t, "./bot/examples/"+name)
-	file := filepath.Join(t.TempDir(), name)
-	if out, err := exec.Command("go", "build", "-o", file, "./bot/examples/"+name).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	return file
+	return rig.Program(t, "./bot/examples/"+name)
 }
 
 func TestExampleComesBackAndMissesNothing(t *testing.T) {

@@ -22,6 +22,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/member"
 	"moniker/test/ports"
+	"moniker/test/rig"
 	"moniker/transport"
 )
 
@@ -36,7 +37,7 @@ func pair(t *testing.T) (n1, n2 Config, stop func()) {
 	second, stopSecond := start(t, n2)
 	second.until(t, "n2 is ready: ssh -p ")
 	adminOf(t, n1, "motd", "set", "before", "the", "loss")
-	eventually(t, "n2 votes", func() bool {
+	rig.Eventually(t, time.Minute, "n2 votes", func() bool {
 		return strings.Contains(adminOf(t, n1, "status"), "2 of 2 voters up")
 	})
 	return n1, n2, func() {
@@ -67,20 +68,6 @@ func adminOf(t *testing.T, c Config, args ...string) string {
 		t.Fatalf("admin %v: exit status %d: %s", args, exit, errs)
 	}
 	return out
-}
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	late := time.After(time.Minute)
-	look := time.NewTicker(50 * time.Millisecond)
-	defer look.Stop()
-	for !ok() {
-		select {
-		case <-look.C:
-		case <-late:
-			t.Fatalf("not within a minute: %s", what)
-		}
-	}
 }
 
 // goesOn checks that a cluster of one node has the data of the old one, and that another node
@@ -282,7 +269,7 @@ func TestBackupHasTheHostKeysOfItsMoment(t *testing.T) {
 		}
 		more := joiner(t, c, "n6", "--non-voter")
 		ready(t, more)
-		eventually(t, "a node that joins has the keys", func() bool { return adminOf(t, more, "hostkey", "show") == want })
+		rig.Eventually(t, time.Minute, "a node that joins has the keys", func() bool { return adminOf(t, more, "hostkey", "show") == want })
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"moniker/cmd/moniker/folder"
 	"moniker/test/ports"
+	"moniker/test/rig"
 )
 
 // stuck is an output that blocks until it is closed.
@@ -45,25 +46,12 @@ func serving(t *testing.T, s Streams) (dir string, stop func(), ended <-chan int
 	return dir, stop, exit
 }
 
-// untilHolds polls, because another process or the file system causes the change.
-func untilHolds(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	late := time.After(time.Minute)
-	for !holds() {
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-late:
-			t.Fatalf("not within a minute: %s", what)
-		}
-	}
-}
-
 func TestNodeRunsWhileOutputIsBlocked(t *testing.T) {
 	t.Parallel()
 	nobody := make(stuck)
 	dir, stop, ended := serving(t, Streams{In: strings.NewReader(""), Out: nobody, Err: nobody})
 	t.Cleanup(func() { close(nobody) })
-	untilHolds(t, "the node elects itself", func() bool {
+	rig.Eventually(t, time.Minute, "the node elects itself", func() bool {
 		exit, _, _ := command(t, "admin", "--dir", dir, "setting", "set", "guests", "0")
 		return exit == 0
 	})
@@ -97,7 +85,7 @@ func TestHangupReopensLog(t *testing.T) {
 	if err := syscall.Kill(os.Getpid(), syscall.SIGHUP); err != nil {
 		t.Fatal(err)
 	}
-	untilHolds(t, "there is a new log", func() bool {
+	rig.Eventually(t, time.Minute, "there is a new log", func() bool {
 		data, _ := os.ReadFile(path)
 		return strings.Contains(string(data), "reopened the log file")
 	})

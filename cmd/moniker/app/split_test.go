@@ -13,6 +13,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/test/ports"
+	"moniker/test/rig"
 )
 
 // founder returns the configuration of a node that makes a cluster.
@@ -143,12 +144,12 @@ func TestBothClustersWarnOfASplit(t *testing.T) {
 			return strings.Contains(fetch(t, "http://"+n2.Metrics+"/metrics"), "\nmoniker_other_cluster_addresses 1\n")
 		},
 	} {
-		eventually(t, "n2 shows the other cluster", shows)
+		rig.Eventually(t, time.Minute, "n2 shows the other cluster", shows)
 	}
 	if err := stop(); err != nil {
 		t.Errorf("the calls have stopped n1: %v", err)
 	}
-	eventually(t, "the warning ends", func() bool { return !strings.Contains(adminOf(t, n2, "status"), "Warning") })
+	rig.Eventually(t, time.Minute, "the warning ends", func() bool { return !strings.Contains(adminOf(t, n2, "status"), "Warning") })
 }
 
 func TestJoinOfAnotherClusterEndsANodeThatWasAlwaysAlone(t *testing.T) {
@@ -191,7 +192,7 @@ func TestJoinOfAnotherClusterIsAWarningForOtherNodes(t *testing.T) {
 		}
 		for i, c := range nodes {
 			logs[i].until(t, "--join is ignored, because it names a node of another cluster")
-			eventually(t, c.Name+" serves", func() bool {
+			rig.Eventually(t, time.Minute, c.Name+" serves", func() bool {
 				exit, _, _ := command(t, "admin", "--dir", c.Dir, "status", "--check")
 				return exit == cli.Done
 			})

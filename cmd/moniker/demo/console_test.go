@@ -21,6 +21,7 @@ import (
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/socket"
 	"moniker/test/ports"
+	"moniker/test/rig"
 )
 
 const soon = 60 * time.Second
@@ -126,20 +127,6 @@ func quorum(t *testing.T, dir string) bool {
 	return strings.Contains(out.String(), `"quorum":true`)
 }
 
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	late := time.After(soon)
-	look := time.NewTicker(10 * time.Millisecond)
-	defer look.Stop()
-	for !ok() {
-		select {
-		case <-look.C:
-		case <-late:
-			t.Fatalf("not within %s: %s", soon, what)
-		}
-	}
-}
-
 // TestPromptCommands uses the prompt of a demo with real nodes.
 func TestPromptCommands(t *testing.T) {
 	if testing.Short() {
@@ -169,8 +156,8 @@ func TestPromptCommands(t *testing.T) {
 	s.types("cut 1\r")
 	s.sees(`n1 cut off from all others\.` + leads)
 	s.sees(`n1 cut, n2( leader)?, n3( leader)?> `)
-	eventually(t, "n1 notices", func() bool { return !quorum(t, filepath.Join(dir, "n1")) })
-	eventually(t, "those that are together have a majority", func() bool {
+	rig.Eventually(t, soon, "n1 notices", func() bool { return !quorum(t, filepath.Join(dir, "n1")) })
+	rig.Eventually(t, soon, "those that are together have a majority", func() bool {
 		return quorum(t, filepath.Join(dir, "n2")) || quorum(t, filepath.Join(dir, "n3"))
 	})
 	// n1 would be asked first, and has no leader.
@@ -184,11 +171,11 @@ func TestPromptCommands(t *testing.T) {
 	s.sees(`unknown command: kil\. Did you mean kill\?`)
 	s.types("heal\r")
 	s.sees(`healed\. All running nodes are connected after \d+\.\d s, and n\d is the leader\.`)
-	eventually(t, "n1 is back", func() bool { return quorum(t, filepath.Join(dir, "n1")) })
+	rig.Eventually(t, soon, "n1 is back", func() bool { return quorum(t, filepath.Join(dir, "n1")) })
 	s.sees(all)
 
 	// Chaos needs a leader, and there may be none for a moment.
-	eventually(t, "chaos begins", func() bool {
+	rig.Eventually(t, soon, "chaos begins", func() bool {
 		s.types("chaos 1h 2\r") // a seed that begins with a cut
 		return !strings.HasPrefix(s.sees(`chaos requires |0\.0 s  n3 cut off`), "chaos requires ")
 	})

@@ -18,6 +18,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/test/ports"
+	"moniker/test/rig"
 )
 
 // spawn starts a demo as a process of its own.
@@ -53,7 +54,7 @@ func TestNodesEndWhenDemoIsKilled(t *testing.T) {
 			}
 			cmd.Process.Signal(sig)
 			for _, n := range []string{"n1", "n2"} {
-				eventually(t, n+" ends", func() bool { return released(filepath.Join(dir, n)) })
+				rig.Eventually(t, time.Minute, n+" ends", func() bool { return released(filepath.Join(dir, n)) })
 			}
 			cmd.Wait()
 			if said := strings.Contains(out.String(), "stopped. To continue, run the same command again.\n"); said != (sig == syscall.SIGTERM) {

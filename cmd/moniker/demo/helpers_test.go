@@ -148,21 +148,6 @@ func (o *output) until(t *testing.T, s string) {
 	}
 }
 
-// eventually polls, because another process causes the change.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	late := time.After(30 * time.Second)
-	look := time.NewTicker(10 * time.Millisecond)
-	defer look.Stop()
-	for !ok() {
-		select {
-		case <-look.C:
-		case <-late:
-			t.Fatalf("not within 30 s: %s", what)
-		}
-	}
-}
-
 // released reports whether no process has the folder open.
 func released(dir string) bool {
 	f, err := folder.Open(dir, folder.Node)
