@@ -152,6 +152,7 @@ func testClientFault(t *testing.T, h clientFault, i int, name string) {
 	m := w.net.machine(t, name)
 	back, stay := w.logIn(t, m, "b-"+name, home), w.logIn(t, m, "a-"+name, home)
 
+	healthy := time.Now() // on a busy machine, a fault of two steps begins seconds before it is complete
 	h.strike(t, m, []*terminal{back.terminal, stay.terminal})
 	struck := time.Now()
 	ghostTalk := func() {
@@ -165,7 +166,7 @@ func testClientFault(t *testing.T, h clientFault, i int, name string) {
 	}
 	later := make(chan func(), 1)
 	go func() { later <- w.watchRelease(t, h, stay, struck) }()
-	testReturn(t, h, m, back, home, away, struck)
+	testReturn(t, h, m, back, home, away, healthy, struck)
 	(<-later)()
 
 	open := 0
@@ -275,8 +276,8 @@ func (w *faultCluster) watchRelease(t *testing.T, h clientFault, p faultyUser, s
 }
 
 // testReturn reconnects a user from several places while the old connection is open. The user
-// posts more lines than are shown to later logins.
-func testReturn(t *testing.T, h clientFault, m *machine, p faultyUser, home, away string, struck time.Time) {
+// posts more lines than are shown to later logins. The fault began between healthy and struck.
+func testReturn(t *testing.T, h clientFault, m *machine, p faultyUser, home, away string, healthy, struck time.Time) {
 	t.Helper()
 	w, judge := sharedCluster.wire, sharedCluster.judge
 	var last *terminal
@@ -299,7 +300,7 @@ func testReturn(t *testing.T, h clientFault, m *machine, p faultyUser, home, awa
 		said := fmt.Sprintf("back %d of %s", i, p.name)
 		again.say(said)
 		rig.Eventually(t, waitMax, "the judge hears "+said, func() bool { return judge.count(p.name, said) == 1 })
-		if n := w.nextGlance(t).names[p.name]; !h.gone && !n.has(p.ghost) && time.Since(struck) < stands {
+		if n := w.nextGlance(t).names[p.name]; !h.gone && !n.has(p.ghost) && time.Since(healthy) < stands {
 			t.Errorf("%s has no ghost any more: %+v", p.name, n)
 		}
 		last = again
