@@ -2,8 +2,8 @@ package sabotage
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
+	"fmt"
 	"go/ast"
 	"go/importer"
 	"go/parser"
@@ -13,7 +13,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -48,7 +47,7 @@ func TestEveryBugFitsTheProduct(t *testing.T) {
 // packages checks the types of the node program. That finds the same errors as the compiler, which
 // takes several seconds for each bug.
 type packages struct {
-	own       []listed // of this module, each after those that it imports
+	own       map[string]listed // of this module, by import path
 	files     *token.FileSet
 	libraries types.Importer
 }
@@ -66,7 +65,7 @@ func listPackages(t *testing.T) *packages {
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
-	all, compiled := &packages{files: token.NewFileSet()}, map[string]string{}
+	all, compiled := &packages{own: map[string]listed{}, files: token.NewFileSet()}, map[string]string{}
 	for list := json.NewDecoder(bytes.NewReader(out)); list.More(); {
 		var p listed
 		if err := list.Decode(&p); err != nil {
@@ -74,7 +73,7 @@ func listPackages(t *testing.T) *packages {
 		}
 		compiled[p.ImportPath] = p.Export
 		if strings.HasPrefix(p.ImportPath, product+"/") {
-			all.own = append(all.own, p)
+			all.own[p.ImportPath] = p
 		}
 	}
 	all.libraries = importer.ForCompiler(all.files, "gc", func(path string) (io.ReadCloser, error) { return os.Open(compiled[path]) })
@@ -82,24 +81,48 @@ func listPackages(t *testing.T) *packages {
 }
 
 // check returns the compile errors of the program with a bug.
-func (all *packages) check(t *testing.T, s Bug) (errs []error) {
-	replaced := readOverlay(t, s)
-	checked := checkedPackages{map[string]*types.Package{}, all.libraries}
-	for _, p := range all.own {
-		var files []*ast.File
-		for _, name := range p.GoFiles {
-			path := filepath.Join(p.Dir, name)
-			file, err := parser.ParseFile(all.files, cmp.Or(replaced[path], path), nil, parser.SkipObjectResolution)
-			if err != nil {
-				return append(errs, err)
-			}
-			files = append(files, file)
-		}
-		modified := slices.ContainsFunc(p.GoFiles, func(name string) bool { return replaced[filepath.Join(p.Dir, name)] != "" })
-		config := types.Config{Importer: checked, IgnoreFuncBodies: !modified, Error: func(err error) { errs = append(errs, err) }}
-		checked.own[p.ImportPath], _ = config.Check(p.ImportPath, all.files, files, nil)
+func (all *packages) check(t *testing.T, s Bug) []error {
+	c := &checker{packages: all, replaced: readOverlay(t, s), checked: map[string]*types.Package{}}
+	if _, err := c.Import(nodeProgram); err != nil {
+		return append(c.errs, err)
 	}
-	return errs
+	return c.errs
+}
+
+// checker checks each package of this module when it is first imported, because a bug may add imports.
+type checker struct {
+	*packages
+	replaced map[string]string
+	checked  map[string]*types.Package // nil while the package is checked
+	errs     []error
+}
+
+func (c *checker) Import(path string) (*types.Package, error) {
+	p, own := c.own[path]
+	switch done, begun := c.checked[path]; {
+	case !own:
+		return c.libraries.Import(path)
+	case done != nil:
+		return done, nil
+	case begun:
+		return nil, fmt.Errorf("%s imports itself, or has a syntax error", path)
+	}
+	c.checked[path] = nil
+	config := types.Config{Importer: c, IgnoreFuncBodies: true, Error: func(err error) { c.errs = append(c.errs, err) }}
+	var files []*ast.File
+	for _, name := range p.GoFiles {
+		name = filepath.Join(p.Dir, name)
+		if modified, ok := c.replaced[name]; ok {
+			name, config.IgnoreFuncBodies = modified, false
+		}
+		file, err := parser.ParseFile(c.files, name, nil, parser.SkipObjectResolution)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, file)
+	}
+	c.checked[path], _ = config.Check(path, c.files, files, nil)
+	return c.checked[path], nil
 }
 
 // readOverlay returns the paths of a bug's modified files by the paths of the originals.
@@ -117,17 +140,4 @@ func readOverlay(t *testing.T, s Bug) map[string]string {
 		t.Fatal(err)
 	}
 	return overlay.Replace
-}
-
-// checkedPackages imports this module's packages from their modified sources.
-type checkedPackages struct {
-	own       map[string]*types.Package
-	libraries types.Importer
-}
-
-func (c checkedPackages) Import(path string) (*types.Package, error) {
-	if p := c.own[path]; p != nil {
-		return p, nil
-	}
-	return c.libraries.Import(path)
 }
