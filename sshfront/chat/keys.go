@@ -54,7 +54,7 @@ func ownKeys(c Call) (all []ownKey) {
 				if row, _ := st.Lease().Session(sid); row.Print() != k.Print {
 					continue
 				}
-				if node := nodeOf(st, sid); !slices.Contains(own.nodes, node) {
+				if node := st.NodeName(sid.Incarnation); !slices.Contains(own.nodes, node) {
 					own.nodes = append(own.nodes, node)
 				}
 			}

@@ -219,7 +219,7 @@ func whoRow(st *fsm.State, n lease.Status) []string {
 		if i == 0 || row.Since < since {
 			since = row.Since
 		}
-		nodes = append(nodes, nodeOf(st, sid))
+		nodes = append(nodes, st.NodeName(sid.Incarnation))
 	}
 	slices.Sort(nodes)
 	away := ""
@@ -227,13 +227,6 @@ func whoRow(st *fsm.State, n lease.Status) []string {
 		away = ago(a.long)
 	}
 	return []string{withMark(st, n.Display, n.Owner), ago(st.Time().Sub(since)), strings.Join(slices.Compact(nodes), ", "), away}
-}
-
-// nodeOf returns the name of the node that has a session.
-func nodeOf(st *fsm.State, sid id.Session) string {
-	inc, _ := st.Lease().Incarnation(sid.Incarnation)
-	node, _ := st.Members().Member(inc.Node)
-	return node.Name
 }
 
 // Silence returns for how long a session's node has not been heard, or zero if its renewal
@@ -315,7 +308,7 @@ func (n *nameInfo) copy(st *fsm.State, asker id.Identity) {
 		row, _ := st.Lease().Session(sid)
 		inc, _ := st.Lease().Incarnation(sid.Incarnation)
 		n.renewed = max(n.renewed, inc.Renewed)
-		n.sessions = append(n.sessions, sessionInfo{nodeOf(st, sid), row.Since, row.Wall, silence(st, inc, renewalSlack)})
+		n.sessions = append(n.sessions, sessionInfo{st.NodeName(sid.Incarnation), row.Since, row.Wall, silence(st, inc, renewalSlack)})
 	}
 	slices.SortStableFunc(n.sessions, func(a, b sessionInfo) int { return cmp.Compare(b.since, a.since) })
 }

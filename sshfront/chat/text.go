@@ -3,7 +3,6 @@ package chat
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -17,24 +16,13 @@ func micro(d id.Duration) time.Duration { return time.Duration(d) * time.Microse
 
 func ago(d id.Duration) string { return render.Ago(micro(d)) }
 
+func exact(d id.Duration) string { return render.Exact(micro(d)) }
+
 func count(n int) string { return render.Thousands(int64(n)) }
 
 func plural(n int, what string) string { return render.Plural(n, what) }
 
 func utc(w id.Wall) string { return time.UnixMicro(int64(w)).UTC().Format("15:04") }
-
-// exact returns a duration, rounded down, as precisely as users can act on it: 8.8 s,
-// 8 min 12 s, 1 h 12 min.
-func exact(d id.Duration) string {
-	d = max(d, 0)
-	switch {
-	case d < id.Minute:
-		return strconv.FormatInt(int64(d/id.Second), 10) + "." + strconv.FormatInt(int64(d%id.Second/(100*id.Millisecond)), 10) + " s"
-	case d < id.Hour && d%id.Minute >= id.Second:
-		return ago(d-d%id.Minute) + " " + ago(d%id.Minute)
-	}
-	return ago(d)
-}
 
 // flow returns head and items, with sep between the items, in rows of width cells; 0 means
 // one row. Rows break only between items, and all but the first are indented by indent cells.

@@ -31,7 +31,7 @@ func OfName(st *fsm.State, n lease.Status) User {
 	}
 	for _, sid := range n.Live {
 		row, _ := st.Lease().Session(sid)
-		u.Sessions = append(u.Sessions, Session{Node: nodeOf(st, sid), Since: Time(row.Wall)})
+		u.Sessions = append(u.Sessions, Session{Node: st.NodeName(sid.Incarnation), Since: Time(row.Wall)})
 	}
 	return u
 }
@@ -81,16 +81,6 @@ func StateName(s lease.State) string {
 		return "reserved"
 	}
 	return "free"
-}
-
-// nodeOf returns the name of the node that has a session, or "another node".
-func nodeOf(st *fsm.State, sid id.Session) string {
-	inc, ok := st.Lease().Incarnation(sid.Incarnation)
-	if !ok {
-		return "another node"
-	}
-	m, _ := st.Members().Member(inc.Node)
-	return m.Name
 }
 
 // Room is a room that the reader may know of.

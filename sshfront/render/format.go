@@ -39,6 +39,19 @@ func Left(d time.Duration) string {
 	return Ago(max(d, 0) + unit - 1)
 }
 
+// Exact formats d, rounded down, as precisely as a reader can act on it: 8.8 s, 8 min 12 s,
+// 1 h 12 min.
+func Exact(d time.Duration) string {
+	switch {
+	case d < time.Minute:
+		tenths := int(max(d, 0) / (time.Second / 10))
+		return strconv.Itoa(tenths/10) + "." + strconv.Itoa(tenths%10) + " s"
+	case d < time.Hour:
+		return twoUnits(int(d/time.Minute), " min", int(d%time.Minute/time.Second), " s")
+	}
+	return Ago(d)
+}
+
 func twoUnits(a int, unitA string, b int, unitB string) string {
 	s := Thousands(int64(a)) + unitA
 	if b > 0 {

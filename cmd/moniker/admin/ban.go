@@ -116,14 +116,9 @@ func (c *call) sanction(cmd *cobra.Command, k sanction, typed string, what fsm.B
 	if err != nil {
 		return err
 	}
-	var found banTarget
-	var missing error
-	if err := c.change(cmd.Context(), func(s *fsm.State) {
-		if found = who.find(s); found.subject == "" {
-			missing = lookUp(s, who.name).notInUse()
-		}
-	}); err != nil || missing != nil {
-		return cmp.Or(err, missing)
+	found, err := who.resolve(cmd.Context(), c.change, nil)
+	if err != nil {
+		return err
 	}
 	var networks []network
 	if k.kind == ban.Out {

@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"cmp"
+	"context"
 	"net/netip"
 	"strings"
 
@@ -105,6 +107,22 @@ func (w banArg) find(s *fsm.State) banTarget {
 	}
 	n := lookUp(s, w.name)
 	return banTarget{string(n.last), text(n.lastNick), len(s.Lease().Of(n.last))}
+}
+
+// resolve returns what the argument means, or an error if no user has had the name. view is
+// call.read or call.change. If then is not nil, resolve calls it with the same state.
+func (w banArg) resolve(
+	ctx context.Context, view func(context.Context, func(*fsm.State)) error, then func(*fsm.State, id.Identity),
+) (found banTarget, err error) {
+	var missing error
+	err = view(ctx, func(s *fsm.State) {
+		if found = w.find(s); found.subject == "" {
+			missing = lookUp(s, w.name).notInUse()
+		} else if then != nil {
+			then(s, id.Identity(found.subject))
+		}
+	})
+	return found, cmp.Or(err, missing)
 }
 
 // bans returns the cluster's bans of one kind that the argument means. For a name these are

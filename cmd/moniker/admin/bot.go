@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 
@@ -37,14 +36,9 @@ func (c *call) markBot(cmd *cobra.Command, typed string, is bool) error {
 	if err != nil {
 		return err
 	}
-	var found banTarget
-	var missing error
-	if err := c.change(cmd.Context(), func(s *fsm.State) {
-		if found = who.find(s); found.subject == "" {
-			missing = lookUp(s, who.name).notInUse()
-		}
-	}); err != nil || missing != nil {
-		return cmp.Or(err, missing)
+	found, err := who.resolve(cmd.Context(), c.change, nil)
+	if err != nil {
+		return err
 	}
 	return c.propose(cmd.Context(), fsm.MarkBot{Who: id.Identity(found.subject), Bot: is, By: c.Who}, "bot "+found.shortName())
 }

@@ -1,9 +1,9 @@
 package admin
 
 import (
+	"cmp"
 	"encoding/json"
 	"io"
-	"strconv"
 	"strings"
 	"time"
 
@@ -78,17 +78,8 @@ func (t text) orDash() string {
 	return string(t)
 }
 
-// left formats the time until a deadline, rounded down: 8.8 s, 9 min 12 s, 1 h 12 min.
-func left(ms int64) string {
-	d := time.Duration(ms) * time.Millisecond
-	switch {
-	case d < time.Minute:
-		return strconv.FormatInt(ms/1000, 10) + "." + strconv.FormatInt(ms%1000/100, 10) + " s"
-	case d < time.Hour && d%time.Minute >= time.Second:
-		return render.Ago(d.Truncate(time.Minute)) + " " + render.Ago(d%time.Minute)
-	}
-	return render.Ago(d)
-}
+// left formats the milliseconds until a deadline.
+func left(ms int64) string { return render.Exact(time.Duration(ms) * time.Millisecond) }
 
 // ago formats a number of milliseconds.
 func ago(ms int64) string { return render.Ago(time.Duration(ms) * time.Millisecond) }
@@ -96,8 +87,8 @@ func ago(ms int64) string { return render.Ago(time.Duration(ms) * time.Milliseco
 // until returns the cluster time from now to end in milliseconds, at least 0.
 func until(end, now id.Time) int64 { return max(end.Sub(now).Milliseconds(), 0) }
 
-// duration converts a duration of cluster time.
-func duration(d id.Duration) time.Duration { return time.Duration(d) * time.Microsecond }
+// formatSpan formats a duration of cluster time.
+func formatSpan(d id.Duration) string { return ago(d.Milliseconds()) }
 
 // by returns the key that made a change, for a table cell.
 func by(who text) string {
@@ -122,14 +113,10 @@ func label(s string) string {
 	return s + strings.Repeat(" ", max(cells-displaywidth.String(s), 0)+len(render.ColumnGap))
 }
 
-// nodeName returns the name of the node that runs an incarnation.
+// nodeName returns the name of the node that runs an incarnation, or else its short id.
 func nodeName(s *fsm.State, inc id.Incarnation) string {
 	i, _ := s.Lease().Incarnation(inc)
-	m, ok := s.Members().Member(i.Node)
-	if !ok {
-		return short(i.Node)
-	}
-	return m.Name
+	return cmp.Or(s.NodeName(inc), short(i.Node))
 }
 
 // sessionID returns a session's id as operators type it: n2-4f1c.

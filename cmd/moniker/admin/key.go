@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 
@@ -75,19 +74,13 @@ func (c *call) keyList(cmd *cobra.Command, args []string) error {
 	}
 	keys := []keyJSON{}
 	var now stamp
-	var missing error
-	if err := c.read(cmd.Context(), func(s *fsm.State) {
+	if _, err := who.resolve(cmd.Context(), c.read, func(s *fsm.State, user id.Identity) {
 		now = stamp(s.Clock())
-		found := who.find(s)
-		if found.subject == "" {
-			missing = lookUp(s, who.name).notInUse()
-			return
-		}
-		for _, k := range s.Keys().Of(id.Identity(found.subject)) {
+		for _, k := range s.Keys().Of(user) {
 			keys = append(keys, copyKey(s, k))
 		}
-	}); err != nil || missing != nil {
-		return cmp.Or(err, missing)
+	}); err != nil {
+		return err
 	}
 	return c.show(keys, func() render.Table {
 		t := render.Table{Columns: []render.Column{{Title: "KEY"}, {Title: "ADDED (UTC)"}, {Title: "LAST LOGIN (UTC)"}, {Title: "SESSIONS", Right: true}}}
@@ -147,17 +140,10 @@ func (c *call) changeKey(
 	if err != nil {
 		return err
 	}
-	var found banTarget
-	var missing error
 	var proposal fsm.Command
-	if err := c.change(cmd.Context(), func(s *fsm.State) {
-		if found = who.find(s); found.subject == "" {
-			missing = lookUp(s, who.name).notInUse()
-			return
-		}
-		proposal = command(s, id.Identity(found.subject), key)
-	}); err != nil || missing != nil {
-		return cmp.Or(err, missing)
+	found, err := who.resolve(cmd.Context(), c.change, func(s *fsm.State, user id.Identity) { proposal = command(s, user, key) })
+	if err != nil {
+		return err
 	}
 	answer, err := c.submit(cmd.Context(), proposal)
 	if err != nil {

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -45,20 +44,16 @@ func (c *call) messageDelete(cmd *cobra.Command, typed, only string) error {
 			return cli.Failf("", "%s", err)
 		}
 	}
-	var found banTarget
-	var missing error
 	var places []string
-	if err := c.change(cmd.Context(), func(s *fsm.State) {
-		if found = who.find(s); found.subject == "" {
-			missing = lookUp(s, who.name).notInUse()
-		}
+	found, err := who.resolve(cmd.Context(), c.change, func(s *fsm.State, _ id.Identity) {
 		for _, r := range s.Rooms().Rooms() {
 			if only == "" || r.Name == only {
 				places = append(places, r.Name)
 			}
 		}
-	}); err != nil || missing != nil {
-		return errors.Join(err, missing)
+	})
+	if err != nil {
+		return err
 	}
 	out := clearedJSON{Nick: found.nick, Identity: id.Identity(found.subject)}
 	for _, place := range places {

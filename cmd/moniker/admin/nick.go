@@ -132,7 +132,7 @@ func describeName(n nameJSON, grace id.Duration, now stamp) string {
 	then := "free"
 	switch {
 	case n.State == "held":
-		then = render.Ago(duration(grace)) + " of grace"
+		then = formatSpan(grace) + " of grace"
 	case n.State == "grace" && n.Registered:
 		then = "reserved: it is registered"
 	}

@@ -143,7 +143,7 @@ func (c *call) nickReserve(cmd *cobra.Command, args []string) error {
 	if c.json {
 		return c.showJSON(registeredJSON{n.Display, owner, true})
 	}
-	fmt.Fprintf(c.Stdout, "%s is registered for %s. The registration ends when the name is unused for %s.\n", n.Display, short(owner), render.Ago(duration(ttl)))
+	fmt.Fprintf(c.Stdout, "%s is registered for %s. The registration ends when the name is unused for %s.\n", n.Display, short(owner), formatSpan(ttl))
 	return nil
 }
 
@@ -171,11 +171,11 @@ func (c *call) nickRegister(cmd *cobra.Command, typed string, on bool) error {
 	case c.json:
 		return c.showJSON(registeredJSON{was.Display, was.Owner, on})
 	case on:
-		fmt.Fprintf(c.Stdout, "%s is registered. The registration ends when the name is unused for %s.\n", was.Display, render.Ago(duration(ttl)))
+		fmt.Fprintf(c.Stdout, "%s is registered. The registration ends when the name is unused for %s.\n", was.Display, formatSpan(ttl))
 	case was.State == lease.Reserved:
 		fmt.Fprintf(c.Stdout, "%s is free.\n", was.Display)
 	default:
-		fmt.Fprintf(c.Stdout, "%s is no longer registered. It is free %s after its owner leaves.\n", was.Display, render.Ago(duration(grace)))
+		fmt.Fprintf(c.Stdout, "%s is no longer registered. It is free %s after its owner leaves.\n", was.Display, formatSpan(grace))
 	}
 	return nil
 }

@@ -138,7 +138,7 @@ func nameAfterKick(k kickedJSON, on []string, registered bool, grace id.Duration
 	case registered:
 		return fmt.Sprintf("The name %s stays registered.", k.Nick)
 	case k.State == "grace" && grace > 0:
-		return fmt.Sprintf("The name %s is kept for its owner for %s.", k.Nick, render.Ago(duration(grace)))
+		return fmt.Sprintf("The name %s is kept for its owner for %s.", k.Nick, formatSpan(grace))
 	}
 	return fmt.Sprintf("The name %s is free.", k.Nick)
 }

@@ -188,7 +188,7 @@ func statusLine(s cluster.Status, width int, color bool) string {
 		"leader " + leader,
 		fmt.Sprintf("term %d", s.Term),
 		fmt.Sprintf("quorum %s, %d of %d voters up", quorum, up, all),
-		"cluster time " + render.Ago(duration(id.Duration(s.Time))),
+		"cluster time " + formatSpan(id.Duration(s.Time)),
 	}
 	const between = "   "
 	for n := len(items); ; n-- {

@@ -58,20 +58,11 @@ func otherNodes(n admin.Node, self folder.Record, name, user string) []string {
 // cluster.
 
 func frontHealth(h cluster.Health) session.Health {
-	out := session.Health{For: h.For, Away: h.Away, Removed: h.Removed, Leader: h.Leader}
-	switch h.Standing {
-	case cluster.Starting:
-		out.Standing = session.Starting
-	case cluster.Serving:
-		out.Standing = session.Serving
-	case cluster.Waiting:
-		out.Standing = session.Waiting
-	case cluster.ReadOnly:
-		out.Standing = session.ReadOnly
-	case cluster.Lost:
-		out.Standing = session.Lost
+	standings := [...]session.Standing{
+		cluster.Starting: session.Starting, cluster.Serving: session.Serving, cluster.Waiting: session.Waiting,
+		cluster.ReadOnly: session.ReadOnly, cluster.Lost: session.Lost,
 	}
-	return out
+	return session.Health{Standing: standings[h.Standing], For: h.For, Away: h.Away, Removed: h.Removed, Leader: h.Leader}
 }
 
 type frontCluster struct{ *cluster.Node }

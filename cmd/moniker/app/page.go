@@ -96,9 +96,8 @@ func nameRow(s *fsm.State, n lease.Status) page.Name {
 	}
 	var on []string
 	for _, sid := range n.Live {
-		inc, _ := s.Lease().Incarnation(sid.Incarnation)
-		if m, ok := s.Members().Member(inc.Node); ok && !slices.Contains(on, m.Name) {
-			on = append(on, m.Name)
+		if node := s.NodeName(sid.Incarnation); node != "" && !slices.Contains(on, node) {
+			on = append(on, node)
 		}
 	}
 	slices.Sort(on)

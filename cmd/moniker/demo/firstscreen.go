@@ -154,14 +154,7 @@ func (v welcome) state() string {
 		return "(new)"
 	}
 	since := render.Style{Zone: v.zone}.Clock(v.made, v.now)
-	return fmt.Sprintf("(%s, %s, since %s)", count(v.names, "name"), count(v.messages, "message"), since)
-}
-
-func count(n int, what string) string {
-	if n != 1 {
-		what += "s"
-	}
-	return render.Thousands(int64(n)) + " " + what
+	return fmt.Sprintf("(%s, %s, since %s)", render.Plural(v.names, "name"), render.Plural(v.messages, "message"), since)
 }
 
 func numeral(n int) string {

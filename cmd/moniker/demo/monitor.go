@@ -131,10 +131,7 @@ func (c *control) until(ctx context.Context, within time.Duration, fine func(pic
 	for {
 		looking.Go(func() {
 			c.update(ctx)
-			select {
-			case answered <- struct{}{}:
-			default:
-			}
+			signalTo(answered)
 		})
 		for waiting := true; waiting; {
 			select {

@@ -71,12 +71,10 @@ func Terminals(st *fsm.State, sessions []id.Session) (all []id.Session) {
 	return all
 }
 
-// NodeOf returns the name of the node that a session is on.
+// NodeOf returns the name of the node that a session is on, or "another node".
 func NodeOf(st *fsm.State, sid id.Session) string {
-	inc, ok := st.Lease().Incarnation(sid.Incarnation)
-	if !ok {
+	if _, ok := st.Lease().Incarnation(sid.Incarnation); !ok {
 		return "another node"
 	}
-	m, _ := st.Members().Member(inc.Node)
-	return m.Name
+	return st.NodeName(sid.Incarnation)
 }
