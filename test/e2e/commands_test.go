@@ -1,12 +1,10 @@
 package e2e
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -17,8 +15,9 @@ import (
 // step is a command as a user types it, and a pattern of what it shows at its end.
 type step struct{ line, shows string }
 
-// TestEveryListedCommandRuns runs every command that a help text lists. The commands
-// come from the texts, so one that is added there and not here fails the test.
+// TestEveryListedCommandRuns runs every command that the help of the chat, of ssh or of the demo
+// lists. The commands come from the texts, so one that is added there and not here fails the test.
+// The scripts in cmd/moniker/testdata/script run the commands of the program itself.
 func TestEveryListedCommandRuns(t *testing.T) {
 	d := unstartedDemo(t)
 	prompt := d.startOnTerminal(t)
@@ -26,7 +25,6 @@ func TestEveryListedCommandRuns(t *testing.T) {
 	t.Run("ssh host help", func(t *testing.T) { runSSHHelp(t, d) })
 	t.Run("chat help", func(t *testing.T) { runChatHelp(t, d) })
 	t.Run("demo help", func(t *testing.T) { runDemoHelp(t, prompt) })
-	t.Run("moniker help", func(t *testing.T) { runProgramHelp(t, d) })
 	prompt.press("\x03")
 	prompt.waitFor("stopped. To continue, run the same command again.", waitMax)
 	if exit := prompt.gone(); exit != 0 {
@@ -257,176 +255,8 @@ func runDemoHelp(t *testing.T, prompt *terminal) {
 	covers(t, steps, shown)
 }
 
-// programSteps returns a command line for each command in moniker's help texts.
-func programSteps() []step {
-	return []step{
-		{"version", `moniker`},
-		{"chat --print-config alice@chat1", `Host chat1`},
-		{"completion bash", `complete`},
-		{"completion fish", `complete`},
-		{"completion powershell", `complete`},
-		{"completion zsh", `compdef`},
-		{"help admin nick", `rename`},
-		{"admin help nick", `rename`},
-		{"admin status", `leader n`},
-		{"admin backup", `moniker backup`},
-		{"admin watch", `motd|setting`},
-		{"admin allow add KEY", ``},
-		{"admin allow list", `KEY`},
-		{"admin allow remove KEY", ``},
-		{"admin mute add carol --for 10m", ``},
-		{"admin mute list", `carol`},
-		{"admin mute remove carol", ``},
-		{"admin motd set mind the gap", ``},
-		{"admin motd show", `mind the gap`},
-		{"admin motd clear", ``},
-		{"admin nick list", `carol`},
-		{"admin nick show carol", `carol +held`},
-		{"admin nick history carol", `claimed`},
-		{"admin nick register carol", ``},
-		{"admin nick unregister carol", ``},
-		{"admin nick rename carol caroline", ``},
-		{"admin nick reserve dave KEY", ``},
-		{"admin nick refuse eve", ``},
-		{"admin nick refused", `eve +everybody`},
-		{"admin nick permit eve", ``},
-		{"admin message delete caroline --room lobby", `0 messages of caroline`},
-		{"admin nick release dave", ``},
-		{"admin operator add KEY", ``},
-		{"admin operator list", `KEY`},
-		{"admin operator remove KEY", ``},
-		{"admin room list", `#lobby`},
-		{"admin room show #lobby", `#lobby`},
-		{"admin setting list", `lease\.grace`},
-		{"admin setting get lease.grace", `10m`},
-		{"admin setting set lease.grace 9m", ``},
-		{"admin token create", `\S{20}`},
-		{"admin token list", `TOKEN`},
-		{"admin token revoke TOKEN", ``},
-		{"admin session list", `caroline`},
-		{"admin session kick SESSION", ``},
-		{"admin ban add 192.0.2.0/24 --for 2h --reason spam", ``},
-		{"admin ban list", `192\.0\.2\.0/24`},
-		{"admin ban remove 192.0.2.0/24", ``},
-		{"admin key add caroline KEY", ``},
-		{"admin key list caroline", `KEY`},
-		{"admin key remove caroline KEY", ``},
-		{"admin bot add caroline", ``},
-		{"admin bot list", `caroline`},
-		{"admin bot remove caroline", ``},
-		{"admin node list", `n3`},
-		{"admin audit", `key remove caroline`},
-		{"admin upgrade", `nothing to do`},
-		{"admin hostkey show", `SHA256:`},
-		{"admin hostkey rotate", `SHA256:`},
-		{"admin ca rotate", `The new CA is SHA256:`},
-		{"admin ca show", `n\d +SHA256:\S+ +yes`},
-		{"admin node lead n1", ``},
-		{"admin node demote n3", ``},
-		{"admin node promote n3", ``},
-		{"admin node remove n3", ``},
-		{"demo", ``},  // it runs already
-		{"serve", ``}, // tested by the demo's nodes and the README's commands
-		{"restore", ``},
-		{"recover", ``},
-	}
-}
-
-// runProgramHelp runs every command of the tree that `moniker --help` opens.
-func runProgramHelp(t *testing.T, d *demo) {
-	carol := d.person(t, "carol", "n1")
-	defer carol.Close()
-	key := fingerprint(t, d.key(t, "dave")+".pub")
-	first := func(list ...string) string { // returns the ID in the first row of a list
-		t.Helper()
-		rows := ask[[]map[string]any](t, d, list...)
-		if len(rows) == 0 {
-			t.Fatalf("%v is empty", list)
-		}
-		return fmt.Sprint(rows[0]["id"])
-	}
-	d.lead(t, "n1") // a busy machine may need several attempts, but each step is tried only once
-	steps := programSteps()
-	for _, s := range steps {
-		args := strings.Fields(s.line)
-		for i, a := range args {
-			switch a {
-			case "KEY":
-				args[i] = key
-			case "TOKEN":
-				args[i] = first("token", "list")
-			case "SESSION":
-				args[i] = first("session", "list")
-			}
-		}
-		switch {
-		case !strings.Contains(s.line, " ") && s.line != "version":
-			continue
-		case s.line == "admin watch":
-			runWatch(t, d)
-			continue
-		case args[0] == "admin" && args[1] != "help":
-			args = inDemo(d, args)
-		}
-		r := moniker(t, d.env, args...)
-		rig.Eventually(t, waitMax, "there is a leader", func() bool {
-			if r.Exit == exitNoLeader {
-				r = moniker(t, d.env, args...)
-			}
-			return r.Exit != exitNoLeader
-		})
-		if want := strings.ReplaceAll(s.shows, "KEY", regexp.QuoteMeta(key[:15])); r.Exit != exitDone || !regexp.MustCompile(want).MatchString(r.Out) {
-			t.Errorf("moniker %s: want %q, got %s", s.line, want, r)
-		}
-	}
-	covers(t, steps, leaves(t, d, nil))
-}
-
-// runWatch makes a change while watch runs, and ends watch with Ctrl-C.
-func runWatch(t *testing.T, d *demo) {
-	t.Helper()
-	c, err := spawn(program, d.env, inDemo(d, []string{"admin", "watch"})...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer interrupt(c)
-	rig.Eventually(t, waitMax, "watch shows a change", func() bool {
-		d.change(t, "setting", "set", "rate.lines", "61")
-		d.change(t, "setting", "set", "rate.lines", "60")
-		return c.Out.Has("rate.lines") || c.Ended()
-	})
-	c.Signal(syscall.SIGINT)
-	if exit, ok := c.Wait(waitMax); !ok || exit != exitDone {
-		t.Errorf("watch ended with status %d, %t: %s%s", exit, ok, c.Out.String(), c.Err.String())
-	}
-}
-
-// leaves returns the commands without subcommands below a command, as --help lists them, and the
-// commands that its text mentions.
-func leaves(t *testing.T, d *demo, command []string) []string {
-	t.Helper()
-	help := moniker(t, d.env, append(slices.Clone(command), "--help")...).Want(t, exitDone).Out
-	var all []string
-	for _, mentioned := range regexp.MustCompile(`moniker admin [a-z]+( [a-z]+)?`).FindAllString(help, -1) {
-		if _, name := commandIn(mentioned); name != "" {
-			all = append(all, name)
-		}
-	}
-	_, list, found := strings.Cut(help, "\nAvailable Commands:\n")
-	if !found {
-		return append(all, strings.Join(command, " "))
-	}
-	list, _, _ = strings.Cut(list, "\n\n")
-	for row := range strings.Lines(list) {
-		if name := strings.Fields(row)[0]; name != "help" {
-			all = append(all, leaves(t, d, append(slices.Clone(command), name))...)
-		}
-	}
-	return all
-}
-
-// TestReadmeTextNamesTestedCommands checks that TestEveryListedCommandRuns runs every command that
-// the README mentions in a sentence or on a screen.
+// TestReadmeTextNamesTestedCommands checks that TestEveryListedCommandRuns runs every command of the
+// chat and the demo that the README mentions in a sentence or on a screen.
 func TestReadmeTextNamesTestedCommands(t *testing.T) {
 	text := readme(t)
 	var shown []string
@@ -439,20 +269,20 @@ func TestReadmeTextNamesTestedCommands(t *testing.T) {
 	found := map[string]int{}
 	for _, command := range shown {
 		kind, name := commandIn(command)
-		steps := map[string]func() []step{"chat": chatSteps, "demo": demoSteps, "program": programSteps}[kind]
+		steps := map[string]func() []step{"chat": chatSteps, "demo": demoSteps}[kind]
 		if steps == nil {
 			continue
 		}
 		found[kind]++
 		covers(t, steps(), []string{name})
 	}
-	if len(found) < 3 {
+	if len(found) < 2 {
 		t.Errorf("README.md names commands of these kinds only: %v", found)
 	}
 }
 
 // commandIn returns which list of steps has a command, and its name there without arguments. kind
-// is empty if the text is no command.
+// is empty if the text is no command of the chat or the demo.
 func commandIn(text string) (kind, name string) {
 	words := strings.Fields(text)
 	if i := slices.Index(words, "admin"); i >= 0 {
@@ -468,17 +298,6 @@ func commandIn(text string) (kind, name string) {
 		if first, _, _ := strings.Cut(s.line, " "); first == words[0] && first != "status" && !strings.Contains(text, " -") {
 			return "demo", first
 		}
-	}
-	for _, s := range programSteps() {
-		path := strings.Fields(s.line)
-		if path[0] != "admin" || path[1] != words[0] {
-			continue
-		}
-		name = "admin " + words[0]
-		if len(words) > 1 && len(path) > 2 && words[1] == strings.ToLower(words[1]) {
-			name += " " + words[1]
-		}
-		return "program", name
 	}
 	return "", ""
 }

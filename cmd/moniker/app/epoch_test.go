@@ -1,7 +1,6 @@
 package app
 
 import (
-	"bytes"
 	"crypto/rand"
 	"errors"
 	"io"
@@ -70,53 +69,7 @@ func adminOf(t *testing.T, c Config, args ...string) string {
 	return out
 }
 
-// goesOn checks that a cluster of one node has the data of the old one, and that another node
-// can join it.
-func goesOn(t *testing.T, c Config, hostKey []byte) {
-	t.Helper()
-	out, stop := start(t, Config{Dir: c.Dir})
-	out.until(t, c.Name+" is ready: ssh -p ")
-	if got := adminOf(t, c, "motd", "show"); !strings.HasSuffix(got, "  before the loss\n") {
-		t.Errorf("the message of the day is %q", got)
-	}
-	if got := adminOf(t, c, "status"); !strings.Contains(got, "1 of 1 voters up") {
-		t.Errorf("status: %s", got)
-	}
-	if key, err := os.ReadFile(filepath.Join(c.Dir, folder.HostKeyFile)); err != nil || !bytes.Equal(key, hostKey) {
-		t.Errorf("the SSH host key has changed: %v", err)
-	}
-	more, stopMore := start(t, joiner(t, c, "n9"))
-	more.until(t, "n9 is ready: ssh -p ")
-	if err := errors.Join(stopMore(), stop()); err != nil {
-		t.Error(err)
-	}
-}
-
-func TestRestoredBackupIsAClusterThatOthersJoin(t *testing.T) {
-	n1, _, stop := pair(t)
-	file := filepath.Join(t.TempDir(), "backup")
-	if err := os.WriteFile(file, []byte(adminOf(t, n1, "backup")), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	adminOf(t, n1, "motd", "set", "after the backup")
-	host, err := os.ReadFile(filepath.Join(n1.Dir, folder.HostKeyFile))
-	if err != nil {
-		t.Fatal(err)
-	}
-	stop()
-	c := Config{Dir: filepath.Join(t.TempDir(), "new"), Name: "n3", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t)}
-	exit, out, errs := command(t, "restore", "--dir", c.Dir, "--from", file, "--name", "n3", "--ssh", c.SSH, "--peer", c.Peer)
-	if exit != 0 || !strings.HasPrefix(out, "Restored the backup that n1 made on ") || !strings.Contains(out, "\n  moniker serve --dir "+c.Dir+"\n") || errs != "" {
-		t.Fatalf("exit status %d\n%s%s", exit, out, errs)
-	}
-	if r, _, err := folder.ReadRecord(c.Dir); err != nil || r.Level != fsm.Newest { // older releases must refuse the folder
-		t.Errorf("the folder is at feature level %d, %v", r.Level, err)
-	}
-	goesOn(t, c, host)
-}
-
 func TestRestoreRefusesWhatItCannotUse(t *testing.T) {
-	t.Parallel()
 	n1, _, stop := pair(t)
 	whole := adminOf(t, n1, "backup")
 	stop()
@@ -150,62 +103,6 @@ func TestRestoreRefusesWhatItCannotUse(t *testing.T) {
 		if _, err := os.Stat(fresh); err == nil {
 			t.Fatalf("%s: it left a folder", c.name)
 		}
-	}
-}
-
-func TestSurvivorIsRecovered(t *testing.T) {
-	n1, n2, stop := pair(t)
-	if exit, _, errs := command(t, "recover", "--dir", n2.Dir, "--yes"); exit != 1 || !strings.Contains(errs, "n2 is in use by a running node") {
-		t.Errorf("while it runs: exit status %d, %s", exit, errs)
-	}
-	host, err := os.ReadFile(filepath.Join(n1.Dir, folder.HostKeyFile))
-	if err != nil {
-		t.Fatal(err)
-	}
-	stop()
-	was, _, err := folder.ReadRecord(n2.Dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, answer := range []string{"", "no\n", "y\n"} {
-		var out, errs strings.Builder
-		exit := Main(t.Context(), []string{"recover", "--dir", n2.Dir}, Streams{In: strings.NewReader(answer), Out: &out, Err: &errs})
-		if exit != 1 || errs.String() != "moniker: nothing was changed.\n" || !strings.HasSuffix(out.String(), "\nType yes to go on: ") {
-			t.Errorf("the answer is %q: exit status %d\n%s%s", answer, exit, &out, &errs)
-		}
-		for _, says := range []string{"The data of n2 ends at entry ", " of term ", "the one with the highest term", "1 room", "n1 can join the new one only\nwith an empty folder."} {
-			if !strings.Contains(out.String(), says) {
-				t.Errorf("it does not say %q:\n%s", says, &out)
-			}
-		}
-	}
-	if is, _, err := folder.ReadRecord(n2.Dir); err != nil || is != was {
-		t.Errorf("the record was %+v and is %+v: %v", was, is, err)
-	}
-	if exit := Main(t.Context(), []string{"recover", "--dir", n2.Dir}, Streams{In: strings.NewReader("yes\n"), Out: io.Discard, Err: io.Discard}); exit != 0 {
-		t.Fatalf("exit status %d", exit)
-	}
-	goesOn(t, n2, host)
-}
-
-func TestRecoverLeavesAloneWhatNeedsNoRecovery(t *testing.T) {
-	dir := t.TempDir()
-	c := Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
-	out, stop := start(t, c)
-	out.until(t, "n1 is ready: ssh -p ")
-	if err := stop(); err != nil {
-		t.Fatal(err)
-	}
-	was, _, _ := folder.ReadRecord(c.Dir)
-	exit, said, errs := command(t, "recover", "--dir", c.Dir, "--yes")
-	if exit != cli.Done || !strings.HasPrefix(said, "n1 needs no other node for a majority.") || errs != "" {
-		t.Errorf("exit status %d, %s%s", exit, said, errs)
-	}
-	if is, _, _ := folder.ReadRecord(c.Dir); is != was {
-		t.Errorf("the record was %+v and is %+v", was, is)
-	}
-	if exit, _, errs := command(t, "recover", "--dir", dir); exit != cli.Failed || !strings.Contains(errs, " is not the folder of a node.\n") {
-		t.Errorf("exit status %d, %s", exit, errs)
 	}
 }
 

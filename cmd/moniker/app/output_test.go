@@ -66,14 +66,6 @@ func TestNodeRunsWhileOutputIsBlocked(t *testing.T) {
 	}
 }
 
-func TestErrorIsLastLineOfStderr(t *testing.T) {
-	var out, errs bytes.Buffer
-	exit := Main(t.Context(), []string{"serve", "--dir", t.TempDir()}, Streams{Out: &out, Err: &errs})
-	if exit != 2 || !strings.HasPrefix(errs.String(), "moniker: --name is missing.\n") {
-		t.Errorf("exit status %d, %q", exit, errs.String())
-	}
-}
-
 func TestHangupReopensLog(t *testing.T) {
 	out := newConsole()
 	dir, _, _ := serving(t, Streams{In: strings.NewReader(""), Out: out, Err: io.Discard})

@@ -1,0 +1,117 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"moniker/cmd/moniker/app"
+	"moniker/cmd/moniker/cli"
+)
+
+// The commands come from the help texts, so a new command without a script fails this test.
+func TestScriptsRunEveryListedCommand(t *testing.T) {
+	listed, _ := helpTree(t)
+	if len(listed) < 50 {
+		t.Fatalf("the help texts list only %q", listed)
+	}
+	scripted := scriptedCommands(t)
+	for _, command := range listed {
+		if !anyBeginsWith(scripted, command) {
+			t.Errorf("no script in %s runs moniker %s", scriptDir, command)
+		}
+	}
+}
+
+func TestHelpAndReadmeMentionOnlyListedCommands(t *testing.T) {
+	listed, help := helpTree(t)
+	readme, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const inHelp = `moniker (admin [a-z]+(?: [a-z]+)?)`
+	const inReadme = "`([^`\n]+)`" + `|(?m)^n1.*> (\S.*)$|` + inHelp // in a sentence, at the demo's prompt, or at a shell's
+	mentions := append(regexp.MustCompile(inHelp).FindAllStringSubmatch(help, -1), regexp.MustCompile(inReadme).FindAllStringSubmatch(string(readme), -1)...)
+	found := 0
+	for _, m := range mentions {
+		if command, ok := adminCommandIn(strings.Join(m[1:], ""), listed); ok {
+			if found++; !anyBeginsWith(listed, command) {
+				t.Errorf("%q is mentioned, but there is no moniker %s", m[0], command)
+			}
+		}
+	}
+	if found == 0 {
+		t.Error("no admin command is mentioned")
+	}
+}
+
+// helpTree returns the commands without subcommands that --help lists below a command, and all
+// their help texts.
+func helpTree(t *testing.T, command ...string) (listed []string, texts string) {
+	t.Helper()
+	var out strings.Builder
+	if exit := app.Main(t.Context(), append(slices.Clone(command), "--help"), app.Streams{Out: &out, Err: &out}); exit != cli.Done {
+		t.Fatalf("%s --help: exit status %d\n%s", command, exit, &out)
+	}
+	texts = out.String()
+	_, list, found := strings.Cut(texts, "\nAvailable Commands:\n")
+	if !found {
+		return []string{strings.Join(command, " ")}, texts
+	}
+	list, _, _ = strings.Cut(list, "\n\n")
+	for row := range strings.Lines(list) {
+		if name := strings.Fields(row)[0]; name != "help" {
+			below, more := helpTree(t, append(slices.Clone(command), name)...)
+			listed, texts = append(listed, below...), texts+more
+		}
+	}
+	return listed, texts
+}
+
+// scriptedCommands returns the arguments of each moniker that a script expects to succeed, without
+// --dir. Requests for help do not count.
+func scriptedCommands(t *testing.T) (all []string) {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(scriptDir, "*.txtar"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	line := regexp.MustCompile(`(?m)^(?:retry |start \S+ |eventually '.*' )?moniker (.*)$`)
+	dir := regexp.MustCompile(` --dir \S+`)
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range line.FindAllStringSubmatch(string(text), -1) {
+			if !strings.Contains(m[1], "--help") {
+				all = append(all, dir.ReplaceAllString(m[1], ""))
+			}
+		}
+	}
+	return all
+}
+
+// adminCommandIn returns the admin command that a text mentions, without arguments. The text may
+// leave out "moniker admin", as in "nick list".
+func adminCommandIn(text string, listed []string) (command string, ok bool) {
+	words := strings.Fields(text)
+	words = words[slices.Index(words, "admin")+1:]
+	if len(words) == 0 {
+		return "", false
+	}
+	command = "admin " + words[0]
+	ok = anyBeginsWith(listed, command)
+	if len(words) > 1 && words[1] == strings.ToLower(words[1]) && !slices.Contains(listed, command) {
+		command += " " + words[1]
+	}
+	return command, ok
+}
+
+// anyBeginsWith reports whether the first words of one of the lines are these words.
+func anyBeginsWith(lines []string, words string) bool {
+	return slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line+" ", words+" ") })
+}
