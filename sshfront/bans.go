@@ -61,8 +61,8 @@ func (s *Server) enforceBans(ctx context.Context) {
 		if now := s.bannedNetworks(); now != seen || fewer {
 			seen = now
 			for _, c := range s.open.list() {
-				for _, talk := range c.sessions() { // a command sees to that itself
-					talk.CheckBan()
+				for _, sess := range c.sessions() { // a command checks for bans itself
+					sess.CheckBan()
 				}
 			}
 		}

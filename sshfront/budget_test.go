@@ -51,10 +51,10 @@ func (h *testServer) fillPipes(c *ssh.Client, n int) (all []*testUser) {
 func TestFullPipesAndATerminalShareAConnection(t *testing.T) {
 	h, _ := budgeted(t, 64<<20, 0)
 	bob, alice := h.inLobby("bob"), h.inLobby("alice")
-	h.fillPipes(alice.client, mostSessions-1)
+	h.fillPipes(alice.client, maxSessions-1)
 	alice.types("still here\r")
 	bob.sees("still here")
-	if n := h.srv.Counts(); n.OverBudget != 0 || n.ClientBytes < (mostSessions-1)*sshWindow {
+	if n := h.srv.Counts(); n.OverBudget != 0 || n.ClientBytes < (maxSessions-1)*sshWindow {
 		t.Errorf("%+v", n)
 	}
 	alice.client.Close()

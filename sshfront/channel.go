@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	mostEnv    = 32  // variables kept
-	longestEnv = 256 // bytes of a name or value
+	maxEnv      = 32  // variables kept
+	maxEnvBytes = 256 // bytes of a name or value
 
 	// resizePause is how often a screen is drawn anew while its window is dragged.
 	resizePause = 50 * time.Millisecond
@@ -152,7 +152,7 @@ func (h *channel) pty(payload []byte) bool {
 		Width, Height, PW, PH uint32
 		Modes                 string
 	}
-	if h.started || ssh.Unmarshal(payload, &m) != nil || len(m.Term) > longestEnv {
+	if h.started || ssh.Unmarshal(payload, &m) != nil || len(m.Term) > maxEnvBytes {
 		return false
 	}
 	h.term.PTY, h.term.Term = true, m.Term
@@ -165,7 +165,7 @@ func (h *channel) setenv(payload []byte) bool {
 	if h.started || ssh.Unmarshal(payload, &m) != nil || !wanted(m.Name) {
 		return false
 	}
-	if len(m.Name) > longestEnv || len(m.Value) > longestEnv || len(h.term.Env) >= mostEnv {
+	if len(m.Name) > maxEnvBytes || len(m.Value) > maxEnvBytes || len(h.term.Env) >= maxEnv {
 		return false
 	}
 	if h.term.Env == nil {
@@ -220,7 +220,7 @@ func (h *channel) startSession(was *resume.State) bool {
 	})
 	h.resized.f = s.Resized
 	h.terminal.Store(true)
-	return h.start(func() int { return c.talk(s) })
+	return h.start(func() int { return c.runSession(s) })
 }
 
 // startCommand starts a command. It reports false if the channel has already started something.

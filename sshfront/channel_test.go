@@ -186,7 +186,7 @@ func TestSessionsShareAConnection(t *testing.T) {
 	h := startServer(t, w.n1, nil)
 	c := h.dial("alice", "alice")
 	var all []*testUser
-	for range mostSessions {
+	for range maxSessions {
 		p := h.open(c, true, 80, 24)
 		p.sees("#lobby alice> ")
 		all = append(all, p)
@@ -259,7 +259,7 @@ func TestEnvironmentIsBounded(t *testing.T) {
 	for i := range 1000 {
 		set(fmt.Sprint("LC_", i), "x")
 	}
-	if len(h.term.Env) > mostEnv {
+	if len(h.term.Env) > maxEnv {
 		t.Errorf("%d variables kept", len(h.term.Env))
 	}
 }

@@ -18,7 +18,7 @@ type Config struct {
 	Admin    func(context.Context, AdminRequest) int // runs an operator's command; nil: there is none
 
 	// ClientMemory is how many bytes all connections together may hold beyond the first MiB of each.
-	// For seconds they may hold twice as much. Zero stands for 1 GiB.
+	// For seconds they may hold twice as much. Zero means 1 GiB.
 	ClientMemory int64
 }
 

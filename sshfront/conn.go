@@ -23,15 +23,15 @@ const (
 	// closeTime is how long the client has to close first, so that it has read everything.
 	closeTime = 500 * time.Millisecond
 
-	// mostSessions is how many sessions and commands a connection carries at a time, as with
+	// maxSessions is how many sessions and commands a connection carries at a time, as with
 	// OpenSSH's server.
-	mostSessions = 10
+	maxSessions = 10
 
 	// A client may send one request each requestPause, and requestBurst without a pause. More
-	// are refused, and after mostRefusedRequests the connection is dropped.
-	requestPause        = 10 * time.Millisecond
-	requestBurst        = 200
-	mostRefusedRequests = 10_000
+	// are refused, and after maxRefusedRequests the connection is dropped.
+	requestPause       = 10 * time.Millisecond
+	requestBurst       = 200
+	maxRefusedRequests = 10_000
 )
 
 // eviction is the reason for which the server drops a connection.
@@ -47,7 +47,7 @@ const (
 	muchMemory  eviction = "it holds too much memory"
 )
 
-// conn is one authenticated connection. It carries up to mostSessions sessions and commands at a
+// conn is one authenticated connection. It carries up to maxSessions sessions and commands at a
 // time, because OpenSSH and libraries share connections (ControlMaster).
 type conn struct {
 	srv    *Server
@@ -71,13 +71,13 @@ type conn struct {
 	rekeys  *atomic.Bool // there were too many key exchanges, so that the library ends it
 	evicted atomic.Bool
 
-	still   atomic.Bool  // the client stands still
-	resumed atomic.Int64 // when it went on, counted from began
+	suspended atomic.Bool  // the client has stopped responding
+	resumed   atomic.Int64 // when it responded again, counted from began
 
 	mu       sync.Mutex
-	channels []*channel         // that are open, the oldest first
-	talks    []*session.Session // that run
-	quiet    chan struct{}      // closed when still changes; nil unless a bot or a command waits for it
+	channels []*channel // that are open, the oldest first
+	running  []*session.Session
+	changed  chan struct{} // closed when suspended changes; nil unless a bot or a command waits for it
 }
 
 // serve runs the connection, and returns after all its goroutines.
@@ -89,10 +89,10 @@ func (c *conn) serve(ctx context.Context) {
 	defer unhook()
 	c.srv.open.add(c)
 	defer c.srv.open.remove(c)
-	c.asks, c.closed = newRequestLimit(), make(chan struct{}, mostSessions)
+	c.asks, c.closed = newRequestLimit(), make(chan struct{}, maxSessions)
 	var wg sync.WaitGroup
 	wg.Go(func() { c.keepalive(alive) })
-	wg.Go(c.tellHostKeys)
+	wg.Go(c.announceHostKeys)
 	c.loop(ctx, alive, &wg)
 	if c.rekeys.Load() {
 		c.drop(manyNewKeys)
@@ -159,7 +159,7 @@ func (c *conn) loop(ctx, alive context.Context, wg *sync.WaitGroup) {
 	}
 }
 
-// spend counts a request, and reports whether it is within the limit. A client that goes on far
+// spend counts a request, and reports whether it is within the limit. A client that continues far
 // beyond it loses its connection.
 func (c *conn) spend() bool {
 	within := c.asks.spend()
@@ -188,17 +188,17 @@ func (b *requestLimit) spend() bool {
 	return false
 }
 
-func (b *requestLimit) exhausted() bool { return b.over.Load() >= mostRefusedRequests }
+func (b *requestLimit) exhausted() bool { return b.over.Load() >= maxRefusedRequests }
 
-// open accepts a session channel, if there are fewer than mostSessions.
+// open accepts a session channel, if there are fewer than maxSessions.
 func (c *conn) open(ctx, alive context.Context, wg *sync.WaitGroup, nc ssh.NewChannel, others int) bool {
 	within, refusal := c.spend(), c.refusal.Load()
 	switch {
 	case nc.ChannelType() != "session":
 		_ = nc.Reject(ssh.UnknownChannelType, "moniker serves sessions only")
 		return false
-	case others >= mostSessions:
-		_ = nc.Reject(ssh.ResourceShortage, "a connection can have "+strconv.Itoa(mostSessions)+" sessions at a time")
+	case others >= maxSessions:
+		_ = nc.Reject(ssh.ResourceShortage, "a connection can have "+strconv.Itoa(maxSessions)+" sessions at a time")
 		return false
 	case !within:
 		_ = nc.Reject(ssh.ResourceShortage, "too many requests")
@@ -255,15 +255,15 @@ func (c *conn) drain() {
 	}
 }
 
-// talk runs a session, and returns its exit status.
-func (c *conn) talk(s *session.Session) int {
+// runSession runs a session, and returns its exit status.
+func (c *conn) runSession(s *session.Session) int {
 	c.mu.Lock()
-	c.talks = append(slices.Clip(c.talks), s)
+	c.running = append(slices.Clip(c.running), s)
 	c.mu.Unlock()
 	defer func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.talks = slices.DeleteFunc(slices.Clone(c.talks), func(other *session.Session) bool { return other == s })
+		c.running = slices.DeleteFunc(slices.Clone(c.running), func(other *session.Session) bool { return other == s })
 	}()
 	return s.Run()
 }
@@ -272,11 +272,11 @@ func (c *conn) talk(s *session.Session) int {
 func (c *conn) sessions() []*session.Session {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.talks
+	return c.running
 }
 
 // drop closes the connection at once, and counts and logs why. Closing the channel instead would
-// wait behind a write that is stuck.
+// wait for a write that is stuck.
 func (c *conn) drop(why eviction) {
 	if !c.evicted.CompareAndSwap(false, true) {
 		return
@@ -301,7 +301,7 @@ func (c *conn) drop(why eviction) {
 	c.net.Close()
 }
 
-// Stuck drops the connection because a write does not end, unless the client stands still.
+// Stuck drops the connection because a write does not end, unless the client is suspended.
 func (c *conn) Stuck() {
 	if c.mayBeStuck() {
 		c.drop(stuckWrite)
@@ -310,8 +310,8 @@ func (c *conn) Stuck() {
 
 // name returns the name of a session, or the key if there is none, for the log.
 func (c *conn) name() string {
-	for _, talk := range c.sessions() {
-		if name := talk.Name(); name != "" {
+	for _, sess := range c.sessions() {
+		if name := sess.Name(); name != "" {
 			return name
 		}
 	}

@@ -8,7 +8,7 @@
 //   - A client that does not read costs the others nothing. Once a write has been stuck too
 //     long, a terminal loses its connection, and a bot its channel.
 //   - Everything from outside is bounded: connections, in all and of an address, handshakes,
-//     requests, new keys, sizes, input. A client that exceeds a bound is told so.
+//     requests, new keys, sizes, input. A client that exceeds a bound gets a message that says so.
 //   - Serve returns after all its goroutines.
 //
 // # What it does not know
@@ -23,7 +23,7 @@
 //	conn.go       carries one connection
 //	memory.go     charges channels to the budget, and ends those of a client that holds too much
 //	pipe.go       reads the input of a command
-//	liveness.go   finds out whether the client is there; standstill.go waits while it is not
+//	liveness.go   finds out whether the client is there; suspension.go waits while it is not
 //	channel.go    turns the requests of a channel into a session or a command
 //	exec.go       connects a channel to `ssh host COMMAND`, and bot.go to a bot; output.go writes for both
 //	resume.go     the requests of moniker chat, whose terminals outlive a node

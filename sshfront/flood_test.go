@@ -201,13 +201,13 @@ func TestRefusalsAreBounded(t *testing.T) {
 			nc.Close()
 		}
 	}()
-	for range 3 * mostRefusals {
+	for range 3 * maxRefusals {
 		nc, err := h.dialFrom("127.0.0.1")
 		h.must(err)
 		open = append(open, nc)
 	}
-	until(t, "refused", func() bool { return h.srv.Counts().RefusedConnections == 3*mostRefusals })
-	if n := len(h.srv.refusals); n > mostRefusals {
+	until(t, "refused", func() bool { return h.srv.Counts().RefusedConnections == 3*maxRefusals })
+	if n := len(h.srv.refusals); n > maxRefusals {
 		t.Errorf("%d are being told", n)
 	}
 	for _, nc := range open {

@@ -24,9 +24,9 @@ import (
 )
 
 const (
-	version  = "SSH-2.0-moniker"
-	leastRSA = 2048 // bits
-	mostKeys = 100  // tried by a client, because agents offer many
+	version      = "SSH-2.0-moniker"
+	minRSABits   = 2048 // bits
+	maxAuthTries = 100  // tried by a client, because agents offer many
 
 	rekeyPause = 5 * time.Second // between key exchanges of one connection
 	rekeyBurst = 10              // key exchanges that may come without a pause
@@ -59,7 +59,7 @@ func serverConfig() *ssh.ServerConfig {
 			ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256,
 		},
 		ServerVersion: version,
-		MaxAuthTries:  mostKeys,
+		MaxAuthTries:  maxAuthTries,
 	}
 }
 

@@ -259,7 +259,7 @@ func TestRequestsHaveARateAndABurst(t *testing.T) {
 				t.Fatalf("no after %d", i)
 			}
 		}
-		for i := range mostRefusedRequests {
+		for i := range maxRefusedRequests {
 			if b.exhausted() {
 				t.Fatalf("exhausted after %d", i)
 			}

@@ -10,13 +10,13 @@ import (
 // Requests of OpenSSH by which clients learn all keys of a server, so that it can change the one
 // that it shows. OpenSSH describes them in its file PROTOCOL.
 const (
-	tellHostKeys  = "hostkeys-00@openssh.com"
-	proveHostKeys = "hostkeys-prove-00@openssh.com"
+	announceHostKeys = "hostkeys-00@openssh.com"
+	proveHostKeys    = "hostkeys-prove-00@openssh.com"
 )
 
-// tellHostKeys tells the client the host keys. Clients other than OpenSSH and moniker chat do not
+// announceHostKeys sends the host keys to the client. Clients other than OpenSSH and moniker chat do not
 // use them.
-func (c *conn) tellHostKeys() {
+func (c *conn) announceHostKeys() {
 	if v := string(c.ssh.ClientVersion()); !strings.HasPrefix(v, "SSH-2.0-OpenSSH") && !strings.HasPrefix(v, "SSH-2.0-moniker_chat") {
 		return
 	}
@@ -24,7 +24,7 @@ func (c *conn) tellHostKeys() {
 	for _, k := range c.srv.hostKeys() {
 		keys = appendString(keys, k.PublicKey().Marshal())
 	}
-	_, _, _ = c.ssh.SendRequest(tellHostKeys, false, keys) // an error means that the connection is over
+	_, _, _ = c.ssh.SendRequest(announceHostKeys, false, keys) // an error means that the connection is over
 }
 
 // proveHostKeys signs for each key that the client does not know, to prove that the server has

@@ -31,7 +31,7 @@ func learnsHostKeys(t *testing.T, version string) {
 		}
 	}()
 	told := <-reqs
-	if told.Type != tellHostKeys {
+	if told.Type != announceHostKeys {
 		t.Fatalf("the server sends %s", told.Type)
 	}
 	go ssh.DiscardRequests(reqs)

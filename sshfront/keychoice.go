@@ -30,11 +30,11 @@ var errAnotherKey = errors.New("the name asked for is not this key's, and the cl
 //
 // If the first key may not have that name, it is proven and remembered, and the client is told
 // that this is a partial success (RFC 4252, 5.1). The client then offers its keys again: OpenSSH
-// continues behind the key that it just used, and comes round to it last. All others are refused
+// continues after the key that it just used, and comes round to it last. All others are refused
 // until the right one comes. If none does, the remembered key is taken when it is offered again,
 // or when the client has no key left and tries keyboard-interactive.
 //
-// Only clients that are known to go on after a partial success are asked for another key. All
+// Only clients that are known to continue after a partial success are asked for another key. All
 // others are known by their first key. A keyChoice belongs to one handshake.
 type keyChoice struct {
 	view    func(func(*fsm.State))
@@ -59,7 +59,7 @@ func (k *keyChoice) offered(m ssh.ConnMetadata, key ssh.PublicKey) (*ssh.Permiss
 
 // signed judges a key that the client has proven to have.
 func (k *keyChoice) signed(m ssh.ConnMetadata, _ ssh.PublicKey, p *ssh.Permissions, _ string) (*ssh.Permissions, error) {
-	if k.proven != "" || !goesOn(m.ClientVersion()) || k.fits(m.User(), printIn(p)) {
+	if k.proven != "" || !continuesAfterPartialSuccess(m.ClientVersion()) || k.fits(m.User(), printIn(p)) {
 		return p, nil
 	}
 	k.proven = printIn(p)
@@ -110,9 +110,9 @@ func (k *keyChoice) byCertificate(p *ssh.Permissions, cert id.Fingerprint) {
 	})
 }
 
-// goesOn reports whether a client offers its keys again after a partial success, or tries
-// keyboard-interactive then.
-func goesOn(version []byte) bool {
+// continuesAfterPartialSuccess reports whether a client offers its keys again after a partial
+// success, or tries keyboard-interactive then.
+func continuesAfterPartialSuccess(version []byte) bool {
 	for _, client := range []string{"OpenSSH_", "PuTTY_", "dropbear", "moniker_"} {
 		if bytes.HasPrefix(version, []byte("SSH-2.0-"+client)) {
 			return true
@@ -128,7 +128,7 @@ func permissionsOf(key ssh.PublicKey) (*ssh.Permissions, error) {
 		key = cert.Key
 	}
 	if k, ok := key.(ssh.CryptoPublicKey); ok {
-		if r, ok := k.CryptoPublicKey().(*rsa.PublicKey); ok && r.N.BitLen() < leastRSA {
+		if r, ok := k.CryptoPublicKey().(*rsa.PublicKey); ok && r.N.BitLen() < minRSABits {
 			return nil, fmt.Errorf("an RSA key of %d bits", r.N.BitLen())
 		}
 	}

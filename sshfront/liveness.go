@@ -27,11 +27,11 @@ func (s *Server) tcpTimeout() time.Duration {
 	return max(s.Limits.Stall, 2*end)
 }
 
-// Heard notes a sign of life: an answer, a request or typed text.
+// Heard records a sign of life: an answer, a request or typed text.
 func (c *conn) Heard() {
 	c.proof.Store(int64(time.Since(c.began)))
-	if c.still.Load() {
-		c.goesOn()
+	if c.suspended.Load() {
+		c.resume()
 	}
 }
 
@@ -72,11 +72,11 @@ func (c *conn) keepalive(ctx context.Context) {
 
 // ask sends a request and waits for its answer. The answer proves that the client has read what
 // was written before the request. The request itself has no time limit. After a silence of end
-// the client counts as gone: see standstill.go. ask reports false if the connection is over.
+// the client counts as gone: see suspension.go. ask reports false if the connection is over.
 func (c *conn) ask(ctx context.Context, end time.Duration) bool {
 	var seen []func()
-	for _, talk := range c.sessions() {
-		seen = append(seen, talk.Written())
+	for _, sess := range c.sessions() {
+		seen = append(seen, sess.Written())
 	}
 	ctx, answered := context.WithCancel(ctx)
 	w := watch(end, c.silence, func() { c.awaitClient(ctx, end) })
@@ -123,7 +123,7 @@ func (c *conn) Answers(limit time.Duration) bool {
 }
 
 // guardClose returns a watchdog that drops the connection if closing a channel is stuck. A client that
-// stands still is excused, because its terminals wait for it.
+// is suspended is excused, because its terminals wait for it.
 func (c *conn) guardClose() *watchdog {
 	began := time.Now()
 	return watch(c.srv.Limits.Stall, func() time.Duration { return time.Since(began) }, func() {

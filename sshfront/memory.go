@@ -16,7 +16,7 @@ import (
 const (
 	defaultClientMemory = 1 << 30
 
-	// channelBytes is charged for each channel. It stands for what has a fixed bound: the draft, undo,
+	// channelBytes is charged for each channel. It covers what has a fixed bound: the draft, undo,
 	// history and waiting lines of a terminal, the lines of a bot, and output that is not written yet.
 	channelBytes = 512 << 10
 	// pipeBytes is how much of what a command has read stays charged, because send reads ahead.

@@ -22,7 +22,7 @@ type output struct {
 	h     *channel
 	stuck func(began time.Time) bool // reports whether to abandon a write that has not ended
 	mu    sync.Mutex                 // is held during a write to either stream
-	ended bool                       // the program has, so a write that it has left behind must not begin
+	ended bool                       // the program has ended, so its pending write must not begin
 }
 
 // commandOutput lets the reader of a command rest, for hours if it likes, until ctx ends.
@@ -32,7 +32,7 @@ func (h *channel) commandOutput(ctx context.Context) *output {
 
 // botOutput does not wait for a bot that is suspended, because a bot connects again by itself.
 func (h *channel) botOutput() *output {
-	return &output{h: h, stuck: func(began time.Time) bool { return h.conn.still.Load() || h.conn.stalled(began) }}
+	return &output{h: h, stuck: func(began time.Time) bool { return h.conn.suspended.Load() || h.conn.stalled(began) }}
 }
 
 // stalled reports whether a write has taken too long by the client's fault.
@@ -67,7 +67,7 @@ func (o *output) write(w io.Writer, b []byte) error {
 	}
 }
 
-// end waits for a write that a program has left behind, and returns its exit status. That is not 0
+// end waits for a write that is pending when a program ends, and returns its exit status. That is not 0
 // if some of its output is lost.
 func (o *output) end(exit int) int {
 	o.mu.Lock()

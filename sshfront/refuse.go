@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	mostRefusals = 32 // clients that are told why at a time; others are just closed
+	maxRefusals = 32 // clients that get a reason at a time; others are just closed
 	// refusalTime is how long a refused client has to read the reason and to close.
 	refusalTime = time.Second
 

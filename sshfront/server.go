@@ -31,7 +31,7 @@ type Server struct {
 
 	hostKeys func() []ssh.Signer
 
-	refusals chan struct{} // one for each client that is being told why it is refused
+	refusals chan struct{} // one for each client that is being sent the reason for its refusal
 }
 
 // New returns a server with a valid Config.
@@ -40,14 +40,14 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		Host: session.NewHost(cfg.Config), admin: cfg.Admin, hostKeys: cfg.HostKeys, ssh: serverConfig(), refusals: make(chan struct{}, mostRefusals),
+		Host: session.NewHost(cfg.Config), admin: cfg.Admin, hostKeys: cfg.HostKeys, ssh: serverConfig(), refusals: make(chan struct{}, maxRefusals),
 	}
 	s.gate = gate.New(s.admissionLimits)
 	s.memory = budget.NewNode(cmp.Or(cfg.ClientMemory, defaultClientMemory))
 	return s, nil
 }
 
-// Serve accepts connections from ln until ctx ends. Then it closes ln, tells the users, detaches
+// Serve accepts connections from ln until ctx ends. Then it closes ln, notifies the users, detaches
 // their sessions, and returns nil after all its goroutines, within about Limits.Goodbye. It
 // returns an error if ln fails for good before that.
 func (s *Server) Serve(ctx context.Context, ln net.Listener) error {

@@ -32,7 +32,7 @@ func TestTCPTimeoutStaysRaisedUntilTheClientAnswers(t *testing.T) {
 	var waiting sync.WaitGroup
 	t.Cleanup(waiting.Wait)
 	waiting.Go(func() { c.awaitClient(ctx, time.Second) })
-	until(t, "the client stands still", func() bool { return c.still.Load() && timeout() > asleep })
+	until(t, "the client stands still", func() bool { return c.suspended.Load() && timeout() > asleep })
 
 	before := timeout()
 	c.Heard()

@@ -22,7 +22,7 @@ var ErrRemoved = errors.New("this node was removed from the cluster")
 var ErrStranger = errors.New("this node is not known there as a member yet")
 
 // StrangerError is ErrStranger with the answer of the other side's Roster.AbsentAt. A node that
-// was in an earlier version of the roster can tell from it that the other side does not lag.
+// was in an earlier version of the roster can conclude from it that the other side does not lag.
 type StrangerError struct{ AbsentAt uint64 }
 
 func (StrangerError) Error() string { return ErrStranger.Error() }

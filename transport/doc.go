@@ -40,7 +40,7 @@
 // ends in its newest version: moniker-raft/2. The node that dials offers this version and all
 // earlier ones. The node that answers selects the newest version that it also knows, and
 // Conn.Version returns it on both sides. This is part of the TLS handshake (ALPN). It
-// therefore needs no extra message, and nobody between the nodes can change it. Release
+// therefore needs no extra message, and no attacker between the nodes can change it. Release
 // 0.1.0 offers and knows version 1 of each protocol.
 //
 // A change that a node of version 1 would reject needs a new version:

@@ -23,7 +23,7 @@ const (
 )
 
 // ErrTokenRefused marks a token that the cluster does not know, that was used or has expired,
-// or whose secret is wrong. The answer does not tell which. It is also not authenticated,
+// or whose secret is wrong. The answer does not say which. It is also not authenticated,
 // because that would need the token's key.
 var ErrTokenRefused = errors.New("the join token was refused. It is unknown, used or expired, or the connection is intercepted. Make a new token with: moniker admin token create")
 
@@ -36,7 +36,7 @@ type RefusedError struct{ Text string }
 
 func (e *RefusedError) Error() string { return "the cluster refused: " + e.Text }
 
-// RedirectError tells which other node to ask.
+// RedirectError says which other node to ask.
 type RedirectError struct{ Addr string }
 
 func (e *RedirectError) Error() string { return "ask " + e.Addr + " instead" }

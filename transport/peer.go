@@ -52,7 +52,7 @@ func NewPeerLimits(dial func(ctx context.Context) (*Conn, error), limits Limits)
 // Call sends a request and returns its answer. If too many calls are in flight, it waits until
 // one of them ends. It never waits longer than ctx.
 //
-// The error tells what is known about the call. A *RemoteError comes from the handler. After
+// The error says what is known about the call. A *RemoteError comes from the handler. After
 // ErrUnreachable, ErrTooLarge and ErrClosed, the call was not sent. After any other error
 // (ErrConnLost, or that of ctx), it may have been executed.
 func (p *Peer) Call(ctx context.Context, kind byte, payload []byte) ([]byte, error) {

@@ -46,7 +46,7 @@ type Roster interface {
 	// has signed its certificate, because the handshake proves that it has the member's key.
 	Knows(nodeID string) bool
 	// AbsentAt returns the version of the roster if it does not have the node, and else zero.
-	// A stranger is told it: see StrangerError.
+	// A node that is no member receives it: see StrangerError.
 	AbsentAt(nodeID string) uint64
 }
 

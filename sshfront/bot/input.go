@@ -21,7 +21,7 @@ type input struct {
 	request request
 	err     error
 	last    bool // nothing after it is read
-	blank   bool // it stands for maxLine bytes of empty lines, which count against the rate limit
+	blank   bool // it represents maxLine bytes of empty lines, which count against the rate limit
 }
 
 // reader reads the lines of a bot.

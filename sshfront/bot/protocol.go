@@ -67,7 +67,7 @@ type command struct {
 	Help  string `json:"help"`
 }
 
-// Events that only bots are told of. The others are those of package record.
+// Events that only bots get. The others are those of package record.
 const (
 	hello   = "hello"   // the bot is logged in
 	done    = "done"    // Request was done
@@ -87,7 +87,7 @@ type greeting struct {
 	Owner   id.Identity `json:"owner"`
 }
 
-// answer is the answer to a request, or tells of the connection.
+// answer is the answer to a request, or a notice about the connection.
 type answer struct {
 	Event   string    `json:"event"`
 	Request string    `json:"request,omitempty"`
@@ -97,14 +97,14 @@ type answer struct {
 	Wait    int64     `json:"wait_ms,omitempty"`
 }
 
-// skipped tells that events are missing.
+// skipped reports that events are missing.
 type skipped struct {
 	Event  string    `json:"event"`
 	After  record.ID `json:"after"`  // the last event before those that are missing
 	Places []gap     `json:"places"` // of which messages may be missing, too
 }
 
-// gap tells that the messages of a place are not kept as far back as the bot's last event.
+// gap reports that the messages of a place are not kept as far back as the bot's last event.
 type gap struct {
 	Room    string      `json:"room,omitempty"`
 	ToOwner id.Identity `json:"to_owner,omitempty"` // of a conversation

@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	invalidByte   = 0xff // stands for what cannot be read, because it never occurs in UTF-8
+	invalidByte   = 0xff // replaces what cannot be decoded, because it never occurs in UTF-8
 	byteOrderMark = 0xfeff
 
-	enough = 256 // bytes that tell the encoding, even if no line ends in them
+	enough = 256 // bytes that suffice to detect the encoding, even if no line ends in them
 )
 
 // Decoder converts text to UTF-8. Windows writes text files in UTF-16, usually with a byte-order
@@ -36,7 +36,7 @@ func (c *Decoder) Decode(p []byte) []byte {
 	all := append(c.rest, p...)
 	c.rest = nil
 	if !c.detected {
-		if !tells(all) {
+		if !detectable(all) {
 			c.rest = all
 			return nil
 		}
@@ -94,9 +94,9 @@ func marked(p []byte) bool {
 	return binary.LittleEndian.Uint16(p) == byteOrderMark || binary.BigEndian.Uint16(p) == byteOrderMark
 }
 
-// tells reports whether p is enough of a text to detect its encoding. A line is enough. If it has
+// detectable reports whether p is enough of a text to detect its encoding. A line is enough. If it has
 // bytes that occur in no text, it must be one in UTF-16.
-func tells(p []byte) bool {
+func detectable(p []byte) bool {
 	switch {
 	case len(p) < 2:
 		return false

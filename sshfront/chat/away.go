@@ -86,7 +86,7 @@ func Absence(st *fsm.State, who id.Identity) (text string, changes id.Duration) 
 	return a.brief(), id.Minute - a.long%id.Minute
 }
 
-// awayNote tells the author of a private message that its reader is away, once in each
+// awayNote informs the author of a private message that its reader is away, once in each
 // absence. If the author ignores the reader, it says that every time.
 func awayNote(c Call, n lease.Status) (text string) {
 	if text = ignoredNote(c, n.Owner, n.Display); text != "" {

@@ -240,7 +240,7 @@ func parseSentence(args string) (d id.Duration, reason, why string) {
 // parseSpan reads a span of time from the first word, or from the second after "for". d is 0
 // if the first word is no number. A number with a wrong sign, size or unit is an error, not
 // the beginning of a reason.
-func parseSpan(args string, most id.Duration) (d id.Duration, rest, why string) {
+func parseSpan(args string, limit id.Duration) (d id.Duration, rest, why string) {
 	word, after := cutWord(args)
 	if next, behind := cutWord(after); word == "for" && next != "" && next[0] >= '0' && next[0] <= '9' {
 		word, after = next, behind
@@ -255,13 +255,13 @@ func parseSpan(args string, most id.Duration) (d id.Duration, rest, why string) 
 		v = math.MaxInt64
 	case err != nil || v <= 0:
 		examples := "30s, 10m, 2h or 7d."
-		if most < 7*id.Day {
+		if limit < 7*id.Day {
 			examples = "30s, 10m or 2h."
 		}
 		return 0, "", fmt.Sprintf("%s is not a span of time. Type one such as %s", word, examples)
 	}
-	if id.Duration(v) > most {
-		return 0, "", fmt.Sprintf("That is too long. The limit is %s.", ago(most))
+	if id.Duration(v) > limit {
+		return 0, "", fmt.Sprintf("That is too long. The limit is %s.", ago(limit))
 	}
 	return id.Duration(v), after, ""
 }

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	gridColumn = 40               // cells of the left one of two columns
-	downSlack  = 3 * renewalSlack // by which a renewal is overdue before its node does not count as up
-	exactMost  = 2_000            // sessions up to which /cluster counts people; counting more takes too long
+	gridColumn       = 40               // cells of the left one of two columns
+	downSlack        = 3 * renewalSlack // by which a renewal is overdue before its node does not count as up
+	maxExactSessions = 2_000            // sessions up to which /cluster counts people; counting more takes too long
 )
 
 // nodeInfo is a node as the state knows it.
@@ -67,7 +67,7 @@ func infoOf(st *fsm.State, m member.Member) nodeInfo {
 // users apart, it counts sessions, and exact is false.
 func peopleByNode(st *fsm.State) (people map[id.Incarnation]int, exact bool) {
 	people = map[id.Incarnation]int{}
-	if _, sessions := st.Lease().Counts(); sessions > exactMost {
+	if _, sessions := st.Lease().Counts(); sessions > maxExactSessions {
 		for _, inc := range st.Lease().Incarnations() {
 			people[inc.ID] = st.Lease().Carried(inc.ID)
 		}

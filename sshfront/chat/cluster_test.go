@@ -26,7 +26,7 @@ func TestClusterCountIsAtMostWithManySessions(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.call = Call{Self: "n1", Leader: "n1"}
 	w.connect("alice", 1)
-	for n := range exactMost {
+	for n := range maxExactSessions {
 		w.connect(fmt.Sprint("p", n), 1)
 	}
 	want := "n1  leader, you are here, at most 2,001 people\n1 of 1 voters up, 1 needed"

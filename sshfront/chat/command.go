@@ -56,7 +56,7 @@ type Outcome struct {
 	Go      string                                 // the place to switch to, once what is proposed is accepted
 	With    string                                 // the partner in Go, or the partner's present name; empty for a room, or if it is as before
 	Focus   Focus                                  // how the user's focus changes
-	Done    func() string                          // called once what is proposed is accepted; returns what to tell the user, if anything
+	Done    func() string                          // called once what is proposed is accepted; returns what to show the user, if anything
 	Code    keycode.Code                           // a code to redeem for the key by which the user logged in
 	Quit    bool                                   // end the session
 	GiveUp  bool                                   // give up its name as well
@@ -79,7 +79,7 @@ type Command struct {
 	// other commands, full-width letters and signs are replaced by the usual ones.
 	FreeText bool
 
-	// Complete returns what word may become, the best first. before is what stands between
+	// Complete returns what word may become, the best first. before is the text between
 	// the command's name and word. nil completes nothing.
 	Complete func(c Call, before, word string) []string
 

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	mostCandidates = 100
-	speakersBack   = 1000 // messages of a room in which completion looks for speakers
+	maxCandidates = 100
+	speakersBack  = 1000 // messages of a room in which completion looks for speakers
 )
 
 // Candidate is what a word may become, and what is typed after it.
@@ -22,7 +22,7 @@ type Candidate struct {
 }
 
 // Complete returns what word may become, the best first and 100 at most. before is all that
-// stands before it. The first word may become a command or a name, an argument what its
+// comes before it. The first word may become a command or a name, an argument what its
 // command says, and a word of a message a name or a room.
 func Complete(before, word string, c Call) []Candidate {
 	word = fold(word)
@@ -47,7 +47,7 @@ func Complete(before, word string, c Call) []Candidate {
 
 func candidates(words []string, after string) []Candidate {
 	var out []Candidate
-	for _, w := range words[:min(len(words), mostCandidates)] {
+	for _, w := range words[:min(len(words), maxCandidates)] {
 		out = append(out, Candidate{w, after})
 	}
 	return out
@@ -80,7 +80,7 @@ func completeText(c Call, _, word string) []string {
 	case word[0] == '#':
 		return roomNames(c, word, true)
 	case word[0] == ':' && len(word) > 1:
-		return markup.Codes(word, mostCandidates)
+		return markup.Codes(word, maxCandidates)
 	}
 	return nicks(c, word)
 }
@@ -107,7 +107,7 @@ func roomNames(c Call, word string, all bool) (found []string) {
 	prefix := "#" + strings.ToLower(strings.TrimPrefix(word, "#"))
 	c.View(func(st *fsm.State) {
 		add := func(name string) {
-			if strings.HasPrefix(name, prefix) && len(found) < mostCandidates {
+			if strings.HasPrefix(name, prefix) && len(found) < maxCandidates {
 				found = append(found, name)
 			}
 		}
@@ -147,7 +147,7 @@ func nicks(c Call, word string) []string {
 	}
 	c.View(func(st *fsm.State) {
 		for _, place := range conversations(st, c.Who) {
-			if who, _ := Partner(place, c.Who); len(s.found) < mostCandidates {
+			if who, _ := Partner(place, c.Who); len(s.found) < maxCandidates {
 				s.add(st, who)
 			}
 		}
@@ -174,7 +174,7 @@ type nickSearch struct {
 // addSpeakers adds the members of a room who have written there, the last one first.
 func (s *nickSearch) addSpeakers(st *fsm.State, place string) {
 	said := st.History().Last(place, speakersBack)
-	for i := len(said) - 1; i >= 0 && len(s.found) < mostCandidates; i-- {
+	for i := len(said) - 1; i >= 0 && len(s.found) < maxCandidates; i-- {
 		if who := said[i].From; !s.seen[who] && st.Rooms().In(place, who) {
 			s.add(st, who)
 		}
@@ -183,7 +183,7 @@ func (s *nickSearch) addSpeakers(st *fsm.State, place string) {
 
 // addMembers adds the members of a room. It locks the state for a few of them at a time.
 func (s *nickSearch) addMembers(place string) {
-	if len(s.found) >= mostCandidates {
+	if len(s.found) >= maxCandidates {
 		return
 	}
 	var members []id.Identity
@@ -235,7 +235,7 @@ func (s *nickSearch) keysOf(st *fsm.State, who id.Identity) (keys []string) {
 // first.
 func (s *nickSearch) names(st *fsm.State, keys []string) []string {
 	var used, unused []string
-	for _, key := range keys[:min(len(keys), max(0, mostCandidates-len(s.found)))] {
+	for _, key := range keys[:min(len(keys), max(0, maxCandidates-len(s.found)))] {
 		if n := st.Lease().Name(key); n.State == lease.Held {
 			used = append(used, n.Display)
 		} else {

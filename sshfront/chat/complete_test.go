@@ -92,7 +92,7 @@ func TestCompletionIsBounded(t *testing.T) {
 		w.join("me", "#"+name)
 	}
 	for _, line := range []string{"p", "@p", "/msg p", "#p", "/join p", "/part p"} {
-		if got := strings.Count(w.complete("me", line), "|") + 1; got != mostCandidates {
+		if got := strings.Count(w.complete("me", line), "|") + 1; got != maxCandidates {
 			t.Errorf("%q: %d candidates", line, got)
 		}
 	}

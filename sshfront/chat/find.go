@@ -20,7 +20,7 @@ import (
 
 const (
 	historyDefault = 50
-	historyMost    = 1000
+	maxHistory     = 1000
 	historyBytes   = 256 << 10 // of text in one answer
 
 	searchFound = 50  // messages in one answer
@@ -92,7 +92,7 @@ func showHistory(c Call) Outcome {
 			return usage(c)
 		}
 	}
-	n = min(n, historyMost)
+	n = min(n, maxHistory)
 	var last []history.Message
 	c.View(func(st *fsm.State) {
 		if c.With != "" {

@@ -15,7 +15,7 @@ const (
 	narrow = 60 // cells; on a narrower terminal, explanations begin in a row of their own
 
 	botsListed  = 50 // commands of bots in /help
-	mostEdits   = 2  // between a mistyped name and the one that is suggested
+	maxEdits    = 2  // between a mistyped name and the one that is suggested
 	longestName = 32 // bytes; nothing is suggested for a longer name
 )
 
@@ -147,7 +147,7 @@ func synonym(name string) (string, bool) {
 // which only the beginning was typed counts as one edit.
 func nearest(name string) (string, bool) {
 	name = strings.ToLower(name)
-	best, least := "", mostEdits+1
+	best, least := "", maxEdits+1
 	if len(name) > longestName {
 		return "", false
 	}

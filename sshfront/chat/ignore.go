@@ -67,10 +67,10 @@ func ignore(c Call) Outcome {
 	}
 	var has lease.Status
 	var ok bool
-	var most int64
+	var limit int64
 	c.View(func(st *fsm.State) {
 		has, ok = ownerOf(st, n)
-		most = st.Settings().Get(setting.LimitIgnored)
+		limit = st.Settings().Get(setting.LimitIgnored)
 	})
 	switch {
 	case !ok:
@@ -81,7 +81,7 @@ func ignore(c Call) Outcome {
 		return refusef("Nobody has the name %s, but %s%s looks like it. To ignore that user: /ignore %s", n.Display, has.Display, Unlike(n.Display, has.Display), has.Display)
 	case slices.ContainsFunc(all, func(u ignoredUser) bool { return u.who == has.Owner }):
 		return answerf("You already ignore %s. /unignore %s ends it.", has.Display, has.Display)
-	case int64(len(all)) >= most:
+	case int64(len(all)) >= limit:
 		return refusef("You ignore %s, which is the limit. To make room for another: /unignore NAME", plural(len(all), "user"))
 	}
 	return setIgnored(has.Owner, true, fmt.Sprintf("You ignore %s, under any name. /unignore %s ends it.", has.Display, has.Display))
@@ -133,7 +133,7 @@ func setIgnored(who id.Identity, on bool, done string) Outcome {
 	}
 }
 
-// ignoredNote tells the author of a private message that they ignore its reader and will not
+// ignoredNote warns the author of a private message that they ignore its reader and will not
 // see an answer. It is empty if they do not.
 func ignoredNote(c Call, who id.Identity, name string) (text string) {
 	c.View(func(st *fsm.State) {
@@ -174,17 +174,17 @@ func WithoutDeleted(all []history.Message) []history.Message {
 
 func lastWithoutDeleted(all []history.Message, n int) []history.Message {
 	kept := make([]history.Message, 0, min(n, len(all)))
-	told := map[id.Identity]bool{}
+	shown := map[id.Identity]bool{}
 	deleted := false // the next message is
 	for _, m := range slices.Backward(all) {
 		if len(kept) == n {
 			break
 		}
-		if !m.Deleted() || !deleted && !told[m.From] {
+		if !m.Deleted() || !deleted && !shown[m.From] {
 			kept = append(kept, m)
 		}
 		if deleted = m.Deleted(); deleted {
-			told[m.From] = true
+			shown[m.From] = true
 		}
 	}
 	slices.Reverse(kept)

@@ -200,7 +200,7 @@ func recipient(c Call, n lease.Nick, other, command string) (has lease.Status, w
 	return has, ""
 }
 
-// absenceNote returns a function that tells the author of a private message what cannot be
+// absenceNote returns a function that shows the author of a private message what cannot be
 // seen: that its reader is away or not connected, or is ignored.
 func absenceNote(c Call, key string) func() string {
 	return func() string {

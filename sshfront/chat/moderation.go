@@ -130,7 +130,7 @@ func onPerson(self string, run func(c Call, who user, rest string) Outcome) func
 }
 
 // person returns the identity that a name means in the user's place, and that name; or why
-// there is none. It is whoever owns the name. If nobody does, it is the member who had it last,
+// there is none. It is the owner of the name. Without an owner, it is the member who had it last,
 // else the last one who wrote under it in the room. A name that only looks like an owned one is
 // refused. Members can also be named by the beginning of their key.
 func person(c Call, typed string) (who id.Identity, display, why string) {
@@ -305,7 +305,7 @@ func Reason(why string) string {
 	return ": " + why
 }
 
-// News returns what a user who logs in is told of kicks and bans that happened while the user
+// News returns what to show at login about kicks and bans that happened while the user
 // was away. Reasons given by ignored users are left out.
 func News(st *fsm.State, who id.Identity) (all []string) {
 	for _, n := range st.News(who) {

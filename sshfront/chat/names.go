@@ -14,7 +14,7 @@ import (
 	"moniker/sshfront/nick"
 )
 
-// Name returns a nickname that nobody has yet, as a user typed it to claim it. The error is a text
+// Name returns a nickname that no user has yet, as a user typed it to claim it. The error is a text
 // for the user and says why it cannot be a name.
 func Name(typed string) (lease.Nick, error) {
 	n, err := parseName(typed)
@@ -44,7 +44,7 @@ func NameFor(st *fsm.State, who id.Identity, typed string) (lease.Nick, error) {
 	case has.Display != n.Display:
 		return lease.Nick(n), nil
 	}
-	// An earlier release may have found other look-alikes. Its skeletons count while somebody has a
+	// An earlier release may have found other look-alikes. Its skeletons count while a user has a
 	// name that looks like this one only by now.
 	if _, taken := st.Lease().Rival(lease.Nick(n), who); taken {
 		return has.Nick, nil

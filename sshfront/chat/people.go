@@ -21,7 +21,7 @@ import (
 const (
 	namesListed     = 200 // by /names and /who
 	membersPerLock  = 500 // looked at under one lock
-	whoisIndent     = 10  // cells before what /whois tells
+	whoisIndent     = 10  // cells before the values that /whois shows
 	whoisRooms      = 50  // named by /whois
 	whoisSessions   = 5   // described by /whois
 	renewalSlack    = id.Second / 2
@@ -246,7 +246,7 @@ func silence(st *fsm.State, inc lease.Incarnation, slack id.Duration) id.Duratio
 	return silent
 }
 
-// nameInfo is what /whois tells of a name.
+// nameInfo is what /whois shows of a name.
 type nameInfo struct {
 	lease.Status
 	now, renewed id.Time
@@ -292,7 +292,7 @@ func whois(c Call) Outcome {
 	return answer(c.staleNote() + n.text(c))
 }
 
-// copy takes what /whois tells from the state.
+// copy takes what /whois shows from the state.
 func (n *nameInfo) copy(st *fsm.State, asker id.Identity) {
 	n.profile, n.clock, n.ignored = st.Profiles().Of(n.Owner), st.Clock(), st.Profiles().Of(asker).Ignoring(n.Owner)
 	n.away, n.isAway = absenceOf(st, n.Owner)

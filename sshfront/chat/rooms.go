@@ -135,20 +135,20 @@ func similarRoom(c Call, name string) (why string) {
 // The state machine decides.
 func roomLimit(c Call, name string) string {
 	var own, all int
-	var most, mostOfAll int64
+	var limit, maxAllRooms int64
 	var in, exists bool
 	c.View(func(st *fsm.State) {
 		of := st.Rooms().Of(c.Who)
 		in, own, all = slices.Contains(of, name), len(of), st.Rooms().Len()
 		_, exists = st.Rooms().Room(name)
-		most, mostOfAll = st.Settings().Get(setting.LimitRooms), st.Settings().Get(setting.LimitAllRooms)
+		limit, maxAllRooms = st.Settings().Get(setting.LimitRooms), st.Settings().Get(setting.LimitAllRooms)
 	})
 	switch {
 	case in:
 		return ""
-	case int64(own) >= most:
+	case int64(own) >= limit:
 		return fmt.Sprintf("You are in %s, which is the limit. To leave one: /part #ROOM", plural(own, "room"))
-	case !exists && int64(all) >= mostOfAll:
+	case !exists && int64(all) >= maxAllRooms:
 		return fmt.Sprintf("%s does not exist and cannot be created: the cluster has %s, which is the limit. /rooms lists them.", name, plural(all, "room"))
 	}
 	return ""
@@ -298,14 +298,14 @@ func topicOfRoom(c Call) Outcome {
 		c.Args = rest
 	}
 	var r room.Room
-	var most int64
+	var limit int64
 	about := ""
 	c.View(func(st *fsm.State) {
 		if st.Rooms().In(c.Place, c.Who) {
 			r, _ = st.Rooms().Room(c.Place)
 			about = About(st, r)
 		}
-		most = st.Settings().Get(setting.LimitTopic)
+		limit = st.Settings().Get(setting.LimitTopic)
 	})
 	now := answer(c.staleNote() + cmp.Or(about, c.Place+" has no topic."))
 	if c.Args == "" {
@@ -318,8 +318,8 @@ func topicOfRoom(c Call) Outcome {
 	if text == "-" {
 		text = ""
 	}
-	if n := utf8.RuneCountInString(text); int64(n) > most || len(text) > room.MaxTopic {
-		return refuse(tooLong("A topic", n, int(most)))
+	if n := utf8.RuneCountInString(text); int64(n) > limit || len(text) > room.MaxTopic {
+		return refuse(tooLong("A topic", n, int(limit)))
 	}
 	if text == r.Topic.Text {
 		return now
@@ -327,8 +327,8 @@ func topicOfRoom(c Call) Outcome {
 	return Outcome{Propose: fsm.SetTopic{Room: place, Text: text}.By}
 }
 
-// About returns what users are told of a room when they enter it: its topic, and whether it
-// is private or slow. It is empty if there is nothing to tell.
+// About returns what users see of a room when they enter it: its topic, and whether it
+// is private or slow. It is empty if there is nothing to show.
 func About(st *fsm.State, r room.Room) string {
 	var lines []string
 	if r.Topic.Text != "" {
@@ -392,7 +392,7 @@ func invite(c Call) Outcome {
 	}
 }
 
-// Invitations returns what a user who logs in is told of invitations. Those by ignored users
+// Invitations returns what to show at login about invitations. Those by ignored users
 // are left out.
 func Invitations(st *fsm.State, who id.Identity) (all []string) {
 	own, more := st.Profiles().Of(who), 0
@@ -412,7 +412,7 @@ func Invitations(st *fsm.State, who id.Identity) (all []string) {
 	return all
 }
 
-// Invited tells a user who has invited them to a room.
+// Invited shows a user who has invited them to a room.
 func Invited(by, place string) string {
 	return fmt.Sprintf("%s invites you to %s: /join %s", by, place, place)
 }

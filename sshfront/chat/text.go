@@ -62,7 +62,7 @@ func (c Call) table(columns []render.Column, rows [][]string) string {
 	return strings.TrimSuffix(render.Table{Columns: columns, Rows: rows}.Text(c.Width, false), "\n")
 }
 
-// enumerate returns a list as it stands in a sentence: "on, mentions or off" if last is "or".
+// enumerate returns a list for use in a sentence: "on, mentions or off" if last is "or".
 func enumerate(list []string, last string) string {
 	n := len(list) - 1
 	if n <= 0 {
@@ -92,16 +92,16 @@ func withPrefix(words []string, prefix string) (found []string) {
 }
 
 // tooLong says that a text has more characters than it can have.
-func tooLong(what string, has, most int) string {
-	return fmt.Sprintf("%s can have at most %s characters. Yours has %s.", what, count(most), count(has))
+func tooLong(what string, has, limit int) string {
+	return fmt.Sprintf("%s can have at most %s characters. Yours has %s.", what, count(limit), count(has))
 }
 
 // shorten returns as much of a line as its author needs to recognise it.
 func shorten(line string) string {
-	const most = 60
+	const limit = 60
 	short, rest, more := strings.Cut(line, "\n")
-	if displaywidth.String(short) > most || more && strings.TrimSpace(rest) != "" {
-		return strings.TrimRight(displaywidth.TruncateString(short, most, ""), " ") + " ..."
+	if displaywidth.String(short) > limit || more && strings.TrimSpace(rest) != "" {
+		return strings.TrimRight(displaywidth.TruncateString(short, limit, ""), " ") + " ..."
 	}
 	return short
 }

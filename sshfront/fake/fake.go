@@ -24,7 +24,7 @@ const Patience = time.Minute
 // Born returns when the clusters of tests begin.
 func Born() time.Time { return time.Date(2026, 1, 6, 10, 30, 0, 0, time.UTC) }
 
-// Feed is the events of a cluster, in order. It keeps all of them, unless it is told to lose
+// Feed is the events of a cluster, in order. It keeps all of them, unless a test makes it lose
 // some. Its zero value is ready for use.
 type Feed struct {
 	mu     sync.Mutex
@@ -69,7 +69,7 @@ func (r *Feed) Lose() {
 	r.events = nil
 }
 
-// Head returns the cursor behind the newest event.
+// Head returns the cursor after the newest event.
 func (r *Feed) Head() uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -83,7 +83,7 @@ func (r *Feed) headLocked() uint64 {
 	return r.lost + uint64(len(r.events))
 }
 
-// Next returns events after a cursor, the cursor behind them, and how many were lost.
+// Next returns events after a cursor, the cursor after them, and how many were lost.
 func (r *Feed) Next(after uint64, limit int) (events []turn.Event, next uint64, skipped int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -99,7 +99,7 @@ func (r *Feed) Next(after uint64, limit int) (events []turn.Event, next uint64, 
 	return slices.Clip(rest), after + uint64(len(rest)), skipped
 }
 
-// Since returns the cursor behind an event, and whether no later event was lost.
+// Since returns the cursor after an event, and whether no later event was lost.
 func (r *Feed) Since(e id.Event) (cursor uint64, whole bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -182,7 +182,7 @@ func (a *admission) release(c *Connection) {
 	}
 }
 
-// authenticated notes that c's handshake has completed.
+// authenticated records that c's handshake has completed.
 func (a *admission) authenticated(c *Connection) {
 	if !c.unauthenticated {
 		return
@@ -204,7 +204,7 @@ func (a *admission) authenticated(c *Connection) {
 	}
 }
 
-// leave notes, once, that c is over.
+// leave records, once, that c is over.
 func (a *admission) leave(c *Connection) {
 	if c.gone || c.from == nil {
 		return

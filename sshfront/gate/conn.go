@@ -10,7 +10,7 @@ import (
 
 // Conn is an admitted connection as the SSH library reads and writes it. Until SetDone it
 // lets the library work on what has arrived only while the connection has a slot, except for
-// the opening, which costs nothing. It also tells the gate when the handshake makes progress.
+// the opening, which costs nothing. It also notifies the gate when the handshake makes progress.
 // After SetDone it is the connection and nothing else.
 type Conn struct {
 	net.Conn
@@ -29,10 +29,10 @@ func (g *Gate) Conn(ctx context.Context, nc net.Conn, c *Connection) *Conn {
 	return &Conn{Conn: nc, ctx: ctx, gate: g, c: c}
 }
 
-// SetExchanged notes that the key exchange is over.
+// SetExchanged records that the key exchange is over.
 func (c *Conn) SetExchanged() { c.exchanged.Store(true) }
 
-// SetDone notes that the handshake has completed.
+// SetDone records that the handshake has completed.
 func (c *Conn) SetDone() { c.done.Store(true) }
 
 // Read reads what the client sent. The connection keeps its slot until Read is called again:

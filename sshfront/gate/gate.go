@@ -55,10 +55,10 @@ func (g *Gate) slot(ctx context.Context, c *Connection) bool {
 
 func (g *Gate) release(c *Connection) { g.change(func(a *admission) { a.release(c) }) }
 
-// progress notes that c's handshake goes on.
+// progress records that c's handshake has advanced.
 func (g *Gate) progress(c *Connection) { g.change(func(*admission) { c.progress = time.Now() }) }
 
-// Authenticated notes that c's handshake has completed. It reports false if c had to be
+// Authenticated records that c's handshake has completed. It reports false if c had to be
 // closed for another just before, and does not count any more.
 func (g *Gate) Authenticated(c *Connection) (admitted bool) {
 	g.change(func(a *admission) {
@@ -68,7 +68,7 @@ func (g *Gate) Authenticated(c *Connection) (admitted bool) {
 	return admitted
 }
 
-// Leave notes that c is over. It may be called more than once.
+// Leave records that c is over. It may be called more than once.
 func (g *Gate) Leave(c *Connection) { g.change(func(a *admission) { a.leave(c) }) }
 
 func (g *Gate) change(f func(*admission)) {

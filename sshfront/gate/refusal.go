@@ -13,7 +13,7 @@ const (
 	TooManyUnauthenticatedFromAddress                    //
 )
 
-// Message tells the user why the connection was refused and what to do.
+// Message says why the connection was refused and what to do.
 func (r Refusal) Message(node string, l Limits) string {
 	count := func(n int) string { return render.Thousands(int64(n)) }
 	switch r {

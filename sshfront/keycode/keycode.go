@@ -51,7 +51,7 @@ func (c Code) String() string {
 	return string(c[:group]) + " " + string(c[group:2*group]) + " " + string(c[2*group:])
 }
 
-// Proof returns what stands for the code in the log of a cluster. It takes some milliseconds,
+// Proof returns the value that represents the code in the log of a cluster. It takes some milliseconds,
 // on purpose.
 func (c Code) Proof(cluster string) (p [32]byte) {
 	b, err := pbkdf2.Key(sha256.New, string(c), []byte("moniker key code "+cluster), iterations, len(p))
@@ -98,11 +98,11 @@ func trim(typed string) string {
 	})
 }
 
-// separator reports whether r may stand between the symbols of a code.
+// separator reports whether r may occur between the symbols of a code.
 func separator(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Pd, r) }
 
-// mostFound bounds the codes that In returns, because its callers spend milliseconds on each.
-const mostFound = 4
+// maxFound bounds the codes that In returns, because its callers spend milliseconds on each.
+const maxFound = 4
 
 // In returns up to four possible codes in a text, the likely ones first. A code may be a line of
 // its own, or consecutive words of 4, 8 or 12 symbols.
@@ -111,8 +111,8 @@ func In(text string) []Code {
 	add := func(typed string) {
 		c, ok := Parse(typed)
 		switch digits := strings.ContainsAny(typed, "0123456789"); {
-		case !ok || len(mixed) == mostFound || slices.Contains(mixed, c) || slices.Contains(letters, c):
-		case !digits && len(letters) == mostFound:
+		case !ok || len(mixed) == maxFound || slices.Contains(mixed, c) || slices.Contains(letters, c):
+		case !digits && len(letters) == maxFound:
 		case !digits:
 			letters = append(letters, c)
 		case strings.ContainsFunc(typed, unicode.IsLetter):
@@ -137,7 +137,7 @@ func In(text string) []Code {
 		add(row)
 	}
 	found := append(mixed, letters...)
-	return found[:min(len(found), mostFound)]
+	return found[:min(len(found), maxFound)]
 }
 
 // Looks reads text that was typed where a name is expected, and reports whether it is meant as

@@ -100,7 +100,7 @@ func TestMessagesAreSeldomTakenForCodes(t *testing.T) {
 
 func TestCodesInTextAreBounded(t *testing.T) {
 	text := strings.Repeat("a1b2c3d4e5f6 0123456789ab that they have ", 90) + "K7QM 2XWD 9FHT"
-	if got := In(text); len(got) == 0 || len(got) > mostFound || slices.Contains(got, "") {
+	if got := In(text); len(got) == 0 || len(got) > maxFound || slices.Contains(got, "") {
 		t.Errorf("%q", got)
 	}
 }

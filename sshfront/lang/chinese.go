@@ -1,7 +1,7 @@
 package lang
 
 // chinese returns English texts with their simplified Chinese ones, which are machine-translated. Latin
-// words stand between blanks, except beside punctuation.
+// words have blanks around them, except beside punctuation.
 func chinese() [][2]string {
 	return [][2]string{
 		{"Welcome, %s. The name is yours while you are here and for %s after; it stays yours longer if you /register. Times are %s. /help for more.",

@@ -23,7 +23,7 @@ func Sanitize(s string) string { return safe.Text(s) }
 
 // cluster returns the length in bytes and the width in cells of the grapheme cluster that
 // starts at b[i]. A line break has width 1, because it is shown as a sign. A colour sequence
-// has width 0. wide tells that the terminal draws ambiguous characters in two cells.
+// has width 0. wide means that the terminal draws ambiguous characters in two cells.
 func cluster(b []byte, i int, wide bool) (n, width int) {
 	c := b[i]
 	if c == esc {

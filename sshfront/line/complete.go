@@ -91,7 +91,7 @@ func (e *Editor) cycle(c completion, dir int) {
 }
 
 // ReplaceWord replaces the word before the cursor, which is the Text of a Complete action, by
-// s and moves the cursor behind it. It does nothing if the draft would exceed its limit.
+// s and moves the cursor after it. It does nothing if the draft would exceed its limit.
 func (e *Editor) ReplaceWord(s string) { e.replaceWord(s) }
 
 func (e *Editor) replaceWord(s string) (done bool) {
@@ -131,7 +131,7 @@ func (e *Editor) wordStart() int {
 
 func isBlank(r rune) bool { return r == ' ' || r == '\n' || r == '\u3000' }
 
-// isNameSign reports whether r stands before the name of a user or a room.
+// isNameSign reports whether r comes before the name of a user or a room.
 func isNameSign(r rune) bool { return r == '@' || r == '#' || r == '＠' || r == '＃' }
 
 // isCommandSign reports whether r may be typed for the slash of a command or the colon of an emoji.

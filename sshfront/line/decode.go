@@ -159,7 +159,7 @@ func (e *Editor) stepGround(b byte, emit func(Action)) {
 	}
 }
 
-// markInvalid notes that the input had invalid UTF-8. A plain editor also inserts a
+// markInvalid records that the input had invalid UTF-8. A plain editor also inserts a
 // replacement character, because its user does not see the draft.
 func (e *Editor) markInvalid(emit func(Action)) {
 	e.dec.invalid, e.dec.runeN = true, 0

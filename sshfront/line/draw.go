@@ -15,7 +15,7 @@ const (
 	eraseBelow = "\x1b[K\x1b[C\x1b[J\r"
 )
 
-// dirty tells how much of the live area differs from what is on the screen.
+// dirty says how much of the live area differs from what is on the screen.
 type dirty uint8
 
 const (
@@ -188,18 +188,18 @@ func (e *Editor) draw(dst []byte) []byte {
 	return dst
 }
 
-// markClean notes that the screen shows the current contents.
+// markClean records that the screen shows the current contents.
 func (s *screen) markClean() {
 	s.dirty, s.added, s.rowsToErase = clean, s.added[:0], s.cursor.row
 }
 
-// markDirty notes that at least d of the live area changed.
+// markDirty records that at least d of the live area changed.
 func (s *screen) markDirty(d dirty) {
 	s.dirty = max(s.dirty, d)
 	s.layout.valid = false
 }
 
-// typed notes that b was added at the end of the draft.
+// typed records that b was added at the end of the draft.
 func (s *screen) typed(b byte) {
 	s.markDirty(appended)
 	if s.dirty != appended || len(s.added) >= s.width {

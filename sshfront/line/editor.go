@@ -46,7 +46,7 @@ const (
 	maxSpare  = 1 << 9 // maximum capacity that an empty buffer keeps for reuse
 )
 
-// Kind tells the caller what an Action is about.
+// Kind says what an Action is about.
 type Kind uint8
 
 const (
@@ -120,7 +120,7 @@ func (e *Editor) SetLimit(n int) {
 	}
 }
 
-// Draft returns the text behind the prompt. A pasted line break is '\n'.
+// Draft returns the text after the prompt. A pasted line break is '\n'.
 func (e *Editor) Draft() string { return string(e.draft) }
 
 // Typed returns the draft. While a search is open, it returns the draft from before the

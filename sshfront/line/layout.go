@@ -81,10 +81,10 @@ func (p *pen) next(dst []byte) []byte {
 	return dst
 }
 
-// blanks returns the number of blanks at the end of b, at most most.
-func blanks(b []byte, most int) int {
+// blanks returns the number of blanks at the end of b, up to limit.
+func blanks(b []byte, limit int) int {
 	n := 0
-	for n < most && b[len(b)-1-n] == ' ' {
+	for n < limit && b[len(b)-1-n] == ' ' {
 		n++
 	}
 	return n
@@ -161,12 +161,12 @@ func (e *Editor) findTop(l *layout) {
 	}
 }
 
-// ascii returns how many bytes at the start of text, at most most, are characters of one byte
+// ascii returns how many bytes at the start of text, up to limit, are characters of one byte
 // and one cell that do not combine with the next character.
-func ascii(text []byte, most int) int {
-	most = min(most, len(text))
+func ascii(text []byte, limit int) int {
+	limit = min(limit, len(text))
 	n := 0
-	for n < most && text[n] >= ' ' && text[n] < del {
+	for n < limit && text[n] >= ' ' && text[n] < del {
 		n++
 	}
 	if n > 0 && n < len(text) && text[n] >= del {

@@ -1,7 +1,7 @@
 package line
 
 // Live is what an editor shows below the scrollback, and what was typed into it. With it,
-// another editor in another process can go on at the same terminal.
+// another editor in another process can continue at the same terminal.
 type Live struct {
 	Width   int      `json:"width"`
 	Height  int      `json:"height"`

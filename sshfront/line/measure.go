@@ -1,6 +1,6 @@
 package line
 
-// measure prints two characters and asks for the cursor's position, which tells how many cells
+// measure prints two characters and asks for the cursor's position, which shows how many cells
 // they take: 2, or 3 if the terminal draws ambiguous characters such as ± in two cells. In other
 // character sets than UTF-8, the four bytes are four signs, or two Chinese characters. Then the
 // row is erased.

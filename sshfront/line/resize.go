@@ -6,7 +6,7 @@ import "strconv"
 // terminal sends both answers as input.
 const askPosition = "\x1b[6n\x1b7\x1b[9999C\x1b[6n\x1b8"
 
-// drawnCursor is the cursor's position after the last drawing, with the facts that tell how a
+// drawnCursor is the cursor's position after the last drawing, with the facts that show how a
 // resize may change the live area.
 type drawnCursor struct {
 	row, col int      // counted from the top of the live area
@@ -70,7 +70,7 @@ func (e *Editor) Resize(width, height int) {
 	}
 }
 
-// onResize notes a new width and returns how many rows above the cursor can be erased safely
+// onResize records a new width and returns how many rows above the cursor can be erased safely
 // before the answer arrives.
 func (t *resizeProbe) onResize(m *drawnCursor, width int) int {
 	t.discard()
@@ -168,10 +168,10 @@ func (s *screen) onPosition(col int) {
 	}
 }
 
-// forgetStaleRows notes that the rows above the live area no longer belong to the editor.
+// forgetStaleRows records that the rows above the live area no longer belong to the editor.
 func (t *resizeProbe) forgetStaleRows() { t.ifCut.stale, t.ifWrapped.stale = 0, 0 }
 
-// discard notes that the expected answers are of no use any more.
+// discard records that the expected answers are of no use any more.
 func (t *resizeProbe) discard() {
 	t.valid, t.mustAsk = false, false
 	t.forgetStaleRows()

@@ -84,7 +84,7 @@ func (e *Editor) searchKey(k key) bool {
 	return true
 }
 
-// extendQuery adds a character to the query. The search goes on from the shown line.
+// extendQuery adds a character to the query. The search continues from the shown line.
 func (e *Editor) extendQuery(r rune) {
 	f := &e.search
 	before, _ := utf8.DecodeLastRune(f.query)

@@ -70,9 +70,9 @@ func isWordOrPathByte(b byte) bool {
 	return b >= 'a' && b <= 'z' || b >= 'A' && b <= 'Z' || b >= '0' && b <= '9' || b == '/' || b == '\\'
 }
 
-// Codes returns the short codes that start with prefix, including colons, at most most. The
+// Codes returns up to limit short codes that start with prefix, including colons. The
 // shortest come first, because they are the most common ones and the closest to prefix.
-func Codes(prefix string, most int) []string {
+func Codes(prefix string, limit int) []string {
 	var out []string
 	for code := range emoji.CodeMap() {
 		if strings.HasPrefix(code, prefix) && isCodeName(code[1:len(code)-1]) {
@@ -80,5 +80,5 @@ func Codes(prefix string, most int) []string {
 		}
 	}
 	slices.SortFunc(out, func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) })
-	return out[:min(len(out), most)]
+	return out[:min(len(out), limit)]
 }

@@ -326,7 +326,7 @@ func startsLink(s string) bool {
 func isLinkTarget(s string, i int) bool { return strings.HasSuffix(s[:i], "](") }
 
 // canOpen reports whether the run of n marks at s[i] may open emphasis. A word must start
-// after it, and the run must be at a position where a word can start. inside tells that the run
+// after it, and the run must be at a position where a word can start. inside means that the run
 // could close emphasis of the same kind, so that punctuation and letters beyond ASCII before it do
 // not count.
 func canOpen(s string, i, n int, inside bool) bool {
@@ -362,7 +362,7 @@ func canClose(s string, i, n, from int) bool {
 // isWidePunct reports whether r is punctuation beyond ASCII, such as ： or 「.
 func isWidePunct(r rune) bool { return r >= utf8.RuneSelf && unicode.IsPunct(r) }
 
-// isUnspaced reports whether run may stand between r and another letter, because r is of a script
+// isUnspaced reports whether run may occur between r and another letter, because r is of a script
 // that has no blanks around marks. A single star may not: it multiplies.
 func isUnspaced(run string, r rune) bool {
 	return run == "**" && unicode.In(r, unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.Hangul)

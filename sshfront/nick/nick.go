@@ -37,7 +37,7 @@ const (
 
 	unicodeVersion = "15.0.0"
 
-	// hint ends each error that tells what is wrong with a name.
+	// hint ends each error that says what is wrong with a name.
 	hint = "Use 1 to 24 letters or digits, and - _ . between them."
 )
 

@@ -34,7 +34,7 @@ const (
 	Unmuted      = "unmuted"         // the reader
 	Unbanned     = "unbanned"        // the reader, who can join Room again
 	Motd         = "motd"            // the message of the day is Text now
-	Called       = "called"          // the slash command Command was typed in Room, with the arguments Text; only the bot To is told
+	Called       = "called"          // the slash command Command was typed in Room, with the arguments Text; only the bot To gets it
 	Skipped      = "skipped"         // events were lost: the reader or its node was too slow
 )
 
@@ -85,8 +85,8 @@ func OfMessage(place string, m history.Message) Event {
 	return e
 }
 
-// OfEvent returns an event as reader is told of it. It reports false if readers are told
-// nothing of it. The caller has made sure that reader may read the place of the event, or that
+// OfEvent returns an event as reader gets it. It reports false if the event is not for
+// readers. The caller has made sure that reader may read the place of the event, or that
 // the event is about reader and is no message.
 func OfEvent(e *turn.Event, reader id.Identity) (Event, bool) {
 	name := nameOf(e, reader)
@@ -120,7 +120,7 @@ func (e *Event) in(place string) {
 	}
 }
 
-// nameOf returns the name of an event that reader is told of, or "".
+// nameOf returns the name of an event that reader gets, or "".
 func nameOf(e *turn.Event, reader id.Identity) string {
 	mine := e.Identity == reader
 	switch e.Kind {

@@ -19,7 +19,7 @@ import (
 )
 
 // ID is the stable ID of an event: "1042-1" is the first event of log entry 1042. Later events
-// have larger numbers, on every node and also after a restore. The zero ID stands for none.
+// have larger numbers, on every node and also after a restore. The zero ID means none.
 type ID id.Event
 
 // String returns the ID as programs see it, and "" for the zero ID.

@@ -41,7 +41,7 @@ func firstBreak(s string) int {
 	return at
 }
 
-// betweenIdeographs reports whether s[i] stands between two common ideographs, where a row may
+// betweenIdeographs reports whether s[i] is between two common ideographs, where a row may
 // always end. It spares most calls of uniseg, which is slow.
 func betweenIdeographs(s string, i int) bool {
 	before, _ := utf8.DecodeLastRuneInString(s[:i])
@@ -74,7 +74,7 @@ func isWhole(word string) bool {
 	return true
 }
 
-// isClock reports whether the colon at s[i] stands between two digits on each side.
+// isClock reports whether the colon at s[i] is between two digits on each side.
 func isClock(s string, i int) bool {
 	return i >= 2 && i+2 < len(s) && digit(s[i-2]) && digit(s[i-1]) && digit(s[i+1]) && digit(s[i+2])
 }

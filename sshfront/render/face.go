@@ -99,8 +99,8 @@ func boldRuns(runs []markup.Run, bold []bool) []markup.Run {
 }
 
 // Mentions reports whether text contains name as a whole name, in upper or lower case. Chinese,
-// Japanese and Thai have no blank after a name. There a name behind @ counts as well, unless the
-// text goes on to a longer name for which present returns true.
+// Japanese and Thai have no blank after a name. There a name after @ counts as well, unless the
+// text continues to a longer name for which present returns true.
 func Mentions(text, name string, present func(longer string) bool) bool {
 	for from, to := find(text, name, 0); from >= 0; from, to = find(text, name, to) {
 		if !startsInWord(text[to:]) || !longerName(text[from:], to-from, present) {
@@ -131,7 +131,7 @@ func longerName(text string, n int, present func(string) bool) bool {
 }
 
 // find returns the position of the next name in text at or after offset at. name must be a whole
-// name, or stand behind @ and next to a letter of a script without blanks. An empty name is never
+// name, or follow @ and be next to a letter of a script without blanks. An empty name is never
 // found. find compares only at the start of words, so that a text of one repeated letter costs no
 // more than its length.
 func find(text, name string, at int) (from, to int) {
@@ -157,7 +157,7 @@ func find(text, name string, at int) (from, to int) {
 	return -1, -1
 }
 
-// isAddressed reports whether text[from:to] is a name behind @ that ends although a letter
+// isAddressed reports whether text[from:to] is a name after @ that ends although a letter
 // follows, because one of the two letters is of a script without blanks.
 func isAddressed(text string, from, to int) bool {
 	if !strings.HasSuffix(text[:from], "@") && !strings.HasSuffix(text[:from], "＠") {
@@ -206,7 +206,7 @@ func startsInWord(text string) bool {
 	return size > 0 && inWord(r)
 }
 
-// joinsName reports whether r may stand between the letters of a name.
+// joinsName reports whether r may occur between the letters of a name.
 func joinsName(r rune) bool { return r == '-' || r == '.' }
 
 func lower(r rune) rune {

@@ -87,8 +87,8 @@ func (w *wrapper) line(l markup.Line) {
 	from := len(l.Text) - len(strings.TrimLeft(l.Text, " "))
 	indent, left := l.Indent+from, w.hang+l.Indent+from+l.Hang
 	if w.st.Width > 0 {
-		most := max(0, w.st.Width-w.hang-minTextCells)
-		indent, left = min(indent, most), w.hang+min(left-w.hang, most)
+		limit := max(0, w.st.Width-w.hang-minTextCells)
+		indent, left = min(indent, limit), w.hang+min(left-w.hang, limit)
 	}
 	w.dst = blanks(w.dst, indent)
 	w.col += indent
@@ -269,7 +269,7 @@ func (st Style) cells(s string) int {
 
 // fit returns how many bytes of s fit into a number of cells, and how many cells they take. Without
 // a terminal, all of s fits.
-func (st Style) fit(s string, most int) (n, cells int) {
+func (st Style) fit(s string, limit int) (n, cells int) {
 	o := displaywidth.Options{EastAsianWidth: st.Wide}
 	for g := o.StringGraphemes(s); g.Next(); {
 		v, sum := g.Value(), 0
@@ -279,7 +279,7 @@ func (st Style) fit(s string, most int) (n, cells int) {
 			}
 		}
 		sum = max(g.Width(), sum)
-		if st.Width > 0 && cells+sum > most {
+		if st.Width > 0 && cells+sum > limit {
 			break
 		}
 		n, cells = n+len(v), cells+sum

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	tick      = 250 * time.Millisecond
-	patience  = 12       // ticks that a node may be silent
-	mostTyped = 64 << 10 // bytes that no node has taken in yet; then the terminal waits
+	tick     = 250 * time.Millisecond
+	patience = 12       // ticks that a node may be silent
+	maxTyped = 64 << 10 // bytes that no node has taken in yet; then the terminal waits
 )
 
 // Exit statuses of Run, beside those of a session.
@@ -56,7 +56,7 @@ type client struct {
 	terminal Terminal
 	size     size
 
-	state  held   // as the last node told it
+	state  held   // as the last node sent it
 	typed  []byte // what no node has in its state yet
 	from   int64  // how many bytes were typed before that
 	sent   int    // how many bytes of typed were sent to the present node
@@ -74,7 +74,7 @@ type client struct {
 }
 
 // Run connects the terminal to a node, and to the next one when that fails, until the user leaves.
-// It returns the exit status. An error is what the user has not been told yet.
+// It returns the exit status. An error has not been shown to the user yet.
 func Run(ctx context.Context, cfg Config) (status int, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	c := &client{Config: cfg, ctx: ctx, events: make(chan func()), state: held{}, patience: patience}
@@ -115,7 +115,7 @@ func (c *client) loop() {
 			frames = c.link.frames
 		}
 		keys := c.terminal.Keys
-		if len(c.typed) >= mostTyped {
+		if len(c.typed) >= maxTyped {
 			keys = nil
 		}
 		select {
@@ -177,7 +177,7 @@ func (c *client) types(p []byte) {
 }
 
 // sendTyped sends what was typed and not sent to the present node. It waits for the first state,
-// because without one the next node could not tell what the first one has done.
+// because without one the next node could not know what the first one has done.
 func (c *client) sendTyped() {
 	if c.link != nil && len(c.state) > 0 && c.sent < len(c.typed) {
 		c.link.write(bytes.Clone(c.typed[c.sent:]))
@@ -258,7 +258,7 @@ func (c *client) endSearch() {
 	}
 }
 
-// lost goes on after a session has ended. All that the node has written was taken in before.
+// lost continues after a session has ended. All that the node has written was taken in before.
 func (c *client) lost() {
 	was := c.link
 	if e := c.ending; e != nil && !e.MoveOn {
@@ -288,7 +288,7 @@ func (c *client) found(n *node) {
 	c.takeTo(n)
 }
 
-// notFound notes why there is no node.
+// notFound records why there is no node.
 func (c *client) notFound(err error) {
 	switch {
 	case refused(err):

@@ -3,16 +3,16 @@
 //
 // # How a terminal moves
 //
-// Lines are edited by the node, as with any SSH client. But the node also tells the client its
+// Lines are edited by the node, as with any SSH client. But the node also sends the client its
 // State: the draft, the place, the last event shown, the lines that wait. When the node dies, the
-// client opens a session on another one with the State that it was told last, and sends again what
+// client opens a session on another one with the State that it received last, and sends again what
 // was typed since. The next node continues as if it had been there all the time.
 //
 // Nothing is shown twice and nothing is missing, because the client writes to the terminal only
 // what comes with a State. Nothing is sent twice, because a line is known by how many bytes were
 // typed before its end, and the cluster remembers the ids of a user's last lines. A command that
 // changes something has no id. So it runs only once the client knows that it is about to. If the
-// node dies then, the user is told that nobody knows whether it was done.
+// node dies then, the client reports that it is not known whether it was done.
 //
 // # The protocol
 //

@@ -25,9 +25,9 @@ type link struct {
 // size is that of the terminal, in cells.
 type size struct{ width, height int }
 
-// open opens a session on a node that goes on with a state. It closes the connection if it fails.
+// open opens a session on a node that continues with a state. It closes the connection if it fails.
 func (c *client) open(n *node, state []byte, at size) (*link, error) {
-	late := time.AfterFunc(readyMost, func() { n.conn.Close() })
+	late := time.AfterFunc(readyTimeout, func() { n.conn.Close() })
 	defer late.Stop()
 	l, err := c.openSession(n, state, at)
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	quietTime = time.Second     // without a node, before the user is told
-	stuckTime = 3 * time.Second // before they are told how to leave
+	quietTime = time.Second     // without a node, before the user sees a notice
+	stuckTime = 3 * time.Second // before the notice says how to leave
 )
 
 // local draws what is typed while no node does. It knows only how lines are edited. The next node
@@ -56,7 +56,7 @@ func (l *local) types(p []byte) {
 
 func (l *local) draw(above []byte) { _, _ = l.screen.Write(l.ed.AppendRedraw(nil, above)) }
 
-// tick tells the user, after a while, that there is no node.
+// tick shows the user, after a while, that there is no node.
 func (l *local) tick(now time.Time) {
 	if l.ed == nil || now.Sub(l.since) < quietTime {
 		return
@@ -88,17 +88,17 @@ func (l *local) end() {
 // leave ends the drawing for good, and shows what was not sent.
 func (l *local) leave(typed Typed) {
 	l.end()
-	tell := func(what, text string) {
+	show := func(what, text string) {
 		_, _ = io.WriteString(l.screen, what+": "+strings.ReplaceAll(line.Sanitize(text), "\n", "\r\n")+"\r\n")
 	}
 	for _, unsent := range typed.Lines {
-		tell("It is not known whether this was sent", unsent.Text)
+		show("It is not known whether this was sent", unsent.Text)
 	}
 	unsent := slices.Concat(typed.Back, l.entered)
 	if l.ed != nil && strings.TrimSpace(l.ed.Typed()) != "" {
 		unsent = append(unsent, l.ed.Typed())
 	}
 	for _, text := range unsent {
-		tell("Not sent", text)
+		show("Not sent", text)
 	}
 }

@@ -22,10 +22,10 @@ const (
 	MostState = 1 << 20
 
 	pieceSize = 16 << 10 // of a State in one request
-	mostFrame = 8 << 20
+	maxFrame  = 8 << 20
 )
 
-// Ready tells whether a node can take a terminal.
+// Ready says whether a node can take a terminal.
 type Ready struct {
 	Node    string // its name
 	Trouble string // why it cannot; "" if it can
@@ -41,10 +41,10 @@ const (
 	End    Kind = 'e' // the session is over; an Ending in JSON
 )
 
-// Ending tells how a session has ended.
+// Ending says how a session has ended.
 type Ending struct {
 	Status int  `json:"status"`  // exit status
-	MoveOn bool `json:"move_on"` // the node cannot go on, and another one may
+	MoveOn bool `json:"move_on"` // the node cannot continue, and another one may
 }
 
 // AppendFrame appends a frame to dst.
@@ -74,7 +74,7 @@ func readFrame(r *bufio.Reader) (frame, error) {
 		return frame{}, err
 	}
 	size := binary.BigEndian.Uint32(head[1:])
-	if size > mostFrame {
+	if size > maxFrame {
 		return frame{}, errors.New("a frame is too large")
 	}
 	f := frame{Kind(head[0]), make([]byte, size)}

@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	stagger   = 500 * time.Millisecond // after which the next node is tried as well
-	inTurn    = time.Hour              // as a stagger: one node after the other, while the user may be asked
-	readyMost = 10 * time.Second       // for a node to say whether it can take the terminal
-	firstWait = 250 * time.Millisecond // between two rounds; it doubles
-	longWait  = 5 * time.Second
+	stagger      = 500 * time.Millisecond // after which the next node is tried as well
+	inTurn       = time.Hour              // as a stagger: one node after the other, while the user may be asked
+	readyTimeout = 10 * time.Second       // for a node to say whether it can take the terminal
+	firstWait    = 250 * time.Millisecond // between two rounds; it doubles
+	longWait     = 5 * time.Second
 )
 
 // RefusedError is an error of Config.Dial that comes again however often it is tried: the user's
@@ -54,7 +54,7 @@ func (c *client) reach(ctx context.Context, address string) (*node, error) {
 		return nil, &NodeError{address, err}
 	}
 	late := context.AfterFunc(ctx, func() { conn.Close() })
-	timer := time.AfterFunc(readyMost, func() { conn.Close() })
+	timer := time.AfterFunc(readyTimeout, func() { conn.Close() })
 	ok, answer, err := conn.SendRequest(ReadyRequest, true, nil)
 	timer.Stop()
 	var is Ready

@@ -7,7 +7,7 @@ import (
 	"moniker/sshfront/line"
 )
 
-// State is what a node tells of a terminal, so that another node can go on with it. A node sends
+// State is what a node sends about a terminal, so that another node can continue with it. A node sends
 // only the fields that have changed since it last did.
 type State struct {
 	Who     *Who       `json:"who,omitempty"`
@@ -50,7 +50,7 @@ type Read struct {
 // Typed is what was typed.
 type Typed struct {
 	Taken int64    `json:"taken"` // how many bytes are in the State, of all that were ever typed
-	Lines []Line   `json:"lines"` // that are under way or wait, the oldest first
+	Lines []Line   `json:"lines"` // that are in flight or wait, the oldest first
 	Back  []string `json:"back"`  // that wait for their author's decision
 }
 

@@ -105,7 +105,7 @@ func (b *base) received() bool { return b.screen.Out.Settle(maxSettle) && b.conn
 // its changes have waited for that.
 func (b *base) requestDone() {
 	b.queue.Done()
-	b.inbox.tell(ofSeat)
+	b.inbox.notify(ofSeat)
 	b.life.lingerFrom(time.Now())
 }
 

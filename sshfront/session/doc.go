@@ -1,6 +1,6 @@
 // Package session runs the session of one user at a terminal, or of a program whose input is
 // piped into `ssh -T`. It logs the user in under a name, sends what they type to the cluster, and
-// shows them what happens there. The rules that hold for every way in stand in package host.
+// shows them what happens there. The rules that hold for every way in are in package host.
 //
 // # What it guarantees
 //
@@ -15,7 +15,7 @@
 // # The parts
 //
 // One goroutine runs the loop, which wakes up, lets the parts do what has become possible, and draws
-// the screen. A part uses only parts that stand below it in this list, and none knows the Session.
+// the screen. A part uses only parts that are below it in this list, and none knows the Session.
 //
 //	session.go     the loop; deputy.go runs it while a write is stuck
 //	ending.go      the last lines, the draft, and the exit status
@@ -32,7 +32,7 @@
 //	health.go      reports that the node has no majority
 //	base.go        what all parts work on; phase.go: how far the session has come; inbox.go: wake-ups
 //
-// Below them stand the packages timeline (events become lines), queue (what was typed and is not
+// Below them are the packages timeline (events become lines), queue (what was typed and is not
 // done), screen, host and texts. exports.go names what other packages use of these.
 //
 // # The way of a typed line

@@ -24,7 +24,7 @@ const (
 type inbox struct {
 	wake   host.Signal   // is raised while there is something to look at
 	news   atomic.Uint32 // since the last call of takeNews
-	urgent func()        // is called after each tell
+	urgent func()        // is called after each notify
 
 	mu    sync.Mutex
 	calls []func()
@@ -33,8 +33,8 @@ type inbox struct {
 // poke wakes the session up, for something that can wait until a write has ended.
 func (b *inbox) poke() { b.wake.Raise() }
 
-// tell wakes the session up with news. It does not have to wait for a write.
-func (b *inbox) tell(n news) {
+// notify wakes the session up with news. It does not have to wait for a write.
+func (b *inbox) notify(n news) {
 	b.news.Or(uint32(n))
 	b.poke()
 	b.urgent()
@@ -45,7 +45,7 @@ func (b *inbox) post(f func()) {
 	b.mu.Lock()
 	b.calls = append(b.calls, f)
 	b.mu.Unlock()
-	b.tell(ofCalls)
+	b.notify(ofCalls)
 }
 
 // takeNews returns the news since the last call. Mostly there is none.

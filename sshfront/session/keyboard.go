@@ -144,7 +144,7 @@ func (k *keyboard) entered(a line.Action, more bool) {
 	case why != "" && k.kind == pipe:
 		k.screen.Refuse(why + ". It was not sent.")
 	case why != "" && !answer:
-		k.queue.Note = why + ". It is still in your prompt." // it may stand above a draft that fills the screen
+		k.queue.Note = why + ". It is still in your prompt." // it may be shown above a draft that fills the screen
 		k.screen.Refuse(k.queue.Note)
 		k.queue.Restore(text)
 	case k.overtakes(l):

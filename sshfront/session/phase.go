@@ -43,7 +43,7 @@ const (
 	nodeLost                       // the node has been cut off for longer than the name is kept
 )
 
-// String returns the reason as it stands in the log.
+// String returns the reason as the log shows it.
 func (r reason) String() string {
 	return [...]string{
 		userQuits: "/quit", nameReleased: "/release", inputEnds: "end of input", linkLost: "connection gone", serverStops: "this node stops",

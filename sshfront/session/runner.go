@@ -162,7 +162,7 @@ func (r *runner) comesBack(l chat.Line, why string) {
 
 // command runs a slash command.
 func (r *runner) command(l chat.Line) {
-	r.timeline.CatchUp() // so that the user's last message stands above the answer
+	r.timeline.CatchUp() // so that the user's last message appears above the answer
 	if !l.Says() {
 		r.echo(l.Typed)
 	}
@@ -262,7 +262,7 @@ func (r *runner) accepted(p proposal) {
 		r.places.follow(p.line, p.then, "")
 	}
 	if p.done != nil {
-		r.timeline.CatchUp() // so that the events stand above the answer
+		r.timeline.CatchUp() // so that the events appear above the answer
 		r.screen.Answer(p.done())
 	}
 }

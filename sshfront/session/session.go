@@ -76,7 +76,7 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 	if b.screen.Plain() {
 		b.kind, way = pipe, host.Pipe
 	}
-	b.user = client.Attach(way, func() { b.inbox.tell(ofSeat) }, b.inbox.poke)
+	b.user = client.Attach(way, func() { b.inbox.notify(ofSeat) }, b.inbox.poke)
 	b.queue, b.timeline = queue.New(b.screen, h.Limits.Glance), timeline.New(h.Host, b.user, b.screen)
 
 	s.drafts, s.idle, s.health = drafts{base: b}, idle{base: b}, health{b}
@@ -129,9 +129,9 @@ func (s *Session) Run() int {
 	b := &s.base
 	s.ch.Go(s.readInput)
 	s.begin()
-	defer context.AfterFunc(s.ch.ServerContext, func() { b.inbox.tell(serverEnds) })()
-	defer context.AfterFunc(s.ch.Context, func() { b.inbox.tell(linkEnds) })()
-	s.alarm.timer = time.AfterFunc(time.Hour, func() { b.inbox.tell(ofTime) })
+	defer context.AfterFunc(s.ch.ServerContext, func() { b.inbox.notify(serverEnds) })()
+	defer context.AfterFunc(s.ch.Context, func() { b.inbox.notify(linkEnds) })()
+	s.alarm.timer = time.AfterFunc(time.Hour, func() { b.inbox.notify(ofTime) })
 	for s.step() && s.deputy.write(s.typing) {
 		s.wait()
 	}
@@ -323,14 +323,14 @@ func (s *Session) readInput() {
 			b.conn.Heard()
 			select {
 			case s.in <- slices.Clone(buf[:n]):
-				b.inbox.tell(ofInput)
+				b.inbox.notify(ofInput)
 			case <-s.quit:
 				return
 			}
 		}
 		if err != nil {
 			close(s.in)
-			b.inbox.tell(ofInput)
+			b.inbox.notify(ofInput)
 			return
 		}
 	}

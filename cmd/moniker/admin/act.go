@@ -19,7 +19,7 @@ import (
 	"moniker/transport"
 )
 
-// recordWithin is how long a call waits for its result to be recorded. The node goes on
+// recordWithin is how long a call waits for its result to be recorded. The node continues
 // trying after that.
 const recordWithin = time.Second
 
@@ -126,7 +126,7 @@ func describe(cmd *cobra.Command, args []string) act {
 	return act{name: name, command: strings.Join(words, " ")}
 }
 
-// hidden stands in the record for what was left out.
+// hidden replaces what the record leaves out.
 const hidden = "..."
 
 // tidy returns text as one line of at most limit bytes. It hides the secrets of join tokens. It

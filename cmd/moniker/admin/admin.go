@@ -61,9 +61,9 @@ type Cluster interface {
 
 // Feed has the events that the node has applied, in order. It keeps a bounded number.
 type Feed interface {
-	// Head returns the cursor behind the newest event.
+	// Head returns the cursor after the newest event.
 	Head() uint64
-	// Next returns up to limit events after a cursor, and the cursor behind them. The
+	// Next returns up to limit events after a cursor, and the cursor after them. The
 	// caller does not write to the events. skipped counts events that are gone already.
 	Next(after uint64, limit int) (events []turn.Event, next uint64, skipped int)
 	// Watch calls wake when there are new events. wake does not block.

@@ -25,7 +25,7 @@ const (
 )
 
 // read runs gather on the newest state. With --stale it runs gather on this node's own copy
-// and then tells how old that may be.
+// and then reports how old that may be.
 func (c *call) read(ctx context.Context, gather func(*fsm.State)) error {
 	if c.stale {
 		if err := c.permitted(); err != nil {
@@ -94,7 +94,7 @@ func retryWithoutLeader(ctx context.Context, f func(context.Context) error) erro
 	}
 }
 
-// noLeader returns the error for a command that found no leader. It tells how many voters
+// noLeader returns the error for a command that found no leader. It says how many voters
 // this node reaches.
 func (c *call) noLeader(ctx context.Context, hint string) error {
 	within, cancel := context.WithTimeout(ctx, statusWithin)

@@ -143,15 +143,15 @@ func parseNick(typed string) (nick.Name, error) {
 	return n, nil
 }
 
-// spanFlag parses the value of a flag that takes a duration from 1 s to most.
-func spanFlag(cmd *cobra.Command, flag, typed string, most id.Duration) (id.Duration, error) {
-	longest := setting.Format(setting.Span, int64(most))
+// spanFlag parses the value of a flag that takes a duration from 1 s to limit.
+func spanFlag(cmd *cobra.Command, flag, typed string, limit id.Duration) (id.Duration, error) {
+	longest := setting.Format(setting.Span, int64(limit))
 	d, err := setting.Parse(setting.Span, typed)
 	_, long := err.(setting.LongError)
 	switch {
 	case err != nil && !long:
 		return 0, &cli.Error{Exit: cli.Usage, What: err.Error() + ".", Do: flag + " is between 1s and " + longest + "."}
-	case long || d < int64(id.Second) || d > int64(most):
+	case long || d < int64(id.Second) || d > int64(limit):
 		return 0, cli.UsageErrorf(cmd, "%s is between 1s and %s, not %s.", flag, longest, typed)
 	}
 	return id.Duration(d), nil

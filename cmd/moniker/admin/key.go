@@ -131,7 +131,7 @@ func (c *call) keyRemove(cmd *cobra.Command, args []string) error {
 	})
 }
 
-// changeKey proposes a command about a key of a person, and tells what done returns: a text, and
+// changeKey proposes a command about a key of a person, and prints what done returns: a text, and
 // how many sessions have ended.
 func (c *call) changeKey(
 	cmd *cobra.Command, args []string, command func(*fsm.State, id.Identity, id.Fingerprint) fsm.Command, done func(banTarget, id.Fingerprint) (string, int),

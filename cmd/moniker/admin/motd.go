@@ -37,12 +37,12 @@ func (c *call) motdSet(cmd *cobra.Command, typed string) error {
 	if message == "" && typed != "" {
 		return cli.UsageErrorf(cmd, "TEXT has no visible characters.")
 	}
-	var most int64
-	if err := c.change(cmd.Context(), func(s *fsm.State) { most = s.Settings().Get(setting.LimitMotd) }); err != nil {
+	var limit int64
+	if err := c.change(cmd.Context(), func(s *fsm.State) { limit = s.Settings().Get(setting.LimitMotd) }); err != nil {
 		return err
 	}
-	if n := int64(utf8.RuneCountInString(message)); n > most {
-		return cli.Failf("", "TEXT has %s characters, and the limit is %s.", render.Thousands(n), render.Thousands(most))
+	if n := int64(utf8.RuneCountInString(message)); n > limit {
+		return cli.Failf("", "TEXT has %s characters, and the limit is %s.", render.Thousands(n), render.Thousands(limit))
 	}
 	return c.propose(cmd.Context(), fsm.SetMotd{Text: message, By: c.Who}, "message of the day")
 }

@@ -71,14 +71,14 @@ func (c *call) usersFrom(subject string, but id.Identity) []string {
 	return names
 }
 
-// describe returns lines that say whom a ban of the network meets. made tells that it is the ban that
+// describe returns lines that say whom a ban of the network affects. made means that it is the ban that
 // was asked for.
 func (n network) describe(made bool) string {
-	const most = 8
+	const limit = 8
 	who := "No other user comes from there."
 	if len(n.Others) > 0 {
-		listed := strings.Join(n.Others[:min(len(n.Others), most)], ", ")
-		if more := len(n.Others) - most; more > 0 {
+		listed := strings.Join(n.Others[:min(len(n.Others), limit)], ", ")
+		if more := len(n.Others) - limit; more > 0 {
 			listed += fmt.Sprintf(" and %d more", more)
 		}
 		who = fmt.Sprintf("%s from there: %s.", render.Plural(len(n.Others), "other user"), listed)

@@ -193,7 +193,7 @@ func authorityStays(s cluster.Status, node id.Node) error {
 }
 
 // refuseLeader returns an error if the named node is the leader. The other nodes would
-// reject its connections before it has told raft of its removal, and of two voters the
+// reject its connections before it has informed raft of its removal, and of two voters the
 // other one could never commit again. A leader that is demoted hands over first.
 func (c *call) refuseLeader(s cluster.Status, name string) error {
 	for _, n := range s.Nodes {

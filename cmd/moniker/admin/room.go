@@ -233,7 +233,7 @@ func (p personJSON) name() string {
 	return p.shown
 }
 
-// fitNames joins as many names as fit into width cells, but at least one, and tells how many
+// fitNames joins as many names as fit into width cells, but at least one, and says how many
 // are left out. A width of 0 has no limit.
 func fitNames(names []string, width int) string {
 	all := strings.Join(names, ", ")

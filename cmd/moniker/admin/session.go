@@ -130,7 +130,7 @@ func (c *call) kick(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// nameAfterKick tells who has the name of a session that was ended.
+// nameAfterKick says who has the name of a session that was ended.
 func nameAfterKick(k kickedJSON, on []string, registered bool, grace id.Duration) string {
 	switch {
 	case k.State == "held":

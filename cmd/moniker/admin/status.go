@@ -115,7 +115,7 @@ func noMajority(s cluster.Status) error {
 	return &cli.Error{Exit: cli.NoLeader, What: what + ".", Do: "Users read what is there, and what they type waits. To see more: moniker admin status"}
 }
 
-// goneAfter is how long a majority must be silent before status tells how to go on without it.
+// goneAfter is how long a majority must be silent before status shows how to continue without it.
 const goneAfter = time.Minute
 
 // majorityGone returns the voters that have not answered for so long that they may be lost, if

@@ -43,7 +43,7 @@ func (c *call) watchCommand() *cobra.Command {
 }
 
 // watch writes events until ctx ends. It holds no lock while it writes. A client that reads
-// too slowly loses events and is told how many.
+// too slowly loses events and gets their number.
 func (c *call) watch(ctx context.Context, typed []string) error {
 	if c.stale {
 		return &cli.Error{Exit: cli.Usage, What: "watch has no option --stale: it always shows what this node sees.", Do: "Leave --stale out."}
@@ -100,11 +100,11 @@ type watcher struct {
 	names    map[id.Node]string
 	nodes    map[id.Incarnation]id.Node
 	layout   layout
-	isolated bool // the client was told that this node reaches no majority
+	isolated bool // the watch has reported that this node reaches no majority
 	broken   bool // the output cannot be written
 }
 
-// start parses the names and sets the cursor behind the newest event.
+// start parses the names and sets the cursor after the newest event.
 func (w *watcher) start(typed []string) error {
 	var wanted []nick.Name
 	for _, t := range typed {
@@ -201,7 +201,7 @@ func (w *watcher) write(text string) {
 	}
 }
 
-// skipped tells that events were lost. In JSON an object takes their place. After a snapshot
+// skipped reports that events were lost. In JSON an object takes their place. After a snapshot
 // from the leader their number is not known.
 func (w *watcher) skipped(n int, snapshot bool) {
 	lost := skippedJSON{Event: "skipped"}
@@ -216,7 +216,7 @@ func (w *watcher) skipped(n int, snapshot bool) {
 	}
 }
 
-// checkMajority tells the client when this node loses the majority, and when it is back.
+// checkMajority reports when this node loses the majority, and when it is back.
 func (w *watcher) checkMajority() {
 	switch age := w.config.Age(); {
 	case age >= isolatedAfter && !w.isolated:

@@ -127,7 +127,7 @@ func ask(ctx context.Context, dir string, call socket.Call, s Streams) (exit int
 // save is ask for a call whose answer is a file. It returns when the file is on the disk.
 func save(ctx context.Context, dir string, call socket.Call, s Streams) (exit int, err error) {
 	file, ok := s.Out.(*os.File)
-	if ok && term.IsTerminal(int(file.Fd())) { // a terminal that does not tell its width looks like a file to the node
+	if ok && term.IsTerminal(int(file.Fd())) { // a terminal that does not report its width looks like a file to the node
 		return 0, admin.BackupToTerminal()
 	}
 	exit, err = ask(ctx, dir, call, s)

@@ -30,7 +30,7 @@ func writeBackup(w io.Writer, p parts, node *cluster.Node) error {
 	}, node.Image())
 }
 
-// beginEpoch makes the node of a folder the only one of a new cluster, which goes on with the
+// beginEpoch makes the node of a folder the only one of a new cluster, which continues with the
 // state of an old one and has its SSH host keys. The nodes of the old cluster are strangers to
 // it, because it has another CA. The folder has the old files or the new ones, whenever this
 // is interrupted. The new ones are read back before they count.
@@ -107,7 +107,7 @@ func printHostKeys(out io.Writer, host cluster.HostKeys, source string) {
 		"warned of a changed key, and you should rotate again: moniker admin hostkey rotate\n", source)
 }
 
-// printBegun tells how to go on with a folder after beginEpoch.
+// printBegun prints how to continue with a folder after beginEpoch.
 func printBegun(out io.Writer, dir string, r folder.Record) {
 	arg := cli.QuoteArg(dir)
 	fmt.Fprintf(out, "%s is a cluster of its own now. To start it:\n  moniker serve --dir %s\n"+

@@ -11,8 +11,8 @@ import (
 // more garbage gather than Go does by default, as long as that costs little memory.
 const (
 	garbageBytes = 256 << 20
-	leastGarbage = 100 // percent of the memory in use; Go's default
-	mostGarbage  = 400
+	minGarbage   = 100 // percent of the memory in use; Go's default
+	maxGarbage   = 400
 )
 
 // PaceCollector sets the pace of the garbage collector by the memory in use, now and after each
@@ -35,7 +35,7 @@ func paceCollector(limit int64) {
 }
 
 func garbagePercent(used uint64) int {
-	return int(min(max(100*garbageBytes/max(used, 1), leastGarbage), mostGarbage))
+	return int(min(max(100*garbageBytes/max(used, 1), minGarbage), maxGarbage))
 }
 
 // softLimit returns how much memory the runtime may use before it collects, whatever the pace. The

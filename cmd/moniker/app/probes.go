@@ -16,7 +16,7 @@ type probed interface {
 }
 
 // alive answers /healthz. It answers nothing while the node's state is locked, so that a node
-// that hangs fails the probe. A node without a majority is alive: to restart it helps nobody.
+// that hangs fails the probe. A node without a majority is alive, because a restart would not help.
 func alive(n probed) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		n.View(func(*fsm.State) {})

@@ -161,7 +161,7 @@ func lastMessage(s *fsm.State) (who, place string, at time.Time) {
 	return who, place, at
 }
 
-// confirmed asks whether to go on. Only yes is a yes.
+// confirmed asks whether to continue. It accepts only the word yes.
 func confirmed(ctx context.Context, s Streams) bool {
 	io.WriteString(s.Out, "Type yes to go on: ")
 	answer := make(chan string, 1)

@@ -201,7 +201,7 @@ func (c Config) printf(format string, args ...any) {
 }
 
 // run runs the node and its servers. The SSH server stops first, while the node can still
-// tell the cluster that its users left. The node stops next. The local socket and the
+// report to the cluster that its users left. The node stops next. The local socket and the
 // metrics stop last, so that operators can follow the end.
 func run(ctx context.Context, c Config, p parts, join *joinCheck) error {
 	node, err := newNode(&p)

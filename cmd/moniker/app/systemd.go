@@ -14,7 +14,7 @@ const readyWithin = 30 * time.Second
 
 // serviceManager is systemd, if that has started this process.
 type serviceManager struct {
-	tell     func(state string)
+	notify   func(state string)
 	watchdog time.Duration // it restarts a process that is silent for so long; zero: never
 }
 
@@ -23,8 +23,8 @@ func systemd() serviceManager {
 	return serviceManager{func(state string) { daemon.SdNotify(false, state) }, every}
 }
 
-// follow tells the service manager when the node serves and when it stops. Until ended is closed, it
-// also tells that the node is alive, unless the node's state stays locked.
+// follow notifies the service manager when the node serves and when it stops. Until ended is closed, it
+// also reports that the node is alive, unless the node's state stays locked.
 func (m serviceManager) follow(n probed, stopping, ended <-chan struct{}) {
 	var alive <-chan time.Time
 	if m.watchdog > 0 {
@@ -40,15 +40,15 @@ func (m serviceManager) follow(n probed, stopping, ended <-chan struct{}) {
 		case <-ready:
 			ready = nil
 			late.Stop()
-			m.tell(daemon.SdNotifyReady + "\nSTATUS=serving")
+			m.notify(daemon.SdNotifyReady + "\nSTATUS=serving")
 		case <-late.C:
-			m.tell(daemon.SdNotifyReady + "\nSTATUS=waiting for a majority of the nodes")
+			m.notify(daemon.SdNotifyReady + "\nSTATUS=waiting for a majority of the nodes")
 		case <-stopping:
 			stopping = nil
-			m.tell(daemon.SdNotifyStopping + "\nSTATUS=stopping")
+			m.notify(daemon.SdNotifyStopping + "\nSTATUS=stopping")
 		case <-alive:
 			n.View(func(*fsm.State) {})
-			m.tell(daemon.SdNotifyWatchdog)
+			m.notify(daemon.SdNotifyWatchdog)
 		case <-ended:
 			return
 		}

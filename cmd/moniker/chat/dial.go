@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	connectMost = 5 * time.Second // to open a connection
-	answerMost  = 5 * time.Second // to authenticate, without the time that the user takes
-	version     = "SSH-2.0-moniker_chat"
+	connectTimeout = 5 * time.Second // to open a connection
+	authTimeout    = 5 * time.Second // to authenticate, without the time that the user takes
+	version        = "SSH-2.0-moniker_chat"
 )
 
 // dialer connects to nodes.
@@ -28,7 +28,7 @@ type dialer struct {
 	keys  *keyring
 
 	mu     sync.Mutex
-	banner string // what a node has said before it let nobody in
+	banner string // what a node sent before it refused the login
 }
 
 // dial connects to a node and authenticates. The errors that would come again are RefusedErrors.
@@ -37,12 +37,12 @@ func (d *dialer) dial(ctx context.Context, typed string) (*ssh.Client, error) {
 	if h.proxied {
 		return nil, &resume.RefusedError{Err: errors.New("~/.ssh/config reaches it through another program, which only ssh can do")}
 	}
-	nc, err := (&net.Dialer{Timeout: connectMost}).DialContext(ctx, "tcp", h.address())
+	nc, err := (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, "tcp", h.address())
 	if err != nil {
 		return nil, short(err)
 	}
 	defer context.AfterFunc(ctx, func() { nc.Close() })()
-	extend := func() { _ = nc.SetDeadline(time.Now().Add(answerMost)) }
+	extend := func() { _ = nc.SetDeadline(time.Now().Add(authTimeout)) }
 	wait := func() { _ = nc.SetDeadline(time.Time{}) } // for the user, as long as the node does
 	extend()
 	keys, done := d.keys.all(func() (io.ReadWriteCloser, error) { return dialAgent(h.agent) })

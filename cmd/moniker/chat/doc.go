@@ -1,8 +1,8 @@
-// Package chat is the command `moniker chat`: an SSH client that goes on at another node when its
+// Package chat is the command `moniker chat`: an SSH client that continues at another node when its
 // own one dies. Package resume, in sshfront, carries the terminal. This package finds the user's
 // keys and the host keys, and has the terminal itself.
 //
-// Where OpenSSH is installed, `ssh -G` tells what ~/.ssh/config says of a node. Otherwise the usual
+// Where OpenSSH is installed, `ssh -G` reports what ~/.ssh/config says of a node. Otherwise the usual
 // files in ~/.ssh are used, and the configuration is not read.
 //
 //	chat.go      the command

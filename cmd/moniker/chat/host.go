@@ -92,7 +92,7 @@ func look(as, name, port string, o options) (host, error) {
 	return h, nil
 }
 
-// ask takes over what ssh -G tells.
+// ask applies the output of ssh -G.
 func (h *host) ask(ssh, config string) error {
 	args := []string{"-G"}
 	if config != "" {
@@ -165,7 +165,7 @@ func (h *host) set(option, value string) {
 	}
 }
 
-// fillIn adds what ssh -G did not tell, and the paths that it leaves to its caller.
+// fillIn adds what ssh -G did not print, and the paths that it leaves to its caller.
 func (h *host) fillIn() {
 	home, _ := os.UserHomeDir()
 	if h.port == "" {

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/crypto/ssh/agent"
 )
 
-const mostTries = 3 // for a passphrase
+const maxTries = 3 // for a passphrase
 
 // keyring has the user's keys: those that were named on the command line, those of the agent, and
 // those in the usual files. A file with a passphrase is opened only when a node wants its key. The
@@ -102,7 +102,7 @@ func publicIn(path string) ssh.PublicKey {
 
 func same(a, b ssh.PublicKey) bool { return bytes.Equal(a.Marshal(), b.Marshal()) }
 
-// seal notes that nothing can be asked any more.
+// seal records that nothing can be asked any more.
 func (k *keyring) seal() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -136,7 +136,7 @@ func (f *fileKey) open() (ssh.Signer, error) {
 	if f.signer != nil || f.closed != nil {
 		return f.signer, f.closed
 	}
-	for range mostTries {
+	for range maxTries {
 		text, err := f.ring.ask("Passphrase for " + f.path + ": ")
 		if err != nil {
 			return nil, err
@@ -200,7 +200,7 @@ func (k *keyring) rank(s ssh.Signer) int {
 	return 1
 }
 
-// offer is how the keys are offered in one handshake. A node whose name belongs to somebody else's
+// offer is how the keys are offered in one handshake. A node whose name belongs to another user's
 // key may ask for another one. So each time the keys that were used already come last.
 type offer struct {
 	keys   []ssh.Signer
@@ -209,7 +209,7 @@ type offer struct {
 	signed func(error) // called after it
 }
 
-// usedKey notes that the key was used.
+// usedKey records that the key was used.
 type usedKey struct {
 	ssh.Signer
 	offer *offer
@@ -242,7 +242,7 @@ func (k usedKey) SignWithAlgorithm(r io.Reader, data []byte, algorithm string) (
 	return sig, err
 }
 
-// succeeded notes which key has logged in, so that the next node is offered it first.
+// succeeded records which key has logged in, so that the next node is offered it first.
 func (k *keyring) succeeded(o *offer) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

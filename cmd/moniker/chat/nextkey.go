@@ -10,8 +10,8 @@ import (
 // Requests by which a client learns the next host key while an operator changes it. OpenSSH
 // describes them in its file PROTOCOL.
 const (
-	tellHostKeys  = "hostkeys-00@openssh.com"
-	proveHostKeys = "hostkeys-prove-00@openssh.com"
+	announceHostKeys = "hostkeys-00@openssh.com"
+	proveHostKeys    = "hostkeys-prove-00@openssh.com"
 )
 
 // answer refuses the requests of a node until the connection ends, and learns its next host key.
@@ -21,7 +21,7 @@ func (k *hostKeys) answer(h *host, conn ssh.Conn, shown ssh.PublicKey, reqs <-ch
 	defer learning.Wait()
 	learns := !h.frozen
 	for r := range reqs {
-		if r.Type == tellHostKeys && learns {
+		if r.Type == announceHostKeys && learns {
 			learns = false
 			learning.Go(func() { k.learn(conn, shown, r.Payload) })
 		}
@@ -29,23 +29,23 @@ func (k *hostKeys) answer(h *host, conn ssh.Conn, shown ssh.PublicKey, reqs <-ch
 	}
 }
 
-// learn adds the first told key other than shown to known_hosts, if the node proves that it has it. It
+// learn adds the first announced key other than shown to known_hosts, if the node proves that it has it. It
 // does so only for hosts that are known by shown, so that no node speaks for another server.
-func (k *hostKeys) learn(conn ssh.Conn, shown ssh.PublicKey, told []byte) {
+func (k *hostKeys) learn(conn ssh.Conn, shown ssh.PublicKey, announced []byte) {
 	next := shown
 	for same(next, shown) {
 		var list struct {
 			First []byte
 			Rest  []byte `ssh:"rest"`
 		}
-		err := ssh.Unmarshal(told, &list)
+		err := ssh.Unmarshal(announced, &list)
 		if err == nil {
 			next, err = ssh.ParsePublicKey(list.First)
 		}
 		if err != nil {
 			return
 		}
-		told = list.Rest
+		announced = list.Rest
 	}
 	if !proves(conn, next) {
 		return

@@ -36,7 +36,7 @@ func TestNextHostKeyIsLearnedOnlyWithAProof(t *testing.T) {
 		}
 		k.hosts[0].set("updatehostkeys", c.update)
 		node, reqs := prover{key: signer(t, c.signs)}, make(chan *ssh.Request, 1)
-		reqs <- &ssh.Request{Type: tellHostKeys, Payload: ssh.Marshal(struct{ Shown, Next []byte }{old.Marshal(), next.Marshal()})}
+		reqs <- &ssh.Request{Type: announceHostKeys, Payload: ssh.Marshal(struct{ Shown, Next []byte }{old.Marshal(), next.Marshal()})}
 		close(reqs)
 		k.answer(&k.hosts[0], node, old, reqs)
 		for i, want := range []bool{c.learned, c.learned, false} {

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-const sizePause = 500 * time.Millisecond // Windows does not tell of a new size
+const sizePause = 500 * time.Millisecond // Windows does not signal a new size
 
 // termName returns the type of the terminal. Consoles do not set TERM, and are like xterm.
 func termName(name string) string { return cmp.Or(name, "xterm-256color") }

@@ -11,63 +11,62 @@ import (
 )
 
 const (
-	chaosLeast = time.Second // between two faults
-	chaosSpan  = 2 * time.Second
-	probeEvery = 50 * time.Millisecond
-	probeLimit = 1500 * time.Millisecond
+	minChaosPause = time.Second // between two faults
+	chaosSpan     = 2 * time.Second
+	probeEvery    = 50 * time.Millisecond
+	probeLimit    = 1500 * time.Millisecond
 )
 
-// blow is a fault of a node, or its end.
-type blow struct {
+// step injects a fault into a node or repairs one.
+type step struct {
 	node int
-	what harm
+	what fault
 	undo bool
 }
 
-// harm is a kind of fault.
-type harm byte
+// fault is a way to break a node.
+type fault byte
 
 const (
-	killing harm = iota
+	killing fault = iota
 	pausing
 	cutting
-	harms
+	faultKinds
 )
 
-func (b blow) String() string {
-	texts := [harms][2]string{{"killed", "started again"}, {"paused", "continued"}, {"cut off", "reconnected"}}
+func (s step) String() string {
+	texts := [faultKinds][2]string{{"killed", "started again"}, {"paused", "continued"}, {"cut off", "reconnected"}}
 	i := 0
-	if b.undo {
+	if s.undo {
 		i = 1
 	}
-	return fmt.Sprintf("n%d %s", b.node+1, texts[b.what][i])
+	return fmt.Sprintf("n%d %s", s.node+1, texts[s.what][i])
 }
 
-// nextBlow returns the next fault for a cluster of n nodes, of which some have a fault
-// already. At most a minority has one at a time, so with a full minority it returns the end
-// of a fault.
-func nextBlow(r *rand.Rand, n int, harmed map[int]harm) blow {
-	if len(harmed) > 0 && (len(harmed) == (n-1)/2 || r.IntN(3) == 0) {
-		pick := r.IntN(len(harmed))
+// nextStep returns the next step for a cluster of n nodes, of which some are faulty. It returns a
+// repair if one more fault would break the majority.
+func nextStep(r *rand.Rand, n int, faulty map[int]fault) step {
+	if len(faulty) > 0 && (len(faulty) == (n-1)/2 || r.IntN(3) == 0) {
+		pick := r.IntN(len(faulty))
 		for i := range n {
-			if h, is := harmed[i]; is {
+			if h, is := faulty[i]; is {
 				if pick == 0 {
-					return blow{i, h, true}
+					return step{i, h, true}
 				}
 				pick--
 			}
 		}
 	}
-	pick := r.IntN(n - len(harmed))
+	pick := r.IntN(n - len(faulty))
 	for i := range n {
-		if _, is := harmed[i]; !is {
+		if _, is := faulty[i]; !is {
 			if pick == 0 {
-				return blow{i, harm(r.IntN(int(harms))), false}
+				return step{i, fault(r.IntN(int(faultKinds))), false}
 			}
 			pick--
 		}
 	}
-	panic(fmt.Sprintf("demo: %d of %d nodes are harmed", len(harmed), n))
+	panic(fmt.Sprintf("demo: %d of %d nodes are harmed", len(faulty), n))
 }
 
 // chaos breaks a minority of the nodes at random, then undoes every fault and prints the
@@ -87,7 +86,7 @@ func (c *control) chaos(ctx context.Context, lasts time.Duration, seed uint32) {
 		seed = rand.Uint32()
 	}
 	r := rand.New(rand.NewPCG(uint64(seed), 0))
-	blowing, cancel := context.WithTimeout(ctx, lasts)
+	running, cancel := context.WithTimeout(ctx, lasts)
 	defer cancel()
 	c.setCancelChaos(cancel)
 	c.printf("chaos for %s with seed %d. To end it: Ctrl-C\n", render.Ago(lasts), seed)
@@ -98,27 +97,27 @@ func (c *control) chaos(ctx context.Context, lasts time.Duration, seed uint32) {
 	var worst time.Duration
 	watching.Go(func() { worst = c.probe(probing) })
 
-	began, harmed := time.Now(), map[int]harm{}
-	strike := func(b blow) {
-		c.printf("%6.1f s  %s\n", time.Since(began).Seconds(), b)
-		c.strike(ctx, b)
-		if delete(harmed, b.node); !b.undo {
-			harmed[b.node] = b.what
+	began, faulty := time.Now(), map[int]fault{}
+	apply := func(s step) {
+		c.printf("%6.1f s  %s\n", time.Since(began).Seconds(), s)
+		c.apply(ctx, s)
+		if delete(faulty, s.node); !s.undo {
+			faulty[s.node] = s.what
 		}
 	}
-	for blows := true; blows; {
-		strike(nextBlow(r, len(c.plan.Nodes), harmed))
-		pause := time.NewTimer(chaosLeast + time.Duration(r.Int64N(int64(chaosSpan))))
+	for more := true; more; {
+		apply(nextStep(r, len(c.plan.Nodes), faulty))
+		pause := time.NewTimer(minChaosPause + time.Duration(r.Int64N(int64(chaosSpan))))
 		select {
 		case <-pause.C:
-		case <-blowing.Done():
+		case <-running.Done():
 			pause.Stop()
-			blows = false
+			more = false
 		}
 	}
 	for i := range c.plan.Nodes {
-		if h, is := harmed[i]; is && ctx.Err() == nil {
-			strike(blow{i, h, true})
+		if h, is := faulty[i]; is && ctx.Err() == nil {
+			apply(step{i, h, true})
 		}
 	}
 	healed := c.until(ctx, leadWithin, connected)
@@ -145,21 +144,21 @@ func whole(p picture) bool {
 	return len(p.cuts) == 0
 }
 
-// strike carries out b. It prints an error if a node does not start again.
-func (c *control) strike(ctx context.Context, b blow) {
+// apply carries out a step. It prints an error if a node does not start again.
+func (c *control) apply(ctx context.Context, s step) {
 	switch {
-	case b.what == cutting && b.undo:
-		c.setCut(linksOf(b.node, c.others(b.node)), false)
-	case b.what == cutting:
-		c.cutNow(b.node, c.others(b.node))
-	case b.what == pausing:
-		c.setPaused(b.node, !b.undo)
-	case b.undo:
-		if err := c.startNow(ctx, b.node); err != nil && ctx.Err() == nil {
+	case s.what == cutting && s.undo:
+		c.setCut(linksOf(s.node, c.others(s.node)), false)
+	case s.what == cutting:
+		c.cutNow(s.node, c.others(s.node))
+	case s.what == pausing:
+		c.setPaused(s.node, !s.undo)
+	case s.undo:
+		if err := c.startNow(ctx, s.node); err != nil && ctx.Err() == nil {
 			c.printError(err)
 		}
 	default:
-		c.killNow(b.node)
+		c.killNow(s.node)
 	}
 }
 
@@ -191,7 +190,7 @@ func (c *control) probe(ctx context.Context) time.Duration {
 	var mu sync.Mutex
 	var worst time.Duration
 	last := time.Now()
-	note := func() {
+	record := func() {
 		mu.Lock()
 		defer mu.Unlock()
 		worst, last = max(worst, time.Since(last)), time.Now()
@@ -202,7 +201,7 @@ func (c *control) probe(ctx context.Context) time.Duration {
 		if i := at % len(p.nodes); p.fit(i) {
 			asking.Go(func() {
 				if c.answers(ctx, i) {
-					note()
+					record()
 				}
 			})
 		}
@@ -212,7 +211,7 @@ func (c *control) probe(ctx context.Context) time.Duration {
 		}
 	}
 	asking.Wait()
-	note() // the time since the last answer counts
+	record() // the time since the last answer counts
 	return worst
 }
 

@@ -33,11 +33,11 @@ func TestChaosUndoesACut(t *testing.T) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		c.strike(t.Context(), blow{node: 1, what: cutting})
+		c.apply(t.Context(), step{node: 1, what: cutting})
 		if p := c.now(); !p.isolated(1) {
 			t.Errorf("n2 is not cut off: %v", p.cuts)
 		}
-		c.strike(t.Context(), blow{node: 1, what: cutting, undo: true})
+		c.apply(t.Context(), step{node: 1, what: cutting, undo: true})
 		if p := c.now(); len(p.cuts) > 0 {
 			t.Errorf("these links are still cut: %v", p.cuts)
 		}

@@ -46,7 +46,7 @@ func newControl(d *demo, width func() int, color bool) *control {
 	}
 }
 
-// notify tells the console that the picture may have changed.
+// notify signals to the console that the picture may have changed.
 func (c *control) notify() { signalTo(c.changed) }
 
 // refresh lets monitor ask the nodes now.
@@ -119,7 +119,7 @@ func (c *control) kill(ctx context.Context, i int) {
 func (c *control) killNow(i int) {
 	c.mu.Lock()
 	p := c.nodes[i]
-	p.told = true
+	p.reported = true
 	c.mu.Unlock()
 	p.cmd.Process.Kill()
 	<-p.done
@@ -214,7 +214,7 @@ func (c *control) startNow(ctx context.Context, i int) error {
 	defer func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		p.starting, p.told = false, p.ended()
+		p.starting, p.reported = false, p.ended()
 	}()
 	then := c.now()
 	then.nodes[i].condition = up

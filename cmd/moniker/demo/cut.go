@@ -88,7 +88,7 @@ func linksOf(i int, others []int) []pair {
 	return links
 }
 
-// setCut cuts or heals links and tells every running node.
+// setCut cuts or heals links and informs every running node.
 func (c *control) setCut(links []pair, cut bool) {
 	c.mu.Lock()
 	for _, l := range links {

@@ -55,7 +55,7 @@ func (c *control) update(ctx context.Context) {
 	cancel()
 	defer asking.Wait()
 	c.mu.Lock()
-	// A view that was cancelled without a majority tells nothing.
+	// A view that was cancelled without a majority has no information.
 	if v.ticket > c.seen.ticket && (v.status.Quorum || wanted.Err() == nil) {
 		c.seen = v
 		if v.status.Quorum {
@@ -95,8 +95,8 @@ func (c *control) checkEnded() {
 			continue
 		}
 		ended[i] = p
-		if !p.told {
-			p.told = true
+		if !p.reported {
+			p.reported = true
 			fresh[i] = p
 		}
 	}

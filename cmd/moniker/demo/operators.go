@@ -107,9 +107,9 @@ func agentKeys(socket string) []*agent.Key {
 
 // shorten cuts a comment to the length of a note.
 func shorten(note string) string {
-	const most = 100
-	if len(note) > most {
-		note = note[:most]
+	const limit = 100
+	if len(note) > limit {
+		note = note[:limit]
 	}
 	return string(bytes.ToValidUTF8([]byte(note), nil))
 }

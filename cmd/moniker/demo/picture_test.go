@@ -100,25 +100,25 @@ func TestChaosBreaksOnlyAMinority(t *testing.T) {
 	for _, nodes := range []int{3, 4, 5, 9} {
 		for seed := range uint64(20) {
 			r, same := rand.New(rand.NewPCG(seed, 0)), rand.New(rand.NewPCG(seed, 0))
-			harmed, seen := map[int]harm{}, map[harm]int{}
+			faulty, seen := map[int]fault{}, map[fault]int{}
 			for range 100 {
-				b := nextBlow(r, nodes, harmed)
-				if again := nextBlow(same, nodes, harmed); again != b {
+				b := nextStep(r, nodes, faulty)
+				if again := nextStep(same, nodes, faulty); again != b {
 					t.Fatalf("seed %d: %v, and then %v", seed, b, again)
 				}
-				h, was := harmed[b.node]
+				h, was := faulty[b.node]
 				if was != b.undo || was && h != b.what {
-					t.Fatalf("seed %d: %v, with %v harmed", seed, b, harmed)
+					t.Fatalf("seed %d: %v, with %v harmed", seed, b, faulty)
 				}
-				if delete(harmed, b.node); !b.undo {
-					harmed[b.node] = b.what
+				if delete(faulty, b.node); !b.undo {
+					faulty[b.node] = b.what
 					seen[b.what]++
 				}
-				if 2*len(harmed) >= nodes {
-					t.Fatalf("seed %d: %d of %d nodes are harmed", seed, len(harmed), nodes)
+				if 2*len(faulty) >= nodes {
+					t.Fatalf("seed %d: %d of %d nodes are harmed", seed, len(faulty), nodes)
 				}
 			}
-			if len(seen) != int(harms) {
+			if len(seen) != int(faultKinds) {
 				t.Errorf("seed %d: only %v", seed, seen)
 			}
 		}

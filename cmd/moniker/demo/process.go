@@ -37,7 +37,7 @@ type process struct {
 type flags struct {
 	starting bool
 	paused   bool
-	told     bool // its end was reported
+	reported bool // its end was reported
 	outside  bool // it ended, and another process started it again
 	out      bool // it was removed from the cluster and has no process
 }

@@ -16,7 +16,7 @@ func removedText(name string) string {
 
 // removedProcess returns an ended process for a node that was removed.
 func removedProcess(name string) *process {
-	p := &process{name: name, done: make(chan struct{}), flags: flags{told: true, out: true}}
+	p := &process{name: name, done: make(chan struct{}), flags: flags{reported: true, out: true}}
 	close(p.done)
 	return p
 }

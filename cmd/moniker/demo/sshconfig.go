@@ -113,7 +113,7 @@ func sshConfig(dir string, p plan) string {
 		"StrictHostKeyChecking yes",
 		"CheckHostIP no",
 		"UpdateHostKeys yes",
-		// Keyboard-interactive asks nothing. It tells a user without a key how to make one.
+		// Keyboard-interactive asks nothing. It shows a user without a key how to make one.
 		"PreferredAuthentications publickey,keyboard-interactive",
 		"PasswordAuthentication no",
 		"ForwardAgent no",

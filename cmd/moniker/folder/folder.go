@@ -151,7 +151,7 @@ func private(path string, info fs.FileInfo) error {
 	return nil
 }
 
-// kindOf returns the kind of a folder by its files, or wanted if they do not tell.
+// kindOf returns the kind of a folder by its files, or wanted if they do not show the kind.
 func kindOf(dir string, wanted Kind) Kind {
 	for _, k := range []struct {
 		file string

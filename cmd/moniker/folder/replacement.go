@@ -14,7 +14,7 @@ import (
 // A restored backup replaces the keys, the record, the log and the snapshots of a folder, all
 // of them or none. The new files are written into a subfolder. Renaming that subfolder is the
 // moment at which they count. They are then moved to their places, and if that is interrupted,
-// the next process that opens the folder goes on. A new CA replaces the certificates in the same way.
+// the next process that opens the folder continues. A new CA replaces the certificates in the same way.
 const (
 	preparedDir = unfinished + "cluster" // does not count yet
 	completeDir = "new-cluster"          // counts
@@ -58,7 +58,7 @@ func (f *Folder) replace(r *Folder, syncDir func(string) error) error {
 	return nil
 }
 
-// moveNewFiles moves the files that count to their places. It does nothing if there are none.
+// moveNewFiles renames the committed files into place. It does nothing if there are none.
 func (f *Folder) moveNewFiles() error {
 	from := f.Path(completeDir)
 	entries, err := os.ReadDir(from)
@@ -93,7 +93,7 @@ func FinishReplacing(dir string) error {
 	return f.Close()
 }
 
-// CheckEmpty returns an error if dir has files, so that nobody's data is replaced by mistake.
+// CheckEmpty returns an error if dir has files, so that no data is replaced by mistake.
 // What an interrupted restore or a refused --init leaves does not count.
 func CheckEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)

@@ -1,7 +1,7 @@
 package page
 
 // source is the template of the page. Its style has no comments, because html/template would remove
-// them, and the policy has the hash of the style as it stands here.
+// them, and the policy has the hash of the style as it is written here.
 const source = `<!DOCTYPE html>
 <html lang="en">
 <head>

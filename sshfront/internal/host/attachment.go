@@ -18,7 +18,7 @@ import (
 // Way is how a user comes in.
 type Way string
 
-// Ways, as they stand in the log.
+// Ways, as the log shows them.
 const (
 	Terminal Way = "terminal" // also moniker chat
 	Pipe     Way = "pipe"     // lines that are piped into `ssh -T`
@@ -60,7 +60,7 @@ func (c *Client) AttachOn(seat Seat) *Attachment {
 	return a
 }
 
-// programSeat is a Seat that can tell more programs from terminals than commands.
+// programSeat is a Seat that can also record that it is for a bot or a pipe.
 type programSeat interface {
 	ForBot()
 	ForPipe()

@@ -38,7 +38,7 @@ func (h *Host) NewClient(key id.Fingerprint, user string, addr net.Addr) *Client
 	return &Client{host: h, key: key, user: user, addr: addr}
 }
 
-// Key returns the key that authenticated. A guest's stands for none.
+// Key returns the key that authenticated. A guest has a placeholder.
 func (c *Client) Key() id.Fingerprint { return c.key }
 
 // User returns the name that the client logged in with, as it was typed.

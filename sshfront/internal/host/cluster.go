@@ -56,13 +56,13 @@ type Health struct {
 
 // Feed is the events in their order, in a bounded ring.
 type Feed interface {
-	// Head returns the cursor behind the newest event. Inside View it fits the state that
+	// Head returns the cursor after the newest event. Inside View it fits the state that
 	// View shows.
 	Head() uint64
-	// Next returns up to limit events after a cursor, and the cursor behind them. The caller
+	// Next returns up to limit events after a cursor, and the cursor after them. The caller
 	// does not write to the events. skipped is how many events the ring has lost before them.
 	Next(after uint64, limit int) (events []turn.Event, next uint64, skipped int)
-	// Since returns the cursor behind an event. It reports false if the ring may have lost events
+	// Since returns the cursor after an event. It reports false if the ring may have lost events
 	// that came after it.
 	Since(e id.Event) (cursor uint64, whole bool)
 	// Watch calls wake when there are more events, once for several of them. wake must not
@@ -72,9 +72,9 @@ type Feed interface {
 
 // Seat is a session as its node knows it. It has a name, or can ask for one.
 type Seat interface {
-	// From notes the address of the user, before the first Take. Operators see it.
+	// From records the address of the user, before the first Take. Operators see it.
 	From(address string)
-	// ForCommand notes that the seat is only for a command, so that the others are not told of it.
+	// ForCommand records that the seat is only for a command, so that other users do not see it join.
 	// It is called before Take.
 	ForCommand()
 	// Take asks for a name, by Attach for the first one and by Claim for others. It waits for
@@ -89,7 +89,7 @@ type Seat interface {
 	Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error)
 	// Holds returns what the seat has now.
 	Holds() Holding
-	// Read notes how far the user has read a place. It is cheap, because it is sent with the
+	// Read records how far the user has read a place. It is cheap, because it is sent with the
 	// next renewal or with Leave.
 	Read(place string, at id.Event)
 }

@@ -25,7 +25,7 @@ type Config struct {
 	Limits   Limits
 }
 
-// Limits bound how long clients can make the server wait. Zero stands for the default.
+// Limits bound how long clients can make the server wait. Zero means the default.
 // How many clients there may be is replicated: see fsm/setting.
 type Limits struct {
 	Handshake time.Duration // from the connection to the end of the handshake: 2 min, for a passphrase
@@ -33,7 +33,7 @@ type Limits struct {
 	Login     time.Duration // to find a name that is free: 60 s
 	Commit    time.Duration // to wait for the answer to a Take or Leave: 10 s
 	Stall     time.Duration // a write that is stuck for so long ends the connection: 30 s
-	Goodbye   time.Duration // to tell users and to detach them when the server stops: 3 s
+	Goodbye   time.Duration // to notify users and to detach them when the server stops: 3 s
 	Gather    time.Duration // in which joins and leaves share a line: 1 min
 	Return    time.Duration // for which the status row says that a user is back from a lost node: 10 s
 	Glance    time.Duration // text typed so soon after a line came back was not meant to follow it: 500 ms
@@ -155,7 +155,7 @@ type logged struct {
 
 const logPause = time.Second
 
-// LogSeldom logs what strangers can make happen as often as they like: at most one line a
+// LogSeldom logs an event that any client can cause at will. It logs at most one line a
 // second for each message and reason, with the number of lines that were left out.
 func (h *Host) LogSeldom(level hclog.Level, message string, reason any, args ...any) {
 	if leftOut, ok := h.floods.may(fmt.Sprint(message, reason), time.Now()); ok {

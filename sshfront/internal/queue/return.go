@@ -9,7 +9,7 @@ import (
 // pasteBegins is what a terminal sends before pasted text.
 const pasteBegins = "\x1b[200~"
 
-// restored is a line that stands in the prompt again, and when it was put there, if no key did it.
+// restored is a line that is back in the prompt, and when it was put there, if no key did it.
 type restored struct {
 	text string
 	at   time.Time

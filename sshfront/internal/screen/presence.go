@@ -15,7 +15,7 @@ const (
 	maxNamed  = 8   // of those who did the same
 )
 
-// presenceLine lists the users who joined and left within a minute. The line stands below
+// presenceLine lists the users who joined and left within a minute. The line is shown below
 // all others and changes, until another line is shown below it or the minute is over.
 type presenceLine struct {
 	who     []presence // in the order in which they first joined or left
@@ -54,7 +54,7 @@ func (c *presenceLine) add(who id.Identity, nick string, m Move) bool {
 	return true
 }
 
-// text returns "carol left, mallory joined and left". Users who did the same stand together.
+// text returns "carol left, mallory joined and left". Users who did the same are listed together.
 func (c *presenceLine) text() string {
 	var order []string
 	names := map[string][]string{}

@@ -225,7 +225,7 @@ func (s *Screen) Abandon(trailer []byte) {
 }
 
 // stamp returns the clock before a line. The first line of another day than that of the line
-// before stands below a marker with the date.
+// before is shown below a marker with the date.
 func (s *Screen) stamp(at id.Wall) string {
 	t := time.UnixMicro(int64(at))
 	text, day := s.shared.drawn.Stamp(&s.style, t)
@@ -239,7 +239,7 @@ func (s *Screen) stamp(at id.Wall) string {
 // today makes this day the one that needs no marker.
 func (s *Screen) today() { s.day = s.style.Day(s.shared.now()) }
 
-// Clock returns a time as it stands in a sentence.
+// Clock returns a time for use in a sentence.
 func (s *Screen) Clock(at id.Wall) string {
 	return s.style.Clock(time.UnixMicro(int64(at)), s.shared.now())
 }

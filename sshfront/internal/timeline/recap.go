@@ -62,7 +62,7 @@ func recapOf(st *fsm.State, place string, who id.Identity, shown func(place stri
 	return r
 }
 
-// settleOwn counts the first new messages as old if they are the user's own, so that they stand
+// settleOwn counts the first new messages as old if they are the user's own, so that they appear
 // above the marker. The messages there are sorted again.
 func (r *recap) settleOwn() {
 	own := slices.IndexFunc(r.last[r.old:], func(p post) bool { return p.From != r.who })

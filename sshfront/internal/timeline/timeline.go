@@ -145,7 +145,7 @@ func (t *Timeline) Drain() (more bool) {
 	return true
 }
 
-// CatchUp shows all that has happened, so that what is shown next stands below it.
+// CatchUp shows all that has happened, so that what is shown next appears below it.
 func (t *Timeline) CatchUp() { t.catchUp(t.reader.Head()) }
 
 func (t *Timeline) catchUp(head uint64) {

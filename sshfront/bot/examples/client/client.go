@@ -92,7 +92,7 @@ func (c *Client) Do(r Request) {
 	}
 }
 
-// window is how many requests are under way at a time. A node remembers the last ids of a bot, and
+// window is how many requests are in flight at a time. A node remembers the last ids of a bot, and
 // at least so many.
 const window = 4
 

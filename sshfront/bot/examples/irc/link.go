@@ -44,7 +44,7 @@ func (l *link) say(ctx context.Context, text string) {
 	}
 }
 
-// drop notes that a connection is lost.
+// drop records that a connection is lost.
 func (l *link) drop(conn net.Conn) {
 	conn.Close()
 	l.mu.Lock()

@@ -10,7 +10,7 @@ import (
 	"moniker/sshfront/render"
 )
 
-// A client stands still when its laptop is closed, when ssh is suspended, or in a tunnel. To the
+// A client is suspended when its laptop is closed, when ssh is stopped, or in a tunnel. To the
 // others its user is gone after the usual silence: see keepaliveTimes. The connection waits for
 // longer, so that the user finds the terminal as it was. Nothing is written to it meanwhile.
 const (
@@ -21,7 +21,7 @@ const (
 	tcpStep  = 5 * time.Second
 )
 
-// holdTime returns after what silence the connection of a client that stands still is closed.
+// holdTime returns after what silence the connection of a suspended client is closed.
 func (s *Server) holdTime() (hold time.Duration) {
 	s.View(func(st *fsm.State) {
 		hold = time.Duration(st.Settings().Span(setting.KeepaliveHold)) * time.Microsecond
@@ -42,69 +42,69 @@ func (c *conn) awaitClient(ctx context.Context, end time.Duration) {
 		c.setTCPTimeout(min(time.Since(since), hold) + tcpAhead)
 		switch {
 		case silent < end: // it typed something, and has not answered yet
-			c.goesOn()
+			c.resume()
 			wait(ctx, min(tcpStep, end-silent))
 		case silent >= hold:
 			c.drop(noProof)
 			return
 		default:
-			c.standsStill()
+			c.suspend()
 			wait(ctx, min(tcpStep, hold-silent))
 		}
 	}
 }
 
-// standsStill tells the sessions, once, that the client stands still.
-func (c *conn) standsStill() {
+// suspend notifies the sessions, once, that the client has stopped responding.
+func (c *conn) suspend() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.still.Load() {
+	if c.suspended.Load() {
 		return
 	}
-	c.still.Store(true)
+	c.suspended.Store(true)
 	c.srv.Logger.Info("client stands still", "for", render.Ago(c.silence()), "who", c.key, "from", c.net.RemoteAddr())
-	for _, talk := range c.talks {
-		talk.StandStill()
+	for _, sess := range c.running {
+		sess.StandStill()
 	}
 	c.changedLocked()
 }
 
-// goesOn tells the sessions, once, that the client is there again.
-func (c *conn) goesOn() {
+// resume notifies the sessions, once, that the client responds again.
+func (c *conn) resume() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.still.Load() {
+	if !c.suspended.Load() {
 		return
 	}
-	c.still.Store(false)
+	c.suspended.Store(false)
 	c.resumed.Store(int64(time.Since(c.began)))
-	for _, talk := range c.talks {
-		talk.GoOn()
+	for _, sess := range c.running {
+		sess.GoOn()
 	}
 	c.changedLocked()
 }
 
-// suspension reports whether the client stands still. The channel is closed when that changes.
+// suspension reports whether the client is suspended. The channel is closed when that changes.
 func (c *conn) suspension() (suspended bool, changed <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.quiet == nil {
-		c.quiet = make(chan struct{})
+	if c.changed == nil {
+		c.changed = make(chan struct{})
 	}
-	return c.still.Load(), c.quiet
+	return c.suspended.Load(), c.changed
 }
 
 func (c *conn) changedLocked() {
-	if c.quiet != nil {
-		close(c.quiet)
-		c.quiet = nil
+	if c.changed != nil {
+		close(c.changed)
+		c.changed = nil
 	}
 }
 
-// mayBeStuck reports whether a write that does not end is the client's fault. While the client
-// stands still it is not, and then the client has time to read what waits.
+// mayBeStuck reports whether a write that does not end is the client's fault. It is not while the client
+// is suspended, nor for Limits.Stall afterwards, so that the client can read what has waited.
 func (c *conn) mayBeStuck() bool {
-	return !c.still.Load() && time.Since(c.began)-time.Duration(c.resumed.Load()) >= c.srv.Limits.Stall
+	return !c.suspended.Load() && time.Since(c.began)-time.Duration(c.resumed.Load()) >= c.srv.Limits.Stall
 }
 
 func (c *conn) setTCPTimeout(limit time.Duration) {
