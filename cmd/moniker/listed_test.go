@@ -26,26 +26,44 @@ func TestScriptsRunEveryListedCommand(t *testing.T) {
 	}
 }
 
-func TestHelpAndReadmeMentionOnlyListedCommands(t *testing.T) {
+func TestHelpAndManualsMentionOnlyListedCommands(t *testing.T) {
+	const (
+		inText    = `moniker (admin [a-z]+(?: [a-z]+)?)`
+		inQuotes  = "`([^`\n]+)`"
+		atPrompt  = `(?m)^n1.*> (\S.*)$` // of the demo
+		inAManual = inQuotes + "|" + atPrompt + "|" + inText
+	)
 	listed, help := helpTree(t)
-	readme, err := os.ReadFile("../../README.md")
+	manuals, err := filepath.Glob("*.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	const inHelp = `moniker (admin [a-z]+(?: [a-z]+)?)`
-	const inReadme = "`([^`\n]+)`" + `|(?m)^n1.*> (\S.*)$|` + inHelp // in a sentence, at the demo's prompt, or at a shell's
-	mentions := append(regexp.MustCompile(inHelp).FindAllStringSubmatch(help, -1), regexp.MustCompile(inReadme).FindAllStringSubmatch(string(readme), -1)...)
-	found := 0
-	for _, m := range mentions {
-		if command, ok := adminCommandIn(strings.Join(m[1:], ""), listed); ok {
-			if found++; !anyBeginsWith(listed, command) {
-				t.Errorf("%q is mentioned, but there is no moniker %s", m[0], command)
+	var pages string
+	for _, page := range append(manuals, "../../README.md", "../../sshfront/README.md") {
+		pages += read(t, page) + "\n"
+	}
+	for pattern, text := range map[string]string{inText: help, inAManual: pages} {
+		found := false
+		for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+			if command, ok := adminCommandIn(strings.Join(m[1:], ""), listed); ok {
+				if found = true; !anyBeginsWith(listed, command) {
+					t.Errorf("%s is mentioned, but there is no moniker %s", m[0], command)
+				}
 			}
 		}
+		if !found {
+			t.Errorf("%s finds no admin command", pattern)
+		}
 	}
-	if found == 0 {
-		t.Error("no admin command is mentioned")
+}
+
+func read(t *testing.T, file string) string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
 	}
+	return string(text)
 }
 
 // helpTree returns the commands without subcommands that --help lists below a command, and all
@@ -82,11 +100,7 @@ func scriptedCommands(t *testing.T) (all []string) {
 	line := regexp.MustCompile(`(?m)^(?:retry |start \S+ |eventually '.*' )?moniker (.*)$`)
 	dir := regexp.MustCompile(` --dir \S+`)
 	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range line.FindAllStringSubmatch(string(text), -1) {
+		for _, m := range line.FindAllStringSubmatch(read(t, file), -1) {
 			if !strings.Contains(m[1], "--help") {
 				all = append(all, dir.ReplaceAllString(m[1], ""))
 			}
