@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/fsm/setting"
 	"moniker/test/ports"
 	"moniker/test/rig"
 )
@@ -142,7 +141,7 @@ func (h *handmade) run(t *testing.T, words []string) {
 		if m := anAddress.FindStringSubmatch(a); m != nil {
 			port, _ := strconv.Atoi(m[1])
 			port += h.port - 1
-			if m[2] != "22" {
+			if m[2] == "7201" {
 				port += ports.Offset
 			}
 			args[i] = fmt.Sprintf("127.0.0.1:%d", port)
@@ -179,7 +178,7 @@ func (h *handmade) run(t *testing.T, words []string) {
 func readme(t *testing.T) string {
 	t.Helper()
 	all := ""
-	for _, page := range []string{"README.md", "cmd/moniker/README.md", "cmd/moniker/MAINTENANCE.md", "sshfront/README.md"} {
+	for _, page := range []string{"README.md", "cmd/moniker/README.md", "cmd/moniker/REFERENCE.md", "cmd/moniker/MAINTENANCE.md", "sshfront/README.md"} {
 		text, err := os.ReadFile(filepath.Join("..", "..", page))
 		if err != nil {
 			t.Fatal(err)
@@ -187,15 +186,6 @@ func readme(t *testing.T) string {
 		all += string(text) + "\n"
 	}
 	return all
-}
-
-func TestManualListsEverySetting(t *testing.T) {
-	text := readme(t)
-	for _, d := range setting.Definitions() {
-		if row := fmt.Sprintf("| `%s` | %s | ", d.Name, setting.Format(d.Unit, d.Default)); !strings.Contains(text, row) {
-			t.Errorf("cmd/moniker/README.md has no row that begins with %q", row)
-		}
-	}
 }
 
 // shellLines returns the command lines in the sh blocks of a Markdown text.

@@ -189,7 +189,7 @@ func TestSettingValuesAreChecked(t *testing.T) {
 	golden(t, f.run(80, "setting get lease.ttl"), 0, "10s\n", "")
 	golden(t, f.run(80, "setting set lease.ttl 20s"), 0, "", "")
 	golden(t, f.run(80, "setting get lease.ttl -o json"), 0,
-		`{"name":"lease.ttl","value":"20s","default":"10s","min":"3s","max":"10m","help":"how long a node that is not heard from keeps its people's names","set_by":null,"set_at":"2026-01-06T10:31:00Z"}`+"\n", "")
+		`{"name":"lease.ttl","value":"20s","default":"10s","min":"3s","max":"10m","help":"how long a node that is not heard from keeps the names of its users","set_by":null,"set_at":"2026-01-06T10:31:00Z"}`+"\n", "")
 	golden(t, f.run(80, "setting set lease.ttl 1s"), 1, "", "moniker: lease.ttl is between 3s and 10m.\n")
 	golden(t, f.run(80, "setting get misses"), 1, "", "moniker: there is no setting misses.\n  Did you mean keepalive.misses?\n")
 	golden(t, f.run(80, "setting get names"), 1, "", "moniker: there is no setting names.\n  Did you mean limit.all.names, limit.names, page.names?\n")

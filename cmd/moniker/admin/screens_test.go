@@ -147,11 +147,11 @@ func TestSettingListScreen(t *testing.T) {
 	wide := f.run(80, "setting list").out
 	for _, row := range []string{
 		"SETTING                  VALUE  DEFAULT  WHAT\n",
-		"idle.away                   5m       5m  without input for this long, a perso...\n",
-		"keepalive.misses             3        3  this many intervals without proof of...\n",
+		"idle.away                   5m       5m  a user who types nothing for this lo...\n",
+		"keepalive.misses             3        3  this many intervals without an answe...\n",
 		"limit.address.unproven       8        8  handshakes of one address (IPv6: /64...\n",
 		"limit.all.names         200000   200000  names in all\n",
-		"rate.lines                 600       60  lines a minute that go out of one wh...\n",
+		"rate.lines                 600       60  lines a minute that a user may send ...\n",
 	} {
 		if !strings.Contains(wide, row) {
 			t.Errorf("no %q in\n%s", row, wide)
@@ -163,7 +163,7 @@ func TestSettingListScreen(t *testing.T) {
 	if got := f.run(0, "setting list").out; strings.Contains(got, "...") {
 		t.Errorf("without a terminal nothing is cut:\n%s", got)
 	}
-	if got := f.run(0, "setting list").out; !strings.Contains(got, "sessions one identity may have; for a terminal another one gives way, and a command is refused\n") {
+	if got := f.run(0, "setting list").out; !strings.Contains(got, "sessions of one user; at the limit a new terminal ends another session, and a command is refused\n") {
 		t.Errorf("of limit.sessions it is not said who gives way:\n%s", got)
 	}
 	golden(t, f.run(80, "setting set rate.lines 0"), 1, "", "moniker: rate.lines is between 1 and 600000.\n")
@@ -171,7 +171,7 @@ func TestSettingListScreen(t *testing.T) {
 	golden(t, f.run(80, "setting set limit.text 4001"), 1, "", "moniker: limit.text is between 100 and 4000.\n")
 	golden(t, f.run(80, "setting get unproven"), 1, "", "moniker: there is no setting unproven.\n  Did you mean limit.address.unproven?\n")
 	golden(t, f.run(80, "setting get rate.lines -o json"), 0,
-		`{"name":"rate.lines","value":"600","default":"60","min":"1","max":"600000","help":"lines a minute that go out of one who is fast","set_by":null,"set_at":"2026-01-06T10:31:00Z"}`+"\n", "")
+		`{"name":"rate.lines","value":"600","default":"60","min":"1","max":"600000","help":"lines a minute that a user may send after rate.burst","set_by":null,"set_at":"2026-01-06T10:31:00Z"}`+"\n", "")
 }
 
 func TestRoomShowScreen(t *testing.T) {
