@@ -1,0 +1,163 @@
+package arch
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+var (
+	fence     = regexp.MustCompile("(?ms)^```.*?^```")
+	codeSpan  = regexp.MustCompile("`[^`]+`")
+	link      = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	heading   = regexp.MustCompile(`(?m)^#+ (.*)$`)
+	notInSlug = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
+	testName  = regexp.MustCompile(`\b(?:Test|Fuzz|Benchmark|Example)[A-Z]\w*`)
+	// sourcePath matches a path below a top folder, and the name of a Go file or a page.
+	sourcePath = regexp.MustCompile(`^(?:\./)?((?:fsm|transport|cluster|sshfront|cmd|test|internal|\.ci|\.github)/[\w./*-]*|[\w./*-]+\.(?:go|md))$`)
+)
+
+// manual is the Markdown pages of a repository, with all that they can refer to.
+type manual struct {
+	repo  fs.FS
+	pages map[string]string // the text of each path
+	names map[string]bool   // the last element of each path
+	tests []string
+}
+
+func readManual(t *testing.T, repo fs.FS, code []file) manual {
+	t.Helper()
+	m := manual{repo: repo, pages: map[string]string{}, names: map[string]bool{}}
+	err := fs.WalkDir(repo, ".", func(p string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		hidden := strings.HasPrefix(d.Name(), ".") && p != "." && p != ".github"
+		if d.IsDir() && (hidden || p == "dist" || d.Name() == "testdata" || strings.HasPrefix(d.Name(), "moniker-demo")) {
+			return fs.SkipDir
+		}
+		m.names[d.Name()] = true
+		if path.Ext(p) != ".md" {
+			return nil
+		}
+		text, err := fs.ReadFile(repo, p)
+		m.pages[p] = string(text)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range code {
+		for _, fn := range f.funcs() {
+			if f.test {
+				m.tests = append(m.tests, fn.Name.Name)
+			}
+		}
+	}
+	return m
+}
+
+// deadReferences returns the links, paths and tests on all pages that lead nowhere.
+func (m manual) deadReferences() (dead []string) {
+	for page, text := range m.pages {
+		report := func(kind, what string) { dead = append(dead, fmt.Sprintf("%s: there is no %s %s", page, kind, what)) }
+		prose := fence.ReplaceAllString(text, "")
+		for _, l := range link.FindAllStringSubmatch(codeSpan.ReplaceAllString(prose, ""), -1) {
+			if !m.hasTarget(page, l[1]) {
+				report("link target", l[1])
+			}
+		}
+		for _, code := range append(fence.FindAllString(text, -1), codeSpan.FindAllString(prose, -1)...) {
+			for word := range strings.FieldsSeq(strings.Trim(code, "`")) {
+				if p := sourcePath.FindStringSubmatch(word); p != nil && !m.hasPath(page, p[1]) {
+					report("file", word)
+				}
+			}
+			for _, name := range testName.FindAllString(code, -1) {
+				if !m.hasTest(name, strings.Contains(code, "-run ")) {
+					report("test", name)
+				}
+			}
+		}
+	}
+	slices.Sort(dead)
+	return dead
+}
+
+// hasTarget reports whether the file and the heading of a relative link exist. Anchors are made as
+// GitHub makes them.
+func (m manual) hasTarget(page, target string) bool {
+	if strings.Contains(target, "://") {
+		return true
+	}
+	name, anchor, hasAnchor := strings.Cut(target, "#")
+	if name != "" {
+		page = path.Join(path.Dir(page), name)
+	}
+	if !hasAnchor {
+		_, err := fs.Stat(m.repo, page)
+		return err == nil
+	}
+	return slices.ContainsFunc(heading.FindAllStringSubmatch(fence.ReplaceAllString(m.pages[page], ""), -1), func(h []string) bool {
+		return strings.ReplaceAll(notInSlug.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-") == anchor
+	})
+}
+
+// hasPath reports whether a path or pattern exists, from the top of the repository or from the
+// page's folder. A name without a folder may be anywhere.
+func (m manual) hasPath(page, name string) bool {
+	name = strings.TrimSuffix(name, "/...")
+	return m.names[name] || slices.ContainsFunc([]string{".", path.Dir(page)}, func(dir string) bool {
+		found, _ := fs.Glob(m.repo, path.Join(dir, name))
+		return len(found) > 0
+	})
+}
+
+// hasTest reports whether a test exists. In a pattern for -run, the beginning of its name is enough.
+func (m manual) hasTest(name string, isPattern bool) bool {
+	return slices.ContainsFunc(m.tests, func(test string) bool { return test == name || isPattern && strings.HasPrefix(test, name) })
+}
+
+func TestPagesReferToWhatExists(t *testing.T) {
+	m := readManual(t, os.DirFS("../.."), repository(t))
+	for _, page := range []string{"README.md", ".github/SECURITY.md", "test/bench/README.md"} {
+		if m.pages[page] == "" {
+			t.Errorf("%s is not among the pages", page)
+		}
+	}
+	for _, dead := range m.deadReferences() {
+		t.Error(dead)
+	}
+}
+
+func TestDeadReferencesAreFound(t *testing.T) {
+	for text, want := range map[string]string{
+		"[a](../README.md#a-nodes-log) [b](#own) [c](a.go) [d](https://example.org/x#y)\n# Own": "",
+		"`a.go` `fsm/*.go` `go test ./fsm/... -run TestKe` `TestKept/part` `[no](link)`":        "",
+
+		"[a](README.md)":                  "link target README.md",
+		"[a](../README.md#comment)":       "link target ../README.md#comment",
+		"[a](#a-nodes-log)":               "link target #a-nodes-log",
+		"`b.go`":                          "file b.go",
+		"`cluster/a.go`":                  "file cluster/a.go",
+		"```sh\ngo test ./test/gone\n```": "file ./test/gone",
+		"`TestKe`":                        "test TestKe",
+		"`go test -run FuzzGone`":         "test FuzzGone",
+	} {
+		repo := fstest.MapFS{
+			"README.md":    {Data: []byte("## A node's `log`\n```sh\n# comment\n```\n")},
+			"fsm/a.go":     {},
+			"fsm/NOTES.md": {Data: []byte(text)},
+		}
+		got := readManual(t, repo, []file{example("fsm/a_test.go", "func TestKept() {}")}).deadReferences()
+		if strings.TrimPrefix(strings.Join(got, "\n"), "fsm/NOTES.md: there is no ") != want {
+			t.Errorf("%q: found %q, want %q", text, got, want)
+		}
+	}
+}
