@@ -21,7 +21,7 @@ func inParallel(t *testing.T) {
 }
 
 // faults collects the measurements. A verbose run prints them at the end in the form that
-// README.md shows.
+// test/bench/README.md shows.
 var faults measurements
 
 // Columns of the table.
