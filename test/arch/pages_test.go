@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	fence     = regexp.MustCompile("(?ms)^```.*?^```")
+	fence     = regexp.MustCompile("(?ms)^ *```.*?^ *```")
 	codeSpan  = regexp.MustCompile("`[^`]+`")
 	link      = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	heading   = regexp.MustCompile(`(?m)^#+ (.*)$`)
@@ -74,7 +74,7 @@ func (m manual) deadReferences() (dead []string) {
 			}
 		}
 		for _, code := range append(fence.FindAllString(text, -1), codeSpan.FindAllString(prose, -1)...) {
-			for word := range strings.FieldsSeq(strings.Trim(code, "`")) {
+			for word := range strings.FieldsSeq(strings.Trim(code, " `")) {
 				if p := sourcePath.FindStringSubmatch(word); p != nil && !m.hasPath(page, p[1]) {
 					report("file", word)
 				}
@@ -141,14 +141,15 @@ func TestDeadReferencesAreFound(t *testing.T) {
 		"[a](../README.md#a-nodes-log) [b](#own) [c](a.go) [d](https://example.org/x#y)\n# Own": "",
 		"`a.go` `fsm/*.go` `go test ./fsm/... -run TestKe` `TestKept/part` `[no](link)`":        "",
 
-		"[a](README.md)":                  "link target README.md",
-		"[a](../README.md#comment)":       "link target ../README.md#comment",
-		"[a](#a-nodes-log)":               "link target #a-nodes-log",
-		"`b.go`":                          "file b.go",
-		"`cluster/a.go`":                  "file cluster/a.go",
-		"```sh\ngo test ./test/gone\n```": "file ./test/gone",
-		"`TestKe`":                        "test TestKe",
-		"`go test -run FuzzGone`":         "test FuzzGone",
+		"[a](README.md)":                    "link target README.md",
+		"[a](../README.md#comment)":         "link target ../README.md#comment",
+		"[a](#a-nodes-log)":                 "link target #a-nodes-log",
+		"`b.go`":                            "file b.go",
+		"`cluster/a.go`":                    "file cluster/a.go",
+		"```sh\ngo test ./test/gone\n```":   "file ./test/gone",
+		"1. a\n  ```go\n  b\n  ```\n`c.go`": "file c.go",
+		"`TestKe`":                          "test TestKe",
+		"`go test -run FuzzGone`":           "test FuzzGone",
 	} {
 		repo := fstest.MapFS{
 			"README.md":    {Data: []byte("## A node's `log`\n```sh\n# comment\n```\n")},
