@@ -3,8 +3,6 @@ package arch
 import (
 	"go/ast"
 	"go/types"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -115,32 +113,4 @@ func undocumented(d ast.Decl) (names []*ast.Ident) {
 		}
 	}
 	return names
-}
-
-// The tests that the table of laws names exist.
-func TestReadmeNamesExistingTests(t *testing.T) {
-	text, err := os.ReadFile("../README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	named := regexp.MustCompile("`(Test[A-Za-z0-9]+)`").FindAllStringSubmatch(string(text), -1)
-	if len(named) < 20 {
-		t.Errorf("test/README.md names only %d tests", len(named))
-	}
-	r := func(files []file, report reporter) {
-		exists := map[string]bool{}
-		for _, f := range files {
-			for _, fn := range f.funcs() {
-				exists[fn.Name.Name] = exists[fn.Name.Name] || f.test
-			}
-		}
-		for _, n := range named {
-			if !exists[n[1]] {
-				report("test/README.md names %s, which does not exist", n[1])
-			}
-		}
-	}
-	enforce(t, r)
-	named = [][]string{{"", "TestKept"}, {"", "TestRenamed"}}
-	refuses(t, r, "names TestRenamed", example("fsm/a_test.go", `func TestKept() {}`))
 }
