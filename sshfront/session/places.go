@@ -16,6 +16,9 @@ import (
 // longAway is after what time without a node a user of moniker chat is shown how long it was.
 const longAway = time.Minute
 
+// missedPlace is the title of a place that the user has asked for and not reached.
+const missedPlace = "another place"
+
 // places moves the user from place to place, so that nothing typed for one is said in another.
 type places struct {
 	*base
@@ -36,12 +39,15 @@ func (p places) welcome(before timeline.Visit) {
 // comeBack continues where a terminal was before its client was away for a time. fromLostNode
 // reports that it was on another node.
 func (p places) comeBack(away time.Duration, fromLostNode bool) {
+	missed := p.queue.TakeMissed()
 	if open, same := p.stillThere(); !open || !same {
 		if !open {
 			p.screen.Answer(p.timeline.WhyClosed(p.timeline.Place))
 		}
 		p.setAsideUnaware(p.timeline.Title())
 		p.timeline.Where = timeline.InRoom(p.firstRoom())
+	} else if missed {
+		p.setAsideUnaware(missedPlace)
 	}
 	shown := render.Ago(away)
 	if fromLostNode && away < longAway {
@@ -122,6 +128,14 @@ func (p places) refused(command chat.Line) {
 	if command.Moves() {
 		p.queue.MissedPlace()
 		p.offer()
+	}
+}
+
+// followMissed sets aside what is typed after a command that has not led to its place, if the client
+// does not receive the refusal. It may have just been suspended.
+func (p places) followMissed() {
+	if p.life.phase == attached && p.queue.TakeMissed() {
+		p.unlessReceived(func() { p.setAsideUnaware(missedPlace) })
 	}
 }
 

@@ -186,6 +186,7 @@ func (s *Session) turn() {
 		s.drafts.forgetOwn()
 	}
 	s.keeper.followState()
+	s.keeper.places.followMissed()
 	if b.mayOffer && b.queue.Idle() {
 		b.offer() // only now, because all that came with the last key has been taken in
 	}

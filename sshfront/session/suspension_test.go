@@ -38,6 +38,33 @@ func TestSuspendedTerminalDoesNotSpeakInAnotherRoom(t *testing.T) {
 	})
 }
 
+// alice is in #ops, and cannot see that her way to the lobby has failed.
+func TestSuspendedTerminalDoesNotSpeakWhereItHasTriedToLeave(t *testing.T) {
+	for how, typed := range map[string]string{"refused": "/join #closed\r", "dropped": "first\r/join #lobby\r"} {
+		t.Run(how, func(t *testing.T) {
+			lagTest(t, func(t *testing.T, r *run, alice *user) {
+				r.do(fsm.Join{Session: bobs, Token: r.token("bob"), Room: "#closed", Skeletons: [2]string{"closed", "closed"}})
+				r.cluster.fallBehind()
+				r.do(fsm.SetPrivate{Session: bobs, Token: r.token("bob"), Room: "#closed", On: true})
+				alice.types(typed)
+				synctest.Wait()
+				alice.talk.StandStill()
+				synctest.Wait()
+				r.cluster.catchUp(byEntries)
+				synctest.Wait()
+				alice.talk.GoOn()
+				alice.types("elsewhere\r")
+				time.Sleep(r.host.Limits.Glance) // she has seen where she is
+				alice.types("hello\r")
+				got, up := r.texts("#ops"), alice.talk.base.screen.Editor.History()
+				if strings.Contains(got, "elsewhere") || !strings.HasSuffix(got, "hello") || !slices.Contains(up, "elsewhere") {
+					t.Errorf("#ops has %q, and Up has %q\n%s", got, up, alice.out.String())
+				}
+			})
+		})
+	}
+}
+
 func TestClientThatIsSuspendedDuringItsLoginLeaves(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, _ *user) {
 		r.cluster.fallBehind()

@@ -81,13 +81,21 @@ func (q *Queue) LeavePlace(title string) {
 // MissedPlace takes the lines that wait out of the queue, because the command before them was to go
 // to another place and did not. The lines of a program are refused one by one, until ReachedPlace.
 func (q *Queue) MissedPlace() {
-	if q.wrongPlace = q.screen.Plain(); !q.wrongPlace {
+	if q.wrongPlace, q.missed = q.screen.Plain(), true; !q.wrongPlace {
 		q.ReturnWaiting()
 	}
 }
 
+// TakeMissed reports, once, that a terminal's command to go to another place was refused or dropped.
+// Until the user has seen that, they type for that place.
+func (q *Queue) TakeMissed() bool {
+	missed := q.missed && !q.screen.Plain()
+	q.missed = false
+	return missed
+}
+
 // ReachedPlace records that the user has gone to the place that they asked for.
-func (q *Queue) ReachedPlace() { q.wrongPlace = false }
+func (q *Queue) ReachedPlace() { q.wrongPlace, q.missed = false, false }
 
 // WrongPlace reports whether a program is not in the place that its messages are for.
 func (q *Queue) WrongPlace() bool { return q.wrongPlace }

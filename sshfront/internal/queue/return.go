@@ -29,6 +29,7 @@ func (q *Queue) ReturnWaiting() {
 			q.Return(l.Typed)
 		} else {
 			q.screen.Refuse("Not done: " + l.Typed)
+			q.missed = q.missed || l.Moves()
 		}
 	}
 	q.waiting = nil
@@ -42,6 +43,7 @@ func (q *Queue) ReturnAfterOutage(node string) {
 		case !l.Says() || q.screen.Plain():
 			q.screen.Refuse("Not sent: " + l.Typed)
 			q.wrongPlace = q.wrongPlace || q.screen.Plain() && l.Moves()
+			q.missed = q.missed || l.Moves()
 			continue
 		case len(q.returned) > 0:
 		case q.screen.Editor.Typed() == "":
