@@ -6,7 +6,9 @@ import (
 	"bytes"
 	"crypto/rand"
 	"fmt"
+	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -185,4 +187,18 @@ func Ports(t testing.TB, count int) (*transport.Authority, []*transport.Port) {
 		t.Cleanup(func() { _ = ports[i].Close() })
 	}
 	return ca, ports
+}
+
+// WhileLocked calls f again and again while a writer waits for the state's lock, as an entry does
+// behind a slow reader. It hangs if f takes that lock.
+func WhileLocked(m Machine, f func()) {
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	m.View(func(*fsm.State) {
+		writer.Go(func() { m.ApplyBatch(nil) })
+		for range 1000 {
+			runtime.Gosched()
+			f()
+		}
+	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"moniker/cluster/internal/peer"
 	"moniker/fsm"
+	"moniker/fsm/id"
 	"moniker/fsm/wire"
 	"moniker/transport"
 )
@@ -117,5 +118,17 @@ func TestEveryRefusalToJoinHasItsOwnText(t *testing.T) {
 	}
 	if err := admissionError(fsm.Answer{Code: fsm.OK}, "n4"); err != nil {
 		t.Error(err)
+	}
+}
+
+// Other releases read these bytes.
+func TestJoinKeepsItsBytes(t *testing.T) {
+	a := Applicant{Name: "n", Peer: "p", SSH: "s", Release: "r", Level: 3, Answers: true}
+	if got, want := string(a.encode(joinVersion2)), "\x02\x01n\x01p\x01s\x01r\x03\x01"; got != want {
+		t.Errorf("the request is %q, want %q", got, want)
+	}
+	j := Joined{Cluster: "i", CA: []byte("c"), Cert: []byte("e"), Secrets: []byte("s"), Authority: []byte("a"), Peers: []string{"p"}, Members: []id.Node{"m"}}
+	if got, want := string(j.encode(joinVersion2)), "\x02\x01i\x01c\x01e\x01s\x01a\x01\x01p\x01\x01m"; got != want {
+		t.Errorf("the answer is %q, want %q", got, want)
 	}
 }

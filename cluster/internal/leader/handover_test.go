@@ -23,9 +23,13 @@ func TestBatcherGoesOnAfterAFailedHandover(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := batcherWithDueTick()
 			l.opened, l.term = true, 7
-			h := &Handover{timing: timing.New(), transfers: failingGuard{}}
+			guard := new(openGuard)
+			h := &Handover{timing: timing.New(), transfers: guard}
 			if err := h.transfer(t.Context(), l, begin); !errors.Is(err, base.ErrNotTaken) {
 				t.Errorf("the handover ended with %v", err)
+			}
+			if asked := begin() != nil; (guard.awaited == l.term) != asked {
+				t.Errorf("the guard has seen a transfer of term %d, but raft was asked: %v", guard.awaited, asked)
 			}
 			l.enqueue([][]byte{proposal(1, 1)}, false, false)
 			if !l.hasWork(0) {
@@ -35,9 +39,12 @@ func TestBatcherGoesOnAfterAFailedHandover(t *testing.T) {
 	}
 }
 
-// failingGuard allows every transfer, and returns the error of its future.
-type failingGuard struct{}
+// openGuard allows every transfer, and records its term.
+type openGuard struct{ awaited uint64 }
 
-func (failingGuard) MayBegin(uint64) error { return nil }
+func (*openGuard) MayBegin(uint64) error { return nil }
 
-func (failingGuard) Await(_ context.Context, _ uint64, f raft.Future) error { return f.Error() }
+func (g *openGuard) Await(_ context.Context, term uint64, f raft.Future) error {
+	g.awaited = term
+	return f.Error()
+}

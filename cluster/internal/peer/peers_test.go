@@ -70,3 +70,21 @@ func TestRemovedNodeGetsReportsAndNothingElse(t *testing.T) {
 		}
 	})
 }
+
+func TestRaftsMessagesNeedNoLockOfTheState(t *testing.T) {
+	env := fake.Env("me", fake.NewClock())
+	m := replica.New(env)
+	log := fake.NewLog(t, m, "me")
+	log.Register("me", 1)
+	log.Add(1, "other", member.Voter)
+	_, ports := fake.Ports(t, 1)
+	p, err := New(env, view.New("me", m, nil), timing.New(), ports[0], raft.NewInmemStore())
+	if err != nil {
+		t.Fatal(err)
+	}
+	fake.WhileLocked(m, func() {
+		if addr := p.Address("other"); addr != "other:1" {
+			t.Fatalf("raft dials %q", addr)
+		}
+	})
+}

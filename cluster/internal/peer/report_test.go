@@ -7,6 +7,7 @@ import (
 
 	"moniker/cluster/internal/timing"
 	"moniker/fsm/id"
+	"moniker/transport"
 )
 
 // A decoded report encodes to a prefix of what was decoded, in one of its forms.
@@ -53,5 +54,16 @@ func TestReportOfTheFirstReleaseShowsNeitherDiskNorClock(t *testing.T) {
 	want := timing.Answer{RoundTrip: 2 * time.Second, Write: time.Minute, ReportsWrite: true, Ahead: time.Second, ReportsClock: true}
 	if a := (Report{Process: 1, Write: 1 << 62, Wall: now.UnixMilli()}).measure(2*time.Second, now); a != want {
 		t.Errorf("%+v, want %+v", a, want)
+	}
+}
+
+// Other releases read these bytes.
+func TestReportKeepsItsBytes(t *testing.T) {
+	r := Report{
+		Applied: 1, Sessions: 2, Term: 3, Leader: "l", Release: "r", Level: 4, Process: 5, Write: 6, Wall: 7, Admits: true, HostKeys: 8,
+		CA: transport.CAVersion{Generation: 9, Fingerprint: "f"}, Configuration: 10, LostConfiguration: 11,
+	}
+	if got, want := string(r.encode(true)), "\x01\x02\x03\x01l\x01r\x04\x05\x06\x0e\x01\x08\x09\x01f\x0a\x0b"; got != want {
+		t.Errorf("%q, want %q", got, want)
 	}
 }

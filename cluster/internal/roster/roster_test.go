@@ -1,8 +1,6 @@
 package roster
 
 import (
-	"runtime"
-	"sync"
 	"testing"
 
 	"moniker/cluster/internal/fake"
@@ -63,23 +61,12 @@ func TestRemovedNodeIsShutOutOnlyWhenRaftHasDroppedIt(t *testing.T) {
 	}
 }
 
-// An entry waits for a reader of the state, and all later readers wait for that entry. The test would
-// hang if one of these calls were such a reader.
-func TestRaftsMessagesAndConnectionsNeedNoLockOfTheState(t *testing.T) {
+func TestConnectionsNeedNoLockOfTheState(t *testing.T) {
 	log, m, r := newTestRoster(t, "me")
 	log.Add(1, "other", member.Voter)
-	var applying sync.WaitGroup
-	defer applying.Wait()
-	m.View(func(*fsm.State) {
-		applying.Go(func() { m.Image() }) // takes the write lock
-		for range 1000 {
-			runtime.Gosched()
-			if other, _ := r.view.Member("other"); other.Peer != "other:1" {
-				t.Fatalf("the address book gets %+v", other)
-			}
-			if !r.Knows("other") || r.AbsentAt("other") != 0 || r.IsStranger("other") || r.IsShutOut("other") {
-				t.Fatal("the port refuses a member")
-			}
+	fake.WhileLocked(m, func() {
+		if !r.Knows("other") || r.AbsentAt("other") != 0 || r.IsStranger("other") || r.IsShutOut("other") {
+			t.Fatal("the port refuses a member")
 		}
 	})
 }

@@ -14,6 +14,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
+	"moniker/fsm/wire"
+	"moniker/transport"
 )
 
 // The read is where a lagging node learns of a removal.
@@ -67,6 +69,20 @@ func TestHostKeysAreStoredBeforeTheyAreUsedAndNeverGoBack(t *testing.T) {
 		stored = c.stored
 		if err := k.takeHostKeys(HostKeys{Version: c.version}); err != c.stored || k.HostKeys().Version != c.want {
 			t.Errorf("after version %d it has %d: %v", c.version, k.HostKeys().Version, err)
+		}
+	}
+}
+
+// Other releases read these bytes.
+func TestMessagesKeepTheirBytes(t *testing.T) {
+	for want, m := range map[string]wire.Coded{
+		"\x05\x01\x06\x01f\x01p": &request{hostKeys: 5, wantsKey: true, ca: transport.CAVersion{Generation: 6, Fingerprint: "f"}, pub: []byte("p")},
+		"\x05\x01n\x01x\x01a\x01c\x01e": &answer{
+			HostKeys{Version: 5, Now: []byte("n"), Next: []byte("x")}, Grant{Authority: []byte("a"), CA: []byte("c"), Cert: []byte("e")},
+		},
+	} {
+		if got := string(peer.Encode(m)); got != want {
+			t.Errorf("%q, want %q", got, want)
 		}
 	}
 }
