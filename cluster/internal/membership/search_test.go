@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"bytes"
 	"testing"
 
 	"moniker/cluster/internal/peer"
@@ -12,4 +13,13 @@ func TestWhereaboutsKeepTheirBytes(t *testing.T) {
 	if got, want := string(peer.Encode(&w)), "\x01n\x01\x01t\x01b\x01l\x01\x01m\x01a"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
+}
+
+func FuzzDecodeWhereabouts(f *testing.F) {
+	f.Add(peer.Encode(&whereabouts{name: "n", members: []place{{"m", "a"}}}))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if w := new(whereabouts); peer.Decode(b, w) == nil && !bytes.HasPrefix(b, peer.Encode(w)) {
+			t.Errorf("%x is read and written as %x", b, peer.Encode(w))
+		}
+	})
 }

@@ -1,6 +1,7 @@
 package secrets
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"testing"
@@ -85,4 +86,16 @@ func TestMessagesKeepTheirBytes(t *testing.T) {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
+}
+
+func FuzzDecodeSecrets(f *testing.F) {
+	f.Add(peer.Encode(&request{hostKeys: 5, pub: []byte("p")}))
+	f.Add(peer.Encode(&answer{host: HostKeys{Version: 5, Now: []byte("n")}}))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		for _, m := range []wire.Coded{new(request), new(answer)} {
+			if peer.Decode(b, m) == nil && !bytes.HasPrefix(b, peer.Encode(m)) {
+				t.Errorf("%x is read and written as %x", b, peer.Encode(m))
+			}
+		}
+	})
 }
