@@ -64,6 +64,12 @@ func TestMain(m *testing.M) {
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: scriptDir, Setup: setup, RequireUniqueNames: true,
+		Condition: func(name string) (bool, error) {
+			if name != "ci" { // there a missing tool is a failure
+				return false, fmt.Errorf("unknown condition %q", name)
+			}
+			return os.Getenv("MONIKER_CI") == "1", nil
+		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": command(2, exits), "retry": command(1, retry), "eventually": command(2, eventually),
 			"stdout-is": command(0, outputIs("stdout")), "stderr-is": command(0, outputIs("stderr")), "capture": command(2, capture),

@@ -34,6 +34,9 @@ func TestImportsRunOnlyDownward(t *testing.T) {
 				if ok && !under(ours, allowed...) && !(f.test && under(ours, "test/ports", "test/rig", "test/sources")) {
 					report("%s: %s may not import %s", f.path, top, imp)
 				}
+				if ok && under(f.pkg, "test/rig") && !under(ours, "test/ports", "test/sources") {
+					report("%s: the tests of every package may import the rig, so it may not import %s", f.path, imp)
+				}
 				if strings.HasPrefix(imp, "github.com/hashicorp/raft") && !under(f.pkg, "cluster", "test") {
 					report("%s: only package cluster may import raft", f.path)
 				}
@@ -45,6 +48,7 @@ func TestImportsRunOnlyDownward(t *testing.T) {
 	refuses(t, r, "sshfront may not import", example("sshfront/chat/a.go", `import "moniker/cluster"`))
 	refuses(t, r, "cluster may not import", example("cluster/a.go", `import "moniker/test/ports"`))
 	refuses(t, r, "cluster may not import", example("cluster/a_test.go", `import "moniker/test/sim"`))
+	refuses(t, r, "may import the rig", example("test/rig/a.go", `import "moniker/fsm"`))
 	refuses(t, r, "may import raft", example("cmd/moniker/a.go", `import "github.com/hashicorp/raft"`))
 }
 

@@ -44,8 +44,8 @@ func TestNoInitAndNoMutablePackageState(t *testing.T) {
 }
 
 // noMutablePackageState allows a package variable only if its value is constant and no file of
-// its package writes it. The rule does not follow aliases, so it misses a write by a function that
-// gets a table as an argument or a result.
+// its package writes it. The rule does not follow aliases, so it misses a write through a copy of a
+// table, such as an argument, and through a pointer in one of its rows.
 func noMutablePackageState(files []file, report reporter) {
 	variables := map[string][]*ast.Ident{} // by folder
 	for _, f := range files {
