@@ -7,7 +7,7 @@
 //
 // # Adding a command
 //
-// Add an entry to the table of its topic. Nothing else has to know of it: /help, completion
+// Add an entry to the table of its topic. No other code has to know of it: /help, completion
 // and the hints for mistyped names read the tables.
 //
 //	messageCommands     messages.go     to write, edit and react
