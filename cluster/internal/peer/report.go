@@ -33,8 +33,8 @@ type Report struct {
 }
 
 const (
-	wantLong byte = 1    // the payload of MsgReport
-	maxWrite      = 60e6 // microseconds of a write that a node may report
+	wantLong byte   = 1    // the payload of MsgReport
+	maxWrite uint64 = 60e6 // microseconds of a write that a node may report
 )
 
 // code codes the short form, and the groups of fields after it as long as more returns true.
