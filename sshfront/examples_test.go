@@ -28,11 +28,8 @@ import (
 func tool(t *testing.T, name string) string {
 	t.Helper()
 	path, err := exec.LookPath(name)
-	switch {
-	case err != nil && os.Getenv("MONIKER_CI") == "1":
-		t.Fatalf("%s is missing", name)
-	case err != nil:
-		t.Skipf("%s is missing", name)
+	if err != nil {
+		rig.Unavailable(t, name+" is not installed")
 	}
 	return path
 }
@@ -74,7 +71,7 @@ func starts(t *testing.T, name string, args ...string) {
 // example builds an example and returns its path.
 func example(t *testing.T, name string) string {
 	t.Helper()
-	skipIfShort(t, "it builds a program")
+	rig.SkipIfShort(t, "it builds a program")
 	return rig.Program(t, "./bot/examples/"+name)
 }
 

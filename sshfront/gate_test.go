@@ -10,6 +10,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/sshfront/gate"
+	"moniker/test/rig"
 )
 
 // thinking is a signer whose user has to type a passphrase or to touch a key first.
@@ -27,7 +28,7 @@ func (s thinking) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
 // A flood from other addresses, of more connections than are admitted, does not end the
 // login of a user who types a passphrase.
 func TestPassphraseMayTakeItsTime(t *testing.T) {
-	skipIfShort(t, "its flood lasts for seconds of real time")
+	rig.SkipIfShort(t, "its flood lasts for seconds of real time")
 	h := startServer(t, newWorld(t).n1, func(c *Config) { c.Limits.Handshake = 2 * patience })
 	s := thinking{key("alice"), make(chan struct{}), make(chan struct{})}
 	result := make(chan error, 1)

@@ -18,6 +18,8 @@ import (
 
 	"go.uber.org/goleak"
 	"golang.org/x/crypto/ssh"
+
+	"moniker/test/rig"
 )
 
 func TestMain(m *testing.M) {
@@ -40,15 +42,8 @@ func TestMain(m *testing.M) {
 // beside the other such tests. A test that needs no socket uses synctest.Test instead.
 func waitsInRealTime(t *testing.T) {
 	t.Helper()
-	skipIfShort(t, "it waits for a timeout in real time")
+	rig.SkipIfShort(t, "it waits for a timeout in real time")
 	t.Parallel()
-}
-
-func skipIfShort(t *testing.T, reason string) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("-short: " + reason)
-	}
 }
 
 // settled runs the tests, and then gives goroutines time to end. goleak waits for half a

@@ -15,12 +15,13 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm/lease"
+	"moniker/test/rig"
 )
 
 // The client types all the time and does not read. Which of two limits notices that first
 // depends on the buffers, because input waits while too much output does.
 func TestClientThatSendsOneByteASecondIsDropped(t *testing.T) {
-	skipIfShort(t, "it waits for a timeout in real time")
+	rig.SkipIfShort(t, "it waits for a timeout in real time")
 	s := besieged(t, nil, nil)
 	s.talks()
 	slow := make(chan struct{})
@@ -58,7 +59,7 @@ func TestClientThatSendsOneByteASecondIsDropped(t *testing.T) {
 // The client asks for new keys and then stops. Its silence is mostly noticed before the stuck
 // write.
 func TestUnfinishedRekeyEndsTheConnection(t *testing.T) {
-	skipIfShort(t, "it waits for a timeout in real time")
+	rig.SkipIfShort(t, "it waits for a timeout in real time")
 	s := besieged(t, nil, func(c *ssh.ClientConfig) { c.RekeyThreshold = 4 << 10 })
 	s.talks()
 	slow := make(chan struct{})
@@ -103,7 +104,7 @@ func TestTooManyKeyExchangesEndTheConnection(t *testing.T) {
 }
 
 func TestChannelWithoutASessionIsClosed(t *testing.T) {
-	skipIfShort(t, "it waits for a timeout in real time")
+	rig.SkipIfShort(t, "it waits for a timeout in real time")
 	s := besieged(t, nil, nil)
 	s.must(s.hostile.session.RequestPty("xterm", 24, 80, nil))
 	asking := make(chan struct{})
@@ -125,7 +126,7 @@ func TestChannelWithoutASessionIsClosed(t *testing.T) {
 }
 
 func TestHalfAPacketEndsTheConnection(t *testing.T) {
-	skipIfShort(t, "it waits for a timeout in real time")
+	rig.SkipIfShort(t, "it waits for a timeout in real time")
 	s := besieged(t, nil, nil)
 	s.talks()
 	s.wire.do(func(w *wire) {
@@ -154,7 +155,7 @@ func TestGarbageEndsTheConnection(t *testing.T) {
 // The client does not know yet that its channel is closed. If its requests were not taken,
 // neither the library nor Serve could end.
 func TestRequestsAfterTheExitStatusAreAnswered(t *testing.T) {
-	skipIfShort(t, "it waits for a timeout in real time")
+	rig.SkipIfShort(t, "it waits for a timeout in real time")
 	s := besieged(t, nil, nil)
 	slow, crawls := make(chan struct{}), make(chan struct{})
 	defer close(slow)

@@ -9,7 +9,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"golang.org/x/crypto/ssh/agent"
 
 	"moniker/sshfront/resume"
+	"moniker/test/rig"
 )
 
 func secret(name string) ed25519.PrivateKey {
@@ -304,9 +304,7 @@ func TestListOfNodesIsRead(t *testing.T) {
 
 // What --print-config prints is understood by OpenSSH, and means the same nodes.
 func TestPrintedConfigMeansTheSameNodes(t *testing.T) {
-	if _, err := exec.LookPath("ssh"); err != nil {
-		t.Skip("OpenSSH is not installed")
-	}
+	rig.RequireTools(t, "ssh")
 	path := filepath.Join(t.TempDir(), "ssh_config")
 	hosts := []host{
 		{typed: "chat1", name: "10.0.0.1", port: "22", user: "alice"},
@@ -328,9 +326,7 @@ func TestPrintedConfigMeansTheSameNodes(t *testing.T) {
 
 // ssh -F reads no other configuration, so the printed one has to name the user's keys.
 func TestPrintedConfigKeepsKeysAndSkipsRepeatedNodes(t *testing.T) {
-	if _, err := exec.LookPath("ssh"); err != nil {
-		t.Skip("OpenSSH is not installed")
-	}
+	rig.RequireTools(t, "ssh")
 	key, o := keyFile(t, "alice", ""), options{config: filepath.Join(t.TempDir(), "ssh_config"), print: true}
 	if err := os.WriteFile(o.config, []byte("IdentitiesOnly yes\nIdentityFile "+quoted(key)+"\n"), 0o600); err != nil {
 		t.Fatal(err)

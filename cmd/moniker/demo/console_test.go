@@ -129,9 +129,7 @@ func quorum(t *testing.T, dir string) bool {
 
 // TestPromptCommands uses the prompt of a demo with real nodes.
 func TestPromptCommands(t *testing.T) {
-	if testing.Short() {
-		t.Skip("-short: it waits for node processes to restart and elect leaders")
-	}
+	rig.SkipIfShort(t, "it waits for node processes to restart and elect leaders")
 	t.Parallel()
 	dir := t.TempDir()
 	port := ports.Free(t)
@@ -203,9 +201,7 @@ func TestPromptCommands(t *testing.T) {
 // TestRemovedNodeStaysOut removes a node that is down. The node learns of it from the others
 // when it is started again.
 func TestRemovedNodeStaysOut(t *testing.T) {
-	if testing.Short() {
-		t.Skip("-short: it waits for node processes to restart and elect leaders")
-	}
+	rig.SkipIfShort(t, "it waits for node processes to restart and elect leaders")
 	t.Parallel()
 	dir := t.TempDir()
 	command := []string{os.Args[0], "demo", "--dir", dir, "--ssh-port", strconv.Itoa(ports.Free(t))}
@@ -249,11 +245,7 @@ func ask(t *testing.T, dir string, words ...string) {
 
 // TestTerminalIsRestored lets a shell print the terminal's settings before and after.
 func TestTerminalIsRestored(t *testing.T) {
-	for _, tool := range []string{"sh", "stty"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			t.Skipf("SKIPPED: there is no %s here, so nobody has looked at the terminal", tool)
-		}
-	}
+	rig.RequireTools(t, "sh", "stty")
 	ends := map[string]func(*seat, int){
 		"Ctrl-C":        func(s *seat, _ int) { s.types("\x03") },
 		"Ctrl-D":        func(s *seat, _ int) { s.types("\x04") },

@@ -11,13 +11,14 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/cmd/moniker/folder"
+	"moniker/test/rig"
 )
 
 // The test lets OpenSSH parse the file.
 func TestSSHAcceptsConfig(t *testing.T) {
 	client, err := exec.LookPath("ssh")
 	if err != nil {
-		t.Skip("SKIPPED: there is no ssh here, so nobody has read the ssh_config")
+		rig.Unavailable(t, "ssh is not installed")
 	}
 	dir := filepath.Join(t.TempDir(), "my 100% demo")
 	f, err := folder.Open(dir, folder.Demo)
