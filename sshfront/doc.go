@@ -43,5 +43,7 @@
 //	record           messages, events, rooms and users as JSON, for programs
 //	render           text, tables and colours on a terminal; markup reads what users write
 //	nick             which names look alike; keycode: codes for another device
-//	safe             plain text; charset: the encoding of piped text
+//	internal/words   splits command lines, for both kinds of command
+//	plain            what a terminal would show of a program's text; charset: its encoding
+//	safe             removes from text what others must not be shown
 package sshfront

@@ -1,0 +1,99 @@
+// Package plain reads the text of programs and files as a terminal would show it. It is the only
+// place with these rules, for `send`, bots and the files of operators.
+//
+//   - The text may be UTF-8 or UTF-16 (package charset). Byte-order marks are removed.
+//   - Escape sequences are removed whole, and so are control characters other than the tab.
+//   - A line ends in \n. A carriage return, a backspace and the sequences that move or erase within
+//     a line redraw it, so that only the last state of a progress bar is left.
+//   - In a text without any line feed, a carriage return ends a line.
+//
+// The package does not decide what may be shown to other users. Package safe does that.
+package plain
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"strings"
+
+	"moniker/sshfront/charset"
+)
+
+const (
+	// Unreadable stands in a Decoder's result for each byte that is no text. It never occurs in UTF-8.
+	Unreadable = 0xff
+
+	// maxUndecided is how many bytes without a line feed show that carriage returns end the lines.
+	maxUndecided = 64 << 10
+)
+
+// Decoder reads a stream. Its result does not depend on how the stream is cut into pieces. The zero
+// Decoder is ready for use.
+type Decoder struct {
+	charset   charset.Decoder
+	decided   bool   // it is known what a carriage return means
+	undecided []byte // the text until then
+	terminal  terminal
+}
+
+// Decode takes the next piece of the stream, and returns the lines that are complete. A very long
+// line is returned in parts. The result is UTF-8, except for the byte Unreadable.
+func (d *Decoder) Decode(piece []byte) []byte { return d.decode(d.charset.Decode(piece), false) }
+
+// End returns the rest of the stream.
+func (d *Decoder) End() []byte { return d.decode(d.charset.End(), true) }
+
+func (d *Decoder) decode(text []byte, last bool) []byte {
+	if !d.decided {
+		hasLF := bytes.IndexByte(text[:min(len(text), maxUndecided-len(d.undecided))], '\n') >= 0
+		if d.undecided = append(d.undecided, text...); !hasLF && !last && len(d.undecided) < maxUndecided {
+			return nil
+		}
+		text, d.undecided, d.decided, d.terminal.crEndsLine = d.undecided, nil, true, !hasLF
+	}
+	return d.terminal.write(text, last)
+}
+
+// Text returns what a terminal would show of s. A byte that is no text becomes U+FFFD.
+func Text(s string) string {
+	t := terminal{crEndsLine: !strings.Contains(s, "\n")}
+	return strings.ToValidUTF8(string(t.write([]byte(s), true)), "\ufffd")
+}
+
+// Read returns what a terminal would show of all that r has. It fails if that is more than limit
+// bytes, and with an UnreadableError if it is no text.
+func Read(r io.Reader, limit int) (string, error) {
+	saved, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
+	if err != nil {
+		return "", err
+	}
+	if len(saved) > limit {
+		return "", fmt.Errorf("it has more than %d bytes", limit)
+	}
+	var d Decoder
+	text := append(d.Decode(saved), d.End()...)
+	if bad, found := FirstUnreadable(text); found {
+		return "", bad
+	}
+	return string(text), nil
+}
+
+// UnreadableError names a line that has bytes that are no text.
+type UnreadableError struct {
+	Line int    // counts from 1
+	Text string // with U+FFFD for these bytes
+}
+
+func (e UnreadableError) Error() string {
+	return fmt.Sprintf("line %d is neither UTF-8 nor UTF-16 text: %.60q. To convert a file: iconv -f CHARSET -t UTF-8 FILE", e.Line, e.Text)
+}
+
+// FirstUnreadable finds the first line with the byte Unreadable in the result of a Decoder.
+func FirstUnreadable(text []byte) (bad UnreadableError, found bool) {
+	at := bytes.IndexByte(text, Unreadable)
+	if at < 0 {
+		return bad, false
+	}
+	line, _, _ := bytes.Cut(text[bytes.LastIndexByte(text[:at], '\n')+1:], []byte("\n"))
+	return UnreadableError{Line: 1 + bytes.Count(text[:at], []byte("\n")), Text: strings.ToValidUTF8(string(line), "\ufffd")}, true
+}
