@@ -89,7 +89,7 @@ func TestAudit(t *testing.T) {
 		}
 	}
 	golden(t, f.run(0, "audit --since yesterday"), 2, "",
-		"moniker: yesterday is neither a duration nor a time.\n  Examples: --since 2h, --since 7d, --since 2026-01-31T08:00:00Z\n")
+		"moniker: \"yesterday\" is not a span of time: write 30s, 10m, 2h or 7d, or a date.\n  Examples: --since 2h, --since 7d, --since 2026-01-31, --since 2026-01-31T08:00:00Z\n")
 	golden(t, f.run(0, "audit --last -1"), 2, "", "moniker: --last cannot be negative.\n  Usage: moniker admin audit\n")
 }
 

@@ -13,7 +13,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/audit"
 	"moniker/fsm/id"
-	"moniker/fsm/setting"
+	"moniker/sshfront/amount"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/render"
 )
@@ -50,22 +50,32 @@ func (c *call) auditCommand() *cobra.Command {
 		"which address or through the node's socket, and their results. A command without a result\n" +
 		"still runs, or its node died, was removed or lost the others before it ended. The cluster\n" +
 		"remembers 10,000 commands, and fewer if they are long."
-	cmd.Flags().IntVar(&f.last, "last", 0, "only the newest ones, so many; 0: all")
+	cmd.Flags().Var((*amount.NumberFlag)(&f.last), "last", "only the newest ones, so many; 0: all")
 	cmd.Flags().StringVar(&f.by, "by", "", "only those of one operator or local user: a name, a key (SHA256:...) or uid:NUMBER")
-	cmd.Flags().StringVar(&since, "since", "", "only newer ones: 30m, 2h, 7d, or a time such as 2026-01-31T08:00:00Z")
+	cmd.Flags().StringVar(&since, "since", "", "only newer ones: 30m, 2h, 7d, or a date or time in UTC: 2026-01-31, 2026-01-31T08:00:00Z")
 	return cmd
 }
 
-// parseSince parses how long ago something was, or when.
+// parseSince parses how long ago something was, or when. A time without a zone is in UTC, as those
+// in the tables are.
 func parseSince(typed string) (ago id.Duration, at time.Time, err error) {
-	if at, err = time.Parse(time.RFC3339, typed); err == nil {
-		return 0, at, nil
+	typed = strings.TrimSpace(typed)
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05", time.DateTime, "2006-01-02 15:04", time.DateOnly} {
+		if at, err = time.Parse(layout, typed); err == nil {
+			return 0, at, nil
+		}
 	}
-	d, err := setting.Parse(setting.Span, typed)
-	if err != nil || d < 0 {
-		return 0, at, &cli.Error{Exit: cli.Usage, What: typed + " is neither a duration nor a time.", Do: "Examples: --since 2h, --since 7d, --since 2026-01-31T08:00:00Z"}
+	d, err := amount.Span(strings.TrimSuffix(typed, " ago"))
+	wrong := &cli.Error{Exit: cli.Usage, Do: "Examples: --since 2h, --since 7d, --since 2026-01-31, --since 2026-01-31T08:00:00Z"}
+	switch {
+	case err != nil:
+		wrong.What = err.Error() + ", or a date."
+	case d < time.Microsecond:
+		wrong.What = "--since needs a span that is longer than 0."
+	default:
+		return id.Duration(d.Microseconds()), at, nil
 	}
-	return id.Duration(d), at, nil
+	return 0, at, wrong
 }
 
 // actFilter says which acts to list.

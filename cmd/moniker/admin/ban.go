@@ -11,6 +11,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
+	"moniker/sshfront/amount"
 	"moniker/sshfront/render"
 	"moniker/sshfront/safe"
 )
@@ -90,7 +91,8 @@ func (c *call) sanctionAdd(k sanction) *cobra.Command {
 	var address bool
 	cmd := cli.Command("add WHO", k.name+" a person", func(cmd *cobra.Command, args []string) error {
 		var d id.Duration
-		if cmd.Flags().Changed("for") { // so that an empty value is an error and not a permanent ban
+		typed, _ := amount.Span(span)
+		if cmd.Flags().Changed("for") && typed != amount.Forever { // an empty value is an error and not a permanent ban
 			var err error
 			if d, err = spanFlag(cmd, "--for", span, fsm.MaxBan); err != nil {
 				return err
@@ -99,7 +101,7 @@ func (c *call) sanctionAdd(k sanction) *cobra.Command {
 		return c.sanction(cmd, k, args[0], fsm.Ban{What: k.kind, For: d, Reason: safe.Line(reason), By: c.Who}, address)
 	})
 	cmd.Long = k.long
-	cmd.Flags().StringVar(&span, "for", "", "how long: 10m, 2h, 7d; without it, until it is removed")
+	cmd.Flags().StringVar(&span, "for", "", "how long: 10m, 2h, 7d, 1w; without it, or with forever, until it is removed")
 	cmd.Flags().StringVar(&reason, "reason", "", "why; the person reads it")
 	if k.kind == ban.Out {
 		cmd.Flags().BoolVar(&address, "address", false, "ban the addresses of the person as well")
@@ -154,12 +156,15 @@ func (c *call) sanction(cmd *cobra.Command, k sanction, typed string, what fsm.B
 	if what.For == 0 {
 		fmt.Fprintf(c.Stdout, k.done, found.fullName())
 	} else {
-		fmt.Fprintf(c.Stdout, k.doneFor, found.fullName(), left(what.For.Milliseconds()))
+		fmt.Fprintf(c.Stdout, k.doneFor, found.fullName(), exactSpan(what.For))
 	}
 	if made.Ended != nil && *made.Ended > 0 {
 		fmt.Fprintf(c.Stdout, " %s ended.", render.Plural(*made.Ended, "session"))
 	}
 	fmt.Fprintln(c.Stdout)
+	if what.For == 0 {
+		fmt.Fprintf(c.Stderr, "This is a %s without an end.\n", k.name)
+	}
 	if address && len(networks) == 0 {
 		fmt.Fprintf(c.Stderr, "No address of %s is known.\n", found.shortName())
 	}

@@ -22,7 +22,7 @@ func TestBanAppliesToWholeCluster(t *testing.T) {
 	if a := f.do(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 9}, Identity: alice, Nick: nickOf("alice")}); a.Code != fsm.Barred {
 		t.Errorf("she is back: %v", a.Code)
 	}
-	golden(t, f.run(80, "ban add "+string(carol)), 0, string(carol)+" is banned.\n", "")
+	golden(t, f.run(80, "ban add "+string(carol)), 0, string(carol)+" is banned.\n", "This is a ban without an end.\n")
 	f.ok(inc3, fsm.AddOperator{Identity: mallory})
 	golden(t, f.call(Request{Args: strings.Fields("ban add 192.0.2.77/24 --for 90s"), Who: mallory}), 0, "192.0.2.0/24 is banned for 1 min 30 s.\n", "")
 	f.pass(30 * time.Second)
@@ -102,9 +102,9 @@ func TestBanOfNameWithTwoOwnersIsAmbiguous(t *testing.T) {
 	f := peopled(t)
 	f.again()
 	f.ok(inc2, fsm.Release{Session: id.Session{Incarnation: inc2, Number: 0xc1}})
-	golden(t, f.run(80, "ban add alice"), 0, "alice (SHA256:JKd708Me) is banned.\n", "")
+	golden(t, f.run(80, "ban add alice"), 0, "alice (SHA256:JKd708Me) is banned.\n", "This is a ban without an end.\n")
 	f.ok(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: carol, Nick: nickOf("alice")})
-	golden(t, f.run(80, "ban add alice"), 0, "alice (SHA256:cccccccc) is banned. 1 session ended.\n", "")
+	golden(t, f.run(80, "ban add alice"), 0, "alice (SHA256:cccccccc) is banned. 1 session ended.\n", "This is a ban without an end.\n")
 	golden(t, f.run(80, "ban remove alice"), 1, "",
 		"moniker: 2 people who had the name alice are banned.\n  Use a key instead of the name: "+string(alice)+", "+string(carol)+"\n")
 	golden(t, f.run(80, "ban remove "+string(carol)), 0, "alice is no longer banned.\n", "")
@@ -134,15 +134,15 @@ func TestBanRefusals(t *testing.T) {
 			"  Examples: 192.0.2.7, 192.0.2.0/24, 2001:db8::/32. A name or a key (SHA256:...) is possible, too.\n"},
 		{"ban add SHA256:x", 2, "moniker: this fingerprint is not complete.\n  To see a complete one: ssh-keygen -lf FILE.pub\n"},
 		{"ban add a_", 1, "moniker: \"_\" cannot be first or last in a name. Use 1 to 24 letters or digits, and - _ . between them.\n"},
-		{"ban add mallory --for=", 2, "moniker: a duration is missing: write 10s, 5m, 1h30m or 7d.\n  --for is between 1s and 3650d.\n"},
+		{"ban add mallory --for=", 2, "moniker: \"\" is not a span of time: write 30s, 10m, 2h or 7d.\n  --for is between 1s and 3650d.\n"},
 		{"ban add mallory --for 0s", 2, "moniker: --for is between 1s and 3650d, not 0s.\n  Usage: moniker admin ban add WHO\n"},
-		{"ban add mallory --for ever", 2, "moniker: \"ever\" is no duration: write 10s, 5m, 1h30m or 7d.\n  --for is between 1s and 3650d.\n"},
-		{"mute add mallory --for 2w", 2, "moniker: \"2w\" is no duration: write 10s, 5m, 1h30m or 7d.\n  --for is between 1s and 3650d.\n"},
+		{"ban add mallory --for long", 2, "moniker: \"long\" is not a span of time: write 30s, 10m, 2h or 7d.\n  --for is between 1s and 3650d.\n"},
+		{"mute add mallory --for 2M", 2, "moniker: \"2M\" can mean minutes or months: write min or months.\n  --for is between 1s and 3650d.\n"},
 		{"ban add mallory --for 99999d", 2, "moniker: --for is between 1s and 3650d, not 99999d.\n  Usage: moniker admin ban add WHO\n"},
 		{"ban add mallory --reason " + strings.Repeat("x", ban.MaxReason+1), 1, "moniker: the reason is too long: the limit is 480 bytes.\n"},
 		{"ban add mallory --stale", 2, "moniker: --stale is for commands that only read.\n  Leave --stale out.\n"},
 		{"ban remove 192.0.2.7", 1, "moniker: 192.0.2.7 is not banned.\n  To list all: moniker admin ban list\n"},
-		{"mute add gus", 0, ""},
+		{"mute add gus", 0, "This is a mute without an end.\n"},
 		{"ban add mallory", 1, "moniker: there are 1 already, and that is the limit.\n  To see all limits: moniker admin setting list\n"},
 	} {
 		if got := f.run(80, c.line); got.exit != c.exit || got.err != c.says {

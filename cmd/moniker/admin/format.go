@@ -15,8 +15,10 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/fsm/setting"
+	"moniker/sshfront/amount"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/render"
+	"moniker/sshfront/safe"
 )
 
 // show writes v as JSON if the call asks for that, else the table.
@@ -146,13 +148,16 @@ func parseNick(typed string) (nick.Name, error) {
 // spanFlag parses the value of a flag that takes a duration from 1 s to limit.
 func spanFlag(cmd *cobra.Command, flag, typed string, limit id.Duration) (id.Duration, error) {
 	longest := setting.Format(setting.Span, int64(limit))
-	d, err := setting.Parse(setting.Span, typed)
-	_, long := err.(setting.LongError)
+	span, err := amount.Span(typed)
+	d := id.Duration(span.Microseconds())
 	switch {
-	case err != nil && !long:
+	case err != nil:
 		return 0, &cli.Error{Exit: cli.Usage, What: err.Error() + ".", Do: flag + " is between 1s and " + longest + "."}
-	case long || d < int64(id.Second) || d > int64(limit):
-		return 0, cli.UsageErrorf(cmd, "%s is between 1s and %s, not %s.", flag, longest, typed)
+	case d < id.Second || d > limit:
+		return 0, cli.UsageErrorf(cmd, "%s is between 1s and %s, not %s.", flag, longest, safe.Line(typed))
 	}
-	return id.Duration(d), nil
+	return d, nil
 }
+
+// exactSpan formats a duration that was typed, for the answer that repeats it.
+func exactSpan(d id.Duration) string { return amount.FormatSpan(time.Duration(d) * time.Microsecond) }

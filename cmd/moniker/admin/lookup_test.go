@@ -61,7 +61,7 @@ func TestBanOfUnusedNameMeansLastOwner(t *testing.T) {
 	f.ok(inc3, fsm.Attach{Session: eve, Identity: carol, Nick: realNick(t, "caroI")})
 	golden(t, f.run(80, "nick release caroI"), 0, "caroI is free. 1 session ended.\n", "")
 	f.ok(inc2, fsm.Claim{Session: alices, Nick: realNick(t, "carol")})
-	golden(t, f.run(80, "ban add caroI"), 0, "caroI (SHA256:cccccccc) is banned.\n", "")
+	golden(t, f.run(80, "ban add caroI"), 0, "caroI (SHA256:cccccccc) is banned.\n", "This is a ban without an end.\n")
 	golden(t, f.run(80, "ban remove caroI"), 0, "caroI is no longer banned.\n", "")
 }
 

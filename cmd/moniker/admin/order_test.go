@@ -26,7 +26,7 @@ func atOneAddress(t *testing.T) *fake {
 func TestBanTellsAddressAndWhoElseComesFromThere(t *testing.T) {
 	f := atOneAddress(t)
 	golden(t, f.run(0, "ban add mallory"), 0, "mallory (SHA256:wKSXdhsX) is banned. 1 session ended.\n"+
-		"The address is 192.0.2.7/32. 1 other user from there: carol.\n  To ban it, too: moniker admin ban add 192.0.2.7/32\n", "")
+		"The address is 192.0.2.7/32. 1 other user from there: carol.\n  To ban it, too: moniker admin ban add 192.0.2.7/32\n", "This is a ban without an end.\n")
 	golden(t, f.run(0, "ban add 192.0.2.0/24 --for 2h"), 0, "192.0.2.0/24 is banned for 2 h.\n2 users from there: carol, mallory.\n", "")
 }
 
@@ -40,7 +40,7 @@ func TestPersonAndAddressAreBannedInOneStep(t *testing.T) {
 			t.Errorf("%s is banned: %v, %+v", subject, there, b)
 		}
 	}
-	golden(t, f.run(0, "ban add "+newKey+" --address"), 0, newKey+" is banned.\n", "No address of SHA256:nnnnnnnn is known.\n")
+	golden(t, f.run(0, "ban add "+newKey+" --address"), 0, newKey+" is banned.\n", "This is a ban without an end.\nNo address of SHA256:nnnnnnnn is known.\n")
 }
 
 func TestRefusedNames(t *testing.T) {

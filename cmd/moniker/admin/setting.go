@@ -8,7 +8,9 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
+	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/amount"
 	"moniker/sshfront/render"
 )
 
@@ -105,7 +107,7 @@ func (c *call) settingSet(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	value, err := setting.Parse(d.Unit, typed)
+	value, err := parseSetting(d, typed)
 	if err != nil {
 		return &cli.Error{
 			Exit: cli.Usage, What: err.Error() + ".",
@@ -118,10 +120,50 @@ func (c *call) settingSet(cmd *cobra.Command, args []string) error {
 	if err := c.propose(cmd.Context(), fsm.SetSetting{Name: d.Name, Value: value, By: c.Who}, name); err != nil {
 		return err
 	}
+	if typed != setting.Format(d.Unit, value) && !c.json {
+		fmt.Fprintf(c.Stderr, "%s is %s.\n", name, describeSetting(d, value))
+	}
 	if d.Name == setting.Allowlist {
 		c.warnIfAllowlistEmpty()
 	}
 	return nil
+}
+
+func isSwitch(d setting.Definition) bool { return d.Min == 0 && d.Max == 1 }
+
+func isSize(d setting.Definition) bool { return strings.HasSuffix(string(d.Name), ".bytes") }
+
+// parseSetting reads a value in the unit of its setting. The state machine checks the range.
+func parseSetting(d setting.Definition, typed string) (int64, error) {
+	switch n, notNumber := amount.Number(typed); {
+	case d.Unit == setting.Span:
+		span, err := amount.Span(typed)
+		return span.Microseconds(), err
+	case isSize(d):
+		return amount.Size(typed)
+	case !isSwitch(d) || notNumber == nil:
+		return n, notNumber
+	}
+	on, err := amount.Switch(typed)
+	if on {
+		return 1, nil
+	}
+	return 0, err
+}
+
+// describeSetting returns a value with its unit, for the answer that repeats it.
+func describeSetting(d setting.Definition, value int64) string {
+	switch {
+	case d.Unit == setting.Span:
+		return exactSpan(id.Duration(value))
+	case isSize(d):
+		return render.Thousands(value) + " bytes"
+	case isSwitch(d) && value == 1:
+		return "on (1)"
+	case isSwitch(d):
+		return "off (0)"
+	}
+	return render.Thousands(value)
 }
 
 // findSetting returns the definition of a setting. The error suggests settings whose last

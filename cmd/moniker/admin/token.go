@@ -80,7 +80,7 @@ func (c *call) makeToken(ctx context.Context, role member.Role, ttl id.Duration)
 		return c.showJSON(madeTokenJSON{Token: token.Text(), ID: token.ID, Role: roleName(role), Expires: ttl.Milliseconds()})
 	}
 	fmt.Fprintln(c.Stdout, token.Text())
-	fmt.Fprintf(c.Stderr, "One node can join with this token within %s: moniker serve ... --join ADDR --token @FILE\n", left(ttl.Milliseconds()))
+	fmt.Fprintf(c.Stderr, "One node can join with this token within %s: moniker serve ... --join ADDR --token @FILE\n", exactSpan(ttl))
 	return nil
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"moniker/cmd/moniker/chat"
 	"moniker/cmd/moniker/cli"
+	"moniker/sshfront/amount"
 )
 
 const defaultDir = "./moniker-demo"
@@ -103,7 +104,8 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 	flags.StringVar(&c.AdvertiseSSH, "advertise-ssh", "", "HOST:PORT that users connect to, if it differs from --ssh, such as behind NAT; off: --ssh")
 	flags.StringVar(&c.Metrics, "metrics", "", "HOST:PORT to serve /metrics, /healthz, /readyz and a status page on (or MONIKER_METRICS); off: none")
 	flags.BoolVar(&c.Init, "init", false, "make a new cluster if the folder is empty, unless a cluster dials --peer already")
-	flags.DurationVar(&c.InitWait, "init-wait", defaultInitWait, "how long --init first listens for such a cluster (or MONIKER_INIT_WAIT); 0: not at all")
+	c.InitWait = defaultInitWait
+	flags.Var((*amount.SpanFlag)(&c.InitWait), "init-wait", "how long --init first listens for such a cluster (or MONIKER_INIT_WAIT); 0: not at all")
 	flags.StringVar(&c.Join, "join", "", "join the cluster of the node whose --peer is HOST:PORT; a member looks there for nodes that have moved")
 	flags.StringVar(&token, "token", "", "@FILE with the join token (or MONIKER_TOKEN)")
 	flags.StringVar(&c.LogFormat, "log-format", "", "format of the log: text or json")

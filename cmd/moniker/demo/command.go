@@ -3,11 +3,14 @@ package demo
 import (
 	"context"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"moniker/sshfront/amount"
 )
 
 // order is a parsed command line.
@@ -111,16 +114,16 @@ func readNodes(o *order, args []string, nodes int) string {
 		return fmt.Sprintf("%s requires a node. Example: %s", o.name, o.example)
 	}
 	for _, arg := range args {
-		n, err := strconv.Atoi(strings.TrimPrefix(arg, "n"))
+		n, err := amount.Number(strings.TrimPrefix(arg, "n"))
 		switch {
-		case (err != nil || n < 1 || n > nodes) && nodes == 1:
+		case (err != nil || n < 1 || n > int64(nodes)) && nodes == 1:
 			return fmt.Sprintf("there is no node %s. The only node is n1.", arg)
-		case err != nil || n < 1 || n > nodes:
+		case err != nil || n < 1 || n > int64(nodes):
 			return fmt.Sprintf("there is no node %s. The nodes are n1 to n%d.", arg, nodes)
-		case len(o.nodes) > 0 && o.nodes[0] == n-1:
+		case len(o.nodes) > 0 && o.nodes[0] == int(n)-1:
 			return fmt.Sprintf("n%d cannot be cut off from itself.", n)
 		}
-		o.nodes = append(o.nodes, n-1)
+		o.nodes = append(o.nodes, int(n)-1)
 	}
 	if nodes == 1 && o.name == "cut" {
 		return "there is no other node to cut n1 off from."
@@ -138,20 +141,26 @@ func readChaos(o *order, args []string, nodes int) string {
 	if nodes < 3 {
 		return "chaos requires three nodes or more, so that a majority stays up."
 	}
-	if len(args) > 2 {
-		return unexpected(o, args[2])
+	if len(args) == 0 {
+		return ""
 	}
-	if len(args) > 0 {
-		d, err := time.ParseDuration(args[0])
-		if err != nil || d < time.Second || d > chaosMax {
-			return fmt.Sprintf("invalid duration: %s. It is between 1s and 1h. Example: %s", args[0], o.example)
-		}
-		o.lasts = d
+	n := len(args) // words of the duration, which is the longest beginning that is one
+	d, err := amount.Span(strings.Join(args, " "))
+	for ; err != nil && n > 1; n-- {
+		d, err = amount.Span(strings.Join(args[:n-1], " "))
 	}
-	if len(args) > 1 {
-		seed, err := strconv.ParseUint(args[1], 10, 32)
-		if err != nil || seed == 0 {
-			return fmt.Sprintf("invalid seed: %s. It is a number. Example: %s 4711", args[1], o.example)
+	switch {
+	case err != nil:
+		return fmt.Sprintf("%v. It is between 1s and 1h.", err)
+	case d < time.Second || d > chaosMax:
+		return fmt.Sprintf("invalid duration: %s. It is between 1s and 1h. Example: %s", strings.Join(args[:n], " "), o.example)
+	case len(args) > n+1:
+		return unexpected(o, args[n+1])
+	}
+	if o.lasts = d; len(args) > n {
+		seed, err := amount.Number(args[n])
+		if err != nil || seed < 1 || seed > math.MaxUint32 {
+			return fmt.Sprintf("invalid seed: %s. It is a number. Example: %s 4711", args[n], o.example)
 		}
 		o.seed = uint32(seed)
 	}

@@ -22,6 +22,8 @@ func TestParseCommands(t *testing.T) {
 		{"heal", 3, "heal []"},
 		{"?", 3, "help []"},
 		{"chaos", 3, "chaos [] 30s 0"},
+		{"chaos 2 minutes", 3, "chaos [] 2m0s 0"},
+		{"chaos １min 30s 4711", 3, "chaos [] 1m30s 4711"},
 		{"chaos 5s 4711", 3, "chaos [] 5s 4711"},
 	} {
 		o, wrong := parse(c.line, c.nodes)
@@ -52,7 +54,7 @@ func TestParseErrors(t *testing.T) {
 		{"cut 1 n1", 3, "n1 cannot be cut off from itself."},
 		{"cut 1", 1, "there is no other node to cut n1 off from."},
 		{"heal 1", 3, "unexpected argument: 1. Example: heal"},
-		{"chaos 30", 3, "invalid duration: 30. It is between 1s and 1h. Example: chaos 30s"},
+		{"chaos 30", 3, `"30" has a number without a unit: write 30s, 10m, 2h or 7d. It is between 1s and 1h.`},
 		{"chaos 2h", 3, "invalid duration: 2h. It is between 1s and 1h. Example: chaos 30s"},
 		{"chaos 9s luck", 3, "invalid seed: luck. It is a number. Example: chaos 30s 4711"},
 		{"chaos 9s 1 2", 3, "unexpected argument: 2. Example: chaos 30s"},

@@ -14,6 +14,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/sshfront/amount"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/record"
@@ -63,7 +64,8 @@ func (c command) read(last int, mayFollow bool) int {
 		if mayFollow {
 			f.BoolVarP(&follow, "follow", "f", false, "go on with all that follows")
 		}
-		f.IntVarP(&r.last, "lines", "n", last, "show only the last `N` messages")
+		r.last = last
+		f.VarP((*amount.NumberFlag)(&r.last), "lines", "n", "show only the last `N` messages")
 		f.Lookup("lines").DefValue = "0" // the help does not name it
 		f.StringVar(&after, "after", "", "show all messages after the event `ID`, as --json shows it")
 		f.BoolVar(&r.json, "json", false, "print one JSON object a line")
