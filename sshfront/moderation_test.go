@@ -138,7 +138,7 @@ func TestOfflineKickIsShownAtLogin(t *testing.T) {
 	alice.types("/kick bob not now\r")
 	alice.sees("bob was kicked by alice: not now")
 	alice.types("/ban carol\r")
-	alice.sees("carol is banned from #ops.")
+	alice.sees("carol is banned from #ops without an end.")
 	bob, carol = h.arrive("bob"), h.arrive("carol")
 	bob.sees("You were kicked from #ops by alice: not now")
 	carol.sees("You were banned from #ops by alice\r\n")

@@ -14,7 +14,7 @@ import (
 func accountCommands() []Command {
 	return []Command{
 		{
-			Name: "nick", Usage: "NAME",
+			Name: "nick", Usage: "NAME", MaxWords: anyWords,
 			Help: "change your name to NAME. The old one is kept for you for {lease.grace}. If NAME is taken, you keep the old one. 1 to 24 letters or digits of any " +
 				"language, with - _ . inside: bob-at-home",
 			Run:      changeNick,
@@ -63,21 +63,29 @@ func accountCommands() []Command {
 			Complete: completeUnusedName,
 		},
 		{
-			Name: "key", Usage: "[add | remove KEY | CODE]", Private: true,
+			Name: "key", Usage: "[add | remove KEY | CODE]", MaxWords: anyWords, Private: true,
 			Help: "list the keys with which you can log in. add: get a code for another device. CODE: enter that code there. remove: lock out " +
 				"one of your keys. The start of its fingerprint is enough",
 			Run:      key,
 			Complete: completeKey,
 		},
 		{
-			Name: "quit",
+			Name: "quit", FreeText: true,
 			Help: "leave, as Ctrl-D does. Your name is kept for at least {lease.grace}; /release gives it up. Guests have no key, so their " +
 				"names are not kept",
-			Run:      func(Call) Outcome { return Outcome{Quit: true} },
+			Run:      func(c Call) Outcome { return Outcome{Quit: true, Answer: unread(c.Args)} },
 			Also:     []string{"exit", "bye", "logout"},
 			Synonyms: []string{"q", "disconnect"},
 		},
 	}
+}
+
+// unread says that a parting word goes nowhere. It is empty if there is none.
+func unread(parting string) string {
+	if parting == "" {
+		return ""
+	}
+	return "Your parting words were not sent, because moniker shows none: " + shorten(parting)
 }
 
 // makeKey is the command by which a guest gets a key.

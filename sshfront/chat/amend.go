@@ -13,7 +13,10 @@ import (
 )
 
 func edit(c Call) Outcome {
-	n, text := leadingNumber(c.Args)
+	n, text := 1, c.Args
+	if word, rest := cutWord(text); startsWith(text, digits) && position(word) > 0 {
+		n, text = position(word), rest
+	}
 	if text == "" {
 		return usage(c)
 	}
@@ -21,11 +24,11 @@ func edit(c Call) Outcome {
 	if why != "" {
 		return refuse(why)
 	}
-	if was, is, ok := substitution(text); ok {
+	if was, is, times := substitution(text); times != 0 {
 		if !strings.Contains(m.Text, was) {
 			return refusef("Your message does not contain that: %s", shorten(m.Text))
 		}
-		if text = strings.TrimSpace(strings.Replace(m.Text, was, is, 1)); text == "" {
+		if text = strings.TrimSpace(strings.Replace(m.Text, was, is, times)); text == "" {
 			return refuse("Nothing would be left of the message. To delete it: /delete")
 		}
 	}
@@ -33,28 +36,27 @@ func edit(c Call) Outcome {
 }
 
 func deleteMessage(c Call) Outcome {
-	n, name := leadingNumber(c.Args)
-	if name == "" {
-		m, why := ownMessage(c, n)
-		if why != "" {
-			return refuse(why)
-		}
-		return amend(c, m, "")
+	args, n := c.words, 1
+	if len(args) == 2 && strings.EqualFold(args[1], "all") {
+		return deleteAll(c, args[0])
 	}
-	name, rest := cutWord(name)
-	if strings.EqualFold(rest, "all") {
-		return deleteAll(c, name)
+	if i := slices.IndexFunc(args, func(w string) bool { return position(w) > 0 }); i >= 0 { // before the name, or after it
+		n, args = position(args[i]), slices.Delete(args, i, i+1)
 	}
-	if rest != "" { // the number may also follow the name
-		before := n
-		if n, rest = leadingNumber(rest); rest != "" || before != 1 {
-			return usage(c)
-		}
+	var m history.Message
+	why := ""
+	switch {
+	case len(args) == 0:
+		m, why = ownMessage(c, n)
+	case len(args) > 1:
+		return usage(c)
+	case strings.EqualFold(c.Args, "all"):
+		why = "/delete N deletes your Nth last message. Operators can delete all messages of a user: /delete NAME all"
+	case notOperator(c) != "":
+		why = notOperator(c)
+	default:
+		m, why = messageBy(c, args[0], n)
 	}
-	if why := notOperator(c); why != "" {
-		return refuse(why)
-	}
-	m, why := messageBy(c, name, n)
 	if why != "" {
 		return refuse(why)
 	}
@@ -81,26 +83,28 @@ func amend(c Call, m history.Message, text string) Outcome {
 	return Outcome{Propose: fsm.Amend{Place: c.Place, Of: m.ID, Text: text}.By}
 }
 
-// leadingNumber splits off a number at the beginning. Without one, n is 1.
-func leadingNumber(args string) (n int, rest string) {
-	word, rest := cutWord(args)
-	if strings.Trim(word, "0123456789") != "" {
-		return 1, args // "+1" is text
+// position reads which message a word means, counted from the last. It is 0 for other words, such
+// as +1.
+func position(word string) int {
+	n, err := strconv.Atoi(word)
+	if err != nil || strings.Trim(word, digits) != "" {
+		return 0
 	}
-	if n, err := strconv.Atoi(word); err == nil && n > 0 {
-		return n, rest
-	}
-	return 1, args
+	return n
 }
 
-// substitution reads s/OLD/NEW/. The last slash may be missing.
-func substitution(text string) (was, is string, ok bool) {
+// substitution reads s/OLD/NEW/, and how often to replace: once, or -1 with sed's g at the end. The
+// last slash may be missing. times is 0 for other texts.
+func substitution(text string) (was, is string, times int) {
 	rest, ok := strings.CutPrefix(text, "s/")
-	if !ok {
-		return "", "", false
+	was, is, two := strings.Cut(rest, "/")
+	if !ok || !two || was == "" {
+		return "", "", 0
 	}
-	was, is, ok = strings.Cut(rest, "/")
-	return was, strings.TrimSuffix(is, "/"), ok && was != ""
+	if is, all := strings.CutSuffix(is, "/g"); all {
+		return was, is, -1
+	}
+	return was, strings.TrimSuffix(is, "/"), 1
 }
 
 // nthLast returns the nth last message of the user's place that is not deleted and for which
@@ -146,8 +150,8 @@ func messageBy(c Call, name string, n int) (m history.Message, why string) {
 }
 
 func react(c Call) Outcome {
-	words := strings.Fields(c.Args)
-	if len(words) == 0 || len(words) > 2 {
+	words := c.words
+	if len(words) == 0 {
 		return usage(c)
 	}
 	text, ok := reaction(words[len(words)-1])
@@ -179,8 +183,10 @@ func reaction(typed string) (string, bool) {
 // number, which counts back, or the name of the author.
 func messageToReactTo(c Call, which []string) (m history.Message, why string) {
 	n, name := 1, ""
-	if len(which) > 0 {
-		n, name = leadingNumber(which[0])
+	if len(which) > 0 && position(which[0]) > 0 {
+		n = position(which[0])
+	} else if len(which) > 0 {
+		name = which[0]
 	}
 	if name == "" {
 		m, found := nthLast(c, n, func(m history.Message) bool { return m.From != c.Who })

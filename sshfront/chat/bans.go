@@ -2,19 +2,19 @@ package chat
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
-	"moniker/fsm/setting"
+	"moniker/sshfront/amount"
 	"moniker/sshfront/render"
 )
 
 func banFromRoom(c Call, who user, rest string) Outcome {
-	d, reason, why := parseSentence(rest)
+	d, reason, why := parseSentence(c, who, rest)
 	switch {
 	case why != "":
 		return refuse(why)
@@ -23,23 +23,23 @@ func banFromRoom(c Call, who user, rest string) Outcome {
 	case inLobby(c):
 		return lobbyIsOpen(c)
 	}
-	done := fmt.Sprintf("%s is banned from %s.", who.name, c.Place)
-	if d > 0 {
-		done = fmt.Sprintf("%s is banned from %s for %s.", who.name, c.Place, ago(d))
-	}
-	return addBan(c, ban.Out, who, d, reason, done)
+	return addBan(c, ban.Out, who, d, reason, fmt.Sprintf("%s is banned from %s %s.", who.name, c.Place, howLong(d)))
 }
 
 func mute(c Call, who user, rest string) Outcome {
-	d, reason, why := parseSentence(rest)
+	d, reason, why := parseSentence(c, who, rest)
 	if why != "" {
 		return refuse(why)
 	}
-	done := fmt.Sprintf("%s is muted in %s.", who.name, c.Place)
-	if d > 0 {
-		done = fmt.Sprintf("%s is muted in %s for %s.", who.name, c.Place, ago(d))
+	return addBan(c, ban.Mute, who, d, reason, fmt.Sprintf("%s is muted in %s %s.", who.name, c.Place, howLong(d)))
+}
+
+// howLong repeats the time of a ban or mute, which is 0 if it has no end.
+func howLong(d id.Duration) string {
+	if d == 0 {
+		return "without an end"
 	}
-	return addBan(c, ban.Mute, who, d, reason, done)
+	return "for " + span(d)
 }
 
 // addBan bans or mutes a user. done is the answer, to which it adds what it replaces.
@@ -226,50 +226,92 @@ func Because(b ban.Ban, now id.Time) string {
 	return text + Reason(b.Reason)
 }
 
-// parseSentence reads what follows the name in /ban and /mute: a time, which is 0 if there is
-// none, and a reason.
-func parseSentence(args string) (d id.Duration, reason, why string) {
-	d, rest, why := parseSpan(args, fsm.MaxBan)
+// parseSentence reads what follows the name in /ban and /mute: a time, which is 0 if there is no end,
+// and a reason. Without a time, a reason that names one is refused, because that may be meant as the
+// time or not.
+func parseSentence(c Call, who user, args string) (d id.Duration, reason, why string) {
+	long, rest, why := cutSpan(args)
+	if why == "" && long > 0 && long != amount.Forever {
+		d, why = limitSpan(long, fsm.MaxBan)
+	}
 	if why != "" {
 		return 0, "", why
 	}
-	reason, why = parseReason(rest)
-	return d, reason, why
+	if reason, why = parseReason(c, rest); why != "" {
+		return 0, "", why
+	}
+	if named := amount.Mention(reason); long == 0 && named != "" {
+		return 0, "", fmt.Sprintf("The reason names a time: %s. Put the time of the %s first: /%[2]s %[3]s %[1]s REASON. Without an end: /%[2]s %[3]s forever REASON",
+			named, c.command.Name, who.name)
+	}
+	return d, reason, ""
 }
 
-// parseSpan reads a span of time from the first word, or from the second after "for". d is 0
-// if the first word is no number. A number with a wrong sign, size or unit is an error, not
-// the beginning of a reason.
-func parseSpan(args string, limit id.Duration) (d id.Duration, rest, why string) {
-	word, after := cutWord(args)
-	if next, behind := cutWord(after); word == "for" && next != "" && next[0] >= '0' && next[0] <= '9' {
-		word, after = next, behind
+// cutSpan splits off the most words at the beginning that are a span of time, after "for" or admin's
+// --for. d is 0 if there are none. A number that is no span is an error, and does not begin a reason.
+func cutSpan(args string) (d time.Duration, rest, why string) {
+	const maxWords = 8
+	after, option := args, false
+	if value, is := strings.CutPrefix(args, "--for="); is {
+		after, option = value, true
+	} else if word, behind := cutWord(args); strings.EqualFold(strings.TrimLeft(word, "-"), "for") {
+		after, option = behind, word[0] == '-'
 	}
-	if number := strings.TrimLeft(word, "+-−"); number == "" || number[0] < '0' || number[0] > '9' {
-		return 0, args, ""
-	}
-	v, err := setting.Parse(setting.Span, word)
-	_, long := err.(setting.LongError)
-	switch {
-	case long:
-		v = math.MaxInt64
-	case err != nil || v <= 0:
-		examples := "30s, 10m, 2h or 7d."
-		if limit < 7*id.Day {
-			examples = "30s, 10m or 2h."
+	first, _ := cutWord(after)
+	typed := ""
+	for n := 1; n <= maxWords && after != ""; n++ {
+		var word string
+		word, after = cutWord(after)
+		typed += " " + word
+		next, _ := cutWord(after)
+		switch long, err := amount.Span(strings.TrimRight(typed, ",:;.。")); {
+		case err != nil, n > 1 && (next == "of" || next == "ago"), next == "since" && word == "ever": // "2 hours of spam"
+		case long < time.Microsecond:
+			return 0, "", "The time is 0. Type one such as 30s, 10m, 2h or 7d, or forever."
+		default:
+			d, rest = long, after
 		}
-		return 0, "", fmt.Sprintf("%s is not a span of time. Type one such as %s", word, examples)
 	}
-	if id.Duration(v) > limit {
-		return 0, "", fmt.Sprintf("That is too long. The limit is %s.", ago(limit))
+	if d > 0 {
+		return d, rest, ""
 	}
-	return id.Duration(v), after, ""
+	if long, _ := amount.Span(args); long == amount.Forever { // "for good"
+		return long, "", ""
+	}
+	meant := option || startsWith(strings.TrimLeft(first, "+-−"), digits) && !strings.HasPrefix(amount.Mention(args), first+" ")
+	if _, err := amount.Span(first); err != nil && meant {
+		return 0, "", err.Error() + "."
+	}
+	return 0, args, ""
 }
 
-// parseReason returns the reason that a user typed, or says why it cannot be one.
-func parseReason(typed string) (reason, why string) {
-	if reason = oneLine(typed); len(reason) > ban.MaxReason {
+// limitSpan returns a span as cluster time, or says that it is too long.
+func limitSpan(d time.Duration, limit id.Duration) (id.Duration, string) {
+	if d > micro(limit) {
+		return 0, fmt.Sprintf("That is too long. The limit is %s.", span(limit))
+	}
+	return id.Duration(d.Microseconds()), ""
+}
+
+// parseReason returns the reason that a user typed, or says why it cannot be one. A reason that is only
+// the names of members, or another room of the user, was meant as more to act on.
+func parseReason(c Call, typed string) (reason, why string) {
+	reason = strings.TrimPrefix(oneLine(typed), "--reason ")
+	if len(reason) > ban.MaxReason {
 		return "", fmt.Sprintf("A reason can have at most %d bytes.", ban.MaxReason)
+	}
+	if name, why := ownRoom(c, fold(reason)); startsWith(reason, "#") && why == "" && name != c.Place {
+		return "", otherRoom(c, name)
+	}
+	names := slices.DeleteFunc(allWords(reason), func(w string) bool { return w == "and" })
+	members := len(names) > 0
+	c.View(func(st *fsm.State) {
+		for _, name := range names {
+			members = members && Present(st, c.Place, strings.Trim(name, "@,"))
+		}
+	})
+	if members {
+		return "", fmt.Sprintf("/%s takes one name at a time. If %s is the reason, add a word to it.", c.command.Name, shorten(reason))
 	}
 	return reason, ""
 }

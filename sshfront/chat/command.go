@@ -1,14 +1,19 @@
 package chat
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
+	"unicode"
 
 	"moniker/fsm"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/sshfront/amount"
+	"moniker/sshfront/internal/words"
 	"moniker/sshfront/keycode"
 	"moniker/sshfront/lang"
 )
@@ -34,7 +39,8 @@ type Call struct {
 	Leader  string // the leader's name; empty while none is known
 	Trouble string // why the state may be out of date: "n1 has no majority for 12 s"; else empty
 
-	command Command // the one that runs
+	command Command  // the one that runs
+	words   []string // of Args, unless the command has free text
 }
 
 // Wrote is who wrote a private message, and when.
@@ -71,13 +77,17 @@ type Said struct {
 // Command is an entry in the table of commands.
 type Command struct {
 	Name  string // without the slash
-	Usage string // the arguments; empty if there are none, and the command is refused if it has some
+	Usage string // the arguments; empty if there are none
 	Help  string // one or two sentences, without a full stop at the end; {limit.text} stands for that setting's value
 	Run   func(Call) Outcome
 
-	// FreeText keeps the arguments as they were typed, because they end in text. In those of
-	// other commands, full-width letters and signs are replaced by the usual ones.
+	// FreeText keeps the arguments as they were typed, because they end in text. The command takes the
+	// words before it with cutWord. Other commands get words, without quotes and full-width signs.
 	FreeText bool
+
+	// MaxWords is how many words a command without free text takes, if that is more than one. A line
+	// with more is refused, so that no word is dropped.
+	MaxWords int
 
 	// Complete returns what word may become, the best first. before is the text between
 	// the command's name and word. nil completes nothing.
@@ -92,6 +102,7 @@ type Command struct {
 	// does not count as talk. nil means that it never does.
 	Reads func(args string) bool
 
+	OfRoom  bool // it acts on the room that the user looks at, which the first word may name, as in IRC
 	Here    bool // what it posts goes to the place that the user looks at
 	Moves   bool // it takes the user to another place
 	Private bool // its arguments are private text or a secret, so no bot may offer a similar name
@@ -104,6 +115,9 @@ type Command struct {
 	// serve to name the right command to users who type them.
 	Synonyms []string
 }
+
+// anyWords is the MaxWords of a command that refuses surplus words itself.
+const anyWords = math.MaxInt
 
 // topic is a group of commands in /help.
 type topic struct {
@@ -119,8 +133,16 @@ func topics() []topic {
 		{"people", peopleCommands()},
 		{"you", accountCommands()},
 		{"find", findCommands()},
-		{"manage", moderationCommands()},
+		{"manage", ofRoom(moderationCommands())},
 	}
+}
+
+// ofRoom sets OfRoom in all commands.
+func ofRoom(all []Command) []Command {
+	for i := range all {
+		all[i].OfRoom = true
+	}
+	return all
 }
 
 // Commands returns all commands, in the order in which /help lists them.
@@ -140,11 +162,12 @@ type Line struct {
 
 	name, args string
 	known      bool // there is a command of this name
+	indented   bool // blanks are before the slash
 	command    Command
 }
 
 // Parse parses a line that was typed. A line that begins with two slashes is a message that begins
-// with one.
+// with one. After blanks, a slash begins a command only if the name of one follows.
 func Parse(typed string) Line { return parseLine(typed, false) }
 
 // ParsePasted parses a line that begins with pasted text. Code and paths begin with slashes, too,
@@ -163,6 +186,9 @@ func ParsePasted(c Call, text string) Line {
 }
 
 func parseLine(typed string, pasted bool) Line {
+	if rest := strings.TrimLeftFunc(typed, words.IsBlank); rest != typed {
+		return parseIndented(typed, rest)
+	}
 	l := Line{Typed: typed, Text: withSlash(typed)}
 	slashes := len(l.Text) - len(strings.TrimLeft(l.Text, "/"))
 	switch {
@@ -179,6 +205,17 @@ func parseLine(typed string, pasted bool) Line {
 	return l
 }
 
+// parseIndented parses a line that has blanks before rest. It is text, such as code or a path, unless
+// it names a command. Of several lines, only a private command is one.
+func parseIndented(typed, rest string) Line {
+	l := parseLine(rest, true)
+	if !l.Command || strings.Contains(rest, "\n") && l.known && !l.command.Private {
+		return Line{Typed: typed, Text: typed}
+	}
+	l.Typed, l.indented = typed, strings.ContainsFunc(typed[:len(typed)-len(rest)], unicode.IsSpace)
+	return l
+}
+
 // isMeant reports whether a text that begins with a slash is meant as a command, although it was
 // pasted or has several lines. Of several lines, only a command that takes text is one. What may be
 // a mistyped /msg, /reply or /query counts, so that a private message is not shown to a room.
@@ -189,7 +226,8 @@ func isMeant(text string) bool {
 		_, near := typoOf(name, []string{"msg", "reply", "query"})
 		return near || isPrivateSynonym(name)
 	}
-	return cmd.FreeText || cmd.Name == "key" || !strings.Contains(text, "\n")
+	parting := cmd.Name == "quit" || cmd.Name == "part" // their text goes nowhere
+	return cmd.FreeText && !parting || cmd.Name == "key" || !strings.Contains(text, "\n")
 }
 
 // Says reports whether the line writes or changes a message: it is text, or a command such
@@ -206,8 +244,18 @@ func (l Line) Reads() bool { return l.command.Reads != nil && l.command.Reads(l.
 func (l Line) Plain() bool { return !l.Command || l.command.Here }
 
 // Moves reports whether the line takes its author to another place. What is typed after it
-// is meant for that place.
-func (l Line) Moves() bool { return l.command.Moves }
+// is meant for that place, also if the name of the command is mistyped.
+func (l Line) Moves() bool {
+	if !l.Command || l.known {
+		return l.command.Moves
+	}
+	meant, ok := synonym(l.name)
+	if !ok {
+		meant, _ = typoOf(l.name, []string{"join", "query"})
+	}
+	cmd, _ := find(meant)
+	return cmd.Moves
+}
 
 // Run runs a line that is a slash command. It sets c.Args.
 func (l Line) Run(c Call) Outcome {
@@ -226,14 +274,60 @@ func (l Line) Run(c Call) Outcome {
 			return refuse(codeInText(code))
 		}
 	}
-	if !cmd.FreeText {
-		args = fold(args)
+	if l.indented && !cmd.Private { // in other chats, a blank makes text of a command
+		return refusef("Not done and not sent: there is a blank before /%s. To run it, remove the blank. To send it as a message, type two slashes: /%s",
+			l.name, shorten(l.Text))
 	}
-	c.Args, c.command = args, cmd
-	if cmd.Usage == "" && args != "" {
-		return refusef("/%s takes no arguments.\n%s", cmd.Name, explain(c, cmd))
+	c.command = cmd
+	if why := c.setArgs(args); why != "" {
+		return refuse(why)
 	}
 	return cmd.Run(c)
+}
+
+// setArgs sets Args and words, or says why the command cannot take the arguments.
+func (c *Call) setArgs(args string) (why string) {
+	cmd := c.command
+	if word, rest := cutWord(args); cmd.OfRoom && strings.HasPrefix(word, "#") {
+		name, err := Room(word)
+		switch {
+		case err != nil:
+			return err.Error()
+		case name != c.Place:
+			return otherRoom(*c, name)
+		}
+		args = rest
+	}
+	if c.Args = args; cmd.FreeText {
+		return ""
+	}
+	c.words = allWords(args)
+	c.Args = strings.Join(c.words, " ")
+	switch limit := max(cmd.MaxWords, 1); {
+	case cmd.Usage == "" && len(c.words) > 0:
+		why = fmt.Sprintf("/%s takes no arguments.", cmd.Name)
+	case slices.Contains(c.words, ""):
+		why = "There is nothing between the quotes."
+	case len(c.words) > limit:
+		why = fmt.Sprintf("/%s takes at most %s. Left over: %s", cmd.Name, plural(limit, "word"), shorten(strings.Join(c.words[limit:], " ")))
+	default:
+		return ""
+	}
+	return why + "\n" + explain(*c, cmd)
+}
+
+// otherRoom says that a command cannot act on a room that the user does not look at.
+func otherRoom(c Call, name string) string {
+	return fmt.Sprintf("/%s acts on the room that you look at. To use it in %s, go there first: /join %s", c.command.Name, name, name)
+}
+
+// onOrOff reads the argument of a command that turns something on if it has none.
+func onOrOff(c Call) (on bool, why string) {
+	on, err := amount.Switch(cmp.Or(c.Args, "on"))
+	if err != nil {
+		return false, err.Error() + ".\n" + explain(c, c.command)
+	}
+	return on, ""
 }
 
 // find returns the command with a name, in upper or lower case.

@@ -10,7 +10,7 @@ func TestCommandWithoutArgumentsRefusesThem(t *testing.T) {
 	w.connect("alice", 1)
 	w.do("alice", "/join ops") // so that alice is its operator
 	for _, cmd := range Commands() {
-		if cmd.Usage != "" {
+		if cmd.Usage != "" || cmd.FreeText {
 			continue
 		}
 		for _, args := range []string{" now", "  a b"} {
@@ -44,7 +44,7 @@ func TestSplitTellsCommandsFromMessages(t *testing.T) {
 	for line, want := range map[string]struct {
 		text    string
 		command bool
-	}{"hello": {"hello", false}, "/nick x": {"/nick x", true}, "//nick x": {"/nick x", false}, "/": {"/", true}, " /nick": {" /nick", false}} {
+	}{"hello": {"hello", false}, "/nick x": {"/nick x", true}, "//nick x": {"/nick x", false}, "/": {"/", true}, " /nick": {"/nick", true}} {
 		if l := Parse(line); l.Text != want.text || l.Command != want.command {
 			t.Errorf("%q: %q %v", line, l.Text, l.Command)
 		}
@@ -56,7 +56,7 @@ func TestPastedTextIsACommandOnlyIfItNamesOne(t *testing.T) {
 	w.connect("alice", 1)
 	c := w.callOf("alice")
 	for text, command := range map[string]bool{
-		"// main.go": false, "//": false, "/* x */": false, "/var/log/messages": false, "/": false, "///": false, "/frob": false, "／home": false, "、你好": false,
+		"// main.go": false, "// set x": false, "//": false, "/* x */": false, "/var/log/messages": false, "/": false, "///": false, "/frob": false, "／home": false, "、你好": false,
 		"/join #ops": true, "、help": true, "/msg bob hi": true, "/w bob hi": true, "/mgs bob hi": true, "/key K7QM 2XWD 9FHT": true, "hello": false,
 	} {
 		l := ParsePasted(c, text)

@@ -15,6 +15,8 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
+	"moniker/sshfront/amount"
+	"moniker/sshfront/internal/words"
 	"moniker/sshfront/render"
 )
 
@@ -63,7 +65,7 @@ func findCommands() []Command {
 			Synonyms: []string{"nodes", "servers", "status"},
 		},
 		{
-			Name: "help", Usage: "[COMMAND|keys]",
+			Name: "help", Usage: "[COMMAND|keys]", MaxWords: anyWords,
 			Reads: always,
 			Help:  "list the commands, explain COMMAND, or list the keys",
 			Run:   help,
@@ -85,14 +87,14 @@ func findCommands() []Command {
 }
 
 func showHistory(c Call) Outcome {
-	n := historyDefault
-	if c.Args != "" {
-		var err error
-		if n, err = strconv.Atoi(c.Args); err != nil || n < 1 {
-			return usage(c)
-		}
+	asked, err := amount.Number(cmp.Or(c.Args, strconv.Itoa(historyDefault)))
+	switch {
+	case err != nil:
+		return refusef("%v.\n%s", err, explain(c, c.command))
+	case asked < 1:
+		return usage(c)
 	}
-	n = min(n, maxHistory)
+	n := int(min(asked, maxHistory))
 	var last []history.Message
 	c.View(func(st *fsm.State) {
 		if c.With != "" {
@@ -104,7 +106,11 @@ func showHistory(c Call) Outcome {
 	if len(last) == 0 {
 		return answerf("There are no messages in %s yet.", c.title())
 	}
-	return Outcome{Shown: newest(withPlaces(c.Place, last))}
+	out := Outcome{Shown: newest(withPlaces(c.Place, last))}
+	if len(out.Shown) < len(last) || asked > maxHistory && len(last) == maxHistory {
+		out.Answer = fmt.Sprintf("These are the last %s. /history shows no more at once.", count(len(out.Shown)))
+	}
+	return out
 }
 
 // withPlaces adds to messages of place, and to private ones, where they were said.
@@ -150,24 +156,27 @@ func lastSeen(st *fsm.State, place string, who id.Identity, n int) []history.Mes
 }
 
 func search(c Call) Outcome {
-	words := strings.Fields(render.Fold(c.Args))
-	everywhere := len(words) > 1 && words[0] == "all"
+	terms := strings.FieldsFunc(render.Fold(c.Args), words.IsBlank)
+	everywhere := len(terms) > 1 && terms[0] == "all"
 	if everywhere {
-		words = words[1:]
+		terms = terms[1:]
 	}
-	switch n := utf8.RuneCountInString(strings.Join(words, "")); {
-	case len(words) == 0:
+	switch n := utf8.RuneCountInString(strings.Join(terms, "")); {
+	case len(terms) == 0:
 		return usage(c)
-	case len(words) > searchWords:
-		return refusef("A search can have at most %d words. Yours has %d.", searchWords, len(words))
+	case len(terms) > searchWords:
+		return refusef("A search can have at most %d words. Yours has %d.", searchWords, len(terms))
 	case n > searchRunes:
 		return refuse(tooLong("A search", n, searchRunes))
 	}
-	found := searchPlaces(c, words, everywhere)
+	found := searchPlaces(c, terms, everywhere)
 	shown := newest(found[max(0, len(found)-searchFound):])
 	these := "all those words"
-	if len(words) == 1 {
+	if len(terms) == 1 {
 		these = "that word"
+	}
+	if strings.ContainsAny(c.Args, `"“`) {
+		these += ", with the quotes"
 	}
 	switch {
 	case len(found) == 0 && everywhere:
@@ -175,9 +184,9 @@ func search(c Call) Outcome {
 	case len(found) == 0:
 		return answerf("No message in %s has %s. To search all your rooms and conversations: /search all WORDS", c.title(), these)
 	case len(shown) < len(found):
-		return Outcome{Shown: shown, Bold: words, Answer: fmt.Sprintf("These are the last %d, and there are more. Add a word to narrow the search.", len(shown))}
+		return Outcome{Shown: shown, Bold: terms, Answer: fmt.Sprintf("These are the last %d, and there are more. Add a word to narrow the search.", len(shown))}
 	}
-	return Outcome{Shown: shown, Bold: words}
+	return Outcome{Shown: shown, Bold: terms}
 }
 
 // searchPlaces returns the messages that have all words and are not of ignored users, in

@@ -24,6 +24,9 @@ func help(c Call) Outcome {
 	if name == "" {
 		return answer(overview(c))
 	}
+	if cmd, ok := find(name); len(c.words) > 1 && (!ok || cmd.Usage == "" || strings.HasPrefix(c.words[1], "/")) { // but /help key add
+		return refuse("/help explains one command at a time.")
+	}
 	if strings.EqualFold(name, "keys") {
 		return answer(keys(c))
 	}
@@ -123,6 +126,9 @@ func unknown(c Call, name string) string {
 	if strings.EqualFold(name, "clear") || strings.EqualFold(name, "cls") {
 		return c.Lang.Text("/%s is not a command. Ctrl-L clears the screen.", name)
 	}
+	if h := habitOf(name); h.instead != "" {
+		return fmt.Sprintf("/%s is not a command. %s", name, h.instead)
+	}
 	meant, ok := synonym(name)
 	if !ok {
 		meant, ok = nearest(name)
@@ -131,6 +137,34 @@ func unknown(c Call, name string) string {
 		return c.Lang.Text("/%s is not a command. /help lists the commands.", shorten(name))
 	}
 	return c.Lang.Text("/%s is not a command. Do you mean /%s?", shorten(name), meant)
+}
+
+// habit is a command of IRC that no single command replaces. Unlike a synonym, a bot may offer its name.
+type habit struct {
+	names   []string
+	instead string
+	private bool // its arguments are not for a room, even if it is pasted or indented
+}
+
+var habits = []habit{
+	{[]string{"mode", "umode"}, "For +o: /op. For +b: /ban. For +q: /mute. For +i and +s: /private. For +r: /registered. /help lists the others.", false},
+	{[]string{"notice"}, "To write to one user: /msg NAME TEXT", true},
+	{[]string{"nickserv", "ns", "identify", "oper"}, "Your SSH key logs you in, so there is no password. To keep your name: /register", true},
+	{[]string{"chanserv", "cs"}, "The user who creates a room runs it, with /op, /ban and the other commands under manage in /help.", true},
+	{[]string{"whowas"}, "/whois NAME also shows a user who has left, while the name is theirs.", false},
+	{[]string{"knock"}, "Ask a member for an /invite.", false},
+	{[]string{"window", "win", "buffer"}, "To go to another place: /join #ROOM or /query NAME. /rooms lists the rooms.", false},
+	{[]string{"wc"}, "To leave this place: /part", false},
+}
+
+// habitOf returns the habit with a name, or zero.
+func habitOf(name string) habit {
+	for _, h := range habits {
+		if slices.Contains(h.names, strings.ToLower(name)) {
+			return h
+		}
+	}
+	return habit{}
 }
 
 // synonym returns the command for which other chat programs have that name.

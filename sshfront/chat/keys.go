@@ -15,9 +15,12 @@ func key(c Call) Outcome {
 	if c.Who.Guest() {
 		return refusef("You are a guest and have no key. To create one: %s", makeKey)
 	}
-	word, rest := cutWord(c.Args)
+	if c.Args == "" {
+		return listKeys(c)
+	}
+	word, rest := c.words[0], strings.Join(c.words[1:], " ")
 	switch code, ok := keycode.Parse(c.Args); {
-	case word == "", strings.EqualFold(word, "list") && rest == "":
+	case strings.EqualFold(word, "list") && rest == "":
 		return listKeys(c)
 	case strings.EqualFold(word, "add") && rest == "":
 		return addKey(c)

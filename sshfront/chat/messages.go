@@ -46,7 +46,7 @@ func messageCommands() []Command {
 			Synonyms: []string{"re", "answer"},
 		},
 		{
-			Name: "query", Usage: "[NAME]", Moves: true, Private: true,
+			Name: "query", Usage: "[NAME]", MaxWords: anyWords, Moves: true, Private: true,
 			Help: "go to a private conversation with NAME. What you type there goes to that user, also under another name, and never to a later " +
 				"owner of NAME. /query alone, or /join #ROOM, goes back",
 			Run:      query,
@@ -62,7 +62,7 @@ func messageCommands() []Command {
 			Synonyms: []string{"correct", "fix", "s"},
 		},
 		{
-			Name: "delete", Usage: "[NAME] [N | all]",
+			Name: "delete", Usage: "[NAME] [N | all]", MaxWords: 2,
 			Help: "delete your last message here, or the Nth last, up to 20. Operators of the room can delete those of NAME, also all of " +
 				"them. The text is deleted on every node, but stays on screens that already show it",
 			Run:      deleteMessage,
@@ -71,7 +71,7 @@ func messageCommands() []Command {
 			Synonyms: []string{"rm", "redact"},
 		},
 		{
-			Name: "react", Usage: "[N|NAME] EMOJI|WORD",
+			Name: "react", Usage: "[N|NAME] EMOJI|WORD", MaxWords: 2,
 			Help: "add an emoji, its short code or a short word to the last message of others, to the Nth last, or to the last one of NAME. The " +
 				"same command again removes it",
 			Run:      react,
@@ -239,8 +239,8 @@ func With(st *fsm.State, place string, who id.Identity) string {
 
 func query(c Call) Outcome {
 	switch {
-	case strings.HasPrefix(c.Args, "#"):
-		return refusef("%s is a room. To go there: /join %s", c.Args, c.Args)
+	case len(c.words) > 1:
+		return refusef("/query takes one name and no text. To write to that user: /msg %s TEXT", shorten(c.words[0]))
 	case c.Args != "":
 		return converse(c, c.Args)
 	case c.With == "":

@@ -236,7 +236,7 @@ func TestQueryNeedsExactName(t *testing.T) {
 		"/query alice": "alice is you. To talk to another user: /query NAME",
 		"/query zed":   "Nobody has the name zed. /names shows who is here.",
 		"/query B0B":   "Nobody has the name B0B, but bob looks like it. To write to that user: /query bob",
-		"/query #ops":  "#ops is a room. To go there: /join #ops",
+		"/query #ops":  "#ops is a room, and not a user. To go there: /join #ops",
 	} {
 		if got := w.run("alice", line); got.Go != "" || !got.Refused || got.Answer != want {
 			t.Errorf("%s: %+v", line, got)

@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
+	"moniker/sshfront/amount"
 )
 
 // moderationCommands are the commands for the operators of a room.
@@ -26,7 +27,7 @@ func moderationCommands() []Command {
 		},
 		{
 			Name: "ban", Usage: "NAME [TIME] [REASON]", FreeText: true,
-			Help:     "keep NAME out of this room for a TIME such as 10m, 2h or 7d, or until /unban. At most {limit.room.bans} bans and mutes",
+			Help:     "keep NAME out of this room for a TIME such as 10m, 2h or 1 week, or until /unban. At most {limit.room.bans} bans and mutes",
 			Run:      onPerson("That is you. To leave: /part", banFromRoom),
 			Complete: completeNick,
 			Synonyms: []string{"kickban"},
@@ -39,7 +40,7 @@ func moderationCommands() []Command {
 		},
 		{
 			Name: "mute", Usage: "NAME [TIME] [REASON]", FreeText: true,
-			Help:     "let NAME read this room but not write in it, for a TIME such as 10m, 2h or 7d, or until /unmute",
+			Help:     "let NAME read this room but not write in it, for a TIME such as 10m, 2h or 1 week, or until /unmute",
 			Run:      onPerson("That is you. You cannot mute yourself.", mute),
 			Complete: completeNick,
 			Synonyms: []string{"quiet", "gag", "devoice"},
@@ -59,7 +60,7 @@ func moderationCommands() []Command {
 			Synonyms: []string{"banlist"},
 		},
 		{
-			Name: "slow", Usage: "SPAN | off",
+			Name: "slow", Usage: "SPAN | off", MaxWords: anyWords,
 			Help: "allow each user one message per SPAN in this room, such as 30s or 5m. Users who enter have to wait as long. Operators and " +
 				"/edit are not limited",
 			Run:  slow,
@@ -71,7 +72,7 @@ func moderationCommands() []Command {
 			Run:  setRegistered,
 		},
 		{
-			Name: "op", Usage: "[NAME]", FreeText: true,
+			Name: "op", Usage: "[NAME]",
 			Reads: bare,
 			Help: "make NAME an operator of this room. Without NAME, list the operators. The user who creates a room is its operator. When no " +
 				"operator is left, the member who has been there longest becomes one",
@@ -80,7 +81,7 @@ func moderationCommands() []Command {
 			Synonyms: []string{"operator"},
 		},
 		{
-			Name: "deop", Usage: "NAME", FreeText: true,
+			Name: "deop", Usage: "NAME",
 			Help:     "make NAME an ordinary member of this room again. The last operator stays one",
 			Run:      onPerson("", func(c Call, who user, _ string) Outcome { return setOperator(c, who, false) }),
 			Complete: completeNick,
@@ -281,7 +282,7 @@ func kick(c Call, who user, rest string) Outcome {
 		in = st.Rooms().In(place, who.id)
 		_, invited = st.Rooms().Invitation(room.Participant{Place: place, Who: who.id})
 	})
-	reason, why := parseReason(rest)
+	reason, why := parseReason(c, rest)
 	switch {
 	case inLobby(c):
 		return lobbyIsOpen(c)
@@ -380,9 +381,9 @@ func setPrivate(c Call, on bool) Outcome {
 
 // setRegistered limits the room to registered users, or ends that.
 func setRegistered(c Call) Outcome {
-	on := c.Args == ""
-	if !on && !strings.EqualFold(c.Args, "off") {
-		return usage(c)
+	on, why := onOrOff(c)
+	if why != "" {
+		return refuse(why)
 	}
 	if why := notOperator(c); why != "" {
 		return refuse(why)
@@ -400,14 +401,15 @@ func setRegistered(c Call) Outcome {
 
 // slow sets how long each user has to wait between two messages in the room.
 func slow(c Call) Outcome {
-	d, rest, why := parseSpan(c.Args, fsm.MaxSlow)
-	off := strings.EqualFold(c.Args, "off")
-	switch {
-	case c.Args == "", why == "" && d == 0 && !off, d > 0 && rest != "":
+	if c.Args == "" {
 		return usage(c)
-	case why != "" && !strings.ContainsAny(c.Args, "123456789"): // the user typed zero
-		return refusef("%s To end slow mode: /slow off", why)
-	case why != "":
+	}
+	long, err := amount.Span(c.Args)
+	if on, notSwitch := amount.Switch(c.Args); err != nil && (on || notSwitch != nil) {
+		return refusef("%v. To end slow mode: /slow off", err)
+	}
+	d, why := limitSpan(long, fsm.MaxSlow)
+	if why != "" {
 		return refuse(why)
 	}
 	if why := notOperator(c); why != "" {
@@ -420,7 +422,7 @@ func slow(c Call) Outcome {
 	case d == now && d == 0:
 		return answerf("%s is not in slow mode.", place)
 	case d == now:
-		return answerf("%s is already in slow mode: one message per user every %s.", place, ago(d))
+		return answerf("%s is already in slow mode: one message per user every %s.", place, span(d))
 	}
 	return Outcome{Propose: fsm.SetSlow{Room: place, Span: d}.By}
 }

@@ -149,33 +149,15 @@ func TestModerationArgumentsAreBounded(t *testing.T) {
 	w.wantAnswer("alice", "/topic the disks of n3", "A topic can have at most 10 characters. Yours has 15.")
 	w.wantAnswer("alice", "/slow 48h", "That is too long. The limit is 1 d.")
 	w.wantAnswer("alice", "/ban bob 99999d", "That is too long. The limit is 3,650 d.")
-	w.wantAnswer("alice", "/ban bob 20y", "20y is not a span of time. Type one such as 30s, 10m, 2h or 7d.")
-	for _, signed := range []string{"-3d", "+3d", "−3d", "--3"} {
-		w.wantAnswer("alice", "/ban bob "+signed+" rude", signed+" is not a span of time. Type one such as 30s, 10m, 2h or 7d.")
-	}
-	for _, nothing := range []string{"0", "0s", "-0m"} {
-		w.wantAnswer("alice", "/slow "+nothing, nothing+" is not a span of time. Type one such as 30s, 10m or 2h. To end slow mode: /slow off")
-	}
-	if _, rest, why := parseSpan("- rude", fsm.MaxBan); rest != "- rude" || why != "" {
-		t.Errorf("a reason is %q, %q", rest, why)
-	}
+	w.wantAnswer("alice", "/ban bob 20y", "That is too long. The limit is 3,650 d.")
 	w.wantAnswer("alice", "/kick bob "+strings.Repeat("x", ban.MaxReason+1), "A reason can have at most 480 bytes.")
-	if d, rest, why := parseSpan("for 3d no reason", fsm.MaxBan); d != 3*id.Day || rest != "no reason" || why != "" {
-		t.Errorf("for 3d is %d, %q, %q", d, rest, why)
-	}
-	if d, rest, _ := parseSpan("for ever", fsm.MaxBan); d != 0 || rest != "for ever" {
-		t.Errorf("for ever is %d, %q", d, rest)
-	}
-	if _, rest, why := parseSpan("again and again", fsm.MaxBan); rest != "again and again" || why != "" {
-		t.Errorf("a reason is %q, %q", rest, why)
-	}
 }
 
 func TestMuteReportsMuteThatItReplaces(t *testing.T) {
 	w := newOps(t)
 	w.mustDo("alice", "/mute bob 1h too loud")
 	out, _ := w.do("alice", "/mute bob")
-	if got := out.Done(); got != "bob is muted in #ops. This replaces the mute by alice for 1 h more: too loud." {
+	if got := out.Done(); got != "bob is muted in #ops without an end. This replaces the mute by alice for 1 h more: too loud." {
 		t.Errorf("%q", got)
 	}
 	out, _ = w.do("alice", "/mute bob 5m")
@@ -227,7 +209,7 @@ func TestFormerMemberIsNamedByKey(t *testing.T) {
 	note := " A member who was lena before has the key " + key + ", which you can type instead of the name."
 	w.wantAnswer("alice", "/kick lena", "lena is not in #crew."+note)
 	w.wantAnswer("alice", "/op lena", "lena is not in #crew."+note)
-	if out, a := w.do("alice", "/ban lena"); a.Code != fsm.OK || out.Done() != "lena is banned from #crew."+note {
+	if out, a := w.do("alice", "/ban lena"); a.Code != fsm.OK || out.Done() != "lena is banned from #crew without an end."+note {
 		t.Errorf("%+v, %v", out, a.Code)
 	}
 	if _, banned := w.st.Barred("#crew", ban.Out, lena); !banned {

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -76,9 +77,17 @@ func parseName(typed string) (nick.Name, error) {
 	return n, err
 }
 
-// typedName returns the name of another user, typed with @ or without.
+// typedName returns the name of another user, typed with @ or without. A colon may follow it, as
+// when a message is addressed.
 func typedName(typed string) (lease.Nick, error) {
-	n, err := parseName(strings.TrimPrefix(typed, "@"))
+	switch {
+	case strings.HasPrefix(typed, "#"):
+		return lease.Nick{}, fmt.Errorf("%s is a room, and not a user. To go there: /join %[1]s", shorten(typed))
+	case strings.ContainsAny(typed, ",、"):
+		return lease.Nick{}, errors.New("Type one name at a time, without a comma.")
+	}
+	name := strings.TrimPrefix(typed, "@")
+	n, err := parseName(cmp.Or(strings.TrimSuffix(name, ":"), name))
 	return lease.Nick(n), err
 }
 

@@ -7,14 +7,15 @@ import (
 	"golang.org/x/text/width"
 
 	"moniker/fsm"
+	"moniker/sshfront/internal/words"
 	"moniker/sshfront/keycode"
 )
 
 // Input methods for Chinese and Japanese type full-width signs: ／ or 、 for the slash,
-// ＃ and ＠ before names, an ideographic space between words. All code that reads a command
-// uses withSlash and cutWord, so that these signs mean the same everywhere.
+// ＃ and ＠ before names. All code that reads a command uses withSlash and cutWord, so that these
+// signs, blanks and quotes mean the same everywhere.
 
-const ideographicSpace = "\u3000"
+const digits = "0123456789"
 
 // fold returns s with full-width letters, digits and signs in their usual width.
 func fold(s string) string { return width.Fold.String(s) }
@@ -42,7 +43,7 @@ func withSlash(line string) string {
 // writes to one person. It does not exist here, but its text must not be sent to a room.
 func isPrivateSynonym(name string) bool {
 	cmd, ok := synonym(name)
-	return ok && (cmd == "msg" || cmd == "reply")
+	return ok && (cmd == "msg" || cmd == "reply") || habitOf(name).private
 }
 
 // parse splits the line of a command into the command's name and its arguments.
@@ -53,6 +54,9 @@ func parse(line string) (name, args string) {
 // nameAndArgs is parse without the slash. The blank between key and a code may be missing.
 func nameAndArgs(line string) (name, args string) {
 	const key = "key"
+	if strings.IndexFunc(line, words.IsBlank) == 0 { // as in "// set the value"
+		return "", words.Trim(line)
+	}
 	name, args = cutWord(line)
 	if len(name) > len(key) && strings.EqualFold(name[:len(key)], key) {
 		code := fold(line)[len(key):]
@@ -63,20 +67,33 @@ func nameAndArgs(line string) (name, args string) {
 	return name, args
 }
 
-// cutWord splits off the first word, which ends at a blank or at the end of its line. The
-// word is folded. The rest is as it was typed, because it may be text.
+// cutWord splits off the first word, folded and without its quotes. A quote that is not closed stays
+// in the word, so that the refusal of the word names it. The rest is as it was typed, because it may
+// be text.
 func cutWord(s string) (word, rest string) {
-	const blanks = " \n" + ideographicSpace
-	if i := strings.IndexAny(s, blanks); i >= 0 {
-		return fold(s[:i]), strings.Trim(s[i:], blanks)
+	word, rest, _ = words.Cut(s)
+	return fold(word), words.Trim(rest)
+}
+
+// allWords returns the words of arguments that have no free text.
+func allWords(args string) (all []string) {
+	for word := ""; args != ""; all = append(all, word) {
+		word, args = cutWord(args)
 	}
-	return fold(s), ""
+	return all
+}
+
+// startsWith reports whether free text begins with one of some signs. Only then may a command take
+// its first word, because a word in quotes belongs to the text.
+func startsWith(text, signs string) bool {
+	r, _ := utf8.DecodeRuneInString(text)
+	return strings.ContainsAny(fold(string(r)), signs)
 }
 
 // CodeOf returns the code in "/key CODE", typed by a user who has no name yet. The slash may
 // be missing if there is a blank, because no name has one.
 func CodeOf(line string) (keycode.Code, bool) {
-	if !Parse(line).Command && !strings.ContainsAny(line, " "+ideographicSpace) {
+	if !Parse(line).Command && !strings.ContainsFunc(line, words.IsBlank) {
 		return "", false
 	}
 	if name, args := parse(line); strings.EqualFold(name, "key") {

@@ -23,7 +23,7 @@ func TestCommandsWithFullWidthSigns(t *testing.T) {
 	if code, is := CodeOf("keyboardplayers"); is {
 		t.Errorf("a name is read as the code %q", string(code))
 	}
-	for _, text := range []string{"、你好", "、 msg bob hi", "、hello", "／", "、", "／home／x", "／／me", " /msg bob hi", "，me", "me", "、messages"} {
+	for _, text := range []string{"、你好", "、 msg bob hi", "、hello", "／", "、", "／home／x", "／／me", "，me", "me", "、messages"} {
 		if l := Parse(text); l.Command || l.Text != text || !l.Says() || !l.Plain() || l.Moves() {
 			t.Errorf("%q is a command, or says %q", text, l.Text)
 		}

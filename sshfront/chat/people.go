@@ -44,12 +44,12 @@ func peopleCommands() []Command {
 			Name:  "who",
 			Reads: always,
 			Help: "list everybody who is connected, in any room: since when, on which nodes, and for how long they are away. The first 200 are " +
-				"named, all are counted",
+				"named, all are counted. For one room: /names",
 			Run:  who,
 			Also: []string{"users", "online"},
 		},
 		{
-			Name: "whois", Usage: "[NAME]",
+			Name: "whois", Usage: "[NAME]", MaxWords: 2,
 			Reads: always,
 			Help: "show the owner of NAME, for how long the name is theirs, and on which nodes and in which rooms they are. Without NAME, show " +
 				"yourself",
@@ -69,7 +69,7 @@ func peopleCommands() []Command {
 			Synonyms: []string{"silence", "squelch"},
 		},
 		{
-			Name: "unignore", Usage: "NAME",
+			Name: "unignore", Usage: "NAME", MaxWords: 2, // a name and its key, as /ignore lists them
 			Help:     "show again what NAME writes. /history then has what was hidden, too",
 			Run:      unignore,
 			Complete: completeIgnored,
@@ -273,9 +273,12 @@ type sessionInfo struct {
 
 func whois(c Call) Outcome {
 	name := c.Nick
+	if len(c.words) == 2 && !strings.EqualFold(c.words[0], c.words[1]) { // IRC users type a name twice, to see the idle time
+		return refuse("/whois takes one name at a time.")
+	}
 	if c.Args != "" {
 		var err error
-		if name, err = typedName(c.Args); err != nil {
+		if name, err = typedName(c.words[0]); err != nil {
 			return refuse(err.Error())
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
+	"moniker/sshfront/amount"
 	"moniker/sshfront/render"
 )
 
@@ -24,7 +25,7 @@ const (
 func roomCommands() []Command {
 	return []Command{
 		{
-			Name: "join", Usage: "#ROOM|@NAME", Moves: true,
+			Name: "join", Usage: "#ROOM|@NAME", MaxWords: anyWords, Moves: true,
 			Help: "go to ROOM, which is created if it does not exist. You also stay in the room before, until you /part it. At most " +
 				"{limit.rooms} rooms. /join @NAME is the same as /query NAME",
 			Run: join,
@@ -38,7 +39,7 @@ func roomCommands() []Command {
 			Synonyms: []string{"enter", "channel"},
 		},
 		{
-			Name: "part", Usage: "[#ROOM]", Moves: true,
+			Name: "part", Usage: "[#ROOM]", FreeText: true, Moves: true,
 			Help: "leave this room, or ROOM, on all your terminals. In a private conversation, go back to the room before. A room that all have " +
 				"left is deleted with its messages, except #lobby",
 			Run:      part,
@@ -61,7 +62,7 @@ func roomCommands() []Command {
 			Synonyms: []string{"subject"},
 		},
 		{
-			Name: "invite", Usage: "NAME [#ROOM]",
+			Name: "invite", Usage: "NAME [#ROOM]", MaxWords: 2,
 			Help: "invite NAME to this room or to ROOM, connected or not. An invitation works once. It also opens a private room, to which only operators " +
 				"can invite",
 			Run:      invite,
@@ -86,8 +87,14 @@ func join(c Call) Outcome {
 	if c.Args == "" {
 		return usage(c)
 	}
-	if name, ok := strings.CutPrefix(c.Args, "@"); ok {
-		return converse(c, name)
+	if strings.HasPrefix(c.Args, "@") {
+		return query(c)
+	}
+	if why := severalRooms(c); why != "" {
+		return refuse(why)
+	}
+	if len(c.words) > 1 {
+		return refuse("/join takes one word. The name of a room has no blanks, and a room has no key: a private one needs an /invite.")
 	}
 	name, err := Room(c.Args)
 	if err != nil {
@@ -103,6 +110,23 @@ func join(c Call) Outcome {
 		return refuse(why)
 	}
 	return Outcome{Go: name, Propose: JoinRoom(name).By}
+}
+
+// severalRooms says what to type if the arguments list rooms, as in "#a,#b" and "#a #b". Otherwise it
+// is empty.
+func severalRooms(c Call) string {
+	first, rest := cutWord(c.Args)
+	first, second, _ := strings.Cut(strings.ReplaceAll(first, "、", ","), ",")
+	if second == "" && startsWith(rest, "#") {
+		second, _ = cutWord(rest)
+	}
+	second, _, _ = strings.Cut(second, ",")
+	a, errA := Room(first)
+	b, errB := Room(second)
+	if errA != nil || errB != nil {
+		return ""
+	}
+	return fmt.Sprintf("/%s takes one room at a time: /%[1]s %[2]s, then /%[1]s %[3]s", c.command.Name, a, b)
 }
 
 // JoinRoom returns the command to join a room by its name, as Room returns it.
@@ -156,17 +180,29 @@ func roomLimit(c Call, name string) string {
 
 func notIn(name string) string { return fmt.Sprintf("You are not in %s. /join %s", name, name) }
 
+// part leaves a room. As in IRC, parting words may follow a room that is written with its #. A word
+// without # may be a mistyped room, so it is not taken for a parting word.
 func part(c Call) Outcome {
-	name := c.Place
-	if c.With != "" && c.Args == "" {
+	switch why := severalRooms(c); {
+	case why != "":
+		return refuse(why)
+	case c.Args == "" && c.With != "":
 		return backToRoom(c)
+	case c.Args == "":
+		return leave(c, c.Place, "")
 	}
-	if c.Args != "" {
-		var err error
-		if name, err = Room(c.Args); err != nil {
-			return refuse(err.Error())
-		}
+	word, parting := cutWord(c.Args)
+	name, err := Room(word)
+	switch {
+	case !strings.HasPrefix(word, "#") && (err != nil || parting != "" || name != c.Place && !isIn(c, name)):
+		return refusef("%s is not a room of yours, and moniker shows no parting words. To leave %s: /part", shorten(c.Args), c.title())
+	case err != nil:
+		return refuse(err.Error())
 	}
+	return leave(c, name, parting)
+}
+
+func leave(c Call, name, parting string) Outcome {
 	var of []string
 	c.View(func(st *fsm.State) { of = slices.Clone(st.Rooms().Of(c.Who)) })
 	at := slices.Index(of, name)
@@ -182,7 +218,8 @@ func part(c Call) Outcome {
 	if len(of) == 0 {
 		return refusef("%s is your only room. To go to another one: /join #ROOM. To leave moniker: /quit", name)
 	}
-	out := Outcome{Done: leftRoom(c, name), Propose: fsm.Part{Room: name}.By}
+	done := func() string { return strings.TrimSpace(leftRoom(c, name) + " " + unread(parting)) }
+	out := Outcome{Done: done, Propose: fsm.Part{Room: name}.By}
 	if name == c.Place {
 		out.Go = nextRoom(of)
 	}
@@ -208,19 +245,17 @@ func leaveLostRoom(name string, of []string) Outcome {
 	}
 }
 
-// leftRoom returns a function that says what cannot be seen after the user left a room.
-func leftRoom(c Call, name string) func() string {
-	return func() string {
-		exists := false
-		c.View(func(st *fsm.State) { _, exists = st.Rooms().Room(name) })
-		switch {
-		case !exists:
-			return fmt.Sprintf("Nobody was left in %s, so it was deleted with its messages.", name)
-		case name != c.Place:
-			return fmt.Sprintf("You have left %s.", name)
-		}
-		return ""
+// leftRoom says what cannot be seen after the user left a room.
+func leftRoom(c Call, name string) string {
+	exists := false
+	c.View(func(st *fsm.State) { _, exists = st.Rooms().Room(name) })
+	switch {
+	case !exists:
+		return fmt.Sprintf("Nobody was left in %s, so it was deleted with its messages.", name)
+	case name != c.Place:
+		return fmt.Sprintf("You have left %s.", name)
 	}
+	return ""
 }
 
 // roomRow is a room in the answer to /rooms.
@@ -291,11 +326,22 @@ func roomTable(c Call, list []roomRow) string {
 }
 
 func topicOfRoom(c Call) Outcome {
+	if word, rest := cutWord(c.Args); startsWith(c.Args, "#") { // a room, as IRC has it, or a text such as "#1 is speed"
+		name, err := Room(word)
+		sees := false
+		c.View(func(st *fsm.State) { _, exists := st.Rooms().Room(name); sees = exists && st.Sees(name, c.Who) })
+		switch {
+		case err != nil:
+		case name == c.Place || rest == "" && isIn(c, name):
+			c.Place, c.With, c.Args = name, "", rest
+		case rest == "":
+			return refuse(notIn(name))
+		case sees && c.With == "":
+			return refusef("%s\nFor a topic of this room that begins with %s: /topic %s %[2]s TEXT", otherRoom(c, name), name, c.Place)
+		}
+	}
 	if why := notARoom(c); why != "" {
 		return refuse(why)
-	}
-	if word, rest := cutWord(c.Args); strings.EqualFold(word, c.Place) { // as IRC has it
-		c.Args = rest
 	}
 	var r room.Room
 	var limit int64
@@ -336,11 +382,11 @@ func About(st *fsm.State, r room.Room) string {
 	}
 	switch {
 	case r.Private && r.Slow > 0:
-		lines = append(lines, fmt.Sprintf("%s is private and in slow mode: one message per user every %s.", r.Name, ago(r.Slow)))
+		lines = append(lines, fmt.Sprintf("%s is private and in slow mode: one message per user every %s.", r.Name, span(r.Slow)))
 	case r.Private:
 		lines = append(lines, fmt.Sprintf("%s is private.", r.Name))
 	case r.Slow > 0:
-		lines = append(lines, fmt.Sprintf("%s is in slow mode: one message per user every %s.", r.Name, ago(r.Slow)))
+		lines = append(lines, fmt.Sprintf("%s is in slow mode: one message per user every %s.", r.Name, span(r.Slow)))
 	}
 	if st.Rooms().Registered(r.Name) {
 		lines = append(lines, fmt.Sprintf("Only registered users can write in %s: /register", r.Name))
@@ -352,15 +398,17 @@ func invite(c Call) Outcome {
 	if c.Args == "" {
 		return usage(c)
 	}
-	name, other := cutWord(c.Args)
-	if other != "" {
-		place, err := Room(other)
-		if err != nil {
-			return refuse(err.Error())
+	name := c.words[0]
+	if len(c.words) > 1 {
+		other := c.words[1]
+		if strings.HasPrefix(name, "#") {
+			name, other = other, name
 		}
-		in := false
-		if c.View(func(st *fsm.State) { in = st.Rooms().In(place, c.Who) }); !in {
-			return refuse(notIn(place))
+		place, why := ownRoom(c, other)
+		if _, err := Owner(c.View, other); why != "" && err == nil {
+			return refuse("/invite takes one name at a time.")
+		} else if why != "" {
+			return refuse(why)
 		}
 		c.Place, c.With = place, ""
 	}
@@ -428,10 +476,15 @@ const (
 )
 
 func focus(c Call) Outcome {
+	on, notSwitch := amount.Switch(c.Args)
+	_, notRoom := ownRoom(c, c.Args)
+	isSwitch := notSwitch == nil && (notRoom != "" || c.Args == "off") // a room may be #no
 	switch {
-	case c.Args == "off" && !c.Focus:
+	case isSwitch && on:
+		c.Args = ""
+	case isSwitch && !c.Focus:
 		return answerf("Nothing is hidden. To show only %s: /focus", c.title())
-	case c.Args == "off":
+	case isSwitch:
 		return Outcome{Focus: FocusOff, Answer: "Messages elsewhere are shown again."}
 	}
 	place, with, why := c.Place, c.With, ""

@@ -12,6 +12,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
+	"moniker/sshfront/amount"
 	"moniker/sshfront/render"
 )
 
@@ -78,19 +79,26 @@ func choices(d profile.Definition) []string {
 
 // parseValue returns the value to propose, or says what is wrong with it.
 func parseValue(d profile.Definition, typed string) (value, why string) {
-	typed = oneLine(typed)
+	if typed = oneLine(typed); len(choices(d)) > 0 || d.Token { // it is no free text
+		typed = strings.Join(allWords(typed), " ")
+	}
 	if typed == defaultValue {
 		return "", ""
 	}
 	if list := choices(d); len(list) > 0 {
-		value = strings.ToLower(fold(typed))
+		value = strings.ToLower(typed)
+		if on, err := amount.Switch(typed); err == nil && on {
+			value = profile.On
+		} else if err == nil {
+			value = profile.Off
+		}
 		if !slices.Contains(list, value) {
 			return "", fmt.Sprintf("%s can be %s, not %s.", d.Name, enumerate(list, "or"), shorten(typed))
 		}
 		return value, ""
 	}
 	if d.Name == profile.Zone {
-		zone, ok := Zone(fold(typed))
+		zone, ok := Zone(typed)
 		if !ok || !d.Allows(zone) {
 			return "", fmt.Sprintf("%s is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.", shorten(typed))
 		}

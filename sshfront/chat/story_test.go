@@ -339,7 +339,7 @@ func (s *story) mistakes() {
 		"/wohis alice", "/tz UTC", "/chat alice", "/usr/bin/env is not on n3, and neither is anything else that I looked for there",
 		"/frobnicate", "/help wohis", "/msg", "/msg bob hello", "/msg zed hello", "/msg a1ice hello", "/msg :( hello", "/me",
 		"/reply", "/join", "/query", "/query #ops", "/query bob", "/join no room", "/nick", "/nick bob", "/nick root", "/nick a:b", "/history all", "/part nowhere",
-		"/quit now", "/register now", "/rooms all",
+		"/open now", "/register now", "/rooms all",
 	} {
 		s.enter("bob", line)
 	}

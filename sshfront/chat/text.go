@@ -9,12 +9,17 @@ import (
 	"github.com/clipperhouse/displaywidth"
 
 	"moniker/fsm/id"
+	"moniker/sshfront/amount"
+	"moniker/sshfront/internal/words"
 	"moniker/sshfront/render"
 )
 
 func micro(d id.Duration) time.Duration { return time.Duration(d) * time.Microsecond }
 
 func ago(d id.Duration) string { return render.Ago(micro(d)) }
+
+// span formats a span that a user has typed, without rounding.
+func span(d id.Duration) string { return amount.FormatSpan(micro(d)) }
 
 func exact(d id.Duration) string { return render.Exact(micro(d)) }
 
@@ -82,8 +87,8 @@ func atMost(n int, list []string) []string {
 }
 
 // withPrefix returns the words that begin with prefix, in upper or lower case.
-func withPrefix(words []string, prefix string) (found []string) {
-	for _, w := range words {
+func withPrefix(all []string, prefix string) (found []string) {
+	for _, w := range all {
 		if strings.HasPrefix(strings.ToLower(w), strings.ToLower(prefix)) {
 			found = append(found, w)
 		}
@@ -107,4 +112,4 @@ func shorten(line string) string {
 }
 
 // oneLine returns text without line breaks and with single blanks.
-func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+func oneLine(text string) string { return strings.Join(strings.FieldsFunc(text, words.IsBlank), " ") }

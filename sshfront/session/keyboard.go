@@ -147,6 +147,10 @@ func (k *keyboard) entered(a line.Action, more bool) {
 		k.queue.Note = why + ". It is still in your prompt." // it may be shown above a draft that fills the screen
 		k.screen.Refuse(k.queue.Note)
 		k.queue.Restore(text)
+	case !answer && k.queue.TypedAhead(l, time.Now()):
+		k.screen.Refuse("Not sent, because you are still in " + k.timeline.Title() + ". Enter sends it here, Ctrl-C drops it.")
+		k.queue.Return(l.Typed)
+		k.mayOffer = true
 	case k.overtakes(l):
 		k.runner.command(l)
 	case k.queue.Full() && k.kind != pipe:

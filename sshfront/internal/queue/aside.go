@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"moniker/sshfront/chat"
 )
 
 // InterruptionPause ends an interrupted line, because a user who pauses for so long has seen where
@@ -26,6 +28,13 @@ type interrupted struct {
 type unaware struct {
 	title string    // of the place; empty: there is none
 	until time.Time // zero while the client has not received the news
+}
+
+// ahead is the moment after a command to go to another place was refused. A line that is begun before
+// its author can have seen the refusal is still for that place.
+type ahead struct {
+	until time.Time
+	begun bool // the draft is such a line
 }
 
 // SetAside puts all that was typed for a place into the history of the prompt, because its author
@@ -53,7 +62,7 @@ func (q *Queue) SetAside(title string) {
 // until a moment after Informed.
 func (q *Queue) SetAsideUnaware(title string) {
 	if q.SetAside(title); !q.screen.Plain() {
-		q.unaware = unaware{title: title}
+		q.unaware, q.ahead = unaware{title: title}, ahead{}
 	}
 }
 
@@ -83,7 +92,18 @@ func (q *Queue) LeavePlace(title string) {
 func (q *Queue) MissedPlace() {
 	if q.wrongPlace, q.missed = q.screen.Plain(), true; !q.wrongPlace {
 		q.ReturnWaiting()
+		q.ahead = ahead{until: time.Now().Add(q.glance), begun: q.screen.Editor.Typed() != ""}
 	}
+}
+
+// TypedAhead reports whether an entered line is a message that was begun for a place that the user has
+// not reached. Lines after another attempt to go somewhere depend on that attempt.
+func (q *Queue) TypedAhead(l chat.Line, now time.Time) bool {
+	early := q.ahead.begun || now.Before(q.ahead.until)
+	if q.ahead.begun = false; l.Moves() {
+		q.ahead = ahead{}
+	}
+	return early && l.Plain()
 }
 
 // TakeMissed reports, once, that a terminal's command to go to another place was refused or dropped.
@@ -137,6 +157,7 @@ func (q *Queue) AfterTyping() {
 	if q.unaware.title != "" {
 		q.SetAside(q.unaware.title)
 	}
+	q.ahead.begun = (q.ahead.begun || time.Now().Before(q.ahead.until)) && q.screen.Editor.Typed() != ""
 }
 
 // EndsInterrupted reports whether an entered text ends an interrupted line, and puts the whole line

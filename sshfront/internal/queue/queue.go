@@ -43,6 +43,7 @@ type Queue struct {
 
 	interrupted interrupted
 	unaware     unaware
+	ahead       ahead
 	wrongPlace  bool // a program did not get to the place that its next lines are for
 	missed      bool // the same for a terminal, whose user may not know it yet
 }

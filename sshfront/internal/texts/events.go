@@ -5,7 +5,9 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/fsm/turn"
+	"moniker/sshfront/amount"
 	"moniker/sshfront/chat"
+	"time"
 )
 
 // Notice returns the text for a decision about a room or a user, or "" if none is shown. place is
@@ -32,7 +34,7 @@ func (u User) Notice(e *turn.Event, place string, row profile.Row) string {
 	case e.Kind == turn.RoomForAll && here:
 		return e.Place + " is not limited to registered users any more"
 	case e.Kind == turn.RoomSlowed && here && e.For > 0:
-		return e.Nick + " put " + e.Place + " in slow mode: one message per user every " + Ago(e.For)
+		return e.Nick + " put " + e.Place + " in slow mode: one message per user every " + span(e.For)
 	case e.Kind == turn.RoomSlowed && here:
 		return e.Place + " is not in slow mode any more"
 	case e.Kind == turn.RoomGiven && here:
@@ -70,7 +72,7 @@ func details(e *turn.Event, row profile.Row) string {
 		text += " by " + e.ByNick
 	}
 	if e.For > 0 {
-		text += " for " + Ago(e.For)
+		text += " for " + span(e.For)
 	}
 	if !row.Ignoring(e.By) {
 		text += chat.Reason(e.Text)
@@ -104,3 +106,6 @@ func (u User) KeyNotice(e *turn.Event, session id.Session) string {
 	}
 	return key + " is a key of yours now. If you did not add it: /key remove " + key
 }
+
+// span formats a span that an operator has typed, without rounding.
+func span(d id.Duration) string { return amount.FormatSpan(time.Duration(d) * time.Microsecond) }
