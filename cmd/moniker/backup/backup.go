@@ -139,22 +139,29 @@ func (p pieces) Write(b []byte) (n int, err error) {
 	return n, err
 }
 
-// Read reads a backup to its end. It returns an error that says what is wrong if the file
-// is not whole.
+// Read reads a backup to its end. It may be compressed with gzip or zstd. Read returns an error that
+// says what is wrong if the file is not whole, or what it is if it is something else.
 func Read(r io.Reader) (Header, *fsm.State, error) {
-	in := &reader{in: bufio.NewReaderSize(r, 64<<10), sum: sha256.New()}
-	begin := make([]byte, len(magic)+1)
-	switch n, err := io.ReadFull(in.in, begin); {
+	file, done, err := decompress(r)
+	if err != nil {
+		return Header{}, nil, err
+	}
+	defer done()
+	in := &reader{in: bufio.NewReaderSize(file, maxPiece), sum: sha256.New()}
+	begin, err := in.in.Peek(len(magic) + 1)
+	switch n := len(begin); {
 	case notEOF(err) != nil:
 		return Header{}, nil, err
-	case n == 0 || !bytes.HasPrefix(begin[:n], []byte(magic[:min(n, len(magic))])):
-		return Header{}, nil, ErrNoBackup
+	case n == 0 || !bytes.HasPrefix(begin, []byte(magic[:min(n, len(magic))])):
+		begin, _ = in.in.Peek(maxPiece)
+		return Header{}, nil, identify(begin)
 	case err != nil:
 		return Header{}, nil, cutShort(err)
 	case begin[len(magic)] > version:
 		return Header{}, nil, NewerError{}
 	}
 	in.sum.Write(begin)
+	in.in.Discard(len(begin))
 	h, err := in.header()
 	var state *fsm.State
 	if err == nil {
@@ -247,8 +254,11 @@ func (r *reader) end() error {
 	if _, err := io.ReadFull(r.in, sum[:]); err != nil {
 		return cutShort(err)
 	}
-	if _, err := r.in.ReadByte(); string(sum[:]) != string(r.sum.Sum(nil)) || err == nil {
+	if string(sum[:]) != string(r.sum.Sum(nil)) {
 		return ErrDamaged
+	}
+	if more, _ := io.Copy(io.Discard, io.LimitReader(r.in, maxPiece)); more > 0 {
+		return trailing(more)
 	}
 	return nil
 }
