@@ -171,7 +171,7 @@ func withoutZeros(p []byte) string {
 // isText reports whether text has only characters that occur in text files.
 func isText(text string) bool {
 	for _, r := range text {
-		if r == utf8.RuneError || !unicode.In(r, unicode.L, unicode.M, unicode.N, unicode.P, unicode.S, unicode.Zs, unicode.Cf) && r != '\t' && r != '\n' && r != '\r' && r != '\f' && r != byteOrderMark {
+		if r == utf8.RuneError || !unicode.In(r, unicode.L, unicode.M, unicode.N, unicode.P, unicode.S, unicode.Zs, unicode.Cf) && r != '\t' && r != '\n' && r != '\r' && r != '\f' && r != '\x1b' && r != byteOrderMark {
 			return false
 		}
 	}
