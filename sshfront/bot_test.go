@@ -149,10 +149,10 @@ func TestBotTalks(t *testing.T) {
 			m = l
 		}
 	}
-	if said.Request != "1" || said.ID == "" || m.ID != said.ID || m.Text != "/hello[2J\nall" {
+	if said.Request != "1" || said.ID == "" || m.ID != said.ID || m.Text != "/hello\nall" {
 		t.Errorf("%+v, %+v", said, m)
 	}
-	alice.sees("/hello[2J")
+	alice.sees("/hello")
 	b.sends(`{"do":"say","id":"2","to":"alice","to_owner":"` + string(idOf("alice")) + `","text":"psst","emote":true}`)
 	alice.sees("psst")
 	alice.types("/msg echo hi\r")

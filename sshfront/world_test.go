@@ -65,12 +65,12 @@ type worldNode struct {
 	last uint64
 }
 
-func newWorld(t testing.TB) *world { return foundWorld(t, nil) }
+func newWorld(t testing.TB) *world { return foundWorld(t, nil, fsm.Newest) }
 
 // newLaggingWorld returns a world whose replica can fall behind.
-func newLaggingWorld(t testing.TB) *world { return foundWorld(t, fsm.New()) }
+func newLaggingWorld(t testing.TB) *world { return foundWorld(t, fsm.New(), fsm.Newest) }
 
-func foundWorld(t testing.TB, leader *fsm.State) *world {
+func foundWorld(t testing.TB, leader *fsm.State, level uint64) *world {
 	w := &world{t: t, st: fsm.New(), leader: leader, next: map[id.Incarnation]uint64{}}
 	w.n1 = &worldNode{w: w, id: "SHA256:n1", inc: 0xa100000000000001}
 	w.n2 = &worldNode{w: w, id: "SHA256:n2", inc: 0xb200000000000002}
@@ -79,7 +79,7 @@ func foundWorld(t testing.TB, leader *fsm.State) *world {
 	w.ok(w.n1.inc, fsm.MakeToken{ID: "t", Role: member.Voter, TTL: id.Hour})
 	w.ok(w.n1.inc, fsm.AddMember{Token: "t", Node: w.n2.id, Name: "n2", Peer: "b:1", SSH: "127.0.0.1:2202"})
 	w.ok(0, fsm.Register{Node: w.n2.id, Incarnation: w.n2.inc, Version: fsm.Newest})
-	w.ok(0, fsm.RaiseLevel{Level: fsm.Newest})
+	w.ok(0, fsm.RaiseLevel{Level: level})
 	w.set(setting.RateBurst, 10_000) // the tests type faster than people
 	w.set(setting.RateLines, 600_000)
 	return w

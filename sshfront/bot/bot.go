@@ -118,7 +118,7 @@ func (b *link) serve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := b.write(greeting{hello, Version, record.ID(at), b.host.NodeName, b.user.Name().Display, b.client.Identity()}); err != nil {
+	if err := b.write(greeting{hello, Version, record.ID(at), b.host.NodeName, b.user.Name().Display, b.client.Identity(), first.ignored}); err != nil {
 		return err
 	}
 	if first.After != (record.ID{}) && !id.Event(first.After).After(at) {
@@ -143,6 +143,7 @@ func (b *link) hello(ctx context.Context) (*request, error) {
 	defer late.Stop()
 	select {
 	case in, ok := <-b.in:
+		version, _ := in.request.Version.Float64()
 		switch {
 		case !ok:
 			return nil, nil
@@ -150,7 +151,9 @@ func (b *link) hello(ctx context.Context) (*request, error) {
 			return nil, ending{badRequest, in.err.Error(), 2}
 		case in.request.Do != doHello:
 			return nil, ending{badRequest, `The first request must be {"do":"hello","version":1}.`, 2}
-		case in.request.Version != Version:
+		case in.request.Version == "":
+			return nil, ending{badVersion, in.request.explain(`The field version is missing: {"do":"hello","version":1}.`), 2}
+		case version != Version:
 			return nil, ending{badVersion, fmt.Sprintf("%s speaks version %d of the protocol.", b.host.NodeName, Version), 2}
 		}
 		return &in.request, nil

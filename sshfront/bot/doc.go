@@ -8,7 +8,7 @@
 //     again and names the last event that it has seen, it first gets what came after that.
 //   - Each request is answered once on a connection. The node sends a request again by itself when
 //     the cluster did not answer, until it does. A message that the bot sends again under the same
-//     id, on any node, is not said twice.
+//     id, on any node, is not said twice. Another message under that id is said.
 //   - A bot that does not read, or that floods, costs only itself: it has one goroutine for its
 //     input and one for the rest, which writes nothing new while the bot does not read.
 //
@@ -17,5 +17,6 @@
 //	bot.go       the loop, from the hello to the end
 //	request.go   requests become commands of the state machine
 //	events.go    follows the events, and finds what was missed
-//	protocol.go  the objects of the protocol; input.go reads them
+//	once.go      the ids under which the cluster says a message once
+//	protocol.go  the objects of the protocol; input.go reads their lines, and decode.go their fields
 package bot

@@ -3,13 +3,12 @@ package bot
 import (
 	"bufio"
 	"bytes"
-	"cmp"
-	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"unicode/utf8"
+
+	"moniker/sshfront/charset"
+	"moniker/sshfront/internal/words"
 )
 
 // maxLine is the longest line that a bot may send, in bytes. It holds the longest message with
@@ -28,15 +27,41 @@ type input struct {
 type reader struct{ lines *bufio.Scanner }
 
 func newReader(r io.Reader) reader {
-	s := bufio.NewScanner(r)
+	s := bufio.NewScanner(&decoded{from: r, piece: make([]byte, 4<<10)})
 	s.Buffer(nil, maxLine)
 	return reader{s}
 }
 
-// next returns the next request, and false at the end of input. Empty lines are left out.
+// decoded converts UTF-16 to UTF-8 while it is read.
+type decoded struct {
+	from    io.Reader
+	decoder charset.Decoder
+	piece   []byte
+	ready   []byte
+	err     error
+}
+
+// Read implements io.Reader.
+func (d *decoded) Read(p []byte) (int, error) {
+	for len(d.ready) == 0 {
+		if d.err != nil {
+			return 0, d.err
+		}
+		var n int
+		n, d.err = d.from.Read(d.piece)
+		if d.ready = d.decoder.Decode(d.piece[:n]); d.err != nil {
+			d.ready = append(d.ready, d.decoder.End()...)
+		}
+	}
+	n := copy(p, d.ready)
+	d.ready = d.ready[n:]
+	return n, nil
+}
+
+// next returns the next request, and false at the end of input. Empty lines and byte-order marks are left out.
 func (r reader) next() (in input, ok bool) {
 	for blank := 0; r.lines.Scan(); {
-		if line := bytes.TrimSpace(r.lines.Bytes()); len(line) > 0 {
+		if line := bytes.TrimFunc(r.lines.Bytes(), words.IsBlank); len(line) > 0 {
 			return parse(line), true
 		}
 		if blank += len(r.lines.Bytes()) + 1; blank >= maxLine {
@@ -47,15 +72,4 @@ func (r reader) next() (in input, ok bool) {
 		return input{err: fmt.Errorf("A line holds %d bytes.", maxLine), last: true}, true
 	}
 	return input{}, false
-}
-
-func parse(line []byte) (in input) {
-	if !utf8.Valid(line) {
-		return input{err: errors.New("The line is not UTF-8 text.")}
-	}
-	if err := json.Unmarshal(line, &in.request); err != nil {
-		in.err = fmt.Errorf("The line is no request: %w.", err)
-	}
-	in.request.line = cmp.Or(in.request.ID, rand.Text())
-	return in
 }

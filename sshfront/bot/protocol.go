@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 
 	"moniker/fsm"
-	"moniker/fsm/bot"
 	"moniker/fsm/id"
 	"moniker/sshfront/record"
 )
@@ -26,46 +25,30 @@ const (
 	doOffer = "offer"
 )
 
-// request is what a bot sends.
+// request is what a bot sends. Its method fields has the names in JSON.
 type request struct {
-	Do   string `json:"do"`
-	ID   string `json:"id"` // chosen by the bot; the answer has it
-	line string // ID, or one that the node has chosen: a message with it is said once
+	Do string
+	ID requestID // chosen by the bot; the answer has it
 
-	Version int       `json:"version"` // of hello
-	After   record.ID `json:"after"`   // of hello: the last event that the bot has seen
+	Version json.Number // of hello
+	After   record.ID   // of hello: the last event that the bot has seen
 
-	Room    string      `json:"room"`
-	To      string      `json:"to"`       // a name, instead of a room
-	ToOwner id.Identity `json:"to_owner"` // refused if To has another owner by now
-	Text    string      `json:"text"`
-	Emote   bool        `json:"emote"`
+	Room    string
+	To      string // a name, instead of a room
+	ToOwner string // refused if To has another owner by now
+	Text    string
+	Emote   bool
 
-	Bot      *bool    `json:"bot"` // of offer; absent: true
-	Commands commands `json:"commands"`
-}
+	Bot      *bool // of offer; absent: true
+	Commands []command
 
-// commands are those of an offer.
-type commands []command
-
-// UnmarshalJSON decodes at most one command more than a bot may offer, which is enough to refuse it.
-func (c *commands) UnmarshalJSON(text []byte) error {
-	var first [bot.MaxCommands + 1]json.RawMessage // the decoder skips what does not fit into an array
-	err := json.Unmarshal(text, &first)
-	*c = nil
-	for i := 0; err == nil && i < len(first) && first[i] != nil; i++ {
-		*c = append(*c, command{})
-		err = json.Unmarshal(first[i], &(*c)[i])
-	}
-	return err
+	ignored []string // the fields that have no effect
+	message *message // of say
+	line    string   // the id under which the cluster says message once
 }
 
 // command is a slash command that a bot offers.
-type command struct {
-	Name  string `json:"name"`
-	Usage string `json:"usage"`
-	Help  string `json:"help"`
-}
+type command struct{ Name, Usage, Help string }
 
 // Events that only bots get. The others are those of package record.
 const (
@@ -85,16 +68,18 @@ type greeting struct {
 	Node    string      `json:"node"`
 	Nick    string      `json:"nick"`
 	Owner   id.Identity `json:"owner"`
+	Ignored []string    `json:"ignored,omitempty"`
 }
 
 // answer is the answer to a request, or a notice about the connection.
 type answer struct {
 	Event   string    `json:"event"`
-	Request string    `json:"request,omitempty"`
+	Request requestID `json:"request,omitzero"`
 	ID      record.ID `json:"id,omitzero"` // of the event that the request has caused
 	Error   string    `json:"error,omitempty"`
 	Text    string    `json:"text,omitempty"` // for people
 	Wait    int64     `json:"wait_ms,omitempty"`
+	Ignored []string  `json:"ignored,omitempty"` // fields of the request that had no effect
 }
 
 // skipped reports that events are missing.

@@ -1,17 +1,20 @@
 package bot
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"moniker/fsm"
 	"moniker/fsm/bot"
-	"moniker/fsm/people"
+	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/plain"
 	"moniker/sshfront/record"
 	"moniker/sshfront/safe"
 )
@@ -60,14 +63,18 @@ func (b *link) advance(now time.Time) error {
 // answered reports what became of its request. If that is not known, or if the node has lost
 // the bot's session meanwhile, the request is sent again: doing it twice has the same effect.
 func (b *link) answered(r result) error {
-	switch a := r.answer; {
+	switch a, req := r.answer, &b.now.request; {
 	case host.Repeats(a, r.err):
 		b.next = time.Now().Add(host.RetryPause)
 		return nil
-	case a.Code == fsm.OK, a.Code == fsm.NotInRoom && b.now.request.Do == doLeave:
-		id := b.now.request.ID
+	case a.Code == fsm.OK && b.isOfAnother(req, a.Event):
+		req.line = req.message.hash()
+		return nil
+	case a.Code == fsm.OK, a.Code == fsm.NotInRoom && req.Do == doLeave:
 		b.now = nil
-		return b.write(answer{Event: done, Request: id, ID: record.ID(a.Event)})
+		return b.write(answer{Event: done, Request: req.ID, ID: record.ID(a.Event), Ignored: req.ignored})
+	case a.Code == fsm.NotInRoom && req.Do == doSay:
+		return b.refuse(errorOf(a.Code), fmt.Sprintf(`You are not in %s. To join it: {"do":"join","room":"%[1]s"}`, req.message.place), 0)
 	default:
 		wait := int64(0)
 		if a.Refusal != nil {
@@ -77,11 +84,22 @@ func (b *link) answered(r result) error {
 	}
 }
 
+// isOfAnother reports whether the cluster has answered a say with the event of another message.
+func (b *link) isOfAnother(r *request, at id.Event) (other bool) {
+	if r.message != nil {
+		b.host.View(func(st *fsm.State) { other = r.message.lostTo(st, r.line, at) })
+	}
+	return other
+}
+
 // refuse reports that the request was not done.
 func (b *link) refuse(err, text string, wait int64) error {
 	in := b.now
 	b.now = nil
-	if e := b.write(answer{Event: refused, Request: in.request.ID, Error: err, Text: text, Wait: wait}); e != nil || !in.last {
+	if err == badRequest {
+		text = in.request.explain(text)
+	}
+	if e := b.write(answer{Event: refused, Request: in.request.ID, Error: err, Text: text, Wait: wait, Ignored: in.request.ignored}); e != nil || !in.last {
 		return e
 	}
 	return ending{badRequest, text, 2}
@@ -89,13 +107,13 @@ func (b *link) refuse(err, text string, wait int64) error {
 
 // command returns what a request asks the state machine for.
 func (b *link) command(r *request) (host.Build, error) {
-	if len(r.ID) > people.MaxLine || r.ID != safe.Line(r.ID) {
-		return nil, refusal{badRequest, "An id has at most 32 bytes of plain text."}
-	}
 	switch r.Do {
 	case doSay:
 		return b.say(r)
 	case doJoin, doLeave:
+		if r.Room == "" {
+			return nil, refusal{badRequest, "The field room is missing or empty."}
+		}
 		name, err := chat.Room(r.Room)
 		if err != nil {
 			return nil, refusal{badRequest, err.Error()}
@@ -106,20 +124,24 @@ func (b *link) command(r *request) (host.Build, error) {
 		return fsm.Part{Room: name}.By, nil
 	case doOffer:
 		return b.offer(r)
+	case doHello:
+		return nil, refusal{badRequest, "Only the first request is a hello."}
+	case "":
+		return nil, refusal{badRequest, "The field do is missing. It is say, join, leave or offer."}
 	}
-	return nil, refusal{badRequest, "There is no request " + r.Do + ". There are say, join, leave and offer."}
+	return nil, refusal{badRequest, fmt.Sprintf("There is no request %.40s. There are say, join, leave and offer.", r.Do)}
 }
 
 // say returns the command for a message. It is sent as a message, even if it begins with a slash.
 func (b *link) say(r *request) (host.Build, error) {
-	text := strings.Trim(safe.Text(r.Text), "\n")
+	text := strings.Trim(safe.Text(plain.Text(r.Text)), "\n")
 	switch {
 	case strings.TrimSpace(text) == "":
-		return nil, refusal{badRequest, "The text is empty."}
+		return nil, refusal{badRequest, "The field text is missing, or has nothing to show."}
 	case strings.Count(text, "\n") >= host.MaxRows:
-		return nil, refusal{"too long", "The text has too many lines."}
+		return nil, refusal{"too long", fmt.Sprintf("The text has more than %d lines.", host.MaxRows)}
 	case (r.Room == "") == (r.To == ""):
-		return nil, refusal{badRequest, "Either room or to is needed."}
+		return nil, refusal{badRequest, "A say needs one of the fields room and to, and not both."}
 	}
 	if limit := b.host.TextLimit(); utf8.RuneCountInString(text) > limit {
 		return nil, refusal{"too long", b.user.Texts().Refused(fsm.Answer{Code: fsm.TooLong, Refusal: &fsm.Refusal{Limit: int64(limit)}})}
@@ -138,6 +160,10 @@ func (b *link) say(r *request) (host.Build, error) {
 	if out.Refused {
 		return nil, refusal{badRequest, out.Answer}
 	}
+	if r.message == nil { // it is sent again under the same id
+		r.message = &message{call.Who, r.ID.text, cmp.Or(call.Room, strings.ToLower(r.To)), call.Place, text, r.Emote}
+		b.host.View(func(st *fsm.State) { r.line = r.message.line(st) })
+	}
 	return out.Propose, nil
 }
 
@@ -147,7 +173,7 @@ func (b *link) address(call *chat.Call, r *request) error {
 	switch {
 	case err != nil:
 		return refusal{errorOf(fsm.NoSuchName), err.Error()}
-	case r.ToOwner != "" && r.ToOwner != has.Owner:
+	case r.ToOwner != "" && id.Identity(r.ToOwner) != has.Owner:
 		return refusal{errorOf(fsm.NotTheirs), b.user.Texts().Refused(fsm.Answer{Code: fsm.NotTheirs})}
 	case has.Owner == call.Who:
 		return refusal{badRequest, has.Display + " is you."}
@@ -160,8 +186,10 @@ func (b *link) address(call *chat.Call, r *request) error {
 func (b *link) offer(r *request) (host.Build, error) {
 	c := fsm.SetBot{Bot: r.Bot == nil || *r.Bot}
 	for _, one := range r.Commands {
-		o := bot.Command{Name: one.Name, Usage: safe.Line(one.Usage), Help: safe.Line(one.Help)}
+		o := bot.Command{Name: one.Name, Usage: oneLine(one.Usage), Help: oneLine(one.Help)}
 		switch why := chat.OfferRefusal(o.Name); {
+		case o.Name == "":
+			return nil, refusal{badRequest, "The field name of a command is missing."}
 		case why != "":
 			return nil, refusal{badRequest, why}
 		case len(o.Usage) > bot.MaxUsage || len(o.Help) > bot.MaxHelp:
@@ -174,3 +202,6 @@ func (b *link) offer(r *request) (host.Build, error) {
 	}
 	return c.By, nil
 }
+
+// oneLine returns the usage or the help of a command as users see it.
+func oneLine(text string) string { return strings.TrimSpace(safe.Line(plain.Text(text))) }
