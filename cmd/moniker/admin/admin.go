@@ -151,8 +151,7 @@ func (c *call) run(ctx context.Context) error {
 	root.SetOut(c.Stdout)
 	root.SetErr(c.Stderr)
 	root.SetIn(c.stdin())
-	root.SetArgs(append([]string{}, c.Args...)) // never nil, because cobra would use the node's own arguments
-	err := cli.WrapUsageError(root, root.ExecuteContext(ctx))
+	err := cli.Execute(ctx, root, c.Args)
 	c.endAct(ctx, err)
 	return err
 }
@@ -209,6 +208,8 @@ func (c *call) stdin() io.Reader {
 
 func (c *call) checkOutput(cmd *cobra.Command) error {
 	switch {
+	case c.json && cmd.Flags().Changed("output") && c.output != "json":
+		return cli.UsageErrorf(cmd, "--json and -o %s exclude each other.", c.output)
 	case c.json:
 		c.output = "json"
 	case c.output == "json":

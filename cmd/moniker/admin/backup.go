@@ -21,6 +21,12 @@ func (c *call) backupCommand() *cobra.Command {
 		"The file is whole if the exit status is 0.\n" +
 		"To make a new cluster from it: moniker restore"
 	cmd.Annotations[file] = "yes"
+	cmd.Args = func(_ *cobra.Command, args []string) error {
+		if len(args) == 0 && (c.output == "table" || c.output == "json") {
+			return nil
+		}
+		return &cli.Error{Exit: cli.Usage, What: "backup takes no file name, because it writes to standard output.", Do: toFile}
+	}
 	return cmd
 }
 
@@ -64,9 +70,11 @@ func (c *call) backup(cmd *cobra.Command, _ []string) error {
 	return nil
 }
 
+const toFile = "Write it to a file: moniker admin backup > FILE"
+
 // BackupToTerminal returns the error for a backup whose output is a terminal.
 func BackupToTerminal() error {
-	return &cli.Error{Exit: cli.Usage, What: "a backup is not text for a terminal.", Do: "Write it to a file: moniker admin backup > FILE"}
+	return &cli.Error{Exit: cli.Usage, What: "a backup is not text for a terminal.", Do: toFile}
 }
 
 // counter counts the bytes that are written.

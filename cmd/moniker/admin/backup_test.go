@@ -90,3 +90,11 @@ func TestStatusTellsHowToRecover(t *testing.T) {
 		t.Errorf("two of three are lost: %q", got)
 	}
 }
+
+func TestBackupWithAFileNameShowsHowToWriteAFile(t *testing.T) {
+	f := empty(t)
+	for _, line := range []string{"backup chat.backup", "backup -o chat.backup"} {
+		golden(t, f.run(0, line), 2, "",
+			"moniker: backup takes no file name, because it writes to standard output.\n  Write it to a file: moniker admin backup > FILE\n")
+	}
+}

@@ -103,6 +103,7 @@ func (c *call) sanctionAdd(k sanction) *cobra.Command {
 	cmd.Long = k.long
 	cmd.Flags().StringVar(&span, "for", "", "how long: 10m, 2h, 7d, 1w; without it, or with forever, until it is removed")
 	cmd.Flags().StringVar(&reason, "reason", "", "why; the person reads it")
+	cli.AllowEmpty(cmd.Flags(), "reason")
 	if k.kind == ban.Out {
 		cmd.Flags().BoolVar(&address, "address", false, "ban the addresses of the person as well")
 	}

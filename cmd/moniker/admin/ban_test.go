@@ -134,7 +134,7 @@ func TestBanRefusals(t *testing.T) {
 			"  Examples: 192.0.2.7, 192.0.2.0/24, 2001:db8::/32. A name or a key (SHA256:...) is possible, too.\n"},
 		{"ban add SHA256:x", 2, "moniker: this fingerprint is not complete.\n  To see a complete one: ssh-keygen -lf FILE.pub\n"},
 		{"ban add a_", 1, "moniker: \"_\" cannot be first or last in a name. Use 1 to 24 letters or digits, and - _ . between them.\n"},
-		{"ban add mallory --for=", 2, "moniker: \"\" is not a span of time: write 30s, 10m, 2h or 7d.\n  --for is between 1s and 3650d.\n"},
+		{"ban add mallory --for=", 2, "moniker: the value of --for is empty.\n  If it comes from a variable, that is not set.\n"},
 		{"ban add mallory --for 0s", 2, "moniker: --for is between 1s and 3650d, not 0s.\n  Usage: moniker admin ban add WHO\n"},
 		{"ban add mallory --for long", 2, "moniker: \"long\" is not a span of time: write 30s, 10m, 2h or 7d.\n  --for is between 1s and 3650d.\n"},
 		{"mute add mallory --for 2M", 2, "moniker: \"2M\" can mean minutes or months: write min or months.\n  --for is between 1s and 3650d.\n"},

@@ -55,6 +55,7 @@ func (c *call) addKey(description, more string, add func(cmd *cobra.Command, who
 	cmd.Long = "KEY is a fingerprint (SHA256:...) or the line of a .pub file." + more
 	cmd.Args = cobra.ArbitraryArgs // a .pub line without quotes arrives as several arguments
 	cmd.Flags().StringVar(&note, "note", "", "a note about the key; without it, the comment of the .pub line")
+	cli.AllowEmpty(cmd.Flags(), "note")
 	return cmd
 }
 

@@ -26,6 +26,9 @@ func adminCommand(s Streams, exit *int) *cobra.Command {
 	return &cobra.Command{
 		Use: "admin [--dir DIR] COMMAND", Short: "inspect and change the cluster", DisableFlagParsing: true,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if err := cli.CheckOptions(admin.Tree(), args); err != nil { // the node does not see --dir
+				return err
+			}
 			dir, args, err := takeDir(args)
 			if err != nil {
 				return err
@@ -130,8 +133,14 @@ func save(ctx context.Context, dir string, call socket.Call, s Streams) (exit in
 	if ok && term.IsTerminal(int(file.Fd())) { // a terminal that does not report its width looks like a file to the node
 		return 0, admin.BackupToTerminal()
 	}
+	errs := s.Err
+	var held bytes.Buffer
+	if sameFile(s.Out, s.Err) { // after 2>&1, a notice would spoil the file
+		s.Err = &held
+	}
 	exit, err = ask(ctx, dir, call, s)
 	if !ok || err != nil || exit != cli.Done {
+		held.WriteTo(errs)
 		return exit, err
 	}
 	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() {
@@ -141,6 +150,17 @@ func save(ctx context.Context, dir string, call socket.Call, s Streams) (exit in
 		return 0, &socket.OutputError{Err: err}
 	}
 	return exit, nil
+}
+
+// sameFile reports whether two outputs are the same file or pipe.
+func sameFile(a, b io.Writer) bool {
+	info := func(w io.Writer) (i os.FileInfo) {
+		if file, ok := w.(*os.File); ok {
+			i, _ = file.Stat()
+		}
+		return i
+	}
+	return os.SameFile(info(a), info(b))
 }
 
 // watch runs a call that ends when ctx does. If the node stops or dies and dir is a demo's
@@ -202,10 +222,10 @@ func takeDir(args []string) (dir string, rest []string, err error) {
 		case args[i] == "--":
 			return dir, append(rest, args[i:]...), nil
 		case has:
-			dir = value
+			dir = cli.ExpandPath(value)
 		case args[i] == "--dir" && i+1 < len(args):
 			i++
-			dir = args[i]
+			dir = cli.ExpandPath(args[i])
 		case args[i] == "--dir":
 			dir = ""
 		default:

@@ -7,9 +7,11 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
@@ -31,7 +33,7 @@ type Config struct {
 	LogFormat     string        // text or json
 	Init          bool          // make a new cluster, if the folder is new
 	InitWait      time.Duration // how long Init first listens for a cluster that knows Peer already; zero: not at all
-	Join          string        // address of a node whose cluster to join; if this one is a member already, where to look for the others
+	Join          string        // addresses of nodes whose cluster to join, with commas between them; if this one is a member already, where to look for the others
 	Token         func() (transport.JoinToken, error)
 	Hangup        <-chan os.Signal // each signal reopens the log file; may be nil
 
@@ -54,24 +56,32 @@ func (c Config) Validate() error {
 		return usageError("--init and --join exclude each other.", "--init makes a new cluster, and --join joins an existing one.")
 	}
 	if f := c.LogFormat; f != "" && f != "text" && f != "json" {
-		return usageError("invalid log format: "+f+".", "A log format is text or json.")
+		return usageError("invalid log format: "+shown(f)+".", "A log format is text or json.")
 	}
-	for _, f := range []struct {
+	type option struct {
 		flag, addr string
 		optional   bool
-	}{
+	}
+	addresses := []option{
 		{"--ssh", c.SSH, false}, {"--peer", c.Peer, false}, {"--advertise-peer", c.AdvertisePeer, false},
-		{"--advertise-ssh", c.AdvertiseSSH, true}, {"--join", c.Join, false}, {"--metrics", c.Metrics, true},
-	} {
+		{"--advertise-ssh", c.AdvertiseSSH, true}, {"--metrics", c.Metrics, true},
+	}
+	for _, addr := range c.joinList() {
+		addresses = append(addresses, option{"--join", addr, false})
+	}
+	if c.Join != "" && len(c.joinList()) == 0 {
+		return usageError("--join has no address.", "An address is HOST:PORT.")
+	}
+	for _, f := range addresses {
 		if f.addr != "" && !address(f.addr) && !(f.optional && f.addr == unset) {
-			return usageError(fmt.Sprintf("invalid address for %s: %s.", f.flag, f.addr), "An address is HOST:PORT.")
+			return usageError(fmt.Sprintf("invalid address for %s: %s.", f.flag, shown(f.addr)), addressHint(f.addr))
 		}
 	}
 	if host, _, _ := net.SplitHostPort(c.AdvertiseSSH); c.AdvertiseSSH != "" && c.AdvertiseSSH != unset && isWildcard(host) {
 		return usageError("users cannot connect to "+c.AdvertiseSSH+".", "--advertise-ssh is the address that they can use: HOST:PORT")
 	}
 	if len(c.Name) > member.MaxName || strings.ContainsFunc(c.Name, notInName) {
-		return usageError(fmt.Sprintf("invalid node name: %s.", c.Name), "A node name has up to 64 of the characters a-z, A-Z, 0-9, - _ .")
+		return usageError(fmt.Sprintf("invalid node name: %s.", shown(c.Name)), "A node name has up to 64 of the characters a-z, A-Z, 0-9, - _ .")
 	}
 	return nil
 }
@@ -86,12 +96,54 @@ func notInName(r rune) bool {
 }
 
 func address(s string) bool {
-	_, port, err := net.SplitHostPort(s)
-	if err != nil || len(s) > member.MaxAddr {
+	host, port, err := net.SplitHostPort(s)
+	if err != nil || len(s) > member.MaxAddr || strings.ContainsAny(host, `/@,"'$`) || strings.ContainsFunc(host, unseen) {
 		return false
 	}
 	n, err := strconv.ParseUint(port, 10, 16)
 	return err == nil && n > 0
+}
+
+// addressHint says what an invalid address should be.
+func addressHint(s string) string {
+	const form = "An address is HOST:PORT"
+	_, err := strconv.Atoi(s)
+	switch {
+	case strings.Contains(s, ","):
+		return "The option takes one address. To listen on all addresses of the machine: :PORT"
+	case strings.ContainsAny(s, "/@"):
+		return form + ", without a scheme such as ssh://, a user or a path."
+	case strings.Count(s, ":") > 1 && !strings.HasPrefix(s, "["):
+		return form + ". An IPv6 address needs brackets: [::1]:PORT"
+	case err == nil:
+		return form + ", such as 127.0.0.1:" + s
+	}
+	return form + "."
+}
+
+// unseen reports whether r cannot be seen in a message.
+func unseen(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }
+
+// shown returns a wrong value for a message, in quotes if a character of it could not be seen.
+func shown(value string) string {
+	if strings.ContainsFunc(value, unseen) {
+		return strconv.Quote(value)
+	}
+	return value
+}
+
+// joinList returns the addresses in Join.
+func (c Config) joinList() []string {
+	return strings.FieldsFunc(c.Join, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+}
+
+// othersToJoin returns the addresses in Join without the node's own, so that all nodes can have one list.
+// If there is no other, it returns the node's own.
+func (c Config) othersToJoin(r folder.Record) []string {
+	if others := slices.DeleteFunc(c.joinList(), func(addr string) bool { return addr == peerAddress(r) }); len(others) > 0 {
+		return others
+	}
+	return c.joinList()
 }
 
 // merge returns the folder's record with the changes of c. known reports whether the folder

@@ -12,7 +12,7 @@ import (
 )
 
 func demoCommand(s Streams) *cobra.Command {
-	c := demo.Config{Stdin: s.In, Stdout: s.Out}
+	c := demo.Config{Dir: defaultDir, Stdin: s.In, Stdout: s.Out}
 	cmd := cli.Command("demo", "run a cluster on this machine to try moniker", func(cmd *cobra.Command, _ []string) error {
 		program, err := os.Executable()
 		if err != nil {
@@ -28,7 +28,7 @@ func demoCommand(s Streams) *cobra.Command {
 		return demo.Run(cmd.Context(), c)
 	})
 	flags := cmd.Flags()
-	flags.StringVar(&c.Dir, "dir", defaultDir, "folder for the data of the nodes")
+	cli.PathVar(flags, &c.Dir, "dir", "folder for the data of the nodes")
 	flags.IntVar(&c.Nodes, "nodes", 0, "number of nodes (default 3, or as last time)")
 	flags.IntVar(&c.SSHPort, "ssh-port", 0, "SSH port of the first node; the other nodes use the next ports (default 2201, or as last time)")
 	return cmd

@@ -93,8 +93,8 @@ func TestRestoreRefusesWhatItCannotUse(t *testing.T) {
 		{"another file", fresh, write("text", "hello\n"), 1, "it is not a backup of moniker.\n  Nothing was changed.\n"},
 		{"a newer file", fresh, write("new", strings.Replace(whole, "\n\x01", "\n\x02", 1)), 1, "it was made by a newer release"},
 		{"a folder with a node", n1.Dir, good, 1, "n1 is not empty.\n"},
-		{"no --from", fresh, "", 2, "--from is missing.\n"},
-		{"no folder", "", good, 2, "--dir is missing.\n"},
+		{"no --from", fresh, "", 2, "the value of --from is empty.\n"},
+		{"no folder", "", good, 2, "the value of --dir is empty.\n"},
 	} {
 		exit, out, errs := command(t, "restore", "--dir", c.dir, "--from", c.from, "--name", "n1", "--ssh", "127.0.0.1:1", "--peer", "127.0.0.1:2")
 		if exit != c.exit || !strings.Contains(errs, c.says) || out != "" {
@@ -103,6 +103,31 @@ func TestRestoreRefusesWhatItCannotUse(t *testing.T) {
 		if _, err := os.Stat(fresh); err == nil {
 			t.Fatalf("%s: it left a folder", c.name)
 		}
+	}
+	wantUsage(t, "--from is missing.\n", "restore", "--dir", fresh)
+	wantUsage(t, "--dir is missing.\n", "restore", "--from", good)
+}
+
+func TestBackupGoesThroughPipes(t *testing.T) {
+	dir := t.TempDir()
+	n1 := Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
+	first, _ := start(t, n1)
+	first.until(t, "n1 is ready")
+	file, err := os.Create(filepath.Join(dir, "backup"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	if exit := Main(t.Context(), []string{"admin", "--dir", n1.Dir, "backup"}, Streams{Out: file, Err: file}); exit != 0 { // as with 2>&1
+		t.Fatalf("exit status %d", exit)
+	}
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		t.Fatal(err)
+	}
+	out := newConsole()
+	line := []string{"restore", "--dir", filepath.Join(dir, "n2"), "--from", "-", "--name", "n2", "--ssh", "127.0.0.1:1", "--peer", "127.0.0.1:2"}
+	if exit := Main(t.Context(), line, Streams{In: file, Out: out, Err: out}); exit != 0 || !strings.Contains(out.String(), "Restored the backup that n1 made") {
+		t.Errorf("exit status %d: %s", exit, out)
 	}
 }
 

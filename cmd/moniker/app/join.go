@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
+	"slices"
 	"strings"
 
 	"golang.org/x/crypto/ssh"
@@ -92,44 +93,69 @@ func newCluster(r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, 
 	return r, keys, nil
 }
 
-// join asks the node at c.Join to add this node to its cluster.
+// join asks the nodes at c.Join, one after the other, to add this node to their cluster.
 func join(ctx context.Context, c Config, r folder.Record, keys folder.Keys, network *boundNetwork) (folder.Record, folder.Keys, error) {
 	if c.Token == nil {
 		return r, keys, noToken()
 	}
 	token, err := c.Token()
-	if errors.Is(err, errMistyped) {
-		return r, keys, tokenRefused(c.Join)
-	}
 	if err != nil {
 		return r, keys, err
 	}
 	stop, answers := network.answer(keys.Node)
 	defer stop()
-	j, err := cluster.Join(ctx, network, c.Join, token, keys.Node, cluster.Applicant{
-		Name: r.Name, Peer: peerAddress(r), SSH: sshAddress(r), Release: buildVersion(), Level: fsm.Newest, Answers: answers,
-	})
-	if err != nil {
-		return r, keys, joinError(c.Join, err)
+	var failures []*cli.Error
+	for _, addr := range c.othersToJoin(r) {
+		j, err := cluster.Join(ctx, network, addr, token, keys.Node, cluster.Applicant{
+			Name: r.Name, Peer: peerAddress(r), SSH: sshAddress(r), Release: buildVersion(), Level: fsm.Newest, Answers: answers,
+		})
+		switch {
+		case err == nil:
+			return joined(addr, j, r, keys)
+		case ctx.Err() != nil:
+			return r, keys, joinError(addr, err)
+		}
+		failures = append(failures, joinError(addr, err))
 	}
+	return r, keys, allFailed(failures)
+}
+
+// joined adds what the node at addr has answered to the record and the keys.
+func joined(addr string, j cluster.Joined, r folder.Record, keys folder.Keys) (_ folder.Record, _ folder.Keys, err error) {
 	keys.CA, keys.Cert, keys.HostPEM, keys.Members = j.CA, j.Cert, j.Secrets, j.Members
 	if keys.Host, err = ssh.ParsePrivateKey(j.Secrets); err != nil {
-		return r, keys, cli.Failf("", "%s sent an invalid SSH host key.", c.Join)
+		return r, keys, cli.Failf("", "%s sent an invalid SSH host key.", addr)
 	}
 	if len(j.Authority) > 0 {
 		if keys.Authority, err = transport.ParseAuthority(j.Authority); err != nil {
-			return r, keys, cli.Failf("", "%s sent an invalid CA key.", c.Join)
+			return r, keys, cli.Failf("", "%s sent an invalid CA key.", addr)
 		}
 	}
 	r.Cluster, r.Founder = j.Cluster, false
 	return r, keys, nil
 }
 
-func joinError(addr string, err error) error {
+// allFailed returns one error for the failures at all addresses of --join.
+func allFailed(failures []*cli.Error) error {
+	if len(failures) == 1 {
+		return failures[0]
+	}
+	var lines, hints []string
+	for _, f := range failures {
+		lines = append(lines, f.What)
+		if f.Do != "" && !slices.Contains(hints, f.Do) {
+			hints = append(hints, f.Do)
+		}
+	}
+	return cli.Failf(strings.Join(append(lines, hints...), "\n"), "the join failed at each address of --join.")
+}
+
+func joinError(addr string, err error) *cli.Error {
 	var refused *transport.RefusedError
 	switch {
 	case errors.Is(err, transport.ErrTokenRefused), errors.Is(err, transport.ErrServerUnproven):
-		return tokenRefused(addr)
+		return cli.Failf("It may be used, expired or of another cluster. To make a new one: moniker admin token create",
+			"%s does not accept this token.", addr)
 	case errors.As(err, &refused):
 		return cli.Failf("", "%s refused the join: %s.", addr, refused.Text)
 	case errors.Is(err, context.Canceled):
@@ -138,46 +164,4 @@ func joinError(addr string, err error) error {
 		return cli.Failf("", "no answer from %s within 5 s.", addr)
 	}
 	return cli.Failf("Is it the --peer address of a running node?", "no answer from %s: %s.", addr, reason(err))
-}
-
-// errMistyped means that a text looks like a join token, but has a wrong character.
-var errMistyped = errors.New("the join token is mistyped")
-
-func tokenRefused(addr string) error {
-	return cli.Failf("It may be mistyped, used, expired or of another cluster. To make a new one: moniker admin token create",
-		"%s does not accept this token.", addr)
-}
-
-// Token returns a function that reads the join token from the value of --token, which is
-// @FILE, or else from the environment. It returns nil if there is neither.
-func Token(value, environment string, read func(path string) ([]byte, error)) (func() (transport.JoinToken, error), error) {
-	text := func() (string, error) { return environment, nil }
-	switch {
-	case len(value) > 1 && value[0] == '@':
-		text = func() (string, error) {
-			data, err := read(value[1:])
-			if err != nil {
-				return "", cli.Failf("", "cannot read %s: %s.", cli.Path(value[1:]), reason(err))
-			}
-			return string(data), nil
-		}
-	case value != "":
-		return nil, usageError("--token requires a file: --token @FILE.", "Every user of this machine can read command lines. The token can also be in MONIKER_TOKEN.")
-	case environment == "":
-		return nil, nil
-	}
-	return func() (transport.JoinToken, error) {
-		s, err := text()
-		if err != nil {
-			return transport.JoinToken{}, err
-		}
-		token, err := transport.ParseJoinToken(s)
-		if err != nil && strings.HasPrefix(strings.TrimSpace(s), "monik1.") {
-			return token, errMistyped
-		}
-		if err != nil {
-			return token, cli.Failf("To make a new one: moniker admin token create", "%s.", err)
-		}
-		return token, nil
-	}, nil
 }

@@ -37,7 +37,7 @@ func recoverCommand(s Streams) *cobra.Command {
 		"It is also the safe way to go on with a copy of a folder: add --from-copy.\n\n" +
 		"The command shows what the node has and asks before it changes anything. Interrupt it at\n" +
 		"any moment: it can be run again. All other nodes join anew, with an empty folder."
-	cmd.Flags().StringVar(&dir, "dir", "", "folder of the node")
+	cli.PathVar(cmd.Flags(), &dir, "dir", "folder of the node")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
 	cmd.Flags().BoolVar(&copied, "from-copy", false, "the folder is an older copy: make a new cluster even if the node is the only voter")
 	return cmd

@@ -62,7 +62,7 @@ func optionRows(flags *pflag.FlagSet) (rows []string) {
 		if f.Shorthand != "" {
 			name += ", `-" + f.Shorthand + "`"
 		}
-		if f.DefValue != "" && f.DefValue != "false" {
+		if f.DefValue != "" && f.DefValue != "false" && f.DefValue != "[]" {
 			usage += " (default " + f.DefValue + ")"
 		}
 		rows = append(rows, name+" | "+usage)

@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/backup"
@@ -26,13 +27,14 @@ func restoreCommand(s Streams) *cobra.Command {
 		"settings. What was accepted after the backup is lost. Nodes of the old cluster can join\n" +
 		"with an empty folder. Stop those that still run, because users would be on two clusters."
 	flags := cmd.Flags()
-	flags.StringVar(&c.Dir, "dir", "", "empty folder for the data of the node")
-	flags.StringVar(&from, "from", "", "file with the backup")
+	cli.PathVar(flags, &c.Dir, "dir", "empty folder for the data of the node")
+	cli.PathVar(flags, &from, "from", "file with the backup, which may be compressed with gzip or zstd; -: standard input")
 	flags.StringVar(&c.Name, "name", "", "name of the node, such as n1")
 	flags.StringVar(&c.SSH, "ssh", "", "HOST:PORT to listen on for users")
 	flags.StringVar(&c.Peer, "peer", "", "HOST:PORT to listen on for other nodes")
 	flags.StringVar(&c.AdvertisePeer, "advertise-peer", "", "HOST:PORT that other nodes connect to, if it differs from --peer")
 	flags.StringVar(&c.AdvertiseSSH, "advertise-ssh", "", "HOST:PORT that users connect to, if it differs from --ssh, such as behind NAT; off: --ssh")
+	cli.AllowEmpty(flags, "advertise-peer", "advertise-ssh")
 	return cmd
 }
 
@@ -51,9 +53,12 @@ func restore(ctx context.Context, c Config, from string, s Streams) error {
 	if err := folder.CheckEmpty(c.Dir); err != nil {
 		return err
 	}
-	file, err := os.Open(from)
+	if in, ok := s.In.(*os.File); ok && from == stdin && term.IsTerminal(int(in.Fd())) {
+		return usageError("--from - reads standard input, and that is a terminal.", "Name the file, or add < FILE")
+	}
+	file, err := s.open(from)
 	if err != nil {
-		return cli.Failf("", "cannot read %s: %s.", cli.Path(from), reason(err))
+		return cli.Failf("", "cannot read %s: %s.", inputName(from), reason(err))
 	}
 	defer file.Close()
 	in := &countedFile{Reader: file, ctx: ctx}
@@ -64,9 +69,9 @@ func restore(ctx context.Context, c Config, from string, s Streams) error {
 	case ctx.Err() != nil:
 		return cli.Failf("Nothing was changed.", "interrupted.")
 	case errors.As(err, new(backup.NewerError)):
-		return cli.Failf("Nothing was changed. Install that release, or a later one.", "%s cannot be restored: %s.", cli.Path(from), err)
+		return cli.Failf("Nothing was changed. Install that release, or a later one.", "%s cannot be restored: %s.", inputName(from), err)
 	case err != nil:
-		return cli.Failf("Nothing was changed.", "%s cannot be restored: %s.", cli.Path(from), reason(err))
+		return cli.Failf("Nothing was changed.", "%s cannot be restored: %s.", inputName(from), reason(err))
 	}
 	f, err := folder.Open(c.Dir, folder.Node)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -28,8 +29,10 @@ func Main(ctx context.Context, args []string, s Streams) int {
 	exit := cli.Done
 	out := &checked{Writer: s.Out}
 	root := tree(s, out, &exit)
-	root.SetArgs(append([]string{}, args...))
-	if err := cli.WrapUsageError(root, root.ExecuteContext(ctx)); err != nil {
+	if err := cli.Execute(ctx, root, args); err != nil {
+		if len(args) > 0 && args[0] == "serve" {
+			err = withServiceHint(err)
+		}
 		return cli.Print(s.Err, err)
 	}
 	if out.err != nil {
@@ -74,9 +77,10 @@ func (c *checked) Write(p []byte) (int, error) {
 func serveCommand(s Streams, exit *int) *cobra.Command {
 	var c Config
 	var token string
+	var join []string
 	var fd, switches int
 	cmd := cli.Command("serve", "run a node", func(cmd *cobra.Command, _ []string) error {
-		if wait := os.Getenv("MONIKER_INIT_WAIT"); wait != "" && !cmd.Flags().Changed("init-wait") && cmd.Flags().Set("init-wait", wait) != nil {
+		if wait := variable("MONIKER_INIT_WAIT"); wait != "" && !cmd.Flags().Changed("init-wait") && cmd.Flags().Set("init-wait", wait) != nil {
 			return usageError("invalid MONIKER_INIT_WAIT: "+wait+".", "It is a time such as 30s, or 0.")
 		}
 		signal.Ignore(syscall.SIGPIPE) // the node keeps running when the reader of its output ends
@@ -85,8 +89,12 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 		defer signal.Stop(hangup)
 		out, errs := newOutput(s.Out), newOutput(s.Err)
 		c.Hangup, c.Stdout, c.Stderr = hangup, out, errs
+		c.Join = strings.Join(join, ",")
+		for _, warning := range unusedOptions(cmd.Flags()) {
+			io.WriteString(errs, "moniker: "+warning+"\n")
+		}
 		var last bytes.Buffer
-		*exit = cli.Print(&last, serveFlags(cmd.Context(), c, token, fd, switches))
+		*exit = cli.Print(&last, withServiceHint(serveFlags(cmd.Context(), c, s, token, fd, switches)))
 		out.Close(nil)
 		errs.Close(last.Bytes())
 		return nil
@@ -96,7 +104,7 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 		"The log goes to standard error and to DIR/log, which is renamed to DIR/log.old at\n" +
 		"8 MiB. SIGHUP reopens DIR/log, for logrotate. SIGTERM and Ctrl-C stop the node."
 	flags := cmd.Flags()
-	flags.StringVar(&c.Dir, "dir", "", "folder for the data of the node")
+	cli.PathVar(flags, &c.Dir, "dir", "folder for the data of the node")
 	flags.StringVar(&c.Name, "name", "", "name of the node, such as n1")
 	flags.StringVar(&c.SSH, "ssh", "", "HOST:PORT to listen on for users")
 	flags.StringVar(&c.Peer, "peer", "", "HOST:PORT to listen on for other nodes")
@@ -106,7 +114,7 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 	flags.BoolVar(&c.Init, "init", false, "make a new cluster if the folder is empty, unless a cluster dials --peer already")
 	c.InitWait = defaultInitWait
 	flags.Var((*amount.SpanFlag)(&c.InitWait), "init-wait", "how long --init first listens for such a cluster (or MONIKER_INIT_WAIT); 0: not at all")
-	flags.StringVar(&c.Join, "join", "", "join the cluster of the node whose --peer is HOST:PORT; a member looks there for nodes that have moved")
+	flags.StringSliceVar(&join, "join", nil, "join the cluster of the node whose --peer is HOST:PORT, or of the first of several that answers; a member looks there for nodes that have moved")
 	flags.StringVar(&token, "token", "", "@FILE with the join token (or MONIKER_TOKEN)")
 	flags.StringVar(&c.LogFormat, "log-format", "", "format of the log: text or json")
 	flags.IntVar(&fd, "until-eof-of-fd", 0, "stop when this file descriptor reaches its end")
@@ -115,16 +123,17 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 	flags.MarkHidden("switch-fd")
 	flags.StringVar(&c.SSHConfig, "ssh-config", "", "ssh_config that a demo's users need; off: none")
 	flags.MarkHidden("ssh-config")
+	cli.AllowEmpty(flags, "name", "ssh", "peer", "advertise-peer", "advertise-ssh", "metrics", "join", "token", "log-format")
 	return cmd
 }
 
 // serveFlags runs a node with c and the other flags and the environment.
-func serveFlags(ctx context.Context, c Config, token string, fd, switches int) (err error) {
-	if c.Token, err = Token(token, os.Getenv("MONIKER_TOKEN"), os.ReadFile); err != nil {
+func serveFlags(ctx context.Context, c Config, s Streams, token string, fd, switches int) (err error) {
+	if c.Token, err = Token(token, variable("MONIKER_TOKEN"), s.readTokenFile); err != nil {
 		return err
 	}
 	if c.Metrics == "" {
-		c.Metrics = os.Getenv("MONIKER_METRICS")
+		c.Metrics = variable("MONIKER_METRICS")
 	}
 	if fd > 0 {
 		c.Stderr = nil // a demo started this node, and reads the log in the folder

@@ -135,10 +135,8 @@ func serve(ctx context.Context, c Config) error {
 	if c.Init && r.Cluster != p.record.Cluster {
 		p.log.Info("made a new cluster", "cluster", p.record.Cluster)
 	}
-	if c.Join != "" {
-		p.hints = []string{c.Join}
-	}
-	join, err := checkJoin(ctx, c.Join, p)
+	p.hints = c.othersToJoin(p.record)
+	join, err := checkJoin(ctx, p.hints, p)
 	if err != nil {
 		return err
 	}

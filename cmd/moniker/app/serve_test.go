@@ -275,7 +275,8 @@ func TestTokenFromFileOrEnvironment(t *testing.T) {
 		{"@f", "nonsense", ""},
 		{"@g", "", "cannot read ./g: file does not exist."},
 		{token.Text(), "", "--token requires a file: --token @FILE."},
-		{"", "nonsense", "not a join token: it must look like monik1.ID.SECRET."},
+		{"", "nonsense", "MONIKER_TOKEN has no join token."},
+		{"", "@f", ""},
 	} {
 		get, err := Token(c.named, c.env, read)
 		if err == nil {
@@ -303,7 +304,7 @@ func TestJoinWithoutAnswer(t *testing.T) {
 	wantTrouble(t, serve(t.Context(), c), cli.Failed, "no answer from "+addr+": connection refused.")
 }
 
-func TestUnusableTokenHasOneMessage(t *testing.T) {
+func TestOnlyANodeThatWasAskedRefusesAToken(t *testing.T) {
 	const addr = "10.0.0.1:7201"
 	const want = addr + " does not accept this token."
 	for _, err := range []error{
@@ -319,7 +320,7 @@ func TestUnusableTokenHasOneMessage(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := Config{Dir: t.TempDir(), Name: "n2", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: addr, Token: mistyped}
-	wantTrouble(t, serve(t.Context(), c), cli.Failed, want)
+	wantTrouble(t, serve(t.Context(), c), cli.Failed, "the join token in MONIKER_TOKEN is mistyped or incomplete.")
 }
 
 func TestReachableAddresses(t *testing.T) {

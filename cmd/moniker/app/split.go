@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"moniker/cmd/moniker/cli"
@@ -69,16 +70,16 @@ func initRefused(f *folder.Folder, r folder.Record, why string) error {
 // keep --join in their command lines, so another cluster there is only a warning. It is an error for a
 // folder that --init made and that never had a second member, because its operator wants it to join.
 type joinCheck struct {
-	addr  string // empty if there is nothing left to check
+	addrs []string // empty if there is nothing left to check
 	parts parts
 	lone  bool // --init made the folder, and it never had a second member
 }
 
 // checkJoin returns the check of a folder. For a lone one it asks at once, so that the node serves no
 // user first.
-func checkJoin(ctx context.Context, addr string, p parts) (*joinCheck, error) {
-	j := &joinCheck{addr: addr, parts: p}
-	if addr == "" || !p.record.Founder {
+func checkJoin(ctx context.Context, addrs []string, p parts) (*joinCheck, error) {
+	j := &joinCheck{addrs: addrs, parts: p}
+	if len(addrs) == 0 || !p.record.Founder {
 		return j, nil
 	}
 	j.lone = !p.record.Initialised
@@ -90,18 +91,18 @@ func checkJoin(ctx context.Context, addr string, p parts) (*joinCheck, error) {
 		return j, nil
 	}
 	err := j.ask(ctx, func() bool { return true })
-	if j.addr != "" {
-		p.log.Warn("--join has no effect so far: this folder is a cluster of its own, and no node answers there", "join", addr)
+	if len(j.addrs) > 0 {
+		p.log.Warn("--join has no effect so far: this folder is a cluster of its own, and no node answers there", "join", strings.Join(addrs, ","))
 	}
 	return j, err
 }
 
-// run asks until the node at --join answers or ctx ends. alone reports whether this node is still the
+// run asks until a node at --join answers or ctx ends. alone reports whether this node is still the
 // only member.
 func (j *joinCheck) run(ctx context.Context, alone func() bool) error {
 	again := time.NewTicker(askJoinEvery)
 	defer again.Stop()
-	for j.addr != "" {
+	for len(j.addrs) > 0 {
 		if err := j.ask(ctx, alone); err != nil {
 			return err
 		}
@@ -114,14 +115,20 @@ func (j *joinCheck) run(ctx context.Context, alone func() bool) error {
 	return nil
 }
 
-// ask asks once, and ends the check if it gets an answer.
+// ask asks at each address, and ends the check at the first answer.
 func (j *joinCheck) ask(ctx context.Context, alone func() bool) error {
-	p, addr := j.parts, j.addr
-	other, err := transport.ClusterAt(ctx, p.network, addr, p.keys.Node)
-	if err != nil {
-		return nil
+	for _, addr := range j.addrs {
+		if other, err := transport.ClusterAt(ctx, j.parts.network, addr, j.parts.keys.Node); err == nil {
+			j.addrs = nil
+			return j.compare(addr, other, alone)
+		}
 	}
-	j.addr = ""
+	return nil
+}
+
+// compare reports it if other, the cluster at addr, is not that of this node.
+func (j *joinCheck) compare(addr, other string, alone func() bool) error {
+	p := j.parts
 	switch {
 	case other == p.record.Cluster:
 	case j.lone && alone():

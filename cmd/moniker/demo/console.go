@@ -181,7 +181,7 @@ func (c *console) act(a line.Action) {
 func (c *console) enter(text string) {
 	for typed := range strings.SplitSeq(text, "\n") {
 		typed = strings.TrimSpace(typed)
-		switch typed {
+		switch strings.ToLower(typed) {
 		case "":
 			c.refresh()
 			c.print(c.ed.AppendClear(nil)) // loop draws the prompt again

@@ -249,7 +249,7 @@ func TestTerminalIsRestored(t *testing.T) {
 	ends := map[string]func(*seat, int){
 		"Ctrl-C":        func(s *seat, _ int) { s.types("\x03") },
 		"Ctrl-D":        func(s *seat, _ int) { s.types("\x04") },
-		"the word quit": func(s *seat, _ int) { s.types("quit\r") },
+		"the word quit": func(s *seat, _ int) { s.types("Quit\r") },
 	}
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT} {
 		if signal.Ignored(sig) {

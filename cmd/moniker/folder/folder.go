@@ -9,6 +9,7 @@
 package folder
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -207,7 +208,7 @@ func read(path string) ([]byte, bool, error) {
 	if len(data) > maxFile {
 		return nil, false, Damaged(path, "it is larger than 1 MiB")
 	}
-	return data, true, nil
+	return bytes.TrimPrefix(data, []byte("\ufeff")), true, nil // an editor may have added a byte-order mark
 }
 
 // Write replaces a file atomically.

@@ -316,3 +316,14 @@ func TestRecordAtLevel1HasOnlyTheFieldsOfTheFirstRelease(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordThatAnEditorHasSavedIsRead(t *testing.T) {
+	dir := t.TempDir()
+	text := "\ufeff{\r\n\"format\": 3, \"name\": \"n1\", \"ssh\": \"a:1\", \"peer\": \"a:2\"\r\n}\r\n"
+	if err := os.WriteFile(filepath.Join(dir, RecordFile), []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if r, ok, err := ReadRecord(dir); err != nil || !ok || r.Name != "n1" {
+		t.Errorf("%+v, %v", r, err)
+	}
+}

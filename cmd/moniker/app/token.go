@@ -1,0 +1,105 @@
+package app
+
+import (
+	"bytes"
+	"cmp"
+	"io"
+	"os"
+	"regexp"
+	"strings"
+
+	"moniker/cmd/moniker/cli"
+	"moniker/sshfront/plain"
+	"moniker/transport"
+)
+
+// maxTokenFile limits what is searched for a token, in bytes.
+const maxTokenFile = 64 << 10
+
+// Token returns a function that reads the join token. value is that of --token: @FILE, or - for
+// standard input. Without it, environment has the token or @FILE. Token returns nil if there is neither.
+func Token(value, environment string, read func(path string) ([]byte, error)) (func() (transport.JoinToken, error), error) {
+	if value == stdin {
+		value = "@" + stdin
+	}
+	path, isFile := strings.CutPrefix(cmp.Or(value, environment), "@")
+	switch {
+	case isFile && path != "":
+		return func() (transport.JoinToken, error) {
+			data, err := read(path)
+			if err != nil {
+				return transport.JoinToken{}, cli.Failf("", "cannot read %s: %s.", inputName(path), reason(err))
+			}
+			return findToken(data, inputName(path))
+		}, nil
+	case value != "":
+		return nil, usageError("--token requires a file: --token @FILE.", "Every user of this machine can read command lines. The token can also be in MONIKER_TOKEN.")
+	case environment == "":
+		return nil, nil
+	}
+	return func() (transport.JoinToken, error) { return findToken([]byte(environment), "MONIKER_TOKEN") }, nil
+}
+
+var tokenWord = regexp.MustCompile(`monik1\.[\w-]*\.?[\w-]*`)
+
+// findToken returns the one token in a text, which may have the hint of `token create`, a comment or JSON
+// around it. Errors name the text as source, and never repeat it, because it may be a secret.
+func findToken(data []byte, source string) (token transport.JoinToken, err error) {
+	const makeOne = "To make a token, on a node of the cluster: moniker admin token create > FILE"
+	if len(data) > maxTokenFile {
+		return token, cli.Failf(makeOne, "%s is too large for a join token.", source)
+	}
+	var d plain.Decoder
+	text := append(d.Decode(data), d.End()...)
+	words := tokenWord.FindAll(text, -1)
+	for _, word := range words {
+		t, err := transport.ParseJoinToken(string(word))
+		switch {
+		case err != nil:
+		case token.ID != "" && t != token:
+			return transport.JoinToken{}, cli.Failf("Each node needs one token of its own. Delete the others.", "%s has more than one join token.", source)
+		default:
+			token = t
+		}
+	}
+	switch {
+	case token.ID != "":
+		return token, nil
+	case len(words) > 0:
+		return token, cli.Failf("Copy all of it, on one line.\n"+makeOne, "the join token in %s is mistyped or incomplete.", source)
+	case len(bytes.TrimSpace(text)) == 0:
+		return token, cli.Failf(makeOne, "%s is empty: the command that was to write the join token has failed.", source)
+	case bytes.HasPrefix(text, []byte("moniker: ")):
+		return token, cli.Failf(makeOne, "%s has an error message in place of a join token.", source)
+	}
+	return token, cli.Failf("A token looks like monik1.ID.SECRET, and @FILE names a file with one.\n"+makeOne, "%s has no join token.", source)
+}
+
+// readTokenFile reads enough of a file for findToken.
+func (s Streams) readTokenFile(path string) ([]byte, error) {
+	file, err := s.open(cli.ExpandPath(path))
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return io.ReadAll(io.LimitReader(file, maxTokenFile+1))
+}
+
+// stdin is the name of standard input where a file is expected.
+const stdin = "-"
+
+// open opens a file that an option names.
+func (s Streams) open(path string) (io.ReadCloser, error) {
+	if path == stdin {
+		return io.NopCloser(s.In), nil
+	}
+	return os.Open(path)
+}
+
+// inputName returns the name of such a file for display.
+func inputName(path string) string {
+	if path == stdin {
+		return "standard input"
+	}
+	return cli.Path(path)
+}
