@@ -80,6 +80,7 @@
 //     news of kicks and bans, and for CallBot
 //   - the event that created a room: room.Room.Made
 //   - several drafts of one user
+//   - messages that are drawn without markup: Post.Form
 //   - since when a bot offers each command, and no CallBot for a bot that is muted
 //
 // To add a command, write its type with the methods Kind, fields and run in the file of its

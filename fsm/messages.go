@@ -26,6 +26,24 @@ type Post struct {
 	Emote   bool
 	Text    string
 	Line    string // an id that the sender chose, so that a repeat is not sent twice; may be empty
+	Form    Form
+}
+
+// Form says how the text of a message is drawn.
+type Form uint32
+
+// Forms.
+const (
+	Markdown Form = iota
+	Verbatim      // code, or the output of a program; from level 3 on
+)
+
+// At returns the form that a Post can state at a feature level.
+func (f Form) At(level uint64) Form {
+	if level < 3 {
+		return Markdown
+	}
+	return f
 }
 
 // Kind implements Command.
@@ -39,6 +57,7 @@ func (c Post) fields(x *wire.Coder) Command {
 	x.Bool(&c.Emote)
 	wire.String(x, &c.Text, history.MaxText)
 	wire.String(x, &c.Line, people.MaxLine)
+	wire.Added(x, &c.Form)
 	return c
 }
 
@@ -64,7 +83,7 @@ func (c Post) run(t *tx) Answer {
 	}
 	e := turn.Event{
 		Kind: turn.Said, Emote: c.Emote, Identity: s.Identity, Session: s.ID, Token: c.Token,
-		Key: s.Nick, Nick: t.lease.Row(s.Nick).Display, Text: c.Text,
+		Key: s.Nick, Nick: t.lease.Row(s.Nick).Display, Text: c.Text, Verbatim: c.Form.At(t.meta.level) == Verbatim,
 	}
 	if a, ok := t.resolvePlace(&e, c); !ok {
 		return a
@@ -104,7 +123,7 @@ func (t *tx) resolvePlace(e *turn.Event, c Post) (Answer, bool) {
 func (t *tx) appendMessage(e turn.Event, line string) id.Event {
 	at := t.Emit(e)
 	emptied := t.history.Append(t.Turn, e.Place, history.Message{
-		ID: at, Wall: t.Wall, From: e.Identity, Nick: e.Nick, To: e.To, ToNick: e.ToNick, Emote: e.Emote, Text: e.Text,
+		ID: at, Wall: t.Wall, From: e.Identity, Nick: e.Nick, To: e.To, ToNick: e.ToNick, Emote: e.Emote, Verbatim: e.Verbatim, Text: e.Text,
 	}, t.historyLimits())
 	t.endConversations(emptied)
 	if a, b, private := room.Partners(e.Place); private {
@@ -194,7 +213,7 @@ func (c Amend) run(t *tx) Answer {
 		return a
 	}
 	e := turn.Event{
-		Kind: turn.Amended, Emote: m.Emote, Session: s.ID, Token: c.Token, Key: s.Nick, Place: c.Place, Of: m.ID,
+		Kind: turn.Amended, Emote: m.Emote, Verbatim: m.Verbatim, Session: s.ID, Token: c.Token, Key: s.Nick, Place: c.Place, Of: m.ID,
 		Identity: m.From, Nick: m.Nick, To: m.To, ToNick: m.ToNick, Text: c.Text,
 	}
 	switch {

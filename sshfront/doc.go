@@ -44,6 +44,7 @@
 //	render           text, tables and colours on a terminal; markup reads what users write
 //	nick             which names look alike; keycode: codes for another device
 //	internal/words   splits command lines, for both kinds of command
+//	internal/packer  cuts piped or pasted text into messages
 //	plain            what a terminal would show of a program's text; charset: its encoding
 //	safe             removes from text what others must not be shown
 package sshfront

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/sshfront/internal/exec"
+	"moniker/sshfront/internal/words"
 	"moniker/sshfront/record"
 )
 
@@ -29,10 +29,11 @@ func TestCommandsOfThePage(t *testing.T) {
 	for line := range strings.Lines(examples) {
 		command, _, _ := strings.Cut(line, "  #")
 		command, _, _ = strings.Cut(command, " < ")
+		input := ""
 		if _, piped, is := strings.Cut(command, " | "); is {
-			command = piped
+			command, input = piped, "from a program\n"
 		}
-		words, err := exec.Split(command)
+		words, err := words.Split(command)
 		if err != nil || words[0] != "ssh" {
 			t.Fatalf("%s: %v", line, err)
 		}
@@ -49,9 +50,9 @@ func TestCommandsOfThePage(t *testing.T) {
 			p.in.Close()
 			status, out = p.ends(), p.out.String()
 		} else {
-			status, out, stderr = h.pipes(user, strings.Join(words[1:], " "), "from a program\n")
+			status, out, stderr = h.pipes(user, strings.Join(words[1:], " "), input)
 		}
-		if status != 0 || stderr != "" || out == "" && words[1] != "send" {
+		if status != 0 || stderr != "" || out == "" && words[1] != "send" && words[1] != "join" {
 			t.Errorf("%s%d %q\n%s", line, status, stderr, out)
 		}
 		ran++

@@ -31,6 +31,8 @@ type Message struct {
 	Text   string // empty if it was deleted
 	Edited bool   // the text was changed
 
+	Verbatim bool // the text is drawn without markup; from level 3 on
+
 	Reactions []Reaction // replaced, never modified
 }
 
@@ -56,7 +58,7 @@ func (m *Message) code(x *wire.Coder) {
 	wire.String(x, &m.Nick, maxName)
 	wire.String(x, &m.To, maxName)
 	wire.String(x, &m.ToNick, maxName)
-	x.Bool(&m.Emote)
+	x.Flags(&m.Emote, &m.Verbatim)
 	wire.String(x, &m.Text, MaxText)
 	x.Bool(&m.Edited)
 	wire.List(x, &m.Reactions, MaxReactions, func(x *wire.Coder, r *Reaction) {

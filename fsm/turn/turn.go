@@ -144,6 +144,7 @@ type Event struct {
 	Kind     Kind
 	Why      Why
 	Emote    bool // sent with /me
+	Verbatim bool // the text is drawn without markup
 	At       id.Time
 	Wall     id.Wall
 	Token    id.Token

@@ -57,6 +57,26 @@ func (x *Coder) Bool(v *bool) {
 	(*Encoder)(x).Bool(*v)
 }
 
+// Flags codes up to eight truth values in a byte. While all but the first are false, that is the byte
+// of Bool, so a value can get more flags and keep its bytes.
+func (x *Coder) Flags(flags ...*bool) {
+	var b byte
+	for i, f := range flags {
+		if !x.reading && *f {
+			b |= 1 << i
+		}
+	}
+	if Byte(x, &b); !x.reading {
+		return
+	}
+	if b>>len(flags) != 0 {
+		x.Fail(ErrCanonical)
+	}
+	for i, f := range flags {
+		*f = b>>i&1 == 1
+	}
+}
+
 // Uint codes an unsigned number. One that does not fit the field is a fault.
 func Uint[T ~uint16 | ~uint32 | ~uint64](x *Coder, v *T) {
 	if x.reading {

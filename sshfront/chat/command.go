@@ -34,6 +34,8 @@ type Call struct {
 	Clock func(id.Wall) string   // formats a time for the user; nil means UTC, as 15:04
 	Wrote Wrote                  // the last private message that this session was shown
 
+	Form fsm.Form // of the message that Say posts
+
 	// What the node knows beyond the state.
 	Self    string // the node's own name
 	Leader  string // the leader's name; empty while none is known
@@ -155,10 +157,11 @@ func Commands() (all []Command) {
 
 // Line is a line as a user entered it. Parse makes it, once for each line.
 type Line struct {
-	Typed   string // as it was entered
-	Text    string // the message; for a slash command, the whole line
-	Command bool   // it is a slash command
-	ID      string // by which the cluster knows a message, so that a repeat is not sent twice; may be empty
+	Typed   string   // as it was entered
+	Text    string   // the message; for a slash command, the whole line
+	Command bool     // it is a slash command
+	ID      string   // by which the cluster knows a message, so that a repeat is not sent twice; may be empty
+	Form    fsm.Form // of the message
 
 	name, args string
 	known      bool // there is a command of this name
@@ -171,9 +174,13 @@ type Line struct {
 func Parse(typed string) Line { return parseLine(typed, false) }
 
 // ParsePasted parses a line that begins with pasted text. Code and paths begin with slashes, too,
-// so it is a command only if its first word is one, of the server or of a bot.
+// so it is a command only if its first word is one, of the server or of a bot. Several lines
+// without a code fence are drawn as they are.
 func ParsePasted(c Call, text string) Line {
 	l := parseLine(text, true)
+	if strings.Contains(text, "\n") && !strings.Contains(text, "```") {
+		l.Form = fsm.Verbatim
+	}
 	if l.Command || !strings.HasPrefix(l.Text, "/") || strings.Contains(text, "\n") {
 		return l
 	}
@@ -182,6 +189,15 @@ func ParsePasted(c Call, text string) Line {
 		return Parse(text)
 	}
 	l.Typed = "/" + l.Text // this says the same if the user enters it again
+	return l
+}
+
+// Message returns the line that says a text, whatever it begins with.
+func Message(text string) Line {
+	l := Line{Typed: text, Text: text}
+	if parsed := Parse(text); parsed.Command || parsed.Text != text {
+		l.Typed = "/" + text // this says the same if the user enters it again
+	}
 	return l
 }
 

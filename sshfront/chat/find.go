@@ -252,8 +252,12 @@ func showMotd(c Call) Outcome {
 }
 
 // Motd returns the message of the day as users see it. by is empty if it was set through a
-// node's own socket. Further lines are indented, because only the server's own lines begin in
-// the first column.
+// node's own socket. A text of several lines begins in a new row, so that a drawing stays whole. Its
+// lines are indented, because only the server's own lines begin in the first column.
 func Motd(by, text string) string {
-	return fmt.Sprintf("From %s: %s", cmp.Or(by, "the operators"), strings.ReplaceAll(text, "\n", "\n  "))
+	gap := " "
+	if strings.Contains(text, "\n") {
+		gap = "\n"
+	}
+	return fmt.Sprintf("From %s:%s", cmp.Or(by, "the operators"), strings.ReplaceAll(gap+render.ExpandTabs(text), "\n", "\n  "))
 }

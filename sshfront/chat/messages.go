@@ -90,9 +90,12 @@ func Say(c Call, text string, emote bool) Outcome {
 	if code, is := keycode.Said(text); is && codesMayBeOpen(c) { // it may be an open code with a typo
 		return refusef("That looks like a code of /key add. To use it: /key %s\nTo send it as a message, put a word before it.", code)
 	}
+	if c.Form != fsm.Markdown {
+		c.View(func(st *fsm.State) { c.Form = c.Form.At(st.Level()) })
+	}
 	who, private := Partner(c.Place, c.Who)
 	if !private {
-		return Outcome{Propose: fsm.Post{Room: c.Place, Emote: emote, Text: text}.By}
+		return Outcome{Propose: fsm.Post{Room: c.Place, Emote: emote, Text: text, Form: c.Form}.By}
 	}
 	var to lease.Status
 	var named bool
@@ -100,7 +103,7 @@ func Say(c Call, text string, emote bool) Outcome {
 	if !named {
 		return refusef("You cannot write to %s, who no longer has a name.", c.With)
 	}
-	return Outcome{With: to.Display, Done: func() string { return awayNote(c, to) }, Propose: fsm.Post{To: to.Key, Owner: who, Emote: emote, Text: text}.By}
+	return Outcome{With: to.Display, Done: func() string { return awayNote(c, to) }, Propose: fsm.Post{To: to.Key, Owner: who, Emote: emote, Text: text, Form: c.Form}.By}
 }
 
 func emote(c Call) Outcome {

@@ -22,7 +22,7 @@ const (
 func Sanitize(s string) string { return safe.Text(s) }
 
 // cluster returns the length in bytes and the width in cells of the grapheme cluster that
-// starts at b[i]. A line break has width 1, because it is shown as a sign. A colour sequence
+// starts at b[i]. A line break or a tab has width 1, because it is shown as a sign. A colour sequence
 // has width 0. wide means that the terminal draws ambiguous characters in two cells.
 func cluster(b []byte, i int, wide bool) (n, width int) {
 	c := b[i]
@@ -32,7 +32,7 @@ func cluster(b []byte, i int, wide bool) (n, width int) {
 	if c < utf8.RuneSelf && (i+1 == len(b) || b[i+1] < utf8.RuneSelf) {
 		return 1, 1
 	}
-	if c == '\n' {
+	if c == '\n' || c == '\t' {
 		return 1, 1
 	}
 	b = b[i:]
@@ -47,6 +47,17 @@ func cluster(b []byte, i int, wide bool) (n, width int) {
 	it.Next()
 	v := it.Value()
 	return len(v), displaywidth.Options{EastAsianWidth: wide}.Bytes(v)
+}
+
+// appendShown appends a cluster as it is shown in a draft.
+func appendShown(dst, cluster []byte) []byte {
+	switch cluster[0] {
+	case '\n':
+		return append(dst, newlineSign...)
+	case '\t':
+		return append(dst, tabSign...)
+	}
+	return append(dst, cluster...)
 }
 
 // standsAlone reports whether r never forms a grapheme cluster with another rune for which

@@ -22,7 +22,7 @@ const (
 	ss3           // after ESC O
 	str           // inside OSC, DCS, SOS, PM or APC
 	strEsc        // after ESC inside one of them
-	skip          // after ESC [ [, which the Linux console sends: one more byte belongs to the sequence
+	skip          // one more byte belongs to the sequence, as after the ESC [ [ of the Linux console
 )
 
 // decoder is the state of the parser for control sequences (ECMA-48) and UTF-8 after the last
@@ -182,14 +182,14 @@ func (e *Editor) finishRune(emit func(Action)) {
 	e.insert(r, emit)
 }
 
-// pasted handles a control byte inside a paste. Line breaks stay in the draft.
+// pasted handles a control byte inside a paste. Line breaks and tabs stay in the draft.
 func (e *Editor) pasted(b byte, emit func(Action)) {
 	switch b {
 	case '\r', '\n':
 		e.dec.cr = b == '\r'
 		e.insert('\n', emit)
 	case '\t':
-		e.insertTab(emit)
+		e.insert('\t', emit)
 	}
 }
 
@@ -204,6 +204,15 @@ func (e *Editor) stepEsc(b byte, emit func(Action)) {
 	case ']', 'P', 'X', '^', '_':
 		d.state, d.osc = str, b == ']'
 	case esc:
+	case '(', ')', '$':
+		switch d.state = ground; {
+		case !e.plain && !d.paste:
+			e.stepGround(b, emit)
+		case b == '$': // ISO 2022 switches to two bytes a character
+			e.markInvalid(emit)
+		default: // it selects a character set, as tput does after a colour
+			d.state = skip
+		}
 	case '\r':
 		d.state = ground
 		if d.paste || e.plain || e.dumb != nil {

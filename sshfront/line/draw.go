@@ -2,6 +2,7 @@ package line
 
 const (
 	newlineSign = "⏎" // shown for a line break inside a draft
+	tabSign     = "⇥" // and for a tab
 
 	// On terminals that cut long rows, the editor draws with wrapping off. If the terminal
 	// gets narrower before the output arrives, the drawn rows are then cut like all others.

@@ -130,16 +130,11 @@ func (e *Editor) cursorAfter(text []byte) pen {
 // appendBare appends text without colour sequences and with visible line breaks.
 func appendBare(dst, text []byte) []byte {
 	for i := 0; i < len(text); {
-		switch n, _ := cluster(text, i, false); {
-		case text[i] == esc:
-			i += n
-		case text[i] == '\n':
-			dst = append(dst, newlineSign...)
-			i++
-		default:
-			dst = append(dst, text[i:i+n]...)
-			i += n
+		n, _ := cluster(text, i, false)
+		if text[i] != esc {
+			dst = appendShown(dst, text[i:i+n])
 		}
+		i += n
 	}
 	return dst
 }

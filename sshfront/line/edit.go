@@ -16,7 +16,7 @@ const closingPunctuation = ".,;:!?)，。、；：！？）"
 // insert inserts r at the cursor, unless r is not allowed there (see Sanitize) or the draft is
 // full. While a search is open, r extends the query instead.
 func (e *Editor) insert(r rune, emit func(Action)) {
-	if e.search.open && e.dec.paste && (r == '\n' || len(e.search.query)+utf8.RuneLen(r) > maxWord) {
+	if e.search.open && e.dec.paste && (r < ' ' || len(e.search.query)+utf8.RuneLen(r) > maxWord) {
 		e.queryToDraft()
 	}
 	if e.search.open && r != '\n' {
@@ -31,7 +31,7 @@ func (e *Editor) insert(r rune, emit func(Action)) {
 	if size == 0 {
 		before = '\n'
 	}
-	if r != '\n' && (!safe.Visible(r) || safe.Joiner(r) && !safe.Joins(before, r)) {
+	if r != '\n' && r != '\t' && (!safe.Visible(r) || safe.Joiner(r) && !safe.Joins(before, r)) {
 		return
 	}
 	if e.overflowed {
@@ -72,12 +72,6 @@ func (e *Editor) yank(emit func(Action)) {
 	}
 	e.replace(e.cursor, e.cursor, string(e.killed))
 	e.cursor += len(e.killed)
-}
-
-func (e *Editor) insertTab(emit func(Action)) {
-	for _, r := range tabSpaces {
-		e.insert(r, emit)
-	}
 }
 
 // remove deletes the bytes [from, to) and moves the cursor to from. With keep, yank can insert
@@ -221,10 +215,10 @@ func isWordRune(r rune) bool {
 
 func (e *Editor) blankLeft() int {
 	i := e.cursor
-	for i > 0 && (e.draft[i-1] == ' ' || e.draft[i-1] == '\n') {
+	for i > 0 && e.draft[i-1] <= ' ' {
 		i--
 	}
-	for i > 0 && e.draft[i-1] != ' ' && e.draft[i-1] != '\n' {
+	for i > 0 && e.draft[i-1] > ' ' {
 		i--
 	}
 	return i

@@ -41,9 +41,8 @@ const (
 	// DefaultLimit is the maximum size of a draft in bytes, unless SetLimit sets another.
 	DefaultLimit = 16 << 10
 
-	tabSpaces = "    " // replaces a tab in a draft
-	maxWord   = 256    // maximum bytes of a word in a Complete action, and of a search query
-	maxSpare  = 1 << 9 // maximum capacity that an empty buffer keeps for reuse
+	maxWord  = 256    // maximum bytes of a word in a Complete action, and of a search query
+	maxSpare = 1 << 9 // maximum capacity that an empty buffer keeps for reuse
 )
 
 // Kind says what an Action is about.
@@ -77,7 +76,7 @@ type Editor struct {
 	plain      bool
 	dumb       *dumbTerminal // set by NewDumb, else nil
 	limit      int
-	draft      []byte // valid UTF-8 without control characters, except '\n'
+	draft      []byte // valid UTF-8 without control characters, except '\n' and '\t'
 	cursor     int    // byte offset of the cursor in draft
 	pastedHead bool   // the first character of draft was pasted
 	overflowed bool   // Overflow was emitted, and the draft has not become shorter since

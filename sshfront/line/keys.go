@@ -67,7 +67,7 @@ func (e *Editor) control(b byte, emit func(Action)) {
 		}
 	case '\t':
 		if e.plain {
-			e.insertTab(emit)
+			e.insert('\t', emit)
 		} else {
 			e.complete(1, emit)
 		}

@@ -53,11 +53,7 @@ func (p *pen) write(dst, text []byte, from int) []byte {
 			dst = p.next(dst)
 		}
 		p.col += w
-		if text[i] == '\n' {
-			dst = append(dst, newlineSign...)
-		} else {
-			dst = append(dst, text[i:i+n]...)
-		}
+		dst = appendShown(dst, text[i:i+n])
 		i += n
 	}
 	return dst

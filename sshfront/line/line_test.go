@@ -120,12 +120,12 @@ func TestPasteOfSeveralLinesIsOneMessage(t *testing.T) {
 	d := newTerminal(t, 40, 6, "> ")
 	defer d.close()
 	d.press("\x1b[200~one\r\ttwo\r\nthree\x1b[31m\x03\x1b[201~")
-	d.shows(0, 19, "> one⏎    two⏎three")
+	d.shows(0, 16, "> one⏎⇥two⏎three")
 	if len(d.acts) > 0 {
 		t.Errorf("actions %v inside a paste, want none", d.acts)
 	}
 	d.press("\r")
-	if want := []Action{{Kind: Enter, Text: "one\n    two\nthree", Pasted: true}}; !slices.Equal(d.acts, want) {
+	if want := []Action{{Kind: Enter, Text: "one\n\ttwo\nthree", Pasted: true}}; !slices.Equal(d.acts, want) {
 		t.Errorf("actions %v, want %v", d.acts, want)
 	}
 }
@@ -395,7 +395,7 @@ func TestPlainEditorDoesNotEcho(t *testing.T) {
 	e.SetStatus("status")
 	var lines []string
 	e.Feed([]byte("one\ntwo\r\nth\x1b[Aree\x7fe\rx\t\n"), func(a Action) { lines = append(lines, a.Text) })
-	if want := []string{"one", "two", "three", "x    "}; !slices.Equal(lines, want) {
+	if want := []string{"one", "two", "three", "x\t"}; !slices.Equal(lines, want) {
 		t.Errorf("%q, want %q", lines, want)
 	}
 	if got := string(e.AppendRedraw(nil, []byte("hi\n"))) + string(e.AppendClear(nil)); got != "hi\n" {

@@ -31,7 +31,7 @@ func (e *Editor) SetPending(rows []string) {
 	p := pending{older: max(0, len(rows)-maxPending)}
 	for _, r := range rows[p.older:] {
 		row := cut(r, pendingBytes)
-		row = strings.ReplaceAll(Sanitize(row), "\n", newlineSign)
+		row = strings.ReplaceAll(strings.ReplaceAll(Sanitize(row), "\n", newlineSign), "\t", tabSign)
 		if len(r) > pendingBytes {
 			row += dots
 		}

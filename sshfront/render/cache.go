@@ -39,6 +39,8 @@ type Said struct {
 	Bare  bool   // the name is shown without colour
 	Text  string
 	Note  string // a remark of the server after the text
+
+	Verbatim bool // the text is shown without markup and emoji, whatever the reader's settings
 }
 
 // cacheKey holds everything that the drawing of a cached message depends on.
@@ -90,7 +92,11 @@ func (s *Said) draw(dst []byte, st *Style, mark byte, own bool) []byte {
 	if !s.Bare {
 		color = ColorOf(s.By)
 	}
-	return Message(dst, *st, s.Clock, mark, s.Name, color, s.Text, s.Note, own)
+	style := *st
+	if s.Verbatim {
+		style.NoMarkdown, style.NoEmoji = true, true
+	}
+	return Message(dst, style, s.Clock, mark, s.Name, color, s.Text, s.Note, own)
 }
 
 // stampKey holds everything that a stamp depends on. Fractions of a second are never shown.

@@ -24,6 +24,7 @@ const (
 	narrowWidth  = 60 // on narrower terminals, text starts in a new row
 	narrowIndent = 2  // indent of the text there
 	ruleCells    = 80 // maximum width of a marker
+	tabCells     = 8  // distance of tab stops
 	maxLabel     = 12 // maximum bytes of the word at the start of an entry
 )
 
@@ -57,7 +58,7 @@ func (st Style) textCol() int { return st.Stamps.cells() + 1 + nameCells + 2 }
 // imitate it, and in a row of its own if text has several lines. color is the result of
 // ColorOf for the author, or negative for none. own reports that the reader is the author.
 func Message(dst []byte, st Style, clock string, mark byte, name string, color int, text, note string, own bool) []byte {
-	name, text, note = safe.Line(name), safe.Text(text), safe.Line(note)
+	name, text, note = safe.Line(name), ExpandTabs(safe.Text(text)), safe.Line(note)
 	bold := own || mark == '>'
 	dst = st.appendSGR(dst, 2)
 	dst, used := head(dst, st, clock)
@@ -160,7 +161,7 @@ func System(dst []byte, st Style, clock, text string, trouble bool) []byte {
 	dst, used := head(dst, st, clock)
 	dst = blanks(dst, 1+nameCells-2)
 	w := wrapper{st: st, dst: append(dst, "--"...), col: used + 1 + nameCells}
-	text = safe.Text(text)
+	text = ExpandTabs(safe.Text(text))
 	w.startText(text)
 	w.systemLines(text)
 	return st.endRow(st.resetSGR(w.dst))
@@ -194,8 +195,24 @@ func Marker(dst []byte, st Style, text string) []byte {
 // word and at least two blanks, further rows are aligned with the text after these blanks.
 func Text(dst []byte, st Style, text string) []byte {
 	w := wrapper{st: st, dst: dst}
-	w.systemLines(safe.Text(text))
+	w.systemLines(ExpandTabs(safe.Text(text)))
 	return st.endRow(w.dst)
+}
+
+// ExpandTabs replaces each tab by blanks up to the next tab stop of its line, as a terminal does.
+func ExpandTabs(text string) string {
+	if strings.IndexByte(text, '\t') < 0 {
+		return text
+	}
+	var out []byte
+	for {
+		field, rest, more := strings.Cut(text, "\t")
+		if out, text = append(out, field...), rest; !more {
+			return string(out)
+		}
+		cells := displaywidth.String(field[strings.LastIndexByte(field, '\n')+1:])
+		out = blanks(out, tabCells-cells%tabCells)
+	}
 }
 
 // entryIndent returns how many cells the text of an entry is indented, not counting blanks at
@@ -227,6 +244,8 @@ func (w *wrapper) startText(text string) {
 	case w.st.Width > 0 && w.st.Width < narrowWidth:
 		w.hang = w.st.textIndent()
 		w.nextRow(w.hang)
+	case w.st.Width > 0 && w.st.NoMarkdown && w.col+2 > w.hang && strings.Contains(text, "\n"):
+		w.nextRow(w.hang) // a long name would shift the first row of a table
 	default:
 		w.dst = append(w.dst, "  "...)
 		w.col += 2

@@ -3,7 +3,7 @@
 // shown text passes through it again. The package knows nothing of terminals, connections or
 // names.
 //
-// The result has no control characters except '\n', no characters that change the text
+// The result has no control characters except '\n' and '\t', no characters that change the text
 // direction or are invisible, no marks that pile up over neighbouring text, and only ordinary
 // blanks. Everything else stays as typed.
 package safe
@@ -18,8 +18,6 @@ const (
 	zwnj = 0x200c
 	zwj  = 0x200d
 
-	tabSpaces = "    " // replaces a tab
-
 	// maxMarks is the maximum number of marks on one letter. Hebrew with vowels and accents
 	// needs five.
 	maxMarks = 6
@@ -30,7 +28,7 @@ const (
 )
 
 // Text returns the part of s that may be shown to others. All kinds of line break become '\n',
-// a tab becomes four blanks, and other blanks of one cell become an ordinary blank. Joiners
+// tabs stay, and other blanks of one cell become an ordinary blank. Joiners
 // and variation selectors stay where they shape a letter or an emoji. Marks stay where they
 // have a letter to stand on. Text(Text(s)) equals Text(s).
 func Text(s string) string {
@@ -48,13 +46,13 @@ func Text(s string) string {
 	return s
 }
 
-// Line is like Text, but replaces line breaks by blanks.
+// Line is like Text, but replaces line breaks and tabs by blanks.
 func Line(s string) string {
 	s = Text(s)
-	if strings.IndexByte(s, '\n') < 0 {
+	if !strings.ContainsAny(s, "\n\t") {
 		return s
 	}
-	return Text(strings.ReplaceAll(s, "\n", " "))
+	return Text(strings.ReplaceAll(strings.ReplaceAll(s, "\n", " "), "\t", " "))
 }
 
 // isPlainASCII reports whether s is ASCII text that needs no changes.
@@ -100,7 +98,7 @@ func (w *filter) next(s string) (out string, n int) {
 	case r == '\r':
 		return w.replace('\n', "\n"), n
 	case r == '\t':
-		return w.replace(' ', tabSpaces), n
+		return w.replace(' ', "\t"), n
 	case r != ' ' && r != '\n' && isBlank(r):
 		return w.replace(' ', " "), n
 	case r != '\n' && !Visible(r):

@@ -10,7 +10,7 @@ import (
 func TestTextRemovesUnsafeCharacters(t *testing.T) {
 	for _, c := range []struct{ what, in, want string }{
 		{"plain text", "plain\ntext", "plain\ntext"},
-		{"line breaks and tabs", "a\r\nb\rc\td", "a\nb\nc    d"},
+		{"line breaks and tabs", "a\r\nb\rc\td", "a\nb\nc\td"},
 		{"escape sequences", "\x1b[31mred\x07\u009b2J\x7f", "[31mred2J"},
 		{"text direction controls", "\u202eevil\u2066\u200e\u061c\u202c", "evil"},
 		{"zero width", "a\u200bb\u2060c\ufeffd\u034fe\u180ef", "abcdef"},
@@ -45,7 +45,7 @@ func TestTextRemovesUnsafeCharacters(t *testing.T) {
 			t.Errorf("%s: %q, want %q", c.what, got, c.want)
 		}
 	}
-	if got := Line("a\nb\r\n\u0301c"); got != "a b c" {
+	if got := Line("a\tb\r\n\u0301c"); got != "a b c" {
 		t.Errorf("on one line: %q", got)
 	}
 }
@@ -66,13 +66,13 @@ func FuzzText(f *testing.F) {
 		if again := Text(got); again != got {
 			t.Fatalf("%q becomes %q, and then %q", s, got, again)
 		}
-		if !utf8.ValidString(got) || len(got) > len(tabSpaces)*len(s) {
+		if !utf8.ValidString(got) || len(got) > len(s) {
 			t.Fatalf("%q becomes %q", s, got)
 		}
 		marks := 0
 		for _, r := range got {
 			switch {
-			case r != '\n' && (!Visible(r) || unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)):
+			case r != '\n' && r != '\t' && (!Visible(r) || unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)):
 				t.Fatalf("%q holds %U", got, r)
 			case Joiner(r):
 			case unicode.In(r, unicode.Mn, unicode.Me):
@@ -83,7 +83,7 @@ func FuzzText(f *testing.F) {
 				marks = 0
 			}
 		}
-		if strings.ContainsAny(Line(s), "\n\r") {
+		if strings.ContainsAny(Line(s), "\n\r\t") {
 			t.Fatalf("%q is no line", Line(s))
 		}
 	})

@@ -21,7 +21,7 @@
 //	ending.go      the last lines, the draft, and the exit status
 //	status.go      the prompt, and the row above it
 //	resume.go      the state by which moniker chat continues on another node
-//	keyboard.go    bytes become keys and lines
+//	keyboard.go    bytes become keys and lines; paste.go: a long paste becomes several messages
 //	runner.go      lines are sent or run, one after the other
 //	keeper.go      follows the seat and the state: a new session id, a new name, a lost room, the end
 //	suspension.go  a closed laptop or a suspended ssh leaves the cluster, and comes back

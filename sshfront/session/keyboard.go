@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"moniker/fsm/people"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/queue"
@@ -104,6 +105,9 @@ func (k *keyboard) act(a line.Action, more bool) {
 	case line.EOF:
 		k.life.endInput(!k.held())
 	case line.Interrupt:
+		if k.paste.cut = false; k.paste.offer != nil {
+			k.paste.offer, k.queue.Note = nil, ""
+		}
 		if k.mayOffer = true; k.life.asks() {
 			k.life.finish(noName)
 		}
@@ -123,7 +127,8 @@ func (k *keyboard) act(a line.Action, more bool) {
 	case line.Background:
 		k.screen.SetBackground(a.Text)
 	case line.Overflow:
-		k.screen.Refuse("The prompt is full. More text is dropped until you make it shorter.")
+		k.paste.cut = true
+		k.screen.Refuse("The prompt is full. More text is dropped until you make it shorter.\n" + sendFileHint)
 	}
 }
 
@@ -141,12 +146,11 @@ func (k *keyboard) entered(a line.Action, more bool) {
 		l.ID = k.stream + "." + strconv.FormatInt(k.taken, 36)
 	}
 	switch why := tooLong(l, k.host.TextLimit()); {
+	case k.sendsParts(text, l.ID):
 	case why != "" && k.kind == pipe:
 		k.screen.Refuse(why + ". It was not sent.")
 	case why != "" && !answer:
-		k.queue.Note = why + ". It is still in your prompt." // it may be shown above a draft that fills the screen
-		k.screen.Refuse(k.queue.Note)
-		k.queue.Restore(text)
+		k.offerParts(text, l, why)
 	case !answer && k.queue.TypedAhead(l, time.Now()):
 		k.screen.Refuse("Not sent, because you are still in " + k.timeline.Title() + ". Enter sends it here, Ctrl-C drops it.")
 		k.queue.Return(l.Typed)
@@ -160,9 +164,46 @@ func (k *keyboard) entered(a line.Action, more bool) {
 		k.queue.Restore(text)
 		k.queue.Note = "no more than " + strconv.Itoa(queue.MaxLines) + " lines wait; this one stays"
 	default:
-		k.queue.Push(l)
-		k.queue.Note, k.mayOffer = "", true
+		k.accept(l)
 	}
+}
+
+// accept puts entered lines into the queue.
+func (k *keyboard) accept(lines ...chat.Line) {
+	for _, l := range lines {
+		k.queue.Push(l)
+	}
+	k.queue.Note, k.mayOffer, k.paste.cut = "", true, false
+}
+
+// offerParts puts a line that is too long back into the prompt, and offers to send it as several
+// messages. The status row says so too, because the draft may fill the screen.
+func (k *keyboard) offerParts(text string, l chat.Line, why string) {
+	k.queue.Note = why + ". It is still in your prompt."
+	more := ""
+	switch n := k.paste.makeOffer(text, l, k.host.TextLimit()); {
+	case n > 0 && k.paste.cut:
+		k.queue.Note = "the end of the paste is missing; Enter sends the rest as " + render.Plural(n, "message")
+		more = " Its end did not fit there. Enter sends what did as " + render.Plural(n, "message") + ", Ctrl-C drops it.\n" + sendFileHint
+	case n > 0:
+		k.queue.Note = why + ". Enter sends it as " + render.Plural(n, "message") + "."
+		more = " Enter sends it as " + render.Plural(n, "message") + ", Ctrl-C drops it."
+	case !l.Command:
+		more = "\n" + sendFileHint
+	}
+	k.screen.Refuse(why + ". It is still in your prompt." + more)
+	k.queue.Restore(text)
+}
+
+// sendsParts puts the parts of a long text into the queue, if the user accepts the offer and they fit.
+func (k *keyboard) sendsParts(text, id string) bool {
+	parts := k.paste.accepted(text, id)
+	if len(parts) == 0 || len(parts) > k.queue.Room() {
+		return false
+	}
+	k.accept(parts...)
+	k.runner.repeats.unproven = people.FewLines // another node has made no offer, so moniker chat must have the parts first
+	return true
 }
 
 // overtakes reports whether a command runs at once, because the messages before it cannot be sent.
@@ -220,18 +261,4 @@ func (k *keyboard) complete(a line.Action) {
 		words, after = append(words, c.Text), c.After
 	}
 	k.screen.Editor.SetCompletions(words, after)
-}
-
-// paste knows when the last byte of a paste came. If the end of a bracketed paste is lost, all later
-// keys would be read as pasted text.
-type paste struct{ last time.Time }
-
-// endLost reports whether p, typed while a paste is open, is a key and not part of the paste: it
-// is short, begins as keys do that are no text, and comes long after the last of the paste.
-func (t *paste) endLost(open bool, p []byte, now time.Time, pause time.Duration) bool {
-	if open && len(p) <= maxKey && len(p) > 0 {
-		return p[0] < ' ' && p[0] != '\n' && p[0] != '\t' && now.Sub(t.last) >= pause
-	}
-	t.last = now
-	return false
 }

@@ -131,7 +131,9 @@ func (r *runner) changes(l chat.Line) bool {
 
 // say sends a message to the place that the user looks at.
 func (r *runner) say(l chat.Line) {
-	out := chat.Say(r.call(), l.Text, false)
+	call := r.call()
+	call.Form = l.Form
+	out := chat.Say(call, l.Text, false)
 	if out.Refused {
 		r.comesBack(l, out.Answer)
 		return

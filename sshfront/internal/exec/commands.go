@@ -12,12 +12,13 @@ import (
 
 // entry is a command in the table of `ssh host COMMAND`.
 type entry struct {
-	name string
-	args string // as the help shows them
-	does string // in a few words
-	help string // what `ssh host NAME --help` adds
-	free bool   // the arguments end in text, which stays as it was typed
-	run  func(command) int
+	name  string
+	args  string // as the help shows them
+	does  string // in a few words
+	help  string // what `ssh host NAME --help` adds
+	free  bool   // the arguments end in text, which stays as it was typed
+	prose bool   // the arguments may be the words of a text
+	run   func(command) int
 }
 
 // entries returns all commands, in the order of the help.
@@ -26,8 +27,9 @@ func entries() []entry {
 		{
 			name: "send", args: "ROOM [TEXT]", does: "say TEXT, or what is piped in", free: true, run: command.send,
 			help: `ROOM may be written without the #, which a shell takes for a comment. @NAME writes to one person.
-Options stand before ROOM, because all that follows it is text. Piped text is sent in messages of whole
-lines. A room that is open to you is joined at the first message.`,
+Options stand before ROOM, because all that follows it is text, with its quotes. Without TEXT, or with -,
+the text is piped in. That is sent in messages of whole lines, without colours, and drawn as it is.
+A room that is open to you is joined at the first message.`,
 		},
 		{
 			name: "tail", args: "[-f] [-n N] ROOM", does: "the last messages, and with -f all that follow",
@@ -45,7 +47,7 @@ lines. A room that is open to you is joined at the first message.`,
 			help: "--json prints one array, and --jsonl one object a line.",
 		},
 		{name: "whois", args: "[--json] NAME", does: "who has a name", run: command.whois},
-		{name: "admin", args: "...", does: "for operators", run: command.admin},
+		{name: "admin", args: "...", does: "for operators", prose: true, run: command.admin},
 		{name: "help", args: "[COMMAND]", does: "explains a command", run: command.help},
 	}
 }
@@ -101,8 +103,7 @@ func (c command) help() int {
 	if !known {
 		return c.misused("there is no command %q. What there is:\n%s", args[0], commandList())
 	}
-	c.entry, c.args = e, []string{"--help"}
-	return e.run(c)
+	return c.start(e, "--help")
 }
 
 // explain prints the help on a command with its options.
@@ -122,7 +123,12 @@ func (c command) explain(flags *pflag.FlagSet) int {
 // minimum to maximum arguments.
 func (c command) options(define func(*pflag.FlagSet), minimum, maximum int) (args []string, exit int, ok bool) {
 	flags := c.flags(define)
-	err := flags.Parse(c.args)
+	err := flags.ParseAll(c.args, func(f *pflag.Flag, value string) error {
+		if f.Changed && value != f.Value.String() {
+			return fmt.Errorf("--%s is given twice, with different values", f.Name)
+		}
+		return flags.Set(f.Name, value)
+	})
 	switch n := flags.NArg(); {
 	case errors.Is(err, pflag.ErrHelp):
 		return nil, c.explain(flags), false

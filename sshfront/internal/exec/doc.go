@@ -7,10 +7,10 @@
 //
 // # Files
 //
-//	exec.go      Run, and the exit statuses; argv.go splits a command line into words
+//	exec.go      Run, and the exit statuses
 //	commands.go  the table of commands, their options and their help
 //	session.go   keeps the session of a command while the command waits
-//	send.go      send, join and part; packer.go cuts piped text into messages
+//	send.go      send, join and part; sendline.go reads the command line of send
 //	read.go      tail and history
 //	list.go      who, whois and rooms
 package exec

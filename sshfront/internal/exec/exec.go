@@ -10,6 +10,12 @@ import (
 
 	"moniker/fsm"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/words"
+)
+
+const (
+	maxCommand = 16 << 10 // bytes
+	maxArgs    = 256
 )
 
 // Channel has the streams, the client and the node of a command.
@@ -116,23 +122,35 @@ func (c command) exit(err error) int {
 
 // run finds the command in the table, and runs it.
 func (c command) run(line string) int {
-	word, text, _ := strings.Cut(strings.TrimLeft(line, " \t\r\n"), " ")
-	if e, known := find(word); known && e.free && len(line) <= maxCommand {
-		c.entry, c.text = e, text
-		return e.run(c)
+	switch {
+	case len(line) > maxCommand:
+		return c.misused("the command is too long. A long text can be piped into send.")
+	case strings.IndexByte(line, 0) >= 0:
+		return c.misused("the command holds a zero byte.")
 	}
-	args, err := Split(line)
-	if err != nil {
-		return c.misused("%v.", err)
-	}
-	if len(args) == 0 {
-		args = []string{""}
-	}
-	e, known := find(args[0])
+	name, text, _ := words.Cut(line) // no command has a quote in its name
+	e, known := find(name)
 	if !known {
-		return c.misused("there is no command %q. What there is:\n%s", args[0], commandList())
+		return c.misused("there is no command %q. What there is:\n%s", name, commandList())
 	}
-	c.entry, c.args = e, args[1:]
+	return c.start(e, text)
+}
+
+// start runs a command with what follows its name.
+func (c command) start(e entry, text string) int {
+	var err error
+	switch c.entry, c.text = e, text; {
+	case e.prose:
+		c.args, err = words.SplitProse(text)
+	case !e.free:
+		c.args, err = words.Split(text)
+	}
+	switch {
+	case err != nil:
+		return c.misused("%v.", err)
+	case len(c.args) > maxArgs:
+		return c.misused("the command has too many words.")
+	}
 	return e.run(c)
 }
 

@@ -35,6 +35,7 @@ type reading struct {
 	last   int
 	after  record.ID
 	json   bool
+	raw    bool
 	outage host.Outage
 }
 
@@ -69,6 +70,7 @@ func (c command) read(last int, mayFollow bool) int {
 		f.Lookup("lines").DefValue = "0" // the help does not name it
 		f.StringVar(&after, "after", "", "show all messages after the event `ID`, as --json shows it")
 		f.BoolVar(&r.json, "json", false, "print one JSON object a line")
+		f.BoolVar(&r.raw, "raw", false, "print only the texts, as they were sent")
 	}, 1, 1)
 	if !ok {
 		return exit
@@ -78,6 +80,9 @@ func (c command) read(last int, mayFollow bool) int {
 	}
 	if r.last < 0 {
 		return c.misused("-n takes a number of messages.")
+	}
+	if r.json && r.raw {
+		return c.misused("give --json or --raw, not both.")
 	}
 	if after != "" && r.last == last {
 		r.last = math.MaxInt
@@ -114,7 +119,7 @@ func (c command) place(typed string) (string, error) {
 	case sees:
 		return "", fmt.Errorf("%w %s. To join it: ssh HOST join %s", errNotIn, name, strings.TrimPrefix(name, "#"))
 	}
-	return "", fmt.Errorf("There is no room %s that you can see.", name)
+	return "", fmt.Errorf("There is no room %s that you can see. To make a new one: ssh HOST join %s", name, strings.TrimPrefix(name, "#"))
 }
 
 // showKept shows the messages that the history has of a place.
@@ -263,7 +268,9 @@ func (r *reading) notify(n notice) (err error) {
 	switch {
 	case r.json:
 		err = r.c.writeJSON(n)
-	case n.Events > 0:
+	case r.raw && n.Events > 0 && n.Text == "":
+		n.Text = render.Plural(n.Events, "event") + " skipped."
+	case n.Events > 0 && !r.raw:
 		_, err = fmt.Fprintf(r.c.Out, "-- %d events skipped --\n", n.Events)
 	}
 	if err == nil && n.Text != "" {
@@ -273,10 +280,15 @@ func (r *reading) notify(n notice) (err error) {
 }
 
 func (r *reading) appendEvent(page []byte, e record.Event) []byte {
-	if r.json {
+	switch {
+	case r.json:
 		return appendJSON(page, e)
+	case !r.raw:
+		return append(page, logLine(e)...)
+	case e.Event == record.Message && !e.Deleted:
+		return append(append(page, safe.Text(e.Text)...), '\n')
 	}
-	return append(page, logLine(e)...)
+	return page
 }
 
 func (r *reading) write(page []byte) (err error) {

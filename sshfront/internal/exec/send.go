@@ -5,66 +5,54 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
-
-	"github.com/spf13/pflag"
 
 	"moniker/fsm"
 	"moniker/fsm/history"
+	"moniker/fsm/id"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/packer"
 	"moniker/sshfront/record"
 	"moniker/sshfront/render"
 )
 
-// sendPause is how long piped text may pause before the lines that have come are sent.
-const sendPause = 300 * time.Millisecond
+const (
+	// sendPause is how long piped text may pause before the lines that have come are sent.
+	sendPause = 300 * time.Millisecond
+	// sendDelay is how long lines wait for more in a stream that never pauses.
+	sendDelay = 3 * time.Second
+	// strayPause is how long a send with a TEXT looks for piped text, which it does not send.
+	strayPause = 100 * time.Millisecond
+	// maxSilent is how many bytes may be read without a message at the cost of a request. A progress
+	// bar has no end, and makes no message.
+	maxSilent = 4 << 20
+)
 
 // sending is one run of send.
 type sending struct {
+	sendLine
 	session *session
 	to      *host.Sender
-	place   string
-	json    bool
-	whole   bool // messages must be the same when the command is repeated, so they do not depend on pauses
-	text    packer
+	packer  packer.Packer
 	in      <-chan []byte   // closed at the end of the text
-	paused  bool            // no text has come for sendPause
-	sent    int             // messages
-	noted   map[string]bool // the reasons for waiting that the user knows
+	paused  bool            // the lines that have come are due
+	since   time.Time       // when the wait for the next message began; zero: it has not
+	latest  time.Time       // when the last line came
+	silent  int             // bytes that were read since the last message
+	sent    int             // messages, without those that an earlier command has sent
+	skipped int             // those
+	noted   map[string]bool // the warnings that the user has got
 }
 
 func (c command) send() int {
-	s := sending{text: packer{maxChars: c.Host.TextLimit(), maxRows: host.MaxRows}, noted: map[string]bool{}}
-	again, lines := "", false
-	flags := c.flags(func(f *pflag.FlagSet) {
-		f.BoolVar(&lines, "lines", false, "make each line a message of its own")
-		f.StringVar(&again, "id", "", "if a command with the same `ID` was interrupted, send only what is missing")
-		f.BoolVar(&s.json, "json", false, "print each message as a JSON object on a line")
-	})
-	flags.SetInterspersed(false)
-	words := strings.Fields(c.text)
-	if c.args != nil { // help send
-		words = c.args
+	line, exit, ok := c.sendLine()
+	if !ok {
+		return exit
 	}
-	switch err := flags.Parse(words); {
-	case errors.Is(err, pflag.ErrHelp):
-		return c.explain(flags)
-	case err != nil:
-		return c.misused("%v.\n%s", err, c.entry.usage())
-	case flags.NArg() == 0:
-		return c.misused("send needs a ROOM. In a shell, write it without the #, or in quotes.\n%s", c.entry.usage())
-	case strings.IndexByte(c.text, 0) >= 0:
-		return c.misused("the text has a zero byte.")
-	}
-	text := afterWords(c.text, len(words)-flags.NArg()+1)
-	if lines {
-		s.text.maxRows = 1
-	}
-	s.whole = again != "" || text != ""
-	if again != "" {
-		again += " " + flags.Arg(0)
+	s := sending{sendLine: line, packer: packer.Packer{MaxChars: c.Host.TextLimit(), MaxRows: host.MaxRows}, noted: map[string]bool{}}
+	if s.lines {
+		s.packer.MaxRows = 1
 	}
 	err := c.withSession(false, func(session *session) error {
 		if err := c.Client.Throttle(c.ctx, host.Read); err != nil { // a command without text costs no line
@@ -73,23 +61,28 @@ func (c command) send() int {
 		if err := session.open(); err != nil {
 			return err
 		}
-		s.session, s.to = session, session.NewSender(again, s.waitInSlowMode)
-		if err := s.enter(strings.Trim(flags.Arg(0), `'"`)); err != nil {
+		s.session, s.to, s.in = session, session.NewSender(s.id, s.waitInSlowMode), c.pieces()
+		if err := s.enter(); err != nil {
 			return err
 		}
-		if text != "" {
-			s.text.add([]byte(text))
-			s.text.end()
-		} else {
-			s.in = c.pieces()
+		if s.text == "" {
+			return s.run()
 		}
-		return s.run()
+		s.packer.Add([]byte(s.text))
+		s.packer.End()
+		if err := s.run(); err != nil {
+			return err
+		}
+		return s.warnOfPipedText()
 	})
 	return s.report(c, err)
 }
 
 // report says what became of the text, and returns the exit status.
 func (s *sending) report(c command, err error) int {
+	if err == nil && s.skipped > 0 {
+		fmt.Fprintf(c.Err, "moniker: skipped %s that a command with the same id and text has sent.\n", render.Plural(s.skipped, "message"))
+	}
 	switch {
 	case err != nil:
 		exit := c.exit(err)
@@ -97,11 +90,13 @@ func (s *sending) report(c command, err error) int {
 			fmt.Fprintf(c.Err, "  %s sent before that.\n", render.Plural(s.sent, "message"))
 		}
 		return exit
-	case s.text.err != nil && s.sent == 0:
-		return c.refuse("%v. Nothing was sent.", s.text.err)
-	case s.text.err != nil:
-		return c.refuse("%v. Only the text before it was sent.", s.text.err)
-	case s.sent == 0:
+	case s.packer.Err() != nil && s.sent == 0:
+		return c.refuse("%v. Nothing was sent.", s.packer.Err())
+	case s.packer.Err() != nil:
+		return c.refuse("%v. Only the text before it was sent.", s.packer.Err())
+	case s.packer.Unreadable() != nil:
+		return c.refuse("the text was sent with \ufffd for the bytes that cannot be read.")
+	case s.sent+s.skipped == 0:
 		fmt.Fprint(c.Err, "moniker: there was no text, so nothing was sent.\n")
 	}
 	return exitDone
@@ -112,7 +107,7 @@ func (c command) pieces() <-chan []byte {
 	in := make(chan []byte)
 	c.Go(func() {
 		defer close(in)
-		buf := make([]byte, maxPiece)
+		buf := make([]byte, packer.MaxPiece)
 		for {
 			n, err := c.In.Read(buf)
 			if n > 0 {
@@ -130,9 +125,9 @@ func (c command) pieces() <-chan []byte {
 	return in
 }
 
-// enter finds the place that a user names, and joins it if it is a room.
-func (s *sending) enter(typed string) (err error) {
-	c := s.session.c
+// enter finds the place that the user has named, and joins it if it is a room.
+func (s *sending) enter() (err error) {
+	c, typed := s.session.c, s.place
 	if s.place, err = c.place(typed); !errors.Is(err, errNotIn) {
 		return err
 	}
@@ -142,19 +137,35 @@ func (s *sending) enter(typed string) (err error) {
 	return s.to.Run(c.ctx, "/join "+s.place)
 }
 
-// run sends the text as it comes. The first message waits until the text ends, pauses or fills the
-// buffer. If a line is unreadable by then, nothing is sent.
+// run sends the text as it comes. The first message waits until the text ends, fills the buffer or
+// pauses. A text that pauses is a stream, whose bad bytes are not in the sender's hands. Any other is a
+// file, of which nothing is sent if it is in another encoding.
 func (s *sending) run() (err error) {
-	for err == nil && (s.sent > 0 || s.text.err == nil) {
-		text, due := "", false
-		if s.sent > 0 || s.paused || s.text.ended || s.text.full() {
-			text, due = s.text.next(s.paused)
+	p := &s.packer
+	for err == nil && !p.Ended() && !p.Full() && !(s.paused && p.Waiting()) {
+		err = s.read()
+	}
+	if err != nil {
+		return err
+	}
+	if bad := p.Unreadable(); bad != nil && !s.paused {
+		return fmt.Errorf("%w. Nothing was sent.", bad)
+	}
+	if s.text == "" && !s.markdown {
+		s.to.Form = fsm.Verbatim
+	}
+	s.skipped = s.to.Begin(s.place, p.Ahead(), p.Ended())
+	for err == nil {
+		if bad := p.Unreadable(); bad != nil {
+			if err := s.warn(bad.Error()); err != nil {
+				return err
+			}
 		}
-		switch {
+		switch text, due := p.Next(s.paused); {
 		case due:
 			err = s.say(text)
-		case s.text.ended:
-			return nil
+		case p.Ended():
+			return s.to.Behind()
 		default:
 			err = s.read()
 		}
@@ -162,20 +173,40 @@ func (s *sending) run() (err error) {
 	return err
 }
 
-// read waits for more text, or for a pause in it.
+// read waits for more text, or for a pause in it. With an id it ignores pauses, because the messages
+// must be the same when the command is repeated.
 func (s *sending) read() error {
 	var until time.Time
-	if !s.whole && !s.paused {
-		until = time.Now().Add(sendPause)
+	if s.id == "" && !s.paused {
+		if s.since.IsZero() {
+			s.since, s.latest = time.Now(), time.Now()
+		}
+		until = s.since.Add(min(sendDelay, s.latest.Sub(s.since)+sendPause))
 	}
 	piece, received, err := receive(s.session, s.in, until)
-	switch s.paused = !received; {
-	case piece != nil:
-		s.text.add(piece)
-	case received:
-		s.text.end()
+	switch {
+	case !received:
+		s.paused, s.since = true, time.Time{}
+	case piece == nil:
+		s.paused = false
+		s.packer.End()
+	case s.packer.Add(piece):
+		s.paused, s.latest = false, time.Now()
+	}
+	if s.silent += len(piece); s.silent > maxSilent {
+		s.silent = 0
+		return s.session.c.Client.Throttle(s.session.c.ctx, host.Line)
 	}
 	return err
+}
+
+// warnOfPipedText warns if text is piped into a command that has its own. That text is not sent,
+// because it may be the rest of a script or the list of a loop.
+func (s *sending) warnOfPipedText() error {
+	if piece, _, _ := receive(s.session, s.in, time.Now().Add(strayPause)); piece == nil {
+		return nil
+	}
+	return s.warn("TEXT was sent, and what is piped in was not. To send both: (echo TEXT; cat FILE) | ssh HOST send ROOM. To pipe nothing in: ssh -n")
 }
 
 // say sends a message when it is its turn.
@@ -193,24 +224,34 @@ func (s *sending) say(text string) error {
 	if err != nil {
 		return err
 	}
-	s.sent++
-	if !s.json {
+	if s.silent, s.since = 0, (time.Time{}); at == (id.Event{}) { // an earlier command has sent it
+		return nil
+	}
+	if s.sent++; !s.json {
 		return nil
 	}
 	var said history.Message
 	kept := false
 	c.Host.View(func(st *fsm.State) { said, kept = host.Message(st, s.place, at) })
-	if !kept { // an earlier command has sent it, or the history is so short that it is gone
+	if !kept { // the history is so short that it is gone
 		return nil
 	}
 	return c.writeJSON(record.OfMessage(s.place, said))
 }
 
-// wait waits for a time. If that is long, the user gets the reason, once for the command.
+// warn writes a warning, once for the command.
+func (s *sending) warn(text string) (err error) {
+	if !s.noted[text] {
+		s.noted[text] = true
+		_, err = fmt.Fprintf(s.session.c.Err, "moniker: %s\n", text)
+	}
+	return err
+}
+
+// wait waits for a time. If that is long, the user gets the reason.
 func (s *sending) wait(d time.Duration, reason string) error {
-	if d > sendPause && !s.noted[reason] {
-		s.noted[reason] = true
-		if _, err := fmt.Fprintf(s.session.c.Err, "moniker: %s\n", reason); err != nil {
+	if d > sendPause {
+		if err := s.warn(reason); err != nil {
 			return err
 		}
 	}
@@ -240,17 +281,4 @@ func (c command) enters(slash string) int {
 		}
 		return s.NewSender("", nil).Run(c.ctx, slash+" "+name)
 	}))
-}
-
-// afterWords returns what follows the first n words of a text, as it was typed.
-func afterWords(text string, n int) string {
-	for range n {
-		text = strings.TrimLeft(text, " \t\r\n")
-		if at := strings.IndexAny(text, " \t\r\n"); at >= 0 {
-			text = text[at:]
-		} else {
-			text = ""
-		}
-	}
-	return strings.TrimLeft(text, " ")
 }

@@ -31,6 +31,7 @@
 //	attachment.go  a client's session in the cluster: its seat, name and commands
 //	program.go     the login, the retries and the end of a command or a bot
 //	command.go     the session of a command that outlasts interruptions; sender.go sends piped text
+//	series.go      the ids by which a repeated command sends nothing twice
 //	rate.go        how fast a user may send
 //	access.go      what a user may read
 //	reader.go      events; revisions.go keeps their texts current

@@ -2,30 +2,27 @@ package host
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
-	"strconv"
-	"strings"
+	"iter"
+	"slices"
 	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/people"
 	"moniker/sshfront/chat"
 )
-
-const senderIDLen = 16
 
 // Sender acts in the cluster for a command without a terminal. Its login and logout are not
 // announced, and the user's terminals stay as they are. It belongs to one goroutine.
 //
 // Its errors are a Refusal by errors.As, or ErrUnsent or ErrUnknown by errors.Is.
 type Sender struct {
+	Form fsm.Form // of its messages
+
 	user   *CommandSession
 	pause  func(context.Context, time.Duration) error // waits in slow mode
-	id     string                                     // begins the ids of its messages
-	number int                                        // of the last message
-	sent   int                                        // the last message that a command with the same id has sent
+	again  string                                     // the id that the user has chosen; may be empty
+	series *series                                    // nil before Begin
 }
 
 // NewSender logs the client in. If that fails, there is nothing to close. again is an id that the
@@ -48,28 +45,30 @@ func (c *Client) NewSender(ctx context.Context, again string) (*Sender, error) {
 // NewSender is Client.NewSender for a session that the caller opens and ends. In a room in slow mode
 // the sender calls wait, which returns after the given time with the session open, or with an error.
 func (s *CommandSession) NewSender(again string, wait func(context.Context, time.Duration) error) *Sender {
-	to := &Sender{user: s, pause: wait, id: rand.Text()[:senderIDLen]}
-	if again != "" {
-		to.repeats(again)
-	}
-	return to
+	return &Sender{user: s, pause: wait, again: again}
 }
 
-// repeats gives the messages ids that are the same in each command with the id again, and finds out
-// how many of them were sent. The cluster remembers only the last ones.
-func (s *Sender) repeats(again string) {
-	sum := sha256.Sum256([]byte(again))
-	s.id = hex.EncodeToString(sum[:])[:senderIDLen]
+// Begin finds out which messages a command with the same id has sent, and returns how many Send will
+// skip. ahead are the first messages, and all reports that no more follow. Without a call of Begin,
+// the first message alone decides.
+func (s *Sender) Begin(place string, ahead iter.Seq[string], all bool) (skipped int) {
+	var remembered []people.Line
 	c := s.user.client
 	c.host.View(func(st *fsm.State) {
 		p, _ := st.People().Get(c.who)
-		for _, l := range p.Lines {
-			if number, ours := strings.CutPrefix(l.ID, s.id+"-"); ours {
-				n, _ := strconv.Atoi(number)
-				s.sent = max(s.sent, n)
-			}
-		}
+		remembered = p.Lines
 	})
+	s.series = newSeries(s.again, place, remembered, ahead, all)
+	return s.series.sent
+}
+
+// Behind returns ErrOtherText if Send has skipped messages and not come to the last one that was sent
+// before. At the end of the text, that means that they were others.
+func (s *Sender) Behind() error {
+	if s.series != nil && s.series.number < s.series.sent {
+		return ErrOtherText
+	}
+	return nil
 }
 
 // Close logs the client out.
@@ -80,7 +79,7 @@ func (s *Sender) Name() string { return s.user.name.Display }
 
 // Wait returns how long the next message has to wait, because many were sent before.
 func (s *Sender) Wait() time.Duration {
-	if s.number < s.sent {
+	if s.Behind() != nil {
 		return 0
 	}
 	now := time.Now()
@@ -93,17 +92,22 @@ func (s *Sender) Wait() time.Duration {
 // Send sends a message to a place, after Wait has returned zero. It returns the event, or zero if a
 // command with the same id has sent the message before.
 func (s *Sender) Send(ctx context.Context, place, text string) (id.Event, error) {
-	if s.number++; s.number <= s.sent {
-		return id.Event{}, nil
+	if s.series == nil {
+		s.Begin(place, slices.Values([]string{text}), false)
+	}
+	line, err := s.series.next(text)
+	if line == "" {
+		return id.Event{}, err
 	}
 	call := s.user.Call(place)
+	call.Form = s.Form
 	call.View(func(st *fsm.State) { call.With = chat.With(st, place, call.Who) })
 	out := chat.Say(call, text, false)
 	if out.Refused {
 		return id.Event{}, Refusal(out.Answer)
 	}
 	for {
-		switch a, err := s.user.Do(ctx, s.user.Wake, s.id+"-"+strconv.Itoa(s.number), out.Propose); {
+		switch a, err := s.user.Do(ctx, s.user.Wake, line, out.Propose); {
 		case err != nil:
 			return id.Event{}, err
 		case a.Code == fsm.OK:

@@ -77,8 +77,11 @@ func (q *Queue) Pop() {
 	}
 }
 
+// Room returns how many more lines may be entered.
+func (q *Queue) Room() int { return MaxLines - len(q.waiting) - len(q.returned) }
+
 // Full reports whether no more lines may be entered.
-func (q *Queue) Full() bool { return len(q.waiting)+len(q.returned) >= MaxLines }
+func (q *Queue) Full() bool { return q.Room() <= 0 }
 
 // Idle reports whether no line waits or is in flight.
 func (q *Queue) Idle() bool { return !q.flight.active && len(q.waiting) == 0 }

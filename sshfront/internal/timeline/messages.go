@@ -28,6 +28,7 @@ type post struct {
 func (p *post) set(e *turn.Event) {
 	p.place, p.fresh = e.Place, e.Kind == turn.Said
 	p.ID, p.Wall, p.From, p.Nick, p.To, p.ToNick, p.Emote, p.Text = e.ID, e.Wall, e.Identity, e.Nick, e.To, e.ToNick, e.Emote, e.Text
+	p.Verbatim = e.Verbatim
 }
 
 // said shows a new message. One in a place that the user does not look at is counted, and shown as
@@ -71,6 +72,7 @@ func (t *Timeline) message(p *post) {
 	m.Name, m.By, m.At, m.Bold = p.Nick, string(p.From), p.Wall, p.bold
 	m.Reader, m.Own, m.Mentioned = t.user.Name().Display, own, !own && t.mentioned(p)
 	m.Text, m.Note = p.textAndNote()
+	m.Verbatim = p.Verbatim
 	switch {
 	case private && own:
 		m.Name, m.Bare = "[to "+p.ToNick+"]", true

@@ -1,6 +1,7 @@
-package exec
+package packer
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"runtime"
@@ -14,9 +15,9 @@ import (
 // packed returns the messages of a text that comes in pieces of size bytes.
 func packed(t *testing.T, text string, size, rows int) (all []string, err error) {
 	t.Helper()
-	p := packer{maxChars: 100, maxRows: rows}
+	p := Packer{MaxChars: 100, MaxRows: rows}
 	drain := func() {
-		for m, ok := p.next(false); ok; m, ok = p.next(false) {
+		for m, ok := p.Next(false); ok; m, ok = p.Next(false) {
 			if n := utf8.RuneCountInString(m); n > 100 || strings.Count(m, "\n") >= rows {
 				t.Errorf("a message has %d characters: %.200q", n, m)
 			}
@@ -25,13 +26,13 @@ func packed(t *testing.T, text string, size, rows int) (all []string, err error)
 	}
 	for b := range slices.Chunk([]byte(text), size) {
 		if !p.ended {
-			p.add(b)
+			p.Add(b)
 			drain()
 		}
 	}
-	p.end()
+	p.End()
 	drain()
-	return all, p.err
+	return all, cmp.Or(p.Err(), p.Unreadable())
 }
 
 // However a text was saved, and in whatever pieces it comes, the messages are the same and have all
@@ -113,20 +114,20 @@ func TestBlankTextMakesNoMessage(t *testing.T) {
 }
 
 func TestShortLinesTakeNoMoreMemoryThanTheBuffer(t *testing.T) {
-	piece := []byte(strings.Repeat("y\n", maxPiece/2))
-	p := packer{maxChars: 4000, maxRows: 1}
+	piece := []byte(strings.Repeat("y\n", MaxPiece/2))
+	p := Packer{MaxChars: 4000, MaxRows: 1}
 	var before, after runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
-	for !p.full() {
-		p.add(piece)
+	for !p.Full() {
+		p.Add(piece)
 	}
-	if m, _ := p.next(false); m != "y" || len(p.buf) < 1_000_000 {
+	if m, _ := p.Next(false); m != "y" || len(p.buf) < 1_000_000 {
 		t.Errorf("the first message is %q, and %d bytes are read ahead", m, len(p.buf))
 	}
 	runtime.GC()
 	runtime.ReadMemStats(&after)
-	if kept := int64(after.HeapAlloc) - int64(before.HeapAlloc); kept > maxAhead+4*maxPiece {
+	if kept := int64(after.HeapAlloc) - int64(before.HeapAlloc); kept > maxAhead+4*MaxPiece {
 		t.Errorf("%d bytes are kept", kept)
 	}
 	runtime.KeepAlive(&p)
@@ -134,13 +135,13 @@ func TestShortLinesTakeNoMoreMemoryThanTheBuffer(t *testing.T) {
 
 func TestEndlessBlankTextIsRefused(t *testing.T) {
 	for _, blank := range []string{"\n", " ", "\u200b"} {
-		got, err := packed(t, "a\n"+strings.Repeat(blank, 2*maxBlank/len(blank))+"b\n", maxPiece, 1)
+		got, err := packed(t, "a\n"+strings.Repeat(blank, 2*maxBlank/len(blank))+"b\n", MaxPiece, 1)
 		if err == nil || !strings.Contains(err.Error(), "1 MiB of empty lines") || !slices.Equal(got, []string{"a"}) {
 			t.Errorf("%q: %q, %v", blank, got, err)
 		}
 	}
 	half := strings.Repeat("\n", maxBlank/2)
-	if got, err := packed(t, half+"a"+half+"b"+half, maxPiece, 1); err != nil || len(got) != 2 {
+	if got, err := packed(t, half+"a"+half+"b"+half, MaxPiece, 1); err != nil || len(got) != 2 {
 		t.Errorf("%q, %v", got, err)
 	}
 }
@@ -149,7 +150,7 @@ func TestEndlessBlankTextIsRefused(t *testing.T) {
 func TestLongLineIsCutAlikeInAnyPieces(t *testing.T) {
 	text := strings.Repeat("é word", 30_000)
 	want, _ := packed(t, text, len(text), 20)
-	for _, size := range []int{999, maxPiece} {
+	for _, size := range []int{999, MaxPiece} {
 		if got, err := packed(t, text, size, 20); err != nil || !slices.Equal(got, want) {
 			t.Errorf("%d bytes at a time: %v, %d messages, want %d", size, err, len(got), len(want))
 		}
@@ -157,7 +158,7 @@ func TestLongLineIsCutAlikeInAnyPieces(t *testing.T) {
 }
 
 func TestLetterThatFitsNoMessageIsRefused(t *testing.T) {
-	got, err := packed(t, "one\nक"+strings.Repeat("\u093e", 20_000)+"\ntwo\n", maxPiece, 20)
+	got, err := packed(t, "one\nक"+strings.Repeat("\u093e", 20_000)+"\ntwo\n", MaxPiece, 20)
 	if err == nil || !strings.Contains(err.Error(), "more marks than fit into a message of 100 characters") || !slices.Equal(got, []string{"one"}) {
 		t.Errorf("%.100q, %v", got, err)
 	}

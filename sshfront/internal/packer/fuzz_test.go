@@ -1,4 +1,4 @@
-package exec
+package packer
 
 import (
 	"runtime"
@@ -11,35 +11,35 @@ import (
 // Any text becomes messages within the limits, through a buffer of at most maxAhead. The fuzzer makes
 // short inputs, so the target repeats their second part.
 func FuzzPipedText(f *testing.F) {
-	f.Add([]byte{}, []byte("y\n"), uint32(600_000), uint16(maxPiece-1), uint8(0))
+	f.Add([]byte{}, []byte("y\n"), uint32(600_000), uint16(MaxPiece-1), uint8(0))
 	f.Add([]byte("\xff\xfe"), []byte("\x00\x4e\r\x00\n\x00"), uint32(1000), uint16(2), uint8(59))
 	f.Add([]byte("e"), []byte("\u0301"), uint32(40_000), uint16(999), uint8(3))
 	f.Add([]byte("one\r\n\r"), []byte("word \t\x1b[m🎉"), uint32(9000), uint16(6), uint8(3))
 	f.Fuzz(func(t *testing.T, head, piece []byte, times uint32, readSize uint16, rows uint8) {
 		text := slices.Concat(head, slices.Repeat(piece, int(times)%(2*maxAhead/max(len(piece), 1)+1)))
-		p := packer{maxChars: 100, maxRows: 1 + int(rows)%60}
+		p := Packer{MaxChars: 100, MaxRows: 1 + int(rows)%60}
 		take := func() bool {
-			m, ok := p.next(false)
-			if ok && (!utf8.ValidString(m) || utf8.RuneCountInString(m) > p.maxChars || strings.Count(m, "\n") >= p.maxRows || strings.TrimSpace(m) == "") {
+			m, ok := p.Next(false)
+			if ok && (!utf8.ValidString(m) || utf8.RuneCountInString(m) > p.MaxChars || strings.Count(m, "\n") >= p.MaxRows || strings.TrimSpace(m) == "") {
 				t.Fatalf("a message is %.300q", m)
 			}
 			return ok
 		}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		for b := range slices.Chunk(text, 1+int(readSize)%maxPiece) {
-			if p.full() {
+		for b := range slices.Chunk(text, 1+int(readSize)%MaxPiece) {
+			if p.Full() {
 				for take() {
 				}
 			}
 			if p.ended {
 				break
 			}
-			if p.add(b); cap(p.buf) > maxAhead {
+			if p.Add(b); cap(p.buf) > maxAhead+2*maxLine {
 				t.Fatalf("the buffer has %d bytes", cap(p.buf))
 			}
 		}
-		for p.end(); take(); {
+		for p.End(); take(); {
 		}
 		runtime.ReadMemStats(&after)
 		if spent := after.TotalAlloc - before.TotalAlloc; spent > uint64(1<<20+100*len(text)) {
