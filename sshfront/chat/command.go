@@ -209,7 +209,9 @@ func parseLine(typed string, pasted bool) Line {
 	slashes := len(l.Text) - len(strings.TrimLeft(l.Text, "/"))
 	switch {
 	case slashes == 0:
-	case (pasted || strings.Contains(typed, "\n")) && !isMeant(l.Text[min(slashes, 2)-1:]):
+	case slashes == 1 && isCommandWithoutSlash(l.Text[1:]): // one more slash makes text of that, too
+		l.Text = l.Text[1:]
+	case (pasted || strings.Contains(typed, "\n")) && !isMeant(l.Text[slashes-1:]):
 		l.Text = typed
 	case slashes > 1:
 		l.Text = l.Text[1:]
@@ -219,6 +221,11 @@ func parseLine(typed string, pasted bool) Line {
 		l.command, l.known = find(l.name)
 	}
 	return l
+}
+
+// isCommandWithoutSlash reports whether a text that begins with blanks or a full-width sign is a command.
+func isCommandWithoutSlash(text string) bool {
+	return isMeant(strings.TrimLeftFunc(text, words.IsBlank)) && Parse(text).Command
 }
 
 // parseIndented parses a line that has blanks before rest. It is text, such as code or a path, unless

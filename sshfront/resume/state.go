@@ -59,6 +59,8 @@ type Line struct {
 	ID    string `json:"id"`
 	Text  string `json:"text"`
 	Begun bool   `json:"begun,omitempty"` // it may have been done, and must not be done twice
+
+	Verbatim bool `json:"verbatim,omitempty"` // it is a message without markup
 }
 
 // Since returns the fields that differ from those of before, and reports whether there are any

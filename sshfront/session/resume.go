@@ -82,6 +82,9 @@ func (r *resumeState) restoreLines(was *resume.Typed) {
 	for _, waited := range first(was.Lines, 2*queue.MaxLines) {
 		l := chat.Parse(safe.Text(waited.Text))
 		l.ID = waited.ID[:min(len(waited.ID), people.MaxLine)]
+		if waited.Verbatim {
+			l.Form = fsm.Verbatim
+		}
 		switch {
 		case waited.Begun && !l.Moves(): // a move is repeated, because the lines after it are for its place
 			r.login.absence.unsure = append(r.login.absence.unsure, l.Typed)
@@ -149,7 +152,7 @@ func (r *resumeState) typed() resume.Typed {
 	}
 	begun := r.runner.repeats.begun
 	add := func(l chat.Line) {
-		typed.Lines = append(typed.Lines, resume.Line{ID: l.ID, Text: l.Typed, Begun: begun != "" && begun == l.ID})
+		typed.Lines = append(typed.Lines, resume.Line{ID: l.ID, Text: l.Typed, Begun: begun != "" && begun == l.ID, Verbatim: l.Form == fsm.Verbatim})
 	}
 	if l := r.queue.InFlight(); l.Typed != "" {
 		add(l)

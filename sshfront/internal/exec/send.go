@@ -46,7 +46,7 @@ type sending struct {
 }
 
 func (c command) send() int {
-	line, exit, ok := c.sendLine()
+	line, exit, ok := readSendLine(c)
 	if !ok {
 		return exit
 	}

@@ -24,8 +24,8 @@ func (l *sendLine) define(f *pflag.FlagSet) {
 	f.BoolVar(&l.json, "json", false, "print each message as a JSON object on a line")
 }
 
-// sendLine reads the command line of send. ok is false if the command ends here.
-func (c command) sendLine() (l sendLine, exit int, ok bool) {
+// readSendLine reads the command line of send. ok is false if the command ends here.
+func readSendLine(c command) (l sendLine, exit int, ok bool) {
 	var err error
 	if c.args, l.text, err = cutBeforeText(c.flags(l.define), c.text); err != nil {
 		return l, c.misused("%v.", err), false
@@ -36,7 +36,7 @@ func (c command) sendLine() (l sendLine, exit int, ok bool) {
 		return l, exit, false
 	case len(args) == 0:
 		return l, c.misused("send needs a ROOM. In a shell, write it without the #, or in quotes.\n%s", c.entry.usage()), false
-	case c.onlyOptions(text):
+	case onlyOptions(c.flags(new(sendLine).define), text):
 		return l, c.misused("%q would be the text, because options stand before ROOM. To say it, pipe it in.\n%s", text, c.entry.usage()), false
 	case text == "" || text == "-":
 		l.text = ""
@@ -70,9 +70,8 @@ func cutBeforeText(flags *pflag.FlagSet, line string) (args []string, text strin
 	return args, text, nil
 }
 
-// onlyOptions reports whether a text is nothing but options of send, with or without a -.
-func (c command) onlyOptions(text string) bool {
-	flags := c.flags(new(sendLine).define)
+// onlyOptions reports whether a text is nothing but options, with or without a -.
+func onlyOptions(flags *pflag.FlagSet, text string) bool {
 	flags.BoolP("help", "h", false, "")
 	args, err := words.Split(text)
 	if err != nil || text == "-" || len(args) == 0 || !strings.HasPrefix(text, "-") {
