@@ -58,6 +58,8 @@ const (
 	Full              // the state has no room for more about people (limit.all.people.bytes)
 	Unwanted          // operators refuse the name
 	Unregistered      // only users with a registered name may do that
+	ReadOnly          // only the operators of the room write in it
+	Unwelcome         // the other user takes no private messages from the identity (Refusal.Why)
 
 	codes // one more than the last code
 )
@@ -87,6 +89,7 @@ func (c Code) String() string {
 		NeedsLevel: "needs a newer feature level",
 		Full:       "the state is full",
 		Unwanted:   "operators refuse the name", Unregistered: "not registered",
+		ReadOnly: "the room is read-only", Unwelcome: "not welcome in private",
 	}
 	if int(c) < len(words) && words[c] != "" {
 		return words[c]
@@ -98,7 +101,7 @@ func (c Code) String() string {
 type Refusal struct {
 	Rival lease.Status // Taken: the conflicting name
 	Limit int64        // TooMany, TooLong, NeedsLevel
-	Why   string       // BadValue
+	Why   string       // BadValue; Unwelcome: the value of the preference private
 	Ban   ban.Ban      // Barred, Silenced
 	Wait  id.Duration  // TooSoon: the shortest time to wait
 	Room  string       // Alike: the other room; empty if the identity may not know of it

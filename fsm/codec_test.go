@@ -60,7 +60,7 @@ func specimens() []Command {
 		SetBot{s, 71, true, []bot.Command{{Name: "remind", Usage: "TIME TEXT", Help: "say TEXT after TIME"}}}, MarkBot{"SHA256:b", true, "SHA256:a"},
 		CallBot{s, 71, "#r", "SHA256:b", "remind", "5m tea"},
 		RefuseName{n, "SHA256:a"}, PermitName{"alice", "SHA256:a"}, Clear{"#r", "SHA256:b", "SHA256:a"}, RoomClear{s, 71, "#r", "SHA256:b"},
-		SetRegistered{s, 71, "#r", true}, ForgetMember{"SHA256:n"},
+		SetRegistered{s, 71, "#r", true}, ForgetMember{"SHA256:n"}, SetReadOnly{s, 71, "#r", true},
 	}
 }
 
@@ -149,6 +149,7 @@ func newestSpecimen(t testing.TB) *State {
 	st.ok(78, join(s, token, "#new"))
 	st.ok(78, KeepDraft{s, token, draft.Text{Place: "#new", Lines: []string{"another"}}})
 	st.ok(78, SetBot{s, token, true, []bot.Command{{Name: "remind"}, {Name: "poll"}}})
+	st.ok(78, SetReadOnly{s, token, "#new", true})
 	return st.s
 }
 
@@ -283,10 +284,10 @@ func TestNumbersOnTheWireArePinned(t *testing.T) {
 			t.Errorf("%s go from %d to %d, want 1 to %d: numbers are only ever appended", what, first, last, n)
 		}
 	}
-	pin("kinds", int(KindLeaderStart), int(kinds-1), 66)
-	pin("codes", int(OK), int(Unregistered), 44)
-	pin("sections", int(table.Meta), int(table.Offers), 35)
-	pin("event kinds", int(turn.LeaderStarted), int(turn.RoomForAll), 55)
+	pin("kinds", int(KindLeaderStart), int(kinds-1), 67)
+	pin("codes", int(OK), int(Unwelcome), 46)
+	pin("sections", int(table.Meta), int(table.ReadOnlyRooms), 36)
+	pin("event kinds", int(turn.LeaderStarted), int(turn.RoomWritable), 57)
 	pin("reasons", int(turn.WasFree), int(turn.Moved), 21)
 	pin("verdicts", int(stream.Next), int(stream.Ended), 4)
 	pin("roles", int(member.Voter), int(member.Removed), 3)

@@ -76,6 +76,7 @@ const (
 	KindRoomClear
 	KindSetRegistered
 	KindForgetMember
+	KindSetReadOnly
 	kinds // the number of kinds plus one; keep it last
 )
 
@@ -225,6 +226,8 @@ func (k Kind) command() (blank Command, level uint64) {
 		return SetRegistered{}, 2
 	case KindForgetMember:
 		return ForgetMember{}, 2
+	case KindSetReadOnly:
+		return SetReadOnly{}, 3
 	}
 	return nil, 0
 }

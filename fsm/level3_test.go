@@ -161,6 +161,9 @@ func TestRoomMadeAgainHasNothingOfTheOldOne(t *testing.T) {
 		} {
 			owner.ok(c)
 		}
+		if level >= 3 {
+			owner.ok(SetReadOnly{Room: name, On: true})
+		}
 		old, _ := st.s.Drafts().Of(owner.who)
 		if !st.s.DraftFits(old) || len(st.s.News(banned.who)) != 1 {
 			t.Fatalf("level %d: the old room has no draft or no news", level)

@@ -15,7 +15,7 @@ import (
 // Post sends a message to a room, or in private to the owner of a name, who may be
 // offline. It is refused unless Token is the one of the session's name, so that a node
 // that was cut off cannot send under a name that has a new owner. It is also refused if
-// the identity is muted, or too fast for a room in slow mode. If the identity has sent
+// State.Muted holds, or the identity is too fast for a room in slow mode. If the identity has sent
 // Line before, the answer is the one of then.
 type Post struct {
 	Session id.Session
@@ -88,7 +88,7 @@ func (c Post) run(t *tx) Answer {
 	if a, ok := t.resolvePlace(&e, c); !ok {
 		return a
 	}
-	if a, ok := t.maySpeak(s.Identity, c.Room); !ok {
+	if a, ok := t.maySpeak(s.Identity, e.Place); !ok {
 		return a
 	}
 	t.lease.Touch(t.Turn, s)
@@ -174,7 +174,7 @@ const (
 // Amend replaces the text of a message, or deletes the message if the new text is empty.
 // The old text is removed from the state and from later snapshots. Authors can change
 // their newest messages. Operators of a room can delete messages there. Muted authors can
-// only delete.
+// only delete, and from level 3 on only their own.
 type Amend struct {
 	Session id.Session
 	Token   id.Token
@@ -223,6 +223,9 @@ func (c Amend) run(t *tx) Answer {
 		return Answer{Code: TooOld, Refusal: &Refusal{Limit: AmendOwn}}
 	case m.From == s.Identity:
 	case c.Text == "" && t.mayDelete(c.Place, s.Identity):
+		if t.meta.level >= 3 && t.muted(c.Place, s.Identity, &a) { // the room would read their name
+			return a
+		}
 		e.By, e.Old = s.Identity, t.lease.Row(s.Nick).Display
 	default:
 		return refuse(NotAuthor)

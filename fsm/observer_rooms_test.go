@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
@@ -14,6 +16,7 @@ type roomRecords struct {
 	bans      map[ban.Key]id.Time // zero: unlimited
 	operators map[id.Identity]bool
 	private   map[string]bool
+	readOnly  map[string]bool
 	slow      map[string]id.Duration
 	runs      map[room.Participant]bool
 	invited   map[room.Participant]bool
@@ -23,7 +26,8 @@ type roomRecords struct {
 
 func ruled(s *State) roomRecords {
 	r := roomRecords{
-		bans: map[ban.Key]id.Time{}, operators: map[id.Identity]bool{}, private: map[string]bool{}, slow: map[string]id.Duration{},
+		bans: map[ban.Key]id.Time{}, operators: map[id.Identity]bool{}, private: map[string]bool{}, readOnly: map[string]bool{},
+		slow: map[string]id.Duration{},
 		runs: map[room.Participant]bool{}, invited: map[room.Participant]bool{}, people: map[string]int{}, spoke: map[room.Participant]id.Time{},
 	}
 	for _, o := range s.Members().Operators() {
@@ -31,6 +35,7 @@ func ruled(s *State) roomRecords {
 	}
 	for _, x := range s.Rooms().Rooms() {
 		r.private[x.Name], r.slow[x.Name], r.people[x.Name] = x.Private, x.Slow, s.Rooms().Size(x.Name)
+		r.readOnly[x.Name] = x.ReadOnly
 		for _, who := range s.Rooms().Operators(x.Name) {
 			r.runs[room.Participant{Place: x.Name, Who: who}] = true
 		}
@@ -71,6 +76,9 @@ func (o *observer) rule(t *sight, e turn.Event) {
 	case turn.RoomHidden, turn.RoomOpened:
 		r.private[e.Place] = e.Kind == turn.RoomHidden
 		o.ruler(e)
+	case turn.RoomReadOnly, turn.RoomWritable:
+		r.readOnly[e.Place] = e.Kind == turn.RoomReadOnly
+		o.ruler(e)
 	case turn.RoomSlowed:
 		r.slow[e.Place] = e.For
 		o.ruler(e)
@@ -78,6 +86,9 @@ func (o *observer) rule(t *sight, e turn.Event) {
 		o.ruler(e)
 		o.mayUtter(e.Identity, e)
 	case turn.RoomGiven, turn.RoomTaken:
+		if e.Kind == turn.RoomGiven && e.By == "" && t.s.Level() >= 3 && r.barred(e.Place, ban.Mute, e.Identity) && !raises(t) {
+			o.broken(fenced, "%s, who is muted, inherits %s", e.Identity, e.Place)
+		}
 		if r.runs[seat] = e.Kind == turn.RoomGiven; !r.runs[seat] {
 			delete(r.runs, seat)
 		}
@@ -95,6 +106,11 @@ func (o *observer) rule(t *sight, e turn.Event) {
 	case turn.Said:
 		o.maySpeak(e)
 	}
+}
+
+// raises reports whether an entry raises the level, so that some of its commands ran below it.
+func raises(t *sight) bool {
+	return slices.ContainsFunc(t.out.Events, func(e turn.Event) bool { return e.Kind == turn.LevelRaised })
 }
 
 // ruler checks that a room was changed by one of its operators.
@@ -131,6 +147,7 @@ func (o *observer) forgetRoom(name string) {
 	r := &o.rooms
 	delete(o.said, name) // a new room of this name has no messages
 	delete(r.private, name)
+	delete(r.readOnly, name)
 	delete(r.slow, name)
 	for seat := range r.invited {
 		if seat.Place == name {
@@ -171,6 +188,9 @@ func (o *observer) bans(t *sight, e turn.Event) {
 func (o *observer) mayUtter(who id.Identity, e turn.Event) {
 	if o.rooms.barred(e.Place, ban.Mute, who) {
 		o.broken(fenced, "%s, who is muted, is heard in %s", who, e.Place)
+	}
+	if r := &o.rooms; r.readOnly[e.Place] && !r.operators[who] && !r.runs[room.Participant{Place: e.Place, Who: who}] {
+		o.broken(fenced, "%s is heard in %s, which is read-only", who, e.Place)
 	}
 }
 

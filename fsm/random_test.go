@@ -385,6 +385,9 @@ func (c *chaos) ofOrder(s id.Session) Command {
 	case 3:
 		return RoomClear{s, c.token(s), c.room(), c.who()}
 	case 4:
+		if c.s.Level() >= 3 && c.one(2) {
+			return SetReadOnly{s, c.token(s), c.room(), !c.one(3)}
+		}
 		return SetRegistered{s, c.token(s), c.room(), !c.one(3)}
 	}
 	a := c.attach(s.Incarnation)
@@ -407,6 +410,8 @@ func (c *chaos) ofBots(s id.Session) Command {
 // own draws a command about profiles and presence.
 func (c *chaos) own(s id.Session, k int) Command {
 	switch {
+	case k < 49 && c.s.Level() >= 3 && c.one(3):
+		return SetOwn{s, c.token(s), profile.Private, []string{"", profile.Registered, profile.Known}[c.pick(3, "value")]}
 	case k < 49:
 		d := profile.Definitions()[c.pick(len(profile.Definitions()), "name")]
 		return SetOwn{s, c.token(s), d.Name, []string{"", "on", "off", "mentions", "text"}[c.pick(5, "value")]}

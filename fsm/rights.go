@@ -6,6 +6,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 )
@@ -42,6 +43,14 @@ func (s *State) Barred(place string, kind ban.Kind, who id.Identity) (ban.Ban, b
 		b, ok = s.bans.Get(ban.Key{Place: place, Kind: kind, Subject: string(who)})
 	}
 	return b, ok
+}
+
+// Hushed reports whether what a user writes about themselves, such as why they are away, is kept from
+// a reader in a place, because the user is muted there. place is empty for the cluster. Operators
+// still read it.
+func (s *State) Hushed(place string, who, reader id.Identity) bool {
+	_, muted := s.Barred(place, ban.Mute, who)
+	return muted && who != reader && !s.operator(reader) && !s.Runs(place, reader)
 }
 
 // Unlisted reports whether the allowlist is in force and keeps an identity out.
@@ -99,15 +108,31 @@ func (t *tx) mayEnterRoom(name string, who id.Identity) (Answer, bool) {
 	return Answer{}, true
 }
 
-// Muted reports whether an identity may not write in a room or conversation, because it is muted
-// or not registered.
+// Muted reports whether an identity may not write in a room or conversation, because it is muted or
+// not registered, the room is read-only, or the other user takes no private messages from it.
 func (s *State) Muted(place string, who id.Identity) bool { return s.muted(place, who, new(Answer)) }
 
 // muted is Muted, and sets a to the refusal.
 func (s *State) muted(place string, who id.Identity, a *Answer) bool {
-	if _, _, private := room.Partners(place); private {
-		place = ""
+	if one, other, private := room.Partners(place); private {
+		if other == who {
+			other = one
+		}
+		return s.silenced("", who, a) || s.unwelcome(who, other, a)
 	}
+	if s.silenced(place, who, a) {
+		return true
+	}
+	if r, _ := s.rooms.Room(place); r.ReadOnly && !s.Runs(place, who) {
+		*a = refuse(ReadOnly)
+		return true
+	}
+	return false
+}
+
+// silenced reports whether an identity is muted or not registered in a room, or muted in the cluster
+// if place is empty. It sets a to the refusal.
+func (s *State) silenced(place string, who id.Identity, a *Answer) bool {
 	b, barred := s.Barred(place, ban.Mute, who)
 	switch {
 	case barred:
@@ -120,9 +145,45 @@ func (s *State) muted(place string, who id.Identity, a *Answer) bool {
 	return true
 }
 
-// maySpeak reports whether an identity may send a message to a room that it is in, or in
-// private if place is empty, and the refusal if not. In slow mode it records the time of
-// the message.
+// unwelcome reports whether a user takes no private messages and invitations from another, and sets
+// a to the refusal. Operators of the cluster reach everybody.
+func (s *State) unwelcome(from, to id.Identity, a *Answer) bool {
+	takes, set := s.profiles.Of(to).Own(profile.Private)
+	if !set || takes == profile.Everyone || from == to || s.operator(from) ||
+		takes == profile.Registered && s.registered(from) || s.acquainted(to, from) {
+		return false
+	}
+	*a = Answer{Code: Unwelcome, Refusal: &Refusal{Why: takes}}
+	return true
+}
+
+// acquainted reports whether a user knows another: both are in a private room, or the history has a
+// private message of the user to the other. A public room does not count, because anybody can enter it.
+func (s *State) acquainted(who, other id.Identity) bool {
+	for _, name := range s.rooms.Of(who) {
+		if r, _ := s.rooms.Room(name); r.Private && s.rooms.In(name, other) {
+			return true
+		}
+	}
+	for _, m := range slices.Backward(s.history.After(room.Conversation(who, other), id.Event{})) {
+		if m.From == who {
+			return true
+		}
+	}
+	return false
+}
+
+// fitToRun returns a function that reports whether a member may be left in charge of a room. From
+// level 3 on, a muted one may not.
+func (s *State) fitToRun(name string) func(id.Identity) bool {
+	return func(who id.Identity) bool {
+		_, muted := s.Barred(name, ban.Mute, who)
+		return !muted || s.meta.level < 3
+	}
+}
+
+// maySpeak reports whether an identity may send a message to a room that it is in, or to a
+// conversation, and the refusal if not. In slow mode it records the time of the message.
 func (t *tx) maySpeak(who id.Identity, place string) (Answer, bool) {
 	var a Answer
 	if t.muted(place, who, &a) {

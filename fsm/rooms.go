@@ -7,6 +7,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/fsm/wire"
+	"slices"
 	"unicode/utf8"
 )
 
@@ -100,12 +101,15 @@ func (t *tx) refuseAlike(other string, who id.Identity) Answer {
 }
 
 // enterRoom adds an identity to a room. Earlier messages count as read. skeletons are used
-// if the room is new.
+// if the room is new. A room without an operator passes to the identity, unless that is muted.
 func (t *tx) enterRoom(seat room.Participant, skeletons [2]string, nick string) id.Event {
 	_, existed := t.rooms.Room(seat.Place)
 	at := t.rooms.Join(t.Turn, room.Member{Participant: seat}, skeletons, nick)
 	if !existed && t.meta.level >= 3 {
 		t.rooms.SetMade(t.Turn, seat.Place, at)
+	}
+	if seat.Place != room.Lobby && len(t.rooms.Operators(seat.Place)) == 0 && t.fitToRun(seat.Place)(seat.Who) {
+		t.rooms.SetOperator(t.Turn, seat, true, nick, room.Actor{})
 	}
 	t.rooms.ReadTo(t.Turn, room.Read{Participant: seat, At: at})
 	return at
@@ -125,7 +129,7 @@ func (c Part) run(t *tx) Answer {
 // leaveRoom removes an identity from a room. If the room is deleted, its messages and bans
 // are too.
 func (t *tx) leaveRoom(d room.Departure) id.Event {
-	at, gone := t.rooms.Part(t.Turn, d)
+	at, gone := t.rooms.PartTo(t.Turn, d, t.fitToRun(d.Place))
 	if gone {
 		t.history.Drop(t.Turn, d.Place)
 		t.bans.Drop(t.Turn, d.Place)
@@ -289,9 +293,45 @@ func (c SetRegistered) run(t *tx) Answer {
 	return done(t.rooms.SetRegistered(t.Turn, c.Room, c.On, by))
 }
 
+// SetReadOnly makes a room one for announcements on behalf of one of its operators, or ends that.
+// The other members can only read, delete what they have written, and invite.
+type SetReadOnly struct {
+	Session id.Session
+	Token   id.Token
+	Room    string
+	On      bool
+}
+
+// Kind implements Command.
+func (SetReadOnly) Kind() Kind { return KindSetReadOnly }
+
+func (c SetReadOnly) fields(x *wire.Coder) Command {
+	speaker(x, &c.Session, &c.Token)
+	wire.String(x, &c.Room, maxRoom)
+	x.Bool(&c.On)
+	return c
+}
+
+// By returns c with the session that it comes from, and the token of its name.
+func (c SetReadOnly) By(s id.Session, token id.Token) Command {
+	c.Session, c.Token = s, token
+	return c
+}
+
+func (c SetReadOnly) run(t *tx) Answer {
+	by, a, ok := t.roomOperator(c.Session, c.Token, c.Room)
+	if !ok {
+		return a
+	}
+	if r, _ := t.rooms.Room(c.Room); r.ReadOnly == c.On {
+		return Answer{Code: OK}
+	}
+	return done(t.rooms.SetReadOnly(t.Turn, c.Room, c.On, by))
+}
+
 // Invite invites somebody to a room, once. Members may invite to a public room, operators
 // also to a private one. It is refused for members, for people already invited or banned,
-// and from muted people.
+// from muted people, and from those who may not write to the other in private.
 type Invite struct {
 	Session id.Session
 	Token   id.Token
@@ -327,7 +367,7 @@ func (c Invite) run(t *tx) Answer {
 		return refuse(NotInRoom)
 	case !runs && r.Private:
 		return refuse(NotOperator)
-	case t.muted(c.Room, row.Identity, &a):
+	case t.silenced(c.Room, row.Identity, &a):
 		return a
 	}
 	if _, known := t.people.Get(c.Who); !known {
@@ -340,6 +380,9 @@ func (c Invite) run(t *tx) Answer {
 	if b, barred := t.Barred(c.Room, ban.Out, c.Who); barred {
 		return Answer{Code: Barred, Refusal: &Refusal{Ban: b}}
 	}
+	if t.unwelcome(row.Identity, c.Who, &a) {
+		return a
+	}
 	if limit := t.setting.Get(setting.LimitInvitations); int64(len(t.rooms.Invited(c.Room))) >= limit {
 		return tooMany(limit)
 	}
@@ -350,7 +393,8 @@ func (c Invite) run(t *tx) Answer {
 }
 
 // RoomOperator makes a member an operator of a room, or removes an operator, on behalf of
-// an operator. A room always keeps one. The lobby has none of its own.
+// an operator. The last one stays, and so does the last one who is fit to run the room. The lobby
+// has none of its own.
 type RoomOperator struct {
 	Session id.Session
 	Token   id.Token
@@ -382,7 +426,8 @@ func (c RoomOperator) run(t *tx) Answer {
 		return a
 	}
 	seat := room.Participant{Place: c.Room, Who: c.Who}
-	operators := int64(len(t.rooms.Operators(c.Room)))
+	operators, fit := t.rooms.Operators(c.Room), t.fitToRun(c.Room)
+	otherIsFit := slices.ContainsFunc(operators, func(who id.Identity) bool { return who != c.Who && fit(who) })
 	switch limit := t.setting.Get(setting.LimitRoomOps); {
 	case c.Room == room.Lobby:
 		return refuse(BadName)
@@ -390,9 +435,9 @@ func (c RoomOperator) run(t *tx) Answer {
 		return refuse(NotThere)
 	case t.rooms.Runs(seat) == c.On:
 		return Answer{Code: OK}
-	case c.On && operators >= limit:
+	case c.On && int64(len(operators)) >= limit:
 		return tooMany(limit)
-	case !c.On && operators == 1:
+	case !c.On && (len(operators) == 1 || fit(c.Who) && !otherIsFit):
 		return refuse(LastOperator)
 	}
 	return done(t.rooms.SetOperator(t.Turn, seat, c.On, t.nickOf(c.Who), by))

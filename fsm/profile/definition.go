@@ -19,6 +19,7 @@ const (
 	Theme    Name = "theme"
 	Markdown Name = "markdown"
 	Emoji    Name = "emoji"
+	Private  Name = "private" // who may write in private
 	Pronouns Name = "pronouns"
 	Bio      Name = "bio"
 )
@@ -29,6 +30,10 @@ const (
 	Off      = "off"
 	Mentions = "mentions" // of bell
 	Seconds  = "seconds"  // of clock
+
+	Everyone   = "everyone" // of private
+	Registered = "registered"
+	Known      = "known"
 )
 
 // MaxValue bounds a value, in bytes.
@@ -58,6 +63,7 @@ func Definitions() []Definition {
 		{Name: Theme, Default: "auto", Token: true, Most: 16},
 		{Name: Markdown, Default: On, Words: []string{On, Off}},
 		{Name: Emoji, Default: On, Words: []string{On, Off}},
+		{Name: Private, Default: Everyone, Words: []string{Everyone, Registered, Known}, Level: 3},
 		{Name: Pronouns, Most: 30},
 		{Name: Bio, Most: 200},
 	}

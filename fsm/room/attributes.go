@@ -1,7 +1,11 @@
 package room
 
 import (
+	"cmp"
+	"slices"
+
 	"moniker/fsm/id"
+	"moniker/fsm/table"
 	"moniker/fsm/turn"
 	"moniker/fsm/wire"
 )
@@ -59,8 +63,21 @@ func (t *Table) SetSlow(tn *turn.Turn, name string, span id.Duration, by Actor) 
 	return tn.Emit(turn.Event{Kind: turn.RoomSlowed, Place: name, Identity: by.Who, Nick: by.Nick, For: span})
 }
 
-// Operators returns the operators of a room, in byte order. They are members of it. Every
-// room has at least one, except the lobby, which has none.
+// SetReadOnly lets only the operators of a room write in it, or ends that. The room must exist.
+func (t *Table) SetReadOnly(tn *turn.Turn, name string, on bool, by Actor) id.Event {
+	r, _ := t.rooms.Get(name)
+	r.ReadOnly = on
+	t.rooms.Put(r)
+	r.codeReadOnly(tn.Journal.Put(table.ReadOnlyRooms))
+	kind := turn.RoomWritable
+	if on {
+		kind = turn.RoomReadOnly
+	}
+	return tn.Emit(turn.Event{Kind: kind, Place: name, Identity: by.Who, Nick: by.Nick})
+}
+
+// Operators returns the operators of a room, in byte order. They are members of it. The lobby
+// has none, and neither has a room for which PartTo found no heir.
 func (t *Table) Operators(name string) []id.Identity { return t.operators[name] }
 
 // Runs reports whether an identity is an operator of a room.
@@ -84,13 +101,32 @@ func (t *Table) SetOperator(tn *turn.Turn, s Participant, on bool, nick string, 
 	return tn.Emit(turn.Event{Kind: kind, Place: s.Place, Identity: s.Who, Nick: nick, By: by.Who, ByNick: by.Nick})
 }
 
-// inherit makes the longest member an operator if the room has none.
-func (t *Table) inherit(tn *turn.Turn, name string) {
-	if name == Lobby || len(t.operators[name]) > 0 {
+// inherit passes a room on if it has no operator who is fit. The others stop being operators, and
+// the longest member who is fit becomes one, if there is such a member.
+func (t *Table) inherit(tn *turn.Turn, name string, fit func(id.Identity) bool) {
+	if slices.ContainsFunc(t.operators[name], fit) {
 		return
 	}
-	heir, _, _ := t.byRoom[name].First()
-	t.SetOperator(tn, Participant{name, heir}, true, "", Actor{})
+	for _, who := range t.operators[name] {
+		t.SetOperator(tn, Participant{name, who}, false, "", Actor{})
+	}
+	if heir, some := t.longest(name, fit); some {
+		t.SetOperator(tn, Participant{name, heir}, true, "", Actor{})
+	}
+}
+
+// longest returns the member of a room who has been there longest, of those who are fit.
+func (t *Table) longest(name string, fit func(id.Identity) bool) (heir id.Identity, some bool) {
+	if first, _, _ := t.byRoom[name].First(); fit(first) {
+		return first, true
+	}
+	var earliest id.Event
+	for who, since := range t.byRoom[name].All() {
+		if (!some || cmp.Or(since.Compare(earliest), cmp.Compare(who, heir)) < 0) && fit(who) {
+			heir, earliest, some = who, since, true
+		}
+	}
+	return heir, some
 }
 
 // Spoke returns when a member last sent a message in slow mode.

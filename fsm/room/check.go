@@ -37,8 +37,6 @@ func (t *Table) Check() error {
 			return fmt.Errorf("room: %s is private: %v, and is run by %v", Lobby, r.Private, t.operators[Lobby])
 		case r.Name != Lobby && t.Size(r.Name) == 0:
 			return fmt.Errorf("room: nobody is in %s", r.Name)
-		case r.Name != Lobby && len(t.operators[r.Name]) == 0:
-			return fmt.Errorf("room: nobody runs %s", r.Name)
 		case r.Slow < 0 || len(r.Topic.Text) > MaxTopic:
 			return fmt.Errorf("room: %s has a topic of %d bytes and a span of %d", r.Name, len(r.Topic.Text), r.Slow)
 		}

@@ -79,6 +79,8 @@ type Room struct {
 	// Made is the event that created the room. It tells the room from earlier ones of the same
 	// name. It is zero for the lobby, and for rooms that were created below feature level 3.
 	Made id.Event
+	// ReadOnly is set for a room of announcements, in which only operators write.
+	ReadOnly bool
 }
 
 // Key returns the room's name.
@@ -100,6 +102,8 @@ func (r *Room) Code(x *wire.Coder) {
 }
 
 func (r *Room) codeMade(x *wire.Coder) { r.Made.Code(x) }
+
+func (r *Room) codeReadOnly(x *wire.Coder) { x.Bool(&r.ReadOnly) }
 
 // CodeSkeletons codes the skeletons of a room.
 func CodeSkeletons(x *wire.Coder, skeletons *[2]string) {
@@ -311,7 +315,14 @@ type Departure struct {
 // longest member becomes one. If no member is left, the room is deleted with its
 // invitations, except the lobby, and gone is true.
 func (t *Table) Part(tn *turn.Turn, d Departure) (at id.Event, gone bool) {
+	return t.PartTo(tn, d, func(id.Identity) bool { return true })
+}
+
+// PartTo is Part for a room that only some members are fit to run. When its last such operator
+// leaves, the room passes to the longest such member. Without one, it has no operator.
+func (t *Table) PartTo(tn *turn.Turn, d Departure, fit func(id.Identity) bool) (at id.Event, gone bool) {
 	s := d.Participant
+	ran := t.Runs(s)
 	t.members.Delete(s)
 	tn.Journal.Delete(table.Memberships, s.Place)
 	t.byRoom[s.Place].Delete(s.Who)
@@ -324,7 +335,9 @@ func (t *Table) Part(tn *turn.Turn, d Departure) (at id.Event, gone bool) {
 		Kind: turn.RoomParted, Why: d.Why, Place: s.Place, Identity: s.Who, Nick: d.Nick, By: d.By, ByNick: d.ByNick, Text: d.Reason,
 	})
 	if t.Size(s.Place) > 0 {
-		t.inherit(tn, s.Place)
+		if ran {
+			t.inherit(tn, s.Place, fit)
+		}
 		return at, false
 	}
 	delete(t.byRoom, s.Place)

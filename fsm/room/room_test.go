@@ -156,10 +156,6 @@ func TestInconsistentRowsAreFound(t *testing.T) {
 		"in a room that is not": func(t *Table) { t.members.Put(Member{Participant: Participant{"#x", "p"}}) },
 		"a room of nobody":      func(t *Table) { t.addRoom(Room{Name: "#x", Skeletons: looks("#x")}) },
 		"no lobby":              func(t *Table) { t.rooms.Delete(Lobby) },
-		"nobody runs it": func(t *Table) {
-			t.Join(&turn.Turn{}, Member{Participant: Participant{"#x", "p"}}, looks("#x"), "p")
-			t.operators["#x"] = nil
-		},
 		"two that look alike": func(t *Table) {
 			t.Join(&turn.Turn{}, Member{Participant: Participant{"#x", "p"}}, looks("#x"), "p")
 			t.Join(&turn.Turn{}, Member{Participant: Participant{"#y", "p"}}, looks("#x"), "p")

@@ -13,5 +13,6 @@ func (t *Table) Parts() []table.Part {
 		table.Rows(table.Invitations, &t.invited, t.addInvitation),
 		table.Rows(table.RegisteredRooms, &t.closed, nil),
 		table.Column(table.RoomsMade, &t.rooms, (*Room).codeMade, nil),
+		table.Column(table.ReadOnlyRooms, &t.rooms, (*Room).codeReadOnly, nil),
 	}
 }

@@ -43,6 +43,7 @@ const (
 	RoomsMade
 	EarlierDrafts
 	Offers
+	ReadOnlyRooms
 )
 
 // Level returns the feature level from which on snapshots have the section.

@@ -96,6 +96,8 @@ const (
 	Cleared                           // By deleted Text messages of Identity in Place
 	RoomForRegistered                 // Identity limited Place to registered users
 	RoomForAll                        // Identity ended that
+	RoomReadOnly                      // Identity let only the operators of Place write there
+	RoomWritable                      // Identity ended that
 
 	kinds // one more than the last kind
 )
