@@ -98,7 +98,8 @@ func TestKickedUserIsToldAndGoesToTheLobby(t *testing.T) {
 	bob.types("for ops alone")
 	bob.sees("#ops bob> for ops alone")
 	alice.types("/ban bob 2h again and again\r")
-	bob.sees("--  You were kicked from #ops by alice: again and again")
+	bob.sees("--  You were banned from #ops by alice for 2 h: again and again")
+	carol.sees("--  bob was banned by alice for 2 h: again and again")
 	alice.sees("bob is banned from #ops for 2 h.")
 	bob.sees("#lobby bob> ")
 	bob.sees("What you typed for #ops was not sent. To get it back, press Up.")
@@ -141,7 +142,7 @@ func TestOfflineKickIsShownAtLogin(t *testing.T) {
 	alice.sees("carol is banned from #ops without an end.")
 	bob, carol = h.arrive("bob"), h.arrive("carol")
 	bob.sees("You were kicked from #ops by alice: not now")
-	carol.sees("You were banned from #ops by alice\r\n")
+	carol.sees("You were banned from #ops by alice without an end\r\n")
 	alice.types("/unban carol\r")
 	carol.sees("--  You can join #ops again")
 	alice.types("/invite bob\r")
@@ -387,4 +388,20 @@ func TestDraftUnderASearchIsSetAside(t *testing.T) {
 			t.Errorf("said: %s", w.texts())
 		}
 	})
+}
+
+func TestUserWhoWasAwayLearnsWhenTheirBanEnds(t *testing.T) {
+	h := startServer(t, newWorld(t).n1, nil)
+	alice := h.inOps("alice")
+	for _, name := range []string{"bob", "carol"} {
+		u := h.inOps(name)
+		u.types("/quit\r")
+		u.ends()
+		alice.types("/ban " + name + " 2h spam\r")
+		alice.sees(name + " is banned from #ops")
+	}
+	alice.types("/unban carol\r")
+	alice.sees("carol is no longer banned")
+	h.arrive("bob").sees("You were banned from #ops by alice for 2 h more: spam")
+	h.arrive("carol").sees("You were banned from #ops by alice, and can join it again: spam")
 }

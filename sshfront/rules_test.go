@@ -86,6 +86,11 @@ var rules = []rule{
 	{"moderation/room ban", waysWithAny(canSay | canJoin), roomBan.silences},
 	{"moderation/registered room", waysWith(canSay), registeredRoom.silences},
 	{"moderation/registered room from outside", waysWith(canJoin), registeredRoomFromOutside.silences},
+	{"moderation/read-only room", waysWith(canSay), readOnlyRoom.silences},
+	{"moderation/read-only room in lists", func(w way) bool { return strings.Contains(w.requests[canList], "rooms") }, readOnlyRoomIsListed},
+	{"moderation/private messages", waysWith(canSay), privateMessagesCanBeLimited},
+	{"moderation/name of a muted user", waysWith(followsKey), mutedUserDoesNotTalkThroughTheirName},
+	{"moderation/end of a ban", waysWith(showsNew), bannedUserLearnsTheEnd},
 	{"moderation/slow mode", waysWith(canSay), slowModeHolds},
 	{"moderation/too long", waysWith(canSay), noMessageIsTooLong},
 
@@ -219,6 +224,7 @@ var (
 		s.as("bob", fsm.KeepName{Keep: true})
 		s.as("bob", fsm.SetRegistered{Room: "#ops", On: true})
 	}}
+	readOnlyRoom              = measure{reason: "That room is read-only", take: func(s *scene) { s.as("bob", fsm.SetReadOnly{Room: "#ops", On: true}) }}
 	registeredRoomFromOutside = measure{
 		reason: registeredRoom.reason, take: registeredRoom.take,
 		prepare: func(s *scene) { s.as("alice", fsm.Part{Room: "#ops"}) },

@@ -26,7 +26,8 @@ import (
 )
 
 // way is a way in. Its requests are templates, in which {place} is a room without its # or @NAME,
-// {enter} is the slash command that goes there, {old} is an early event, and {arg} is the argument.
+// {enter} is the slash command that goes there, {to} names it in a bot's request, {old} is an early
+// event, and {arg} is the argument.
 type way struct {
 	name     string
 	traits   ability                   // other than those of its requests
@@ -67,7 +68,7 @@ var terminalRequests = map[ability]string{
 }
 
 var botRequests = map[ability]string{
-	canSay:  `{"do":"say","id":"{id}","room":"#{place}","text":"{arg}"}`,
+	canSay:  `{"do":"say","id":"{id}",{to},"text":"{arg}"}`,
 	canJoin: `{"do":"join","id":"{id}","room":"#{arg}"}`,
 	canPart: `{"do":"leave","id":"{id}","room":"#{arg}"}`,
 }
@@ -340,12 +341,12 @@ func (s *scene) open(w way, c *ssh.Client, place string) *visit {
 }
 
 func (v *visit) fill(template, arg string) string {
-	enter := "/join #" + v.place
+	enter, to := "/join #"+v.place, `"room":"#`+v.place+`"`
 	if name, is := strings.CutPrefix(v.place, "@"); is {
-		enter = "/query " + name
+		enter, to = "/query "+name, `"to":"`+name+`"`
 	}
 	v.requests++
-	return strings.NewReplacer("{place}", v.place, "{enter}", enter, "{old}", record.ID(v.old).String(),
+	return strings.NewReplacer("{place}", v.place, "{enter}", enter, "{to}", to, "{old}", record.ID(v.old).String(),
 		"{arg}", arg, "{id}", fmt.Sprint("r", v.requests)).Replace(template)
 }
 

@@ -146,6 +146,10 @@ func listedError(c fsm.Code) string {
 		return "upgrade needed"
 	case fsm.Unregistered:
 		return "not registered"
+	case fsm.ReadOnly:
+		return "read-only"
+	case fsm.Unwelcome:
+		return "unwelcome"
 	case fsm.Unwanted:
 		return "name refused"
 	case fsm.Stale, fsm.NoSession, fsm.Fenced:

@@ -23,8 +23,8 @@ func accountCommands() []Command {
 		{
 			Name: "set", Usage: "[NAME [VALUE]]", FreeText: true,
 			Reads: bare,
-			Help: "change how your terminals show things and what /whois says about you, on every node. Without arguments, list all settings. " +
-				"The VALUE - restores the default. Everybody can see your zone, pronouns and bio",
+			Help: "change how your terminals show things, who may write to you in private, and what /whois says about you, on every node. " +
+				"Without arguments, list all settings. The VALUE - restores the default. Everybody can see your zone, pronouns and bio",
 			Run:      set,
 			Complete: completeSet,
 			Synonyms: []string{

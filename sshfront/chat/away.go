@@ -56,7 +56,15 @@ func absenceOf(st *fsm.State, who id.Identity) (a absence, is bool) {
 }
 
 func isAway(c Call, who id.Identity) (a absence, is bool) {
-	c.View(func(st *fsm.State) { a, is = absenceOf(st, who) })
+	c.View(func(st *fsm.State) { a, is = absenceFor(c, st, who) })
+	return a, is
+}
+
+// absenceFor is absenceOf without a reason that the user of c is not shown.
+func absenceFor(c Call, st *fsm.State, who id.Identity) (a absence, is bool) {
+	if a, is = absenceOf(st, who); st.Hushed(c.Place, who, c.Who) {
+		a.Text = ""
+	}
 	return a, is
 }
 
@@ -93,7 +101,7 @@ func awayNote(c Call, n lease.Status) (text string) {
 		return text
 	}
 	c.View(func(st *fsm.State) {
-		a, is := absenceOf(st, n.Owner)
+		a, is := absenceFor(c, st, n.Owner)
 		if !is {
 			return
 		}

@@ -72,10 +72,16 @@ func moderationCommands() []Command {
 			Run:  setRegistered,
 		},
 		{
+			Name: "readonly", Usage: "[off]",
+			Help:     "make this a room for announcements, in which only its operators write and react. /readonly off ends that",
+			Run:      setReadOnly,
+			Synonyms: []string{"announce", "moderated"},
+		},
+		{
 			Name: "op", Usage: "[NAME]",
 			Reads: bare,
 			Help: "make NAME an operator of this room. Without NAME, list the operators. The user who creates a room is its operator. When no " +
-				"operator is left, the member who has been there longest becomes one",
+				"operator is left, the member who has been there longest and is not muted becomes one",
 			Run:      op,
 			Complete: completeNick,
 			Synonyms: []string{"operator"},
@@ -262,8 +268,11 @@ func operatorsOf(c Call) string {
 			operators = append(operators, ToldApart(st, who, p.Nick))
 		}
 	})
-	if len(operators) == 0 {
+	switch {
+	case inLobby(c):
 		return fmt.Sprintf("%s is run by the operators of the cluster.", c.Place)
+	case len(operators) == 0:
+		return fmt.Sprintf("%s has no operator. The next user who enters it and is not muted becomes one.", c.Place)
 	}
 	return fmt.Sprintf("%s is run by %s.", c.Place, enumerate(atMost(roomsInAnswer, operators), "and"))
 }
@@ -316,6 +325,15 @@ func News(st *fsm.State, who id.Identity) (all []string) {
 		}
 		if n.ByNick != "" {
 			text += " by " + n.ByNick
+		}
+		switch b, holds := st.Barred(n.Place, ban.Out, who); {
+		case !n.Barred:
+		case !holds:
+			text += ", and can join it again"
+		case b.Until == 0:
+			text += " without an end"
+		default:
+			text += " for " + Left(b, st.Time()) + " more"
 		}
 		if !st.Profiles().Of(who).Ignoring(n.By) {
 			text += Reason(n.Reason)
@@ -397,6 +415,26 @@ func setRegistered(c Call) Outcome {
 		return answerf("%s is not limited to registered users.", place)
 	}
 	return Outcome{Propose: fsm.SetRegistered{Room: place, On: on}.By}
+}
+
+// setReadOnly lets only the operators of the room write in it, or ends that.
+func setReadOnly(c Call) Outcome {
+	on, why := onOrOff(c)
+	if why != "" {
+		return refuse(why)
+	}
+	if why := notOperator(c); why != "" {
+		return refuse(why)
+	}
+	var r room.Room
+	c.View(func(st *fsm.State) { r, _ = st.Rooms().Room(c.Place) })
+	switch {
+	case on && r.ReadOnly:
+		return answerf("%s is already read-only.", c.Place)
+	case !on && !r.ReadOnly:
+		return answerf("%s is not read-only.", c.Place)
+	}
+	return Outcome{Propose: fsm.SetReadOnly{Room: c.Place, On: on}.By}
 }
 
 // slow sets how long each user has to wait between two messages in the room.

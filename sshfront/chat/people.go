@@ -258,6 +258,7 @@ type nameInfo struct {
 	isAway       bool
 	clock        id.Wall // the present time
 	ignored      bool    // by the asking user
+	hushed       bool    // see fsm.State.Hushed
 	keys         int     // that the owner can log in with
 	bot          bot.Bot
 	isBot        bool
@@ -286,7 +287,7 @@ func whois(c Call) Outcome {
 	var ok bool
 	c.View(func(st *fsm.State) {
 		if n.Status, ok = ownerOf(st, name); ok {
-			n.copy(st, c.Who)
+			n.copy(c, st)
 		}
 	})
 	if !ok {
@@ -296,9 +297,11 @@ func whois(c Call) Outcome {
 }
 
 // copy takes what /whois shows from the state.
-func (n *nameInfo) copy(st *fsm.State, asker id.Identity) {
+func (n *nameInfo) copy(c Call, st *fsm.State) {
+	asker := c.Who
 	n.profile, n.clock, n.ignored = st.Profiles().Of(n.Owner), st.Clock(), st.Profiles().Of(asker).Ignoring(n.Owner)
-	n.away, n.isAway = absenceOf(st, n.Owner)
+	n.away, n.isAway = absenceFor(c, st, n.Owner)
+	n.hushed = st.Hushed(c.Place, n.Owner, asker)
 	n.now, n.grace = st.Time(), st.Settings().Span(setting.LeaseGrace)
 	n.keys = len(st.Keys().Of(n.Owner))
 	n.bot, n.isBot = st.Bots().Get(n.Owner)
@@ -332,8 +335,10 @@ func (n *nameInfo) text(c Call) string {
 	if n.isAway {
 		words("  is      ", n.awayText(c))
 	}
-	words("  called  ", n.profile.Get(profile.Pronouns))
-	words("  bio     ", n.profile.Get(profile.Bio))
+	if !n.hushed {
+		words("  called  ", n.profile.Get(profile.Pronouns))
+		words("  bio     ", n.profile.Get(profile.Bio))
+	}
 	if n.ignored {
 		words("  ", fmt.Sprintf("ignored by you; /unignore %s ends it", n.Display))
 	}

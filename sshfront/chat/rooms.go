@@ -263,6 +263,7 @@ type roomRow struct {
 	name, topic          string
 	members, connected   int
 	private, in, invited bool // in and invited: the user is
+	readOnly             bool
 }
 
 func listRooms(c Call) Outcome {
@@ -274,7 +275,7 @@ func listRooms(c Call) Outcome {
 			}
 			_, invited := st.Rooms().Invitation(room.Participant{Place: r.Name, Who: c.Who})
 			all = append(all, roomRow{
-				name: r.Name, topic: r.Topic.Text, private: r.Private, invited: invited,
+				name: r.Name, topic: r.Topic.Text, private: r.Private, readOnly: r.ReadOnly, invited: invited,
 				in: st.Rooms().In(r.Name, c.Who), members: st.Rooms().Size(r.Name),
 			})
 		}
@@ -315,6 +316,9 @@ func roomTable(c Call, list []roomRow) string {
 		}
 		if r.private {
 			you += ", private"
+		}
+		if r.readOnly {
+			you += ", read-only"
 		}
 		rows = append(rows, []string{r.name, you, count(r.members), count(r.connected), r.topic})
 	}
@@ -373,8 +377,8 @@ func topicOfRoom(c Call) Outcome {
 	return Outcome{Propose: fsm.SetTopic{Room: place, Text: text}.By}
 }
 
-// About returns what users see of a room when they enter it: its topic, and whether it
-// is private or slow. It is empty if there is nothing to show.
+// About returns what users see of a room when they enter it: its topic, and who may
+// enter and write. It is empty if there is nothing to show.
 func About(st *fsm.State, r room.Room) string {
 	var lines []string
 	if r.Topic.Text != "" {
@@ -390,6 +394,9 @@ func About(st *fsm.State, r room.Room) string {
 	}
 	if st.Rooms().Registered(r.Name) {
 		lines = append(lines, fmt.Sprintf("Only registered users can write in %s: /register", r.Name))
+	}
+	if r.ReadOnly {
+		lines = append(lines, fmt.Sprintf("%s is read-only: only its operators can write.", r.Name))
 	}
 	return strings.Join(lines, "\n")
 }

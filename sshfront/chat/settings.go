@@ -56,6 +56,8 @@ func findSetting(typed string) (profile.Definition, bool) {
 		name = string(profile.Colour)
 	case "language":
 		name = string(profile.Lang)
+	case "msg", "dm", "pm":
+		name = string(profile.Private)
 	case "timestamps", "time":
 		name = string(profile.Clock)
 	}
@@ -214,6 +216,12 @@ func meaningOf(c Call, d profile.Definition, value string) string {
 		return ":tada: is shown as an emoji"
 	case "emoji off":
 		return ":tada: is shown as it was typed"
+	case "private everyone":
+		return "all users can write to you in private, and invite you"
+	case "private registered":
+		return "only registered users and those you know can write to you in private, and invite you"
+	case "private known":
+		return "only users you have written to in private, or share a private room with, can write to you and invite you"
 	case "pronouns ", "bio ":
 		return "/whois does not show it"
 	}

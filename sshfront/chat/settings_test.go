@@ -83,7 +83,7 @@ func TestSetRefusesWrongValues(t *testing.T) {
 		"/set zone Atlantis":            "Atlantis is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.",
 		"/set bio " + long(201):         "bio can have at most 200 characters. Yours has 201.",
 		"/set pronouns " + long(31):     "pronouns can have at most 30 characters. Yours has 31.",
-		"/set volume 11":                "There is no setting volume. The settings are bell, joins, clock, zone, lang, colour, theme, markdown, emoji, pronouns and bio.",
+		"/set volume 11":                "There is no setting volume. The settings are bell, joins, clock, zone, lang, colour, theme, markdown, emoji, private, pronouns and bio.",
 		"/set zone ../../../etc/passwd": "../../../etc/passwd is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.",
 	} {
 		if out := w.run("alice", line); !out.Refused || out.Answer != want || out.Propose != nil {
@@ -157,7 +157,7 @@ func TestCompletionOfSettings(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for _, c := range []struct{ before, word, want string }{
-		{"/set ", "", "bell joins clock zone lang colour theme markdown emoji pronouns bio"},
+		{"/set ", "", "bell joins clock zone lang colour theme markdown emoji private pronouns bio"},
 		{"/set ", "C", "clock colour"},
 		{"/set bell ", "", "on mentions off"},
 		{"/set theme ", "d", "dark"},

@@ -25,6 +25,8 @@ const (
 	Public       = "public"          // Room is open to everybody
 	Registered   = "registered only" // only registered users may enter Room and write there
 	ForAll       = "for all"         // Room is not limited to registered users
+	ReadOnly     = "read-only"       // only the operators of Room may write there
+	Writable     = "writable"        // Room is not read-only
 	Slow         = "slow"            // the interval in Room is For now; none: slow mode is off
 	RoomGiven    = "room given"      // the user runs Room
 	RoomTaken    = "room taken"      // the user does not run Room any more
@@ -32,6 +34,7 @@ const (
 	Uninvited    = "uninvited"       // that invitation was withdrawn
 	Muted        = "muted"           // the reader, in Room or everywhere
 	Unmuted      = "unmuted"         // the reader
+	Banned       = "banned"          // the reader, from Room, for For; "left" follows if they were in it
 	Unbanned     = "unbanned"        // the reader, who can join Room again
 	Motd         = "motd"            // the message of the day is Text now
 	Called       = "called"          // the slash command Command was typed in Room, with the arguments Text; only the bot To gets it
@@ -105,7 +108,7 @@ func OfEvent(e *turn.Event, reader id.Identity) (Event, bool) {
 		r.Command = e.Key
 	case turn.Amended:
 		r.ByNick = e.Old
-	case turn.RoomParted, turn.Uninvited, turn.Muted, turn.Unmuted, turn.Unbanned:
+	case turn.RoomParted, turn.Uninvited, turn.Muted, turn.Unmuted, turn.Banned, turn.Unbanned:
 		r.Text, r.Reason = "", e.Text
 	}
 	return r, true
@@ -157,6 +160,10 @@ func nameOf(e *turn.Event, reader id.Identity) string {
 		return Registered
 	case turn.RoomForAll:
 		return ForAll
+	case turn.RoomReadOnly:
+		return ReadOnly
+	case turn.RoomWritable:
+		return Writable
 	case turn.RoomSlowed:
 		return Slow
 	case turn.RoomGiven:
@@ -177,6 +184,8 @@ func nameOf(e *turn.Event, reader id.Identity) string {
 		return Muted
 	case e.Kind == turn.Unmuted && mine:
 		return Unmuted
+	case e.Kind == turn.Banned && mine && e.Place != "": // a ban from the cluster ends the session
+		return Banned
 	case e.Kind == turn.Unbanned && mine:
 		return Unbanned
 	}

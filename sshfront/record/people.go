@@ -56,11 +56,11 @@ func OfPerson(st *fsm.State, n lease.Status, reader id.Identity) Person {
 		User: OfName(st, n), State: StateName(n.State), Registered: n.Registered, Token: n.Token.String(),
 		Expires: max(0, n.Until.Sub(st.Time()).Milliseconds()), Rooms: []string{},
 	}
-	if a, is := st.Away(n.Owner); is {
-		p.AwayText = a.Text
-	}
 	own := st.Profiles().Of(n.Owner)
-	p.Pronouns, p.Bio = own.Get(profile.Pronouns), own.Get(profile.Bio)
+	if !st.Hushed("", n.Owner, reader) {
+		away, _ := st.Away(n.Owner)
+		p.AwayText, p.Pronouns, p.Bio = away.Text, own.Get(profile.Pronouns), own.Get(profile.Bio)
+	}
 	p.Zone, _ = own.Own(profile.Zone)
 	for _, room := range st.Rooms().Of(n.Owner) {
 		if st.Sees(room, reader) {
@@ -90,7 +90,8 @@ type Room struct {
 	Members   int    `json:"members"`
 	Connected int    `json:"connected"` // members who have a session; the caller counts them
 	Private   bool   `json:"private,omitempty"`
-	Joined    bool   `json:"joined"` // the reader is a member
+	ReadOnly  bool   `json:"read_only,omitempty"` // only its operators write
+	Joined    bool   `json:"joined"`              // the reader is a member
 }
 
 // OfRoom returns a room. It reports false if there is none that reader may know of. Connected is
@@ -101,6 +102,7 @@ func OfRoom(st *fsm.State, name string, reader id.Identity) (Room, bool) {
 		return Room{}, false
 	}
 	return Room{
-		Room: name, Topic: r.Topic.Text, Members: st.Rooms().Size(name), Private: r.Private, Joined: st.Rooms().In(name, reader),
+		Room: name, Topic: r.Topic.Text, Members: st.Rooms().Size(name), Private: r.Private, ReadOnly: r.ReadOnly,
+		Joined: st.Rooms().In(name, reader),
 	}, true
 }

@@ -48,6 +48,8 @@ func TestEventsAsJSON(t *testing.T) {
 		{turn.Event{Kind: turn.TopicSet, Place: "#ops", Text: "cake"}, `"event":"topic",ID,"room":"#ops",WHO,"text":"cake"`},
 		{turn.Event{Kind: turn.RoomHidden, Place: "#ops"}, `"event":"private",ID,"room":"#ops",WHO`},
 		{turn.Event{Kind: turn.RoomForRegistered, Place: "#ops"}, `"event":"registered only",ID,"room":"#ops",WHO`},
+		{turn.Event{Kind: turn.RoomReadOnly, Place: "#ops"}, `"event":"read-only",ID,"room":"#ops",WHO`},
+		{turn.Event{Kind: turn.RoomWritable, Place: "#ops"}, `"event":"writable",ID,"room":"#ops",WHO`},
 		{turn.Event{Kind: turn.RoomForAll, Place: "#ops"}, `"event":"for all",ID,"room":"#ops",WHO`},
 		{turn.Event{Kind: turn.RoomOpened, Place: "#ops"}, `"event":"public",ID,"room":"#ops",WHO`},
 		{turn.Event{Kind: turn.RoomSlowed, Place: "#ops", For: id.Second}, `"event":"slow",ID,"room":"#ops",WHO,"for_ms":1000`},
@@ -139,14 +141,13 @@ func TestEveryEventIsShownOrLeftOutOnPurpose(t *testing.T) {
 		turn.OperatorAdded, turn.OperatorRemoved, turn.TokenMade, turn.TokenSpent, turn.TokenRevoked, turn.LevelRaised, turn.ActBegun,
 		turn.Graced, turn.Freed, turn.Reserved, turn.Registered, turn.NotRegistered, turn.NameRefused, turn.NamePermitted,
 		turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged, turn.KeyAdded, turn.KeyRemoved, turn.Allowed, turn.NotAllowed,
-		turn.Banned, // the reader gets "left", or the end of the session
 	}
 	schema, err := os.ReadFile("../bot/schema.json")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, kind := range turn.Kinds() {
-		e, shown := OfEvent(&turn.Event{Kind: kind, Identity: alice, To: alice}, alice)
+		e, shown := OfEvent(&turn.Event{Kind: kind, Identity: alice, To: alice, Place: "#ops"}, alice)
 		if shown == slices.Contains(notShown, kind) {
 			t.Errorf("events of kind %d are shown: %v", kind, shown)
 		}

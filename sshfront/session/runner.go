@@ -269,6 +269,11 @@ func (r *runner) accepted(p proposal) {
 	}
 }
 
+// mayNotWrite reports whether a refusal means that the user may not write in the place now.
+func mayNotWrite(c fsm.Code) bool {
+	return c == fsm.Silenced || c == fsm.TooSoon || c == fsm.Unregistered || c == fsm.ReadOnly || c == fsm.Unwelcome
+}
+
 func (r *runner) refused(p proposal, a fsm.Answer) {
 	plain := p.message && p.line.Plain()
 	if a.Code == fsm.NoSession || a.Code == fsm.NotInRoom && plain {
@@ -281,7 +286,7 @@ func (r *runner) refused(p proposal, a fsm.Answer) {
 	u := r.texts()
 	partnerGone := r.timeline.With != "" && (a.Code == fsm.NotTheirs || a.Code == fsm.NoSuchName)
 	switch {
-	case plain && (partnerGone || a.Code == fsm.Silenced || a.Code == fsm.TooSoon || a.Code == fsm.Unregistered || u.Renamed(a)):
+	case plain && (partnerGone || mayNotWrite(a.Code) || u.Renamed(a)):
 		r.comesBack(p.line, u.Refused(a))
 	case p.message:
 		r.screen.Refuse("Not sent: " + p.line.Typed + "\n" + u.Refused(a))

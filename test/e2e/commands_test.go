@@ -163,6 +163,8 @@ func chatSteps() []step {
 		{"/slow off", `#ops is not in slow mode any more`},
 		{"/registered", `alice limited #ops to registered users`},
 		{"/registered off", `#ops is not limited to registered users any more`},
+		{"/readonly", `alice made #ops read-only`},
+		{"/readonly off", `#ops is not read-only any more`},
 		{"/mute bob 10m", `bob is muted in #ops`},
 		{"/unmute bob", `bob is no longer muted in #ops`},
 		{"/kick bob enough", `kicked by alice: enough`},

@@ -33,7 +33,7 @@ func TestEveryEventIsWatchedOrLeftOutOnPurpose(t *testing.T) {
 		// what users do in the chat
 		turn.Said, turn.Reacted, turn.Unreacted, turn.BotCalled, turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged,
 		turn.RoomJoined, turn.TopicSet, turn.RoomHidden, turn.RoomOpened, turn.RoomSlowed, turn.RoomForRegistered, turn.RoomForAll,
-		turn.Invited, turn.Uninvited,
+		turn.RoomReadOnly, turn.RoomWritable, turn.Invited, turn.Uninvited,
 		// what `audit` and `node list` show
 		turn.ActBegun, turn.MotdSet, turn.OperatorAdded, turn.OperatorRemoved, turn.TokenMade, turn.TokenSpent, turn.TokenRevoked,
 		turn.MemberAdded, turn.MemberChanged, turn.MemberRemoved,
@@ -58,7 +58,7 @@ func TestEveryRefusalHasAText(t *testing.T) {
 		fsm.Stale, fsm.Superseded, fsm.Denied, fsm.NoSession, fsm.Fenced, fsm.NotInRoom, fsm.InUse, fsm.NotTheirs, fsm.NotByKey,
 		fsm.NoSuchCode, fsm.LastKey, fsm.KeyTaken, fsm.NotAuthor, fsm.TooOld, fsm.NoGuests, fsm.Barred, fsm.Silenced, fsm.TooSoon,
 		fsm.Uninvited, fsm.NotOperator, fsm.LastOperator, fsm.NotAllowed, fsm.Alike, fsm.Outdated, fsm.HeldBack, fsm.Unwanted,
-		fsm.Unregistered,
+		fsm.Unregistered, fsm.ReadOnly, fsm.Unwelcome,
 	}
 	for _, code := range fsm.Codes()[1:] {
 		text := refusal(fsm.Answer{Code: code, Refusal: &fsm.Refusal{}}, "x").Error()

@@ -28,7 +28,8 @@ type roomJSON struct {
 	Messages int    `json:"messages"`
 	Since    stamp  `json:"since"`
 	Private  bool   `json:"private"`
-	Slow     *int64 `json:"slow_ms"` // least time between two messages of a user; null: no limit
+	ReadOnly bool   `json:"read_only"` // only its operators write
+	Slow     *int64 `json:"slow_ms"`   // least time between two messages of a user; null: no limit
 	Topic    text   `json:"topic"`
 }
 
@@ -71,7 +72,7 @@ func (c *call) roomList(cmd *cobra.Command, _ []string) error {
 func copyRoom(s *fsm.State, r room.Room) roomJSON {
 	j := roomJSON{
 		Room: r.Name, Members: s.Rooms().Size(r.Name), Messages: len(s.History().Last(r.Name, math.MaxInt)),
-		Since: stamp(r.Wall), Private: r.Private, Topic: text(r.Topic.Text),
+		Since: stamp(r.Wall), Private: r.Private, ReadOnly: r.ReadOnly, Topic: text(r.Topic.Text),
 	}
 	if r.Slow > 0 {
 		j.Slow = new(r.Slow.Milliseconds())
@@ -165,6 +166,9 @@ func describeRoom(r roomShownJSON, now stamp, width int) string {
 	out := label(r.Room) + fmt.Sprintf("%s, %s connected", render.Plural(r.Members, "member"), render.Thousands(int64(r.Connected)))
 	if r.Private {
 		out += "; private"
+	}
+	if r.ReadOnly {
+		out += "; read-only"
 	}
 	if r.Slow != nil {
 		out += "; slow: " + left(*r.Slow) + " between two messages of a user"

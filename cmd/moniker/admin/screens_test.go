@@ -138,7 +138,7 @@ func TestSessionListShowsAwayUsers(t *testing.T) {
 func TestRoomListScreen(t *testing.T) {
 	f := peopled(t)
 	golden(t, f.run(80, "room list"), 0, "ROOM    MEMBERS  MESSAGES  PRIVATE  SLOW  TOPIC\n#lobby        2         0  no       -     -\n", "")
-	golden(t, f.run(80, "room list --json"), 0, `[{"room":"#lobby","members":2,"messages":0,"since":null,"private":false,"slow_ms":null,"topic":null}]`+"\n", "")
+	golden(t, f.run(80, "room list --json"), 0, `[{"room":"#lobby","members":2,"messages":0,"since":null,"private":false,"read_only":false,"slow_ms":null,"topic":null}]`+"\n", "")
 }
 
 func TestSettingListScreen(t *testing.T) {
@@ -191,7 +191,7 @@ func TestRoomShowScreen(t *testing.T) {
 		"run by    alice\n"+
 		"here      alice\n", "")
 	golden(t, f.run(80, "room show ops --json"), 0,
-		`{"room":"#ops","members":1,"messages":1,"since":"2026-01-06T10:52:08Z","private":false,"slow_ms":null,"topic":null,"connected":1,"newest":"2026-01-06T10:52:08Z",`+
+		`{"room":"#ops","members":1,"messages":1,"since":"2026-01-06T10:52:08Z","private":false,"read_only":false,"slow_ms":null,"topic":null,"connected":1,"newest":"2026-01-06T10:52:08Z",`+
 			`"people":[{"nick":"alice","identity":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","connected":true,"operator":true}],"bans":[],"mutes":[]}`+"\n", "")
 	golden(t, f.run(80, "room show dev"), 1, "", "moniker: there is no room #dev.\n  To list all rooms: moniker admin room list\n")
 	golden(t, f.run(80, "room show a:b"), 1, "", "moniker: \":\" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.\n")
@@ -235,7 +235,7 @@ func TestRoomShowWithModeration(t *testing.T) {
 		"banned    bob (for good)\n"+
 		"muted     mallory (1 h)\n", "")
 	golden(t, f.run(80, "room show ops --json"), 0,
-		`{"room":"#ops","members":1,"messages":0,"since":"2026-01-06T10:52:08Z","private":true,"slow_ms":30000,"topic":"the pager","connected":1,"newest":null,`+
+		`{"room":"#ops","members":1,"messages":0,"since":"2026-01-06T10:52:08Z","private":true,"read_only":false,"slow_ms":30000,"topic":"the pager","connected":1,"newest":null,`+
 			`"people":[{"nick":"alice","identity":"`+string(alice)+`","connected":true,"operator":true}],`+
 			`"bans":[{"nick":"bob","identity":"`+string(carol)+`","network":null,"reason":"loud","by":"`+string(alice)+`","by_nick":"alice","since":"2026-01-06T10:52:08Z","expires_in_ms":null}],`+
 			`"mutes":[{"nick":"mallory","identity":"`+string(mallory)+`","network":null,"reason":null,"by":"`+string(alice)+`","by_nick":"alice","since":"2026-01-06T10:52:08Z","expires_in_ms":3600000}]}`+"\n", "")

@@ -140,6 +140,9 @@ func (c command) rooms() int {
 		if r.Private {
 			you += ", private"
 		}
+		if r.ReadOnly {
+			you += ", read-only"
+		}
 		rows = append(rows, []string{r.Room, you, strconv.Itoa(r.Members), strconv.Itoa(r.Connected), r.Topic})
 	}
 	return c.table([]render.Column{

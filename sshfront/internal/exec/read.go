@@ -17,6 +17,7 @@ import (
 	"moniker/sshfront/amount"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/record"
 	"moniker/sshfront/render"
 	"moniker/sshfront/safe"
@@ -260,7 +261,11 @@ func (r *reading) closed() error {
 	if why := r.c.Client.NotAllowed(); why != "" {
 		r.c.Cancel(exclusion(why))
 	}
-	return fmt.Errorf("You may not read %s any more.", r.title())
+	text := "You may not read " + r.title() + " any more."
+	if banned := (texts.User{View: r.c.Host.View, Who: r.c.Client.Identity()}).BannedFrom(r.place); banned != "" {
+		text += " " + banned
+	}
+	return errors.New(text)
 }
 
 // notify shows a notice among the events, and its text on stderr.

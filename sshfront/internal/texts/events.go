@@ -2,6 +2,7 @@ package texts
 
 import (
 	"moniker/fsm"
+	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/fsm/turn"
@@ -33,6 +34,10 @@ func (u User) Notice(e *turn.Event, place string, row profile.Row) string {
 		return e.Nick + " limited " + e.Place + " to registered users"
 	case e.Kind == turn.RoomForAll && here:
 		return e.Place + " is not limited to registered users any more"
+	case e.Kind == turn.RoomReadOnly && here:
+		return e.Nick + " made " + e.Place + " read-only: only its operators can write"
+	case e.Kind == turn.RoomWritable && here:
+		return e.Place + " is not read-only any more"
 	case e.Kind == turn.RoomSlowed && here && e.For > 0:
 		return e.Nick + " put " + e.Place + " in slow mode: one message per user every " + span(e.For)
 	case e.Kind == turn.RoomSlowed && here:
@@ -49,6 +54,10 @@ func (u User) Notice(e *turn.Event, place string, row profile.Row) string {
 		return "You can join " + e.Place + " again"
 	case e.Kind == turn.Unmuted && mine:
 		return "You may speak" + whereIn(" in ", e.Place) + " again"
+	case e.Kind == turn.RoomParted && mine && e.Why == turn.Barred:
+		return "You were banned from " + e.Place + u.banDetails(e, row)
+	case e.Kind == turn.RoomParted && here && e.Why == turn.Barred:
+		return e.Nick + " was banned" + u.banDetails(e, row)
 	case e.Kind == turn.RoomParted && mine && e.Why != 0:
 		return "You were kicked from " + e.Place + details(e, row)
 	case e.Kind == turn.RoomParted && here && e.Why != 0:
@@ -67,12 +76,31 @@ func (u User) isIn(place string) (in bool) {
 // details says by whom, for how long and why something was done. The reason is left out if
 // the reader ignores the user who gave it.
 func details(e *turn.Event, row profile.Row) string {
-	text := ""
-	if e.ByNick != "" {
-		text += " by " + e.ByNick
-	}
 	if e.For > 0 {
-		text += " for " + span(e.For)
+		return detailsWith(" for "+span(e.For), e, row)
+	}
+	return detailsWith("", e, row)
+}
+
+// banDetails is details for a user who leaves a room by a ban. That event has no duration, so it is
+// taken from the ban, unless that has ended meanwhile.
+func (u User) banDetails(e *turn.Event, row profile.Row) string {
+	length := ""
+	u.View(func(st *fsm.State) {
+		switch b, holds := st.Bans().Get(ban.Key{Place: e.Place, Kind: ban.Out, Subject: string(e.Identity)}); {
+		case holds && b.Until == 0:
+			length = " without an end"
+		case holds:
+			length = " for " + span(b.Until.Sub(e.At))
+		}
+	})
+	return detailsWith(length, e, row)
+}
+
+func detailsWith(length string, e *turn.Event, row profile.Row) string {
+	text := length
+	if e.ByNick != "" {
+		text = " by " + e.ByNick + length
 	}
 	if !row.Ignoring(e.By) {
 		text += chat.Reason(e.Text)

@@ -5,6 +5,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
+	"moniker/fsm/profile"
 	"moniker/sshfront/chat"
 )
 
@@ -34,7 +35,7 @@ func (u User) refusal(a fsm.Answer) string {
 	case fsm.NotOperator:
 		return "Only an operator of the room can do that."
 	case fsm.LastOperator:
-		return "You are the only operator of the room. Make another user an operator first: /op NAME"
+		return "The room needs an operator who is not muted. Make another user an operator first: /op NAME"
 	case fsm.IsOperator:
 		return "That user is an operator of the cluster."
 	case fsm.Alike:
@@ -43,6 +44,10 @@ func (u User) refusal(a fsm.Answer) string {
 		return u.NotListed()
 	case fsm.Unregistered:
 		return "That room is for registered users. To become one, type /register."
+	case fsm.ReadOnly:
+		return "That room is read-only. Only its operators can write in it."
+	case fsm.Unwelcome:
+		return unwelcome(r.Why)
 	case fsm.Exists:
 		return "That user is in the room, or is already invited."
 	case fsm.NotInRoom:
@@ -85,7 +90,7 @@ func (u User) refusal(a fsm.Answer) string {
 	case fsm.TooMany:
 		return "The limit of " + limit + " is reached."
 	case fsm.NeedsLevel:
-		return "This works once an operator has finished the upgrade of this server."
+		return "This works once an operator has finished the upgrade of this server: moniker admin upgrade"
 	case fsm.Full:
 		return "The cluster has no memory left for this. Its operators can raise the limit."
 	case fsm.NoSession, fsm.Fenced, fsm.Stale:
@@ -95,6 +100,15 @@ func (u User) refusal(a fsm.Answer) string {
 		return "This session has ended: " + u.Node + " was cut off for too long. Connect again. Only this line was lost."
 	}
 	return ""
+}
+
+// unwelcome says from whom a user takes private messages. takes is their preference.
+func unwelcome(takes string) string {
+	const text = "That user takes private messages and invitations only from "
+	if takes == profile.Registered {
+		return text + "registered users. To become one, type /register."
+	}
+	return text + "users they know. Ask them in a room to write to you first."
 }
 
 // Renamed reports whether a command was refused because an operator renamed its author while it
@@ -146,18 +160,25 @@ func Muted(b ban.Ban, now id.Time) string {
 // RoomClosed says why the user is not in a room any more. left reports that an event has shown
 // them to leave it by their own wish.
 func (u User) RoomClosed(place string, left bool) string {
-	var b ban.Ban
-	banned := false
-	u.View(func(st *fsm.State) { b, banned = st.Barred(place, ban.Out, u.Who) })
-	switch {
+	switch banned := u.BannedFrom(place); {
 	case u.Who.Guest():
 		return "You were away for too long to stay in " + place + ". /join " + place
 	case left:
 		return "You have left " + place + " from another terminal."
-	case banned:
-		return u.banned(b)
+	case banned != "":
+		return banned
 	}
 	return "You are not in " + place + " any more."
+}
+
+// BannedFrom says by whom, for how long and why the user is banned from a room. It is "" if they are not.
+func (u User) BannedFrom(place string) string {
+	var b ban.Ban
+	banned := false
+	if u.View(func(st *fsm.State) { b, banned = st.Barred(place, ban.Out, u.Who) }); !banned {
+		return ""
+	}
+	return u.banned(b)
 }
 
 // looksLike refuses the name of a new room. other is the room that it looks like, or "" if

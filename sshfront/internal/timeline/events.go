@@ -102,7 +102,7 @@ func (t *Timeline) showMove(events []*turn.Event, i int, session id.Session, pre
 		case e.Why == turn.Moved && mine && e.Session == session:
 			t.screen.System("An operator has renamed you: you are "+e.Nick+" now.", true)
 		case e.Why == turn.Moved && (mine || renamedBefore(events[:i], e)): // there is one event for each of their sessions
-		case present && e.Session != session:
+		case present && e.Session != session && (mine || !t.muted(e.Identity)):
 			t.screen.SystemAt(e.Wall, e.Old+" is now "+e.Nick+too(t.host, e), false)
 		}
 		if e.Key == t.user.Name().Key && e.Session != session {
@@ -157,9 +157,16 @@ func (t *Timeline) showPresence(e *turn.Event, m screen.Move) {
 		}
 		t.joined = now
 	}
-	if e.Identity != t.who() {
+	if e.Identity != t.who() && !t.muted(e.Identity) {
 		t.screen.Presence(e.Identity, e.Nick, e.Wall, m)
 	}
+}
+
+// muted reports whether a user may not write in the place. Their joins, leaves and renames are not
+// shown there, because they could talk through their name.
+func (t *Timeline) muted(who id.Identity) (is bool) {
+	t.host.View(func(st *fsm.State) { is = st.Muted(t.Place, who) })
+	return is
 }
 
 // WhyClosed says why the user is not in a room any more, or "" if an event has shown it.

@@ -1,0 +1,73 @@
+package sshfront
+
+import (
+	"slices"
+
+	"moniker/fsm"
+	"moniker/fsm/ban"
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/fsm/profile"
+	"moniker/fsm/room"
+)
+
+// The rules of TestEveryWayInKeepsEveryRule about who may write where.
+
+func readOnlyRoomIsListed(s *scene) {
+	readOnlyRoom.take(s)
+	v := s.ready(s.way, "spare")
+	v.do(canList, "")
+	v.shows("#ops +in, read-only")
+}
+
+func privateMessagesCanBeLimited(s *scene) {
+	for takes, reason := range map[string]string{profile.Registered: `registered\s+users`, profile.Known: `users\s+they\s+know`} {
+		s.as("bob", fsm.SetOwn{Name: profile.Private, Value: takes})
+		v := s.ready(s.way, "@bob")
+		v.do(canSay, "forbidden")
+		v.shows(reason)
+	}
+	s.as("bob", fsm.Post{To: nameOf("alice").Key, Text: "question"})
+	s.ready(s.way, "@bob").do(canSay, "answer")
+	var kept []history.Message
+	s.w.n1.View(func(st *fsm.State) {
+		kept = slices.Clone(st.History().Last(room.Conversation(idOf("alice"), idOf("bob")), 9))
+	})
+	if len(kept) != 2 || kept[1].Text != "answer" {
+		s.Errorf("the conversation is %+v", kept)
+	}
+}
+
+func mutedUserDoesNotTalkThroughTheirName(s *scene) {
+	v := s.open(s.way, s.connection(), "ops")
+	s.as("bob", fsm.RoomBan{Room: "#ops", What: ban.Mute, Who: idOf("carol")})
+	s.as("carol", fsm.SetAway{Away: true, Text: "rude reason"})
+	s.as("carol", fsm.SetOwn{Name: profile.Bio, Value: "rude bio"})
+	v.input("/whois carol\n")
+	s.settle()
+	v.shows("away")
+
+	s.operate(fsm.Claim{Session: s.others["carol"], Nick: nameOf("rude-words")})
+	s.others["rude-words"] = s.others["carol"]
+	s.as("rude-words", fsm.Part{Room: "#ops"})
+	s.settle()
+	s.joins("rude-words", "ops")
+	s.settle()
+	s.says("bob", "ops", "landmark")
+	s.wait(rulePause)
+	v.shows("landmark")
+	v.hides("rude")
+
+	s.as("bob", fsm.RoomUnban{Room: "#ops", What: ban.Mute, Who: idOf("carol")})
+	s.operate(fsm.Claim{Session: s.others["carol"], Nick: nameOf("carol")})
+	s.settle()
+	v.shows("is now carol")
+}
+
+func bannedUserLearnsTheEnd(s *scene) {
+	v := s.open(s.way, s.connection(), "ops")
+	s.as("bob", fsm.RoomBan{Room: "#ops", What: ban.Out, Who: idOf("alice"), For: id.Hour, Reason: "spam"})
+	s.settle()
+	v.shows(`banned from #ops by bob for 1 h( more)?: spam|"event":"banned".*"reason":"spam","for_ms":3600000`)
+	v.hides("kicked")
+}
