@@ -119,7 +119,7 @@ func (b *link) command(r *request) (host.Build, error) {
 			return nil, refusal{badRequest, err.Error()}
 		}
 		if r.Do == doJoin {
-			return chat.JoinRoom(name).By, nil
+			return chat.JoinOrMake(b.host.View, name).By, nil
 		}
 		return fsm.Part{Room: name}.By, nil
 	case doOffer:

@@ -38,19 +38,34 @@ func NameFor(st *fsm.State, who id.Identity, typed string) (lease.Nick, error) {
 	if err != nil {
 		return lease.Nick{}, err
 	}
+	if has := st.Lease().Name(n.Key); has.State == lease.Free || has.Owner != who {
+		if _, err := Name(typed); err != nil {
+			return lease.Nick{}, err
+		}
+	}
+	return Comparable(st, who, n), nil
+}
+
+// Comparable returns a name with the skeletons to propose for a user. The state compares only bytes,
+// and may have skeletons of an earlier release, which found fewer look-alikes. A user who owns the
+// name keeps those while another user has a name that looks like it only by now. Any other user gets
+// those by which the state finds a look-alike, or a name that operators refuse.
+func Comparable(st *fsm.State, who id.Identity, n nick.Name) lease.Nick {
+	taken := func(n nick.Name) bool { _, is := st.Lease().Rival(lease.Nick(n), who); return is }
 	has := st.Lease().Name(n.Key)
 	switch {
 	case has.State == lease.Free || has.Owner != who:
-		return Name(typed)
-	case has.Display != n.Display:
-		return lease.Nick(n), nil
+		for v := range nick.Variants(n) {
+			if taken(v) || st.Refused().Refuses(v.Skeletons, who) {
+				return lease.Nick(v)
+			}
+		}
+	case taken(n) && has.Display == n.Display:
+		return has.Nick
+	case taken(n):
+		return lease.Nick(nick.Unfolded(n))
 	}
-	// An earlier release may have found other look-alikes. Its skeletons count while a user has a
-	// name that looks like this one only by now.
-	if _, taken := st.Lease().Rival(lease.Nick(n), who); taken {
-		return has.Nick, nil
-	}
-	return lease.Nick(n), nil
+	return lease.Nick(n)
 }
 
 // HasOther reports whether another user than who has the name n, or one that looks like it.
@@ -204,8 +219,8 @@ func Present(st *fsm.State, place, text string) bool {
 	if err != nil {
 		return false
 	}
-	has := st.Lease().Name(n.Key)
-	return has.State != lease.Free && st.Rooms().In(place, has.Owner)
+	has, owned := ownerOf(st, lease.Nick(n))
+	return owned && st.Rooms().In(place, has.Owner)
 }
 
 func noSuchName(c Call, typed lease.Nick) string {

@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/nick"
 	"moniker/sshfront/render"
 )
 
@@ -109,7 +110,7 @@ func join(c Call) Outcome {
 	if why := similarRoom(c, name); why != "" {
 		return refuse(why)
 	}
-	return Outcome{Go: name, Propose: JoinRoom(name).By}
+	return Outcome{Go: name, Propose: JoinOrMake(c.View, name).By}
 }
 
 // severalRooms says what to type if the arguments list rooms, as in "#a,#b" and "#a #b". Otherwise it
@@ -135,6 +136,23 @@ func JoinRoom(name string) fsm.Join {
 	return fsm.Join{Room: name, Skeletons: n.Skeletons}
 }
 
+// JoinOrMake is JoinRoom for a room that may be new. As Comparable does for users, it finds the
+// look-alikes that have skeletons of an earlier release.
+func JoinOrMake(view func(func(*fsm.State)), name string) fsm.Join {
+	join := JoinRoom(name)
+	n, _ := parseRoom(name)
+	variants := slices.Collect(nick.Variants(n))
+	view(func(st *fsm.State) {
+		for _, v := range variants {
+			if _, alike := st.Rooms().Alike(v.Skeletons); alike {
+				join.Skeletons = v.Skeletons
+				return
+			}
+		}
+	})
+	return join
+}
+
 // isIn reports whether the user is in a room. A room on the user's screen may be one from
 // which the user was removed.
 func isIn(c Call, name string) (in bool) {
@@ -145,7 +163,7 @@ func isIn(c Call, name string) (in bool) {
 // similarRoom says that a new room would look like one that the user can see; it is empty if
 // it does not. The state machine decides, but does not explain.
 func similarRoom(c Call, name string) (why string) {
-	n, _ := parseRoom(name)
+	n := JoinOrMake(c.View, name)
 	c.View(func(st *fsm.State) {
 		_, exists := st.Rooms().Room(name)
 		if other, is := st.Rooms().Alike(n.Skeletons); is && !exists && st.Sees(other, c.Who) {

@@ -205,12 +205,14 @@ func TestLettersDoNotLookLikePunctuation(t *testing.T) {
 // If this value changes with a version of Go or a library, two nodes may disagree about names.
 // Then the difference must be fixed in this package, as is done for the assigned characters.
 func TestAllowedLettersAndFormsArePinned(t *testing.T) {
-	h, letters := crc32.NewIEEE(), 0
+	h, unfolded, letters := crc32.NewIEEE(), crc32.NewIEEE(), 0
 	visitAllowed(func(r rune, n Name) {
 		letters++
 		fmt.Fprintf(h, "%x %q\n", r, n)
+		fmt.Fprintf(unfolded, "%x %q\n", r, Unfolded(n))
 	})
-	if got, want := fmt.Sprintf("%d letters, %08x", letters, h.Sum32()), "12235 letters, e5b7c5d9"; got != want {
+	const want = "12235 letters, 64c39de1, unfolded e5b7c5d9"
+	if got := fmt.Sprintf("%d letters, %08x, unfolded %08x", letters, h.Sum32(), unfolded.Sum32()); got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }

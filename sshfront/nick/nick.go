@@ -84,7 +84,7 @@ func Parse(s string) (Name, error) {
 	if twice, err := precis.UsernameCaseMapped.String(again); err != nil || twice != key {
 		return Name{}, explainPRECIS(spelt)
 	}
-	n := Name{Display: display, Key: key, Skeletons: [2]string{skeleton(display), skeleton(cases.Fold().String(key))}}
+	n := Name{Display: display, Key: key, Skeletons: skeletonsOf(display, key, skeleton)}
 	if max(len(n.Skeletons[0]), len(n.Skeletons[1])) > MaxSkeletonBytes {
 		return Name{}, errTooLong(display)
 	}
@@ -151,7 +151,14 @@ func checkLetters(s string) (letters int, before rune, err error) {
 // skeleton returns a form of s that is equal for names that look the same, or that readers of
 // Chinese take for the same. It is safe for concurrent use, because the library only reads tables
 // and each call has its own Caser.
-func skeleton(s string) string {
+func skeleton(s string) string { return strings.Map(commonVariant, unfoldedSkeleton(s)) }
+
+func skeletonsOf(display, key string, skeleton func(string) string) [2]string {
+	return [2]string{skeleton(display), skeleton(cases.Fold().String(key))}
+}
+
+// unfoldedSkeleton is skeleton, except that variants of a Chinese character still differ.
+func unfoldedSkeleton(s string) string {
 	return strings.Map(simplify, dropHiddenMarks(strings.Map(lookAlike, cases.Fold().String(confusables.SkeletonTweaked(s)))))
 }
 

@@ -160,3 +160,65 @@ func TestReservedNamesCannotBeClaimed(t *testing.T) {
 		}
 	}
 }
+
+// unfolded returns a name as a node of release 0.2.0 proposes it.
+func unfolded(t *testing.T, s string) lease.Nick {
+	n, err := nick.Parse(s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return lease.Nick(nick.Unfolded(n))
+}
+
+// logIn returns the answer to a login through a node of this release.
+func (h *testState) logIn(who id.Identity, typed string) fsm.Code {
+	n, err := chat.NameFor(h.s, who, typed)
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	return h.do(fsm.Attach{Session: session(100 + h.next), Identity: who, Nick: n}).Code
+}
+
+func TestVariantsFromAnEarlierReleaseStayWithTheirOwners(t *testing.T) {
+	for level := uint64(1); level <= fsm.Newest; level++ {
+		for _, pair := range [][2]string{{"Al清青", "Al淸靑"}, {"Al淸青", "Al清靑"}} {
+			h := newTestState(t)
+			h.apply(fsm.Proposal{Command: fsm.RaiseLevel{Level: level}})
+			owners := []id.Identity{alice, mallory}
+			for round := range uint64(2) { // the second time on a node that is not upgraded yet
+				for i, who := range owners {
+					if a := h.do(fsm.Attach{Session: session(2*round + uint64(i) + 1), Identity: who, Nick: unfolded(t, pair[i])}); a.Code != fsm.OK {
+						t.Fatalf("level %d: an old node refuses %s: %s", level, pair[i], a.Code)
+					}
+				}
+				for i, who := range owners {
+					for _, typed := range []string{pair[i], strings.ToLower(pair[i])} {
+						if code := h.logIn(who, typed); code != fsm.OK {
+							t.Errorf("level %d: the owner of %s is refused: %s", level, typed, code)
+						}
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestNamesAndRoomsFromAnEarlierReleaseGetNoNewVariants(t *testing.T) {
+	forms := []string{"清青", "淸青", "清靑", "淸靑"}
+	for _, old := range forms {
+		h := newTestState(t)
+		h.apply(fsm.Proposal{Command: fsm.RaiseLevel{Level: 2}})
+		token := h.do(fsm.Attach{Session: session(1), Identity: alice, Nick: unfolded(t, old)}).Token
+		h.do(fsm.Join{Room: "#" + old, Skeletons: unfolded(t, old).Skeletons}.By(session(1), token))
+		h.do(fsm.RefuseName{Nick: unfolded(t, "坏"+old)})
+		for _, typed := range forms {
+			if got := [2]fsm.Code{h.logIn(mallory, typed), h.logIn(mallory, "坏"+typed)}; got != [2]fsm.Code{fsm.Taken, fsm.Unwanted} {
+				t.Errorf("%s after %s: %v", typed, old, got)
+			}
+			join := chat.JoinOrMake(func(f func(*fsm.State)) { f(h.s) }, "#"+typed)
+			if code := h.do(join.By(session(1), token)).Code; (code == fsm.Alike) == (typed == old) {
+				t.Errorf("#%s after #%s: %s", typed, old, code)
+			}
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package nick
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -49,6 +50,33 @@ func TestSimplifiedAndTraditionalFormsAreAlike(t *testing.T) {
 	for _, pair := range [][2]string{{"张伟", "张维"}, {"小红", "小江"}, {"王", "玉"}} {
 		if Alike(mustParse(t, pair[0]), mustParse(t, pair[1])) {
 			t.Errorf("%s and %s are alike", pair[0], pair[1])
+		}
+	}
+}
+
+func TestVariantsOfOneCharacterAreAlike(t *testing.T) {
+	for _, pair := range strings.Fields("青靑 清淸 真眞 教敎 高髙 崎﨑 德徳 峰峯 群羣 绿緑 綠緑 颜顔 慎愼 吉𠮷 妹妺 黄黃") {
+		a, b := mustParse(t, "小"+string([]rune(pair)[0])), mustParse(t, "小"+string([]rune(pair)[1]))
+		if !Alike(a, b) || !slices.ContainsFunc(slices.Collect(Variants(a)), func(v Name) bool { return v.Skeletons[0] == Unfolded(b).Skeletons[0] }) {
+			t.Errorf("%+v and %+v differ", a, b)
+		}
+	}
+	for _, pair := range strings.Fields("青清 青晴 玟玫 水氵 沈沉 管筦 未末 己已") { // other characters, or other shapes
+		if a, b := mustParse(t, "小"+string([]rune(pair)[0])), mustParse(t, "小"+string([]rune(pair)[1])); Alike(a, b) {
+			t.Errorf("%s and %s are alike", a.Display, b.Display)
+		}
+	}
+	for pair := range strings.FieldsSeq(variantForms) {
+		if p := []rune(pair); FoldHan(p[0]) != p[1] || FoldHan(p[1]) != p[1] {
+			t.Errorf("%s: %c, then %c", pair, FoldHan(p[0]), FoldHan(p[1]))
+		}
+	}
+}
+
+func TestVariantsOfANameAreBounded(t *testing.T) {
+	for name, want := range map[string]int{"alice": 1, "小红": 1, "小青": 2, "清青": 4, strings.Repeat("青", MaxLetters): maxVariants} {
+		if got := len(slices.Collect(Variants(mustParse(t, name)))); got != want {
+			t.Errorf("%s has %d variants, want %d", name, got, want)
 		}
 	}
 }

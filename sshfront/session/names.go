@@ -58,7 +58,7 @@ func suggestion(st *fsm.State, who id.Identity, wanted lease.Nick) (name string,
 		return "", false
 	}
 	n, ok := nick.Suggest(nick.Name(wanted), func(n nick.Name) bool {
-		_, taken := st.Lease().Rival(lease.Nick(n), who)
+		_, taken := st.Lease().Rival(chat.Comparable(st, who, n), who)
 		return taken
 	})
 	return n.Display, ok

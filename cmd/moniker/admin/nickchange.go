@@ -10,6 +10,8 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/nick"
 	"moniker/sshfront/render"
 )
 
@@ -83,6 +85,7 @@ func (c *call) nickRename(cmd *cobra.Command, args []string) error {
 	var rival lease.Status
 	if err := c.change(cmd.Context(), func(s *fsm.State) {
 		was = lookUp(s, from)
+		to = nick.Name(chat.Comparable(s, was.Owner, to))
 		rival, _ = s.Lease().Rival(lease.Nick(to), was.Owner)
 	}); err != nil {
 		return err
@@ -130,6 +133,7 @@ func (c *call) nickReserve(cmd *cobra.Command, args []string) error {
 	var rival lease.Status
 	if err := c.change(cmd.Context(), func(s *fsm.State) {
 		ttl = s.Settings().Span(setting.RegistrationTTL)
+		n = nick.Name(chat.Comparable(s, owner, n))
 		rival, _ = s.Lease().Rival(lease.Nick(n), owner)
 	}); err != nil {
 		return err
