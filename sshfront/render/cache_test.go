@@ -190,7 +190,7 @@ func TestCachedMessageAllocatesNothing(t *testing.T) {
 
 // find looks at few letters. The test compares it with a search that looks at all of them.
 func TestFindMatchesSimpleSearch(t *testing.T) {
-	letters := []string{"k", "K", "\u212a", "i", "I", "\u0130", "ı", "é", "É", " ", ".", "_", "1", "你", "\xff", "\u0301"}
+	letters := []string{"k", "K", "\u212a", "i", "I", "\u0130", "ı", "é", "É", " ", ".", "_", "1", "你", "伱", "ｋ", "\xff", "\u0301"}
 	r := rand.New(rand.NewPCG(1, 1))
 	some := func(n int) string {
 		s := ""
@@ -205,7 +205,7 @@ func TestFindMatchesSimpleSearch(t *testing.T) {
 		from, to := find(text, word, 0)
 		wantFrom, wantTo := -1, -1
 		for i := range len(text) {
-			if n := prefixLen(text[i:], word); n > 0 && (i == 0 || startsRune(text, i)) && !endsInWord(text[:i]) && !startsInWord(text[i+n:]) {
+			if n := prefixLen(text[i:], word); n > 0 && (i == 0 || startsRune(text, i)) {
 				wantFrom, wantTo = i, i+n
 				break
 			}

@@ -401,25 +401,6 @@ func BenchmarkMessageInChinese(b *testing.B) {
 	benchmarkMessage(b, strings.Repeat("我们昨天晚上升级了整个集群，", 250), "")
 }
 
-func TestMentionIsAWholeName(t *testing.T) {
-	present := func(name string) bool { return name == "小红帽" || name == "bob" || name == "alice2" }
-	for _, c := range []struct {
-		name, text string
-		want       bool
-	}{
-		{"bob", "Bob: lunch?", true}, {"bob", "thanks, bob.", true}, {"bob", "no... bob...", true}, {"bob", "@BOB's turn", true},
-		{"bob", "bob-at-home: lunch?", false}, {"bob", "at-bob", false}, {"bob", "bob.smith and bobby", false}, {"bob", "bob2 bob_", false},
-		{"bob", "@bobby", false}, {"bob", "bob-at-home, or bob - whoever", true}, {"bob-at-home", "bob-at-home: lunch?", true},
-		{"小红", "@小红你好", true}, {"小红", "请＠小红看一下", true}, {"小红", "@小红帽你好", false}, {"小红帽", "@小红帽你好", true},
-		{"小红", "@小红帽", false}, {"小红", "@小红帽你好，小红！", true}, {"小红", "@小红2点开会", true}, {"小红", "小红你好", false}, {"小红", "大小红", false},
-		{"alice", "@alice你好", true}, {"alice", "@alice2你好", false}, {"สมชาย", "@สมชายสวัสดี", true}, {"小红", strings.Repeat("小红", 50), false},
-	} {
-		if got := Mentions(c.text, c.name, present); got != c.want {
-			t.Errorf("%s in %q: %v", c.name, c.text, got)
-		}
-	}
-}
-
 func TestSearchWordIsBoldInEachSpelling(t *testing.T) {
 	for _, text := range []string{"", "Abc", "CAFE\u0301 ｃａｆé", "ｶﾞｽ ﾊﾟ", "Σοφός", "ﾞ", "e\u0301\u0301x", "각 각", "\xff"} {
 		if got := newFoldedText(text); got.text != Fold(text) {

@@ -1,0 +1,29 @@
+package markup
+
+import "strings"
+
+// Span is the bytes of a text from From up to To.
+type Span struct{ From, To int }
+
+// CodeSpans returns the code blocks and the code in backticks of a text, in order and with their marks.
+func CodeSpans(text string) (all []Span) {
+	for at := 0; at < len(text); {
+		if _, rest, ok := cutFence(text[at:], true); ok {
+			all = append(all, Span{at, len(text) - len(rest)})
+			at = len(text) - len(rest)
+			continue
+		}
+		line, _, _ := strings.Cut(text[at:], "\n")
+		for i := 0; i < len(line); {
+			n := len(line[i:]) - len(strings.TrimLeft(line[i:], "`"))
+			if n > 0 {
+				if end := codeSpanEnd(line[i:], n); end >= 0 {
+					all, n = append(all, Span{at + i, at + i + end}), end
+				}
+			}
+			i += max(n, 1)
+		}
+		at += len(line) + 1
+	}
+	return all
+}

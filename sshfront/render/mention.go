@@ -1,0 +1,303 @@
+package render
+
+import (
+	"iter"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"moniker/sshfront/markup"
+	"moniker/sshfront/nick"
+)
+
+// Mentions reports whether a reader would take a name in text for that of the user: it is a word of
+// its own, in any case and width, and not part of a link, a path, an address or code. Chinese and
+// Japanese have no blanks around a name, and Korean has particles after it. There the name counts
+// unless it is part of a longer one. present reports whether a user of the place has a name; it may be nil.
+func Mentions(text, name string, present func(longer string) bool) bool {
+	for range mentions(text, name, present) {
+		return true
+	}
+	return false
+}
+
+// maxLookups bounds the calls of present for one text, because each takes the lock of the state.
+const maxLookups = 1_000
+
+// mentions yields the start and end of each mention of name in text. Its work is linear in the text.
+func mentions(text, name string, present func(string) bool) iter.Seq2[int, int] {
+	return func(yield func(from, to int) bool) {
+		from, to := find(text, name, 0)
+		if from < 0 { // so it is with nearly all texts
+			return
+		}
+		lookups := 0
+		known := func(name string) bool {
+			lookups++
+			return present != nil && lookups <= maxLookups && present(name)
+		}
+		code, addresses := markup.CodeSpans(text), addressSpans(text, known)
+		for ; from >= 0; from, to = find(text, name, to) {
+			o := occurrence{text[:from], text[from:to], text[to:]}
+			if !covers(&code, from) && !covers(&addresses, from) && o.isName(known) && !yield(from, to) {
+				return
+			}
+		}
+	}
+}
+
+// covers reports whether one of some spans has an offset. It drops those that end before.
+func covers(spans *[]markup.Span, at int) bool {
+	for len(*spans) > 0 && (*spans)[0].To <= at {
+		*spans = (*spans)[1:]
+	}
+	return len(*spans) > 0 && (*spans)[0].From <= at
+}
+
+// find returns where the letters of name next stand in text, at or after an offset, or -1. An empty
+// name is never found.
+func find(text, name string, at int) (from, to int) {
+	first, size := utf8.DecodeRuneInString(name)
+	if size == 0 {
+		return -1, -1
+	}
+	first = foldLetter(first)
+	for i, r := range text[at:] {
+		if r < utf8.RuneSelf && r|0x20 != first|0x20 || first < firstWide && r >= firstWide && r < firstFullWidth {
+			continue // true for most letters, and cheaper than folding them
+		}
+		if foldLetter(r) == first {
+			if n := prefixLen(text[at+i:], name); n > 0 {
+				return at + i, at + i + n
+			}
+		}
+	}
+	return -1, -1
+}
+
+const (
+	firstWide      = '\u3400' // Chinese characters begin here
+	firstFullWidth = '！'
+)
+
+// foldLetter returns the form that a letter has in common with those that make the same name.
+func foldLetter(r rune) rune {
+	if r >= firstFullWidth && r <= '～' {
+		r += '!' - firstFullWidth
+	}
+	switch {
+	case r >= 'A' && r <= 'Z':
+		return r + 'a' - 'A'
+	case r < utf8.RuneSelf:
+		return r
+	case r >= firstWide:
+		return nick.FoldHan(r)
+	}
+	return unicode.ToLower(r)
+}
+
+// prefixLen returns the length of name at the start of text, or zero if text does not start with it.
+func prefixLen(text, name string) int {
+	n := 0
+	for _, r := range name {
+		have, size := utf8.DecodeRuneInString(text[n:])
+		if size == 0 || have != r && foldLetter(have) != foldLetter(r) {
+			return 0
+		}
+		n += size
+	}
+	return n
+}
+
+// occurrence is a text, cut around the letters of a name.
+type occurrence struct{ before, name, after string }
+
+// isName reports whether the letters are the name, and not part of a word or of a longer name.
+func (o occurrence) isName(known func(string) bool) bool {
+	left, right := lastRune(trimJoinerRight(o.before)), firstRune(trimJoinerLeft(o.after))
+	switch sign := lastRune(o.before); {
+	case sign == '#' || sign == '＃' || sign == '$', sign == ':' && firstRune(o.after) == ':': // a room, a variable, an emoji
+		return false
+	case o.inContraction(), unicode.Is(unicode.M, right):
+		return false
+	case !inWord(left) && !inWord(right):
+		return true
+	}
+	return o.mayStartAfter(left) && o.mayEndBefore(right) && !o.inLongerName(known)
+}
+
+// inContraction reports whether the letters are the don of don't, or the ll of we'll.
+func (o occurrence) inContraction() bool {
+	for _, apostrophe := range [...]string{"'", "’"} {
+		if rest, is := strings.CutPrefix(o.after, apostrophe); is && strings.EqualFold(firstWord(rest), "t") {
+			return true
+		}
+		if word, is := strings.CutSuffix(o.before, apostrophe); is && inWord(lastRune(word)) && len(o.name) <= 2 {
+			return true
+		}
+	}
+	return false
+}
+
+// mayStartAfter reports whether the name can begin a word after the character r.
+func (o occurrence) mayStartAfter(r rune) bool {
+	own, other := scriptOf(firstRune(o.name)), scriptOf(r)
+	switch {
+	case !inWord(r):
+		return true
+	case own != other:
+		return !o.isShort() || o.hasHonorific()
+	case own == hiragana:
+		return o.hasHonorific() || !o.isShort() && strings.ContainsRune(kanaParticles, r)
+	}
+	return o.standsOut(own)
+}
+
+// mayEndBefore reports whether the name can end a word before the character r.
+func (o occurrence) mayEndBefore(r rune) bool {
+	own, other := scriptOf(lastRune(o.name)), scriptOf(r)
+	switch sign := lastRune(o.before); {
+	case !inWord(r):
+		return true
+	case own == spaced && other == spaced:
+		return false
+	case sign == '@' || sign == '＠' || o.hasHonorific():
+		return true
+	case o.isShort():
+		return false
+	case own != other:
+		return true
+	case own == hiragana:
+		return strings.ContainsRune(kanaParticles, r)
+	case own == hangul:
+		return slices.Contains(strings.Fields(hangulParticles), firstWord(o.after))
+	}
+	return o.standsOut(own)
+}
+
+// What follows a name in Japanese and Korean.
+const (
+	kanaParticles   = "はがをにへとのもでかねよ"
+	hangulParticles = "이 가 은 는 을 를 의 도 만 와 과 랑 이랑 하고 에게 에게는 에게도 에게서 한테 한테는 한테도 한테서 께 께서 아 야 이가 이는 이를 이도 이한테 이야 보다 처럼 입니다 예요 이에요"
+	honorifics      = "さん さま ちゃん くん 様 님 씨"
+)
+
+func (o occurrence) hasHonorific() bool {
+	for h := range strings.FieldsSeq(honorifics) {
+		if strings.HasPrefix(o.after, h) {
+			return true
+		}
+	}
+	return false
+}
+
+// isShort reports whether the name is one character or a number, which many words and dates contain.
+func (o occurrence) isShort() bool {
+	return utf8.RuneCountInString(o.name) == 1 || !strings.ContainsFunc(o.name, unicode.IsLetter)
+}
+
+// standsOut reports whether the name is long enough to be recognised between letters of its own script.
+func (o occurrence) standsOut(s script) bool {
+	const syllables = 5 // letters of Thai and its neighbours that make two
+	return s == han && !o.isShort() || s == unspaced && utf8.RuneCountInString(o.name) >= syllables
+}
+
+// inLongerName reports whether the name and some letters next to it are the name of another user.
+func (o occurrence) inLongerName(known func(string) bool) bool {
+	const around = 3 // letters on each side that are tried together
+	left, right := "", ""
+	var lefts []string
+	for range nick.MaxLetters {
+		r, size := utf8.DecodeLastRuneInString(o.before[:len(o.before)-len(left)])
+		if !inWord(r) && !joinsName(r) {
+			break
+		}
+		left = o.before[len(o.before)-len(left)-size:]
+		if lefts = append(lefts, left); known(left + o.name) {
+			return true
+		}
+	}
+	for i := range nick.MaxLetters {
+		r, size := utf8.DecodeRuneInString(o.after[len(right):])
+		if !inWord(r) && !joinsName(r) {
+			break
+		}
+		right = o.after[:len(right)+size]
+		both := func(left string) bool { return known(left + o.name + right) }
+		if both("") || i < around && slices.ContainsFunc(lefts[:min(len(lefts), around)], both) {
+			return true
+		}
+	}
+	return false
+}
+
+// script is a group of letters in which words end in the same way.
+type script int
+
+const (
+	spaced script = iota // Latin and most others, and digits
+	han
+	hiragana
+	katakana
+	hangul
+	unspaced // Thai and its neighbours
+)
+
+func scriptOf(r rune) script {
+	switch {
+	case r < utf8.RuneSelf:
+		return spaced
+	case unicode.In(r, unicode.Han, unicode.Bopomofo):
+		return han
+	case unicode.Is(unicode.Hiragana, r):
+		return hiragana
+	case unicode.Is(unicode.Katakana, r) || r == 'ー':
+		return katakana
+	case unicode.Is(unicode.Hangul, r):
+		return hangul
+	case unicode.In(r, unicode.Thai, unicode.Lao, unicode.Khmer, unicode.Myanmar, unicode.Tibetan):
+		return unspaced
+	}
+	return spaced
+}
+
+func inWord(r rune) bool {
+	if r < utf8.RuneSelf {
+		return r|0x20 >= 'a' && r|0x20 <= 'z' || r >= '0' && r <= '9'
+	}
+	return unicode.In(r, unicode.L, unicode.N, unicode.M)
+}
+
+// joinsName reports whether r may occur between the letters of a name: bob is not in bob-at-home.
+func joinsName(r rune) bool { return r == '-' || r == '.' || r == '_' }
+
+func trimJoinerLeft(s string) string {
+	if joinsName(firstRune(s)) {
+		return s[1:]
+	}
+	return s
+}
+
+func trimJoinerRight(s string) string {
+	if joinsName(lastRune(s)) {
+		return s[:len(s)-1]
+	}
+	return s
+}
+
+// firstWord returns the word at the start of s, but no more of it than a name can hold.
+func firstWord(s string) string {
+	s = s[:min(len(s), nick.MaxBytes)]
+	return s[:len(s)-len(strings.TrimLeftFunc(s, inWord))]
+}
+
+func firstRune(s string) rune {
+	r, _ := utf8.DecodeRuneInString(s)
+	return r
+}
+
+func lastRune(s string) rune {
+	r, _ := utf8.DecodeLastRuneInString(s)
+	return r
+}

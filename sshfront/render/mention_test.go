@@ -1,0 +1,112 @@
+package render
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+func present(name string) bool {
+	return slices.Contains(strings.Fields("bob alice alice2 小红 小红帽 王小红 大小红花 小青 林 민수"), strings.ToLower(name))
+}
+
+func TestMentionIsWhereAReaderSeesOne(t *testing.T) {
+	for name, c := range map[string]struct{ yes, no []string }{
+		"bob": {
+			yes: []string{
+				"bob", "@bob", "Bob: lunch?", "bob:lunch?", "thanks, bob.", "no... bob...", "@BOB's turn", "bob’s", "(bob)", "<bob>", "*bob*",
+				"_bob_", "> bob", "- bob", "bob-at-home, or bob - whoever", "cc:bob", "bob/alice", "alice/bob: look", "@bob/@alice", "bob / carol",
+				"[bob](https://x.example/a)", "(https://x.example/a),bob", "https://x.example/bob bob", "`x` bob `y`", "one ` bob",
+				"```\nx\n```\nbob", "bob:see/this", "bob:3pm?", "ｂｏｂ", "请bob看一下", "请@bob看一下", "好的，bob。", "「bob」", "bobさん", "bobは", "bob님",
+				"bob이", "请bob看https://x.example/a", "https://x.example/a，bob看", "请bob看src/main.go", "请bob/alice看", "@bob看/etc/hosts",
+				"@小青@bob",
+			},
+			no: []string{
+				"", "bobby", "@bobby", "bob2", "at-bob", "bob-at-home: lunch?", "bob_x", "bob.smith", "bob.txt", "#bob", "$bob", ":bob:",
+				"see https://git.example/bob/repo", "https://x.example/?a=1&u=bob", "https://x.example/a,bob", "https://x.example/a_(bob)",
+				"[x](https://x.example/bob)", "www.example.org?bob", "git.example/bob", "ssh://bob@host", "bob/repo", "@bob/package", "/bob",
+				"/home/bob", "~bob/notes", "./bob", "bob/", `C:\Users\bob`, "bob@example.org", "bob+news@example.org", "<bob@example.org>",
+				"mailto:bob@example.org", "root@bob", "@bob@social.example", "bob:8080", "bob:/srv", "`bob`", "run `su bob` now", "`` ` bob ``",
+				"```sh\nsu bob\n```", "看https://x.example/bob吧", "发到bob@example.org吧", "在/home/bob里", "请bobby看",
+			},
+		},
+		"bob-at-home": {yes: []string{"bob-at-home: lunch?"}},
+		"alice":       {yes: []string{"@alice你好", "l'idée d'alice"}, no: []string{"@alice2你好"}},
+		"don":         {yes: []string{"don's"}, no: []string{"don't", "DON’T"}},
+		"s":           {yes: []string{"s: hello"}, no: []string{"bob's", "s型"}},
+		"12":          {yes: []string{"@12你好"}, no: []string{"我们12点开会"}},
+		"小青": {
+			yes: []string{"小青你好", "＠小青", "请小青看一下", "小青，你好", "谢谢小青！", "小青ok", "小靑你好", "小青/小红你们看", "请小红/小青看", "小青看/etc/hosts", "看src/a.go吧小青", "@小青@bob"},
+			no:  []string{"/home/小青/文件", "https://zh.example/wiki/小青", "小青@example.org", "`小青`", "#小青", "文件/小青"},
+		},
+		"小红": {
+			yes: []string{"@小红你好", "请＠小红看一下", "@小红帽你好，小红！", "@小红2点开会", "小紅你好"},
+			no:  []string{"@小红帽你好", "@小红帽", "小红帽你好", "请王小红看", "是大小红花吗"},
+		},
+		"小红帽":   {yes: []string{"@小红帽你好", "小红帽你好"}},
+		"林":     {yes: []string{"林", "林，你好", "@林你好", "林さん", "これは林さんの"}, no: []string{"森林", "林业", "去森林公园", "小林さん", "林の中"}},
+		"田中":    {yes: []string{"田中さん", "これは田中の本"}},
+		"アン":    {yes: []string{"アンさん", "アンは", "これはアンの"}, no: []string{"アンテナ", "イタリアン"}},
+		"あい":    {yes: []string{"あいちゃん", "あいは", "それはあいの"}, no: []string{"あいさつ", "しあい"}},
+		"민수":    {yes: []string{"민수가", "민수야!", "민수님이", "민수한테 물어봐", "@민수안녕"}, no: []string{"국민수", "민수용품"}},
+		"สมชาย": {yes: []string{"@สมชายสวัสดี", "สวัสดีสมชาย"}},
+		"มา":    {yes: []string{"@มาสวัสดี"}, no: []string{"มาก"}},
+		"":      {no: []string{"", "bob"}},
+	} {
+		for _, text := range slices.Concat(c.yes, c.no) {
+			if got := Mentions(text, name, present); got != slices.Contains(c.yes, text) {
+				t.Errorf("%s in %q: %v", name, text, got)
+			}
+		}
+	}
+}
+
+// Words that stand between blanks do not change each other's meaning.
+func TestMentionDoesNotDependOnOtherWords(t *testing.T) {
+	other := rapid.SliceOf(rapid.SampledFrom(strings.Fields("the 你好 。 https://x.example/a?b a@b.example /tmp `code` (x) 12:30 ね 가 \xff")))
+	mentions := strings.Fields("N @N ＠N N: N's (N) N，你好 请N看一下 Nさん N님")
+	others := strings.Fields("https://x.example/N https://x.example/?q=N /srv/N/x N@example.org `N` #N")
+	rapid.Check(t, func(t *rapid.T) {
+		name := rapid.SampledFrom([]string{"bob", "Zoë", "a.b-c", "Ирина", "小青", "田中"}).Draw(t, "name")
+		form := rapid.SampledFrom(slices.Concat(mentions, others)).Draw(t, "form")
+		written := rapid.SampledFrom([]string{name, strings.ToUpper(name), strings.ToLower(name)}).Draw(t, "written")
+		words := slices.Concat(other.Draw(t, "before"), []string{strings.Replace(form, "N", written, 1)}, other.Draw(t, "after"))
+		text := strings.Join(words, rapid.SampledFrom([]string{" ", "\t", "\n", "\u3000", "\u00a0"}).Draw(t, "blank"))
+		if got := Mentions(text, name, present); got != slices.Contains(mentions, form) {
+			t.Fatalf("%s in %q: %v", name, text, got)
+		}
+	})
+}
+
+func TestMentionsAreTheNameAndInOrder(t *testing.T) {
+	pieces := rapid.SliceOf(rapid.SampledFrom(strings.Split("bob|小红|帽|王|@|/|\\|:|//|www.|.|_|`|```|\n| |(|)|80|'|\xff", "|")))
+	rapid.Check(t, func(t *rapid.T) {
+		text, name, end := strings.Join(pieces.Draw(t, "text"), ""), rapid.SampledFrom([]string{"bob", "小红"}).Draw(t, "name"), 0
+		for from, to := range mentions(text, name, present) {
+			if from < end || text[from:to] != name {
+				t.Fatalf("%d to %d of %q, after %d", from, to, text, end)
+			}
+			end = to
+		}
+	})
+}
+
+func TestMentionsAskForFewNames(t *testing.T) {
+	for _, text := range []string{strings.Repeat("小红帽", 1_300), strings.Repeat("bob/", 2_000) + "小红"} {
+		asked := 0
+		Mentions(text, "小红", func(name string) bool { asked++; return present(name) })
+		if asked == 0 || asked > maxLookups {
+			t.Errorf("%d names were asked for", asked)
+		}
+	}
+}
+
+func TestOnlyMentionsAreBold(t *testing.T) {
+	st := Style{Width: 80, Color: true, Name: "bob"}
+	got := string(Message(nil, st, "", '>', "alice", -1, "请bob看 https://x.example/bob", "", false))
+	if want := "请\x1b[1mbob\x1b[m看 https://x.example/bob\n"; !strings.HasSuffix(got, want) {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
