@@ -225,7 +225,8 @@ func parseLine(typed string, pasted bool) Line {
 
 // isCommandWithoutSlash reports whether a text that begins with blanks or a full-width sign is a command.
 func isCommandWithoutSlash(text string) bool {
-	return isMeant(strings.TrimLeftFunc(text, words.IsBlank)) && Parse(text).Command
+	name, _ := parse(strings.TrimLeftFunc(text, words.IsBlank))
+	return name != "" && Parse(text).Command
 }
 
 // parseIndented parses a line that has blanks before rest. It is text, such as code or a path, unless
