@@ -82,6 +82,7 @@
 //   - the event that created a room: room.Room.Made
 //   - several drafts of one user
 //   - messages that are drawn without markup: Post.Form
+//   - the removal of a key closes its user's open code, and AssignKey does not count as a login
 //   - since when a bot offers each command, and no CallBot for a bot that is muted
 //   - muted members who inherit no room (rights.go), and muted operators who delete no messages
 //   - rooms for announcements: SetReadOnly and room.Room.ReadOnly

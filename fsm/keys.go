@@ -192,13 +192,17 @@ func (c RemoveKey) run(t *tx) Answer {
 }
 
 // removeKey removes a key from an identity, and ends the sessions that came by it. It is refused
-// if the identity does not have the key, or has no other.
+// if the identity does not have the key, or has no other. From level 3 on it also closes the
+// identity's code, because a thief of the key may have opened that.
 func (t *tx) removeKey(who id.Identity, key id.Fingerprint, by keyring.Change) Answer {
 	if is, admitted := t.keys.Who(key); !admitted || is != who {
 		return refuse(NotThere)
 	}
 	if len(t.keys.Of(who)) == 1 {
 		return refuse(LastKey)
+	}
+	if t.meta.level >= 3 {
+		t.keys.Close(t.Turn, who)
 	}
 	k, _ := t.keys.Key(key)
 	at := t.keys.Remove(t.Turn, k, int(t.setting.Get(setting.LimitKeys)), by)
@@ -250,7 +254,7 @@ func (c AssignKey) run(t *tx) Answer {
 		}
 		t.dropIdentity(own)
 	}
-	return done(t.keys.Add(t.Turn, c.Who, c.Key, keyring.Change{Why: turn.ByOperator, By: c.By}))
+	return done(t.keys.Add(t.Turn, c.Who, c.Key, keyring.Change{Why: turn.ByOperator, By: c.By, NoLogin: t.meta.level >= 3}))
 }
 
 // RevokeKey is RemoveKey on behalf of an operator.

@@ -268,3 +268,38 @@ func TestOperatorCannotAssignKeysOfOthers(t *testing.T) {
 	st.set(setting.LimitKeys, 1)
 	st.refused(incA, AssignKey{alice, "SHA256:third", ""}, TooMany)
 }
+
+// A thief of a key may have opened the code.
+func TestRemovalOfKeyClosesCodeFromLevel3(t *testing.T) {
+	for level, want := range map[uint64]Code{2: OK, 3: NoSuchCode} {
+		for _, byOperator := range []bool{false, true} {
+			st, a, b := storyAt(t, level), incA+200, incB+200
+			her, thief := sess(a, 1), sess(b, 1)
+			token := st.attach(her, alice, nick("alice")).Token
+			st.ok(a, AssignKey{Who: alice, Key: phone})
+			st.ok(b, by(thief, alice, phone, "alice"))
+			st.ok(b, OpenCode{thief, token, keyring.Proof{1}})
+			if byOperator {
+				st.ok(a, RevokeKey{Who: alice, Key: phone})
+			} else {
+				st.ok(a, RemoveKey{her, token, phone})
+			}
+			st.reload()
+			if got := st.do(b, AddKey{"SHA256:thief", keyring.Proof{1}}).Code; got != want {
+				t.Errorf("level %d, by an operator: %v: the code is answered with %v", level, byOperator, got)
+			}
+		}
+	}
+}
+
+func TestAssignedKeyHasNoLoginFromLevel3(t *testing.T) {
+	for level, want := range map[uint64]bool{2: true, 3: false} {
+		st, a := storyAt(t, level), incA+200
+		st.attach(sess(a, 1), alice, nick("alice"))
+		st.pass(id.Second)
+		st.ok(a, AssignKey{Who: alice, Key: phone})
+		if k, _ := st.s.Keys().Key(phone); (k.Used != 0) != want {
+			t.Errorf("level %d: the key is %+v", level, k)
+		}
+	}
+}

@@ -193,6 +193,19 @@ func (t *Table) Open(tn *turn.Turn, who id.Identity, p Proof, expire bool) {
 	c.Code(tn.Journal.Put(table.Codes))
 }
 
+// HasCode reports whether an identity has a code that is valid.
+func (t *Table) HasCode(who id.Identity, now id.Time) bool {
+	c, ok := t.codes.Get(who)
+	return ok && now < c.Until
+}
+
+// Close removes the code of an identity, if it has one.
+func (t *Table) Close(tn *turn.Turn, who id.Identity) {
+	if c, ok := t.codes.Get(who); ok {
+		t.dropCode(tn, c)
+	}
+}
+
 func (t *Table) indexCode(c Code) {
 	t.by[c.Proof] = c.Who
 	t.ends.Set(c.Who, c.Until)
@@ -210,6 +223,7 @@ type Change struct {
 	Session id.Session // one of the identity's own
 	Why     turn.Why   // ByOperator, or zero
 	By      id.Identity
+	NoLogin bool // the key is added without having authenticated, so its last login stays as it is
 }
 
 // Redeem adds a key to the identity of a code, and removes the code.
@@ -229,7 +243,9 @@ func (t *Table) Add(tn *turn.Turn, who id.Identity, print id.Fingerprint, by Cha
 	if !k.First() {
 		k.Since, k.Wall = tn.Now, tn.Wall
 	}
-	k.Used = tn.Wall
+	if !by.NoLogin {
+		k.Used = tn.Wall
+	}
 	t.put(tn, k)
 	return tn.Emit(turn.Event{Kind: turn.KeyAdded, Identity: who, Key: string(print), Session: by.Session, Why: by.Why, By: by.By})
 }
@@ -264,9 +280,7 @@ func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
 	if first, ok := t.keys.Get(who.First()); ok && first.Removed {
 		return
 	}
-	if c, ok := t.codes.Get(who); ok {
-		t.dropCode(tn, c)
-	}
+	t.Close(tn, who)
 	for _, print := range slices.Clone(t.of[who]) {
 		k, _ := t.keys.Get(print)
 		t.drop(tn, k)
