@@ -43,6 +43,7 @@
 //	record           messages, events, rooms and users as JSON, for programs
 //	render           text, tables and colours on a terminal; markup reads what users write
 //	nick             which names look alike; keycode: codes for another device
+//	pubkey           users' public keys as people have them, and which of them can log in
 //	internal/words   splits command lines, for both kinds of command
 //	internal/packer  cuts piped or pasted text into messages
 //	plain            what a terminal would show of a program's text; charset: its encoding

@@ -25,8 +25,7 @@ import (
 
 const (
 	version      = "SSH-2.0-moniker"
-	minRSABits   = 2048 // bits
-	maxAuthTries = 100  // tried by a client, because agents offer many
+	maxAuthTries = 100 // tried by a client, because agents offer many
 
 	rekeyPause = 5 * time.Second // between key exchanges of one connection
 	rekeyBurst = 10              // key exchanges that may come without a pause

@@ -125,7 +125,7 @@ func TestShortRSAKeyIsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p, err := permissionsOf(pub); err == nil {
+	if p, err := new(keyChoice).offered(nil, pub); err == nil {
 		t.Errorf("a short RSA key is %v", p.Extensions)
 	}
 }

@@ -2,18 +2,16 @@ package sshfront
 
 import (
 	"bytes"
-	"crypto/rsa"
 	"errors"
-	"fmt"
 
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm"
-	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/nick"
+	"moniker/sshfront/pubkey"
 )
 
 // The extensions of ssh.Permissions.
@@ -44,12 +42,17 @@ type keyChoice struct {
 
 // offered judges a key that a client offers. The client has not proven yet that it has the key.
 func (k *keyChoice) offered(m ssh.ConnMetadata, key ssh.PublicKey) (*ssh.Permissions, error) {
-	p, err := permissionsOf(key)
-	if err != nil {
+	shown := pubkey.Of(key)
+	if err := shown.Check(); err != nil {
 		return nil, err
 	}
-	if cert, is := key.(*ssh.Certificate); is {
-		k.byCertificate(p, id.Fingerprint(ssh.FingerprintSHA256(cert)))
+	known := shown.Print
+	if shown.Certificate != "" {
+		k.view(func(st *fsm.State) { known = shown.In(st) })
+	}
+	p := permissionsFor(known)
+	if known != shown.Print { // a renewed certificate has another fingerprint, so the session adds the key in it
+		p.Extensions[bareKey] = string(shown.Print)
 	}
 	if k.proven != "" && k.proven != printIn(p) && !k.fits(m.User(), printIn(p)) {
 		return nil, errAnotherKey
@@ -93,23 +96,6 @@ func (k *keyChoice) fits(user string, key id.Fingerprint) (fits bool) {
 	return fits
 }
 
-// byCertificate keeps a user who is known by the fingerprint of a certificate. A renewed
-// certificate has another fingerprint, so the session then makes the key in it one of theirs.
-func (k *keyChoice) byCertificate(p *ssh.Permissions, cert id.Fingerprint) {
-	bare := printIn(p)
-	k.view(func(st *fsm.State) {
-		known := func(key id.Fingerprint) bool {
-			_, person := st.People().Get(key.Own())
-			_, row := st.Keys().Key(key)
-			return person || row
-		}
-		_, barred := st.Barred("", ban.Out, bare.Own())
-		if known(cert) && !known(bare) && !barred && !st.Unlisted(cert.Own()) {
-			p.Extensions[identity], p.Extensions[bareKey] = string(cert), string(bare)
-		}
-	})
-}
-
 // continuesAfterPartialSuccess reports whether a client offers its keys again after a partial
 // success, or tries keyboard-interactive then.
 func continuesAfterPartialSuccess(version []byte) bool {
@@ -121,22 +107,10 @@ func continuesAfterPartialSuccess(version []byte) bool {
 	return false
 }
 
-// permissionsOf returns the identity of a key, or an error if the key is too weak. A certificate
-// counts as the key in it.
-func permissionsOf(key ssh.PublicKey) (*ssh.Permissions, error) {
-	if cert, is := key.(*ssh.Certificate); is {
-		key = cert.Key
-	}
-	if k, ok := key.(ssh.CryptoPublicKey); ok {
-		if r, ok := k.CryptoPublicKey().(*rsa.PublicKey); ok && r.N.BitLen() < minRSABits {
-			return nil, fmt.Errorf("an RSA key of %d bits", r.N.BitLen())
-		}
-	}
-	return permissionsFor(id.Fingerprint(ssh.FingerprintSHA256(key))), nil
-}
-
+// permissionsFor returns the permissions of a key. They waive the touch of a security key, because
+// no file of the node says which keys were made without one.
 func permissionsFor(print id.Fingerprint) *ssh.Permissions {
-	return &ssh.Permissions{Extensions: map[string]string{identity: string(print)}}
+	return &ssh.Permissions{Extensions: map[string]string{identity: string(print), "no-touch-required": ""}}
 }
 
 func printIn(p *ssh.Permissions) id.Fingerprint { return id.Fingerprint(p.Extensions[identity]) }

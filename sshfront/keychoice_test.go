@@ -2,8 +2,11 @@ package sshfront
 
 import (
 	"context"
+	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/rsa"
+	"crypto/sha256"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -190,4 +193,31 @@ func TestBannedKeyIsRefusedInAKnownCertificate(t *testing.T) {
 	if !strings.Contains(screen, "You are banned") || strings.Contains(screen, "mallory> ") {
 		t.Errorf("mallory was shown\n%s", screen)
 	}
+}
+
+// untouched is a security key that signs without the flag for the user's presence (PROTOCOL.u2f of OpenSSH).
+type untouched struct {
+	ssh.Signer
+	pub ssh.PublicKey
+}
+
+func (u untouched) PublicKey() ssh.PublicKey { return u.pub }
+
+func (u untouched) Sign(random io.Reader, data []byte) (*ssh.Signature, error) {
+	application, message, flagsAndCounter := sha256.Sum256([]byte("ssh:")), sha256.Sum256(data), make([]byte, 5)
+	sig, err := u.Signer.Sign(random, slices.Concat(application[:], flagsAndCounter, message[:]))
+	if err != nil {
+		return nil, err
+	}
+	return &ssh.Signature{Format: u.pub.Type(), Blob: sig.Blob, Rest: flagsAndCounter}, nil
+}
+
+func TestSecurityKeyWithoutTouchLogsIn(t *testing.T) {
+	h := startServer(t, newWorld(t).n1, nil)
+	point := key("alice").PublicKey().(ssh.CryptoPublicKey).CryptoPublicKey().(ed25519.PublicKey)
+	pub, err := ssh.ParsePublicKey(ssh.Marshal(struct{ Type, Point, Application string }{ssh.KeyAlgoSKED25519, string(point), "ssh:"}))
+	h.must(err)
+	c, err := ssh.Dial("tcp", h.addr, clientConfig("alice", ssh.PublicKeys(untouched{key("alice"), pub})))
+	h.must(err)
+	c.Close()
 }

@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/keyring"
 	"moniker/sshfront/keycode"
 	"moniker/sshfront/lang"
+	"moniker/sshfront/pubkey"
 )
 
 func key(c Call) Outcome {
@@ -106,6 +107,14 @@ func addKey(c Call) Outcome {
 }
 
 func removeKey(c Call, start string) Outcome {
+	switch keys, err := pubkey.Parse(start); {
+	case len(keys) > 1:
+		return refuse("/key remove takes one key at a time.")
+	case len(keys) == 1:
+		c.View(func(st *fsm.State) { start = string(keys[0].In(st)) })
+	case err != nil && strings.Contains(start, " ") && pubkey.Resembles(start): // it is not the start of a fingerprint
+		return refusef("The key cannot be read: %s. /key lists your keys.", err)
+	}
 	all := ownKeys(c)
 	var found []ownKey
 	for _, k := range all {
@@ -121,11 +130,16 @@ func removeKey(c Call, start string) Outcome {
 	case len(all) == 1:
 		return refuse("This is your only key. Add another one before you remove it: /key add")
 	}
-	key := found[0].Print
+	key, closed := found[0].Print, ""
+	c.View(func(st *fsm.State) {
+		if st.Level() >= 3 && st.Keys().HasCode(c.Who, st.Time()) {
+			closed = "\nYour open code of /key add is closed as well."
+		}
+	})
 	return Outcome{
 		Propose: fsm.RemoveKey{Key: key}.By,
 		Done: func() string {
-			return fmt.Sprintf("This key can no longer log in, and its sessions are closed:\n  %s", key)
+			return fmt.Sprintf("This key can no longer log in, and its sessions are closed:\n  %s%s", key, closed)
 		},
 	}
 }

@@ -127,3 +127,21 @@ func TestGuestIsMarkedAndHasNoKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestKeyRemoveTakesAListedKeyAndReportsTheClosedCode(t *testing.T) {
+	w := newTestCluster(t, 1)
+	w.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
+	w.connect("alice", 1)
+	phone := "SHA256:" + strings.Repeat("p", 43)
+	w.apply(w.incs[0], fsm.AssignKey{Who: identityOf("alice"), Key: id.Fingerprint(phone)})
+	w.textAfter("alice", "/key add")
+	for _, c := range [][2]string{
+		{phone + " " + phone[:49] + "x", "one key at a time"},
+		{"ssh-ed25519 AAAAC3Nz", "damaged or not complete"},
+		{"256 " + phone + " my phone (ED25519)", phone + "\nYour open code of /key add is closed as well."},
+	} {
+		if got := w.textAfter("alice", "/key remove "+c[0]); !strings.Contains(got, c[1]) {
+			t.Errorf("%s: %q", c[0], got)
+		}
+	}
+}

@@ -1,0 +1,217 @@
+package pubkey
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/rsa"
+	"encoding/base64"
+	"encoding/pem"
+	"fmt"
+	"math/big"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/crypto/ssh"
+	"pgregory.net/rapid"
+)
+
+// sample is a generated key in several forms.
+type sample struct {
+	pub               ssh.PublicKey
+	line, data, print string // line has no comment
+}
+
+func sampleOf(pub ssh.PublicKey) sample {
+	data := base64.StdEncoding.EncodeToString(pub.Marshal())
+	return sample{pub, pub.Type() + " " + data, data, ssh.FingerprintSHA256(pub)}
+}
+
+func private(seed byte) ed25519.PrivateKey {
+	return ed25519.NewKeyFromSeed(bytes.Repeat([]byte{seed}, ed25519.SeedSize))
+}
+
+func generate(seed byte) sample {
+	pub, _ := ssh.NewPublicKey(private(seed).Public())
+	return sampleOf(pub)
+}
+
+func rsaOf(bits uint) sample {
+	n := new(big.Int).Lsh(big.NewInt(1), bits)
+	pub, _ := ssh.NewPublicKey(&rsa.PublicKey{N: n.Sub(n, big.NewInt(1)), E: 65537})
+	return sampleOf(pub)
+}
+
+func (s sample) certificate() sample {
+	ca, _ := ssh.NewSignerFromKey(private(99))
+	cert := &ssh.Certificate{Key: s.pub, CertType: ssh.UserCert}
+	_ = cert.SignCert(rand.Reader, ca)
+	return sampleOf(cert)
+}
+
+func (s sample) rows(width int) string {
+	return string(bytes.Join(slices.Collect(slices.Chunk([]byte(s.data), width)), []byte("\n")))
+}
+
+func (s sample) putty(comment string) string {
+	return beginBlock + "\nComment: \"" + comment + "\"\n" + s.rows(64) + "\n" + endBlock
+}
+
+// forms returns the ways to write a key with a comment.
+func (s sample) forms(comment string) []string {
+	return []string{
+		s.line + " " + comment,
+		s.certificate().line + " " + comment,
+		"no-port-forwarding,permitopen=\"a:1\" " + s.line + " " + comment,
+		s.print + " " + comment,
+		s.print + "= " + comment,
+		"2048 " + s.print + " " + comment + " (RSA)",
+		"256 " + s.print + " " + comment + " (ED25519-SK-CERT)",
+		s.pub.Type() + " " + s.rows(30) + " " + comment,
+		s.pub.Type() + "\n" + s.rows(72) + "\n" + comment,
+		s.putty(comment),
+		s.putty(comment[:2] + "\\\n" + comment[2:]),
+	}
+}
+
+func summary(keys []Key, err error) string {
+	if err != nil {
+		return err.Error()
+	}
+	var all []string
+	for _, k := range keys {
+		all = append(all, strings.TrimSpace(string(k.Print)+" "+k.Comment))
+	}
+	return strings.Join(all, "; ")
+}
+
+func TestEveryFormGivesTheSameKey(t *testing.T) {
+	for _, s := range []sample{generate(1), rsaOf(3072)} {
+		for _, text := range s.forms("ann@laptop") {
+			keys, err := Parse(text)
+			if got := summary(keys, err); got != s.print+" ann@laptop" || keys[0].Check() != nil || !Resembles(text) {
+				t.Errorf("%s\nis %s", text, got)
+			}
+		}
+	}
+}
+
+func TestKeysAreUnchangedByLineEndsMarksColoursAndBlanks(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var text string
+		var want []string
+		for _, seed := range rapid.SliceOfN(rapid.Byte(), 1, 4).Draw(t, "keys") {
+			s := generate(seed)
+			text += rapid.SampledFrom([]string{"", "\n", "# a comment\n", "#" + generate(seed+1).line + "\n"}).Draw(t, "before")
+			text += rapid.SampledFrom([]string{"", " ", "\ufeff", "\x1b[1;31m"}).Draw(t, "start") + rapid.SampledFrom(s.forms("a@b.c")).Draw(t, "form")
+			text += rapid.SampledFrom([]string{"", " ", "\x1b[m"}).Draw(t, "end") + "\n"
+			want = append(want, s.print+" a@b.c")
+		}
+		if !strings.Contains(text, beginBlock) {
+			text = strings.ReplaceAll(text, " ", rapid.SampledFrom([]string{" ", "  ", "\t", "\u00a0", "\u3000"}).Draw(t, "blank"))
+		}
+		text = strings.ReplaceAll(text, "\n", rapid.SampledFrom([]string{"\n", "\r\n", "\r", "\r\r\n"}).Draw(t, "line end"))
+		if got := summary(Parse(text)); got != strings.Join(want, "; ") {
+			t.Fatalf("%q\nis %s", text, got)
+		}
+	})
+}
+
+// A shell without quotes, xargs and ssh split a file into words.
+func TestWordsGiveTheKeysOfTheLinesOrAnError(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var lines []string
+		for _, seed := range rapid.SliceOfN(rapid.Byte(), 1, 3).Draw(t, "keys") {
+			s := generate(seed)
+			forms := append(s.forms("a@b.c"), s.line, s.print, "# "+s.line, "#"+s.line, "from=\"a\" "+s.line, "no-pty "+s.line, "command=\"a b\" "+s.line)
+			lines = append(lines, rapid.SampledFrom(forms).Draw(t, "form"))
+		}
+		text := strings.Join(lines, "\n")
+		want, _ := Parse(text)
+		got, err := ParseWords(strings.Fields(text))
+		same := func(a, b Key) bool { return a.Print == b.Print && (a.Check() == nil) == (b.Check() == nil) }
+		if err == nil && !slices.EqualFunc(got, want, same) {
+			t.Fatalf("%s\nis %s", text, summary(got, nil))
+		}
+	})
+}
+
+func TestSeveralKeysAsArguments(t *testing.T) {
+	a, b := generate(1), generate(2)
+	for _, c := range []struct {
+		args []string
+		want string
+	}{
+		{[]string{a.print, b.print}, a.print + "; " + b.print},
+		{[]string{a.print + " " + b.print}, a.print + "; " + b.print},
+		{[]string{a.line + " ann", b.line + " ben", a.print}, a.print + " ann; " + b.print + " ben; " + a.print},
+		{strings.Fields(a.line + " ann at home " + b.line), a.print + " ann at home; " + b.print},
+		{strings.Fields("256 " + a.print + " no comment (ED25519) 256 " + b.print + " ben (ED25519)"), a.print + "; " + b.print + " ben"},
+		{strings.Fields(a.putty("ann")), a.print + " ann"},
+		{strings.Fields(a.line + " replaces " + b.print), "the comment of " + a.print + " has another key, or a part of one"},
+	} {
+		if got := summary(ParseWords(c.args)); got != c.want {
+			t.Errorf("%q\nis %s", c.args, got)
+		}
+	}
+}
+
+func TestErrorNamesTheCause(t *testing.T) {
+	a, b := generate(1), generate(2)
+	secret, _ := ssh.MarshalPrivateKey(private(1), "")
+	for text, want := range map[string]string{
+		string(pem.EncodeToMemory(secret)):               "private key",
+		"PuTTY-User-Key-File-3: ssh-ed25519":             "private key",
+		"-----BEGIN PUBLIC KEY-----\nMCow":               "line 1: this is a key in the form PEM",
+		"256 MD5:00:11 ann (ED25519)":                    "MD5",
+		a.print[:30]:                                     "not complete",
+		a.print + " " + b.print[:30]:                     "another key",
+		a.line + " ann" + b.line + " ben":                "another key",
+		a.line + " ann " + b.line[:40]:                   "another key",
+		a.line + "\n\n" + b.line[:40]:                    "line 3: this key is damaged",
+		b.line[:40] + "\n" + a.line:                      "line 1: this key is damaged",
+		a.line + "\nben":                                 "line 2: this is not a key",
+		"<html>\n<h1>404</h1>":                           "line 1: this is not a key",
+		"cert-authority " + a.line:                       "certificate authority",
+		"host.example " + a.line:                         "not options",
+		strings.TrimSuffix(a.putty("a"), endBlock):       "PuTTY",
+		beginBlock + "\n" + a.data + "\n" + b.putty("b"): "PuTTY",
+	} {
+		if keys, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s\nis %s, want %s", text, summary(keys, err), want)
+		}
+	}
+}
+
+func TestCheckRefusesWhatWouldNotHold(t *testing.T) {
+	a := generate(1)
+	for text, want := range map[string]string{
+		`from="192.0.2.1",expiry-time="20200101" ` + a.line: "option from",
+		`no-user-rc,command="echo a, b" ` + a.line:          "option command",
+		"No-PTY " + a.line:                              "option no-pty",
+		"restrict " + a.line:                            "option restrict",
+		"pty,restrict " + a.line:                        "option restrict",
+		"verify-required " + a.line:                     "option verify-required",
+		rsaOf(1024).line:                                "1024 bits",
+		rsaOf(2047).certificate().line:                  "2047 bits",
+		"1024 " + a.print + " old (DSA)":                "DSA",
+		"restrict,pty " + a.line:                        "<nil>",
+		"no-X11-forwarding,no-touch-required " + a.line: "<nil>",
+		rsaOf(2048).line:                                "<nil>",
+	} {
+		keys, err := Parse(text)
+		if err != nil || !strings.Contains(fmt.Sprint(keys[0].Check()), want) {
+			t.Errorf("%s\nis %+v, %v, want %s", text, keys, err, want)
+		}
+	}
+}
+
+func TestLineAndLoginAgreeOnACertificate(t *testing.T) {
+	cert := generate(1).certificate()
+	keys, err := Parse(cert.line)
+	if want := Of(cert.pub); err != nil || !reflect.DeepEqual(keys, []Key{want}) || string(want.Print) != generate(1).print || string(want.Certificate) != cert.print {
+		t.Errorf("the line is %+v, %v, and the login %+v", keys, err, want)
+	}
+}
