@@ -108,7 +108,7 @@ func addKey(c Call) Outcome {
 
 func removeKey(c Call, start string) Outcome {
 	switch keys, err := pubkey.Parse(start); {
-	case len(keys) > 1:
+	case len(keys) > 1, len(keys) == 1 && keys[0].Comment != "" && strings.HasPrefix(start, "SHA256:"): // the comment may be the start of another
 		return refuse("/key remove takes one key at a time.")
 	case len(keys) == 1:
 		c.View(func(st *fsm.State) { start = string(keys[0].In(st)) })

@@ -26,7 +26,7 @@ type exception struct {
 // spreadTypes lists the types that exceed maxFilesOfType.
 var spreadTypes = map[string]exception{
 	// The state of these types is small or cannot be divided, and each file adds one subject.
-	"cmd/moniker/admin.call":  {27, "it holds only a request and its options, and each admin command has a file"},
+	"cmd/moniker/admin.call":  {30, "it holds only a request and its options, and each admin command has a file"},
 	"fsm.tx":                  {17, "it is what a command may use while it runs, and the commands have a file for each subject"},
 	"fsm.State":               {12, "it holds all tables, and a query stands beside the commands of its subject"},
 	"fsm/lease.Table":         {8, "one step changes leases, sessions and names together"},

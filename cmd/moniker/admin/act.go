@@ -15,6 +15,8 @@ import (
 	"moniker/fsm/audit"
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/plain"
+	"moniker/sshfront/pubkey"
 	"moniker/sshfront/safe"
 	"moniker/transport"
 )
@@ -27,6 +29,7 @@ const recordWithin = time.Second
 type act struct {
 	name    string   // of the command: ban add
 	command string   // with its arguments
+	input   string   // what the command has taken from standard input
 	begun   bool     // it may change something from now on
 	id      id.Event // in the cluster's record; zero: not there
 }
@@ -36,6 +39,9 @@ type act struct {
 func (c *call) beginAct(ctx context.Context) error {
 	if c.act.begun {
 		return nil
+	}
+	if c.act.input != "" {
+		c.act.command += " < " + c.act.input
 	}
 	c.act.command = c.tidy(c.act.command, c.act.name+" "+hidden, audit.MaxCommand)
 	err := c.recordAct(ctx)
@@ -110,13 +116,13 @@ func describe(cmd *cobra.Command, args []string) act {
 	name := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().CommandPath()+" ")
 	words := []string{name}
 	for _, a := range args {
-		words = append(words, cli.QuoteArg(safe.Line(a)))
+		words = append(words, cli.QuoteArg(safe.Line(plain.Text(a))))
 	}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		switch value := f.Value.String(); {
 		case cmd.InheritedFlags().Lookup(f.Name) != nil: // an output option
 		case f.NoOptDefVal == "":
-			words = append(words, "--"+f.Name, cli.QuoteArg(safe.Line(value)))
+			words = append(words, "--"+f.Name, cli.QuoteArg(safe.Line(plain.Text(value))))
 		case value == f.NoOptDefVal:
 			words = append(words, "--"+f.Name)
 		default:
@@ -133,17 +139,16 @@ const hidden = "..."
 // returns instead if text has a private key, or a code with which a user adds a key.
 func (c *call) tidy(text, instead string, limit int) string {
 	text = safe.Line(text)
-	if _, open := chat.OpenCode(chat.Call{View: c.node.View}, text); open || hasPrivateKey(text) {
+	if _, open := chat.OpenCode(chat.Call{View: c.node.View}, text); open || pubkey.HasPrivate(text) {
 		return instead
 	}
-	if text = transport.HideSecrets(text); len(text) > limit {
-		text = strings.ToValidUTF8(text[:limit-len(hidden)], "") + hidden
-	}
-	return text
+	return cutTo(transport.HideSecrets(text), limit)
 }
 
-// hasPrivateKey reports whether text has a private key as PEM, of PuTTY or of OpenSSH, or the
-// beginning of one of OpenSSH without its first line.
-func hasPrivateKey(text string) bool {
-	return strings.Contains(text, "PRIVATE KEY--") || strings.Contains(text, "Private-Lines") || strings.Contains(text, "b3BlbnNzaC1rZXkt")
+// cutTo returns text with at most limit bytes. The end shows that it was cut.
+func cutTo(text string, limit int) string {
+	if len(text) <= limit {
+		return text
+	}
+	return strings.ToValidUTF8(text[:limit-len(hidden)], "") + hidden
 }

@@ -47,7 +47,7 @@ func TestEveryChangeIsRecorded(t *testing.T) {
 			t.Errorf("%q is recorded as %+v", words, acts)
 			return
 		}
-		if got := acts[0].Command; got != strings.Join(words, " ") {
+		if got, _, _ := strings.Cut(acts[0].Command, " < "); got != strings.Join(words, " ") {
 			t.Errorf("%q is recorded as %s", words, got)
 		}
 	})
@@ -239,7 +239,7 @@ func TestOddTextIsRecordedSafely(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"motd", "set", "a\x1b[31m\nb\u202e\xff\x00c"}, "motd set 'a[31m bc'"},
+		{[]string{"motd", "set", "a\x1b[31m\nb\u202e\xff\x00c"}, "motd set 'a b\ufffdc'"},
 		{[]string{"motd", "set", long}, "motd set '" + strings.Repeat("ü", 493) + "..."},
 		{append(strings.Fields(strings.Repeat("-o json ", 5000)), "motd", "clear"), "motd clear"},
 	} {

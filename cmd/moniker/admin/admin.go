@@ -151,7 +151,7 @@ func (c *call) run(ctx context.Context) error {
 	root.SetOut(c.Stdout)
 	root.SetErr(c.Stderr)
 	root.SetIn(c.stdin())
-	err := cli.Execute(ctx, root, c.Args)
+	err := cli.Execute(ctx, root, shieldDashes(c.Args))
 	c.endAct(ctx, err)
 	return err
 }
@@ -190,7 +190,13 @@ const (
 	query   = "query"   // it changes nothing
 	endless = "endless" // it runs until the caller stops it
 	file    = "file"    // its answer is a file, not text
+	grants  = "grants"  // its keys get a right, so they must pass pubkey.Key.Check
 )
+
+func granting(cmd *cobra.Command) *cobra.Command {
+	cmd.Annotations[grants] = "yes"
+	return cmd
+}
 
 // queryCommand returns a command that changes nothing.
 func queryCommand(use, short string, run func(cmd *cobra.Command, args []string) error) *cobra.Command {

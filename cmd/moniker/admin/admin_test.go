@@ -111,10 +111,11 @@ func TestWrongUsageMessages(t *testing.T) {
 		{"token create --ttl 40000d", "moniker: --ttl is between 1s and 30d, not 40000d.\n  Usage: moniker admin token create\n"},
 		{"token create --ttl 500ms", "moniker: --ttl is between 1s and 30d, not 500ms.\n  Usage: moniker admin token create\n"},
 		{"token create --ttl 2x", "moniker: \"2x\" is not a span of time: write 30s, 10m, 2h or 7d.\n  --ttl is between 1s and 30d.\n"},
-		{"operator add", "moniker: KEY is missing.\n  Usage: moniker admin operator add KEY\n"},
+		{"operator add", "moniker: KEY is missing.\n  Usage: moniker admin operator add KEY\n  To read standard input: moniker admin operator add - < FILE\n"},
 		{"operator add SHA256:JKd708Me", "moniker: this fingerprint is not complete.\n  To see a complete one: ssh-keygen -lf FILE.pub\n"},
 		{"operator add alice", "moniker: alice is a name, not a key.\n  To see its key: moniker admin nick show alice\n"},
-		{"operator add ssh-rsa oops", "moniker: this is not a key.\n  KEY is a fingerprint (SHA256:...) or the line of a .pub file.\n"},
+		{"operator add ssh-rsa oops", "moniker: this key is damaged or not complete.\n  Copy the whole line of the .pub file.\n"},
+		{"operator add my key", "moniker: this is not a key.\n  KEY is a fingerprint (SHA256:...) or the line of a .pub file.\n"},
 		{"help lits", "moniker: unknown command: lits.\n" + all},
 	} {
 		golden(t, f.run(80, c.line), 2, "", c.err)

@@ -15,6 +15,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront/amount"
 	"moniker/sshfront/nick"
+	"moniker/sshfront/pubkey"
 	"moniker/sshfront/render"
 )
 
@@ -43,6 +44,13 @@ func (c *call) auditCommand() *cobra.Command {
 			if f.span, f.since, err = parseSince(since); err != nil {
 				return err
 			}
+		}
+		if f.by = strings.TrimSpace(f.by); pubkey.Resembles(f.by) && (len(strings.Fields(f.by)) > 1 || !strings.HasPrefix(f.by, "SHA256:")) { // more than a fingerprint
+			key, err := c.key(cmd, []string{f.by})
+			if err != nil {
+				return err
+			}
+			f.by = string(key.Print)
 		}
 		return c.auditList(cmd, f)
 	})

@@ -13,7 +13,6 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront/amount"
 	"moniker/sshfront/render"
-	"moniker/sshfront/safe"
 )
 
 // banJSON is a ban or a mute, of the whole cluster or of a room.
@@ -81,9 +80,9 @@ func (c *call) muteCommand() *cobra.Command {
 
 func (c *call) sanctionCommand(k sanction) *cobra.Command {
 	return cli.Group(k.name, k.short,
-		c.sanctionAdd(k),
+		takes(Person, c.sanctionAdd(k)),
 		queryCommand("list", k.list, func(cmd *cobra.Command, _ []string) error { return c.sanctionList(cmd, k) }),
-		cli.Command("remove WHO", k.remove, func(cmd *cobra.Command, args []string) error { return c.sanctionRemove(cmd, k, args[0]) }))
+		takes(Person, cli.Command("remove WHO", k.remove, func(cmd *cobra.Command, args []string) error { return c.sanctionRemove(cmd, k, args[0]) })))
 }
 
 func (c *call) sanctionAdd(k sanction) *cobra.Command {
@@ -98,9 +97,9 @@ func (c *call) sanctionAdd(k sanction) *cobra.Command {
 				return err
 			}
 		}
-		return c.sanction(cmd, k, args[0], fsm.Ban{What: k.kind, For: d, Reason: safe.Line(reason), By: c.Who}, address)
+		return c.sanction(cmd, k, args[0], fsm.Ban{What: k.kind, For: d, Reason: oneLine(reason), By: c.Who}, address)
 	})
-	cmd.Long = k.long
+	cmd.Long = k.long + keyOfPerson
 	cmd.Flags().StringVar(&span, "for", "", "how long: 10m, 2h, 7d, 1w; without it, or with forever, until it is removed")
 	cmd.Flags().StringVar(&reason, "reason", "", "why; the person reads it")
 	cli.AllowEmpty(cmd.Flags(), "reason")
@@ -115,7 +114,7 @@ func (c *call) sanction(cmd *cobra.Command, k sanction, typed string, what fsm.B
 	if len(what.Reason) > ban.MaxReason {
 		return tooLong("the reason", ban.MaxReason)
 	}
-	who, err := parseBanArg(typed, k.kind)
+	who, err := c.parseBanArg(cmd, typed, k.kind)
 	if err != nil {
 		return err
 	}
@@ -242,10 +241,11 @@ func (b banJSON) by() string {
 }
 
 func (c *call) sanctionRemove(cmd *cobra.Command, k sanction, typed string) error {
-	who, err := parseBanArg(typed, k.kind)
+	who, err := c.parseBanArg(cmd, typed, k.kind)
 	if err != nil {
 		return err
 	}
+	typed = cmp.Or(string(who.key.Print), typed)
 	var found []ban.Ban
 	if err := c.change(cmd.Context(), func(s *fsm.State) { found = who.bans(s, k.kind) }); err != nil {
 		return err

@@ -6,26 +6,28 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/sshfront/nick"
+	"moniker/sshfront/pubkey"
 )
 
 // banArg is the argument WHO of a ban or mute command. One of its fields is set.
 type banArg struct {
-	key     id.Fingerprint
+	key     pubkey.Key
 	network netip.Prefix
 	name    nick.Name
 }
 
 // parseBanArg parses the argument WHO. What can be an address is one, although it may be a
 // name as well.
-func parseBanArg(typed string, kind ban.Kind) (banArg, error) {
-	if strings.HasPrefix(typed, "SHA256:") {
-		key, err := fingerprint(typed)
-		return banArg{key: key.First()}, err
+func (c *call) parseBanArg(cmd *cobra.Command, typed string, kind ban.Kind) (banArg, error) {
+	if key, is, err := c.personKey(cmd, typed); is {
+		return banArg{key: key}, err
 	}
 	p, is, err := parseNetwork(typed)
 	switch {
@@ -100,8 +102,8 @@ func (w banArg) find(s *fsm.State) banTarget {
 	switch {
 	case w.network.IsValid():
 		return banTarget{subject: w.network.String()}
-	case w.key != "":
-		who, _ := s.Keys().Who(w.key)
+	case w.key.Print != "":
+		who, _ := s.Keys().Who(w.key.In(s))
 		p, _ := s.People().Get(who)
 		return banTarget{string(who), text(p.Nick), len(s.Lease().Of(who))}
 	}
@@ -118,6 +120,9 @@ func (w banArg) resolve(
 	err = view(ctx, func(s *fsm.State) {
 		if found = w.find(s); found.subject == "" {
 			missing = lookUp(s, w.name).notInUse()
+			if name := w.name.Display; strings.HasSuffix(name, ".pub") {
+				missing = cli.Failf("If it is a file, write ./"+name, "%s", missing)
+			}
 		} else if then != nil {
 			then(s, id.Identity(found.subject))
 		}
@@ -133,7 +138,7 @@ func (w banArg) bans(s *fsm.State, kind ban.Kind) []ban.Ban {
 	for _, b := range s.Bans().In("") {
 		had, err := nick.Parse(b.Nick)
 		named := w.name.Key != "" && err == nil && had.Key == w.name.Key
-		if b.ID.Kind == kind && (named || b.ID.Subject == subject || w.key != "" && b.ID.Subject == string(w.key)) {
+		if b.ID.Kind == kind && (named || b.ID.Subject == subject || b.ID.Subject == string(w.key.Print) || b.ID.Subject == string(w.key.Certificate)) {
 			all = append(all, b)
 		}
 	}

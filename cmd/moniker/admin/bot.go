@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -26,13 +25,13 @@ func (c *call) botCommand() *cobra.Command {
 	remove := cli.Command("remove NAME", "remove the mark, with the commands that the bot offers", func(cmd *cobra.Command, args []string) error {
 		return c.markBot(cmd, args[0], false)
 	})
-	group := cli.Group("bot", "programs that chat", queryCommand("list", "list the bots", c.botList), add, remove)
-	group.Long = "Bots have a mark behind their names. They can set it themselves, and cannot remove the mark of\nan operator." + whoHasKeys
+	group := cli.Group("bot", "programs that chat", queryCommand("list", "list the bots", c.botList), takes(Person, add), takes(Person, remove))
+	group.Long = "Bots have a mark behind their names. They can set it themselves, and cannot remove the mark of\nan operator." + whoHasKeys + keyOfPerson
 	return group
 }
 
 func (c *call) markBot(cmd *cobra.Command, typed string, is bool) error {
-	who, err := parsePerson(typed)
+	who, err := c.parsePerson(cmd, typed)
 	if err != nil {
 		return err
 	}
@@ -60,7 +59,11 @@ func (c *call) botList(cmd *cobra.Command, _ []string) error {
 	return c.show(bots, func() render.Table {
 		t := render.Table{Columns: []render.Column{{Title: "NAME"}, {Title: "KEY"}, {Title: "ONLINE"}, {Title: "COMMANDS"}}}
 		for _, b := range bots {
-			t.Rows = append(t.Rows, []string{string(b.Nick), short(string(b.Identity)), fmt.Sprint(b.Online), strings.Join(b.Commands, " ")})
+			online := "no"
+			if b.Online {
+				online = "yes"
+			}
+			t.Rows = append(t.Rows, []string{string(b.Nick), short(string(b.Identity)), online, strings.Join(b.Commands, " ")})
 		}
 		return t
 	})

@@ -6,7 +6,7 @@ func TestOperatorMarksBots(t *testing.T) {
 	f := recorded(t)
 	golden(t, f.run(0, "bot list --json"), 0, "[]\n", "")
 	golden(t, f.run(0, "bot add mallory"), 0, "", "")
-	golden(t, f.run(0, "bot list"), 0, "NAME     KEY              ONLINE  COMMANDS\nmallory  SHA256:wKSXdhsX  false\n", "")
+	golden(t, f.run(0, "bot list"), 0, "NAME     KEY              ONLINE  COMMANDS\nmallory  SHA256:wKSXdhsX  no\n", "")
 	golden(t, f.run(0, "bot list --json"), 0,
 		`[{"nick":"mallory","identity":"`+string(mallory)+`","marked_by_operator":true,"online":false,"commands":[]}]`+"\n", "")
 	golden(t, f.run(0, "bot remove "+string(mallory)), 0, "", "")

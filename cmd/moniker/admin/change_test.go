@@ -146,7 +146,7 @@ func TestMotd(t *testing.T) {
 	f.again()
 	f.ok(inc3, fsm.AddOperator{Identity: mallory})
 	golden(t, f.run(80, "motd show"), 0, "SINCE (UTC)  BY  TEXT\n", "")
-	golden(t, f.call(Request{Args: []string{"motd", "set", "disks are changed\x1b", "at noon"}, Who: mallory}), 0, "", "")
+	golden(t, f.call(Request{Args: []string{"motd", "set", "disks are changed\x1b[m", "at noon"}, Who: mallory}), 0, "", "")
 	golden(t, f.run(80, "motd show"), 0, "SINCE (UTC)  BY               TEXT\n10:52:08     SHA256:wKSXdhsX  disks are changed at noon\n", "")
 	golden(t, f.run(80, "motd show --json"), 0,
 		`{"text":"disks are changed at noon","by":"`+string(mallory)+`","by_nick":"mallory","since":"2026-01-06T10:52:08Z"}`+"\n", "")

@@ -73,7 +73,7 @@ func TestOnlyWatchIsEndless(t *testing.T) {
 func everyCommand(t *testing.T, try func(words []string)) {
 	arguments := map[string]string{
 		"NAME": "alice", "OLD": "alice", "NEW": "alicia", "KEY": string(mallory), "WHO": "alice", "ROOM": "#lobby", "TEXT": "hello", "ID": "n2-c1", "VALUE": "0",
-		"[NAME...]": "alice",
+		"[NAME...]": "alice", "FILE": "-",
 	}
 	var walk func(cmd *cobra.Command, path []string)
 	walk = func(cmd *cobra.Command, path []string) {

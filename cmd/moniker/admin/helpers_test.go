@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -33,7 +34,9 @@ type fake struct {
 	next       map[id.Incarnation]uint64
 	readErr    error
 	proposeErr error
-	hang       bool // Propose waits for ctx
+	proposing  sync.Mutex
+	failsFrom  id.Index // Propose fails once this entry is there; 0: never
+	hang       bool     // Propose waits for ctx
 	status     cluster.Status
 	self       id.Incarnation
 	led        []id.Node // arguments of Lead
@@ -98,6 +101,11 @@ func (f *fake) Propose(ctx context.Context, c fsm.Command) (fsm.Answer, error) {
 	}
 	if f.proposeErr != nil {
 		return fsm.Answer{}, f.proposeErr
+	}
+	f.proposing.Lock()
+	defer f.proposing.Unlock()
+	if f.failsFrom > 0 && f.index >= f.failsFrom {
+		return fsm.Answer{}, cluster.ErrUnsent
 	}
 	return f.do(f.self, c), nil
 }
@@ -191,6 +199,9 @@ func (f *fake) call(r Request) result {
 	f.t.Helper()
 	var out, errs bytes.Buffer
 	r.Stdout, r.Stderr = &out, &errs
+	if r.Stdin == nil {
+		r.Stdin = strings.NewReader(newKey) // for the tests that run every command
+	}
 	return result{run(f.t.Context(), f.commands(), r), out.String(), errs.String()}
 }
 

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -10,6 +9,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
+	"moniker/sshfront/pubkey"
 	"moniker/sshfront/render"
 )
 
@@ -30,45 +30,30 @@ type changedKeyJSON struct {
 	Ended    int            `json:"sessions_ended"`
 }
 
-const whoHasKeys = "\n\nNAME is a name or another key of the person (SHA256:...). A name that is not in use means\nits last owner. KEY is a fingerprint (SHA256:...) or the line of a .pub file."
+const whoHasKeys = "\n\nNAME is a name or a key of the person. A name that is not in use means its last owner."
 
 func (c *call) keyCommand() *cobra.Command {
-	add := cli.Command("add NAME KEY", "give a person a new key, for example instead of a lost one", c.keyAdd)
+	add := granting(takes(Keys, cli.Command("add NAME KEY", "give a person a new key, for example instead of a lost one", c.keyAdd)))
 	add.Long = "Add a key to a person. Whoever logs in with it is that person, with the same names, rooms,\n" +
 		"private messages and settings. If the key has been used before, the user that it was is\n" +
-		"gone, with their name and rooms. To lock out a lost key, remove it afterwards." + whoHasKeys
-	remove := cli.Command("remove NAME KEY", "lock out a key of a person who has another one", c.keyRemove)
+		"gone, with their name and rooms. To lock out a lost key, remove it afterwards." + whoHasKeys + "\n" + keyForms
+	remove := takes(Keys, cli.Command("remove NAME KEY", "lock out a key of a person who has another one", c.keyRemove))
 	remove.Long = "Remove a key from a person. Its sessions end, and it cannot log in any more, unless the\n" +
-		"person gets it again." + whoHasKeys
-	add.Args, remove.Args = cobra.ArbitraryArgs, cobra.ArbitraryArgs // a .pub line without quotes arrives as several arguments
-	return cli.Group("key", "the keys of a person", queryCommand("list NAME", "list the keys of a person", c.keyList), add, remove)
+		"person gets it again." + whoHasKeys + "\n" + keyForms
+	return cli.Group("key", "the keys of a person", takes(Person, queryCommand("list NAME", "list the keys of a person", c.keyList)), add, remove)
 }
 
 // parsePerson parses a name, or a key, of a person.
-func parsePerson(typed string) (banArg, error) {
-	if strings.HasPrefix(typed, "SHA256:") {
-		key, err := fingerprint(typed)
-		return banArg{key: key.First()}, err
+func (c *call) parsePerson(cmd *cobra.Command, typed string) (banArg, error) {
+	if key, is, err := c.personKey(cmd, typed); is {
+		return banArg{key: key}, err
 	}
 	n, err := parseNick(typed)
 	return banArg{name: n}, err
 }
 
-// parsePersonAndKey parses the arguments NAME and KEY.
-func parsePersonAndKey(cmd *cobra.Command, args []string) (banArg, id.Fingerprint, error) {
-	if len(args) == 0 {
-		return banArg{}, "", cli.UsageErrorf(cmd, "NAME is missing.")
-	}
-	who, err := parsePerson(args[0])
-	if err != nil {
-		return who, "", err
-	}
-	key, _, err := parseKey(cmd, args[1:])
-	return who, key.First(), err
-}
-
 func (c *call) keyList(cmd *cobra.Command, args []string) error {
-	who, err := parsePerson(args[0])
+	who, err := c.parsePerson(cmd, args[0])
 	if err != nil {
 		return err
 	}
@@ -136,12 +121,23 @@ func (c *call) keyRemove(cmd *cobra.Command, args []string) error {
 func (c *call) changeKey(
 	cmd *cobra.Command, args []string, command func(*fsm.State, id.Identity, id.Fingerprint) fsm.Command, done func(banTarget, id.Fingerprint) (string, int),
 ) error {
-	who, key, err := parsePersonAndKey(cmd, args)
+	if args[0] == "-" {
+		return cli.UsageErrorf(cmd, "only KEY can be read from standard input.")
+	}
+	who, err := c.parsePerson(cmd, args[0])
+	if err != nil {
+		return err
+	}
+	typed, err := c.key(cmd, args[1:])
 	if err != nil {
 		return err
 	}
 	var proposal fsm.Command
-	found, err := who.resolve(cmd.Context(), c.change, func(s *fsm.State, user id.Identity) { proposal = command(s, user, key) })
+	var key id.Fingerprint
+	found, err := who.resolve(cmd.Context(), c.change, func(s *fsm.State, user id.Identity) {
+		key = typed.In(s)
+		proposal = command(s, user, key)
+	})
 	if err != nil {
 		return err
 	}
@@ -192,7 +188,7 @@ func (c *call) keyTaken(key id.Fingerprint) error {
 	var owner banTarget
 	operator := false
 	c.node.View(func(s *fsm.State) {
-		owner = banArg{key: key}.find(s)
+		owner = banArg{key: pubkey.Key{Print: key}}.find(s)
 		_, operator = s.Members().Operator(key.Own())
 	})
 	if operator {

@@ -19,7 +19,7 @@ func TestOperatorReplacesLostKey(t *testing.T) {
 	golden(t, f.run(0, "key list mallory"), 0, ""+
 		"KEY                                                 ADDED (UTC)  LAST LOGIN (UTC)  SESSIONS\n"+
 		string(mallory)+"  first key    -                        0\n"+
-		newKey+"  10:52:08     10:52:08                 0\n", "")
+		newKey+"  10:52:08     -                        0\n", "")
 	her := id.Session{Incarnation: inc3, Number: 1}
 	f.ok(inc3, fsm.Attach{Session: her, Identity: mallory, Nick: nickOf("mallory"), By: newKey})
 	old := id.Session{Incarnation: inc3, Number: 2}

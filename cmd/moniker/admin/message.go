@@ -27,13 +27,13 @@ func (c *call) messageCommand() *cobra.Command {
 	})
 	cmd.Long = "Delete all messages of a person in all rooms, on every node. WHO is a name or a key\n" +
 		"(SHA256:...). A name that is not in use means its last owner. Private conversations\n" +
-		"stay as they are."
+		"stay as they are." + keyOfPerson
 	cmd.Flags().StringVar(&room, "room", "", "only in this room")
-	return cli.Group("message", "messages in rooms", cmd)
+	return cli.Group("message", "messages in rooms", takes(Person, cmd))
 }
 
 func (c *call) messageDelete(cmd *cobra.Command, typed, only string) error {
-	who, err := parseBanArg(typed, ban.Out)
+	who, err := c.parseBanArg(cmd, typed, ban.Out)
 	switch {
 	case err != nil:
 		return err

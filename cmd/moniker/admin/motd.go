@@ -1,7 +1,9 @@
 package admin
 
 import (
+	"io"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -9,6 +11,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/setting"
+	"moniker/sshfront/plain"
 	"moniker/sshfront/render"
 	"moniker/sshfront/safe"
 )
@@ -22,10 +25,23 @@ type motdJSON struct {
 }
 
 func (c *call) motdCommand() *cobra.Command {
-	set := cli.Command("set TEXT", "set it; connected users see it at once", func(cmd *cobra.Command, args []string) error {
-		return c.motdSet(cmd, strings.Join(args, " "))
-	})
-	set.Args = cobra.MinimumNArgs(1)
+	set := takes(Text, cli.Command("set TEXT", "set it; connected users see it at once", func(cmd *cobra.Command, args []string) error {
+		typed := strings.Join(args, " ")
+		if c.piped(args) {
+			if err := c.readInput(cmd, func(r io.Reader) (err error) {
+				typed, err = ReadText(r)
+				return err
+			}); err != nil {
+				return err
+			}
+			c.act.input = cli.QuoteArg(oneLine(typed))
+		} else if len(args) == 0 {
+			return missing(cmd)
+		}
+		return c.motdSet(cmd, typed)
+	}))
+	set.Long = "Set the message of the day. Connected users see it at once. Without TEXT, or with -, it is read\n" +
+		"from standard input: moniker admin motd set < FILE. Indents are kept, and colours are removed."
 	return cli.Group("motd", "the message of the day, shown at login",
 		set,
 		cli.Command("clear", "delete it", func(cmd *cobra.Command, _ []string) error { return c.motdSet(cmd, "") }),
@@ -33,7 +49,7 @@ func (c *call) motdCommand() *cobra.Command {
 }
 
 func (c *call) motdSet(cmd *cobra.Command, typed string) error {
-	message := strings.TrimSpace(safe.Text(typed))
+	message := trimLines(safe.Text(plain.Text(typed)))
 	if message == "" && typed != "" {
 		return cli.UsageErrorf(cmd, "TEXT has no visible characters.")
 	}
@@ -45,6 +61,13 @@ func (c *call) motdSet(cmd *cobra.Command, typed string) error {
 		return cli.Failf("", "TEXT has %s characters, and the limit is %s.", render.Thousands(n), render.Thousands(limit))
 	}
 	return c.propose(cmd.Context(), fsm.SetMotd{Text: message, By: c.Who}, "message of the day")
+}
+
+// trimLines removes the empty lines around a text, and the blanks at its end. The indent stays.
+func trimLines(text string) string {
+	text = strings.TrimRightFunc(text, unicode.IsSpace)
+	indent := len(text) - len(strings.TrimLeftFunc(text, unicode.IsSpace))
+	return text[strings.LastIndexByte(text[:indent], '\n')+1:]
 }
 
 func (c *call) motdShow(cmd *cobra.Command, _ []string) error {

@@ -43,8 +43,7 @@ func (c *call) nickCommand() *cobra.Command {
 		queryCommand("list", "list all names", c.nickList),
 		queryCommand("show NAME", "show a name", c.nickShow),
 		queryCommand("history NAME", "list the changes of a name's ownership", c.nickHistory),
-		c.releaseCommand(), c.renameCommand(),
-		cli.Command("reserve NAME KEY", "register a name for the owner of KEY (SHA256:...)", c.nickReserve),
+		c.releaseCommand(), c.renameCommand(), c.reserveCommand(),
 		cli.Command("register NAME", "keep a name for its owner beyond the grace period", func(cmd *cobra.Command, args []string) error {
 			return c.nickRegister(cmd, args[0], true)
 		}),

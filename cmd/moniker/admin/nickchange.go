@@ -119,22 +119,31 @@ type registeredJSON struct {
 	Registered bool        `json:"registered"`
 }
 
+func (c *call) reserveCommand() *cobra.Command {
+	cmd := granting(takes(Keys, cli.Command("reserve NAME KEY", "register a name for the owner of KEY", c.nickReserve)))
+	cmd.Long = "Register a name for the owner of a key, who need not have logged in before.\n\n" + keyForms
+	return cmd
+}
+
 // nickReserve registers a name for a key, which need not have logged in before.
 func (c *call) nickReserve(cmd *cobra.Command, args []string) error {
 	n, err := parseNick(args[0])
 	if err != nil {
 		return err
 	}
-	owner, _, err := parseKey(cmd, args[1:])
+	key, err := c.key(cmd, args[1:])
 	if err != nil {
 		return err
 	}
+	var owner id.Identity
 	var ttl id.Duration
 	var rival lease.Status
 	if err := c.change(cmd.Context(), func(s *fsm.State) {
 		ttl = s.Settings().Span(setting.RegistrationTTL)
-		n = nick.Name(chat.Comparable(s, owner, n))
-		rival, _ = s.Lease().Rival(lease.Nick(n), owner)
+		owner = key.In(s).Own()
+		person, _ := s.Keys().Who(owner.First())
+		n = nick.Name(chat.Comparable(s, person, n))
+		rival, _ = s.Lease().Rival(lease.Nick(n), person)
 	}); err != nil {
 		return err
 	}

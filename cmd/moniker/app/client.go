@@ -37,6 +37,10 @@ func adminCommand(s Streams, exit *int) *cobra.Command {
 				*exit = admin.Help(cmd.Context(), admin.Request{Args: args, Stdout: cmd.OutOrStdout(), Stderr: s.Err})
 				return nil
 			}
+			s := s
+			if args, s.In, err = readOperand(cmd.Context(), args, s); err != nil {
+				return err
+			}
 			width, color := terminal(s.Out, os.Getenv)
 			call := socket.Call{Args: args, Width: width, Color: color}
 			switch {

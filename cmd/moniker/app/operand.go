@@ -1,0 +1,117 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/term"
+
+	"moniker/cmd/moniker/admin"
+	"moniker/cmd/moniker/cli"
+	"moniker/sshfront/pubkey"
+)
+
+// readOperand reads the files or the standard input that the last argument of an admin command
+// stands for, because a node opens no files. It returns the arguments and the input for the node.
+// Free text becomes an argument, because a node of 0.2.0 would take "-" for the text.
+func readOperand(ctx context.Context, args []string, s Streams) ([]string, io.Reader, error) {
+	kind, rest, words := admin.SplitOperand(args)
+	if s.In == nil {
+		s.In = strings.NewReader("")
+	}
+	file, _ := s.In.(*os.File)
+	atTerminal := file != nil && term.IsTerminal(int(file.Fd()))
+	if len(words) == 0 && kind != "" && kind != admin.Person && !atTerminal {
+		words = []string{"-"}
+	}
+	if !slices.Equal(words, []string{"-"}) && !areFiles(kind, words) {
+		return args, s.In, nil
+	}
+	var notice <-chan time.Time
+	if slices.Contains(words, "-") && atTerminal {
+		fmt.Fprintln(s.Err, admin.AwaitsInput)
+	} else if slices.Contains(words, "-") {
+		notice = time.After(admin.InputWithin)
+	}
+	type result struct {
+		text string
+		err  error
+	}
+	read := make(chan result, 1)
+	go func() { // nothing can interrupt a read of a terminal or a pipe, so this may end only with the process
+		var r result
+		if kind == admin.Text {
+			r.text, r.err = admin.ReadText(s.In)
+		} else {
+			r.text, r.err = readKeyFiles(kind, words, s.In)
+		}
+		read <- r
+	}()
+	for {
+		select {
+		case <-notice:
+			fmt.Fprintln(s.Err, admin.AwaitsInput)
+		case <-ctx.Done():
+			return nil, nil, cli.Failf("Nothing was changed.", "interrupted before the end of the input.")
+		case r := <-read:
+			if kind == admin.Text {
+				return append(rest, r.text), nil, r.err
+			}
+			return append(rest, "-"), strings.NewReader(r.text), r.err
+		}
+	}
+}
+
+// areFiles reports whether the words of an operand are meant as files.
+func areFiles(kind admin.Operand, words []string) bool {
+	if kind == admin.Person && len(words) > 1 || pubkey.Resembles(strings.Join(words, " ")) {
+		return false
+	}
+	return slices.ContainsFunc(words, func(word string) bool {
+		path, sure := admin.FileIn(kind, word)
+		info, err := os.Stat(path)
+		return sure || err == nil && !info.IsDir()
+	})
+}
+
+// readKeyFiles returns the text of files of keys, of which "-" is in. It checks each, so that an
+// error names its file, and so that a private key stays in this process.
+func readKeyFiles(kind admin.Operand, words []string, in io.Reader) (string, error) {
+	var all strings.Builder
+	for _, word := range words {
+		text, err := readKeyFile(kind, word, in)
+		if err != nil {
+			return "", err
+		}
+		if all.WriteString(text + "\n\n"); all.Len() > pubkey.MaxInput {
+			return "", cli.Failf("", "the files have more than %d bytes.", pubkey.MaxInput)
+		}
+	}
+	return all.String(), nil
+}
+
+func readKeyFile(kind admin.Operand, word string, in io.Reader) (string, error) {
+	name := "standard input"
+	if word != "-" {
+		name, _ = admin.FileIn(kind, word)
+		file, err := os.Open(name)
+		if err != nil {
+			var why *fs.PathError
+			if errors.As(err, &why) {
+				err = why.Err
+			}
+			return "", &cli.Error{Exit: cli.Usage, What: fmt.Sprintf("cannot read %s: %s.", name, err)}
+		}
+		defer file.Close()
+		in = file
+	}
+	text, _, err := admin.ReadKeys(in, name)
+	return text, err
+}

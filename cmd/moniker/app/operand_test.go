@@ -1,0 +1,66 @@
+package app
+
+import (
+	"context"
+	"io"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"moniker/cmd/moniker/admin"
+)
+
+func TestClientReadsFilesForTheNode(t *testing.T) {
+	a, b := "SHA256:"+strings.Repeat("a", 43), "SHA256:"+strings.Repeat("b", 43)
+	t.Chdir(t.TempDir())
+	for name, text := range map[string]string{"a.pub": a, "ben": "\ufeff" + b + "\r\n", "empty": "", "secret": "-----BEGIN RSA PRIVATE KEY-----"} {
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range []struct{ line, want string }{ // the arguments, then what is left of the input or replaces it
+		{"allow add a.pub --note x @ben", "allow add --note=x -- - < " + a + " " + b},
+		{"--json key add ben ben", "key add --json=true -- ben - < " + b},
+		{"allow sync --dry-run", "allow sync --dry-run=true -- - < " + b},
+		{"operator remove a.pub -", "operator remove -- - < " + a + " " + b},
+		{"ban add ./a.pub", "ban add -- - < " + a},
+		{"motd set", "motd set -- " + b + " < "},
+		{"motd set -", "motd set -- " + b + " < "},
+		{"allow add a.pub lost", "cannot read lost: no such file or directory."},
+		{"allow sync a.pub empty", "empty has no key."},
+		{"allow add secret", "secret: this is a private key, which must stay secret."},
+		{"allow add " + a, ""}, {"allow add alice", ""}, {"ban add ben", ""}, {"ban add a.pub", ""}, {"ban add 192.0.2.0/24", ""}, {"ban add", ""},
+		{"motd set a.pub", ""}, {"key add", ""}, {"allow add --loud", ""}, {"status", ""},
+	} {
+		if c.want == "" {
+			c.want = c.line + " < " + b
+		}
+		args, in, err := readOperand(t.Context(), strings.Fields(c.line), Streams{In: strings.NewReader(b), Err: io.Discard})
+		var input []byte
+		if in != nil {
+			input, _ = io.ReadAll(in)
+		}
+		got := strings.Join(args, " ") + " < " + strings.Join(strings.Fields(string(input)), " ")
+		if err != nil {
+			got = err.Error()
+		}
+		if got != c.want {
+			t.Errorf("%s: %s", c.line, got)
+		}
+	}
+}
+
+func TestClientThatWaitsForInputSaysSoAndCanBeInterrupted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		in, out := io.Pipe()
+		defer out.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		var said strings.Builder
+		if _, _, err := readOperand(ctx, []string{"allow", "sync"}, Streams{In: in, Err: &said}); err == nil || said.String() != admin.AwaitsInput+"\n" {
+			t.Errorf("%v, after %q", err, said.String())
+		}
+	})
+}
