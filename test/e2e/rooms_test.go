@@ -32,7 +32,7 @@ func TestUsersManageRooms(t *testing.T) {
 	pete.press("not for everybody")
 	pete.waitFor("#vault pete> not for everybody", waitMax)
 	olga.say("/ban pete 2d enough")
-	pete.waitFor("You were kicked from #vault by olga: enough", waitMax)
+	pete.waitFor("You were banned from #vault by olga for 2 d: enough", waitMax)
 	pete.waitFor("What you typed for #vault was not sent. To get it back, press Up.", waitMax)
 	pete.waitForPrompt("#lobby pete>")
 	pete.say("/join #vault")

@@ -218,6 +218,18 @@ func ruledRoom(f *fake) {
 	}
 }
 
+func TestRoomShowSaysThatARoomIsReadOnly(t *testing.T) {
+	f := peopled(t)
+	ruledRoom(f)
+	f.ok(0, fsm.RaiseLevel{Level: fsm.Newest})
+	f.ok(inc2, fsm.SetReadOnly{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Token: 2, Room: "#ops", On: true})
+	for line, want := range map[string]string{"room show ops": "; read-only", "room show ops --json": `"read_only":true`} {
+		if got := f.run(80, line).out; !strings.Contains(got, want) {
+			t.Errorf("%s: %s", line, got)
+		}
+	}
+}
+
 func TestRoomShowWithModeration(t *testing.T) {
 	f := peopled(t)
 	ruledRoom(f)
