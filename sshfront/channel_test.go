@@ -300,6 +300,36 @@ func TestAdminIsForOperators(t *testing.T) {
 	}
 }
 
+func TestLostConnectionIsNotTheEndOfAdminsInput(t *testing.T) {
+	w := newWorld(t)
+	w.ok(w.n1.inc, fsm.AddOperator{Identity: idOf("alice")})
+	results := make(chan error, 2)
+	h := startServer(t, w.n1, func(c *Config) {
+		c.Admin = func(_ context.Context, r AdminRequest) int {
+			_, err := r.Stdin.Read(make([]byte, 1))
+			results <- err
+			_, err = io.ReadAll(r.Stdin)
+			results <- err
+			return 0
+		}
+	})
+	for _, lost := range []bool{false, true} {
+		c := h.dial("x", "alice")
+		p := h.session(c)
+		h.must(p.session.Start("admin allow sync"))
+		io.WriteString(p.in, "a key\n")
+		h.must(<-results)
+		if lost {
+			c.Close()
+		} else {
+			p.in.Close()
+		}
+		if err := <-results; (err != nil) != lost {
+			t.Errorf("lost: %v, and the input ends with %v", lost, err)
+		}
+	}
+}
+
 func TestInterruptEndsACommandOnATerminal(t *testing.T) {
 	w := newWorld(t)
 	w.ok(w.n1.inc, fsm.AddOperator{Identity: idOf("alice")})

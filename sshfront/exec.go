@@ -37,9 +37,26 @@ func (h *channel) admin(ctx context.Context, ch exec.Channel, args []string) int
 		address = ip.String()
 	}
 	return h.conn.srv.admin(ctx, AdminRequest{
-		Args: args, Stdin: ch.In, Stdout: ch.Out, Stderr: ch.Err,
+		Args: args, Stdin: wholeInput{ch.In, h}, Stdout: ch.Out, Stderr: ch.Err,
 		Who: h.client.Identity(), Address: address, Width: ch.Width, Color: h.term.Color(),
 	})
+}
+
+// wholeInput is standard input that ends with io.EOF only if the client has ended it. The library
+// also returns io.EOF when the connection is lost, and a command must not act on half of a file.
+type wholeInput struct {
+	io.Reader
+	channel *channel
+}
+
+func (in wholeInput) Read(b []byte) (int, error) {
+	n, err := in.Reader.Read(b)
+	if err == io.EOF {
+		if _, lost := in.channel.ssh.SendRequest("keepalive@openssh.com", true, nil); lost != nil {
+			err = io.ErrUnexpectedEOF
+		}
+	}
+	return n, err
 }
 
 // interrupts cancels a command at a terminal when the user presses Ctrl-C. The end of input
