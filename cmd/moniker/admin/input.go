@@ -34,8 +34,8 @@ const (
 
 	// maxText is how many bytes of free text are read, with escape sequences.
 	maxText = 256 << 10
-	// InputWithin is how long a command waits for standard input before it says so.
-	InputWithin = time.Second
+	// inputWithin is how long a command waits for standard input before it says so.
+	inputWithin = time.Second
 
 	keyForms = "KEY is a fingerprint (SHA256:...), the line of a .pub file, a certificate or a public key that\n" +
 		"PuTTY has saved. It may also be a file, or - for standard input. Over SSH, give a file as < FILE."
@@ -79,8 +79,9 @@ func shieldDashes(args []string) []string {
 // SplitOperand splits a call into the words of its operand and the rest, to which another operand
 // can be appended. kind is empty if the command has no such operand, or if the call is wrong.
 func SplitOperand(args []string) (kind Operand, rest, words []string) {
-	cmd, after, err := (&call{}).tree().Find(shieldDashes(args))
-	if err != nil || cmd.Annotations[operand] == "" {
+	root, args := (&call{}).tree(), shieldDashes(args)
+	cmd, after, err := root.Find(args)
+	if err != nil || cmd.Annotations[operand] == "" || cli.CheckOptions(root, args) != nil {
 		return "", nil, nil
 	}
 	for up := cmd; up.HasParent(); up = up.Parent() {
@@ -181,8 +182,7 @@ func withStdin(cmd *cobra.Command) string {
 	return strings.Join(slices.Concat([]string{cmd.CommandPath()}, use[1:len(use)-1], []string{"- < FILE"}), " ")
 }
 
-// readInput passes standard input to read, if the caller is permitted and there is a leader. The
-// node cannot know whether a person types it, so it says what it waits for when nothing comes.
+// readInput passes standard input to read, if the caller is permitted and there is a leader.
 func (c *call) readInput(cmd *cobra.Command, read func(io.Reader) error) error {
 	ctx := cmd.Context()
 	if err := c.mayRead(ctx); err != nil {
@@ -193,20 +193,39 @@ func (c *call) readInput(cmd *cobra.Command, read func(io.Reader) error) error {
 		err.Do += "\nThe node does not read it when ssh asks for a terminal. Use ssh -T."
 		return err
 	}
-	said := make(chan struct{})
-	timer := time.AfterFunc(InputWithin, func() {
-		defer close(said)
-		fmt.Fprintln(c.Stderr, AwaitsInput)
-	})
-	err := read(c.stdin())
-	if !timer.Stop() {
-		<-said
-	}
-	return err
+	return read(Announce(c.stdin(), c.Stderr))
 }
 
-// AwaitsInput is the notice of a command that reads a terminal, or may do so.
-const AwaitsInput = "Reading standard input. At a terminal, Ctrl-D ends it and Ctrl-C cancels."
+// awaitsInput is the notice of a command that reads a terminal, or may do so.
+const awaitsInput = "Reading standard input. At a terminal, Ctrl-D ends it and Ctrl-C cancels."
+
+// Announce returns a reader of standard input that writes a notice to w if nothing comes within a second.
+func Announce(in io.Reader, w io.Writer) io.Reader {
+	return &announcer{in: in, w: w}
+}
+
+type announcer struct {
+	in    io.Reader
+	w     io.Writer
+	begun bool
+}
+
+func (a *announcer) Read(p []byte) (int, error) {
+	if a.begun {
+		return a.in.Read(p)
+	}
+	a.begun = true
+	written := make(chan struct{})
+	timer := time.AfterFunc(inputWithin, func() {
+		defer close(written)
+		fmt.Fprintln(a.w, awaitsInput)
+	})
+	n, err := a.in.Read(p)
+	if !timer.Stop() {
+		<-written
+	}
+	return n, err
+}
 
 // mayRead returns an error if the command will fail whatever its input is.
 func (c *call) mayRead(ctx context.Context) error {

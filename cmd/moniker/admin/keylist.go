@@ -201,7 +201,7 @@ func (c *call) apply(ctx context.Context, l keyList, changes []changeJSON) (made
 	for _, kinds := range [][]string{{removed}, {added, changed}} {
 		todo := slices.DeleteFunc(slices.Clone(changes), func(ch changeJSON) bool { return ch.shared || !slices.Contains(kinds, ch.Change) })
 		for batch := range slices.Chunk(todo, maxInFlight) {
-			if err == nil && ctx.Err() != nil { // a lost connection may also have cut the input short
+			if err == nil && ctx.Err() != nil {
 				err = cli.Failf("", "the command was interrupted.")
 			}
 			if err != nil {

@@ -178,7 +178,7 @@ func TestCommandSaysThatItWaitsForInput(t *testing.T) {
 		f := recorded(t)
 		in, typed := io.Pipe()
 		time.AfterFunc(time.Minute, func() { typed.Close() })
-		expect(t, f.call(Request{Args: []string{"allow", "add"}, Stdin: in, Who: alice}), 2, AwaitsInput, "standard input has no key.")
+		expect(t, f.call(Request{Args: []string{"allow", "add"}, Stdin: in, Who: alice}), 2, awaitsInput, "standard input has no key.")
 	})
 }
 

@@ -50,6 +50,7 @@ func adminCommand(s Streams, exit *int) *cobra.Command {
 				*exit, err = save(cmd.Context(), dir, call, s)
 			default:
 				*exit, err = ask(cmd.Context(), dir, call, s)
+				explainUnread(s, *exit)
 			}
 			return certainIfQuery(args, err)
 		},

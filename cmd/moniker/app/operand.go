@@ -9,7 +9,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"golang.org/x/term"
 
@@ -34,12 +33,7 @@ func readOperand(ctx context.Context, args []string, s Streams) ([]string, io.Re
 	if !slices.Equal(words, []string{"-"}) && !areFiles(kind, words) {
 		return args, s.In, nil
 	}
-	var notice <-chan time.Time
-	if slices.Contains(words, "-") && atTerminal {
-		fmt.Fprintln(s.Err, admin.AwaitsInput)
-	} else if slices.Contains(words, "-") {
-		notice = time.After(admin.InputWithin)
-	}
+	s.In = admin.Announce(s.In, s.Err)
 	type result struct {
 		text string
 		err  error
@@ -54,18 +48,25 @@ func readOperand(ctx context.Context, args []string, s Streams) ([]string, io.Re
 		}
 		read <- r
 	}()
-	for {
-		select {
-		case <-notice:
-			fmt.Fprintln(s.Err, admin.AwaitsInput)
-		case <-ctx.Done():
-			return nil, nil, cli.Failf("Nothing was changed.", "interrupted before the end of the input.")
-		case r := <-read:
-			if kind == admin.Text {
-				return append(rest, r.text), nil, r.err
-			}
-			return append(rest, "-"), strings.NewReader(r.text), r.err
+	select {
+	case <-ctx.Done():
+		return nil, nil, cli.Failf("Nothing was changed.", "interrupted before the end of the input.")
+	case r := <-read:
+		if kind == admin.Text {
+			return append(rest, r.text), nil, r.err
 		}
+		return append(rest, "-"), keyFiles{strings.NewReader(r.text)}, r.err
+	}
+}
+
+// keyFiles is the text of files of keys, on its way to a node.
+type keyFiles struct{ *strings.Reader }
+
+// explainUnread adds a hint to the error of a node that has not read the keys. A node of 0.2.0 takes
+// "-" for the key itself.
+func explainUnread(s Streams, exit int) {
+	if in, is := s.In.(keyFiles); is && int64(in.Len()) == in.Size() && (exit == cli.Failed || exit == cli.Usage) {
+		fmt.Fprintln(s.Err, "  The node has not read the keys. If it runs 0.2.0 or older, give it one fingerprint as an argument.")
 	}
 }
 

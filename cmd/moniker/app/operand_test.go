@@ -8,8 +8,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"moniker/cmd/moniker/admin"
 )
 
 func TestClientReadsFilesForTheNode(t *testing.T) {
@@ -32,7 +30,7 @@ func TestClientReadsFilesForTheNode(t *testing.T) {
 		{"allow sync a.pub empty", "empty has no key."},
 		{"allow add secret", "secret: this is a private key, which must stay secret."},
 		{"allow add " + a, ""}, {"allow add alice", ""}, {"ban add ben", ""}, {"ban add a.pub", ""}, {"ban add 192.0.2.0/24", ""}, {"ban add", ""},
-		{"motd set a.pub", ""}, {"key add", ""}, {"allow add --loud", ""}, {"status", ""},
+		{"motd set a.pub", ""}, {"key add", ""}, {"allow add --loud", ""}, {"status", ""}, {"allow add a.pub --note --json", ""},
 	} {
 		if c.want == "" {
 			c.want = c.line + " < " + b
@@ -59,8 +57,20 @@ func TestClientThatWaitsForInputSaysSoAndCanBeInterrupted(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		var said strings.Builder
-		if _, _, err := readOperand(ctx, []string{"allow", "sync"}, Streams{In: in, Err: &said}); err == nil || said.String() != admin.AwaitsInput+"\n" {
+		_, _, err := readOperand(ctx, []string{"allow", "sync"}, Streams{In: in, Err: &said})
+		if synctest.Wait(); err == nil || !strings.HasPrefix(said.String(), "Reading standard input.") {
 			t.Errorf("%v, after %q", err, said.String())
 		}
 	})
+}
+
+func TestNodeThatTakesNoFilesIsExplained(t *testing.T) {
+	var said strings.Builder
+	s := Streams{In: keyFiles{strings.NewReader("keys")}, Err: &said}
+	explainUnread(s, 2)
+	io.ReadAll(s.In)
+	explainUnread(s, 2)
+	if strings.Count(said.String(), "0.2.0") != 1 {
+		t.Errorf("%q", said.String())
+	}
 }
