@@ -140,8 +140,10 @@ func (b *link) say(r *request) (host.Build, error) {
 		return nil, refusal{badRequest, "The field text is missing, or has nothing to show."}
 	case strings.Count(text, "\n") >= host.MaxRows:
 		return nil, refusal{"too long", fmt.Sprintf("The text has more than %d lines.", host.MaxRows)}
-	case (r.Room == "") == (r.To == ""):
-		return nil, refusal{badRequest, "A say needs one of the fields room and to, and not both."}
+	case r.Room == "" && r.To == "":
+		return nil, refusal{badRequest, "The field room or to is missing."}
+	case r.Room != "" && r.To != "":
+		return nil, refusal{badRequest, "The fields room and to exclude each other."}
 	}
 	if limit := b.host.TextLimit(); utf8.RuneCountInString(text) > limit {
 		return nil, refusal{"too long", b.user.Texts().Refused(fsm.Answer{Code: fsm.TooLong, Refusal: &fsm.Refusal{Limit: int64(limit)}})}

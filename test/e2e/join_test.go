@@ -68,7 +68,7 @@ func TestJoinByHand(t *testing.T) {
 	if err := os.WriteFile(mistyped, swapCharacters(data), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	moniker(t, d.env, line(2, "--join", peers(0), "--token", "@"+mistyped)...).Want(t, 1, "moniker: ", "admin token create\n")
+	moniker(t, d.env, line(2, "--join", peers(0), "--token", "@"+mistyped)...).Want(t, 1, "mistyped is mistyped or incomplete.", "admin token create")
 	moniker(t, d.env, line(2, "--join", peers(0), "--token", "@"+filepath.Join(d.base, "none"))...).Want(t, 1, "cannot read ", "none: no such file or directory.")
 	moniker(t, d.env, line(2, "--join", peers(0), "--token", strings.TrimSpace(string(data)))...).Want(t, 2, "moniker: --token requires a file: --token @FILE.\n")
 	moniker(t, d.env, line(2, "--join", peers(0))...).Want(t, 2, "moniker: --join requires a token.\n")

@@ -56,7 +56,7 @@ func (c *call) backup(cmd *cobra.Command, _ []string) error {
 	} else if err := c.beginAct(cmd.Context()); err != nil {
 		return err
 	}
-	fmt.Fprintln(c.Stderr, "Keep this backup secret: it has the SSH host key and all private messages.")
+	fmt.Fprintln(c.Stderr, backup.Notice)
 	out := &counter{Writer: c.Stdout}
 	stop := cli.Progress(c.Stderr, func() string { return fmt.Sprintf("%.1f MB written", float64(out.written.Load())/1e6) })
 	err := c.config.Backup(out)

@@ -147,7 +147,8 @@ func Read(r io.Reader) (Header, *fsm.State, error) {
 		return Header{}, nil, err
 	}
 	defer done()
-	in := &reader{in: bufio.NewReaderSize(file, maxPiece), sum: sha256.New()}
+	var notice noticeFinder
+	in := &reader{in: bufio.NewReaderSize(io.TeeReader(file, &notice), maxPiece), sum: sha256.New()}
 	begin, err := in.in.Peek(len(magic) + 1)
 	switch n := len(begin); {
 	case notEOF(err) != nil:
@@ -169,7 +170,7 @@ func Read(r io.Reader) (Header, *fsm.State, error) {
 	}
 	// What is wrong with the file explains every other error, so it is checked first.
 	if damage := in.end(); damage != nil {
-		return Header{}, nil, damage
+		return Header{}, nil, notice.explain(damage)
 	}
 	if errors.As(err, new(fsm.TooNew)) {
 		return Header{}, nil, NewerError{h.Release}

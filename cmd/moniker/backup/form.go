@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -118,4 +119,29 @@ func trailing(n int64) error {
 		return formError{ErrDamaged, "it has much more after the end of the backup, perhaps another backup that >> has appended"}
 	}
 	return formError{ErrDamaged, fmt.Sprintf("it has more after the end of the backup, as from 2>&1 or >>. To cut that off: head -c -%d", n)}
+}
+
+// Notice is what `admin backup` writes to standard error.
+const Notice = "Keep this backup secret: it has the SSH host key and all private messages."
+
+// noticeFinder looks for Notice in a file. After 2>&1, ssh may write it into the middle of a backup.
+type noticeFinder struct {
+	last  []byte // the end of what was written, in which Notice may have begun
+	found bool
+}
+
+// Write implements io.Writer.
+func (f *noticeFinder) Write(p []byte) (int, error) {
+	f.last = append(f.last, p...)
+	f.found = f.found || bytes.Contains(f.last, []byte(Notice))
+	f.last = slices.Delete(f.last, 0, max(0, len(f.last)-len(Notice)))
+	return len(p), nil
+}
+
+// explain returns the cause of damage if that is the notice, and damage otherwise.
+func (f *noticeFinder) explain(damage error) error {
+	if f.found && (damage == ErrDamaged || damage == ErrCutShort) {
+		return formError{ErrDamaged, "it is damaged: messages of standard error are mixed into it, as by 2>&1. Make backups without that"}
+	}
+	return damage
 }

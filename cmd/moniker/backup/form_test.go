@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"compress/gzip"
+	"crypto/sha256"
 	"encoding/base64"
 	"errors"
 	"slices"
@@ -68,6 +69,7 @@ func TestBackupInAnotherFormIsNamed(t *testing.T) {
 		{[]byte("moniker: there is no leader.\n  Try again.\n"), `in place of a backup: "moniker: there is no leader."`},
 		{slices.Concat([]byte("Warning\n"), file), `"Warning". To cut that off: tail -c +9`},
 		{slices.Concat(file, []byte("Warning\n")), "head -c -8"},
+		{slices.Concat(file[:len(file)-sha256.Size], []byte(Notice+"\n"), file[len(file)-sha256.Size:]), "standard error are mixed into it"},
 		{slices.Concat(file, make([]byte, 2*maxPiece)), "another backup"},
 	} {
 		if _, _, err := Read(bytes.NewReader(c.file)); err == nil || !strings.Contains(err.Error(), c.says) {
