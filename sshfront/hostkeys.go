@@ -1,7 +1,9 @@
 package sshfront
 
 import (
+	"bytes"
 	"crypto/rand"
+	"slices"
 	"strings"
 
 	"golang.org/x/crypto/ssh"
@@ -27,35 +29,41 @@ func (c *conn) announceHostKeys() {
 	_, _, _ = c.ssh.SendRequest(announceHostKeys, false, keys) // an error means that the connection is over
 }
 
-// proveHostKeys signs for each key that the client does not know, to prove that the server has
-// it. A client may ask once.
+// proveHostKeys answers with one signature for each key that the client asks for, or refuses. A
+// client may ask once.
 func (c *conn) proveHostKeys(r *ssh.Request) {
-	keys := c.srv.hostKeys()
-	var wanted struct {
-		Key  []byte
-		Rest []byte `ssh:"rest"`
-	}
 	var proofs []byte
-	for left, n := r.Payload, 0; len(left) > 0 && !c.proven; n++ {
-		if n == len(keys) || ssh.Unmarshal(left, &wanted) != nil {
-			reply(r, false)
-			return
-		}
-		left = wanted.Rest
-		for _, k := range keys {
-			if string(k.PublicKey().Marshal()) != string(wanted.Key) {
-				continue
-			}
-			text := appendString(appendString(appendString(nil, []byte(proveHostKeys)), c.ssh.SessionID()), wanted.Key)
-			if signed, err := k.Sign(rand.Reader, text); err == nil {
-				proofs = appendString(proofs, ssh.Marshal(signed))
-			}
-		}
+	if !c.proven {
+		proofs = prove(c.srv.hostKeys(), c.ssh.SessionID(), r.Payload)
 	}
 	c.proven = true
 	if r.WantReply {
-		_ = r.Reply(len(proofs) > 0, proofs)
+		_ = r.Reply(proofs != nil, proofs)
 	}
+}
+
+// prove returns the signatures for the keys in a request. It returns nil if one of them is none of
+// the server's, or if there are more than the server has.
+func prove(keys []ssh.Signer, session, request []byte) (proofs []byte) {
+	for n := 0; len(request) > 0; n++ {
+		var wanted struct {
+			Key  []byte
+			Rest []byte `ssh:"rest"`
+		}
+		if n == len(keys) || ssh.Unmarshal(request, &wanted) != nil {
+			return nil
+		}
+		i := slices.IndexFunc(keys, func(k ssh.Signer) bool { return bytes.Equal(k.PublicKey().Marshal(), wanted.Key) })
+		if i < 0 {
+			return nil
+		}
+		signed, err := keys[i].Sign(rand.Reader, appendString(appendString(appendString(nil, []byte(proveHostKeys)), session), wanted.Key))
+		if err != nil {
+			return nil
+		}
+		proofs, request = appendString(proofs, ssh.Marshal(signed)), wanted.Rest
+	}
+	return proofs
 }
 
 // appendString appends a string as SSH encodes it.

@@ -16,6 +16,15 @@ func TestClientLearnsHostKeysWithAProof(t *testing.T) {
 	}
 }
 
+// OpenSSH pairs the signatures with its keys by their order.
+func TestProofIsRefusedIfOneKeyIsNotTheServers(t *testing.T) {
+	h := startServer(t, newWorld(t).n1, nil)
+	request := appendString(appendString(nil, key("stranger").PublicKey().Marshal()), key("next host").PublicKey().Marshal())
+	if ok, _, err := h.dial("alice", "alice").SendRequest(proveHostKeys, true, request); ok || err != nil {
+		t.Errorf("the answer is %t, %v", ok, err)
+	}
+}
+
 func learnsHostKeys(t *testing.T, version string) {
 	h := startServer(t, newWorld(t).n1, nil)
 	config := clientConfig("alice", ssh.PublicKeys(key("alice")))
