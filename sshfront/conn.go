@@ -129,6 +129,8 @@ func (c *conn) loop(ctx, alive context.Context, wg *sync.WaitGroup) {
 			switch within := c.spend(); {
 			case r.Type == resume.ReadyRequest:
 				c.tellReady(r)
+			case within && r.Type == resume.NodesRequest:
+				c.listNodes(r)
 			case within && r.Type == proveHostKeys:
 				c.proveHostKeys(r)
 			default:

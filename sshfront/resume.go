@@ -6,6 +6,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/crypto/ssh"
 
+	"moniker/fsm"
+	"moniker/fsm/member"
 	"moniker/sshfront/resume"
 )
 
@@ -16,6 +18,23 @@ func (c *conn) tellReady(r *ssh.Request) {
 	if r.WantReply {
 		_ = r.Reply(true, ssh.Marshal(resume.Ready{Node: c.srv.NodeName, Trouble: c.srv.Trouble()}))
 	}
+}
+
+// listNodes answers with the addresses of all nodes, if the client is admitted to the chat.
+func (c *conn) listNodes(r *ssh.Request) {
+	if !r.WantReply || c.srv.NewClient(c.key, c.ssh.User(), c.net.RemoteAddr()).NotAdmitted() != "" {
+		reply(r, false)
+		return
+	}
+	var nodes resume.Nodes
+	c.srv.View(func(st *fsm.State) {
+		for _, m := range st.Members().Members() {
+			if m.Role != member.Removed && len(nodes.Addresses) < resume.MaxNodes {
+				nodes.Addresses = append(nodes.Addresses, m.SSH)
+			}
+		}
+	})
+	_ = r.Reply(true, ssh.Marshal(nodes))
 }
 
 // addState takes a piece of the state of a terminal.

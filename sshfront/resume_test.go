@@ -18,6 +18,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/ban"
+	"moniker/fsm/setting"
 	"moniker/sshfront/resume"
 	"moniker/sshfront/session"
 )
@@ -211,6 +212,24 @@ func TestNoLineIsLostOrTwiceWhileNodesDie(t *testing.T) {
 	}
 	if n := strings.Count(alice.out.String(), "Welcome"); n != 1 {
 		t.Errorf("alice was greeted %d times", n)
+	}
+}
+
+func TestAdmittedClientGetsTheAddressesOfAllNodes(t *testing.T) {
+	w := newWorld(t)
+	h := startServer(t, w.n1, nil)
+	w.set(setting.Allowlist, 1)
+	w.ok(w.n1.inc, fsm.Allow{Identity: idOf("alice")})
+	for user, want := range map[string][]string{"alice": {"127.0.0.1:2201", "127.0.0.1:2202"}, "mallory": nil} {
+		ok, answer, err := h.dial(user, user).SendRequest(resume.NodesRequest, true, nil)
+		h.must(err)
+		var nodes resume.Nodes
+		if ok {
+			h.must(ssh.Unmarshal(answer, &nodes))
+		}
+		if slices.Sort(nodes.Addresses); !slices.Equal(nodes.Addresses, want) {
+			t.Errorf("%s gets %q, want %q", user, nodes.Addresses, want)
+		}
 	}
 }
 

@@ -75,10 +75,10 @@ func foundWorld(t testing.TB, leader *fsm.State, level uint64) *world {
 	w.n1 = &worldNode{w: w, id: "SHA256:n1", inc: 0xa100000000000001}
 	w.n2 = &worldNode{w: w, id: "SHA256:n2", inc: 0xb200000000000002}
 	w.ok(0, fsm.Found{Cluster: "c", Node: w.n1.id, Name: "n1", Peer: "a:1", SSH: "127.0.0.1:2201"})
-	w.ok(0, fsm.Register{Node: w.n1.id, Incarnation: w.n1.inc, Version: fsm.Newest})
+	w.ok(0, fsm.Register{Node: w.n1.id, Incarnation: w.n1.inc, SSH: "127.0.0.1:2201", Version: fsm.Newest})
 	w.ok(w.n1.inc, fsm.MakeToken{ID: "t", Role: member.Voter, TTL: id.Hour})
 	w.ok(w.n1.inc, fsm.AddMember{Token: "t", Node: w.n2.id, Name: "n2", Peer: "b:1", SSH: "127.0.0.1:2202"})
-	w.ok(0, fsm.Register{Node: w.n2.id, Incarnation: w.n2.inc, Version: fsm.Newest})
+	w.ok(0, fsm.Register{Node: w.n2.id, Incarnation: w.n2.inc, SSH: "127.0.0.1:2202", Version: fsm.Newest})
 	w.ok(0, fsm.RaiseLevel{Level: level})
 	w.set(setting.RateBurst, 10_000) // the tests type faster than people
 	w.set(setting.RateLines, 600_000)

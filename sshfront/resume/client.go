@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -41,6 +44,9 @@ func (t *Terminal) dumb() bool { return t.Term == "" || t.Term == "dumb" }
 // Config is what Run needs.
 type Config struct {
 	Nodes []string // their addresses, in the order in which they are tried
+	// Learned returns the addresses of further nodes, which are tried when the terminal needs another
+	// one. They may be out of the client's reach, so their errors are not shown. It may be nil.
+	Learned func() []string
 	// Dial connects to a node and authenticates. Several nodes may be dialled at a time.
 	Dial func(ctx context.Context, address string) (*ssh.Client, error)
 	// Open takes the terminal, once a node has let the user in.
@@ -66,6 +72,8 @@ type client struct {
 	link       *link              // nil while there is no node
 	next       *node              // that is to take the terminal from link
 	stopSearch context.CancelFunc // nil unless there is a search
+	refusal    error              // of this search, once all of Nodes refuse this client for good
+	hopeful    bool               // a learned node may still take the terminal in this search
 	patience   int
 	local      *local // draws while there is no node
 	over       bool
@@ -234,13 +242,22 @@ func (c *client) heedTrouble() {
 	trouble := ""
 	_ = c.state.field("trouble", &trouble)
 	switch {
-	case trouble != "" && c.stopSearch == nil && c.next == nil && len(c.Nodes) > 1:
+	case trouble != "" && c.stopSearch == nil && c.next == nil && len(c.Nodes)+len(c.learned()) > 1:
 		c.beginSearch()
 	case trouble == "" && c.stopSearch != nil:
 		c.endSearch()
 	}
 }
 
+func (c *client) learned() []string {
+	if c.Learned == nil {
+		return nil
+	}
+	return c.Learned()
+}
+
+// beginSearch looks for a node. The learned ones have a search of their own, so that addresses that do
+// not answer never delay those of Nodes.
 func (c *client) beginSearch() {
 	ctx, cancel := context.WithCancel(c.ctx)
 	c.stopSearch = cancel
@@ -248,7 +265,14 @@ func (c *client) beginSearch() {
 	if c.link != nil {
 		last = c.link.address
 	}
-	c.running.Go(func() { c.search(ctx, last) })
+	learned := slices.Clone(c.learned())
+	// The users of a node spread over the others.
+	rand.Shuffle(len(learned), func(i, j int) { learned[i], learned[j] = learned[j], learned[i] })
+	c.refusal, c.hopeful = nil, len(learned) > 0
+	c.running.Go(func() { c.search(ctx, toEnd(c.Nodes, last), 0, c.notFound) })
+	if len(learned) > 0 {
+		c.running.Go(func() { c.search(ctx, toEnd(learned, last), stagger, c.noneLearned) })
+	}
 }
 
 func (c *client) endSearch() {
@@ -288,17 +312,32 @@ func (c *client) found(n *node) {
 	c.takeTo(n)
 }
 
-// notFound records why there is no node.
+// notFound records why none of Nodes takes the terminal.
 func (c *client) notFound(err error) {
-	switch {
-	case refused(err):
-		c.endSearch()
-		if c.link == nil {
-			c.local.leave(Typed{})
-			c.finish(exitFailed, err)
-		}
-	case c.local != nil:
+	if refused(err) {
+		c.refusal = err
+	}
+	if c.local != nil {
 		c.local.why = reasons(err)
+	}
+	c.giveUpIfRefused()
+}
+
+// noneLearned records that no learned node takes the terminal. Only one that has let the user in is waited for.
+func (c *client) noneLearned(err error) {
+	var trouble troubleError
+	c.hopeful = errors.As(err, &trouble)
+	c.giveUpIfRefused()
+}
+
+func (c *client) giveUpIfRefused() {
+	if c.refusal == nil || c.hopeful {
+		return
+	}
+	c.endSearch()
+	if c.link == nil {
+		c.local.leave(Typed{})
+		c.finish(exitFailed, c.refusal)
 	}
 }
 

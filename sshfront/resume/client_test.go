@@ -2,8 +2,10 @@ package resume
 
 import (
 	"context"
+	"errors"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"golang.org/x/crypto/ssh"
@@ -80,5 +82,56 @@ func TestOutputWithoutItsStateIsDroppedWithItsNode(t *testing.T) {
 		if n := strings.Count(screen.String(), text); n != 1 {
 			t.Errorf("%q is drawn %d times in %q", text, n, screen.String())
 		}
+	}
+}
+
+// The first node dies, and what its address does then depends on the case.
+func TestLearnedNodesHelpAndNeverHinder(t *testing.T) {
+	down, refusal := errors.New("down"), &RefusedError{errors.New("another host key")}
+	for name, c := range map[string]struct {
+		named   []error // of each later Dial, of which the last one repeats; nil: a node takes the terminal
+		learned error   // nil: it takes the terminal; context.Canceled: it never answers
+		status  int
+	}{
+		"the terminal continues at a learned node":                {[]error{down}, nil, 0},
+		"also if the named node refuses":                          {[]error{refusal}, nil, 0},
+		"a silent learned node does not hold up the named one":    {[]error{down, down, down, nil}, context.Canceled, 0},
+		"a learned node that refuses does not end the search":     {[]error{down, down, down, nil}, refusal, 0},
+		"a learned node that is down does not put off the ending": {[]error{refusal}, down, exitFailed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			state := AppendJSON(nil, Fields, State{Typed: &Typed{}})
+			dies, next := scriptedNode(t, state), scriptedNode(t, AppendJSON(nil, End, Ending{}))
+			ctx, cancel := context.WithTimeout(t.Context(), fake.Patience)
+			defer cancel()
+			var dials atomic.Int64
+			status, err := Run(ctx, Config{
+				Nodes: []string{"named"}, Learned: func() []string { return []string{"learned"} },
+				Dial: func(ctx context.Context, node string) (*ssh.Client, error) {
+					address, err := next, c.learned
+					if node == "named" {
+						if n := int(dials.Add(1)); n == 1 {
+							address, err = dies, nil
+						} else {
+							err = c.named[min(n-2, len(c.named)-1)]
+						}
+					}
+					if errors.Is(err, context.Canceled) {
+						<-ctx.Done()
+					}
+					if err != nil {
+						return nil, err
+					}
+					return ssh.Dial("tcp", address, &ssh.ClientConfig{HostKeyCallback: ssh.FixedHostKey(fake.Key("host").PublicKey())})
+				},
+				Open: func() (Terminal, error) {
+					return Terminal{Screen: new(fake.Tape), Term: "xterm", Size: func() (int, int) { return 80, 24 }}, nil
+				},
+			})
+			if status != c.status || (status != 0) != errors.Is(err, refusal) || ctx.Err() != nil {
+				t.Errorf("status %d, want %d: %v, %v", status, c.status, err, ctx.Err())
+			}
+		})
 	}
 }

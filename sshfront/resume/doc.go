@@ -22,5 +22,8 @@
 // changed, and End when the session is over. A node refuses ResumeRequest if it has refused a piece
 // of the State, or if Decode does. The client ends with what was not sent if its State is too large.
 //
+// A client that is admitted can ask for the addresses of all nodes with NodesRequest. Nodes of 0.2.0
+// refuse it.
+//
 // The client hands fields back that it does not know, so that nodes of later releases can add some.
 package resume

@@ -12,6 +12,7 @@ import (
 // Requests that only this client sends.
 const (
 	ReadyRequest  = "ready@moniker"  // of a connection; the answer is a Ready
+	NodesRequest  = "nodes@moniker"  // of a connection; the answer is a Nodes
 	StateRequest  = "state@moniker"  // of a channel, with a piece of the State in JSON
 	ResumeRequest = "resume@moniker" // of a channel, in place of "shell"
 )
@@ -30,6 +31,12 @@ type Ready struct {
 	Node    string // its name
 	Trouble string // why it cannot; "" if it can
 }
+
+// MaxNodes is how many addresses a Nodes has at most.
+const MaxNodes = 32
+
+// Nodes has the addresses at which the nodes of a cluster say that users reach them, as HOST:PORT.
+type Nodes struct{ Addresses []string }
 
 // Kind is what a frame has.
 type Kind byte

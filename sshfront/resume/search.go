@@ -40,6 +40,11 @@ func (e *NodeError) Error() string { return e.Node + ": " + e.Err.Error() }
 // Unwrap returns Err.
 func (e *NodeError) Unwrap() error { return e.Err }
 
+// troubleError is why a node that has let the user in cannot take the terminal for now.
+type troubleError string
+
+func (e troubleError) Error() string { return string(e) }
+
 // node is a node that can take the terminal.
 type node struct {
 	address string // as in Config.Nodes
@@ -66,7 +71,7 @@ func (c *client) reach(ctx context.Context, address string) (*node, error) {
 	case !ok || ssh.Unmarshal(answer, &is) != nil:
 		err = &RefusedError{errors.New("is no moniker node, or has a release without this command")}
 	case is.Trouble != "":
-		err = errors.New(is.Trouble)
+		err = troubleError(is.Trouble)
 	default:
 		return &node{address, is.Node, conn}, nil
 	}
@@ -120,28 +125,46 @@ func (c *client) round(ctx context.Context, nodes []string, stagger time.Duratio
 	return nil, errors.Join(errs...)
 }
 
-// search looks for a node until there is one, ctx ends, or all refuse this client for good. last
-// was the terminal's node, and is tried last.
-func (c *client) search(ctx context.Context, last string) {
-	nodes := slices.DeleteFunc(slices.Clone(c.Nodes), func(n string) bool { return n == last })
-	nodes = append(nodes, last)
+// search tries nodes after a delay until one takes the terminal, ctx ends, or all refuse this client
+// for good. It has the loop call failed after each round without a node.
+func (c *client) search(ctx context.Context, nodes []string, delay time.Duration, failed func(error)) {
 	for wait := firstWait; ; wait = min(2*wait, longWait) {
-		n, err := c.round(ctx, nodes, stagger)
-		if n != nil {
-			if !c.post(ctx, func() { c.found(n) }) {
-				n.conn.Close()
-			}
-			return
-		}
-		if !c.post(ctx, func() { c.notFound(err) }) || refused(err) {
-			return
-		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(wait/2 + rand.N(wait)):
+		case <-time.After(delay):
 		}
+		n, err := c.round(ctx, nodes, stagger)
+		drop := func() {
+			if n != nil {
+				n.conn.Close()
+			}
+		}
+		if !c.post(ctx, func() {
+			switch {
+			case ctx.Err() != nil: // the search has ended meanwhile
+				drop()
+			case n != nil:
+				c.found(n)
+			default:
+				failed(err)
+			}
+		}) {
+			drop()
+		}
+		if n != nil || refused(err) {
+			return
+		}
+		delay = wait/2 + rand.N(wait)
 	}
+}
+
+// toEnd returns nodes with the terminal's last node at the end, if it is one of them.
+func toEnd(nodes []string, last string) []string {
+	if i := slices.Index(nodes, last); i >= 0 {
+		return slices.Concat(nodes[:i], nodes[i+1:], []string{last})
+	}
+	return nodes
 }
 
 // refused reports whether each node refuses this client for good.
