@@ -15,7 +15,7 @@ func TestMonikerChatGoesOnWhileItsNodesAreKilled(t *testing.T) {
 	d := startDemo(t)
 	d.change(t, "setting", "set", "rate.lines", "60000")
 	bob := d.person(t, "bob", "n3")
-	alice := newPerson(t, "alice", d.env, program, "chat", "-F", d.path("ssh_config"), "alice@n1,n2")
+	alice := newPerson(t, "alice", d.env, program, "chat", "-F", d.path("ssh_config"), "alice@n1") // it learns the others
 	alice.waitFor("#lobby alice>", waitMax)
 	var want []string
 	for i := range lines {

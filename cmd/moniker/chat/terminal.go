@@ -28,8 +28,8 @@ func openTerminal(in, out any) (*terminal, bool) {
 	return &terminal{in: keys, out: screen}, true
 }
 
-// ask asks the user for a word. It is called before take.
-func (t *terminal) ask(question string) (string, error) {
+// Ask asks the user for a word. It is called before take.
+func (t *terminal) Ask(question string) (string, error) {
 	fmt.Fprint(t.out, question)
 	var answer []byte
 	b := make([]byte, 1)
@@ -45,13 +45,16 @@ func (t *terminal) ask(question string) (string, error) {
 	}
 }
 
-// askSecret is ask for a passphrase, which is not shown.
-func (t *terminal) askSecret(question string) (string, error) {
+// AskSecret is Ask for a passphrase, which is not shown.
+func (t *terminal) AskSecret(question string) (string, error) {
 	fmt.Fprint(t.out, question)
 	secret, err := term.ReadPassword(int(t.in.Fd()))
 	fmt.Fprintln(t.out)
 	return string(secret), err
 }
+
+// Warn shows a warning. It is called before take.
+func (t *terminal) Warn(text string) { fmt.Fprintln(t.out, "Warning:", text) }
 
 // take sets raw mode, and begins to read what is typed.
 func (t *terminal) take() (resume.Terminal, error) {

@@ -1,0 +1,236 @@
+package sshclient
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/crypto/ssh"
+
+	"moniker/cmd/moniker/cli"
+	"moniker/sshfront/resume"
+	"moniker/sshfront/safe"
+)
+
+const (
+	connectTimeout = 5 * time.Second // to open a connection
+	authTimeout    = 5 * time.Second // to authenticate, without the time that the user takes
+	version        = "SSH-2.0-moniker_chat"
+)
+
+// Prompter talks to the user until Dialer.Settle. One that cannot ask returns errors.
+type Prompter interface {
+	Ask(question string) (string, error)
+	AskSecret(question string) (string, error) // does not show the answer
+	Warn(text string)
+}
+
+// prompter is a Prompter that gives each warning once, and none after Dialer.Settle.
+type prompter struct {
+	Prompter
+	settled atomic.Bool
+	warned  sync.Map
+}
+
+func (p *prompter) warn(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	if _, again := p.warned.LoadOrStore(text, true); !again && !p.settled.Load() {
+		p.Warn(text)
+	}
+}
+
+// Dialer connects to nodes. Until Settle it dials one at a time, because the user may be asked. After that its
+// methods are safe for concurrent use.
+type Dialer struct {
+	user  *prompter
+	known *hostKeys
+	keys  *keyring
+
+	running sync.WaitGroup
+
+	mu      sync.Mutex
+	learned []*host
+	banner  string
+}
+
+// Dialer returns a Dialer for the nodes. It fails if the key of -i cannot be used.
+func (n *Nodes) Dialer(p Prompter) (*Dialer, error) {
+	user := &prompter{Prompter: p}
+	d := &Dialer{user: user, known: &hostKeys{hosts: n.hosts, user: user}, keys: &keyring{named: n.key, user: user, files: map[string]*keyFile{}}}
+	if err := d.keys.checkNamed(n.hosts[0]); err != nil {
+		return nil, cli.Failf("", "%s.", err)
+	}
+	return d, nil
+}
+
+// Settle ends the first login. From now on the Prompter is not used, and each node gets the name and the key
+// that the last one has let in.
+func (d *Dialer) Settle() { d.user.settled.Store(true) }
+
+// Banner returns the last text that a node has sent during a login, which says why it refuses the user.
+func (d *Dialer) Banner() string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.banner
+}
+
+func (d *Dialer) keepBanner(text string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.banner = strings.TrimSpace(safe.Text(text))
+	return nil
+}
+
+// host returns the host of a name that Nodes.Names or Learned has returned, or nil.
+func (d *Dialer) host(name string) *host {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, h := range slices.Concat(d.known.hosts, d.learned) {
+		if h.typed == name {
+			return h
+		}
+	}
+	return nil
+}
+
+// Dial connects to a node and authenticates. The errors that would come again are resume.RefusedErrors.
+func (d *Dialer) Dial(ctx context.Context, name string) (*ssh.Client, error) {
+	h := d.host(name)
+	if h == nil {
+		return nil, errors.New("is no node of the cluster any more")
+	}
+	if err := h.unsupported(); err != nil {
+		return nil, &resume.RefusedError{Err: err}
+	}
+	tcp := net.Dialer{Timeout: connectTimeout}
+	if h.voucher != nil {
+		tcp.Control = h.voucher.control
+	}
+	nc, err := tcp.DialContext(ctx, "tcp", h.address())
+	if err != nil {
+		return nil, short(err)
+	}
+	defer context.AfterFunc(ctx, func() { nc.Close() })()
+	client, err := d.logIn(h, nc)
+	if err != nil {
+		nc.Close()
+	}
+	return client, err
+}
+
+// logIn runs the handshake on a connection to a host.
+func (d *Dialer) logIn(h *host, nc net.Conn) (*ssh.Client, error) {
+	offer, done, err := d.keys.offerFor(h)
+	defer done()
+	if err != nil {
+		return nil, err
+	}
+	extend := func() { _ = nc.SetDeadline(time.Now().Add(authTimeout)) }
+	wait := func() { _ = nc.SetDeadline(time.Time{}) } // for the user, as long as the node does
+	extend()
+	var wrongKey, notSigned error
+	offer.signs, offer.signed = wait, func(err error) {
+		notSigned = err
+		extend()
+	}
+	remote := nc.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()
+	var shown ssh.PublicKey // nil until the host key is accepted
+	conn, chans, reqs, err := ssh.NewClientConn(nc, h.address(), &ssh.ClientConfig{
+		User: offer.host.user, ClientVersion: version, Auth: offer.methods(), BannerCallback: d.keepBanner,
+		HostKeyAlgorithms: hostKeyAlgorithms(h.config),
+		HostKeyCallback: func(_ string, _ net.Addr, key ssh.PublicKey) error {
+			if same(key, shown) { // a later exchange of keys
+				return nil
+			} else if shown != nil {
+				return errHostKey
+			}
+			wait()
+			defer extend()
+			if wrongKey = d.known.judge(h, remote, key); wrongKey == nil {
+				shown = key
+			}
+			return wrongKey
+		},
+	})
+	var broken net.Error
+	var disagree *ssh.AlgorithmNegotiationError
+	switch {
+	case wrongKey != nil:
+		return nil, &resume.RefusedError{Err: wrongKey}
+	case notSigned != nil: // also without an error, because the user would be a guest
+		return nil, &resume.RefusedError{Err: notSigned}
+	case err == nil:
+	case errors.As(err, &disagree) && disagree.What == "host key":
+		return nil, &resume.RefusedError{Err: errors.New("HostKeyAlgorithms in ssh_config does not allow the type of its key")}
+	case errors.As(err, &broken) || errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || shown == nil:
+		return nil, short(err)
+	default:
+		return nil, &resume.RefusedError{Err: fmt.Errorf("none of your %d keys is let in as %s", len(offer.keys), offer.host.user)}
+	}
+	d.keys.succeeded(offer)
+	d.serve(h, conn, &voucher{host: h, key: shown, local: remote.IsLoopback()}, reqs)
+	wait()
+	none := make(chan *ssh.Request)
+	close(none)
+	return ssh.NewClient(conn, chans, none), nil
+}
+
+// serve learns the other nodes and the next host key from a node. Its goroutines end with the connection.
+func (d *Dialer) serve(h *host, conn ssh.Conn, v *voucher, reqs <-chan *ssh.Request) {
+	if h.voucher != nil {
+		v.host = h.voucher.host
+	}
+	if h.config.get("updatehostkeys") == "ask" {
+		d.user.warn("UpdateHostKeys ask counts as no, because only ssh can ask during a session.")
+	}
+	over := make(chan struct{})
+	d.running.Go(func() {
+		defer close(over)
+		d.known.answer(h, conn, v.key, reqs)
+	})
+	d.learnNodes(conn, v)
+	d.running.Go(func() { d.relearnNodes(conn, v, over) })
+}
+
+// Wait returns when all connections are closed, and nothing writes to known_hosts any more.
+func (d *Dialer) Wait() { d.running.Wait() }
+
+// hostKeyAlgorithms returns those that the configuration allows. Nodes have no certificates.
+func hostKeyAlgorithms(c config) []string {
+	var allowed []string
+	for _, name := range []string{ssh.KeyAlgoED25519, ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256} {
+		if c.allows("hostkeyalgorithms", name) {
+			allowed = append(allowed, name)
+		}
+	}
+	if allowed == nil {
+		return []string{"none"} // an empty list would allow all
+	}
+	return allowed
+}
+
+// short returns the reason in an error of the network, without the operation and the address.
+func short(err error) error {
+	var op *net.OpError
+	var dns *net.DNSError
+	var late net.Error
+	switch {
+	case errors.As(err, &dns):
+		return errors.New("unknown host")
+	case errors.As(err, &late) && late.Timeout():
+		return errors.New("does not answer")
+	case errors.As(err, &op):
+		text := op.Err.Error()
+		return errors.New(strings.TrimSpace(text[strings.LastIndex(text, ":")+1:]))
+	case errors.Is(err, io.EOF):
+		return errors.New("ended the connection")
+	}
+	return errors.New(strings.TrimPrefix(err.Error(), "ssh: handshake failed: "))
+}

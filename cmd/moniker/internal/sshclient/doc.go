@@ -1,0 +1,30 @@
+// Package sshclient connects to the nodes of a cluster as OpenSSH would: it trusts the same hosts, and
+// logs in with the same key. It needs no terminal, because questions go to a Prompter.
+//
+// Where OpenSSH is installed, `ssh -G` reports what ~/.ssh/config says of a node. Otherwise the usual
+// files in ~/.ssh are used, and the configuration is not read. The rules are those of ssh_config(5)
+// and of the section on known_hosts in sshd(8). TestSameOutcomeAsOpenSSH compares them with ssh itself.
+//
+// These differences are intended:
+//
+//   - All nodes have one host key. So a node that known_hosts does not list is accepted if it shows the key of
+//     another node of the list. It is not recorded, because OpenSSH does not update a key that has two names.
+//   - The key of -i is offered before those of the agent.
+//   - An option or a key that only ssh can use is an error, and so is a wrong passphrase. The next key
+//     would be another user's.
+//   - No line of known_hosts is removed.
+//
+// The files are:
+//
+//	nodes.go       the command line's list of nodes, and its options
+//	host.go        what ssh_config says of a node
+//	paths.go       the paths in ssh_config: blanks, ~, %h and ${NAME}
+//	knownhosts.go  reads and writes known_hosts and the lists of revoked keys
+//	hostkey.go     decides whether a node's key is trusted
+//	nextkey.go     learns the next host key while an operator changes it
+//	keyfile.go     reads the user's key files
+//	keys.go        which keys are offered, and in what order
+//	dial.go        connects to a node
+//	learned.go     learns the other nodes from one
+//	print.go       writes an ssh_config for those who stay with OpenSSH
+package sshclient

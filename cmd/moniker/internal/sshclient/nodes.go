@@ -1,0 +1,137 @@
+package sshclient
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/spf13/pflag"
+
+	"moniker/cmd/moniker/cli"
+)
+
+// Options are those of the command line. Each may be empty.
+type Options struct {
+	Key    string // a file
+	Config string // for ssh -F
+	Port   string // of the nodes that name none
+	User   string
+}
+
+// AddFlags adds the options to a command. Their short forms are those of ssh.
+func (o *Options) AddFlags(flags *pflag.FlagSet) {
+	flags.StringVarP(&o.Key, "identity", "i", "", "key file to log in with")
+	flags.StringVarP(&o.Config, "config", "F", "", "ssh_config to use in place of ~/.ssh/config")
+	flags.StringVarP(&o.Port, "port", "p", "", "port of each HOST that has no :PORT")
+	flags.StringVarP(&o.User, "login", "l", "", "name to log in as, in place of USER@")
+}
+
+// Nodes are the nodes that the user has named.
+type Nodes struct {
+	hosts []*host
+	key   string // the absolute path of Options.Key
+}
+
+// Find reads a list of nodes and asks OpenSSH for the configuration of each. Its errors are for the user.
+func Find(list string, o Options) (*Nodes, error) {
+	targets, err := parseList(list, o)
+	if err != nil {
+		return nil, err
+	}
+	n := &Nodes{}
+	if o.Key != "" {
+		if n.key, err = filepath.Abs(expandHome(o.Key, "")); err != nil {
+			return nil, cli.Failf("", "%s cannot be used: %s.", o.Key, err)
+		}
+	}
+	for _, t := range targets {
+		h, err := look(t, o)
+		if err != nil {
+			return nil, err
+		}
+		n.hosts = append(n.hosts, h)
+	}
+	return n, nil
+}
+
+// Names returns the nodes as the user wrote them, which is how Dialer.Dial takes them.
+func (n *Nodes) Names() []string {
+	var names []string
+	for _, h := range n.hosts {
+		names = append(names, h.typed)
+	}
+	return names
+}
+
+// Destination returns the arguments with which ssh reaches the first node.
+func (n *Nodes) Destination() string {
+	h := n.hosts[0]
+	if h.target.port != "" {
+		return "-p " + h.port + " " + h.user + "@" + h.target.name
+	}
+	return h.user + "@" + h.target.name
+}
+
+// target is a node as the command line names it. The user and the port may be empty.
+type target struct{ user, name, port string }
+
+// parseList splits NODE,NODE,... into targets, which all have the same user. A node that is repeated counts once.
+func parseList(list string, o Options) ([]target, error) {
+	usage := func(format string, args ...any) error {
+		return &cli.Error{Exit: cli.Usage, What: fmt.Sprintf(format, args...), Do: "For example: alice@chat1,chat2,chat3:2222"}
+	}
+	var targets []target
+	user := o.User
+	for text := range strings.SplitSeq(list, ",") {
+		t, ok := parseTarget(strings.TrimSpace(text))
+		t.port = cmp.Or(t.port, o.Port)
+		port, err := strconv.ParseUint(t.port, 10, 16)
+		switch {
+		case !ok:
+			return nil, usage("This is no list of nodes: %s.", list)
+		case t.port != "" && (err != nil || port == 0):
+			return nil, usage("%q is no port.", t.port)
+		case t.user != "" && user != "" && t.user != user:
+			return nil, usage("There are two names to log in as: %s and %s.", user, t.user)
+		}
+		user, t.user = cmp.Or(user, t.user), ""
+		if !slices.Contains(targets, t) {
+			targets = append(targets, t)
+		}
+	}
+	if o.Port != "" && !slices.ContainsFunc(targets, func(t target) bool { return t.port == o.Port }) {
+		return nil, usage("-p %s is for no node, because each has another port.", o.Port)
+	}
+	for i := range targets {
+		targets[i].user = user
+	}
+	return targets, nil
+}
+
+// parseTarget reads [USER@]HOST[:PORT], which may also be an ssh:// link.
+func parseTarget(text string) (t target, ok bool) {
+	text, isLink := strings.CutPrefix(text, "ssh://")
+	if i := strings.LastIndexByte(text, '@'); i >= 0 {
+		t.user, text = text[:i], text[i+1:]
+	}
+	if isLink {
+		var err error
+		if t.user, err = url.PathUnescape(t.user); err != nil {
+			return t, false
+		}
+		text = strings.TrimSuffix(text, "/")
+	}
+	t.name = strings.Trim(text, "[]")
+	if name, port, err := net.SplitHostPort(text); err == nil {
+		t.name, t.port = name, port
+	}
+	// A name that begins with - would be an option of ssh.
+	return t, t.name != "" && !strings.HasPrefix(t.name, "-") && !strings.HasPrefix(t.user, "-") &&
+		!strings.Contains(t.user+text, "/") && !strings.ContainsFunc(t.user+text, unicode.IsSpace)
+}

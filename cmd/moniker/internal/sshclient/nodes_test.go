@@ -1,0 +1,75 @@
+package sshclient
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestListOfNodesIsRead(t *testing.T) {
+	for _, c := range []struct {
+		list string
+		o    Options
+		want string
+	}{
+		{"alice@chat1,chat2:2222", Options{}, "[{alice chat1 } {alice chat2 2222}]"},
+		{"al@chat1, al@chat2,chat1\r", Options{}, "[{al chat1 } {al chat2 }]"},
+		{"chat1", Options{}, "[{ chat1 }]"},
+		{"a@b@[::1]:22,::2,[fe::]", Options{}, "[{a@b ::1 22} {a@b ::2 } {a@b fe:: }]"},
+		{"chat1,chat2:22", Options{Port: "2222", User: "al"}, "[{al chat1 2222} {al chat2 22}]"},
+		{"ssh://al%40home@chat1:2222/,ssh://[::1]", Options{}, "[{al@home chat1 2222} {al@home ::1 }]"},
+
+		{"", Options{}, "no list"}, {"alice@", Options{}, "no list"}, {"a,,b", Options{}, "no list"}, {"a b", Options{}, "no list"},
+		{"-oProxyCommand=x", Options{}, "no list"}, {"-x@chat1", Options{}, "no list"},
+		{"ssh://chat1/lobby", Options{}, "no list"}, {"https://alice@chat1", Options{}, "no list"},
+		{"alice@chat1,bob@chat2", Options{}, "two names"}, {"alice@chat1", Options{User: "bob"}, "two names"},
+		{"chat1:ssh", Options{}, "no port"}, {"chat1", Options{Port: "70000"}, "no port"},
+		{"chat1:22", Options{Port: "2222"}, "-p 2222 is for no node"},
+	} {
+		targets, err := parseList(c.list, c.o)
+		if got := fmt.Sprint(targets, err); !strings.Contains(got, c.want) {
+			t.Errorf("%q with %+v: %s, want %s", c.list, c.o, got, c.want)
+		}
+	}
+}
+
+// TestSameOutcomeAsOpenSSH has the absolute paths.
+func TestRelativePathsAreToldFromBlanksInAName(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	write(t, dir, "old", "")
+	write(t, dir, "my hosts", "")
+	for _, want := range [][]string{
+		{"one", "two"}, {"my hosts", "old"}, {dir + "/old", "new"}, {dir + "/new", "old"}, {"/dev/null", "new"}, {dir + "/Ann Lee/.ssh/new", dir + "/old"},
+	} {
+		if got := splitPaths(strings.Join(want, " "), ""); !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+// ssh -F reads no other configuration, so the printed one has to name the user's files.
+func TestPrintedConfigMeansTheSameNodesHostsAndKeys(t *testing.T) {
+	dir := t.TempDir()
+	write(t, dir, "a key/100%", "")
+	config := writeConfig(t, dir, "IdentitiesOnly yes", `IdentityFile "`+dir+`/a key/100%%"`, "StrictHostKeyChecking yes", "UpdateHostKeys yes",
+		`UserKnownHostsFile "`+dir+`/a key/hosts" /dev/null`, "RevokedHostKeys "+dir+"/revoked", "CertificateFile "+dir+"/cert",
+		"Host chat1", "HostName 10.0.0.1", "Port 2201", "ProxyJump bob@gate:2200")
+	nodes, err := Find("ann@chat1,chat1,127.0.0.1:2202", Options{Config: config})
+	must(t, err)
+	printed := nodes.SSHConfig()
+	again, err := Find("chat1,node2", Options{Config: write(t, dir, "printed", printed)})
+	must(t, err)
+	describe := func(h *host) string {
+		return fmt.Sprintf("%q", []any{
+			h.address(), h.user, h.keys, h.certs, h.agent, h.userFiles, h.globalFiles, h.config["identitiesonly"],
+			h.config["stricthostkeychecking"], h.config["updatehostkeys"], h.config["revokedhostkeys"], h.config["proxyjump"],
+		})
+	}
+	for i, h := range again.hosts {
+		if got, want := describe(h), describe(nodes.hosts[i]); got != want || h.knownAs() != "[10.0.0.1]:2201" {
+			t.Errorf("got %s as %s\nwant %s\nin %s", got, h.knownAs(), want, printed)
+		}
+	}
+}

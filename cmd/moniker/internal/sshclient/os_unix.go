@@ -1,0 +1,26 @@
+//go:build !windows
+
+package sshclient
+
+import (
+	"io"
+	"net"
+	"os"
+	"syscall"
+)
+
+const defaultAgent = ""
+
+// dialAgent connects to the SSH agent.
+func dialAgent(socket string) (io.ReadWriteCloser, error) {
+	if socket == "" {
+		return nil, os.ErrNotExist
+	}
+	return net.Dial("unix", socket)
+}
+
+// othersMayRead reports whether a file is the user's own, and other users have any access to it.
+func othersMayRead(path string) bool {
+	var info syscall.Stat_t
+	return syscall.Stat(path, &info) == nil && int(info.Uid) == os.Getuid() && info.Mode&0o077 != 0
+}

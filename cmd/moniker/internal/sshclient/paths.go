@@ -1,0 +1,163 @@
+package sshclient
+
+import (
+	"cmp"
+	"crypto/sha1"
+	"errors"
+	"fmt"
+	"os"
+	"os/user"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"moniker/cmd/moniker/cli"
+)
+
+const separators = "/" + string(filepath.Separator)
+
+// expandHome replaces ~ or ~USER at the start of a path. If home is "", ~ is the folder of $HOME.
+func expandHome(path, home string) string {
+	if rest, ok := strings.CutPrefix(path, "__PROGRAMDATA__"); ok { // in the defaults of OpenSSH for Windows
+		return os.Getenv("ProgramData") + rest
+	}
+	if !strings.HasPrefix(path, "~") {
+		return path
+	}
+	end := strings.IndexAny(path+"/", separators)
+	if end > 1 {
+		other, err := user.Lookup(path[1:end])
+		if err != nil {
+			return path
+		}
+		home = other.HomeDir
+	} else if home == "" {
+		home, _ = os.UserHomeDir()
+	}
+	return strings.TrimRight(home, separators) + path[end:]
+}
+
+// expandPaths returns the files of an option that may be given several times.
+func (h *host) expandPaths(option string) ([]string, error) {
+	var paths []string
+	for _, value := range h.config[strings.ToLower(option)] {
+		if strings.EqualFold(value, "none") {
+			continue
+		}
+		path, err := expand(expandHome(value, h.home), h.tokens())
+		if err != nil {
+			return nil, cli.Failf("", "%s %s in ssh_config cannot be used: %s.", option, value, err)
+		}
+		paths = append(paths, path)
+	}
+	return paths, nil
+}
+
+// tokens returns the values of the section TOKENS of ssh_config(5).
+func (h *host) tokens() map[string]string {
+	machine, _ := os.Hostname()
+	short, _, _ := strings.Cut(machine, ".")
+	return map[string]string{
+		"%%": "%", "%C": fmt.Sprintf("%x", sha1.Sum([]byte(machine+h.name+h.port+h.user))), "%d": h.home, "%h": h.name,
+		"%i": strconv.Itoa(os.Getuid()), "%j": h.config.get("proxyjump"), "%k": cmp.Or(h.alias(), h.target.name),
+		"%L": short, "%l": machine, "%n": h.target.name, "%p": h.port, "%r": h.user, "%u": localUser(),
+	}
+}
+
+var token = regexp.MustCompile(`%.?|\$\{[^}]*\}?`)
+
+// expand replaces tokens such as %h, and ${NAME} by that variable of the environment.
+func expand(text string, tokens map[string]string) (string, error) {
+	var err error
+	return token.ReplaceAllStringFunc(text, func(found string) string {
+		value, ok := tokens[found]
+		if name, closed := strings.CutSuffix(found, "}"); closed && found[0] == '$' {
+			value, ok = os.LookupEnv(name[len("${"):])
+		}
+		if !ok {
+			err = fmt.Errorf("%s has no value", found)
+		}
+		return value
+	}), err
+}
+
+// splitPaths splits a list of files that ssh -G has printed. It puts a blank between two paths, and
+// does not quote one that has a blank. So a path ends before the next absolute one. Up to there, the
+// files that exist decide.
+func splitPaths(list, home string) []string {
+	if list == "" {
+		return nil
+	}
+	var paths []string
+	for words := strings.Split(list, " "); len(words) > 0; {
+		words[0] = expandHome(words[0], home)
+		n := 1
+		for n < len(words) && !isRooted(expandHome(words[n], home)) {
+			n++
+		}
+		n = wordsOfPath(words[:n])
+		paths, words = append(paths, strings.Join(words[:n], " ")), words[n:]
+	}
+	return paths
+}
+
+// wordsOfPath returns how many of the words make up the first path.
+func wordsOfPath(words []string) int {
+	for n := len(words); n > 0; n-- {
+		last := words[n-1]
+		if n > 1 { // it is enough that the folder with the blank exists
+			last = last[:strings.IndexAny(last+"/", separators)]
+		}
+		if exists(strings.Join(append(slices.Clone(words[:n-1]), last), " ")) {
+			return n
+		}
+	}
+	if i := slices.IndexFunc(words[1:], exists); i >= 0 {
+		return 1 + i
+	}
+	if !isRooted(words[0]) {
+		return 1
+	}
+	return len(words)
+}
+
+func isRooted(path string) bool { return filepath.IsAbs(path) || strings.HasPrefix(path, "/") }
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// splitCommand splits a command of ssh_config into its arguments, as ssh does without a shell.
+func splitCommand(command string) ([]string, error) {
+	var args []string
+	var quote byte
+	between := true
+	for i := 0; i < len(command); i++ {
+		c := command[i]
+		if quote == 0 && (c == ' ' || c == '\t') {
+			between = true
+			continue
+		}
+		if between {
+			args, between = append(args, ""), false
+		}
+		switch next := command[i+1 : min(i+2, len(command))]; {
+		case c == '\\' && (strings.ContainsAny(next, `'"\`) || quote == 0 && next == " "):
+			args[len(args)-1] += next
+			i++
+		case quote == 0 && (c == '"' || c == '\''):
+			quote = c
+		case c == quote:
+			quote = 0
+		default:
+			args[len(args)-1] += command[i : i+1]
+		}
+	}
+	if quote != 0 || args == nil {
+		return nil, errors.New("a quote is not closed")
+	}
+	return args, nil
+}
