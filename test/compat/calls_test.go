@@ -319,13 +319,14 @@ func (c *caller) rooms() {
 	c.says("alice", "/react bob tada", "/query bob", "between us", "/query", "/msg bob and this")
 	c.says("bob", "/query alice", "/reply yes")
 	c.says("alice", "/join #ops", "hello", "/topic disks", "/slow 10s", "/private", "/invite bob", "/open")
-	c.says("alice", "/join #ops", "/registered", "/registered off")
+	c.says("alice", "/join #ops", "/registered", "/registered off", "/readonly", "/readonly off")
 	c.says("bob", "/history", "/search hello", "/search all hello", "/names", "/who", "/whois alice", "/rooms", "/cluster", "/motd", "/bans")
 	c.says("bob", "/focus #lobby", "/focus off", "/ignore alice", "/ignore", "/unignore alice", "/away", "/back")
 	c.says("bob", "/register", "/unregister", "/key", "/key add", "/nick bobby")
 	c.says("bob", "/join #ops", "/part", "/quit")
 	for _, value := range []string{
 		"bell on", "bell mentions", "bell off", "joins on", "joins off", "clock on", "clock seconds", "clock off", "zone Europe/Berlin", "lang zh", "lang en", "tz UTC",
+		"private known", "private registered", "private everyone",
 		"colour on", "colour off", "theme auto", "theme light", "theme dark", "theme mono", "markdown on", "markdown off", "emoji on", "emoji off",
 		"pronouns they", "bio hello", "bio -",
 	} {
