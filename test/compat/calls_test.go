@@ -363,7 +363,11 @@ func (c *caller) bans() {
 	c.admin("allow add", "$frank")
 	c.admin("allow list", "")
 	c.admin("allow remove", "$frank")
+	c.admin("allow sync", "") // without input
+	c.admin("allow add", "$dave $erin")
+	c.admin("allow remove", "$dave $erin")
 	c.admin("key add", "bob $phone")
+	c.says("bob", "/key") // so that one of the keys has a last login
 	c.admin("key list", "bob")
 	c.admin("key remove", "bob $phone")
 	c.admin("bot add", "bob")
