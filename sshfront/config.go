@@ -25,6 +25,7 @@ type Config struct {
 // AdminRequest is one `ssh host admin ...` of an operator.
 type AdminRequest struct {
 	Args           []string // without "admin"
+	Line           string   // the command as it was typed, if it came over SSH
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
 	Who            id.Identity // empty if it came through the node's socket

@@ -25,19 +25,19 @@ func (h *channel) exec(line string) int {
 		h.wg.Go(func() { h.interrupts(func() { cancel(nil) }) })
 	}
 	if h.conn.srv.admin != nil {
-		ch.Admin = func(ctx context.Context, args []string) int { return h.admin(ctx, ch, args) }
+		ch.Admin = func(ctx context.Context, args []string) int { return h.admin(ctx, ch, args, strings.TrimSpace(line)) }
 	}
 	return out.end(exec.Run(ctx, ch, line))
 }
 
 // admin passes an operator's command to the program.
-func (h *channel) admin(ctx context.Context, ch exec.Channel, args []string) int {
+func (h *channel) admin(ctx context.Context, ch exec.Channel, args []string, line string) int {
 	address := ""
 	if ip, ok := gate.AddressOf(h.conn.net.RemoteAddr()); ok {
 		address = ip.String()
 	}
 	return h.conn.srv.admin(ctx, AdminRequest{
-		Args: args, Stdin: wholeInput{ch.In, h}, Stdout: ch.Out, Stderr: ch.Err,
+		Args: args, Line: line, Stdin: wholeInput{ch.In, h}, Stdout: ch.Out, Stderr: ch.Err,
 		Who: h.client.Identity(), Address: address, Width: ch.Width, Color: h.term.Color(),
 	})
 }

@@ -179,7 +179,7 @@ func (e Event) OfOwnership() bool {
 func (e Event) Encode(enc *wire.Encoder) {
 	enc.Byte(byte(e.Kind))
 	enc.Byte(byte(e.Why))
-	enc.Bool(e.Emote)
+	enc.Coder().Flags(&e.Emote, &e.Verbatim)
 	enc.Uint(uint64(e.Token))
 	enc.Fixed64(uint64(e.Session.Incarnation))
 	enc.Uint(e.Session.Number)

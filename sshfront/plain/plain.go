@@ -5,7 +5,8 @@
 //   - Escape sequences are removed whole, and so are control characters other than the tab.
 //   - A line ends in \n. A carriage return, a backspace and the sequences that move or erase within
 //     a line redraw it, so that only the last state of a progress bar is left.
-//   - In a text without any line feed, a carriage return ends a line.
+//   - In a text without any line feed, a carriage return ends a line. A long text that begins with
+//     one is a progress bar, though.
 //
 // The package does not decide what may be shown to other users. Package safe does that.
 package plain
@@ -49,9 +50,16 @@ func (d *Decoder) decode(text []byte, last bool) []byte {
 		if d.undecided = append(d.undecided, text...); !hasLF && !last && len(d.undecided) < maxUndecided {
 			return nil
 		}
-		text, d.undecided, d.decided, d.terminal.crEndsLine = d.undecided, nil, true, !hasLF
+		isBar := len(d.undecided) >= maxUndecided && beginsWithCR(d.undecided)
+		text, d.undecided, d.decided, d.terminal.crEndsLine = d.undecided, nil, true, !hasLF && !isBar
 	}
 	return d.terminal.write(text, last)
+}
+
+// beginsWithCR reports whether a carriage return comes before all that a text shows.
+func beginsWithCR(text []byte) bool {
+	before, _, found := bytes.Cut(text[:maxUndecided], []byte("\r"))
+	return found && Text(string(before)) == ""
 }
 
 // Text returns what a terminal would show of s. A byte that is no text becomes U+FFFD.
@@ -62,7 +70,14 @@ func Text(s string) string {
 
 // Read returns what a terminal would show of all that r has. It fails if that is more than limit
 // bytes, and with an UnreadableError if it is no text.
-func Read(r io.Reader, limit int) (string, error) {
+func Read(r io.Reader, limit int) (string, error) { return read(r, limit, Decoder{}) }
+
+// ReadList is Read for a list, in which each carriage return ends a line, so that it hides no entry.
+func ReadList(r io.Reader, limit int) (string, error) {
+	return read(r, limit, Decoder{decided: true, terminal: terminal{crEndsLine: true}})
+}
+
+func read(r io.Reader, limit int, d Decoder) (string, error) {
 	saved, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
 	if err != nil {
 		return "", err
@@ -70,7 +85,6 @@ func Read(r io.Reader, limit int) (string, error) {
 	if len(saved) > limit {
 		return "", fmt.Errorf("it has more than %d bytes", limit)
 	}
-	var d Decoder
 	text := append(d.Decode(saved), d.End()...)
 	if bad, found := FirstUnreadable(text); found {
 		return "", bad

@@ -37,6 +37,7 @@ func TestTextIsWhatATerminalShows(t *testing.T) {
 		{"a shorter redraw", "12345\rab\n", "ab345\n"},
 		{"a redraw that covers with blanks", "copying 50%\rdone       \n", "done\n"},
 		{"redraws that erase", "copying\r\x1b[Kok\ncopying\x1b[2K\x1b[1Gok\ncopying\rok\x1b[0K\n", "ok\nok\nok\n"},
+		{"grep in a file with CR LF", "a \x1b[31m\x1b[KERROR b\r\x1b[m\x1b[K\nc\n", "a ERROR b\nc\n"},
 		{"a spinner", "wait |\b/\b-\x1b[1Dok\n", "wait ok\n"},
 		{"a manual page", "N\bNA\bA _\bf_\bi", "NA fi"},
 		{"a column", "a\x1b[60G[ok]\x1b[99999999999999999999Cb", "a [ok] b"},
@@ -88,6 +89,15 @@ func TestRedrawnLineIsHeldUntilItEnds(t *testing.T) {
 	}
 	if got = append(got, d.Decode([]byte("\r100% [======]\n"))...); string(got) != "start\n100% [======]\n" {
 		t.Errorf("%.100q", got)
+	}
+}
+
+func TestLongProgressBarInTheFirstLineIsOneLine(t *testing.T) {
+	bar := "\x1b[?25l" + strings.Repeat("\r###    50.0%", maxUndecided/4) + "\r###### 100.0%\n"
+	for _, size := range []int{13, len(bar)} {
+		if got := decoded([]byte(bar), size); got != "###### 100.0%\n" {
+			t.Errorf("%.100q", got)
+		}
 	}
 }
 

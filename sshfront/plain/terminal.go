@@ -37,7 +37,10 @@ type terminal struct {
 	line    []rune
 	cursor  int  // at most len(line)
 	redrawn bool // blanks at the end of the line only cover older text
-	out     []byte
+	// erased delays the erasing of the whole line until more is written. A coloured grep erases after the
+	// carriage return of a line that ends in CR LF, and that line must not be lost.
+	erased bool
+	out    []byte
 }
 
 // write returns the lines that text completes. If last is set, it returns the unfinished one too.
@@ -115,10 +118,10 @@ func (t *terminal) control(final rune) {
 	steps := max(t.number, 1)
 	switch final {
 	case 'K', 'J': // erase
-		if t.number == 0 {
+		if t.number == 0 && t.cursor > 0 {
 			t.line = t.line[:t.cursor]
-		} else if final == 'K' && (t.number == 2 || t.cursor == len(t.line)) {
-			t.line, t.cursor = t.line[:0], 0
+		} else if t.number == 0 || final == 'K' && (t.number == 2 || t.cursor == len(t.line)) {
+			t.erased, t.cursor = true, 0
 		}
 	case 'G': // to a column
 		t.moveTo(steps - 1)
@@ -139,6 +142,9 @@ func (t *terminal) moveTo(column int) {
 
 // put writes a character at the cursor.
 func (t *terminal) put(r rune) {
+	if t.erased {
+		t.line, t.cursor, t.erased = t.line[:0], 0, false
+	}
 	if t.cursor < len(t.line) {
 		t.line[t.cursor], t.redrawn = r, true
 	} else {
@@ -162,5 +168,5 @@ func (t *terminal) flush() {
 			t.out = utf8.AppendRune(t.out, r)
 		}
 	}
-	t.line, t.cursor, t.redrawn = t.line[:0], 0, false
+	t.line, t.cursor, t.redrawn, t.erased = t.line[:0], 0, false, false
 }

@@ -43,7 +43,13 @@ func Resembles(text string) bool {
 	return HasPrivate(text) || keyPart.MatchString(text) || slices.ContainsFunc(words, keyType.MatchString)
 }
 
-func clean(text string) string { return strings.ReplaceAll(safe.Text(plain.Text(text)), "\t", " ") }
+// carriageReturns matches the line ends that are not a line feed alone.
+var carriageReturns = regexp.MustCompile(`\r+\n|\r`)
+
+// clean returns text as it is shown, except that a carriage return ends a line and so hides no key.
+func clean(text string) string {
+	return strings.ReplaceAll(safe.Text(plain.Text(carriageReturns.ReplaceAllString(text, "\n"))), "\t", " ")
+}
 
 // Parse returns the keys in text, in their order. It takes, one on a line:
 //
@@ -96,6 +102,10 @@ func ParseWords(args []string) ([]Key, error) {
 		doubtful = !whole && (doubtful || hasKey && !print && mayLimit(arg))
 		split = !whole && (split || keyType.MatchString(words[0]))
 		hasKey = hasKey || keyPart.MatchString(arg)
+		if strings.Contains(arg, "\n") { // it is a file's text, whose last line has ended
+			text.WriteString("\n")
+			hasKey, doubtful, split = false, false, false
+		}
 	}
 	joined := text.String()
 	if len(args) > 1 && strings.HasPrefix(joined, "#") && !strings.Contains(args[0], "\n") {
@@ -104,10 +114,11 @@ func ParseWords(args []string) ([]Key, error) {
 	return Parse(joined)
 }
 
-// mayLimit reports whether a word may begin a comment line or be options.
+// mayLimit reports whether a word may begin a comment line, be options, or be a mark such as @revoked.
 func mayLimit(word string) bool {
 	first, _, _ := strings.Cut(strings.ToLower(word), ",")
-	return strings.ContainsAny(word, `#="`) || slices.Contains(limiting, first) || slices.Contains(harmless, first)
+	return strings.ContainsAny(word, `#=";`) || word[0] == '@' || strings.HasPrefix(word, "//") || first == "revoked" ||
+		slices.Contains(limiting, first) || slices.Contains(harmless, first)
 }
 
 const oneALine = "Give one key on each line, in a file or on standard input."

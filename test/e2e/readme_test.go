@@ -91,6 +91,11 @@ func kindOf(t *testing.T, d *demo, own *handmade, l string) string {
 		return "by hand"
 	case short != l && strings.HasPrefix(short, "admin "), strings.HasPrefix(l, "moniker admin "):
 		args := strings.Fields(strings.TrimPrefix(short, "moniker "))
+		for i, a := range args { // the demo's keys stand for the files of the page
+			if name := filepath.Base(strings.Replace(a, "authorized_keys", "alice.pub", 1)); strings.HasSuffix(name, ".pub") {
+				args[i] = d.path("keys", name)
+			}
+		}
 		r := moniker(t, d.env, inDemo(d, args)...)
 		if r.Exit != 0 {
 			t.Errorf("%s: %s", l, r)

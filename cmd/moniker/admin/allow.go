@@ -135,6 +135,9 @@ func planSync(s *fsm.State, l keyList, keys []pubkey.Key) (plan syncedJSON, warn
 		who, admitted := s.Keys().Who(k.Print)
 		if !admitted {
 			warnings = append(warnings, fmt.Sprintf("%s is in the file, but was removed from %s and cannot log in.", k.Print, nameOf(s, who)))
+			if who != k.Print.Own() { // only a person's first key still names them
+				continue
+			}
 		}
 		first, again := wanted[who]
 		if !again {

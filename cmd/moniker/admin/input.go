@@ -62,6 +62,25 @@ func takes(kind Operand, cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
+// checkTogether refuses an operand whose words continue after an option. That option was probably
+// part of a text, or its value has lost its quotes.
+func (c *call) checkTogether(operand []string) error {
+	before := shieldDashes(c.Args)
+	for i := len(operand) - 1; i > 0; i-- { // from the end, because a text may have the command's words
+		at := len(before) - 1
+		for at > 0 && strings.TrimSuffix(before[at], "\r") != operand[i] {
+			at--
+		}
+		if before = before[:max(at, 0)]; at > 0 && strings.TrimSuffix(before[at-1], "\r") != operand[i-1] && !pubkey.Resembles(operand[i]) {
+			return &cli.Error{
+				Exit: cli.Usage, What: "unexpected argument after an option: " + safe.Line(operand[i]) + ".",
+				Do: `Put a text in quotes. Over SSH it needs two pairs: "'TEXT'"`,
+			}
+		}
+	}
+	return nil
+}
+
 // shieldDashes keeps the dashes with which PuTTY's and PEM's keys begin from being read as options.
 // It puts a byte-order mark before them, which every reader of text removes.
 func shieldDashes(args []string) []string {
@@ -121,7 +140,7 @@ func FileIn(kind Operand, word string) (path string, sure bool) {
 // ReadKeys returns the text of a file or a stream, and the keys in it. There is at least one. name
 // is for the errors.
 func ReadKeys(r io.Reader, name string) (string, []pubkey.Key, error) {
-	text, err := plain.Read(r, pubkey.MaxInput)
+	text, err := plain.ReadList(r, pubkey.MaxInput)
 	if err != nil {
 		return "", nil, cli.Failf("", "cannot read %s: %s.", name, err)
 	}
@@ -244,7 +263,7 @@ func (c *call) keys(cmd *cobra.Command, words []string) (keys []pubkey.Key, err 
 			_, keys, err = ReadKeys(r, "standard input")
 			return err
 		})
-	} else {
+	} else if err = c.checkTogether(words); err == nil {
 		keys, err = typedKeys(cmd, words)
 	}
 	if err != nil {
@@ -286,7 +305,7 @@ func typedKeys(cmd *cobra.Command, words []string) ([]pubkey.Key, error) {
 		switch {
 		case word == "-" && len(keys) > 0 && !strings.Contains(keys[len(keys)-1].Comment, " - "):
 			return nil, cli.UsageErrorf(cmd, "give the keys as arguments or on standard input, and not both.")
-		case sure && !pubkey.Resembles(strings.Join(words, " ")), sure && len(words) > 1 && strings.HasSuffix(path, ".pub"):
+		case sure && !pubkey.Resembles(strings.Join(words, " ")), sure && len(words) > 1 && (strings.HasSuffix(path, ".pub") || pubkey.Resembles(words[0])):
 			return nil, isFile(cmd, path)
 		}
 	}
@@ -297,8 +316,8 @@ func typedKeys(cmd *cobra.Command, words []string) ([]pubkey.Key, error) {
 		return nil, keyError("", err)
 	case len(keys) == 0:
 		return nil, missing(cmd)
-	case cmd.Flags().Lookup("note") == nil && strings.HasPrefix(words[0], "SHA256:"):
-		// The command has no use for a comment, so a word after a fingerprint may be meant as another key.
+	case (cmd.Flags().Lookup("note") == nil || cmd.Flags().Changed("note")) && pubkey.Resembles(words[0]):
+		// The command has no use for a comment, so a word after a whole key may be meant as another key.
 		for _, word := range words[1:] {
 			if !pubkey.Resembles(word) {
 				return nil, cli.UsageErrorf(cmd, "unexpected argument: %s.", word)
@@ -338,6 +357,9 @@ func onlyKey(cmd *cobra.Command, keys []pubkey.Key) (pubkey.Key, error) {
 func (c *call) personKey(cmd *cobra.Command, typed string) (key pubkey.Key, is bool, err error) {
 	if _, file := FileIn(Person, typed); !file && typed != "-" && !pubkey.Resembles(typed) {
 		return key, false, nil
+	}
+	if path, file := FileIn(Person, typed); file && len(strings.Fields(cmd.Use)) > 2 { // standard input is for the last argument
+		return key, true, cli.UsageErrorf(cmd, "%s looks like a file, and only the last argument can be one.", safe.Line(path))
 	}
 	if typed == "-" {
 		key, err = c.key(cmd, []string{typed})

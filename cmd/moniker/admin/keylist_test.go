@@ -257,7 +257,7 @@ func TestSyncCountsAPersonWithSeveralKeysOnce(t *testing.T) {
 	expect(t, f.piped("allow sync", phone.line, laptop.line), 0, "1 added",
 		string(mallory)+" is not in the file, but can log in as a key of mallory", "alice (SHA256:JKd708Me) is not in the file, but is an operator")
 	f.with("key", "remove", "mallory", phone.line)
-	expect(t, f.piped("allow sync", phone.line, laptop.line), 0, "0 added, 0 removed, 0 changed, 1 unchanged", phone.print+" is in the file, but was removed from mallory")
+	expect(t, f.piped("allow sync", phone.line, laptop.line), 0, "0 added, 0 removed", phone.print+" is in the file, but was removed from mallory")
 	if all := f.s.Bans().Allowances(); len(all) != 1 || all[0].Who != mallory {
 		t.Errorf("the list is %+v", all)
 	}
@@ -277,4 +277,46 @@ func TestSyncThatFailsMidwayShowsWhatItDid(t *testing.T) {
 	}
 	f.failsFrom = 0
 	expect(t, f.piped("allow sync", file...), 0, "184 added, 0 removed, 0 changed, 200 unchanged.")
+}
+
+func TestNoKeyIsTakenForAComment(t *testing.T) {
+	f, a, b, c := recorded(t), generateKey("ann"), generateKey("ben"), generateKey("cat")
+	f.with("operator", "add", a.line, b.line, c.line)
+	for _, second := range []string{"team.keys", "./keys/ben", "ben", strings.TrimPrefix(b.print, "SHA256:")} {
+		expect(t, f.with("operator", "remove", a.line, second), 2)
+	}
+	expect(t, f.with("allow", "add", a.print, "team.keys"), 2, "looks like a file")
+	expect(t, f.with(strings.Fields("allow add "+a.line+" @revoked * "+b.line)...), 2)
+	expect(t, f.with("operator", "remove", "# interns\n# none", b.print, c.line), 0, "removed  "+b.print, "removed  "+c.print)
+	expect(t, f.piped("allow add", a.line+"\r"+b.line+"\r", c.line), 0, "added   "+a.print, "added   "+b.print)
+	expect(t, f.with("allow", "remove", a.line+"\r"+b.line+"\n"), 0, "removed  "+a.print, "removed  "+b.print)
+}
+
+func TestTextThatHasLostItsQuotesIsRefused(t *testing.T) {
+	f, a := recorded(t), generateKey("ann")
+	for _, line := range []string{
+		"allow add " + a.print + " --note Carol from HR", "allow add " + a.line + " --note Carol from HR", "allow add --note Carol " + a.print + " HR",
+		"motd set Scripts can use --json now", "motd set Down until 11:00 -- sorry",
+	} {
+		expect(t, f.piped(line), 2, "unexpected argument")
+	}
+	expect(t, f.call(Request{Args: strings.Fields("motd set Rules: be kind"), Line: "admin motd set Rules:\n  be kind", Who: alice}), 2, "motd set - < FILE")
+	if f.s.Bans().AllowedLen() > 0 || f.s.Settings().Motd().Text != "" {
+		t.Errorf("the list has %q, and the message is %q", f.allowed(), f.s.Settings().Motd().Text)
+	}
+	expect(t, f.call(Request{Args: strings.Fields("motd set Type /help"), Line: `admin motd set Type "/help"`, Who: alice}), 0, "so TEXT is: Type /help")
+	expect(t, f.piped("motd set --- Welcome ---"), 2, "put -- before it")
+	for _, line := range []string{"motd set see you -o json", "motd set -- use --json now", "motd set --json set the motd", "allow add " + a.line + " --note Carol"} {
+		expect(t, f.piped(line), 0)
+	}
+}
+
+func TestSyncAdmitsNobodyByARemovedKey(t *testing.T) {
+	f, lost, other := recorded(t), generateKey("lost"), generateKey("other")
+	f.with("key", "add", "mallory", lost.line)
+	f.with("key", "remove", "mallory", lost.line)
+	expect(t, f.piped("allow sync", lost.line, other.line), 0, "1 added", "was removed from mallory")
+	if _, listed := f.s.Bans().Allowance(mallory); listed {
+		t.Error("mallory is on the list")
+	}
 }

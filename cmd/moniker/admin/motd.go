@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"fmt"
 	"io"
 	"strings"
 	"unicode"
@@ -37,6 +38,18 @@ func (c *call) motdCommand() *cobra.Command {
 			c.act.input = cli.QuoteArg(oneLine(typed))
 		} else if len(args) == 0 {
 			return missing(cmd)
+		}
+		if err := c.checkTogether(args); err != nil {
+			return err
+		}
+		if len(args) > 1 && strings.Count(c.Line, "\n") > strings.Count(typed, "\n") {
+			return &cli.Error{Exit: cli.Usage, What: "TEXT has line ends outside of quotes, which only separate words.", Do: "To keep them: " + withStdin(cmd)}
+		}
+		switch {
+		case typed == "":
+			fmt.Fprintln(c.Stderr, "TEXT is empty, which deletes the message of the day.")
+		case len(args) > 1 && strings.ContainsAny(c.Line, `"'\`) && !strings.Contains(c.Line, typed):
+			fmt.Fprintf(c.Stderr, "Quotes and backslashes were read as in a shell, so TEXT is: %s\nTo keep them: %s\n", oneLine(typed), withStdin(cmd))
 		}
 		return c.motdSet(cmd, typed)
 	}))

@@ -102,7 +102,7 @@ func readKeyFile(kind admin.Operand, word string, in io.Reader) (string, error) 
 	name := "standard input"
 	if word != "-" {
 		name, _ = admin.FileIn(kind, word)
-		file, err := os.Open(name)
+		file, err := os.Open(cli.ExpandPath(name))
 		if err != nil {
 			var why *fs.PathError
 			if errors.As(err, &why) {

@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/backup"
@@ -53,10 +51,7 @@ func restore(ctx context.Context, c Config, from string, s Streams) error {
 	if err := folder.CheckEmpty(c.Dir); err != nil {
 		return err
 	}
-	if in, ok := s.In.(*os.File); ok && from == stdin && term.IsTerminal(int(in.Fd())) {
-		return usageError("--from - reads standard input, and that is a terminal.", "Name the file, or add < FILE")
-	}
-	file, err := s.open(from)
+	file, err := s.open(ctx, from)
 	if err != nil {
 		return cli.Failf("", "cannot read %s: %s.", inputName(from), reason(err))
 	}

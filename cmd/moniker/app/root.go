@@ -114,7 +114,7 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 	flags.BoolVar(&c.Init, "init", false, "make a new cluster if the folder is empty, unless a cluster dials --peer already")
 	c.InitWait = defaultInitWait
 	flags.Var((*amount.SpanFlag)(&c.InitWait), "init-wait", "how long --init first listens for such a cluster (or MONIKER_INIT_WAIT); 0: not at all")
-	flags.StringSliceVar(&join, "join", nil, "join the cluster of the node whose --peer is HOST:PORT, or of the first of several that answers; a member looks there for nodes that have moved")
+	flags.StringArrayVar(&join, "join", nil, "join the cluster of the node whose --peer is HOST:PORT, or of the first of several that answers; a member looks there for nodes that have moved")
 	flags.StringVar(&token, "token", "", "@FILE with the join token (or MONIKER_TOKEN)")
 	flags.StringVar(&c.LogFormat, "log-format", "", "format of the log: text or json")
 	flags.IntVar(&fd, "until-eof-of-fd", 0, "stop when this file descriptor reaches its end")
@@ -129,7 +129,7 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 
 // serveFlags runs a node with c and the other flags and the environment.
 func serveFlags(ctx context.Context, c Config, s Streams, token string, fd, switches int) (err error) {
-	if c.Token, err = Token(token, variable("MONIKER_TOKEN"), s.readTokenFile); err != nil {
+	if c.Token, err = Token(token, variable("MONIKER_TOKEN"), func(path string) ([]byte, error) { return s.readTokenFile(ctx, path) }); err != nil {
 		return err
 	}
 	if c.Metrics == "" {

@@ -3,10 +3,14 @@ package app
 import (
 	"bytes"
 	"cmp"
+	"context"
+	"errors"
 	"io"
 	"os"
 	"regexp"
 	"strings"
+
+	"golang.org/x/term"
 
 	"moniker/cmd/moniker/cli"
 	"moniker/sshfront/plain"
@@ -76,8 +80,8 @@ func findToken(data []byte, source string) (token transport.JoinToken, err error
 }
 
 // readTokenFile reads enough of a file for findToken.
-func (s Streams) readTokenFile(path string) ([]byte, error) {
-	file, err := s.open(cli.ExpandPath(path))
+func (s Streams) readTokenFile(ctx context.Context, path string) ([]byte, error) {
+	file, err := s.open(ctx, cli.ExpandPath(path))
 	if err != nil {
 		return nil, err
 	}
@@ -88,12 +92,22 @@ func (s Streams) readTokenFile(path string) ([]byte, error) {
 // stdin is the name of standard input where a file is expected.
 const stdin = "-"
 
-// open opens a file that an option names.
-func (s Streams) open(path string) (io.ReadCloser, error) {
-	if path == stdin {
-		return io.NopCloser(s.In), nil
+// open opens a file that an option names. A read of standard input ends with ctx.
+func (s Streams) open(ctx context.Context, path string) (io.ReadCloser, error) {
+	if path != stdin {
+		return os.Open(path)
 	}
-	return os.Open(path)
+	if in, ok := s.In.(*os.File); ok && term.IsTerminal(int(in.Fd())) {
+		return nil, errors.New("it is a terminal. Name the file, or add < FILE")
+	}
+	r, w := io.Pipe()
+	stop := context.AfterFunc(ctx, func() { w.CloseWithError(errors.New("interrupted")) })
+	go func() { // nothing can interrupt a read of a pipe, so this may end only with the process
+		defer stop()
+		_, err := io.Copy(w, s.In)
+		w.CloseWithError(err)
+	}()
+	return r, nil
 }
 
 // inputName returns the name of such a file for display.

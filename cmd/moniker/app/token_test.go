@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"encoding/binary"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -67,7 +68,7 @@ func TestJoinTriesEachAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 	own, dead, gone := ports.FreeAddr(t), ports.FreeAddr(t), ports.FreeAddr(t)
-	line := []string{"serve", "--dir", filepath.Join(dir, "n2"), "--name", "n2", "--ssh", ports.FreeAddr(t), "--peer", own, "--join", own + ", " + dead}
+	line := []string{"serve", "--dir", filepath.Join(dir, "n2"), "--name", "n2", "--ssh", ports.FreeAddr(t), "--peer", own, "--join", own + ",\n" + dead}
 
 	exit, _, errs := command(t, append(line, "--join", gone, "--token", "@"+file)...)
 	if want := "moniker: the join failed at each address of --join.\n  no answer from " + dead + ": connection refused.\n  no answer from " + gone +
@@ -85,4 +86,14 @@ func TestJoinTriesEachAddress(t *testing.T) {
 		ended <- Main(ctx, append(line, "--join", n1.Peer, "--join", gone, "--token", "-"), Streams{In: strings.NewReader(token), Out: out, Err: out})
 	}()
 	out.until(t, "n2 is ready")
+}
+
+func TestWaitForStandardInputEndsWithTheCommand(t *testing.T) {
+	in, silent := io.Pipe()
+	defer silent.Close()
+	ctx, interrupt := context.WithCancel(t.Context())
+	interrupt()
+	if _, err := (Streams{In: in}).readTokenFile(ctx, stdin); err == nil {
+		t.Error("there is no error")
+	}
 }

@@ -258,10 +258,11 @@ func (r *reader) end() error {
 	if string(sum[:]) != string(r.sum.Sum(nil)) {
 		return ErrDamaged
 	}
-	if more, _ := io.Copy(io.Discard, io.LimitReader(r.in, maxPiece)); more > 0 {
+	more, err := io.ReadAll(io.LimitReader(r.in, maxPiece))
+	if len(more) > 0 {
 		return trailing(more)
 	}
-	return nil
+	return err
 }
 
 // cutShort returns ErrCutShort for the end of the file, and err otherwise.

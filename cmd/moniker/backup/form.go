@@ -26,7 +26,7 @@ func decompress(r io.Reader) (content io.Reader, done func(), err error) {
 	case bytes.HasPrefix(begin, []byte("\x1f\x8b")):
 		z, err := gzip.NewReader(in)
 		return decompressed{z}, func() {}, compressionError(err)
-	case string(begin) == "\x28\xb5\x2f\xfd":
+	case string(begin) == "\x28\xb5\x2f\xfd", bytes.HasSuffix(begin, []byte("\x2a\x4d\x18")): // pzstd begins with a skippable frame
 		z, err := zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
 		return decompressed{z}, z.Close, err
 	}
@@ -51,7 +51,7 @@ func compressionError(err error) error {
 	case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
 		return formError{ErrNoBackup, "it is compressed with a long window. Unpack it first: zstd -d --long=31"}
 	}
-	return formError{ErrDamaged, "it is damaged: it cannot be decompressed"}
+	return formError{ErrDamaged, "it is damaged, or has more after its end: it cannot be decompressed"}
 }
 
 // formError is one of the errors of Read with a text that is more exact.
@@ -112,10 +112,11 @@ func identify(begin []byte) error {
 	return ErrNoBackup
 }
 
-// trailing returns the error for a whole backup that n bytes follow, counted up to maxPiece. They are not
-// ignored, because they may be a newer backup.
-func trailing(n int64) error {
-	if n == maxPiece {
+// trailing returns the error for a whole backup that more follows, read up to maxPiece. That is not
+// ignored, because it may be a newer backup.
+func trailing(more []byte) error {
+	n := len(more)
+	if n == maxPiece || bytes.Contains(more, []byte(magic)) || bytes.Contains(more, []byte("\x1f\x8b\x08")) {
 		return formError{ErrDamaged, "it has much more after the end of the backup, perhaps another backup that >> has appended"}
 	}
 	return formError{ErrDamaged, fmt.Sprintf("it has more after the end of the backup, as from 2>&1 or >>. To cut that off: head -c -%d", n)}

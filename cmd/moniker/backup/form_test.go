@@ -29,11 +29,11 @@ func TestCompressedBackupIsRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, packed := range map[string][]byte{"gzip": gzipped(file), "zstd": z.EncodeAll(file, nil)} {
+	for name, packed := range map[string][]byte{"gzip": gzipped(file), "zstd": z.EncodeAll(file, nil), "pzstd": z.EncodeAll(file, []byte("\x50\x2a\x4d\x18\x00\x00\x00\x00"))} {
 		if _, back, err := Read(bytes.NewReader(packed)); err != nil || back.Digest() != s.Digest() {
 			t.Errorf("%s: %v", name, err)
 		}
-		for _, n := range []int{5, 12, len(packed) / 2} {
+		for _, n := range []int{5, 14, len(packed) / 2} {
 			if _, _, err := Read(bytes.NewReader(packed[:n])); !errors.Is(err, ErrCutShort) {
 				t.Errorf("%d bytes of %s: %v", n, name, err)
 			}
@@ -70,6 +70,8 @@ func TestBackupInAnotherFormIsNamed(t *testing.T) {
 		{slices.Concat([]byte("Warning\n"), file), `"Warning". To cut that off: tail -c +9`},
 		{slices.Concat(file, []byte("Warning\n")), "head -c -8"},
 		{slices.Concat(file[:len(file)-sha256.Size], []byte(Notice+"\n"), file[len(file)-sha256.Size:]), "standard error are mixed into it"},
+		{slices.Concat(file, file), "another backup"},
+		{slices.Concat(gzipped(file), file), "has more after its end"},
 		{slices.Concat(file, make([]byte, 2*maxPiece)), "another backup"},
 	} {
 		if _, _, err := Read(bytes.NewReader(c.file)); err == nil || !strings.Contains(err.Error(), c.says) {

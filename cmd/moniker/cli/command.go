@@ -102,7 +102,7 @@ func FlagError(cmd *cobra.Command, err error) error {
 	case errors.As(err, &bad):
 		return UsageErrorf(cmd, "invalid value for --%s: %s.", bad.GetFlag().Name, bad.GetValue())
 	}
-	return UsageErrorf(cmd, "the options cannot be read.")
+	return UsageErrorf(cmd, "the options cannot be read. If a text begins with dashes, put -- before it.")
 }
 
 // WrapUsageError returns an Error as it is. Every other error that root returns is cobra's

@@ -36,7 +36,7 @@ func expandHome(path, home string) string {
 	} else if home == "" {
 		home, _ = os.UserHomeDir()
 	}
-	return strings.TrimRight(home, separators) + path[end:]
+	return strings.TrimRightFunc(home, func(r rune) bool { return strings.ContainsRune(separators, r) }) + path[end:]
 }
 
 // expandPaths returns the files of an option that may be given several times.
