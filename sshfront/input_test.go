@@ -178,6 +178,12 @@ func TestCodeArrivesAsItIs(t *testing.T) {
 	if said := w.said("#lobby"); said[len(said)-1] != "make :tada:\n\tcc *a*" {
 		t.Errorf("said %q", said)
 	}
+	bob.types("\x1b[A again\r")
+	bob.sees("bob  make :tada:" + indent + "        cc *a* again")
+	bob.types("/msg carol look: \x1b[200~:tada:\rb\x1b[201~\r")
+	bob.sees("look: :tada:\r\n")
+	bob.types("typed :tada:\nrows\r")
+	bob.sees("typed 🎉")
 }
 
 func TestLongPasteIsOfferedAsSeveralMessages(t *testing.T) {
@@ -192,9 +198,13 @@ func TestLongPasteIsOfferedAsSeveralMessages(t *testing.T) {
 	text := strings.Join(lines, "\n")
 	bob.types("\x1b[200~" + text + "\x1b[201~\r")
 	bob.sees("Enter sends it as 3 messages")
-	bob.types("\x03\x1b[200~" + text + "\x1b[201~\r\x03first\r")
+	bob.types("\x03first\r")
 	bob.sees("bob  first")
-	bob.types("\x1b[200~" + text + "\x1b[201~\r\rlast\r")
+	bob.types("\x1b[200~" + text + "\x1b[201~\r/msg nobody a secret\r") // it must not become a part of the paste
+	bob.sees("Nobody has the name nobody")
+	bob.types("\r")
+	until(t, "the parts are sent", func() bool { return len(w.said("#lobby")) == 4 })
+	bob.types("last\r")
 	bob.sees("bob  last")
 	if said := w.said("#lobby"); len(said) != 5 || strings.Join(said, "\n") != "first\n"+text+"\nlast" {
 		t.Errorf("said %q", said)

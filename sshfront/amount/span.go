@@ -38,7 +38,8 @@ var spanUnits = map[time.Duration][]string{
 // numberWords has numbers in halves, so that "half" is one of them.
 var numberWords = map[string]int64{
 	"half a": 1, "half an": 1, "半": 1, "a": 2, "an": 2, "one": 2, "two": 4, "three": 6, "four": 8, "five": 10, "six": 12, "seven": 14,
-	"eight": 16, "nine": 18, "ten": 20, "eleven": 22, "twelve": 24, "fifteen": 30, "twenty": 40, "thirty": 60, "forty": 80, "sixty": 120,
+	"eight": 16, "nine": 18, "ten": 20, "eleven": 22, "twelve": 24, "thirteen": 26, "fourteen": 28, "fifteen": 30, "twenty": 40,
+	"thirty": 60, "forty": 80, "fifty": 100, "sixty": 120, "ninety": 180,
 }
 
 var foreverWords = []string{
@@ -52,6 +53,7 @@ const termPattern = `(?:(\d[\d.,]*|[.,]\d+|[半一二两兩三四五六七八九
 var (
 	firstTerm = regexp.MustCompile(`^` + termPattern + `(?:,? (?i:and )?)?`)
 	anyTerm   = regexp.MustCompile(termPattern)
+	vague     = regexp.MustCompile(`(?i)^(few|several|some|couple|[a-z]+(teen|ty)) (minute|hour|day|week|month)s$`)
 	noUnit    = regexp.MustCompile(`^[\d.,]*\d$`)
 )
 
@@ -102,7 +104,7 @@ func Mention(text string) string {
 		}
 		at := anyTerm.FindStringIndex(s)[0]
 		inWord := at > 0 && (s[at-1]|0x20)-'a' < 26 // as in the name r2d2
-		if n, _, why := term(m); (n != nil || why != "") && !inWord {
+		if n, _, why := term(m); (n != nil || why != "" || vague.MatchString(m[0])) && !inWord {
 			return m[0]
 		}
 		s = s[at+len(m[0])-len(m[3]):] // what is no unit may be the number of the next term

@@ -28,7 +28,10 @@ func edit(c Call) Outcome {
 		if !strings.Contains(m.Text, was) {
 			return refusef("Your message does not contain that: %s", shorten(m.Text))
 		}
-		if text = strings.TrimSpace(strings.Replace(m.Text, was, is, times)); text == "" {
+		if text = strings.Replace(m.Text, was, is, times); !strings.Contains(text, "\n") { // code keeps its indent
+			text = strings.TrimSpace(text)
+		}
+		if strings.TrimSpace(text) == "" {
 			return refuse("Nothing would be left of the message. To delete it: /delete")
 		}
 	}

@@ -162,13 +162,13 @@ func TestBansAndMutesRepeatTheirTime(t *testing.T) {
 
 func TestDoubtfulTimeIsRefused(t *testing.T) {
 	newBusyRoom(t).wantCauses(map[string][]string{
-		"/mute bob 10m REASON. Without an end: /mute bob forever REASON": {"/mute bob spam 10m", "/mute bob spam --for 10m", "/mute bob spam (10m) please"},
-		"The reason names a time: 2 hours":                               {"/ban bob posted for 2 hours straight", "/ban bob 2 hours of spam"},
-		"is not a span of time":                                          {"/ban bob -3d rude", "/ban bob −3d", "/ban bob --for spam", "/ban bob --for", "/ban bob 3x", "/slow on"},
-		"without a unit":                                                 {"/mute bob 10", "/mute bob 10 spam", "/slow 30"},
-		"minutes or months":                                              {"/mute bob 30M", "/slow 5M"},
-		"The time is 0":                                                  {"/mute bob 0", "/mute bob 0 minutes", "/mute bob 0.0000001s"},
-		"too long":                                                       {"/slow forever"},
+		"/mute bob TIME REASON. Without an end: /mute bob forever REASON": {"/mute bob spam 10m", "/mute bob spam --for 10m", "/mute bob spam (10m) please", "/mute bob a few minutes", "/mute bob forty-five minutes"},
+		"The reason names a time: 2 hours":                                {"/ban bob posted for 2 hours straight", "/ban bob 2 hours of spam"},
+		"is not a span of time":                                           {"/ban bob -3d rude", "/ban bob −3d", "/ban bob --for spam", "/ban bob --for", "/ban bob 3x", "/slow on"},
+		"without a unit":                                                  {"/mute bob 10", "/mute bob 10 spam", "/slow 30"},
+		"minutes or months":                                               {"/mute bob 30M", "/slow 5M"},
+		"The time is 0":                                                   {"/mute bob 0", "/mute bob 0 minutes", "/mute bob 0.0000001s"},
+		"too long":                                                        {"/slow forever"},
 	})
 }
 

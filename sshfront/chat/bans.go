@@ -241,7 +241,7 @@ func parseSentence(c Call, who user, args string) (d id.Duration, reason, why st
 		return 0, "", why
 	}
 	if named := amount.Mention(reason); long == 0 && named != "" {
-		return 0, "", fmt.Sprintf("The reason names a time: %s. Put the time of the %s first: /%[2]s %[3]s %[1]s REASON. Without an end: /%[2]s %[3]s forever REASON",
+		return 0, "", fmt.Sprintf("The reason names a time: %s. Put the time of the %s first: /%[2]s %[3]s TIME REASON. Without an end: /%[2]s %[3]s forever REASON",
 			named, c.command.Name, who.name)
 	}
 	return d, reason, ""
@@ -258,6 +258,7 @@ func cutSpan(args string) (d time.Duration, rest, why string) {
 		after, option = behind, word[0] == '-'
 	}
 	first, _ := cutWord(after)
+	afterFor := after != args
 	typed := ""
 	for n := 1; n <= maxWords && after != ""; n++ {
 		var word string
@@ -265,7 +266,7 @@ func cutSpan(args string) (d time.Duration, rest, why string) {
 		typed += " " + word
 		next, _ := cutWord(after)
 		switch long, err := amount.Span(strings.TrimRight(typed, ",:;.。")); {
-		case err != nil, n > 1 && (next == "of" || next == "ago"), next == "since" && word == "ever": // "2 hours of spam"
+		case err != nil, n > 1 && (next == "of" || next == "ago"), strings.EqualFold(word, "ever") && n == 1 && !afterFor: // "2 hours of spam", "ever so rude"
 		case long < time.Microsecond:
 			return 0, "", "The time is 0. Type one such as 30s, 10m, 2h or 7d, or forever."
 		default:

@@ -34,7 +34,7 @@ type Call struct {
 	Clock func(id.Wall) string   // formats a time for the user; nil means UTC, as 15:04
 	Wrote Wrote                  // the last private message that this session was shown
 
-	Form fsm.Form // of the message that Say posts
+	Form fsm.Form // of the message that is posted
 
 	// What the node knows beyond the state.
 	Self    string // the node's own name
@@ -174,13 +174,9 @@ type Line struct {
 func Parse(typed string) Line { return parseLine(typed, false) }
 
 // ParsePasted parses a line that begins with pasted text. Code and paths begin with slashes, too,
-// so it is a command only if its first word is one, of the server or of a bot. Several lines
-// without a code fence are drawn as they are.
+// so it is a command only if its first word is one, of the server or of a bot.
 func ParsePasted(c Call, text string) Line {
 	l := parseLine(text, true)
-	if strings.Contains(text, "\n") && !strings.Contains(text, "```") {
-		l.Form = fsm.Verbatim
-	}
 	if l.Command || !strings.HasPrefix(l.Text, "/") || strings.Contains(text, "\n") {
 		return l
 	}
@@ -201,11 +197,20 @@ func Message(text string) Line {
 	return l
 }
 
+// formOf returns how a line is drawn. Several rows without a code fence are usually pasted code, also
+// when they come from the history or a draft, and markup would take signs out of it.
+func formOf(typed string) fsm.Form {
+	if strings.Contains(typed, "\n") && !strings.Contains(typed, "```") {
+		return fsm.Verbatim
+	}
+	return fsm.Markdown
+}
+
 func parseLine(typed string, pasted bool) Line {
 	if rest := strings.TrimLeftFunc(typed, words.IsBlank); rest != typed {
 		return parseIndented(typed, rest)
 	}
-	l := Line{Typed: typed, Text: withSlash(typed)}
+	l := Line{Typed: typed, Text: withSlash(typed), Form: formOf(typed)}
 	slashes := len(l.Text) - len(strings.TrimLeft(l.Text, "/"))
 	switch {
 	case slashes == 0:
@@ -234,7 +239,7 @@ func isCommandWithoutSlash(text string) bool {
 func parseIndented(typed, rest string) Line {
 	l := parseLine(rest, true)
 	if !l.Command || strings.Contains(rest, "\n") && l.known && !l.command.Private {
-		return Line{Typed: typed, Text: typed}
+		return Line{Typed: typed, Text: typed, Form: formOf(typed)}
 	}
 	l.Typed, l.indented = typed, strings.ContainsFunc(typed[:len(typed)-len(rest)], unicode.IsSpace)
 	return l
@@ -302,7 +307,10 @@ func (l Line) Run(c Call) Outcome {
 		return refusef("Not done and not sent: there is a blank before /%s. To run it, remove the blank. To send it as a message, type two slashes: /%s",
 			l.name, shorten(l.Text))
 	}
-	c.command = cmd
+	if cmd.Name == "quit" && args != "" && !strings.EqualFold(l.name, "quit") { // /logout and /exit are paths, too
+		return refusef("/%s takes no arguments. To send it as a message, type two slashes: /%s", l.name, shorten(l.Text))
+	}
+	c.command, c.Form = cmd, l.Form
 	if why := c.setArgs(args); why != "" {
 		return refuse(why)
 	}
@@ -385,6 +393,14 @@ func always(string) bool { return true }
 
 // bare is the Reads of a command that only shows something if it has no arguments.
 func bare(args string) bool { return args == "" }
+
+// form returns Form, if the cluster's feature level has it.
+func (c Call) form() fsm.Form {
+	if c.Form != fsm.Markdown {
+		c.View(func(st *fsm.State) { c.Form = c.Form.At(st.Level()) })
+	}
+	return c.Form
+}
 
 // clock formats a time for the user.
 func (c Call) clock(w id.Wall) string {

@@ -90,12 +90,9 @@ func Say(c Call, text string, emote bool) Outcome {
 	if code, is := keycode.Said(text); is && codesMayBeOpen(c) { // it may be an open code with a typo
 		return refusef("That looks like a code of /key add. To use it: /key %s\nTo send it as a message, put a word before it.", code)
 	}
-	if c.Form != fsm.Markdown {
-		c.View(func(st *fsm.State) { c.Form = c.Form.At(st.Level()) })
-	}
 	who, private := Partner(c.Place, c.Who)
 	if !private {
-		return Outcome{Propose: fsm.Post{Room: c.Place, Emote: emote, Text: text, Form: c.Form}.By}
+		return Outcome{Propose: fsm.Post{Room: c.Place, Emote: emote, Text: text, Form: c.form()}.By}
 	}
 	var to lease.Status
 	var named bool
@@ -103,7 +100,7 @@ func Say(c Call, text string, emote bool) Outcome {
 	if !named {
 		return refusef("You cannot write to %s, who no longer has a name.", c.With)
 	}
-	return Outcome{With: to.Display, Done: func() string { return awayNote(c, to) }, Propose: fsm.Post{To: to.Key, Owner: who, Emote: emote, Text: text, Form: c.Form}.By}
+	return Outcome{With: to.Display, Done: func() string { return awayNote(c, to) }, Propose: fsm.Post{To: to.Key, Owner: who, Emote: emote, Text: text, Form: c.form()}.By}
 }
 
 func emote(c Call) Outcome {
@@ -182,7 +179,7 @@ func write(c Call, n lease.Nick, text string) Outcome {
 	if why != "" {
 		return refuse(why)
 	}
-	return Outcome{Done: absenceNote(c, has.Key), Propose: fsm.Post{To: has.Key, Owner: has.Owner, Text: text}.By}
+	return Outcome{Done: absenceNote(c, has.Key), Propose: fsm.Post{To: has.Key, Owner: has.Owner, Text: text, Form: c.form()}.By}
 }
 
 // recipient returns the owned name n, or says why the user cannot write to its owner. other

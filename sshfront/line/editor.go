@@ -79,6 +79,7 @@ type Editor struct {
 	draft      []byte // valid UTF-8 without control characters, except '\n' and '\t'
 	cursor     int    // byte offset of the cursor in draft
 	pastedHead bool   // the first character of draft was pasted
+	typedRow   bool   // a key has begun a row of draft, and no paste has
 	overflowed bool   // Overflow was emitted, and the draft has not become shorter since
 	killed     []byte // text that Ctrl-K, Ctrl-U, Ctrl-W or Alt-D removed last; Ctrl-Y inserts it
 	undoLog    undoLog
@@ -131,6 +132,10 @@ func (e *Editor) Typed() string {
 	return e.Draft()
 }
 
+// RowsTyped reports whether the user has begun the rows of the draft with keys, and has not pasted them.
+// During the action Enter it is about the entered line.
+func (e *Editor) RowsTyped() bool { return e.typedRow }
+
 // Cursor returns the byte offset of the cursor in Draft.
 func (e *Editor) Cursor() int { return e.cursor }
 
@@ -147,7 +152,7 @@ func (e *Editor) SetDraft(s string) {
 func (e *Editor) replaceDraft(s string) {
 	e.replace(0, len(e.draft), cut(s, e.limit))
 	e.cursor = len(e.draft)
-	e.overflowed, e.pastedHead = false, false
+	e.overflowed, e.pastedHead, e.typedRow = false, false, false
 }
 
 // enter emits the draft as one line and adds it to the history.
@@ -167,6 +172,7 @@ func (e *Editor) enter(emit func(Action)) {
 	pasted := e.pastedHead
 	e.clearDraft()
 	emit(Action{Kind: kind, Text: text, Pasted: pasted})
+	e.typedRow = false
 }
 
 func (e *Editor) interrupt(emit func(Action)) {

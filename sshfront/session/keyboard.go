@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"moniker/fsm"
 	"moniker/fsm/people"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
@@ -142,6 +143,9 @@ func (k *keyboard) entered(a line.Action, more bool) {
 	if a.Pasted && !answer {
 		l = chat.ParsePasted(k.call(), text)
 	}
+	if k.screen.Editor.RowsTyped() {
+		l.Form = fsm.Markdown
+	}
 	if k.kind == resumable {
 		l.ID = k.stream + "." + strconv.FormatInt(k.taken, 36)
 	}
@@ -150,7 +154,7 @@ func (k *keyboard) entered(a line.Action, more bool) {
 	case why != "" && k.kind == pipe:
 		k.screen.Refuse(why + ". It was not sent.")
 	case why != "" && !answer:
-		k.offerParts(text, l, why)
+		k.offerParts(text, l, why, more)
 	case !answer && k.queue.TypedAhead(l, time.Now()):
 		k.screen.Refuse("Not sent, because you are still in " + k.timeline.Title() + ". Enter sends it here, Ctrl-C drops it.")
 		k.queue.Return(l.Typed)
@@ -177,11 +181,14 @@ func (k *keyboard) accept(lines ...chat.Line) {
 }
 
 // offerParts puts a line that is too long back into the prompt, and offers to send it as several
-// messages. The status row says so too, because the draft may fill the screen.
-func (k *keyboard) offerParts(text string, l chat.Line, why string) {
+// messages. The status row says so too, because the draft may fill the screen. If more input follows, the
+// line waits until the prompt is empty, so that the next lines do not become a part of it.
+func (k *keyboard) offerParts(text string, l chat.Line, why string, followed bool) {
 	k.queue.Note = why + ". It is still in your prompt."
 	more := ""
 	switch n := k.paste.makeOffer(text, l, k.host.TextLimit()); {
+	case n > k.queue.Room():
+		more = " It makes " + render.Plural(n, "message") + ". Press Enter again when the lines before it are sent."
 	case n > 0 && k.paste.cut:
 		k.queue.Note = "the end of the paste is missing; Enter sends the rest as " + render.Plural(n, "message")
 		more = " Its end did not fit there. Enter sends what did as " + render.Plural(n, "message") + ", Ctrl-C drops it.\n" + sendFileHint
@@ -192,7 +199,12 @@ func (k *keyboard) offerParts(text string, l chat.Line, why string) {
 		more = "\n" + sendFileHint
 	}
 	k.screen.Refuse(why + ". It is still in your prompt." + more)
-	k.queue.Restore(text)
+	if followed {
+		k.queue.Return(text)
+		k.mayOffer = true
+	} else {
+		k.queue.Restore(text)
+	}
 }
 
 // sendsParts puts the parts of a long text into the queue, if the user accepts the offer and they fit.

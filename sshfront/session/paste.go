@@ -60,13 +60,14 @@ func (t *paste) makeOffer(typed string, l chat.Line, limit int) int {
 	return len(parts)
 }
 
-// accepted returns the messages of the offer, if the user has entered its text again. Any other text
-// ends the offer. id is that of the line, and may be empty.
+// accepted returns the messages of the offer, if the user has entered its text again. id is
+// that of the line, and may be empty.
 func (t *paste) accepted(typed, id string) (lines []chat.Line) {
 	o := t.offer
-	if t.offer = nil; o == nil || o.typed != typed {
+	if o == nil || o.typed != typed {
 		return nil
 	}
+	t.offer = nil
 	for i, part := range o.parts {
 		l := chat.Message(part)
 		if l.Form = fsm.Verbatim; id != "" {

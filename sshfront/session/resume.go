@@ -82,7 +82,7 @@ func (r *resumeState) restoreLines(was *resume.Typed) {
 	for _, waited := range first(was.Lines, 2*queue.MaxLines) {
 		l := chat.Parse(safe.Text(waited.Text))
 		l.ID = waited.ID[:min(len(waited.ID), people.MaxLine)]
-		if waited.Verbatim {
+		if l.Form = fsm.Markdown; waited.Verbatim {
 			l.Form = fsm.Verbatim
 		}
 		switch {
