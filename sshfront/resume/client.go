@@ -45,7 +45,7 @@ func (t *Terminal) dumb() bool { return t.Term == "" || t.Term == "dumb" }
 type Config struct {
 	Nodes []string // their addresses, in the order in which they are tried
 	// Learned returns the addresses of further nodes, which are tried when the terminal needs another
-	// one. They may be out of the client's reach, so their errors are not shown. It may be nil.
+	// one. They may be out of the client's reach, so errors of the network are not shown. It may be nil.
 	Learned func() []string
 	// Dial connects to a node and authenticates. Several nodes may be dialled at a time.
 	Dial func(ctx context.Context, address string) (*ssh.Client, error)
@@ -74,6 +74,7 @@ type client struct {
 	stopSearch context.CancelFunc // nil unless there is a search
 	refusal    error              // of this search, once all of Nodes refuse this client for good
 	hopeful    bool               // a learned node may still take the terminal in this search
+	learnedErr error              // of this search, without the errors of the network
 	patience   int
 	local      *local // draws while there is no node
 	over       bool
@@ -268,7 +269,7 @@ func (c *client) beginSearch() {
 	learned := slices.Clone(c.learned())
 	// The users of a node spread over the others.
 	rand.Shuffle(len(learned), func(i, j int) { learned[i], learned[j] = learned[j], learned[i] })
-	c.refusal, c.hopeful = nil, len(learned) > 0
+	c.refusal, c.learnedErr, c.hopeful = nil, nil, len(learned) > 0
 	c.running.Go(func() { c.search(ctx, toEnd(c.Nodes, last), 0, c.notFound) })
 	if len(learned) > 0 {
 		c.running.Go(func() { c.search(ctx, toEnd(learned, last), stagger, c.noneLearned) })
@@ -326,7 +327,7 @@ func (c *client) notFound(err error) {
 // noneLearned records that no learned node takes the terminal. Only one that has let the user in is waited for.
 func (c *client) noneLearned(err error) {
 	var trouble troubleError
-	c.hopeful = errors.As(err, &trouble)
+	c.hopeful, c.learnedErr = errors.As(err, &trouble), notOfNetwork(err)
 	c.giveUpIfRefused()
 }
 
@@ -390,7 +391,7 @@ func (c *client) opened(n *node, l *link, at size, err error) {
 // time, because none passes for a program that was suspended.
 func (c *client) tick() {
 	if c.local != nil {
-		c.local.tick(time.Now())
+		c.local.tick(time.Now(), c.learnedErr)
 	}
 	l := c.link
 	if l == nil {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/sshfront/fake"
+	"moniker/sshfront/line"
 )
 
 // scriptedNode returns the address of a node that accepts one terminal, writes frames to it, and
@@ -133,5 +134,36 @@ func TestLearnedNodesHelpAndNeverHinder(t *testing.T) {
 				t.Errorf("status %d, want %d: %v, %v", status, c.status, err, ctx.Err())
 			}
 		})
+	}
+}
+
+func TestErrorsOfLearnedNodesAreShownUnlessTheyAreTheNetworks(t *testing.T) {
+	t.Parallel()
+	dies := scriptedNode(t, AppendJSON(nil, Fields, State{Typed: &Typed{}, Live: &line.Live{Width: 200, Height: 24}}))
+	errs := map[string]error{"n2": &RefusedError{errors.New("another host key")}, "n3": ErrKey, "n4": troubleError("no majority"), "far": errors.New("down")}
+	ctx, cancel := context.WithCancel(t.Context())
+	var screen fake.Tape
+	done := make(chan struct{})
+	defer func() { cancel(); <-done }()
+	go func() {
+		defer close(done)
+		_, _ = Run(ctx, Config{
+			Nodes: []string{dies}, Learned: func() []string { return []string{"n2", "n3", "n4", "far"} },
+			Dial: func(_ context.Context, address string) (*ssh.Client, error) {
+				if err := errs[address]; err != nil {
+					return nil, err
+				}
+				return ssh.Dial("tcp", address, &ssh.ClientConfig{HostKeyCallback: ssh.FixedHostKey(fake.Key("host").PublicKey())})
+			},
+			Open: func() (Terminal, error) {
+				return Terminal{Screen: &screen, Term: "xterm", Size: func() (int, int) { return 200, 24 }}, nil
+			},
+		})
+	}()
+	shown, _ := screen.Await(func(text string) bool { return strings.Contains(text, "n2: ") })
+	for node, err := range errs {
+		if strings.Contains(shown, node+": "+err.Error()) != (node != "far") {
+			t.Errorf("the error of %s, in %q", node, shown)
+		}
 	}
 }

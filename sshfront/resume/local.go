@@ -56,12 +56,16 @@ func (l *local) types(p []byte) {
 
 func (l *local) draw(above []byte) { _, _ = l.screen.Write(l.ed.AppendRedraw(nil, above)) }
 
-// tick shows the user, after a while, that there is no node.
-func (l *local) tick(now time.Time) {
+// tick shows the user, after a while, that there is no node. learnedErr, which may be nil, comes first
+// because the row is short.
+func (l *local) tick(now time.Time, learnedErr error) {
 	if l.ed == nil || now.Sub(l.since) < quietTime {
 		return
 	}
 	items := []string{"reconnecting: " + l.why}
+	if learnedErr != nil {
+		items[0] = "reconnecting: " + reasons(learnedErr) + "; " + l.why
+	}
 	if l.mayLeave(now) {
 		items = append(items, "Ctrl-C leaves")
 	}

@@ -29,6 +29,9 @@ func (e *RefusedError) Error() string { return e.Err.Error() }
 // Unwrap returns Err.
 func (e *RefusedError) Unwrap() error { return e.Err }
 
+// ErrKey is in an error of Config.Dial if the user's key does not sign.
+var ErrKey = errors.New("your key cannot be used")
+
 // NodeError is why a node cannot take the terminal.
 type NodeError struct {
 	Node string // as in Config.Nodes
@@ -175,6 +178,17 @@ func refused(err error) bool {
 	}
 	var is *RefusedError
 	return !slices.ContainsFunc(all.Unwrap(), func(err error) bool { return !errors.As(err, &is) })
+}
+
+// notOfNetwork returns those errors of round that do not only say that a node is out of reach, or nil.
+func notOfNetwork(err error) error {
+	all, ok := err.(interface{ Unwrap() []error })
+	if !ok {
+		return nil
+	}
+	return errors.Join(slices.DeleteFunc(slices.Clone(all.Unwrap()), func(err error) bool {
+		return !errors.Is(err, ErrKey) && !errors.As(err, new(*RefusedError)) && !errors.As(err, new(troubleError))
+	})...)
 }
 
 // reasons returns the reasons of an error of round, for the status row.
