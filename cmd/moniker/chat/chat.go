@@ -41,7 +41,7 @@ func Command(in io.Reader, out io.Writer, exit *int) *cobra.Command {
 
 // talk carries the terminal until the user leaves.
 func talk(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, out io.Writer) (int, error) {
-	t, ok := openTerminal(in, out)
+	t, ok := openTerminal(ctx, in, out)
 	if !ok {
 		return 0, &cli.Error{
 			Exit: cli.Usage, What: "moniker chat needs a terminal.",
@@ -60,6 +60,9 @@ func talk(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, out io.Writ
 	}})
 	if err == nil {
 		return status, nil
+	}
+	if ctx.Err() != nil {
+		return status, cli.Failf("", "interrupted.")
 	}
 	return status, explain(err, d.Banner())
 }

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"slices"
@@ -13,24 +14,48 @@ import (
 
 // terminal is the user's terminal.
 type terminal struct {
+	ctx     context.Context // ends a question
 	in, out *os.File
 	was     *term.State // before raw mode
 	end     []func()
 }
 
 // openTerminal returns the terminal that both in and out are.
-func openTerminal(in, out any) (*terminal, bool) {
+func openTerminal(ctx context.Context, in, out any) (*terminal, bool) {
 	keys, ok := in.(*os.File)
 	screen, also := out.(*os.File)
 	if !ok || !also || !term.IsTerminal(int(keys.Fd())) || !term.IsTerminal(int(screen.Fd())) {
 		return nil, false
 	}
-	return &terminal{in: keys, out: screen}, true
+	return &terminal{ctx: ctx, in: keys, out: screen}, true
+}
+
+// ask shows a question and returns what read does. If ctx ends before, it restores the terminal's mode.
+func (t *terminal) ask(question string, read func() (string, error)) (string, error) {
+	was, err := term.GetState(int(t.in.Fd()))
+	if err != nil {
+		return "", err
+	}
+	fmt.Fprint(t.out, question)
+	var answer string
+	done := make(chan struct{})
+	go func() { // it may end only with the process, because nothing interrupts Read on a terminal
+		defer close(done)
+		answer, err = read()
+	}()
+	select {
+	case <-done:
+		return answer, err
+	case <-t.ctx.Done():
+		_ = term.Restore(int(t.in.Fd()), was)
+		return "", t.ctx.Err()
+	}
 }
 
 // Ask asks the user for a word. It is called before take.
-func (t *terminal) Ask(question string) (string, error) {
-	fmt.Fprint(t.out, question)
+func (t *terminal) Ask(question string) (string, error) { return t.ask(question, t.readLine) }
+
+func (t *terminal) readLine() (string, error) {
 	var answer []byte
 	b := make([]byte, 1)
 	for { // no more than the line is read, because the rest is for the chat
@@ -47,10 +72,11 @@ func (t *terminal) Ask(question string) (string, error) {
 
 // AskSecret is Ask for a passphrase, which is not shown.
 func (t *terminal) AskSecret(question string) (string, error) {
-	fmt.Fprint(t.out, question)
-	secret, err := term.ReadPassword(int(t.in.Fd()))
-	fmt.Fprintln(t.out)
-	return string(secret), err
+	defer fmt.Fprintln(t.out)
+	return t.ask(question, func() (string, error) {
+		secret, err := term.ReadPassword(int(t.in.Fd()))
+		return string(secret), err
+	})
 }
 
 // Warn shows a warning. It is called before take.

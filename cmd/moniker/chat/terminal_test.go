@@ -1,0 +1,45 @@
+//go:build !windows
+
+package chat
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/creack/pty"
+	"golang.org/x/term"
+
+	"moniker/test/rig"
+)
+
+func TestInterruptEndsAQuestionAndRestoresTheEcho(t *testing.T) {
+	keys, tty, err := pty.Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tty.Close()
+	defer keys.Close()
+	mode := func() term.State {
+		state, err := term.GetState(int(tty.Fd()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return *state
+	}
+	before := mode()
+	ctx, interrupt := context.WithCancel(t.Context())
+	user, _ := openTerminal(ctx, tty, tty)
+	ended := make(chan error, 1)
+	go func() {
+		_, err := user.AskSecret("Passphrase: ")
+		ended <- err
+	}()
+	rig.Eventually(t, time.Minute, "the echo is off", func() bool { return mode() != before })
+	interrupt()
+	rig.Eventually(t, time.Minute, "the question ends", func() bool { return len(ended) > 0 })
+	if err := <-ended; !errors.Is(err, context.Canceled) || mode() != before {
+		t.Errorf("%v, and the mode is restored: %t", err, mode() == before)
+	}
+}
