@@ -37,6 +37,15 @@ type prompter struct {
 	Prompter
 	settled atomic.Bool
 	warned  sync.Map
+
+	refusals []string // of the nodes that were passed over before Settle
+}
+
+// showRefusals is called before a question and after the login, because Dial's errors are shown only if all nodes fail.
+func (p *prompter) showRefusals() {
+	for _, text := range p.refusals {
+		p.warn("%s.", text)
+	}
 }
 
 func (p *prompter) warn(format string, args ...any) {
@@ -67,12 +76,18 @@ func (n *Nodes) Dialer(p Prompter) (*Dialer, error) {
 	if err := d.keys.checkNamed(n.hosts[0]); err != nil {
 		return nil, cli.Failf("", "%s.", err)
 	}
+	if path := n.hosts[0].unread; path != "" {
+		user.warn("%s is not used, because only OpenSSH can read it, and it is not installed.", path)
+	}
 	return d, nil
 }
 
 // Settle ends the first login. From now on the Prompter is not used, and each node gets the name and the key
 // that the last one has let in.
-func (d *Dialer) Settle() { d.user.settled.Store(true) }
+func (d *Dialer) Settle() {
+	d.user.showRefusals()
+	d.user.settled.Store(true)
+}
 
 // Banner returns the last text that a node has sent during a login, which says why it refuses the user.
 func (d *Dialer) Banner() string {
@@ -102,6 +117,14 @@ func (d *Dialer) host(name string) *host {
 
 // Dial connects to a node and authenticates. The errors that would come again are resume.RefusedErrors.
 func (d *Dialer) Dial(ctx context.Context, name string) (*ssh.Client, error) {
+	client, err := d.dial(ctx, name)
+	if errors.As(err, new(*resume.RefusedError)) && !d.user.settled.Load() {
+		d.user.refusals = append(d.user.refusals, name+": "+err.Error())
+	}
+	return client, err
+}
+
+func (d *Dialer) dial(ctx context.Context, name string) (*ssh.Client, error) {
 	h := d.host(name)
 	if h == nil {
 		return nil, errors.New("is no node of the cluster any more")
@@ -165,7 +188,11 @@ func (d *Dialer) logIn(h *host, nc net.Conn) (*ssh.Client, error) {
 	case wrongKey != nil:
 		return nil, &resume.RefusedError{Err: wrongKey}
 	case notSigned != nil: // also without an error, because the user would be a guest
-		return nil, &resume.RefusedError{Err: notSigned}
+		_ = d.keepBanner("") // it is the node's answer to a guest
+		if err = fmt.Errorf("%w: %w", resume.ErrKey, notSigned); d.user.settled.Load() {
+			return nil, err // no refusal, because the agent may sign the next time
+		}
+		return nil, &resume.RefusedError{Err: fmt.Errorf("%w. -i KEY selects another one", err)}
 	case err == nil:
 	case errors.As(err, &disagree) && disagree.What == "host key":
 		return nil, &resume.RefusedError{Err: errors.New("HostKeyAlgorithms in ssh_config does not allow the type of its key")}
@@ -193,7 +220,7 @@ func (d *Dialer) serve(h *host, conn ssh.Conn, v *voucher, reqs <-chan *ssh.Requ
 	over := make(chan struct{})
 	d.running.Go(func() {
 		defer close(over)
-		d.known.answer(h, conn, v.key, reqs)
+		d.known.answer(h, conn, v, reqs)
 	})
 	d.learnNodes(conn, v)
 	d.running.Go(func() { d.relearnNodes(conn, v, over) })

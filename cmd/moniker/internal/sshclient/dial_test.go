@@ -3,13 +3,18 @@ package sshclient
 import (
 	"encoding/pem"
 	"errors"
+	"fmt"
+	"os/exec"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
 
+	"moniker/sshfront/resume"
 	"moniker/test/rig"
 )
 
@@ -17,25 +22,76 @@ const acceptNew = "StrictHostKeyChecking accept-new"
 
 func TestWhatOnlySSHCanDoIsRefusedByName(t *testing.T) {
 	n, dir := node{key: "host"}.start(t), t.TempDir()
-	token := ssh.Marshal(struct{ Type, Key, Application string }{ssh.KeyAlgoSKED25519, strings.Repeat("k", 32), "ssh:"})
-	tokenKey, err := ssh.ParsePublicKey(token)
-	must(t, err)
-	handle := string(pem.EncodeToMemory(&pem.Block{Type: "OPENSSH PRIVATE KEY", Bytes: []byte("a handle")}))
-	old := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Headers: map[string]string{"Proc-Type": "4,ENCRYPTED"}})
-	write(t, dir, "token.pub", words(tokenKey))
 	for option, want := range map[string]string{
-		"ProxyJump gate":         "ProxyJump",
-		"ProxyCommand false":     "ProxyCommand",
-		"PKCS11Provider /lib.so": "PKCS11Provider",
-		"VerifyHostKeyDNS yes\nStrictHostKeyChecking yes\nHostKeyAlias dns": "VerifyHostKeyDNS",
-		"IdentityFile " + write(t, dir, "token", handle):                    "token is a kind of key",
-		"IdentityFile " + write(t, dir, "lone", handle):                     "lone is a kind of key",
-		"IdentityFile " + write(t, dir, "old", string(old)):                 "old.pub is missing",
+		"ProxyJump gate":     "ProxyJump",
+		"ProxyCommand false": "ProxyCommand",
+		"VerifyHostKeyDNS yes\nStrictHostKeyChecking yes": "VerifyHostKeyDNS",
 	} {
-		d := dialer(t, &person{}, dir, n.address, option, acceptNew, "IdentityFile "+write(t, dir, "a", private(t, "a", "")))
-		if _, err := d.Dial(t.Context(), n.address); !isRefusal(err) || !strings.Contains(err.Error(), want) {
+		if _, err := dialer(t, &person{}, dir, n.address, option).Dial(t.Context(), n.address); !isRefusal(err) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", option, err)
 		}
+	}
+}
+
+// securityKey returns the files of a security key, which have only a handle.
+func securityKey(t *testing.T) files {
+	key, err := ssh.ParsePublicKey(ssh.Marshal(struct{ Type, Key, Application string }{ssh.KeyAlgoSKED25519, strings.Repeat("k", 32), "ssh:"}))
+	must(t, err)
+	return files{"token": string(pem.EncodeToMemory(&pem.Block{Type: "OPENSSH PRIVATE KEY", Bytes: []byte("a handle")})), "token.pub": words(key)}
+}
+
+func TestKeyThatOnlySSHCanUseIsLeftOutWithAWarning(t *testing.T) {
+	n, dir := node{key: "host"}.start(t), t.TempDir()
+	old := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Headers: map[string]string{"Proc-Type": "4,ENCRYPTED"}})
+	for option, want := range map[string]string{
+		"PKCS11Provider /lib.so": "PKCS11Provider",
+		"IdentityFile " + write(t, dir, "lone", securityKey(t)["token"]): "lone is a kind of key",
+		"IdentityFile " + write(t, dir, "old", string(old)):              "old.pub is missing",
+	} {
+		u := &person{}
+		login, err := visit(t, dialer(t, u, dir, n.address, option, acceptNew, "IdentityFile "+write(t, dir, "a", private(t, "a", ""))), n.address, n)
+		if said := fmt.Sprint(u.warnings); login != "alice with a" || !strings.Contains(said, want) || !strings.Contains(said, withoutKey) {
+			t.Errorf("%s: %q, %v, %s", option, login, err, said)
+		}
+	}
+}
+
+func TestRightPassphraseOfAnUnknownCipherIsNotCalledWrong(t *testing.T) {
+	rig.RequireTools(t, "ssh-keygen")
+	path, u := t.TempDir()+"/key", &person{answers: []string{"", "right"}}
+	rig.Run(t, exec.Command("ssh-keygen", "-t", "ed25519", "-a", "1", "-N", "right", "-Z", "aes256-gcm@openssh.com", "-f", path), time.Minute).Want(t, 0)
+	if _, err := loadKeyFile(path, &prompter{Prompter: u}).open(); !strings.Contains(fmt.Sprint(err), "ssh-add") || len(u.asked) != 2 {
+		t.Errorf("%v, after %q", err, u.asked)
+	}
+}
+
+// declining is an agent that signs only while it is willing.
+type declining struct {
+	agent.Agent
+	willing atomic.Bool
+}
+
+func (a *declining) Sign(key ssh.PublicKey, data []byte) (*ssh.Signature, error) {
+	if !a.willing.Load() {
+		return nil, errors.New("not confirmed")
+	}
+	return a.Agent.Sign(key, data)
+}
+
+func TestAgentThatDoesNotSignEndsOnlyTheFirstLogin(t *testing.T) {
+	n, keys := node{key: "host"}.start(t), &declining{Agent: agent.NewKeyring()}
+	must(t, keys.Add(agent.AddedKey{PrivateKey: rig.PrivateKey("a")}))
+	d := dialer(t, &person{}, t.TempDir(), n.address, acceptNew, "IdentityAgent "+serveAgent(t, keys))
+	if _, err := d.Dial(t.Context(), n.address); !isRefusal(err) || !strings.Contains(err.Error(), "-i KEY") {
+		t.Errorf("at the first login: %v", err)
+	}
+	keys.willing.Store(true)
+	_, err := visit(t, d, n.address, n)
+	must(t, err)
+	d.Settle()
+	keys.willing.Store(false)
+	if _, err := d.Dial(t.Context(), n.address); isRefusal(err) || !errors.Is(err, resume.ErrKey) {
+		t.Errorf("at a later login: %v", err)
 	}
 }
 
@@ -75,7 +131,7 @@ func TestNextNodeGetsTheNameAndTheKeyOfTheLogin(t *testing.T) {
 	must(t, err)
 	d.Settle()
 	must(t, keys.RemoveAll())
-	if login, err := visit(t, d, "n2", b); err == nil || isRefusal(err) {
+	if login, err := visit(t, d, "n2", b); !errors.Is(err, resume.ErrKey) || isRefusal(err) {
 		t.Errorf("while the agent lacks the key: %q, %v", login, err)
 	}
 	for _, name := range []string{"c", "b"} {

@@ -9,9 +9,10 @@
 //
 //   - All nodes have one host key. So a node that known_hosts does not list is accepted if it shows the key of
 //     another node of the list. It is not recorded, because OpenSSH does not update a key that has two names.
+//   - An unknown node is refused if known_hosts has another key for a node of the list, or revokes the key for one.
 //   - The key of -i is offered before those of the agent.
-//   - An option or a key that only ssh can use is an error, and so is a wrong passphrase. The next key
-//     would be another user's.
+//   - A proxy is an error. A key that only ssh can use is left out with a warning.
+//   - A wrong passphrase is an error, and so is an agent that does not sign. The next key would be another user's.
 //   - No line of known_hosts is removed.
 //
 // The files are:

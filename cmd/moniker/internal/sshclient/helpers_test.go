@@ -87,13 +87,18 @@ func startAgent(t *testing.T, names ...string) (string, agent.Agent) {
 	for _, name := range names {
 		must(t, keys.Add(agent.AddedKey{PrivateKey: rig.PrivateKey(name)}))
 	}
+	return serveAgent(t, keys), keys
+}
+
+func serveAgent(t *testing.T, keys agent.Agent) (socket string) {
+	t.Helper()
 	dir, err := os.MkdirTemp("", "agent") // the path of t.TempDir can be too long for a socket
 	must(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	ln, err := net.Listen("unix", filepath.Join(dir, "socket"))
 	must(t, err)
 	accept(t, ln, func(nc net.Conn) { _ = agent.ServeAgent(keys, nc) })
-	return ln.Addr().String(), keys
+	return ln.Addr().String()
 }
 
 // node is an SSH server on loopback. As a real node does, it lets in the first key that is offered, and guests.

@@ -15,7 +15,10 @@ import (
 	"moniker/cmd/moniker/cli"
 )
 
-const sshPort = "22"
+const (
+	sshPort    = "22"
+	userConfig = "~/.ssh/config"
+)
 
 // host is what is known of a node before it is dialled. It does not change.
 type host struct {
@@ -34,16 +37,25 @@ type host struct {
 	userFiles   []string // with host keys; new ones are added to the first
 	globalFiles []string // with host keys
 
+	unread  string   // the user's ssh_config, if there is one and no OpenSSH
 	voucher *voucher // nil unless another node has named this one
 }
 
 // config is the output of ssh -G: the values of each option, whose name is in lower case.
 type config map[string][]string
 
+// name returns the value of an option for which "none" is a name like any other.
+func (c config) name(option string) string {
+	if values := c[option]; len(values) > 0 {
+		return values[0]
+	}
+	return ""
+}
+
 // get returns the value of an option, or "" if it has none.
 func (c config) get(option string) string {
-	if values := c[option]; len(values) > 0 && values[0] != "none" {
-		return values[0]
+	if value := c.name(option); value != "none" {
+		return value
 	}
 	return ""
 }
@@ -62,9 +74,10 @@ func (c config) allows(option string, names ...string) bool {
 func withoutOpenSSH(t target, o Options) config {
 	c := config{
 		"hostname": {t.name}, "port": {cmp.Or(t.port, sshPort)}, "user": {cmp.Or(t.user, localUser())},
-		"userknownhostsfile": {"~/.ssh/known_hosts"}, "stricthostkeychecking": {"ask"}, "updatehostkeys": {"yes"},
+		"userknownhostsfile": {"~/.ssh/known_hosts ~/.ssh/known_hosts2"}, "globalknownhostsfile": {globalHosts + " " + globalHosts + "2"},
+		"stricthostkeychecking": {"ask"}, "updatehostkeys": {"yes"},
 	}
-	if o.Key == "" {
+	if o.Key == "" { // not in the order of ssh, because users of 0.2.0 would get another key, and so be another user
 		c["identityfile"] = []string{"~/.ssh/id_ed25519", "~/.ssh/id_ecdsa", "~/.ssh/id_rsa"}
 	}
 	return c
@@ -78,7 +91,11 @@ func look(t target, o Options) (*host, error) {
 		if o.Config != "" {
 			return nil, cli.Failf("Install it, or leave -F out.", "Only OpenSSH can read %s, and it is not installed.", cli.Path(o.Config))
 		}
-		return newHost(t, withoutOpenSSH(t, o), home)
+		h, err := newHost(t, withoutOpenSSH(t, o), home)
+		if path := expandHome(userConfig, home); err == nil && exists(path) {
+			h.unread = path
+		}
+		return h, err
 	}
 	c, err := askOpenSSH(ssh, t, o)
 	if err != nil {
@@ -123,7 +140,7 @@ func askOpenSSH(ssh string, t target, o Options) (config, error) {
 
 // newHost expands the paths that ssh -G prints as they are written.
 func newHost(t target, c config, home string) (*host, error) {
-	h := &host{target: t, typed: t.name, config: c, name: c.get("hostname"), port: c.get("port"), user: c.get("user"), home: home}
+	h := &host{target: t, typed: t.name, config: c, name: c.name("hostname"), port: c.get("port"), user: c.name("user"), home: home}
 	if t.port != "" {
 		h.typed = net.JoinHostPort(t.name, t.port)
 	}
@@ -154,17 +171,16 @@ func (h *host) unsupported() error {
 			return fmt.Errorf("%s in ssh_config reaches it through another program, which only ssh can do", option)
 		}
 	}
-	if h.config.get("pkcs11provider") != "" {
-		return errors.New("only ssh can use PKCS11Provider. Add the token to the agent with ssh-add -s, and set PKCS11Provider none for this host")
-	}
 	return nil
 }
 
 // address returns where to connect to.
 func (h *host) address() string { return net.JoinHostPort(h.name, h.port) }
 
+func (h *host) sameAddress(o *host) bool { return h.address() == o.address() }
+
 // alias returns HostKeyAlias, or "".
-func (h *host) alias() string { return h.config.get("hostkeyalias") }
+func (h *host) alias() string { return h.config.name("hostkeyalias") }
 
 // knownAs returns the name under which known_hosts has the host's key.
 func (h *host) knownAs() string { return strings.ToLower(cmp.Or(h.alias(), withPort(h.name, h.port))) }

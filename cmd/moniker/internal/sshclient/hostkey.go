@@ -1,6 +1,7 @@
 package sshclient
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -18,10 +19,13 @@ type hostKeys struct {
 
 	mu       sync.Mutex    // held while the user is asked, and while known_hosts is read or written
 	accepted ssh.PublicKey // in this run, although known_hosts did not have it
+	declined ssh.PublicKey // by the user
 }
 
 // errHostKey means that a node is not what it says it is, as far as is known.
 var errHostKey = errors.New("the host key is not the right one")
+
+var errDeclined = fmt.Errorf("%w: you have not accepted it", errHostKey)
 
 // judge accepts or refuses the key that a host at an address has shown.
 func (k *hostKeys) judge(h *host, remote netip.Addr, key ssh.PublicKey) error {
@@ -50,10 +54,32 @@ func (k *hostKeys) judge(h *host, remote netip.Addr, key ssh.PublicKey) error {
 	if err := k.checkAddress(h, remote, withoutPort, key); err != nil {
 		return err
 	}
-	if found.status == known || slices.ContainsFunc(k.hosts, func(o *host) bool { return o != h && o.knows(key) }) {
-		return nil
+	vouched := found.status == known || slices.ContainsFunc(k.hosts, func(o *host) bool { return o != h && o.knows(key) })
+	if err := k.checkOthers(h, key, found.status == known, vouched); err != nil || vouched {
+		return err
 	}
 	return k.accept(key, func() error { return k.admit(h, key) })
+}
+
+// checkOthers reports what speaks against a key under the other names of the list, because all nodes have one key.
+// That is only a warning if h is listed with the key, or if a name has another key and a further one vouches for this one.
+func (k *hostKeys) checkOthers(h *host, key ssh.PublicKey, listed, vouched bool) error {
+	for _, o := range k.hosts {
+		if o == h {
+			continue
+		}
+		found, _, err := o.find(key)
+		err = cmp.Or(o.checkRevoked(key), err)
+		lax := err == nil && (vouched && found.status == changed || h.config.off("stricthostkeychecking") && o.config.off("stricthostkeychecking"))
+		switch err = cmp.Or(err, found.objection(key)); {
+		case err == nil:
+		case listed || lax:
+			k.user.warn("%s: %s.", o.typed, err)
+		default:
+			return fmt.Errorf("for %s, %w", o.typed, err)
+		}
+	}
+	return nil
 }
 
 // find looks a key up under the host's name. If the name is not listed with its port, a line without
@@ -121,10 +147,13 @@ func (k *hostKeys) admit(h *host, key ssh.PublicKey) error {
 		return refuse("UserKnownHostsFile none")
 	case asks && h.config.on("batchmode"):
 		return refuse("BatchMode yes")
+	case same(k.declined, key):
+		return errDeclined
 	case asks:
 		question := "The key of " + h.typed + " is not known here" + dns + ". Its fingerprint is\n  " + print +
 			"\nAn operator can tell you whether that is right. Is it?"
 		if err := k.confirm(question, print); err != nil {
+			k.declined = key
 			return err
 		}
 	}
@@ -134,13 +163,18 @@ func (k *hostKeys) admit(h *host, key ssh.PublicKey) error {
 	return nil
 }
 
-// confirm returns nil if the user answers with yes or with the fingerprint.
+// confirm returns nil if the user answers with yes or with the fingerprint. It asks again unless the answer is no or empty.
 func (k *hostKeys) confirm(question, print string) error {
-	answer, err := k.user.Ask(question + " (yes/no) ")
-	if answer = strings.TrimSpace(answer); err == nil && !strings.EqualFold(answer, "yes") && answer != print {
-		return fmt.Errorf("%w: you have not accepted it", errHostKey)
+	k.user.showRefusals()
+	for question += " (yes/no) "; ; question = "Type yes, no or the fingerprint: " {
+		answer, err := k.user.Ask(question)
+		switch answer = strings.TrimSpace(answer); {
+		case err != nil, strings.EqualFold(answer, "yes"), answer == print:
+			return err
+		case strings.EqualFold(answer, "no"), answer == "":
+			return errDeclined
+		}
 	}
-	return err
 }
 
 // checkAddress applies CheckHostIP: known_hosts must not have another key for the node's IP address.

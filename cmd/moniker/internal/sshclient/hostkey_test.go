@@ -2,6 +2,7 @@ package sshclient
 
 import (
 	"errors"
+	"fmt"
 	"net/netip"
 	"path/filepath"
 	"strings"
@@ -39,8 +40,8 @@ func TestHostKeyIsAskedAboutOnceAndRecordedUnderOneName(t *testing.T) {
 
 func TestHostWithAnotherKeyIsNotTrustedForTheKeyOfTheCluster(t *testing.T) {
 	dir, a, b := t.TempDir(), node{key: "host"}.start(t), node{key: "host"}.start(t)
-	known := write(t, dir, "known_hosts", b.listed("database"))
-	d := dialer(t, &person{answers: []string{"yes"}}, dir, a.address+","+b.address)
+	known := write(t, dir, "known_hosts", b.listed("database")+a.listed("host"))
+	d := dialer(t, &person{}, dir, a.address+","+b.address)
 	_, err := visit(t, d, a.address, a)
 	must(t, err)
 	if _, err := d.Dial(t.Context(), b.address); !errors.Is(err, errHostKey) {
@@ -48,6 +49,60 @@ func TestHostWithAnotherKeyIsNotTrustedForTheKeyOfTheCluster(t *testing.T) {
 	}
 	if got := read(known); got != b.listed("database")+a.listed("host") {
 		t.Errorf("known_hosts has\n%s", got)
+	}
+}
+
+// The first node of each list is down.
+func TestUnknownNodeHidesNoChangedOrRevokedKeyOfTheList(t *testing.T) {
+	key, other := " "+words(public("host"))+"\n", " "+words(public("other"))+"\n"
+	for name, c := range map[string]struct {
+		known, option, says string
+		trusted             bool
+	}{
+		"changed":                  {"chat1" + other, "", "known_hosts:1 has another one", false},
+		"changed with accept-new":  {"chat1" + other, acceptNew, "known_hosts:1 has another one", false},
+		"changed further on":       {"chat3" + other, acceptNew, "for chat3,", false},
+		"changed with no":          {"chat1" + other, "StrictHostKeyChecking no", "has another one", true},
+		"changed, and no for one":  {"chat1" + other, "Host chat2\nStrictHostKeyChecking no", "has another one", false},
+		"changed beside a voucher": {"chat1" + other + "chat3" + key, "", "has another one", true},
+		"revoked":                  {"@revoked chat1" + key, acceptNew, "known_hosts:1 revokes", false},
+		"revoked beside a voucher": {"@revoked chat1" + key + "chat3" + key, "", "revokes", false},
+		"revoked beside a listing": {"@revoked chat1" + key + "chat2" + key, "", "revokes", true},
+		"RevokedHostKeys":          {"", "StrictHostKeyChecking no\nHost chat1\nRevokedHostKeys DIR/r", "RevokedHostKeys", false},
+	} {
+		dir, u := t.TempDir(), &person{answers: []string{"yes"}}
+		known := write(t, dir, "known_hosts", c.known)
+		write(t, dir, "r", key)
+		d := dialer(t, u, dir, "chat1,chat2,chat3", strings.ReplaceAll(c.option, "DIR", dir))
+		err := d.known.judge(d.host("chat2"), netip.Addr{}, public("host"))
+		if (err == nil) != c.trusted || !strings.Contains(fmt.Sprint(err, u.warnings), c.says) || u.asked != nil || !c.trusted && read(known) != c.known {
+			t.Errorf("%s: %v, %+v, and known_hosts has\n%s", name, err, u, read(known))
+		}
+	}
+}
+
+func TestRefusalOfANodeThatIsPassedOverIsShown(t *testing.T) {
+	dir, u, a, b := t.TempDir(), &person{}, node{key: "other"}.start(t), node{key: "host"}.start(t)
+	write(t, dir, "known_hosts", a.listed("host"))
+	d := dialer(t, u, dir, a.address+","+b.address)
+	_, refusal := d.Dial(t.Context(), a.address)
+	_, err := visit(t, d, b.address, b)
+	must(t, err)
+	d.Settle()
+	if !errors.Is(refusal, errHostKey) || len(u.warnings) != 1 || !strings.Contains(u.warnings[0], a.address+": "+refusal.Error()) {
+		t.Errorf("after %v, the warnings are %q", refusal, u.warnings)
+	}
+}
+
+func TestQuestionIsRepeatedUntilYesOrNoAndNotAfterNo(t *testing.T) {
+	for last, want := range map[string]error{"yes": nil, "no": errDeclined} {
+		u := &person{answers: []string{"y", last}}
+		d := dialer(t, u, t.TempDir(), "chat1,chat2")
+		for _, name := range []string{"chat1", "chat2"} {
+			if err := d.known.judge(d.host(name), netip.Addr{}, public("host")); !errors.Is(err, want) || len(u.asked) != 2 {
+				t.Errorf("%s after y and %s: %v, asked %q", name, last, err, u.asked)
+			}
+		}
 	}
 }
 
@@ -108,5 +163,24 @@ func TestWithoutOpenSSHTheUsualFilesAreUsed(t *testing.T) {
 			t.Errorf("known_hosts has %q", got)
 		}
 		write(t, home, ".ssh/id_ecdsa", private(t, "a", ""))
+	}
+}
+
+func TestWithoutOpenSSHTheSecondKnownHostsCountsAndTheConfigIsReported(t *testing.T) {
+	home, u := t.TempDir(), &person{}
+	write(t, home, ".ssh/known_hosts2", "chat "+words(public("other")))
+	write(t, home, ".ssh/config", "User bob")
+	t.Setenv("HOME", home)
+	t.Setenv("PATH", "")
+	nodes, err := Find("chat", Options{})
+	must(t, err)
+	d, err := nodes.Dialer(u)
+	must(t, err)
+	h := d.host("chat")
+	if err := d.known.judge(h, netip.Addr{}, public("host")); !errors.Is(err, errHostKey) || len(h.globalFiles) != 2 {
+		t.Errorf("a changed key: %v, with the global files %q", err, h.globalFiles)
+	}
+	if !strings.Contains(fmt.Sprint(u.warnings), "config is not used") {
+		t.Errorf("warnings: %q", u.warnings)
 	}
 }

@@ -1,6 +1,7 @@
 package sshclient
 
 import (
+	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -66,9 +67,13 @@ func loadKeyFile(path string, user *prompter) *keyFile {
 	case locked != nil && f.public == nil:
 		f.foreign = fmt.Errorf("%s has a passphrase, and %s.pub is missing (ssh-keygen -y prints it)", path, path)
 	case locked == nil && err != nil, f.public != nil && strings.HasPrefix(f.public.Type(), "sk-"):
-		f.foreign = fmt.Errorf("%s is a kind of key that can only be used through an SSH agent (ssh-add), and no agent has it", path)
+		f.foreign = onlyInAgent(path)
 	}
 	return f
+}
+
+func onlyInAgent(path string) error {
+	return fmt.Errorf("%s is a kind of key that can only be used through an SSH agent (ssh-add), and no agent has it", path)
 }
 
 // publicIn returns the first public key or certificate in a file, or nil.
@@ -96,7 +101,7 @@ func certificateIn(path string) ssh.PublicKey {
 func (f *keyFile) locked() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.signer == nil && f.foreign == nil
+	return f.signer == nil
 }
 
 // PublicKey implements ssh.Signer.
@@ -127,9 +132,6 @@ func sign(signer ssh.Signer, r io.Reader, data []byte, algorithm string) (*ssh.S
 func (f *keyFile) open() (ssh.Signer, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.foreign != nil {
-		return nil, f.foreign
-	}
 	if f.signer != nil || f.closed != nil {
 		return f.signer, f.closed
 	}
@@ -138,9 +140,13 @@ func (f *keyFile) open() (ssh.Signer, error) {
 		if err != nil {
 			return nil, err
 		}
-		if signer, err := ssh.ParsePrivateKeyWithPassphrase(f.data, []byte(text)); err == nil {
+		switch signer, err := ssh.ParsePrivateKeyWithPassphrase(f.data, []byte(text)); {
+		case err == nil:
 			f.signer = signer
 			return signer, nil
+		case text != "" && !errors.Is(err, x509.IncorrectPasswordError): // such as a cipher that is not known here
+			f.closed = onlyInAgent(f.path)
+			return nil, f.closed
 		}
 	}
 	f.closed = fmt.Errorf("%w for %s", errPassphrase, f.path)

@@ -17,6 +17,9 @@ import (
 	"moniker/sshfront/resume"
 )
 
+// withoutKey ends the warning about a key that ssh may log in with.
+const withoutKey = "Without it, you may be another user than with ssh."
+
 // keyring has the user's keys. A node knows a user by the first key that is offered, so their order
 // is that of ssh. The methods are safe for concurrent use.
 type keyring struct {
@@ -77,7 +80,7 @@ func (k *keyring) candidates(h *host, inAgent []identity) []identity {
 		for _, path := range paths {
 			f := k.file(path)
 			id := identity{public: f.public, file: f}
-			if f.ignored == nil && f.public != nil {
+			if f.ignored == nil && f.foreign == nil && f.public != nil {
 				id.signer = f
 			}
 			ids = append(ids, id)
@@ -118,7 +121,7 @@ func (k *keyring) candidates(h *host, inAgent []identity) []identity {
 }
 
 // usable returns the candidates that can sign and that the configuration allows.
-func (k *keyring) usable(h *host, candidates []identity) ([]identity, error) {
+func (k *keyring) usable(h *host, candidates []identity) []identity {
 	minBits, _ := strconv.Atoi(h.config.get("requiredrsasize"))
 	cannotAsk := h.config.on("batchmode") || k.user.settled.Load()
 	var ids []identity
@@ -126,9 +129,7 @@ func (k *keyring) usable(h *host, candidates []identity) ([]identity, error) {
 		file, inFile := id.signer.(*keyFile)
 		switch {
 		case id.signer == nil && id.file != nil:
-			if err := k.leaveOut(id.file, len(ids) == 0); err != nil {
-				return nil, &resume.RefusedError{Err: err}
-			}
+			k.leaveOut(id.file, len(ids) == 0)
 		case id.signer == nil, indexOf(ids, id.public) >= 0, shorterThan(minBits, id.public):
 		case inFile && cannotAsk && file.locked():
 			k.user.warn("%s is not used, because it has a passphrase and ssh_config says BatchMode yes.", file.path)
@@ -137,21 +138,18 @@ func (k *keyring) usable(h *host, candidates []identity) ([]identity, error) {
 			ids = append(ids, id)
 		}
 	}
-	return ids, nil
+	return ids
 }
 
-// leaveOut reports a file that cannot sign. It returns an error if ssh would log in with that file.
-func (k *keyring) leaveOut(f *keyFile, isFirst bool) error {
+// leaveOut reports a file that cannot sign.
+func (k *keyring) leaveOut(f *keyFile, isFirst bool) {
 	usual := filepath.Base(filepath.Dir(f.path)) == ".ssh" && strings.HasPrefix(filepath.Base(f.path), "id_")
 	switch {
-	case f.foreign != nil && isFirst:
-		return f.foreign
 	case f.foreign != nil:
-		k.user.warn("%s.", f.foreign)
+		k.user.warn("%s. %s", f.foreign, withoutKey)
 	case isFirst && !(usual && errors.Is(f.ignored, fs.ErrNotExist)):
 		k.user.warn("%s.", f.ignored)
 	}
-	return nil
 }
 
 // checkNamed returns an error if the key of -i cannot sign. Otherwise another key would log in, as another user.
@@ -190,9 +188,12 @@ func (k *keyring) offerFor(h *host) (o *offer, done func(), err error) {
 	if settled {
 		ids = slices.DeleteFunc(ids, func(id identity) bool { return !same(bare(id.public), bare(last.key)) })
 	}
-	o.keys, err = k.usable(h, ids)
+	if h.config.get("pkcs11provider") != "" {
+		k.user.warn("the key of PKCS11Provider can only be used through an SSH agent (ssh-add -s). %s", withoutKey)
+	}
+	o.keys = k.usable(h, ids)
 	if settled && len(o.keys) == 0 { // no refusal, because the agent may get it back
-		err = fmt.Errorf("your agent does not have the key %s any more", ssh.FingerprintSHA256(bare(last.key)))
+		err = fmt.Errorf("%w: your agent does not have %s any more", resume.ErrKey, ssh.FingerprintSHA256(bare(last.key)))
 	}
 	return o, done, err
 }

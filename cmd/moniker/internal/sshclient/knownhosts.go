@@ -44,6 +44,7 @@ type finding struct {
 	status status
 	where  string // FILE:LINE
 	own    bool   // a file of the user's lists the name without a wildcard
+	shared bool   // the line has several names
 }
 
 // lookUp looks for a key under a name in the files of a host. Unless reason is "", it also runs
@@ -98,7 +99,7 @@ func (f *finding) scan(path, text string, own bool, name string, key ssh.PublicK
 			is = changed
 		}
 		if is > f.status {
-			*f = finding{is, fmt.Sprintf("%s:%d", path, number), own && !strings.ContainsAny(words[0], "*?")}
+			*f = finding{is, fmt.Sprintf("%s:%d", path, number), own && !strings.ContainsAny(words[0], "*?"), strings.Contains(words[0], ",")}
 		}
 	}
 }
@@ -107,8 +108,15 @@ func fields(line string) []string {
 	return strings.FieldsFunc(line, func(r rune) bool { return r == ' ' || r == '\t' || r == '\r' || r == '\n' })
 }
 
-// parseKey returns the key in the words TYPE BASE64, or nil.
+// parseKey returns the key in the words TYPE BASE64, or nil if ssh does not read it.
 func parseKey(words []string) ssh.PublicKey {
+	if key := parseAnySize(words); !shorterThan(minRSABits, key) {
+		return key
+	}
+	return nil
+}
+
+func parseAnySize(words []string) ssh.PublicKey {
 	if len(words) < 2 {
 		return nil
 	}
@@ -117,7 +125,7 @@ func parseKey(words []string) ssh.PublicKey {
 		return nil
 	}
 	key, err := ssh.ParsePublicKey(data)
-	if err != nil || !slices.Contains(algorithms(key), words[0]) || shorterThan(minRSABits, key) {
+	if err != nil || !slices.Contains(algorithms(key), words[0]) {
 		return nil
 	}
 	return key
@@ -238,7 +246,7 @@ func revokes(path string, key ssh.PublicKey) (bool, error) {
 	for line := range strings.Lines(string(text)) {
 		number++
 		if words := fields(line); len(words) > 0 && words[0][0] != '#' {
-			listed := parseKey(words)
+			listed := parseAnySize(words)
 			if listed == nil {
 				return false, fmt.Errorf("%s:%d is no key", path, number)
 			}

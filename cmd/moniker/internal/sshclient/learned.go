@@ -37,18 +37,30 @@ func (d *Dialer) Learned() []string {
 	return addresses
 }
 
-// learnNodes asks a node for the addresses of all. It keeps the earlier ones if the node is of a
-// release that does not answer that.
-func (d *Dialer) learnNodes(conn ssh.Conn, v *voucher) {
+// nodes asks a node for all nodes. It reports false if the node is of a release that does not answer that.
+func (v *voucher) nodes(conn ssh.Conn) (all []*host, ok bool) {
 	ok, answer, err := conn.SendRequest(resume.NodesRequest, true, nil)
 	var nodes resume.Nodes
 	if !ok || err != nil || ssh.Unmarshal(answer, &nodes) != nil {
+		return nil, false
+	}
+	for _, address := range nodes.Addresses[:min(len(nodes.Addresses), resume.MaxNodes)] {
+		if h := v.hostAt(address); h != nil {
+			all = append(all, h)
+		}
+	}
+	return all, true
+}
+
+// learnNodes records the nodes that the user has not named. It keeps the earlier ones if the node does not answer.
+func (d *Dialer) learnNodes(conn ssh.Conn, v *voucher) {
+	all, ok := v.nodes(conn)
+	if !ok {
 		return
 	}
 	var learned []*host
-	for _, address := range nodes.Addresses[:min(len(nodes.Addresses), resume.MaxNodes)] {
-		h := v.hostAt(address)
-		if h != nil && !slices.ContainsFunc(slices.Concat(d.known.hosts, learned), func(o *host) bool { return o.address() == h.address() }) {
+	for _, h := range all {
+		if !slices.ContainsFunc(slices.Concat(d.known.hosts, learned), h.sameAddress) {
 			learned = append(learned, h)
 		}
 	}

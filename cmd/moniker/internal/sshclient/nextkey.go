@@ -17,37 +17,42 @@ const (
 )
 
 // answer refuses the requests of a node until the connection ends, and learns its next host key.
-// shown is the key that the node was accepted with.
-func (k *hostKeys) answer(h *host, conn ssh.Conn, shown ssh.PublicKey, reqs <-chan *ssh.Request) {
+// v has the key that the node was accepted with.
+func (k *hostKeys) answer(h *host, conn ssh.Conn, v *voucher, reqs <-chan *ssh.Request) {
 	var learning sync.WaitGroup // apart, because requests that are not taken hold up the proof
 	defer learning.Wait()
 	learns := h.config.on("updatehostkeys")
 	for r := range reqs {
 		if r.Type == announceHostKeys && learns {
 			learns = false
-			learning.Go(func() { k.learn(conn, shown, r.Payload) })
+			learning.Go(func() { k.learn(h, conn, v, r.Payload) })
 		}
 		_ = r.Reply(false, nil) // an error means that the connection is over
 	}
 }
 
 // learn adds the announced keys to known_hosts, if the node proves that it has them all.
-func (k *hostKeys) learn(conn ssh.Conn, shown ssh.PublicKey, announced []byte) {
+func (k *hostKeys) learn(reached *host, conn ssh.Conn, v *voucher, announced []byte) {
 	var next []ssh.PublicKey
 	for _, data := range splitStrings(announced) {
 		key, err := ssh.ParsePublicKey(data) // it fails for a type that is not known here
-		if err == nil && same(key, bare(key)) && !same(key, shown) {
+		if err == nil && same(key, bare(key)) && !same(key, v.key) {
 			next = append(next, key)
 		}
 	}
-	if len(next) == 0 || !proves(conn, next) {
+	if len(next) == 0 {
+		return
+	}
+	nodes, _ := v.nodes(conn)
+	if !proves(conn, next) {
 		return
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for _, h := range k.hosts {
+	for _, h := range slices.Concat(k.hosts, nodes) {
+		isNode := h == reached || slices.ContainsFunc(nodes, h.sameAddress)
 		for _, key := range next {
-			if h.updates(shown, key) {
+			if h.updates(v.key, key, isNode) {
 				_ = h.record(key) // the next login tries again
 			}
 		}
@@ -55,11 +60,12 @@ func (k *hostKeys) learn(conn ssh.Conn, shown ssh.PublicKey, announced []byte) {
 }
 
 // updates reports whether a next key is to be recorded for a host. One of the user's own files must have the
-// shown key under the host's name. Then no node speaks for another server, and no name is added.
-func (h *host) updates(shown, next ssh.PublicKey) bool {
+// shown key under the host's name. Then no node speaks for another server, and no name is added. A line
+// with several names counts only for a host that is known to be a node, because 0.2.0 lists hosts that it never reached.
+func (h *host) updates(shown, next ssh.PublicKey, isNode bool) bool {
 	old, _ := h.lookUp(h.knownAs(), "", shown)
 	now, _ := h.lookUp(h.knownAs(), "", next)
-	return h.config.on("updatehostkeys") && old.status == known && old.own && now.status == changed &&
+	return h.config.on("updatehostkeys") && old.status == known && old.own && (isNode || !old.shared) && now.status == changed &&
 		h.config.allows("hostkeyalgorithms", algorithms(next)...) && h.checkRevoked(next) == nil
 }
 

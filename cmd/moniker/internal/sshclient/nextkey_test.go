@@ -21,3 +21,17 @@ func TestNextHostKeyIsLearnedOnlyWithAProofAndForHostsWithTheOldOne(t *testing.T
 		}
 	}
 }
+
+func TestNextHostKeyIsLearnedForListedNodesAndNotForOtherNamesOfALine(t *testing.T) {
+	dir, old, next := t.TempDir(), " "+words(public("host"))+"\n", " "+words(public("next"))+"\n"
+	n := node{
+		key: "host", signs: "next", announce: [][]byte{public("next").Marshal()}, others: []string{"chat2:22", "chat3:22", "unlisted:22"},
+	}.start(t)
+	before := withPort("127.0.0.1", n.port) + ",chat2,typo" + old + "chat3" + old
+	known := write(t, dir, "known_hosts", before)
+	_, err := visit(t, dialer(t, &person{}, dir, n.address+",chat2,typo", "UpdateHostKeys yes"), n.address, n)
+	must(t, err)
+	if got, want := read(known), before+n.listed("next")+"chat2"+next+"chat3"+next; got != want {
+		t.Errorf("known_hosts has\n%swant\n%s", got, want)
+	}
+}

@@ -34,8 +34,9 @@ func (o *Options) AddFlags(flags *pflag.FlagSet) {
 
 // Nodes are the nodes that the user has named.
 type Nodes struct {
-	hosts []*host
-	key   string // the absolute path of Options.Key
+	hosts  []*host
+	key    string // the absolute path of Options.Key
+	config string // the file that ssh has read for the user
 }
 
 // Find reads a list of nodes and asks OpenSSH for the configuration of each. Its errors are for the user.
@@ -44,7 +45,10 @@ func Find(list string, o Options) (*Nodes, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Nodes{}
+	n := &Nodes{config: userConfig}
+	if o.Config != "" {
+		n.config, _ = filepath.Abs(o.Config) // only SSHConfig needs it
+	}
 	if o.Key != "" {
 		if n.key, err = filepath.Abs(expandHome(o.Key, "")); err != nil {
 			return nil, cli.Failf("", "%s cannot be used: %s.", o.Key, err)

@@ -73,3 +73,29 @@ func TestPrintedConfigMeansTheSameNodesHostsAndKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestPrintedConfigGivesSSHTheSameLogin(t *testing.T) {
+	dir := t.TempDir()
+	write(t, dir, "known_hosts", "chat2 "+words(public("host")))
+	config := writeConfig(t, dir, "Host gate", "Port 2200", "Host chat1", "ProxyJump gate", "PubkeyAuthentication no")
+	for _, c := range []struct {
+		o                  Options
+		host, option, want string
+	}{
+		{Options{Key: "key"}, "chat1", "identitiesonly", "yes"},
+		{Options{}, "chat1", "identitiesonly", "no"},
+		{Options{}, "chat1", "identityfile", "none"},
+		{Options{}, "chat1", "pubkeyauthentication", "false"},
+		{Options{}, "chat1", "hostkeyalias", "chat2"},
+		{Options{}, "gate", "port", "2200"},
+		{Options{User: "a b"}, "chat2", "user", "a b"},
+	} {
+		c.o.Config = config
+		nodes, err := Find("chat1,chat2", c.o)
+		must(t, err)
+		got, err := askOpenSSH("ssh", target{name: c.host}, Options{Config: write(t, dir, "printed", nodes.SSHConfig())})
+		if !slices.Equal(got[c.option], []string{c.want}) {
+			t.Errorf("%+v: %q, %v in\n%s", c, got[c.option], err, nodes.SSHConfig())
+		}
+	}
+}

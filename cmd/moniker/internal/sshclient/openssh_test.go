@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"math/big"
 	"os"
 	"os/exec"
 	"os/user"
@@ -59,7 +60,9 @@ const (
 
 type files = map[string]string
 
-func trustSetups() []setup {
+func trustSetups(t *testing.T) []setup {
+	short, err := ssh.NewPublicKey(&rsa.PublicKey{N: new(big.Int).SetBit(big.NewInt(1), 767, 1), E: 65537})
+	must(t, err)
 	return []setup{
 		{name: "known", known: listed, want: in},
 		{name: "unknown", want: asked},
@@ -111,6 +114,7 @@ func trustSetups() []setup {
 		{name: "changed with the port", known: "127.0.0.1 KEY\nNODE OTHER\n", want: refused},
 		{name: "another port", known: "[127.0.0.1]:1 KEY\n", config: strict, want: refused},
 		{name: "an alias with a port", known: "[chat]:2201 KEY\n", config: "HostKeyAlias [chat]:2201", want: in},
+		{name: "the alias none", known: "none KEY\n", config: strict + "HostKeyAlias none", want: in},
 		{name: "an unknown alias", known: listed + "127.0.0.1 KEY\n", config: "HostKeyAlias Chat", want: asked},
 
 		{name: "a certificate authority", known: "@cert-authority *.example.org OTHER\n", config: "HostKeyAlias chat.example.org", want: asked},
@@ -124,6 +128,7 @@ func trustSetups() []setup {
 		{name: "RevokedHostKeys of others", known: listed, config: `RevokedHostKeys "DIR/r s"`, files: files{"r s": "OTHER\n"}, want: in},
 		{name: "RevokedHostKeys is missing", known: listed, config: "RevokedHostKeys DIR/r", want: refused, says: "RevokedHostKeys"},
 		{name: "RevokedHostKeys is broken", known: listed, config: "RevokedHostKeys DIR/r", files: files{"r": "what\n"}, want: refused, says: "r:1 is no key"},
+		{name: "RevokedHostKeys with a short key", known: listed, config: "RevokedHostKeys DIR/r", files: files{"r": words(short)}, want: in},
 		{name: "a KRL", known: listed, config: "RevokedHostKeys DIR/krl", files: files{"r": "KEY\n"}, script: "ssh-keygen -kf krl r", want: refused, says: "krl has"},
 		{name: "a KRL of others", known: listed, config: "RevokedHostKeys DIR/krl", files: files{"r": "OTHER\n"}, script: "ssh-keygen -kf krl r", want: in},
 
@@ -177,6 +182,11 @@ func identitySetups(t *testing.T) []setup {
 		{name: "a file that is no key", config: "IdentityFile DIR/known_hosts;IdentityFile DIR/c", want: "with c", says: "is no key"},
 		{name: "a file that others can read", config: "IdentityFile DIR/a;IdentityFile DIR/b", script: "chmod 644 a", want: "with b", says: "chmod 600"},
 		{name: "a .pub of another key", config: "IdentityFile DIR/a;IdentityFile DIR/c", files: files{"a.pub": words(public("b"))}, want: "with c", says: "a.pub has another key"},
+		{name: "a security key that is not plugged in", config: "IdentityFile DIR/token;IdentityFile DIR/c", files: securityKey(t), want: "with c", says: withoutKey},
+		{
+			name: "an encrypted PKCS8 key and no passphrase", config: "BatchMode yes;IdentityFile DIR/rsa;IdentityFile DIR/c", files: withRSA,
+			script: "ssh-keygen -p -m PKCS8 -N secret -f rsa", want: "with c", says: withoutKey,
+		},
 		{name: "the agent's first key", config: agent, want: "with a"},
 		{name: "a file selects the agent's second key", config: agent + "IdentityFile DIR/b", want: "with b"},
 		{name: "selected keys have the agent's order", config: agent + "IdentityFile DIR/c;IdentityFile DIR/b", want: "with b"},
@@ -217,6 +227,7 @@ func identitySetups(t *testing.T) []setup {
 		{name: "no way to log in", config: "KbdInteractiveAuthentication no", want: refused},
 
 		{name: "User", config: "Host chat;User bob", want: "bob with"},
+		{name: "the user none", config: "User none", want: "none with"},
 		{name: "User of another host", config: "Host db;User bob", want: "alice with"},
 		{name: "a key for the user", config: "User bob;Match user bob;IdentityFile DIR/b", want: "bob with b"},
 		{name: "Include", config: "Include DIR/more", files: files{"more": "User carol\r\nIdentityFile DIR/c\r\n"}, want: "carol with c"},
@@ -246,7 +257,7 @@ func TestSameOutcomeAsOpenSSH(t *testing.T) {
 	must(t, os.Chmod(askpass, 0o700))
 	base := t.TempDir()
 
-	for _, s := range append(trustSetups(), identitySetups(t)...) {
+	for _, s := range append(trustSetups(t), identitySetups(t)...) {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
 			n := &node{key: "host", signs: "next"}

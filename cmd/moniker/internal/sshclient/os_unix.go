@@ -9,7 +9,10 @@ import (
 	"syscall"
 )
 
-const defaultAgent = ""
+const (
+	defaultAgent = ""
+	globalHosts  = "/etc/ssh/ssh_known_hosts"
+)
 
 // dialAgent connects to the SSH agent.
 func dialAgent(socket string) (io.ReadWriteCloser, error) {

@@ -33,15 +33,29 @@ func (n *Nodes) SSHConfig() string {
 		line("Host %s", names[i])
 		line("  HostName %s", h.name)
 		line("  Port %s", h.port)
-		line("  User %s", h.user)
+		if strings.ContainsAny(h.user, " \t\"'\\#=") {
+			line("  User %s", quote(h.user))
+		} else {
+			line("  User %s", h.user)
+		}
 		repeat(h, "ProxyJump", "ProxyCommand")
 	}
 	h := n.hosts[0]
+	listed := max(0, slices.IndexFunc(n.hosts, func(h *host) bool {
+		found, _ := h.lookUp(h.knownAs(), "", nil)
+		return found.status != unknown
+	}))
 	line("Host %s", strings.Join(names, " "))
 	line("  # All nodes have one host key.")
-	line("  HostKeyAlias %s", h.knownAs())
+	line("  HostKeyAlias %s", n.hosts[listed].knownAs())
 	line("  CheckHostIP no")
-	repeat(h, "StrictHostKeyChecking", "UpdateHostKeys", "HashKnownHosts", "KnownHostsCommand", "PKCS11Provider", "IdentitiesOnly")
+	repeat(h, "StrictHostKeyChecking", "UpdateHostKeys", "HashKnownHosts", "KnownHostsCommand", "PKCS11Provider")
+	if n.key != "" || h.config.on("identitiesonly") { // ssh would offer the agent's keys before that of -i
+		line("  IdentitiesOnly yes")
+	}
+	if h.config.off("pubkeyauthentication") {
+		line("  PubkeyAuthentication no")
+	}
 	for _, option := range h.fileOptions(n.key) {
 		line("  %s", option)
 	}
@@ -49,7 +63,17 @@ func (n *Nodes) SSHConfig() string {
 	line("  ConnectTimeout 2")
 	line("  ServerAliveInterval 2")
 	line("  ServerAliveCountMax 2")
+	if slices.ContainsFunc(n.hosts, func(h *host) bool { return h.config.get("proxyjump") != "" }) {
+		line("Host * !%s", strings.Join(names, " !"))
+		line("  # For the hosts of ProxyJump.")
+		line("  Include %s", quote(n.config))
+	}
 	return out.String()
+}
+
+// quote returns a text as one argument of an option.
+func quote(text string) string {
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
 }
 
 // fileOptions returns the options of a host that name files, unless they have their defaults. key is the file of -i, or "".
@@ -59,7 +83,7 @@ func (h *host) fileOptions(key string) (lines []string) {
 			if hasTokens {
 				path = strings.ReplaceAll(path, "%", "%%")
 			}
-			option += ` "` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(path) + `"`
+			option += " " + quote(path)
 		}
 		if len(paths) == 0 {
 			option += " none"
@@ -74,7 +98,7 @@ func (h *host) fileOptions(key string) (lines []string) {
 	if other(h.userFiles, filepath.Join(h.home, ".ssh", "known_hosts")) {
 		add("UserKnownHostsFile", true, h.userFiles...)
 	}
-	if h.config["globalknownhostsfile"] != nil && other(h.globalFiles, "/etc/ssh/ssh_known_hosts") {
+	if other(h.globalFiles, expandHome(globalHosts, h.home)) {
 		add("GlobalKnownHostsFile", false, h.globalFiles...)
 	}
 	if paths := splitPaths(h.config.get("revokedhostkeys"), h.home); paths != nil {
@@ -89,6 +113,9 @@ func (h *host) fileOptions(key string) (lines []string) {
 	if key != "" {
 		add("IdentityFile", true, key)
 		return lines
+	}
+	if !slices.Contains(h.keys, expandHome("~/.ssh/id_ed25519", h.home)) && !slices.ContainsFunc(h.keys, exists) {
+		add("IdentityFile", true) // otherwise ssh would offer the usual files
 	}
 	for _, path := range h.keys {
 		if exists(path) || exists(path+".pub") {
