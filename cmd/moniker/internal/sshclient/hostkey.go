@@ -25,7 +25,7 @@ type hostKeys struct {
 // errHostKey means that a node is not what it says it is, as far as is known.
 var errHostKey = errors.New("the host key is not the right one")
 
-var errDeclined = fmt.Errorf("%w: you have not accepted it", errHostKey)
+var errDeclined = errors.New("you have not accepted its host key")
 
 // judge accepts or refuses the key that a host at an address has shown.
 func (k *hostKeys) judge(h *host, remote netip.Addr, key ssh.PublicKey) error {
