@@ -19,8 +19,8 @@ func TestInterruptEndsAQuestionAndRestoresTheEcho(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer tty.Close()
-	defer keys.Close()
+	read := make(chan struct{})
+	defer func() { keys.Close(); <-read; tty.Close() }() // the read outlives the question
 	mode := func() term.State {
 		state, err := term.GetState(int(tty.Fd()))
 		if err != nil {
@@ -33,7 +33,11 @@ func TestInterruptEndsAQuestionAndRestoresTheEcho(t *testing.T) {
 	user, _ := openTerminal(ctx, tty, tty)
 	ended := make(chan error, 1)
 	go func() {
-		_, err := user.AskSecret("Passphrase: ")
+		_, err := user.ask("Passphrase: ", func() (string, error) {
+			defer close(read)
+			secret, err := term.ReadPassword(int(tty.Fd()))
+			return string(secret), err
+		})
 		ended <- err
 	}()
 	rig.Eventually(t, time.Minute, "the echo is off", func() bool { return mode() != before })
