@@ -286,7 +286,7 @@ func TestNumbersOnTheWireArePinned(t *testing.T) {
 	}
 	pin("kinds", int(KindLeaderStart), int(kinds-1), 67)
 	pin("codes", int(OK), int(Unwelcome), 46)
-	pin("sections", int(table.Meta), int(table.ReadOnlyRooms), 36)
+	pin("sections", int(table.Meta), int(table.Writers), 38)
 	pin("event kinds", int(turn.LeaderStarted), int(turn.RoomWritable), 57)
 	pin("reasons", int(turn.WasFree), int(turn.Moved), 21)
 	pin("verdicts", int(stream.Next), int(stream.Ended), 4)

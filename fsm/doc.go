@@ -15,8 +15,8 @@
 //   - Bans and mutes hold on every node until they end. They do not apply to operators of
 //     the cluster, so that somebody can always lift them.
 //   - A room has an operator while it has members, unless all were muted when the last operator
-//     left. Then it passes to the next user who enters and is not muted. The operators of the
-//     cluster run all rooms, and they alone run the lobby.
+//     left. Then it waits until that user enters again, or an operator of the cluster names
+//     another. The operators of the cluster run all rooms, and they alone run the lobby.
 //   - Everything is bounded. A command that reaches a limit is refused, and the refusal is
 //     an answer like any other.
 //
@@ -85,8 +85,9 @@
 //   - the removal of a key closes its user's open code, and AssignKey does not count as a login
 //   - since when a bot offers each command, and no CallBot for a bot that is muted
 //   - muted members who inherit no room (rights.go), and muted operators who delete no messages
+//   - rooms that wait for their operator: room.Room.Awaits
 //   - rooms for announcements: SetReadOnly and room.Room.ReadOnly
-//   - the preference private: who may write to a user in private, and invite them
+//   - the preference private: who may write to a user in private, and invite them; room.Read.Wrote
 //
 // To add a command, write its type with the methods Kind, fields and run in the file of its
 // subject. Append its number, and its line in Kind.command with its feature level, to

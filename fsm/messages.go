@@ -129,6 +129,9 @@ func (t *tx) appendMessage(e turn.Event, line string) id.Event {
 	if a, b, private := room.Partners(e.Place); private {
 		t.startReading(a, e.Place, at)
 		t.startReading(b, e.Place, at)
+		if t.meta.level >= 3 {
+			t.rooms.SetWrote(t.Turn, room.Participant{Place: e.Place, Who: e.Identity})
+		}
 	}
 	if line != "" {
 		most := people.Lines

@@ -86,7 +86,10 @@ func (o *observer) rule(t *sight, e turn.Event) {
 		o.ruler(e)
 		o.mayUtter(e.Identity, e)
 	case turn.RoomGiven, turn.RoomTaken:
-		if e.Kind == turn.RoomGiven && e.By == "" && t.s.Level() >= 3 && r.barred(e.Place, ban.Mute, e.Identity) && !raises(t) {
+		returns := slices.ContainsFunc(t.out.Events, func(j turn.Event) bool {
+			return j.Kind == turn.RoomJoined && j.Place == e.Place && j.Identity == e.Identity
+		})
+		if e.Kind == turn.RoomGiven && e.By == "" && t.s.Level() >= 3 && r.barred(e.Place, ban.Mute, e.Identity) && !raises(t) && !returns {
 			o.broken(fenced, "%s, who is muted, inherits %s", e.Identity, e.Place)
 		}
 		if r.runs[seat] = e.Kind == turn.RoomGiven; !r.runs[seat] {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"moniker/fsm/ban"
+	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/profile"
@@ -19,7 +20,7 @@ func (s *State) Runs(name string, who id.Identity) bool {
 }
 
 // Sees reports whether an identity may know that a room exists. Private rooms are visible
-// to members, invited people and operators of the cluster.
+// to members, invited people, the operator whom they await, and operators of the cluster.
 func (s *State) Sees(name string, who id.Identity) bool {
 	r, exists := s.rooms.Room(name)
 	return exists && (!r.Private || s.rooms.In(name, who) || s.mayJoin(name, who))
@@ -28,7 +29,13 @@ func (s *State) Sees(name string, who id.Identity) bool {
 // mayJoin reports whether an identity may join a private room.
 func (s *State) mayJoin(name string, who id.Identity) bool {
 	_, invited := s.rooms.Invitation(room.Participant{Place: name, Who: who})
-	return invited || s.operator(who)
+	return invited || s.operator(who) || s.awaits(name, who)
+}
+
+// awaits reports whether a room has had no operator since an identity left it.
+func (s *State) awaits(name string, who id.Identity) bool {
+	r, _ := s.rooms.Room(name)
+	return r.Awaits != "" && r.Awaits == who
 }
 
 // Barred returns the ban or mute that applies to an identity: of the cluster, or else of
@@ -71,7 +78,7 @@ func (s *State) registered(who id.Identity) bool {
 
 // shutOut reports whether a room is only for registered users, and an identity is none of them.
 func (s *State) shutOut(name string, who id.Identity) bool {
-	return s.rooms.Registered(name) && !s.registered(who) && !s.Runs(name, who)
+	return s.rooms.Registered(name) && !s.registered(who) && !s.Runs(name, who) && !s.awaits(name, who)
 }
 
 func (s *State) operator(who id.Identity) bool {
@@ -157,20 +164,17 @@ func (s *State) unwelcome(from, to id.Identity, a *Answer) bool {
 	return true
 }
 
-// acquainted reports whether a user knows another: both are in a private room, or the history has a
-// private message of the user to the other. A public room does not count, because anybody can enter it.
+// acquainted reports whether a user knows another: both are in a private room, or the user has written
+// in their conversation. A public room does not count, because anybody can enter it.
 func (s *State) acquainted(who, other id.Identity) bool {
 	for _, name := range s.rooms.Of(who) {
 		if r, _ := s.rooms.Room(name); r.Private && s.rooms.In(name, other) {
 			return true
 		}
 	}
-	for _, m := range slices.Backward(s.history.After(room.Conversation(who, other), id.Event{})) {
-		if m.From == who {
-			return true
-		}
-	}
-	return false
+	place := room.Conversation(who, other)
+	byUser := func(m history.Message) bool { return m.From == who } // messages from below level 3 have left no mark
+	return s.rooms.Wrote(room.Participant{Place: place, Who: who}) || slices.ContainsFunc(s.history.After(place, id.Event{}), byUser)
 }
 
 // fitToRun returns a function that reports whether a member may be left in charge of a room. From

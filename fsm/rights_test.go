@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"moniker/fsm/ban"
@@ -69,7 +70,7 @@ func TestMutedMemberInheritsNoRoom(t *testing.T) {
 	}
 }
 
-func TestRoomOfMutedMembersPassesToTheNextWhoEnters(t *testing.T) {
+func TestRoomOfMutedMembersWaitsForItsOperator(t *testing.T) {
 	st := newestStory(t)
 	u := st.inChess("hana", "troll", "spammer")
 	hana, troll, spammer := u[0], u[1], u[2]
@@ -83,12 +84,51 @@ func TestRoomOfMutedMembersPassesToTheNextWhoEnters(t *testing.T) {
 	troll.ok(Post{Room: chess, Text: "I may speak again"})
 	spammer.ok(Part{Room: chess})
 	spammer.enters()
+	troll.ok(Part{Room: chess})
+	troll.enters()
+	st.inChess("second")
 	troll.refused(RoomBan{Room: chess, What: ban.Out, Who: hana.who}, NotOperator)
 	st.chessIsRunBy()
 
 	hana.enters()
 	st.inChess("ivo")
 	st.chessIsRunBy(hana.who)
+}
+
+func TestClosedRoomLetsInTheOperatorWhomItAwaits(t *testing.T) {
+	st := newestStory(t)
+	u := st.inChess("hana", "troll", "admin")
+	hana, troll, admin := u[0], u[1], u[2]
+	admin.ok(Part{Room: chess})
+	st.ok(admin.s.Incarnation, AddOperator{Identity: admin.who})
+	hana.mutes(troll, 0)
+	hana.ok(SetPrivate{Room: chess, On: true})
+	hana.ok(SetRegistered{Room: chess, On: true})
+	hana.ok(Part{Room: chess})
+	st.chessIsRunBy()
+	hana.enters()
+	st.chessIsRunBy(hana.who)
+
+	admin.ok(RoomBan{Room: chess, What: ban.Out, Who: hana.who})
+	hana.refused(join(id.Session{}, 0, chess), Barred)
+	admin.ok(RoomUnban{Room: chess, What: ban.Out, Who: hana.who})
+	admin.ok(RoomOperator{Room: chess, Who: troll.who, On: true})
+	hana.refused(join(id.Session{}, 0, chess), Uninvited)
+	st.chessIsRunBy(troll.who)
+}
+
+func TestUserStaysKnownWhenTheHistoryDropsTheMessageToThem(t *testing.T) {
+	st := newestStory(t)
+	u := st.inChess("hana", "ci")
+	hana, ci := u[0], u[1]
+	hana.ok(SetOwn{Name: profile.Private, Value: profile.Known})
+	place, asked := room.Conversation(hana.who, ci.who), hana.ok(Post{To: "ci", Text: "send me the failures"}).Event
+	st.s.rooms.ReadTo(&st.s.turn, room.Read{Participant: roomSeat(place, hana.who), At: asked})
+	for st.s.History().After(place, id.Event{})[0].ID == asked {
+		ci.ok(Post{To: "hana", Text: strings.Repeat("x", 2_000)})
+	}
+	st.reload()
+	ci.ok(Post{To: "hana", Text: "one more"})
 }
 
 func TestRoomWithoutAnOperatorIsAFaultBelowLevel3(t *testing.T) {

@@ -101,14 +101,14 @@ func (t *tx) refuseAlike(other string, who id.Identity) Answer {
 }
 
 // enterRoom adds an identity to a room. Earlier messages count as read. skeletons are used
-// if the room is new. A room without an operator passes to the identity, unless that is muted.
+// if the room is new. The identity becomes the operator of a room that awaits it.
 func (t *tx) enterRoom(seat room.Participant, skeletons [2]string, nick string) id.Event {
 	_, existed := t.rooms.Room(seat.Place)
 	at := t.rooms.Join(t.Turn, room.Member{Participant: seat}, skeletons, nick)
 	if !existed && t.meta.level >= 3 {
 		t.rooms.SetMade(t.Turn, seat.Place, at)
 	}
-	if seat.Place != room.Lobby && len(t.rooms.Operators(seat.Place)) == 0 && t.fitToRun(seat.Place)(seat.Who) {
+	if t.awaits(seat.Place, seat.Who) {
 		t.rooms.SetOperator(t.Turn, seat, true, nick, room.Actor{})
 	}
 	t.rooms.ReadTo(t.Turn, room.Read{Participant: seat, At: at})

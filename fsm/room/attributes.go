@@ -95,10 +95,20 @@ func (t *Table) SetOperator(tn *turn.Turn, s Participant, on bool, nick string, 
 	t.operators[s.Place] = without(t.operators[s.Place], s.Who)
 	if on {
 		t.operators[s.Place] = with(t.operators[s.Place], s.Who)
+		t.await(tn, s.Place, "")
 	} else {
 		kind = turn.RoomTaken
 	}
 	return tn.Emit(turn.Event{Kind: kind, Place: s.Place, Identity: s.Who, Nick: nick, By: by.Who, ByNick: by.Nick})
+}
+
+// await sets Room.Awaits.
+func (t *Table) await(tn *turn.Turn, name string, who id.Identity) {
+	if r, _ := t.rooms.Get(name); r.Awaits != who {
+		r.Awaits = who
+		t.rooms.Put(r)
+		r.codeAwaits(tn.Journal.Put(table.WaitingRooms))
+	}
 }
 
 // inherit passes a room on if it has no operator who is fit. The others stop being operators, and

@@ -37,6 +37,8 @@ func (t *Table) Check() error {
 			return fmt.Errorf("room: %s is private: %v, and is run by %v", Lobby, r.Private, t.operators[Lobby])
 		case r.Name != Lobby && t.Size(r.Name) == 0:
 			return fmt.Errorf("room: nobody is in %s", r.Name)
+		case r.Awaits != "" && (len(t.operators[r.Name]) > 0 || t.In(r.Name, r.Awaits)):
+			return fmt.Errorf("room: %s awaits %s, and has them or an operator", r.Name, r.Awaits)
 		case r.Slow < 0 || len(r.Topic.Text) > MaxTopic:
 			return fmt.Errorf("room: %s has a topic of %d bytes and a span of %d", r.Name, len(r.Topic.Text), r.Slow)
 		}

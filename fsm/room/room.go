@@ -81,6 +81,8 @@ type Room struct {
 	Made id.Event
 	// ReadOnly is set for a room of announcements, in which only operators write.
 	ReadOnly bool
+	// Awaits is the operator who left the room without an heir. It is empty while the room has an operator.
+	Awaits id.Identity
 }
 
 // Key returns the room's name.
@@ -104,6 +106,8 @@ func (r *Room) Code(x *wire.Coder) {
 func (r *Room) codeMade(x *wire.Coder) { r.Made.Code(x) }
 
 func (r *Room) codeReadOnly(x *wire.Coder) { x.Bool(&r.ReadOnly) }
+
+func (r *Room) codeAwaits(x *wire.Coder) { wire.String(x, &r.Awaits, maxPlace) }
 
 // CodeSkeletons codes the skeletons of a room.
 func CodeSkeletons(x *wire.Coder, skeletons *[2]string) {
@@ -156,6 +160,8 @@ func (m *Member) Code(x *wire.Coder) {
 type Read struct {
 	Participant
 	At id.Event
+	// Wrote is set if the identity has written in the conversation, from feature level 3 on.
+	Wrote bool
 }
 
 // Key returns the seat.
@@ -168,6 +174,8 @@ func (r *Read) Code(x *wire.Coder) {
 	r.Participant.code(x)
 	r.At.Code(x)
 }
+
+func (r *Read) codeWrote(x *wire.Coder) { x.Bool(&r.Wrote) }
 
 // Table holds rooms, members, read positions and invitations.
 type Table struct {
@@ -319,7 +327,8 @@ func (t *Table) Part(tn *turn.Turn, d Departure) (at id.Event, gone bool) {
 }
 
 // PartTo is Part for a room that only some members are fit to run. When its last such operator
-// leaves, the room passes to the longest such member. Without one, it has no operator.
+// leaves, the room passes to the longest such member. Without one, it has no operator and
+// awaits the one who left, unless that is a guest, whose identity passes to the next guest of that name.
 func (t *Table) PartTo(tn *turn.Turn, d Departure, fit func(id.Identity) bool) (at id.Event, gone bool) {
 	s := d.Participant
 	ran := t.Runs(s)
@@ -337,6 +346,9 @@ func (t *Table) PartTo(tn *turn.Turn, d Departure, fit func(id.Identity) bool) (
 	if t.Size(s.Place) > 0 {
 		if ran {
 			t.inherit(tn, s.Place, fit)
+			if len(t.operators[s.Place]) == 0 && !s.Who.Guest() {
+				t.await(tn, s.Place, s.Who)
+			}
 		}
 		return at, false
 	}
@@ -361,12 +373,29 @@ func (t *Table) ReadAt(s Participant) id.Event {
 
 // ReadTo moves a read position forward. It never goes back.
 func (t *Table) ReadTo(tn *turn.Turn, r Read) {
-	if !r.At.After(t.ReadAt(r.Participant)) {
+	old, _ := t.reads.Get(r.Participant)
+	if !r.At.After(old.At) {
 		return
 	}
+	r.Wrote = old.Wrote
 	t.reads.Put(r)
 	t.addRead(r.Participant)
 	r.Code(tn.Journal.Put(table.Reads))
+}
+
+// Wrote reports whether SetWrote has marked a read position.
+func (t *Table) Wrote(s Participant) bool {
+	r, _ := t.reads.Get(s)
+	return r.Wrote
+}
+
+// SetWrote records that an identity has written in a place. The mark lasts as long as its read position.
+func (t *Table) SetWrote(tn *turn.Turn, s Participant) {
+	if r, reads := t.reads.Get(s); reads && !r.Wrote {
+		r.Wrote = true
+		t.reads.Put(r)
+		r.codeWrote(tn.Journal.Put(table.Writers))
+	}
 }
 
 // Reads returns the places in which an identity has a read position, in byte order.

@@ -120,7 +120,7 @@ func TestRoomsAgreeWithModel(t *testing.T) {
 				}
 			case in:
 				at := id.Event{Index: id.Index(rapid.IntRange(1, n+1).Draw(rt, "at"))}
-				tab.ReadTo(&turn.Turn{}, Read{s, at})
+				tab.ReadTo(&turn.Turn{}, Read{Participant: s, At: at})
 				if at.After(want[s]) {
 					want[s] = at
 				}
@@ -163,8 +163,8 @@ func TestInconsistentRowsAreFound(t *testing.T) {
 		"looks like nothing":     func(t *Table) { t.Join(&turn.Turn{}, Member{Participant: Participant{"#x", "p"}}, [2]string{}, "p") },
 		"a private lobby":        func(t *Table) { t.rooms.Put(Room{Name: Lobby, Private: true, Skeletons: looks(lobbySkeleton)}) },
 		"invited to no room":     func(t *Table) { t.invited.Put(Invitation{Participant: Participant{"#x", "p"}}) },
-		"read and not in":        func(t *Table) { t.reads.Put(Read{Participant{Lobby, "p"}, id.Event{Index: 1}}) },
-		"read what is of others": func(t *Table) { t.reads.Put(Read{Participant{"@a|b", "p"}, id.Event{Index: 1}}) },
+		"read and not in":        func(t *Table) { t.reads.Put(Read{Participant: Participant{Lobby, "p"}, At: id.Event{Index: 1}}) },
+		"read what is of others": func(t *Table) { t.reads.Put(Read{Participant: Participant{"@a|b", "p"}, At: id.Event{Index: 1}}) },
 	} {
 		tab := New()
 		spoil(tab)

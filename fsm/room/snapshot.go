@@ -14,5 +14,7 @@ func (t *Table) Parts() []table.Part {
 		table.Rows(table.RegisteredRooms, &t.closed, nil),
 		table.Column(table.RoomsMade, &t.rooms, (*Room).codeMade, nil),
 		table.Column(table.ReadOnlyRooms, &t.rooms, (*Room).codeReadOnly, nil),
+		table.Column(table.WaitingRooms, &t.rooms, (*Room).codeAwaits, nil),
+		table.Column(table.Writers, &t.reads, (*Read).codeWrote, nil),
 	}
 }

@@ -44,6 +44,8 @@ const (
 	EarlierDrafts
 	Offers
 	ReadOnlyRooms
+	WaitingRooms
+	Writers
 )
 
 // Level returns the feature level from which on snapshots have the section.

@@ -262,7 +262,12 @@ func notOperator(c Call) string {
 // operatorsOf says who are the operators of the user's room.
 func operatorsOf(c Call) string {
 	var operators []string
+	awaited := ""
 	c.View(func(st *fsm.State) {
+		r, _ := st.Rooms().Room(c.Place)
+		if p, known := st.People().Get(r.Awaits); known {
+			awaited = ToldApart(st, r.Awaits, p.Nick)
+		}
 		for _, who := range st.Rooms().Operators(c.Place) {
 			p, _ := st.People().Get(who)
 			operators = append(operators, ToldApart(st, who, p.Nick))
@@ -271,8 +276,10 @@ func operatorsOf(c Call) string {
 	switch {
 	case inLobby(c):
 		return fmt.Sprintf("%s is run by the operators of the cluster.", c.Place)
+	case awaited != "":
+		return fmt.Sprintf("%s has no operator until %s comes back, or an operator of the cluster names one.", c.Place, awaited)
 	case len(operators) == 0:
-		return fmt.Sprintf("%s has no operator. The next user who enters it and is not muted becomes one.", c.Place)
+		return fmt.Sprintf("%s has no operator. An operator of the cluster can name one.", c.Place)
 	}
 	return fmt.Sprintf("%s is run by %s.", c.Place, enumerate(atMost(roomsInAnswer, operators), "and"))
 }

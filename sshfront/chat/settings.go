@@ -221,7 +221,7 @@ func meaningOf(c Call, d profile.Definition, value string) string {
 	case "private registered":
 		return "only registered users and those you know can write to you in private, and invite you"
 	case "private known":
-		return "only users you have written to in private, or share a private room with, can write to you and invite you"
+		return "only users you share a private room with, or have written to in a conversation that is still kept, can write to you and invite you"
 	case "pronouns ", "bio ":
 		return "/whois does not show it"
 	}
