@@ -2,6 +2,8 @@ package sshfront
 
 import (
 	"slices"
+	"strings"
+	"testing"
 
 	"moniker/fsm"
 	"moniker/fsm/ban"
@@ -9,6 +11,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
+	"moniker/fsm/setting"
 )
 
 // The rules of TestEveryWayInKeepsEveryRule about who may write where.
@@ -70,4 +73,35 @@ func bannedUserLearnsTheEnd(s *scene) {
 	s.settle()
 	v.shows(`banned from #ops by bob for 1 h( more)?: spam|"event":"banned".*"reason":"spam","for_ms":3600000`)
 	v.hides("kicked")
+}
+
+func TestUnreadMessagesAreSearchedForMentionsWithinOneBound(t *testing.T) {
+	w := newWorld(t)
+	w.set(setting.RateBurst, 1_000)
+	h := startServer(t, w.n1, nil)
+	alice, bob := h.inOps("alice"), h.inOps("bob")
+	bob.types("/join dev\r")
+	bob.sees("#dev bob> ")
+	alice.types("first\rsee src/bob/main.go\r")
+	bob.sees(" #ops 2 ")
+	h.arrive("bob").sees(" #ops 2 ")
+
+	// Each of these lists asks for 100 names. Past the bound, the letters of the name count.
+	alice.types(strings.Repeat(strings.Repeat("bob/", 99)+"x\r", 11))
+	bob.sees(" #ops 13 ")
+	h.arrive("bob").sees(" #ops 13> ")
+}
+
+func TestRenameIsShownInAConversationWithAUserWhoMayNotWriteYet(t *testing.T) {
+	w := newWorld(t)
+	w.ok(0, fsm.RaiseLevel{Level: fsm.Newest})
+	h := startServer(t, w.n1, nil)
+	hana, carl := h.arrive("hana"), h.arrive("carl")
+	carl.sees("#lobby carl> ")
+	hana.types("/set private known\r")
+	hana.sees("only users you share")
+	hana.types("/query carl\r")
+	hana.sees("@carl hana> ")
+	carl.types("/nick carlo\r")
+	hana.sees("carl is now carlo")
 }

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -9,9 +10,9 @@ import (
 	"moniker/sshfront/nick"
 )
 
-// addressSpans returns the links, paths, e-mail addresses and hosts with a port in a text, in order.
+// addressSpans returns the links in a text, and its paths, e-mail addresses and hosts with a port, in order.
 // known reports whether a user has a name, so that bob/alice is no path.
-func addressSpans(text string, known func(string) bool) (all []markup.Span) {
+func addressSpans(text string, known func(string) bool) (links, others []markup.Span) {
 	for at := 0; at < len(text); {
 		r, size := utf8.DecodeRuneInString(text[at:])
 		if !inAddress(r) {
@@ -19,19 +20,38 @@ func addressSpans(text string, known func(string) bool) (all []markup.Span) {
 			continue
 		}
 		n := len(text[at:]) - len(strings.TrimLeftFunc(text[at:], inAddress))
-		from, to := linkStart(text[at:at+n]), 0
-		if from >= 0 {
+		if from := linkStart(text[at : at+n]); from >= 0 {
 			n = from + linkLen(text[at+from:])
-			to = n
-		} else {
-			from, to = addressIn(text[at:at+n], known)
-		}
-		if from < to {
-			all = append(all, markup.Span{From: at + from, To: at + to})
+			links = append(links, markup.Span{From: at + from, To: at + n})
+		} else if from, to := addressIn(text[at:at+n], known); from < to {
+			if to == n {
+				n += len(query.FindString(text[at+n:]))
+				to = n
+			}
+			others = append(others, markup.Span{From: at + from, To: at + to})
 		}
 		at += n
 	}
-	return all
+	return links, others
+}
+
+var (
+	query  = regexp.MustCompile(`^[?#]\w[\w=&%+./#-]*`) // the end of a link that has no scheme
+	domain = regexp.MustCompile(`^[\w-]+(\.[\w-]+)*\.[A-Za-z]{2,}`)
+)
+
+// signIsOfAddress reports whether a name after @ is part of an address, as in @bob@social.example,
+// social.example/@bob and root@bob:/srv. The name of a user is no domain.
+func (o occurrence) signIsOfAddress(known func(string) bool) bool {
+	const reach = 100 // bytes that are examined on each side
+	isHost := func(s string) bool { return s != "" && !known(s) }
+	if rest, is := strings.CutPrefix(o.after, "@"); is && isHost(domain.FindString(rest[:min(len(rest), reach)])) {
+		return true
+	}
+	lead := strings.TrimSuffix(o.before[max(0, len(o.before)-reach):], "@")
+	lead = lead[len(strings.TrimRightFunc(lead, func(r rune) bool { return r < utf8.RuneSelf && inAddress(r) })):]
+	host := domain.FindString(lead)
+	return strings.HasPrefix(lead[len(host):], "/") && isHost(host) || inWord(lastRune(lead)) && strings.HasPrefix(o.after, ":/")
 }
 
 // inAddress reports whether r is common in paths and addresses.
@@ -69,8 +89,8 @@ func linkLen(s string) int {
 // addressIn returns the part of a word that is a path, an e-mail address or a host with a port. Chinese
 // text can touch it, and is left out where its end is clear.
 func addressIn(word string, known func(string) bool) (from, to int) {
-	trimmed := strings.TrimRight(word, ".:")
-	if label, rest, ok := strings.Cut(trimmed, ":"); ok && !strings.ContainsAny(label, `/\@.`) && !strings.HasPrefix(rest, "/") {
+	trimmed := strings.TrimRight(word, `.:\`)
+	if label, rest, ok := strings.Cut(trimmed, ":"); ok && !strings.ContainsAny(label, `/\@.`) {
 		if isPort(rest) {
 			return 0, len(word)
 		}
@@ -95,15 +115,20 @@ func addressIn(word string, known func(string) bool) (from, to int) {
 	return from, to
 }
 
-// isPath reports whether a word has slashes, and is no list of users such as bob/alice.
+// isPath reports whether a word has slashes, and is no list of users such as bob/alice, no w/bob,
+// and no choice between Chinese words such as 是/否.
 func isPath(word string, known func(string) bool) bool {
 	if strings.Contains(word, `\`) {
 		return true
 	}
-	if !strings.Contains(word, "/") {
+	parts := strings.Split(strings.TrimPrefix(word, "w/"), "/")
+	choice := true
+	for i := 1; i < len(parts); i++ {
+		choice = choice && !isSpaced(lastRune(parts[i-1])) && !isSpaced(firstRune(parts[i]))
+	}
+	if choice { // also if there is no slash
 		return false
 	}
-	parts := strings.Split(word, "/")
 	for i, part := range parts {
 		if !isListed(strings.TrimPrefix(part, "@"), i == 0, i == len(parts)-1, known) {
 			return true
@@ -141,7 +166,7 @@ func hasHost(word string) bool {
 	}
 }
 
-func isPort(s string) bool { return len(s) >= 2 && len(s) <= 5 && strings.Trim(s, "0123456789") == "" }
+func isPort(s string) bool { return len(s) >= 3 && len(s) <= 5 && strings.Trim(s, "0123456789") == "" }
 
 func isASCIILetter(r rune) bool { return r|0x20 >= 'a' && r|0x20 <= 'z' }
 

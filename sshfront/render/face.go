@@ -50,7 +50,7 @@ func boldLines(lines []markup.Line, name string, words []string) []markup.Line {
 		l := &lines[i]
 		bold := make([]bool, len(l.Text))
 		if l.Indent == 0 { // else it is a line of a code block
-			for from, to := range mentions(l.Text, name, nil) {
+			for from, to := range (&MentionSearch{Name: name}).all(l.Text, false, nil) {
 				setAll(bold[from:to])
 			}
 		}

@@ -12,35 +12,67 @@ import (
 )
 
 // Mentions reports whether a reader would take a name in text for that of the user: it is a word of
-// its own, in any case and width, and not part of a link, a path, an address or code. Chinese and
-// Japanese have no blanks around a name, and Korean has particles after it. There the name counts
-// unless it is part of a longer one. present reports whether a user of the place has a name; it may be nil.
+// its own, in any case or in full-width letters, and not part of a link or an address. Without @, it
+// is not part of a path or code either. Chinese and Japanese have no blanks around a name, and Korean
+// has particles after it. There the name counts unless it is part of a longer one. present reports
+// whether a user of the place has a name; it may be nil.
 func Mentions(text, name string, present func(longer string) bool) bool {
-	for range mentions(text, name, present) {
+	return (&MentionSearch{Name: name}).In(text, false, present)
+}
+
+// Bounds of one MentionSearch.
+const (
+	maxLookups  = 1_000   // calls of present, each of which takes the lock of the state
+	maxExamined = 1 << 20 // bytes of texts that have the letters of the name
+)
+
+// MentionSearch looks for a name in many texts, with one bound on the work for all of them. Past the
+// bound, every text that has the letters of the name counts, so that no mention is missed.
+type MentionSearch struct {
+	Name              string
+	lookups, examined int
+}
+
+// In is Mentions for one more text. A verbatim text has no markup, and so no code.
+func (s *MentionSearch) In(text string, verbatim bool, present func(longer string) bool) bool {
+	for range s.all(text, verbatim, present) {
 		return true
 	}
 	return false
 }
 
-// maxLookups bounds the calls of present for one text, because each takes the lock of the state.
-const maxLookups = 1_000
+func (s *MentionSearch) spent() bool { return s.lookups > maxLookups || s.examined > maxExamined }
 
-// mentions yields the start and end of each mention of name in text. Its work is linear in the text.
-func mentions(text, name string, present func(string) bool) iter.Seq2[int, int] {
+// all yields the start and end of each mention in text. Its work is linear in the text.
+func (s *MentionSearch) all(text string, verbatim bool, present func(string) bool) iter.Seq2[int, int] {
 	return func(yield func(from, to int) bool) {
-		from, to := find(text, name, 0)
+		from, to := find(text, s.Name, 0)
 		if from < 0 { // so it is with nearly all texts
 			return
 		}
-		lookups := 0
 		known := func(name string) bool {
-			lookups++
-			return present != nil && lookups <= maxLookups && present(name)
+			if present == nil {
+				return false
+			}
+			s.lookups++
+			return !s.spent() && present(name)
 		}
-		code, addresses := markup.CodeSpans(text), addressSpans(text, known)
-		for ; from >= 0; from, to = find(text, name, to) {
-			o := occurrence{text[:from], text[from:to], text[to:]}
-			if !covers(&code, from) && !covers(&addresses, from) && o.isName(known) && !yield(from, to) {
+		var code, links, addresses []markup.Span
+		if s.examined += len(text); !s.spent() {
+			links, addresses = addressSpans(text, known)
+			if !verbatim {
+				code = markup.CodeSpans(text)
+			}
+		}
+		counts := func(o occurrence) bool {
+			at := len(o.before)
+			if o.hasSign() {
+				return !covers(&links, at) && !o.signIsOfAddress(known) && o.isName(known)
+			}
+			return !covers(&links, at) && !covers(&code, at) && !covers(&addresses, at) && o.isName(known)
+		}
+		for ; from >= 0; from, to = find(text, s.Name, to) {
+			if (s.spent() || counts(occurrence{text[:from], text[from:to], text[to:]})) && !yield(from, to) {
 				return
 			}
 		}
@@ -93,6 +125,8 @@ func foldLetter(r rune) rune {
 		return r
 	case r >= firstWide:
 		return nick.FoldHan(r)
+	case r == 'ς': // the σ at the end of a word
+		return 'σ'
 	}
 	return unicode.ToLower(r)
 }
@@ -112,6 +146,9 @@ func prefixLen(text, name string) int {
 
 // occurrence is a text, cut around the letters of a name.
 type occurrence struct{ before, name, after string }
+
+// hasSign reports whether the letters follow an @.
+func (o occurrence) hasSign() bool { return lastRune(o.before) == '@' || lastRune(o.before) == '＠' }
 
 // isName reports whether the letters are the name, and not part of a word or of a longer name.
 func (o occurrence) isName(known func(string) bool) bool {
@@ -157,12 +194,12 @@ func (o occurrence) mayStartAfter(r rune) bool {
 // mayEndBefore reports whether the name can end a word before the character r.
 func (o occurrence) mayEndBefore(r rune) bool {
 	own, other := scriptOf(lastRune(o.name)), scriptOf(r)
-	switch sign := lastRune(o.before); {
+	switch {
 	case !inWord(r):
 		return true
 	case own == spaced && other == spaced:
 		return false
-	case sign == '@' || sign == '＠' || o.hasHonorific():
+	case o.hasSign() || o.hasHonorific():
 		return true
 	case o.isShort():
 		return false

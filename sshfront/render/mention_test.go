@@ -9,7 +9,7 @@ import (
 )
 
 func present(name string) bool {
-	return slices.Contains(strings.Fields("bob alice alice2 小红 小红帽 王小红 大小红花 小青 林 민수"), strings.ToLower(name))
+	return slices.Contains(strings.Fields("bob john.doe alice alice2 小红 小红帽 王小红 大小红花 小青 林 민수"), strings.ToLower(name))
 }
 
 func TestMentionIsWhereAReaderSeesOne(t *testing.T) {
@@ -21,25 +21,30 @@ func TestMentionIsWhereAReaderSeesOne(t *testing.T) {
 				"[bob](https://x.example/a)", "(https://x.example/a),bob", "https://x.example/bob bob", "`x` bob `y`", "one ` bob",
 				"```\nx\n```\nbob", "bob:see/this", "bob:3pm?", "ｂｏｂ", "请bob看一下", "请@bob看一下", "好的，bob。", "「bob」", "bobさん", "bobは", "bob님",
 				"bob이", "请bob看https://x.example/a", "https://x.example/a，bob看", "请bob看src/main.go", "请bob/alice看", "@bob看/etc/hosts",
-				"@小青@bob",
+				"@小青@bob", "@bob/@dave look", "@bob/dave", "w/@bob", "lunch w/bob?", "thanks@bob!", "@carl@bob look", "@bob@carl", "@bob和/或carl",
+				"bob:10 min ok?", "bob:/help", "`ping @bob`", "@john.doe/@bob", "john.doe/@bob", "@bob@john.doe", "a/b?@bob",
 			},
 			no: []string{
 				"", "bobby", "@bobby", "bob2", "at-bob", "bob-at-home: lunch?", "bob_x", "bob.smith", "bob.txt", "#bob", "$bob", ":bob:",
 				"see https://git.example/bob/repo", "https://x.example/?a=1&u=bob", "https://x.example/a,bob", "https://x.example/a_(bob)",
-				"[x](https://x.example/bob)", "www.example.org?bob", "git.example/bob", "ssh://bob@host", "bob/repo", "@bob/package", "/bob",
+				"[x](https://x.example/bob)", "www.example.org?bob", "git.example/bob", "ssh://bob@host", "bob/repo", "/bob",
 				"/home/bob", "~bob/notes", "./bob", "bob/", `C:\Users\bob`, "bob@example.org", "bob+news@example.org", "<bob@example.org>",
-				"mailto:bob@example.org", "root@bob", "@bob@social.example", "bob:8080", "bob:/srv", "`bob`", "run `su bob` now", "`` ` bob ``",
+				"mailto:bob@example.org", "root@bob:/srv", "@bob@social.example", "bob:8080", "`bob`", "run `su bob` now", "`` ` bob ``",
 				"```sh\nsu bob\n```", "看https://x.example/bob吧", "发到bob@example.org吧", "在/home/bob里", "请bobby看",
+				"https://x.example/@bob", "x.example/@bob", "x.example/a/@bob", "root@bob.example.org", "github.com/x/y?u=bob",
 			},
 		},
 		"bob-at-home": {yes: []string{"bob-at-home: lunch?"}},
 		"alice":       {yes: []string{"@alice你好", "l'idée d'alice"}, no: []string{"@alice2你好"}},
+		"john.doe":    {yes: []string{"请@john.doe看一下", "谢谢@john.doe"}},
+		"Γιώργος":     {yes: []string{"ΓΙΏΡΓΟΣ"}},
 		"don":         {yes: []string{"don's"}, no: []string{"don't", "DON’T"}},
 		"s":           {yes: []string{"s: hello"}, no: []string{"bob's", "s型"}},
 		"12":          {yes: []string{"@12你好"}, no: []string{"我们12点开会"}},
 		"小青": {
-			yes: []string{"小青你好", "＠小青", "请小青看一下", "小青，你好", "谢谢小青！", "小青ok", "小靑你好", "小青/小红你们看", "请小红/小青看", "小青看/etc/hosts", "看src/a.go吧小青", "@小青@bob"},
-			no:  []string{"/home/小青/文件", "https://zh.example/wiki/小青", "小青@example.org", "`小青`", "#小青", "文件/小青"},
+			yes: []string{"小青你好", "＠小青", "请小青看一下", "小青，你好", "谢谢小青！", "小青ok", "小靑你好", "小青/小红你们看", "请小红/小青看", "小青看/etc/hosts", "看src/a.go吧小青", "@小青@bob",
+				"@小青明天/后天有空吗", "小青明天/后天有空吗", "请小青确认是/否", "@小青发到a@b.com", `小青\(^o^)/`},
+			no: []string{"/home/小青/文件", "https://zh.example/wiki/小青", "小青@example.org", "`小青`", "#小青", "./文件/小青"},
 		},
 		"小红": {
 			yes: []string{"@小红你好", "请＠小红看一下", "@小红帽你好，小红！", "@小红2点开会", "小紅你好"},
@@ -84,7 +89,7 @@ func TestMentionsAreTheNameAndInOrder(t *testing.T) {
 	pieces := rapid.SliceOf(rapid.SampledFrom(strings.Split("bob|小红|帽|王|@|/|\\|:|//|www.|.|_|`|```|\n| |(|)|80|'|\xff", "|")))
 	rapid.Check(t, func(t *rapid.T) {
 		text, name, end := strings.Join(pieces.Draw(t, "text"), ""), rapid.SampledFrom([]string{"bob", "小红"}).Draw(t, "name"), 0
-		for from, to := range mentions(text, name, present) {
+		for from, to := range (&MentionSearch{Name: name}).all(text, false, present) {
 			if from < end || text[from:to] != name {
 				t.Fatalf("%d to %d of %q, after %d", from, to, text, end)
 			}
@@ -99,6 +104,32 @@ func TestMentionsAskForFewNames(t *testing.T) {
 		Mentions(text, "小红", func(name string) bool { asked++; return present(name) })
 		if asked == 0 || asked > maxLookups {
 			t.Errorf("%d names were asked for", asked)
+		}
+	}
+}
+
+func TestSearchOfManyTextsHasOneBoundAndMissesNoMention(t *testing.T) {
+	for _, text := range []string{"小红帽你好", strings.Repeat("`小红` ", 1_000)} {
+		s, asked := MentionSearch{Name: "小红"}, 0
+		in := func(text string) bool {
+			return s.In(text, false, func(name string) bool { asked++; return present(name) })
+		}
+		if in(text) {
+			t.Errorf("%.20q is a mention", text)
+		}
+		for range 2 * maxLookups {
+			in(text)
+		}
+		if asked > maxLookups || !in(text) || !in("@小红") || in("你好") {
+			t.Errorf("%.20q: %d names were asked for, or a result past the bound is wrong", text, asked)
+		}
+	}
+}
+
+func TestVerbatimTextHasNoCodeThatHidesAMention(t *testing.T) {
+	for _, verbatim := range []bool{false, true} {
+		if got := (&MentionSearch{Name: "bob"}).In("no target `all'. bob, check `Makefile'", verbatim, nil); got != verbatim {
+			t.Errorf("verbatim %v: %v", verbatim, got)
 		}
 	}
 }

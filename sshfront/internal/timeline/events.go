@@ -163,9 +163,14 @@ func (t *Timeline) showPresence(e *turn.Event, m screen.Move) {
 }
 
 // muted reports whether a user may not write in the place. Their joins, leaves and renames are not
-// shown there, because they could talk through their name.
+// shown there, because they could talk through their name. In a conversation only a mute counts,
+// because the user has chosen to look at it.
 func (t *Timeline) muted(who id.Identity) (is bool) {
-	t.host.View(func(st *fsm.State) { is = st.Muted(t.Place, who) })
+	place := t.Place
+	if _, private := chat.Partner(place, t.who()); private {
+		place = ""
+	}
+	t.host.View(func(st *fsm.State) { is = st.Muted(place, who) })
 	return is
 }
 

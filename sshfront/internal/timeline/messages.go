@@ -103,8 +103,8 @@ func (t *Timeline) message(p *post) {
 
 // mentioned reports whether a message mentions the user.
 func (t *Timeline) mentioned(p *post) bool {
-	place := p.place
-	return render.Mentions(p.Text, t.user.Name().Display, func(longer string) bool { return inPlace(t.host, place, longer) })
+	place, search := p.place, render.MentionSearch{Name: t.user.Name().Display}
+	return search.In(p.Text, p.Verbatim, func(longer string) bool { return inPlace(t.host, place, longer) })
 }
 
 // inPlace reports whether a user with a name is in a place.

@@ -68,6 +68,11 @@ func (p unreadPlace) with(m history.Message, named bool) unreadPlace {
 func (u *unread) recount(name, shown string, seen screen.Marks) {
 	places := map[string]unreadPlace{}
 	who := u.client.Identity()
+	type text struct {
+		place, text string
+		verbatim    bool
+	}
+	var texts []text // they are searched after the view, because no entry is applied during one
 	u.host.View(func(st *fsm.State) {
 		for _, place := range st.Rooms().Of(who) {
 			places[place] = unreadPlace{}
@@ -76,7 +81,10 @@ func (u *unread) recount(name, shown string, seen screen.Marks) {
 			var p unreadPlace
 			for _, m := range chat.Heard(st, who, st.History().After(place, readUpTo(st, place, who, seen))) {
 				if m.From != who && !m.Deleted() {
-					p = p.with(m, render.Mentions(m.Text, name, func(longer string) bool { return chat.Present(st, place, longer) }))
+					p = p.with(m, false)
+					if m.To == "" && place != shown {
+						texts = append(texts, text{place, m.Text, m.Verbatim})
+					}
 				}
 			}
 			if _, in := places[place]; in || p.n > 0 {
@@ -84,6 +92,13 @@ func (u *unread) recount(name, shown string, seen screen.Marks) {
 			}
 		}
 	})
+	search := render.MentionSearch{Name: name}
+	for _, m := range texts {
+		if p := places[m.place]; !p.named {
+			p.named = search.In(m.text, m.verbatim, func(longer string) bool { return inPlace(u.host, m.place, longer) })
+			places[m.place] = p
+		}
+	}
 	delete(places, shown)
 	u.places = places
 	u.update()
