@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"moniker/fsm"
+	"moniker/fsm/ban"
 	"moniker/fsm/bot"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
@@ -23,13 +24,18 @@ type offer struct {
 // offers returns the commands of bots in the place where the user is, in the order of their names.
 // If several bots offer the same name, the one that has offered it here for longest comes first, so
 // that no bot takes a command over. Bots that are muted here, or that the user ignores, offer nothing.
-func offers(c Call) (all []offer) {
+func offers(c Call) []offer {
+	return offersOf(c, func(st *fsm.State, who id.Identity) bool { return !st.Muted(c.Place, who) })
+}
+
+// offersOf is offers for the bots that pass a test, muted or not.
+func offersOf(c Call, passes func(*fsm.State, id.Identity) bool) (all []offer) {
 	c.View(func(st *fsm.State) {
 		partner, private := Partner(c.Place, c.Who)
 		own := st.Profiles().Of(c.Who)
 		heard := func(who id.Identity) bool {
 			in := private && who == partner || !private && st.Rooms().In(c.Place, who)
-			return in && !own.Ignoring(who) && !st.Muted(c.Place, who)
+			return in && !own.Ignoring(who) && passes(st, who)
 		}
 		for _, b := range st.Bots().Offering(heard) {
 			p, _ := st.People().Get(b.ID)
@@ -56,6 +62,25 @@ func offered(c Call, typed string) (offer, bool) {
 		}
 	}
 	return offer{}, false
+}
+
+// withheld says why a bot's command is not offered, if the bot is not muted and still may not write
+// in the place. Otherwise it returns "".
+func withheld(c Call, typed string) string {
+	name, _, _ := strings.Cut(typed, "@")
+	for _, o := range offersOf(c, func(st *fsm.State, who id.Identity) bool {
+		_, muted := st.Barred(c.Place, ban.Mute, who)
+		return !muted && st.Muted(c.Place, who)
+	}) {
+		switch {
+		case !strings.EqualFold(o.Name, name):
+		case c.With != "":
+			return "/" + o.Name + " is a command of the bot " + o.nick + ", which your /set private keeps from answering. Write to it once."
+		default:
+			return "/" + o.Name + " is a command of the bot " + o.nick + ", which may not write here until it gets /op."
+		}
+	}
+	return ""
 }
 
 // OfferRefusal returns why no bot may offer a command with a name, or "" if one may. A bot gets no

@@ -180,3 +180,33 @@ func TestOlderBotDoesNotTakeACommandOver(t *testing.T) {
 	w.join("eve", "#ops")
 	want("/poll x", "tea")
 }
+
+func TestCommandOfABotThatMayNotWriteNamesTheCause(t *testing.T) {
+	w := withBots(t)
+	w.offers("tea", "remind")
+	refused := func(cause string) {
+		t.Helper()
+		if out := w.run("alice", "/remind 5m"); !out.Refused || !strings.Contains(out.Answer, cause) {
+			t.Errorf("%q does not name %s", out.Answer, cause)
+		}
+	}
+	w.mustDo("alice", "/join #news")
+	w.join("tea", "#news")
+	w.mustDo("alice", "/readonly")
+	refused("/op")
+	w.mustDo("alice", "/set private known")
+	w.do("alice", "/query tea")
+	refused("/set private")
+}
+
+func TestRoomWithoutAnOperatorSaysWhomItAwaits(t *testing.T) {
+	w := withBots(t)
+	w.connect("troll", 1)
+	w.mustDo("alice", "/join #chess")
+	w.mustDo("troll", "/join #chess")
+	w.mustDo("alice", "/mute troll")
+	w.mustDo("alice", "/part")
+	if got := w.run("troll", "/op").Answer; !strings.Contains(got, "no operator until alice comes back") {
+		t.Error(got)
+	}
+}

@@ -295,6 +295,9 @@ func (l Line) Run(c Call) Outcome {
 			}
 			return o.call(c, l.name, l.args)
 		}
+		if why := withheld(c, l.name); why != "" {
+			return refuse(why)
+		}
 		return refuse(c.Lang.Text("%s To send it as a message, type two slashes: /%s", unknown(c, l.name), shorten(l.Text)))
 	}
 	cmd, args := l.command, l.args

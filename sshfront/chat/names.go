@@ -65,6 +65,9 @@ func Comparable(st *fsm.State, who id.Identity, n nick.Name) lease.Nick {
 	case taken(n):
 		return lease.Nick(nick.Unfolded(n))
 	}
+	if st.Level() < 3 { // so that nodes of the earlier release find the look-alikes that they know
+		return lease.Nick(nick.Unfolded(n))
+	}
 	return lease.Nick(n)
 }
 
@@ -166,7 +169,12 @@ func ownerOf(st *fsm.State, n lease.Nick) (lease.Status, bool) {
 	if s := st.Lease().Name(n.Key); s.State != lease.Free {
 		return s, true
 	}
-	return st.Lease().Rival(n, "")
+	for v := range nick.Variants(nick.Name(n)) {
+		if s, is := st.Lease().Rival(lease.Nick(v), ""); is {
+			return s, true
+		}
+	}
+	return lease.Status{}, false
 }
 
 // nameOf returns a name by which an identity can be reached: the last known one if it still
@@ -219,8 +227,11 @@ func Present(st *fsm.State, place, text string) bool {
 	if err != nil {
 		return false
 	}
-	has, owned := ownerOf(st, lease.Nick(n))
-	return owned && st.Rooms().In(place, has.Owner)
+	has := st.Lease().Name(n.Key)
+	if has.State == lease.Free { // ownerOf would try all variants, which is too slow for each word of a message
+		has, _ = st.Lease().Rival(lease.Nick(n), "")
+	}
+	return has.State != lease.Free && st.Rooms().In(place, has.Owner)
 }
 
 func noSuchName(c Call, typed lease.Nick) string {

@@ -222,3 +222,21 @@ func TestNamesAndRoomsFromAnEarlierReleaseGetNoNewVariants(t *testing.T) {
 		}
 	}
 }
+
+func TestEarlierReleaseFindsLookAlikesOfANewName(t *testing.T) {
+	h := newTestState(t)
+	h.apply(fsm.Proposal{Command: fsm.RaiseLevel{Level: 2}})
+	h.logIn(alice, "alice靑")
+	if a := h.do(fsm.Attach{Session: session(1), Identity: mallory, Nick: unfolded(t, "a1ice靑")}); a.Code != fsm.Taken {
+		t.Error(a.Code)
+	}
+}
+
+func TestVariantOfANameFromAnEarlierReleaseIsNamed(t *testing.T) {
+	h := newTestState(t)
+	h.do(fsm.Attach{Session: session(1), Identity: alice, Nick: unfolded(t, "小靑")})
+	_, err := chat.Owner(func(f func(*fsm.State)) { f(h.s) }, "小青")
+	if err == nil || !strings.Contains(err.Error(), "小靑 looks like it") {
+		t.Error(err)
+	}
+}
