@@ -240,3 +240,11 @@ func TestVariantOfANameFromAnEarlierReleaseIsNamed(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestRegionalFormsOfACharacterAreOneName(t *testing.T) {
+	for pair := range strings.FieldsSeq("查査 妍姸 俞兪 屏屛 宽寛 稻稲 净浄 曾曽 兔兎") {
+		if p := []rune(pair); nick.FoldHan(p[0]) != nick.FoldHan(p[1]) {
+			t.Errorf("%s are two", pair)
+		}
+	}
+}
