@@ -111,6 +111,15 @@ func TestBotsMessageIsSaidOnceAcrossAnUpgrade(t *testing.T) {
 	w.wantKept(room.Lobby, "green")
 }
 
+// A node of 0.2.0 stores a tab as four blanks.
+func TestBotsMessageWithATabIsSaidOnceAcrossAnUpgrade(t *testing.T) {
+	w := foundWorld(t, nil, 2)
+	b := startServer(t, w.n1, nil).bot("ci", "")
+	b.answerTo(`{"do":"say","id":"1","room":"#lobby","text":"a    b"}`)
+	b.answerTo(`{"do":"say","id":"1","room":"#lobby","text":"a\tb"}`)
+	w.wantKept(room.Lobby, "a    b")
+}
+
 func TestTwoRunsOfABotWithOneIDLoseNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := foundWorld(t, nil, 2)

@@ -182,6 +182,8 @@ func TestCodeArrivesAsItIs(t *testing.T) {
 	bob.sees("bob  make :tada:" + indent + "        cc *a* again")
 	bob.types("/msg carol look: \x1b[200~:tada:\rb\x1b[201~\r")
 	bob.sees("look: :tada:\r\n")
+	bob.types("\x1b[200~code :tada:\rb\x1b[201~\nwhy?\r")
+	bob.sees("bob  code :tada:")
 	bob.types("typed :tada:\nrows\r")
 	bob.sees("typed 🎉")
 }

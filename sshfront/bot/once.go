@@ -27,6 +27,7 @@ type message struct {
 	place string
 	text  string
 	emote bool
+	older string // text as release 0.2.0 stores it
 }
 
 // hash returns the line id that only this message has.
@@ -53,7 +54,7 @@ func (m *message) line(st *fsm.State) string {
 // isAt reports whether the history has this message at an event.
 func (m *message) isAt(st *fsm.State, at id.Event) bool {
 	from := st.History().From(m.place, at)
-	return len(from) > 0 && from[0].ID == at && from[0].Text == m.text && from[0].Emote == m.emote
+	return len(from) > 0 && from[0].ID == at && (from[0].Text == m.text || from[0].Text == m.older) && from[0].Emote == m.emote
 }
 
 // lostTo reports whether the event with which the cluster has answered a line id is another message. That

@@ -163,7 +163,8 @@ func (b *link) say(r *request) (host.Build, error) {
 		return nil, refusal{badRequest, out.Answer}
 	}
 	if r.message == nil { // it is sent again under the same id
-		r.message = &message{call.Who, r.ID.text, cmp.Or(call.Room, strings.ToLower(r.To)), call.Place, text, r.Emote}
+		older := strings.Trim(strings.ReplaceAll(safe.Text(r.Text), "\t", "    "), "\n")
+		r.message = &message{call.Who, r.ID.text, cmp.Or(call.Room, strings.ToLower(r.To)), call.Place, text, r.Emote, older}
 		b.host.View(func(st *fsm.State) { r.line = r.message.line(st) })
 	}
 	return out.Propose, nil

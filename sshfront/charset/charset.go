@@ -40,7 +40,7 @@ func (c *Decoder) Decode(p []byte) []byte {
 			c.rest = all
 			return nil
 		}
-		c.detected, c.order = true, detectUTF16(all)
+		c.detected, c.order = true, detectUTF16(all[:min(len(all), enough)]) // so that the size of the pieces does not matter
 		if c.order == nil {
 			return all
 		}

@@ -186,7 +186,8 @@ func (e *Editor) finishRune(emit func(Action)) {
 func (e *Editor) pasted(b byte, emit func(Action)) {
 	switch b {
 	case '\r', '\n':
-		e.dec.cr, e.typedRow = b == '\r', false
+		e.dec.cr = b == '\r'
+		e.rows |= pastedRows
 		e.insert('\n', emit)
 	case '\t':
 		e.insert('\t', emit)

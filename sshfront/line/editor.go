@@ -70,18 +70,26 @@ type Action struct {
 	Pasted bool // for Enter: the line begins with pasted text
 }
 
+// rowSource is a set of the ways in which a draft has got line breaks.
+type rowSource uint8
+
+const (
+	typedRows rowSource = 1 << iota
+	pastedRows
+)
+
 // Editor holds one draft, its history and the contents of the screen. The zero value is not
 // usable: call New, NewDumb or NewPlain.
 type Editor struct {
 	plain      bool
 	dumb       *dumbTerminal // set by NewDumb, else nil
 	limit      int
-	draft      []byte // valid UTF-8 without control characters, except '\n' and '\t'
-	cursor     int    // byte offset of the cursor in draft
-	pastedHead bool   // the first character of draft was pasted
-	typedRow   bool   // a key has begun a row of draft, and no paste has
-	overflowed bool   // Overflow was emitted, and the draft has not become shorter since
-	killed     []byte // text that Ctrl-K, Ctrl-U, Ctrl-W or Alt-D removed last; Ctrl-Y inserts it
+	draft      []byte    // valid UTF-8 without control characters, except '\n' and '\t'
+	cursor     int       // byte offset of the cursor in draft
+	pastedHead bool      // the first character of draft was pasted
+	rows       rowSource // where the rows of draft have come from
+	overflowed bool      // Overflow was emitted, and the draft has not become shorter since
+	killed     []byte    // text that Ctrl-K, Ctrl-U, Ctrl-W or Alt-D removed last; Ctrl-Y inserts it
 	undoLog    undoLog
 	dec        decoder
 	charset    charset.Decoder // used by an editor of NewPlain
@@ -134,7 +142,7 @@ func (e *Editor) Typed() string {
 
 // RowsTyped reports whether the user has begun the rows of the draft with keys, and has not pasted them.
 // During the action Enter it is about the entered line.
-func (e *Editor) RowsTyped() bool { return e.typedRow }
+func (e *Editor) RowsTyped() bool { return e.rows == typedRows }
 
 // Cursor returns the byte offset of the cursor in Draft.
 func (e *Editor) Cursor() int { return e.cursor }
@@ -152,7 +160,7 @@ func (e *Editor) SetDraft(s string) {
 func (e *Editor) replaceDraft(s string) {
 	e.replace(0, len(e.draft), cut(s, e.limit))
 	e.cursor = len(e.draft)
-	e.overflowed, e.pastedHead, e.typedRow = false, false, false
+	e.overflowed, e.pastedHead, e.rows = false, false, 0
 }
 
 // enter emits the draft as one line and adds it to the history.
@@ -172,7 +180,7 @@ func (e *Editor) enter(emit func(Action)) {
 	pasted := e.pastedHead
 	e.clearDraft()
 	emit(Action{Kind: kind, Text: text, Pasted: pasted})
-	e.typedRow = false
+	e.rows = 0
 }
 
 func (e *Editor) interrupt(emit func(Action)) {
@@ -184,6 +192,7 @@ func (e *Editor) interrupt(emit func(Action)) {
 	e.dec.invalid = e.dec.invalid && e.plain
 	e.endLine("^C")
 	e.clearDraft()
+	e.rows = 0
 	emit(Action{Kind: Interrupt, Text: text})
 }
 

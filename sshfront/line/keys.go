@@ -41,7 +41,7 @@ func (e *Editor) control(b byte, emit func(Action)) {
 		if e.plain || e.dumb != nil {
 			e.enter(emit)
 		} else {
-			e.typedRow = true
+			e.rows |= typedRows
 			e.insert('\n', emit) // Ctrl-J inserts a line break without sending the draft
 		}
 		return

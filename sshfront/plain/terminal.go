@@ -1,6 +1,8 @@
 package plain
 
 import (
+	"slices"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -39,8 +41,14 @@ type terminal struct {
 	redrawn bool // blanks at the end of the line only cover older text
 	// erased delays the erasing of the whole line until more is written. A coloured grep erases after the
 	// carriage return of a line that ends in CR LF, and that line must not be lost.
-	erased bool
-	out    []byte
+	erased   bool
+	coloured bool // a colour was set since the last carriage return
+
+	// A value from a file with CR LF brings a stray carriage return into a line. If a separator follows
+	// that, and nothing else redraws the line, both parts are kept.
+	redraws int    // from the first column
+	joined  []rune // the line without its first carriage return; nil if that is no stray one
+	out     []byte
 }
 
 // write returns the lines that text completes. If last is set, it returns the unfinished one too.
@@ -105,7 +113,7 @@ func (t *terminal) print(r rune) {
 		t.flush()
 		t.out = append(t.out, '\n')
 	case r == '\r':
-		t.cursor = 0
+		t.cursor, t.coloured = 0, false
 	case r == '\b':
 		t.cursor = max(0, t.cursor-1)
 	case r == '\t', r == badByte, r >= ' ' && r != 0x7f:
@@ -117,11 +125,17 @@ func (t *terminal) print(r rune) {
 func (t *terminal) control(final rune) {
 	steps := max(t.number, 1)
 	switch final {
+	case 'm':
+		t.coloured = true
 	case 'K', 'J': // erase
 		if t.number == 0 && t.cursor > 0 {
-			t.line = t.line[:t.cursor]
+			if t.cursor < len(t.line) {
+				t.line, t.joined = t.line[:t.cursor], nil
+			}
+		} else if t.number == 0 && t.coloured {
+			t.erased = true
 		} else if t.number == 0 || final == 'K' && (t.number == 2 || t.cursor == len(t.line)) {
-			t.erased, t.cursor = true, 0
+			t.line, t.cursor, t.joined = t.line[:0], 0, nil
 		}
 	case 'G': // to a column
 		t.moveTo(steps - 1)
@@ -143,7 +157,19 @@ func (t *terminal) moveTo(column int) {
 // put writes a character at the cursor.
 func (t *terminal) put(r rune) {
 	if t.erased {
-		t.line, t.cursor, t.erased = t.line[:0], 0, false
+		t.line, t.cursor, t.erased, t.joined = t.line[:0], 0, false, nil
+	}
+	if t.cursor == 0 && len(t.line) > 0 {
+		if t.redraws++; t.redraws == 1 && strings.ContainsRune(" \t:,;", r) && t.line[0] != r {
+			t.joined = slices.Clone(t.line)
+		} else {
+			t.joined = nil
+		}
+	}
+	if t.joined != nil && len(t.joined) < maxLine {
+		t.joined = append(t.joined, r)
+	} else {
+		t.joined = nil
 	}
 	if t.cursor < len(t.line) {
 		t.line[t.cursor], t.redrawn = r, true
@@ -158,6 +184,10 @@ func (t *terminal) put(r rune) {
 
 // flush moves the line to the result.
 func (t *terminal) flush() {
+	if t.joined != nil {
+		t.line = t.joined
+	}
+	t.joined, t.redraws = nil, 0
 	for t.redrawn && len(t.line) > 0 && t.line[len(t.line)-1] == ' ' {
 		t.line = t.line[:len(t.line)-1]
 	}

@@ -299,13 +299,15 @@ func (c *call) keys(cmd *cobra.Command, words []string) (keys []pubkey.Key, err 
 // typedKeys returns the keys in the arguments of a command.
 func typedKeys(cmd *cobra.Command, words []string) ([]pubkey.Key, error) {
 	kind := Operand(cmd.Annotations[operand])
+	keepsComment := cmd.Flags().Lookup("note") != nil && !cmd.Flags().Changed("note")
 	keys, err := pubkey.ParseWords(words)
 	for _, word := range words {
 		path, sure := FileIn(kind, word)
 		switch {
 		case word == "-" && len(keys) > 0 && !strings.Contains(keys[len(keys)-1].Comment, " - "):
 			return nil, cli.UsageErrorf(cmd, "give the keys as arguments or on standard input, and not both.")
-		case sure && !pubkey.Resembles(strings.Join(words, " ")), sure && len(words) > 1 && (strings.HasSuffix(path, ".pub") || pubkey.Resembles(words[0])):
+		case sure && !pubkey.Resembles(strings.Join(words, " ")), sure && len(words) > 1 && strings.HasSuffix(path, ".pub"),
+			sure && (pubkey.Resembles(words[0]) || !keepsComment) && inComment(keys, word):
 			return nil, isFile(cmd, path)
 		}
 	}
@@ -316,7 +318,7 @@ func typedKeys(cmd *cobra.Command, words []string) ([]pubkey.Key, error) {
 		return nil, keyError("", err)
 	case len(keys) == 0:
 		return nil, missing(cmd)
-	case (cmd.Flags().Lookup("note") == nil || cmd.Flags().Changed("note")) && pubkey.Resembles(words[0]):
+	case !keepsComment && pubkey.Resembles(words[0]):
 		// The command has no use for a comment, so a word after a whole key may be meant as another key.
 		for _, word := range words[1:] {
 			if !pubkey.Resembles(word) {
@@ -325,6 +327,11 @@ func typedKeys(cmd *cobra.Command, words []string) ([]pubkey.Key, error) {
 		}
 	}
 	return keys, nil
+}
+
+// inComment reports whether a word was read as a part of a key's comment.
+func inComment(keys []pubkey.Key, word string) bool {
+	return slices.ContainsFunc(keys, func(k pubkey.Key) bool { return slices.Contains(strings.Fields(k.Comment), word) })
 }
 
 // isFile returns the error for a file among the arguments.

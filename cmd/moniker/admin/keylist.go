@@ -188,6 +188,9 @@ func (c *call) changeList(cmd *cobra.Command, l keyList, args []string, keys []p
 		}
 		return refused
 	}
+	if cmd.Flags().Lookup("note") == nil && len(args) > 1 && len(keys) == 1 && strings.Contains(keys[0].Comment, " ") {
+		fmt.Fprintf(c.Stderr, "The arguments are one key, with the comment: %s\n", cutTo(keys[0].Comment, fsm.MaxNote))
+	}
 	made, err := c.apply(cmd.Context(), l, changes)
 	if (len(keys) > 1 || c.piped(args)) && len(made) > 0 {
 		return cmp.Or(err, c.showChanges(made))

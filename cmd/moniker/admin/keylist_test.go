@@ -285,6 +285,8 @@ func TestNoKeyIsTakenForAComment(t *testing.T) {
 	for _, second := range []string{"team.keys", "./keys/ben", "ben", strings.TrimPrefix(b.print, "SHA256:")} {
 		expect(t, f.with("operator", "remove", a.line, second), 2)
 	}
+	expect(t, f.piped("operator remove "+a.line+" team.keys"), 2, "team.keys looks like a file")
+	expect(t, f.piped("operator remove "+a.line+" ben"), 0, "one key, with the comment: ann ben")
 	expect(t, f.with("allow", "add", a.print, "team.keys"), 2, "looks like a file")
 	expect(t, f.with(strings.Fields("allow add "+a.line+" @revoked * "+b.line)...), 2)
 	expect(t, f.with("operator", "remove", "# interns\n# none", b.print, c.line), 0, "removed  "+b.print, "removed  "+c.print)
@@ -305,6 +307,7 @@ func TestTextThatHasLostItsQuotesIsRefused(t *testing.T) {
 		t.Errorf("the list has %q, and the message is %q", f.allowed(), f.s.Settings().Motd().Text)
 	}
 	expect(t, f.call(Request{Args: strings.Fields("motd set Type /help"), Line: `admin motd set Type "/help"`, Who: alice}), 0, "so TEXT is: Type /help")
+	expect(t, f.call(Request{Args: strings.Fields("motd set Scripts use --json"), Line: "admin motd set Scripts use --json", Who: alice}), 0, "so TEXT is: Scripts use\n")
 	expect(t, f.piped("motd set --- Welcome ---"), 2, "put -- before it")
 	for _, line := range []string{"motd set see you -o json", "motd set -- use --json now", "motd set --json set the motd", "allow add " + a.line + " --note Carol"} {
 		expect(t, f.piped(line), 0)

@@ -48,8 +48,8 @@ func (c *call) motdCommand() *cobra.Command {
 		switch {
 		case typed == "":
 			fmt.Fprintln(c.Stderr, "TEXT is empty, which deletes the message of the day.")
-		case len(args) > 1 && strings.ContainsAny(c.Line, `"'\`) && !strings.Contains(c.Line, typed):
-			fmt.Fprintf(c.Stderr, "Quotes and backslashes were read as in a shell, so TEXT is: %s\nTo keep them: %s\n", oneLine(typed), withStdin(cmd))
+		case len(args) > 1 && c.Line != "" && !strings.HasSuffix(c.Line, typed):
+			fmt.Fprintf(c.Stderr, "Blanks, quotes and options were read as in a shell, so TEXT is: %s\nTo keep them: %s\n", oneLine(typed), withStdin(cmd))
 		}
 		return c.motdSet(cmd, typed)
 	}))
