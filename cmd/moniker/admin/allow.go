@@ -97,7 +97,9 @@ func (c *call) allowSync(cmd *cobra.Command, l keyList, args []string, dry bool)
 	var refused error
 	if err := c.read(ctx, func(s *fsm.State) {
 		answer, warnings = planSync(s, l, keys)
-		refused = l.fits(s, answer.Changes)
+		if refused = l.fits(s, answer.Changes); answer.Unchanged+len(answer.Changes) == count(answer.Changes, removed) {
+			refused = cli.Failf("Nothing was changed.", "every key of the file was removed from its person, and cannot log in.")
+		}
 	}); err != nil || refused != nil {
 		return cmp.Or(err, refused)
 	}
@@ -135,7 +137,7 @@ func planSync(s *fsm.State, l keyList, keys []pubkey.Key) (plan syncedJSON, warn
 		who, admitted := s.Keys().Who(k.Print)
 		if !admitted {
 			warnings = append(warnings, fmt.Sprintf("%s is in the file, but was removed from %s and cannot log in.", k.Print, nameOf(s, who)))
-			if who != k.Print.Own() { // only a person's first key still names them
+			if _, listed := l.note(s, who); !listed || who != k.Print.Own() { // a first key still names the entry of its person
 				continue
 			}
 		}

@@ -319,6 +319,10 @@ func TestSyncAdmitsNobodyByARemovedKey(t *testing.T) {
 	f.with("key", "add", "mallory", lost.line)
 	f.with("key", "remove", "mallory", lost.line)
 	expect(t, f.piped("allow sync", lost.line, other.line), 0, "1 added", "was removed from mallory")
+	expect(t, f.piped("allow sync", lost.line), 1, "every key of the file was removed")
+	f.with("key", "add", "mallory", generateKey("new").line)
+	expect(t, f.with("key", "remove", "mallory", string(mallory)), 0)
+	expect(t, f.piped("allow sync", string(mallory), other.line), 0, "0 added", "was removed from mallory")
 	if _, listed := f.s.Bans().Allowance(mallory); listed {
 		t.Error("mallory is on the list")
 	}

@@ -54,7 +54,7 @@ scan:
 		r, size := utf8.DecodeRuneInString(s[i:])
 		typed := s[i : i+size]
 		next, nextSize := utf8.DecodeRuneInString(s[i+size:])
-		mayQuote := !inLetters || s[0] == '-' // -n'5'
+		mayQuote := !inLetters || s[0] == '-' || strings.HasPrefix(s[i:], `"'"`) // -n'5', it"'"s
 		inLetters = false
 		switch {
 		case closers != "" && strings.ContainsRune(closers, r):

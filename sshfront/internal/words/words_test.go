@@ -16,7 +16,7 @@ func TestLineIsSplitAsPeopleMeanIt(t *testing.T) {
 		`a "b c" 'd "e'`:               {"a", "b c", `d "e`},
 		`a\ b "q\"x\n" '\' \# \ü`:      {"a b", `q"x\n`, `\`, "#", "ü"},
 		`"" 'x''y' --note='a b' -n'5'`: {"", "xy", "--note=a b", "-n5"},
-		`'don'\''t' 'it'"'"'s'`:        {"don't", "it's"},
+		`'don'\''t' 'it'"'"'s' it"'"s`: {"don't", "it's", "it's"},
 		`don't panic, it's a 5" disk`:  {"don't", "panic,", "it's", "a", `5"`, "disk"},
 		`C:\Users \o/ a\`:              {`C:\Users`, `\o/`, `a\`},
 		"“a b” „c“ --id=‘d’ 「e」 «f»": {"a b", "c", "--id=d", "e", "f"},
