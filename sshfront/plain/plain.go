@@ -4,7 +4,8 @@
 //   - The text may be UTF-8 or UTF-16 (package charset). Byte-order marks are removed.
 //   - Escape sequences are removed whole, and so are control characters other than the tab.
 //   - A line ends in \n. A carriage return, a backspace and the sequences that move or erase within
-//     a line redraw it, so that only the last state of a progress bar is left.
+//     a line redraw it, so that only the last state of a progress bar is left. A single carriage
+//     return before a separator, as a value from a file with CR LF brings it, is only removed.
 //   - In a text without any line feed, a carriage return ends a line. A long text that begins with
 //     one is a progress bar, though.
 //
