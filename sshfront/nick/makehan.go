@@ -41,7 +41,7 @@ package nick
 `
 
 // regional has pairs of the Chinese form of a character and the Japanese or Korean one, which differ by a
-// stroke. They are common in names, and Unihan 15.0 does not relate them.
+// stroke. They are common in names, and Unihan 15.0 does not relate them. The list is model-labelled.
 const regional = "德徳 步歩 崎﨑 高髙 姬姫 每毎 黑黒 增増 賴頼 涉渉 曆暦 歷歴 薰薫 郎郞 吉𠮷 鄉郷 惠恵 晚晩 娛娯 穗穂 即卽 既旣 鎮鎭 概槪 值値 " +
 	"查査 妍姸 俞兪 屏屛 宽寛 稻稲 净浄 曾曽 兔兎"
 
