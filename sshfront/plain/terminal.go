@@ -127,16 +127,8 @@ func (t *terminal) control(final rune) {
 	switch final {
 	case 'm':
 		t.coloured = true
-	case 'K', 'J': // erase
-		if t.number == 0 && t.cursor > 0 {
-			if t.cursor < len(t.line) {
-				t.line, t.joined = t.line[:t.cursor], nil
-			}
-		} else if t.number == 0 && t.coloured {
-			t.erased = true
-		} else if t.number == 0 || final == 'K' && (t.number == 2 || t.cursor == len(t.line)) {
-			t.line, t.cursor, t.joined = t.line[:0], 0, nil
-		}
+	case 'K', 'J':
+		t.erase(final == 'K')
 	case 'G': // to a column
 		t.moveTo(steps - 1)
 	case 'C': // right
@@ -145,6 +137,22 @@ func (t *terminal) control(final rune) {
 		t.moveTo(t.cursor - steps)
 	}
 }
+
+// erase handles the sequence that erases in the line, or else the one that erases in the display.
+func (t *terminal) erase(inLine bool) {
+	switch toEnd := t.number == 0; {
+	case toEnd && t.cursor > 0 && t.cursor == len(t.line): // nothing is there
+	case toEnd && t.cursor > 0:
+		t.cut(t.cursor)
+	case toEnd && t.coloured:
+		t.erased = true
+	case toEnd, inLine && (t.number == 2 || t.cursor == len(t.line)):
+		t.cut(0)
+	}
+}
+
+// cut shortens the line to n characters, and puts the cursor after them.
+func (t *terminal) cut(n int) { t.line, t.cursor, t.joined = t.line[:n], n, nil }
 
 // moveTo moves the cursor. A gap after the end of the line becomes one blank, so that a short
 // sequence cannot make much text.
@@ -157,7 +165,8 @@ func (t *terminal) moveTo(column int) {
 // put writes a character at the cursor.
 func (t *terminal) put(r rune) {
 	if t.erased {
-		t.line, t.cursor, t.erased, t.joined = t.line[:0], 0, false, nil
+		t.erased = false
+		t.cut(0)
 	}
 	if t.cursor == 0 && len(t.line) > 0 {
 		if t.redraws++; t.redraws == 1 && strings.ContainsRune(" \t:,;", r) && t.line[0] != r {

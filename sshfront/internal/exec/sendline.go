@@ -72,11 +72,14 @@ func cutBeforeText(flags *pflag.FlagSet, line string) (args []string, text strin
 
 // onlyOptions reports whether a text is nothing but options, with or without a -.
 func onlyOptions(flags *pflag.FlagSet, text string) bool {
-	flags.BoolP("help", "h", false, "")
-	args, err := words.Split(text)
-	if err != nil || text == "-" || len(args) == 0 || !strings.HasPrefix(text, "-") {
+	if text == "-" || !strings.HasPrefix(text, "-") {
 		return false
 	}
+	args, err := words.Split(text)
+	if err != nil {
+		return false
+	}
+	flags.BoolP("help", "h", false, "")
 	err = flags.Parse(append(args, "-")) // it is the value of an option that lacks one
 	return err == nil && flags.NFlag() > 0 && strings.Trim(strings.Join(flags.Args(), ""), "-") == ""
 }

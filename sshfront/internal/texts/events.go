@@ -1,6 +1,8 @@
 package texts
 
 import (
+	"time"
+
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
@@ -8,7 +10,6 @@ import (
 	"moniker/fsm/turn"
 	"moniker/sshfront/amount"
 	"moniker/sshfront/chat"
-	"time"
 )
 
 // Notice returns the text for a decision about a room or a user, or "" if none is shown. place is
