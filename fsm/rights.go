@@ -165,7 +165,7 @@ func (s *State) unwelcome(from, to id.Identity, a *Answer) bool {
 }
 
 // acquainted reports whether a user knows another: both are in a private room, or the user has written
-// in their conversation. A public room does not count, because anybody can enter it.
+// in their conversation. A public room does not count, because any user can enter it.
 func (s *State) acquainted(who, other id.Identity) bool {
 	for _, name := range s.rooms.Of(who) {
 		if r, _ := s.rooms.Room(name); r.Private && s.rooms.In(name, other) {

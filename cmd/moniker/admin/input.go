@@ -19,7 +19,7 @@ import (
 	"moniker/sshfront/safe"
 )
 
-// Operand is what the last argument of a command is, if standard input can stand for it.
+// Operand is the kind of a command's last argument, if standard input can stand for it.
 type Operand string
 
 // The kinds of operands.

@@ -40,7 +40,7 @@ const (
 	unchanged = "unchanged"
 )
 
-// changeJSON is what a command does for one key or entry of a list.
+// changeJSON describes the change for one key or entry of a list.
 type changeJSON struct {
 	Change   string         `json:"change"`
 	Key      id.Fingerprint `json:"key"`

@@ -122,7 +122,7 @@ func trailing(more []byte) error {
 	return formError{ErrDamaged, fmt.Sprintf("it has more after the end of the backup, as from 2>&1 or >>. To cut that off: head -c -%d", n)}
 }
 
-// Notice is what `admin backup` writes to standard error.
+// Notice is the warning that `admin backup` writes to standard error.
 const Notice = "Keep this backup secret: it has the SSH host key and all private messages."
 
 // noticeFinder looks for Notice in a file. After 2>&1, ssh may write it into the middle of a backup.

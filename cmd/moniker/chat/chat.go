@@ -29,7 +29,7 @@ func Command(in io.Reader, out io.Writer, exit *int) *cobra.Command {
 		*exit, err = talk(cmd.Context(), nodes, in, out)
 		return err
 	})
-	cmd.Long = "Chat in this terminal. When a node dies, the terminal goes on at another one, with what you have\n" +
+	cmd.Long = "Chat in this terminal. When a node dies, the terminal continues at another one, with what you have\n" +
 		"typed. The first node that answers names the others. Your keys, known_hosts and ~/.ssh/config\n" +
 		"are those of OpenSSH. USER@ can be left out, and a HOST can have a :PORT.\n\n" +
 		"  moniker chat alice@chat1,chat2,chat3\n" +

@@ -20,7 +20,7 @@ const (
 	userConfig = "~/.ssh/config"
 )
 
-// host is what is known of a node before it is dialled. It does not change.
+// host has the configuration of a node before it is dialled. It does not change.
 type host struct {
 	target target
 	typed  string // HOST or HOST:PORT, as the user wrote it

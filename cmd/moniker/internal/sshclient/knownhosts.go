@@ -29,7 +29,7 @@ const (
 	minRSABits   = 1024 // OpenSSH reads no shorter key
 )
 
-// status is what known_hosts says of a key under a name. Of several lines, the greatest counts.
+// status is the result of looking up a key under a name in known_hosts. Of several lines, the greatest counts.
 type status int
 
 const (

@@ -27,7 +27,7 @@ import (
 	"moniker/test/rig"
 )
 
-// setup is what both clients are given. In its texts, these stand for:
+// setup has the files and options for both clients. In its texts, these stand for:
 //
 //	DIR           the folder of the files; known_hosts and global in it are the files of host keys
 //	TILDE         the same folder as a path that begins with ~
