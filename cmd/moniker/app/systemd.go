@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -11,6 +12,9 @@ import (
 // readyWithin is how long `systemctl start` waits for a node that has no majority. Operators who
 // start all nodes one after the other could otherwise never start the second.
 const readyWithin = 30 * time.Second
+
+// statusEvery is how often the line in `systemctl status` is compared with the node's state.
+const statusEvery = time.Second
 
 // serviceManager is systemd, if that has started this process.
 type serviceManager struct {
@@ -23,8 +27,9 @@ func systemd() serviceManager {
 	return serviceManager{func(state string) { daemon.SdNotify(false, state) }, every}
 }
 
-// follow notifies the service manager when the node serves and when it stops. Until ended is closed, it
-// also reports that the node is alive, unless the node's state stays locked.
+// follow notifies the service manager when the node serves and when it stops, and keeps its status
+// line equal to the answer of /readyz. Until ended is closed, it also reports that the node is alive,
+// unless the node's state stays locked.
 func (m serviceManager) follow(n probed, stopping, ended <-chan struct{}) {
 	var alive <-chan time.Time
 	if m.watchdog > 0 {
@@ -32,20 +37,27 @@ func (m serviceManager) follow(n probed, stopping, ended <-chan struct{}) {
 		defer ticker.Stop()
 		alive = ticker.C
 	}
-	late := time.NewTimer(readyWithin)
+	late, look := time.NewTimer(readyWithin), time.NewTicker(statusEvery)
 	defer late.Stop()
-	ready := n.Ready()
+	defer look.Stop()
+	ready, stops, shown := n.Ready(), stopping, ""
 	for {
+		if status := cmp.Or(notReady(n, stopping), "serving"); status != shown {
+			shown = status
+			m.notify("STATUS=" + status)
+		}
 		select {
+		case <-look.C:
 		case <-ready:
 			ready = nil
-			late.Stop()
-			m.notify(daemon.SdNotifyReady + "\nSTATUS=serving")
+			if late.Stop() {
+				m.notify(daemon.SdNotifyReady)
+			}
 		case <-late.C:
-			m.notify(daemon.SdNotifyReady + "\nSTATUS=waiting for a majority of the nodes")
-		case <-stopping:
-			stopping = nil
-			m.notify(daemon.SdNotifyStopping + "\nSTATUS=stopping")
+			m.notify(daemon.SdNotifyReady)
+		case <-stops:
+			stops = nil
+			m.notify(daemon.SdNotifyStopping)
 		case <-alive:
 			n.View(func(*fsm.State) {})
 			m.notify(daemon.SdNotifyWatchdog)
