@@ -2,6 +2,7 @@ package app
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -220,7 +221,7 @@ func (c *countingReader) Read(p []byte) (int, error) {
 
 // takeDir removes the option --dir from args, wherever it is before "--".
 func takeDir(args []string) (dir string, rest []string, err error) {
-	dir, rest = defaultDir, []string{}
+	dir, rest = cli.ExpandPath(cmp.Or(variable("MONIKER_DIR"), defaultDir)), []string{}
 	for i := 0; i < len(args); i++ {
 		value, has := strings.CutPrefix(args[i], "--dir=")
 		switch {

@@ -3,20 +3,15 @@
 package app
 
 import (
-	"fmt"
 	"io"
 	"net"
 	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
-	"unicode"
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/fsm/member"
 	"moniker/transport"
 )
 
@@ -26,7 +21,7 @@ type Config struct {
 	Dir           string
 	Name          string
 	SSH, Peer     string        // addresses to listen on, for users and for other nodes
-	AdvertisePeer string        // the address that other nodes use instead of Peer
+	AdvertisePeer string        // the address that other nodes use instead of Peer; unset: Peer from now on
 	AdvertiseSSH  string        // the address that users use instead of SSH; unset: SSH from now on
 	Metrics       string        // address for metrics; unset: none from now on
 	SSHConfig     string        // ssh_config that a demo's users need to reach other nodes; unset: none from now on
@@ -55,117 +50,27 @@ func (c Config) Validate() error {
 	case c.Init && c.Join != "":
 		return usageError("--init and --join exclude each other.", "--init makes a new cluster, and --join joins an existing one.")
 	}
-	if f := c.LogFormat; f != "" && f != "text" && f != "json" {
-		return usageError("invalid log format: "+shown(f)+".", "A log format is text or json.")
+	if err := c.checkOptions(); err != nil || c.Join == "" {
+		return err
 	}
-	type option struct {
-		flag, addr string
-		optional   bool
-	}
-	addresses := []option{
-		{"--ssh", c.SSH, false}, {"--peer", c.Peer, false}, {"--advertise-peer", c.AdvertisePeer, false},
-		{"--advertise-ssh", c.AdvertiseSSH, true}, {"--metrics", c.Metrics, true},
-	}
-	for _, addr := range c.joinList() {
-		addresses = append(addresses, option{"--join", addr, false})
-	}
-	if c.Join != "" && len(c.joinList()) == 0 {
-		return usageError("--join has no address.", "An address is HOST:PORT.")
-	}
-	for _, f := range addresses {
-		if f.addr != "" && !address(f.addr) && !(f.optional && f.addr == unset) {
-			return usageError(fmt.Sprintf("invalid address for %s: %s.", f.flag, shown(f.addr)), addressHint(f.addr))
-		}
-	}
-	if host, _, _ := net.SplitHostPort(c.AdvertiseSSH); c.AdvertiseSSH != "" && c.AdvertiseSSH != unset && isWildcard(host) {
-		return usageError("users cannot connect to "+c.AdvertiseSSH+".", "--advertise-ssh is the address that they can use: HOST:PORT")
-	}
-	if len(c.Name) > member.MaxName || strings.ContainsFunc(c.Name, notInName) {
-		return usageError(fmt.Sprintf("invalid node name: %s.", shown(c.Name)), "A node name has up to 64 of the characters a-z, A-Z, 0-9, - _ .")
-	}
-	return nil
+	return checkAddresses("--join", c.Join)
 }
-
-// unset as a value removes the value that the folder remembers.
-const unset = "off"
 
 func usageError(what, do string) error { return &cli.Error{Exit: cli.Usage, What: what, Do: do} }
-
-func notInName(r rune) bool {
-	return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("-_.", r)
-}
-
-func address(s string) bool {
-	host, port, err := net.SplitHostPort(s)
-	if err != nil || len(s) > member.MaxAddr || strings.ContainsAny(host, `/@,"'$`) || strings.ContainsFunc(host, unseen) {
-		return false
-	}
-	n, err := strconv.ParseUint(port, 10, 16)
-	return err == nil && n > 0
-}
-
-// addressHint says what an invalid address should be.
-func addressHint(s string) string {
-	const form = "An address is HOST:PORT"
-	_, err := strconv.Atoi(s)
-	switch {
-	case strings.Contains(s, ","):
-		return "The option takes one address. To listen on all addresses of the machine: :PORT"
-	case strings.ContainsAny(s, "/@"):
-		return form + ", without a scheme such as ssh://, a user or a path."
-	case strings.Count(s, ":") > 1 && !strings.HasPrefix(s, "["):
-		return form + ". An IPv6 address needs brackets: [::1]:PORT"
-	case err == nil:
-		return form + ", such as 127.0.0.1:" + s
-	}
-	return form + "."
-}
-
-// unseen reports whether r cannot be seen in a message.
-func unseen(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }
-
-// shown returns a wrong value for a message, in quotes if a character of it could not be seen.
-func shown(value string) string {
-	if strings.ContainsFunc(value, unseen) {
-		return strconv.Quote(value)
-	}
-	return value
-}
-
-// joinList returns the addresses in Join.
-func (c Config) joinList() []string {
-	return strings.FieldsFunc(c.Join, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
-}
 
 // othersToJoin returns the addresses in Join without the node's own, so that all nodes can have one list.
 // If there is no other, it returns the node's own.
 func (c Config) othersToJoin(r folder.Record) []string {
-	if others := slices.DeleteFunc(c.joinList(), func(addr string) bool { return addr == peerAddress(r) }); len(others) > 0 {
+	if others := slices.DeleteFunc(splitList(c.Join), func(addr string) bool { return addr == peerAddress(r) }); len(others) > 0 {
 		return others
 	}
-	return c.joinList()
+	return splitList(c.Join)
 }
 
 // merge returns the folder's record with the changes of c. known reports whether the folder
 // has a record.
 func (c Config) merge(was folder.Record, known bool) (folder.Record, error) {
-	r := was
-	for _, f := range []struct {
-		into  *string
-		value string
-	}{{&r.Name, c.Name}, {&r.SSH, c.SSH}, {&r.Peer, c.Peer}, {&r.Advertise, c.AdvertisePeer}, {&r.AdvertiseSSH, c.AdvertiseSSH}, {&r.Metrics, c.Metrics}, {&r.SSHConfig, c.SSHConfig}, {&r.LogFormat, c.LogFormat}} {
-		if f.value != "" {
-			*f.into = f.value
-		}
-	}
-	for _, optional := range []*string{&r.Metrics, &r.SSHConfig, &r.AdvertiseSSH} {
-		if *optional == unset {
-			*optional = ""
-		}
-	}
-	if r.LogFormat == "text" {
-		r.LogFormat = ""
-	}
+	r := c.applyOptions(was)
 	if known && was.Node != "" && r.Name != was.Name {
 		return r, cli.Failf("Start it as "+was.Name+", or use another folder: --dir OTHER", "%s is the folder of %s.", cli.Path(c.Dir), was.Name)
 	}
@@ -226,22 +131,4 @@ func sshAddress(r folder.Record) string {
 		return r.AdvertiseSSH
 	}
 	return reach(r.SSH, peerAddress(r))
-}
-
-// commandLine returns a command that starts the node with all its options.
-func commandLine(dir string, r folder.Record) string {
-	line := "moniker serve --dir " + cli.QuoteArg(dir) + " --name " + r.Name + " --ssh " + cli.QuoteArg(r.SSH) + " --peer " + cli.QuoteArg(r.Peer)
-	if r.Advertise != "" {
-		line += " --advertise-peer " + cli.QuoteArg(r.Advertise)
-	}
-	if r.AdvertiseSSH != "" {
-		line += " --advertise-ssh " + cli.QuoteArg(r.AdvertiseSSH)
-	}
-	if r.Metrics != "" {
-		line += " --metrics " + cli.QuoteArg(r.Metrics)
-	}
-	if r.LogFormat != "" {
-		line += " --log-format " + r.LogFormat
-	}
-	return line
 }

@@ -4,27 +4,58 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/sshfront/amount"
 )
 
 // variable returns an environment variable without the line end, blanks and quotes that an environment
 // file may leave around its value.
 func variable(name string) string { return strings.Trim(os.Getenv(name), " \t\r\n\"'") }
 
-// unusedOptions returns warnings of what looks like an option of serve and has no effect. An empty option is no
-// error, because scripts use it for one that only some nodes have.
-func unusedOptions(flags *pflag.FlagSet) (warnings []string) {
+// variableOf returns the name of an option's environment variable.
+func variableOf(flag string) string {
+	return "MONIKER_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+}
+
+// readEnvironment gives each option that the command line lacks, or has empty, the value of its variable.
+// It leaves out the options in except, and the token, whose variable may have what a command line must not.
+func readEnvironment(flags *pflag.FlagSet, except ...string) (err error) {
+	except = append(except, "help", "token")
 	flags.VisitAll(func(f *pflag.Flag) {
-		name := "MONIKER_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
-		switch value := f.Value.String(); {
-		case f.Changed && (value == "" || value == "[]"):
+		value := variable(variableOf(f.Name))
+		if err != nil || value == "" || f.Hidden || f.Changed && f.Value.String() != "" || slices.Contains(except, f.Name) {
+			return
+		}
+		if wrong := setOption(f, value); wrong != nil {
+			err = usageError(fmt.Sprintf("invalid %s: %s.", variableOf(f.Name), shown(value)), fmt.Sprintf("It is the value of --%s: %s.", f.Name, strings.TrimRight(wrong.Error(), ".")))
+		}
+	})
+	return err
+}
+
+func setOption(f *pflag.Flag, value string) error {
+	if f.Value.Type() != "bool" {
+		return f.Value.Set(value)
+	}
+	on, err := amount.Switch(value)
+	if err != nil {
+		return err
+	}
+	return f.Value.Set(strconv.FormatBool(on))
+}
+
+// unusedOptions returns warnings of options of serve that have no effect. An empty option is no error,
+// because scripts use it for one that only some nodes have.
+func unusedOptions(flags *pflag.FlagSet) (warnings []string) {
+	flags.Visit(func(f *pflag.Flag) {
+		if f.Value.String() == "" {
 			warnings = append(warnings, fmt.Sprintf("--%s is empty, so it counts as not given.", f.Name))
-		case !f.Changed && variable(name) != "" && !strings.Contains(f.Usage, name):
-			warnings = append(warnings, fmt.Sprintf("%s is not read. The option is --%s.", name, f.Name))
 		}
 	})
 	return warnings

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -155,8 +156,38 @@ func TestTildeIsTheHomeFolder(t *testing.T) {
 func TestEnvironmentAsFilesLeaveIt(t *testing.T) {
 	t.Setenv("MONIKER_METRICS", "\"127.0.0.1:9100\" \r")
 	t.Setenv("MONIKER_INIT_WAIT", "0\r")
-	t.Setenv("MONIKER_JOIN", "n1:7201")
-	wantUsage(t, "moniker: MONIKER_JOIN is not read. The option is --join.\nmoniker: --name is missing.\n", "serve", "--dir", "none")
+	t.Setenv("MONIKER_DIR", "none")
+	wantUsage(t, "moniker: --name is missing.\n", "serve")
+	t.Setenv("MONIKER_JOIN", "'n1:7201'")
+	t.Setenv("MONIKER_INIT", "Yes")
+	wantUsage(t, "--init and --join exclude each other.", "serve")
+	wantUsage(t, "--name is missing.", "serve", "--init=false")
+	t.Setenv("MONIKER_INIT", "perhaps")
+	wantUsage(t, "invalid MONIKER_INIT: perhaps.", "serve")
+}
+
+func TestEveryOptionOfServeHasAVariable(t *testing.T) {
+	serve, _, _ := Tree().Find([]string{"serve"})
+	want := map[string]string{}
+	serve.Flags().VisitAll(func(f *pflag.Flag) {
+		if f.Hidden || f.Name == "token" {
+			return
+		}
+		want[f.Name] = map[string]string{"string": "x", "list": "x", "bool": "true"}[f.Value.Type()]
+		if want[f.Name] == "" {
+			want[f.Name] = "7s"
+		}
+		t.Setenv("MONIKER_"+strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_")), want[f.Name])
+	})
+	want["name"] = "typed"
+	if err := errors.Join(serve.ParseFlags([]string{"--name", "typed", "--ssh", ""}), readEnvironment(serve.Flags())); err != nil {
+		t.Fatal(err)
+	}
+	for name, value := range want {
+		if got := serve.Flags().Lookup(name).Value.String(); got != value {
+			t.Errorf("--%s is %q, want %q", name, got, value)
+		}
+	}
 }
 
 func TestServiceNamesTheFileOfItsOptions(t *testing.T) {

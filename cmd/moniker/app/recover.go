@@ -27,6 +27,9 @@ func recoverCommand(s Streams) *cobra.Command {
 	var dir string
 	var yes, copied bool
 	cmd := cli.Command("recover", "make a node a new cluster when the majority is lost for good", func(cmd *cobra.Command, _ []string) error {
+		if err := readEnvironment(cmd.Flags(), "yes", "from-copy"); err != nil {
+			return err
+		}
 		return withExitStatus(recoverNode(cmd.Context(), dir, yes, copied, s))
 	})
 	cmd.Long = "Make a stopped node a new cluster of one, with all that it has. This is for the case that\n" +

@@ -17,6 +17,9 @@ func restoreCommand(s Streams) *cobra.Command {
 	c := Config{Init: true}
 	var from string
 	cmd := cli.Command("restore", "make a new cluster from a backup", func(cmd *cobra.Command, _ []string) error {
+		if err := readEnvironment(cmd.Flags(), "from"); err != nil {
+			return err
+		}
 		return withExitStatus(restore(cmd.Context(), c, from, s))
 	})
 	cmd.Long = "Make a new cluster of one node from a file that `moniker admin backup` wrote. The folder\n" +
@@ -27,11 +30,7 @@ func restoreCommand(s Streams) *cobra.Command {
 	flags := cmd.Flags()
 	cli.PathVar(flags, &c.Dir, "dir", "empty folder for the data of the node")
 	cli.PathVar(flags, &from, "from", "file with the backup, which may be compressed with gzip or zstd; -: standard input")
-	flags.StringVar(&c.Name, "name", "", "name of the node, such as n1")
-	flags.StringVar(&c.SSH, "ssh", "", "HOST:PORT to listen on for users")
-	flags.StringVar(&c.Peer, "peer", "", "HOST:PORT to listen on for other nodes")
-	flags.StringVar(&c.AdvertisePeer, "advertise-peer", "", "HOST:PORT that other nodes connect to, if it differs from --peer")
-	flags.StringVar(&c.AdvertiseSSH, "advertise-ssh", "", "HOST:PORT that users connect to, if it differs from --ssh, such as behind NAT; off: --ssh")
+	c.defineOptions(flags, "name", "ssh", "peer", "advertise-peer", "advertise-ssh")
 	cli.AllowEmpty(flags, "advertise-peer", "advertise-ssh")
 	return cmd
 }

@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -77,11 +76,11 @@ func (c *checked) Write(p []byte) (int, error) {
 func serveCommand(s Streams, exit *int) *cobra.Command {
 	var c Config
 	var token string
-	var join []string
 	var fd, switches int
 	cmd := cli.Command("serve", "run a node", func(cmd *cobra.Command, _ []string) error {
-		if wait := variable("MONIKER_INIT_WAIT"); wait != "" && !cmd.Flags().Changed("init-wait") && cmd.Flags().Set("init-wait", wait) != nil {
-			return usageError("invalid MONIKER_INIT_WAIT: "+wait+".", "It is a time such as 30s, or 0.")
+		var wrong error
+		if fd == 0 { // all nodes of a demo inherit its environment, and only one could use a port
+			wrong = readEnvironment(cmd.Flags())
 		}
 		signal.Ignore(syscall.SIGPIPE) // the node keeps running when the reader of its output ends
 		hangup := make(chan os.Signal, 1)
@@ -89,40 +88,36 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 		defer signal.Stop(hangup)
 		out, errs := newOutput(s.Out), newOutput(s.Err)
 		c.Hangup, c.Stdout, c.Stderr = hangup, out, errs
-		c.Join = strings.Join(join, ",")
 		for _, warning := range unusedOptions(cmd.Flags()) {
 			io.WriteString(errs, "moniker: "+warning+"\n")
 		}
 		var last bytes.Buffer
-		*exit = cli.Print(&last, withServiceHint(serveFlags(cmd.Context(), c, s, token, fd, switches)))
+		if wrong == nil {
+			wrong = serveFlags(cmd.Context(), c, s, token, fd, switches)
+		}
+		*exit = cli.Print(&last, withServiceHint(wrong))
 		out.Close(nil)
 		errs.Close(last.Bytes())
 		return nil
 	})
 	cmd.Long = "Run a node. The same command line works for the first start and for every later one.\n" +
 		"The folder remembers the options, so this is enough later: moniker serve --dir DIR\n\n" +
+		"Every option is also an environment variable: --metrics is MONIKER_METRICS, and\n" +
+		"--advertise-ssh is MONIKER_ADVERTISE_SSH. The command line wins.\n\n" +
 		"The log goes to standard error and to DIR/log, which is renamed to DIR/log.old at\n" +
 		"8 MiB. SIGHUP reopens DIR/log, for logrotate. SIGTERM and Ctrl-C stop the node."
 	flags := cmd.Flags()
 	cli.PathVar(flags, &c.Dir, "dir", "folder for the data of the node")
-	flags.StringVar(&c.Name, "name", "", "name of the node, such as n1")
-	flags.StringVar(&c.SSH, "ssh", "", "HOST:PORT to listen on for users")
-	flags.StringVar(&c.Peer, "peer", "", "HOST:PORT to listen on for other nodes")
-	flags.StringVar(&c.AdvertisePeer, "advertise-peer", "", "HOST:PORT that other nodes connect to, if it differs from --peer")
-	flags.StringVar(&c.AdvertiseSSH, "advertise-ssh", "", "HOST:PORT that users connect to, if it differs from --ssh, such as behind NAT; off: --ssh")
-	flags.StringVar(&c.Metrics, "metrics", "", "HOST:PORT to serve /metrics, /healthz, /readyz and a status page on (or MONIKER_METRICS); off: none")
+	c.defineOptions(flags)
 	flags.BoolVar(&c.Init, "init", false, "make a new cluster if the folder is empty, unless a cluster dials --peer already")
 	c.InitWait = defaultInitWait
-	flags.Var((*amount.SpanFlag)(&c.InitWait), "init-wait", "how long --init first listens for such a cluster (or MONIKER_INIT_WAIT); 0: not at all")
-	flags.StringArrayVar(&join, "join", nil, "join the cluster of the node whose --peer is HOST:PORT, or of the first of several that answers; a member looks there for nodes that have moved")
-	flags.StringVar(&token, "token", "", "@FILE with the join token (or MONIKER_TOKEN)")
-	flags.StringVar(&c.LogFormat, "log-format", "", "format of the log: text or json")
+	flags.Var((*amount.SpanFlag)(&c.InitWait), "init-wait", "how long --init first listens for such a cluster; 0: not at all")
+	flags.Var((*listValue)(&c.Join), "join", "join the cluster of the node whose --peer is HOST:PORT, or of the first of several that answers; a member looks there for nodes that have moved")
+	flags.StringVar(&token, "token", "", "@FILE with the join token; MONIKER_TOKEN may have the token itself")
 	flags.IntVar(&fd, "until-eof-of-fd", 0, "stop when this file descriptor reaches its end")
 	flags.MarkHidden("until-eof-of-fd")
 	flags.IntVar(&switches, "switch-fd", 0, "read commands that cut and heal links to other nodes from this file descriptor")
 	flags.MarkHidden("switch-fd")
-	flags.StringVar(&c.SSHConfig, "ssh-config", "", "ssh_config that a demo's users need; off: none")
-	flags.MarkHidden("ssh-config")
 	cli.AllowEmpty(flags, "name", "ssh", "peer", "advertise-peer", "advertise-ssh", "metrics", "join", "token", "log-format")
 	return cmd
 }
@@ -131,9 +126,6 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 func serveFlags(ctx context.Context, c Config, s Streams, token string, fd, switches int) (err error) {
 	if c.Token, err = Token(token, variable("MONIKER_TOKEN"), func(path string) ([]byte, error) { return s.readTokenFile(ctx, path) }); err != nil {
 		return err
-	}
-	if c.Metrics == "" {
-		c.Metrics = variable("MONIKER_METRICS")
 	}
 	if fd > 0 {
 		c.Stderr = nil // a demo started this node, and reads the log in the folder

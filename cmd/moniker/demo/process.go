@@ -61,8 +61,7 @@ func launch(name, program string, args, env []string, errPath, logPath, linkComm
 		p.skip = info.Size()
 	}
 	p.cmd = exec.Command(program, args...)
-	// All nodes inherit the environment, and only one could use the port for metrics.
-	p.cmd.Env = append(append(os.Environ(), "MONIKER_METRICS="), env...)
+	p.cmd.Env = append(os.Environ(), env...)
 	p.cmd.Stderr = errs
 	p.cmd.ExtraFiles = []*os.File{read} // 3
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

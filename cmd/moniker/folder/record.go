@@ -12,9 +12,10 @@ import (
 )
 
 const (
-	// RecordFile has the Record, except for its Options.
+	// RecordFile has the Record, except for its Options and Further.
 	RecordFile  = "node.json"
 	optionsFile = "options.json"
+	furtherFile = "further-options.json"
 )
 
 // The formats of a folder, log and snapshots included. A folder has the first one while its
@@ -48,6 +49,7 @@ type Record struct {
 	Level uint64 `json:"feature_level,omitempty"`
 
 	Options `json:"-"`
+	Further `json:"-"`
 }
 
 // Options are those that release 0.1.0 does not know. They have a file of their own, because
@@ -55,6 +57,11 @@ type Record struct {
 type Options struct {
 	AdvertiseSSH string `json:"advertise_ssh,omitempty"` // the address that users connect to; empty: SSH
 	LogFormat    string `json:"log_format,omitempty"`    // json; empty: text
+}
+
+// Further are the options that release 0.2.0 does not know. The reader of their file ignores unknown
+// fields, so that all later releases can share it.
+type Further struct {
 }
 
 // format returns the format of a folder with this record.
@@ -99,10 +106,19 @@ func ReadRecord(dir string) (r Record, ok bool, err error) {
 			return Record{}, false, Damaged(path, err.Error())
 		}
 	}
+	path = filepath.Join(dir, furtherFile)
+	if data, ok, err = read(path); err != nil {
+		return Record{}, false, err
+	}
+	if ok {
+		if err := json.Unmarshal(data, &r.Further); err != nil {
+			return Record{}, false, Damaged(path, "it is not what moniker writes ("+err.Error()+")")
+		}
+	}
 	return r, true, nil
 }
 
-// SetRecord writes node.json, and options.json if there are options.
+// SetRecord writes node.json, and the files of the options that are set.
 func (f *Folder) SetRecord(r Record) error {
 	if r.Level == 1 {
 		r.Level = 0 // release 0.1.0 refuses the field
@@ -110,6 +126,11 @@ func (f *Folder) SetRecord(r Record) error {
 	if r.Options == (Options{}) {
 		f.Remove(optionsFile)
 	} else if err := f.WriteJSON(optionsFile, r.Options); err != nil {
+		return err
+	}
+	if r.Further == (Further{}) {
+		f.Remove(furtherFile)
+	} else if err := f.WriteJSON(furtherFile, r.Further); err != nil {
 		return err
 	}
 	return f.WriteJSON(RecordFile, recordFile{r.format(), r})

@@ -1,0 +1,215 @@
+package app
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/spf13/pflag"
+
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/folder"
+	"moniker/fsm/member"
+)
+
+// option is an option of serve that the folder remembers.
+type option struct {
+	flag     string
+	given    *string // in the Config; empty: as at the last start
+	kept     *string // in the record
+	usage    string
+	check    func(flag, value string) error // nil: any value
+	optional bool                           // the value "off" unsets it
+	path     bool                           // a file or a folder
+	list     bool                           // it may be repeated, and has commas between its values
+	hidden   bool
+}
+
+// options returns all options that the folder remembers. A new one needs a field in Config, a field in
+// folder.Further and a row here.
+func options(c *Config, r *folder.Record) []option {
+	return []option{
+		{flag: "name", given: &c.Name, kept: &r.Name, check: checkName,
+			usage: "name of the node, such as n1"},
+		{flag: "ssh", given: &c.SSH, kept: &r.SSH, check: checkAddress,
+			usage: "HOST:PORT to listen on for users"},
+		{flag: "peer", given: &c.Peer, kept: &r.Peer, check: checkAddress,
+			usage: "HOST:PORT to listen on for other nodes"},
+		{flag: "advertise-peer", given: &c.AdvertisePeer, kept: &r.Advertise, check: checkAddress, optional: true,
+			usage: "HOST:PORT that other nodes connect to, if it differs from --peer; off: --peer"},
+		{flag: "advertise-ssh", given: &c.AdvertiseSSH, kept: &r.AdvertiseSSH, check: checkUsersAddress, optional: true,
+			usage: "HOST:PORT that users connect to, if it differs from --ssh, such as behind NAT; off: --ssh"},
+		{flag: "metrics", given: &c.Metrics, kept: &r.Metrics, check: checkAddress, optional: true,
+			usage: "HOST:PORT to serve /metrics, /healthz, /readyz and a status page on; off: none"},
+		{flag: "log-format", given: &c.LogFormat, kept: &r.LogFormat, check: checkLogFormat,
+			usage: "format of the log: text or json"},
+		{flag: "ssh-config", given: &c.SSHConfig, kept: &r.SSHConfig, optional: true, hidden: true,
+			usage: "ssh_config that a demo's users need; off: none"},
+	}
+}
+
+// unset as a value removes the value that the folder remembers.
+const unset = "off"
+
+// defineOptions adds the options with these names to flags, or all if there are no names.
+func (c *Config) defineOptions(flags *pflag.FlagSet, names ...string) {
+	for _, o := range options(c, new(folder.Record)) {
+		switch {
+		case len(names) > 0 && !slices.Contains(names, o.flag):
+			continue
+		case o.path:
+			cli.PathVar(flags, o.given, o.flag, o.usage)
+		case o.list:
+			flags.Var((*listValue)(o.given), o.flag, o.usage)
+		default:
+			flags.StringVar(o.given, o.flag, "", o.usage)
+		}
+		flags.Lookup(o.flag).Hidden = o.hidden
+	}
+}
+
+// checkOptions returns an error for the first option that has an impossible value.
+func (c Config) checkOptions() error {
+	for _, o := range options(&c, new(folder.Record)) {
+		if *o.given == "" || o.check == nil || o.optional && *o.given == unset {
+			continue
+		}
+		if err := o.check("--"+o.flag, *o.given); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// applyOptions returns r with the options that c has.
+func (c Config) applyOptions(r folder.Record) folder.Record {
+	for _, o := range options(&c, &r) {
+		if *o.kept = cmp.Or(*o.given, *o.kept); o.optional && *o.kept == unset {
+			*o.kept = ""
+		}
+	}
+	if r.LogFormat == "text" {
+		r.LogFormat = ""
+	}
+	return r
+}
+
+// commandLine returns a command that starts the node with all its options.
+func commandLine(dir string, r folder.Record) string {
+	line := "moniker serve --dir " + cli.QuoteArg(dir)
+	for _, o := range options(new(Config), &r) {
+		if *o.kept != "" && !o.hidden {
+			line += " --" + o.flag + " " + cli.QuoteArg(*o.kept)
+		}
+	}
+	return line
+}
+
+// listValue is an option that may be repeated. It joins its values with commas.
+type listValue string
+
+func (l *listValue) String() string             { return string(*l) }
+func (l *listValue) Type() string               { return "list" }
+func (l *listValue) Set(value string) error     { return l.Append(value) }
+func (l *listValue) GetSlice() []string         { return splitList(string(*l)) }
+func (l *listValue) Replace(all []string) error { *l = listValue(strings.Join(all, ",")); return nil }
+
+func (l *listValue) Append(value string) error {
+	if *l != "" {
+		*l += ","
+	}
+	*l += listValue(value)
+	return nil
+}
+
+// splitList returns the values of a list, which has commas or blanks between them.
+func splitList(list string) []string {
+	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+}
+
+func checkName(_, name string) error {
+	if len(name) > member.MaxName || strings.ContainsFunc(name, notInName) {
+		return usageError(fmt.Sprintf("invalid node name: %s.", shown(name)), "A node name has up to 64 of the characters a-z, A-Z, 0-9, - _ .")
+	}
+	return nil
+}
+
+func notInName(r rune) bool {
+	return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("-_.", r)
+}
+
+func checkLogFormat(_, format string) error {
+	if format != "text" && format != "json" {
+		return usageError("invalid log format: "+shown(format)+".", "A log format is text or json.")
+	}
+	return nil
+}
+
+func checkAddress(flag, addr string) error {
+	if !address(addr) {
+		return usageError(fmt.Sprintf("invalid address for %s: %s.", flag, shown(addr)), addressHint(addr))
+	}
+	return nil
+}
+
+// checkAddresses checks a list that must have an address.
+func checkAddresses(flag, list string) error {
+	all := splitList(list)
+	if len(all) == 0 {
+		return usageError(flag+" has no address.", "An address is HOST:PORT.")
+	}
+	for _, addr := range all {
+		if err := checkAddress(flag, addr); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkUsersAddress(flag, addr string) error {
+	if host, _, _ := net.SplitHostPort(addr); address(addr) && isWildcard(host) {
+		return usageError("users cannot connect to "+addr+".", flag+" is the address that they can use: HOST:PORT")
+	}
+	return checkAddress(flag, addr)
+}
+
+func address(s string) bool {
+	host, port, err := net.SplitHostPort(s)
+	if err != nil || len(s) > member.MaxAddr || strings.ContainsAny(host, `/@,"'$`) || strings.ContainsFunc(host, unseen) {
+		return false
+	}
+	n, err := strconv.ParseUint(port, 10, 16)
+	return err == nil && n > 0
+}
+
+// addressHint says what an invalid address should be.
+func addressHint(s string) string {
+	const form = "An address is HOST:PORT"
+	_, err := strconv.Atoi(s)
+	switch {
+	case strings.Contains(s, ","):
+		return "The option takes one address. To listen on all addresses of the machine: :PORT"
+	case strings.ContainsAny(s, "/@"):
+		return form + ", without a scheme such as ssh://, a user or a path."
+	case strings.Count(s, ":") > 1 && !strings.HasPrefix(s, "["):
+		return form + ". An IPv6 address needs brackets: [::1]:PORT"
+	case err == nil:
+		return form + ", such as 127.0.0.1:" + s
+	}
+	return form + "."
+}
+
+// unseen reports whether r cannot be seen in a message.
+func unseen(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }
+
+// shown returns a wrong value for a message, in quotes if a character of it could not be seen.
+func shown(value string) string {
+	if strings.ContainsFunc(value, unseen) {
+		return strconv.Quote(value)
+	}
+	return value
+}
