@@ -47,6 +47,8 @@ func options(c *Config, r *folder.Record) []option {
 			usage: "HOST:PORT to serve /metrics, /healthz, /readyz and a status page on; off: none"},
 		{flag: "log-format", given: &c.LogFormat, kept: &r.LogFormat, check: checkLogFormat,
 			usage: "format of the log: text or json"},
+		{flag: "log-level", given: &c.LogLevel, kept: &r.LogLevel, check: checkLogLevel,
+			usage: "least important lines that the log has: debug, info (the default), warn or error"},
 		{flag: "ssh-config", given: &c.SSHConfig, kept: &r.SSHConfig, optional: true, hidden: true,
 			usage: "ssh_config that a demo's users need; off: none"},
 	}

@@ -2,12 +2,9 @@ package app
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"sync"
 	"time"
-
-	"moniker/sshfront/render"
 )
 
 const (
@@ -19,7 +16,7 @@ const (
 // never waits for a reader or a disk. If the destination is too slow or returns an error,
 // lines are lost. Their number is written in their place as soon as writing works again.
 type output struct {
-	to   io.Writer     // used only by run
+	to   lossy         // used only by run
 	done chan struct{} // closed when run returns
 
 	mu     sync.Mutex
@@ -37,8 +34,8 @@ type line struct {
 var errStuck = errors.New("the output is blocked")
 
 // newOutput returns an output that writes to to. Its goroutine ends after Close.
-func newOutput(to io.Writer) *output {
-	o := &output{to: to, lines: make(chan line, outputQueue+1), done: make(chan struct{})}
+func newOutput(to io.Writer, style logStyle) *output {
+	o := &output{to: lossy{to: to, style: style}, lines: make(chan line, outputQueue+1), done: make(chan struct{})}
 	go o.run()
 	return o
 }
@@ -86,11 +83,10 @@ func (o *output) Close(last []byte) error {
 
 func (o *output) run() {
 	defer close(o.done)
-	w := lossy{to: o.to}
 	for l := range o.lines {
-		w.write(l.text, l.lost)
+		o.to.write(l.text, l.lost)
 		if lost := o.takeLost(); lost > 0 {
-			w.write(nil, lost) // the next line may be hours away
+			o.to.write(nil, lost) // the next line may be hours away
 		}
 	}
 }
@@ -110,9 +106,10 @@ func (o *output) takeLost() int {
 
 // lossy writes lines and counts those that it could not write.
 type lossy struct {
-	to   io.Writer
-	lost int  // since the last line that was written
-	torn bool // the last line was written only in part
+	to    io.Writer
+	style logStyle
+	lost  int  // since the last line that was written
+	torn  bool // the last line was written only in part
 }
 
 // write writes a line, and before it how many lines are missing. lost is the number of
@@ -124,7 +121,7 @@ func (w *lossy) write(text []byte, lost int) {
 		out = append(out, '\n')
 	}
 	if w.lost > 0 {
-		out = fmt.Appendf(out, "(%s lost here: the output was blocked)\n", render.Plural(w.lost, "line"))
+		out = append(out, w.style.lostLines(w.lost)...)
 	}
 	head := len(out)
 	out = append(out, text...)

@@ -92,7 +92,7 @@ func TestOutputCountsLostLines(t *testing.T) {
 		o := newOutput(writerFunc(func(p []byte) (int, error) {
 			reader <- string(p)
 			return len(p), nil
-		}))
+		}), logStyle{})
 		const lost = 3
 		io.WriteString(o, "first\n")
 		synctest.Wait() // it is being written
@@ -120,7 +120,7 @@ func TestFullOutputStillTakesLastLine(t *testing.T) {
 		o := newOutput(writerFunc(func(p []byte) (int, error) {
 			<-nobody
 			return all.Write(p)
-		}))
+		}), logStyle{})
 		for range 2 * outputQueue {
 			io.WriteString(o, "line\n")
 		}
@@ -147,7 +147,7 @@ func TestOutputContinuesAfterErrors(t *testing.T) {
 				return n, syscall.ENOSPC
 			}
 			return got.Write(p)
-		}))
+		}), logStyle{})
 		for _, c := range []struct {
 			takes int
 			line  string

@@ -30,7 +30,7 @@ func Main(ctx context.Context, args []string, s Streams) int {
 	root := tree(s, out, &exit)
 	if err := cli.Execute(ctx, root, args); err != nil {
 		if len(args) > 0 && args[0] == "serve" {
-			err = withServiceHint(err)
+			return styleOfArgs(args[1:]).printError(s.Err, withServiceHint(err))
 		}
 		return cli.Print(s.Err, err)
 	}
@@ -86,16 +86,17 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 		hangup := make(chan os.Signal, 1)
 		signal.Notify(hangup, syscall.SIGHUP)
 		defer signal.Stop(hangup)
-		out, errs := newOutput(s.Out), newOutput(s.Err)
+		style := c.logStyle()
+		out, errs := newOutput(s.Out, style), newOutput(s.Err, style)
 		c.Hangup, c.Stdout, c.Stderr = hangup, out, errs
 		for _, warning := range unusedOptions(cmd.Flags()) {
-			io.WriteString(errs, "moniker: "+warning+"\n")
+			errs.Write(style.warning(warning))
 		}
 		var last bytes.Buffer
 		if wrong == nil {
 			wrong = serveFlags(cmd.Context(), c, s, token, fd, switches)
 		}
-		*exit = cli.Print(&last, withServiceHint(wrong))
+		*exit = style.printError(&last, withServiceHint(wrong))
 		out.Close(nil)
 		errs.Close(last.Bytes())
 		return nil

@@ -3,10 +3,8 @@ package app
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
-	"os"
 	"strings"
 	"sync"
 	"time"
@@ -35,8 +33,9 @@ type parts struct {
 	ssh     net.Listener
 	metrics *metrics.Exporter
 	scrape  net.Listener // for --metrics; nil: there is none
-	log     hclog.Logger
-	hints   []string // addresses at which other members may be
+	out     *reporter
+	log     hclog.Logger // out.log
+	hints   []string     // addresses at which other members may be
 
 	hostKeys *hostKeys
 }
@@ -69,7 +68,7 @@ func withExitStatus(err error) error {
 	return cli.Failf("", "%s.", strings.TrimRight(err.Error(), "."))
 }
 
-func serve(ctx context.Context, c Config) error {
+func serve(ctx context.Context, c Config) (err error) {
 	if err := c.Validate(); err != nil {
 		return err
 	}
@@ -89,6 +88,11 @@ func serve(ctx context.Context, c Config) error {
 		return err
 	}
 	defer f.Close()
+	out, err := openReporter(c, f, r)
+	if err != nil {
+		return err
+	}
+	defer func() { out.close(err) }()
 	ssh, err := listen(transport.TCP{}, r.SSH, "--ssh")
 	if err != nil {
 		return err
@@ -109,25 +113,14 @@ func serve(ctx context.Context, c Config) error {
 		defer scrape.Close()
 	}
 	if c.Init && r.Cluster == "" && !r.Initialised {
-		if err := checkNoClusterCalls(ctx, c, f, r, network); err != nil {
+		if err := checkNoClusterCalls(ctx, c, f, r, network, out); err != nil {
 			return err
 		}
 	}
-	file, err := openLog(f.Path(folder.LogFile))
-	if err != nil {
-		return cli.Failf("", "cannot write %s: %s.", cli.Path(f.Path(folder.LogFile)), reason(err))
-	}
-	logs := newOutput(file)
-	defer func() {
-		if logs.Close(nil) == nil { // otherwise the disk hangs, and the file stays open until the process ends
-			file.Close()
-		}
-	}()
 	p := parts{
 		folder: f, network: network, clock: clock, ssh: ssh, metrics: metrics.New(), scrape: scrape, hostKeys: new(hostKeys),
-		log: logger(r.Name, r.LogFormat == "json", logs, c.Stderr),
+		out: out, log: out.log,
 	}
-	defer reopenOnHangup(c.Hangup, file, p.log)()
 	if p.record, p.keys, err = enrol(ctx, c, f, r, network); err != nil {
 		return err
 	}
@@ -140,8 +133,8 @@ func serve(ctx context.Context, c Config) error {
 	if err != nil {
 		return err
 	}
-	c.printf("%s is starting: %s\n", p.record.Name, commandLine(c.Dir, p.record))
-	return markRemoved(f, run(ctx, c, p, join))
+	out.say("%s is starting: %s", p.record.Name, commandLine(c.Dir, p.record))
+	return markRemoved(f, run(ctx, p, join))
 }
 
 // markRemoved creates a file in the folder if err says that the node was removed from its
@@ -164,44 +157,10 @@ func (c Config) networkAndClock() (transport.Network, cluster.Clock) {
 	return network, clock
 }
 
-// reopenOnHangup reopens the log file at every signal from hangup until stop is called.
-func reopenOnHangup(hangup <-chan os.Signal, file *logFile, log hclog.Logger) (stop func()) {
-	var wg sync.WaitGroup
-	end := make(chan struct{})
-	wg.Go(func() {
-		for {
-			select {
-			case <-hangup:
-				file.Reopen()
-				log.Info("reopened the log file") // writing this line reopens it
-			case <-end:
-				return
-			}
-		}
-	})
-	return func() {
-		close(end)
-		wg.Wait()
-	}
-}
-
-func logger(name string, json bool, to, also io.Writer) hclog.Logger {
-	if also != nil {
-		to = io.MultiWriter(to, also)
-	}
-	return hclog.New(&hclog.LoggerOptions{Name: name, Level: hclog.Info, Output: to, JSONFormat: json})
-}
-
-func (c Config) printf(format string, args ...any) {
-	if c.Stdout != nil {
-		fmt.Fprintf(c.Stdout, format, args...)
-	}
-}
-
 // run runs the node and its servers. The SSH server stops first, while the node can still
 // report to the cluster that its users left. The node stops next. The local socket and the
 // metrics stop last, so that operators can follow the end.
-func run(ctx context.Context, c Config, p parts, join *joinCheck) error {
+func run(ctx context.Context, p parts, join *joinCheck) error {
 	node, err := newNode(&p)
 	if err != nil {
 		return err
@@ -266,7 +225,7 @@ func run(ctx context.Context, c Config, p parts, join *joinCheck) error {
 		select {
 		case <-node.Ready():
 			host, port, _ := net.SplitHostPort(sshAddress(p.record))
-			c.printf("%s is ready: ssh -p %s %s\n", p.record.Name, port, host)
+			p.out.say("%s is ready: ssh -p %s %s", p.record.Name, port, host)
 		case <-sshCtx.Done():
 		}
 	})

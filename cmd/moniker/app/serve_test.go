@@ -346,7 +346,7 @@ func TestDamagedStoreHasHint(t *testing.T) {
 
 func TestLogCanBeJSON(t *testing.T) {
 	var out bytes.Buffer
-	logger("n1", true, &out, nil).Named("ssh").Info("joined", "name", "\"al\nice\"")
+	logStyle{name: "n1", json: true}.logger(&out).Named("ssh").Info("joined", "name", "\"al\nice\"")
 	var line map[string]any
 	if err := json.Unmarshal(out.Bytes(), &line); err != nil || strings.Count(out.String(), "\n") != 1 || line["name"] != "\"al\nice\"" || line["@module"] != "n1.ssh" {
 		t.Errorf("%v in %s", err, out.String())

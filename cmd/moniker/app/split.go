@@ -23,7 +23,7 @@ const (
 // checkNoClusterCalls listens at the peer address of a node that is about to make a cluster, and
 // returns an error if a cluster has this address as a member's. The folder remembers that, because the
 // node may be restarted until the other nodes happen to be down.
-func checkNoClusterCalls(ctx context.Context, c Config, f *folder.Folder, r folder.Record, network *boundNetwork) error {
+func checkNoClusterCalls(ctx context.Context, c Config, f *folder.Folder, r folder.Record, network *boundNetwork, out *reporter) error {
 	what, refused, err := f.Read(folder.InitRefusedFile)
 	if err != nil {
 		return err
@@ -34,7 +34,7 @@ func checkNoClusterCalls(ctx context.Context, c Config, f *folder.Folder, r fold
 	if c.InitWait <= 0 {
 		return nil
 	}
-	c.printf("%s listens for %v whether a cluster knows %s already\n", r.Name, c.InitWait, peerAddress(r))
+	out.say("%s listens for %v whether a cluster knows %s already", r.Name, c.InitWait, peerAddress(r))
 	within, cancel := context.WithTimeout(ctx, c.InitWait)
 	defer cancel()
 	caller, called := network.awaitCaller(within)

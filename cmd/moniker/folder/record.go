@@ -62,6 +62,7 @@ type Options struct {
 // Further are the options that release 0.2.0 does not know. The reader of their file ignores unknown
 // fields, so that all later releases can share it.
 type Further struct {
+	LogLevel string `json:"log_level,omitempty"` // empty: info
 }
 
 // format returns the format of a folder with this record.

@@ -1,0 +1,191 @@
+package app
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/spf13/pflag"
+
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/folder"
+	"moniker/sshfront/render"
+)
+
+// reporter writes what a node reports while its folder is locked: the log, to DIR/log and to standard
+// error, and messages for the operator, to standard output. No method waits for a disk or a reader,
+// except close.
+type reporter struct {
+	log hclog.Logger
+
+	style  logStyle
+	stdout io.Writer // may be nil
+	file   *logFile
+	queue  *output // of file
+
+	closing chan struct{}
+	hangups sync.WaitGroup
+}
+
+// openReporter opens the log file of f. The caller must call close.
+func openReporter(c Config, f *folder.Folder, r folder.Record) (*reporter, error) {
+	file, err := openLog(f.Path(folder.LogFile))
+	if err != nil {
+		return nil, cli.Failf("", "cannot write %s: %s.", cli.Path(f.Path(folder.LogFile)), reason(err))
+	}
+	style := styleOf(r)
+	out := &reporter{style: style, stdout: c.Stdout, file: file, queue: newOutput(file, style), closing: make(chan struct{})}
+	var to io.Writer = out.queue
+	if c.Stderr != nil {
+		to = io.MultiWriter(to, c.Stderr)
+	}
+	out.log = style.logger(to)
+	out.hangups.Go(func() { out.reopenAt(c.Hangup) })
+	return out, nil
+}
+
+// say writes a message for the operator to standard output and to the log file. The message is one
+// line, without a line end.
+func (r *reporter) say(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	if r.stdout != nil {
+		r.stdout.Write(r.style.message(hclog.Info, text, text))
+	}
+	r.style.logger(r.queue).Info(text)
+}
+
+// reopenAt reopens the log file at every signal from hangup, until close is called.
+func (r *reporter) reopenAt(hangup <-chan os.Signal) {
+	for {
+		select {
+		case <-hangup:
+			r.file.Reopen()
+			r.log.Info("reopened the log file")
+		case <-r.closing:
+			return
+		}
+	}
+}
+
+// close closes the log file. Its last line is why, unless that is nil. Standard error gets why from
+// the caller of Serve.
+func (r *reporter) close(why error) {
+	close(r.closing)
+	r.hangups.Wait()
+	if r.queue.Close(r.style.exitLine(why)) == nil { // otherwise the disk hangs, and the file stays open until the process ends
+		r.file.Close()
+	}
+}
+
+// logStyle is the form of all lines that serve writes.
+type logStyle struct {
+	name  string // of the node; may be empty
+	json  bool
+	level hclog.Level // hclog.NoLevel: info
+}
+
+func styleOf(r folder.Record) logStyle {
+	return logStyle{name: r.Name, json: r.LogFormat == "json", level: logLevel(r.LogLevel)}
+}
+
+// logLevel returns the level with a name, or hclog.NoLevel.
+func logLevel(name string) hclog.Level {
+	switch strings.ToLower(strings.TrimSpace(name)) {
+	case "debug", "trace", "verbose":
+		return hclog.Debug
+	case "info", "information", "notice":
+		return hclog.Info
+	case "warn", "warning", "warnings":
+		return hclog.Warn
+	case "error", "errors", "err":
+		return hclog.Error
+	}
+	return hclog.NoLevel
+}
+
+func checkLogLevel(_, name string) error {
+	if logLevel(name) == hclog.NoLevel {
+		return usageError("invalid log level: "+shown(name)+".", "A log level is debug, info, warn or error.")
+	}
+	return nil
+}
+
+// logStyle returns the style that c and its folder ask for, also if c is not valid.
+func (c Config) logStyle() logStyle {
+	var was folder.Record
+	if c.Dir != "" {
+		was, _, _ = folder.ReadRecord(c.Dir) // serve reports the error
+	}
+	return styleOf(c.applyOptions(was))
+}
+
+// styleOfArgs returns the style for a command line of serve that could not be parsed.
+func styleOfArgs(args []string) logStyle {
+	var c Config
+	flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
+	flags.ParseErrorsAllowlist.UnknownFlags = true
+	flags.SetOutput(io.Discard)
+	cli.PathVar(flags, &c.Dir, "dir", "")
+	c.defineOptions(flags)
+	flags.Parse(args)
+	readEnvironment(flags)
+	return c.logStyle()
+}
+
+// logger returns a logger that writes to to.
+func (s logStyle) logger(to io.Writer) hclog.Logger {
+	return hclog.New(&hclog.LoggerOptions{Name: s.name, Level: s.level, Output: to, JSONFormat: s.json})
+}
+
+// line returns one line of the log, whatever the level of s is.
+func (s logStyle) line(level hclog.Level, text string, args ...any) []byte {
+	var b bytes.Buffer
+	s.level = level
+	s.logger(&b).Log(level, text, args...)
+	return b.Bytes()
+}
+
+// message returns a line that does not come from the logger: plain in the text format, and text as a
+// line of the log in JSON.
+func (s logStyle) message(level hclog.Level, plain, text string) []byte {
+	if s.json {
+		return s.line(level, text)
+	}
+	return []byte(plain + "\n")
+}
+
+// warning returns a warning about the options, for standard error.
+func (s logStyle) warning(text string) []byte { return s.message(hclog.Warn, "moniker: "+text, text) }
+
+// lostLines returns the line that stands in place of n lines that could not be written.
+func (s logStyle) lostLines(n int) []byte {
+	text := render.Plural(n, "line") + " lost here: the output was blocked"
+	return s.message(hclog.Warn, "("+text+")", text)
+}
+
+// exitLine returns the line of the log with the error that ends the process, or nil if there is none.
+func (s logStyle) exitLine(err error) []byte {
+	var e *cli.Error
+	if !errors.As(withExitStatus(err), &e) {
+		return nil
+	}
+	args := []any{"status", e.Exit}
+	if e.Do != "" {
+		args = append(args, "hint", strings.Join(strings.Fields(e.Do), " "))
+	}
+	return s.line(hclog.Error, "exiting: "+strings.TrimSuffix(strings.ReplaceAll(e.What, "\n", "; "), "."), args...)
+}
+
+// printError is cli.Print in this style.
+func (s logStyle) printError(w io.Writer, err error) int {
+	if s.json {
+		w.Write(s.exitLine(err))
+		w = io.Discard
+	}
+	return cli.Print(w, err)
+}

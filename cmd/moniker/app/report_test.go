@@ -1,0 +1,144 @@
+package app
+
+import (
+	"encoding/json"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"moniker/cmd/moniker/folder"
+	"moniker/test/ports"
+	"moniker/transport"
+)
+
+// busyAddress returns an address that is in use until the test ends.
+func busyAddress(t *testing.T) string {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	return l.Addr().String()
+}
+
+func readLog(t *testing.T, dir string) string {
+	t.Helper()
+	data, err := os.ReadFile(filepath.Join(dir, folder.LogFile))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(data)
+}
+
+func lastLineOf(text string) string {
+	text = strings.TrimSuffix(text, "\n")
+	return text[strings.LastIndexByte(text, '\n')+1:]
+}
+
+// wantJSON checks that each line of text is a line of the log in JSON, and that it has the messages.
+func wantJSON(t *testing.T, text string, messages ...string) {
+	t.Helper()
+	var all string
+	for l := range strings.Lines(text) {
+		var line struct {
+			Level   string `json:"@level"`
+			Message string `json:"@message"`
+		}
+		if err := json.Unmarshal([]byte(l), &line); err != nil {
+			t.Errorf("%q: %v", l, err)
+		}
+		all += line.Level + " " + line.Message + "\n"
+	}
+	for _, m := range messages {
+		if !strings.Contains(all, m) {
+			t.Errorf("no %q in\n%s", m, all)
+		}
+	}
+}
+
+func TestReasonOfFailedStartIsLastLineOfLog(t *testing.T) {
+	t.Parallel()
+	for want, spoil := range map[string]func(*testing.T, *Config){
+		"is in use by another program": func(t *testing.T, c *Config) { c.SSH = busyAddress(t) },
+		"no answer from": func(t *testing.T, c *Config) {
+			c.Init, c.Join = false, ports.FreeAddr(t)
+			c.Token = func() (transport.JoinToken, error) { return transport.JoinToken{}, nil }
+		},
+		"raft.db": func(t *testing.T, c *Config) {
+			_, stop := ready(t, *c)
+			stop()
+			if err := os.Remove(filepath.Join(c.Dir, "raft.db")); err != nil {
+				t.Fatal(err)
+			}
+		},
+	} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			c := founder(t, "n1")
+			spoil(t, &c)
+			err := failedStart(t, c)
+			if last := lastLineOf(readLog(t, c.Dir)); !strings.Contains(last, "[ERROR] n1: exiting: ") || !strings.Contains(last, want) {
+				t.Errorf("the start failed with %v, and the log ends with %q", err, last)
+			}
+		})
+	}
+}
+
+func TestServeWritesOnlyJSONIfAsked(t *testing.T) {
+	t.Parallel()
+	c := founder(t, "n1")
+	c.LogFormat = "json"
+	log := newConsole()
+	c.Stderr = log
+	out, stop := start(t, c)
+	out.until(t, " is ready: ")
+	stop()
+	wantJSON(t, out.String(), "info n1 is starting: moniker serve", "info n1 is ready: ssh -p")
+	wantJSON(t, log.String(), "info stopped")
+
+	empty := filepath.Join(t.TempDir(), "n2")
+	for _, run := range []struct{ args, messages []string }{
+		{[]string{"--dir", c.Dir, "--name=", "--ssh", busyAddress(t)}, []string{"warn --name is empty", "is in use by another program"}},
+		{[]string{"--dir", c.Dir, "--ssh", "22"}, []string{"error exiting: invalid address for --ssh"}},
+		{[]string{"--shh", ":22", "--dir", c.Dir}, []string{"error exiting: moniker serve has no option --shh"}},
+		{[]string{"--dir", empty, "--log-format", "json"}, []string{"error exiting: --name is missing"}},
+		{[]string{"--init-wait", "soon", "--log-format=json"}, []string{"error exiting: "}},
+	} {
+		exit, out, errs := command(t, append([]string{"serve"}, run.args...)...)
+		if exit == 0 {
+			t.Errorf("%q did not fail", run.args)
+		}
+		wantJSON(t, out+errs, run.messages...)
+	}
+	wantJSON(t, readLog(t, c.Dir), "n1 is ready", "is in use by another program")
+	wantJSON(t, string(logStyle{json: true}.lostLines(3)), "warn 3 lines lost here")
+}
+
+func TestLogFormatOfEnvironmentAppliesToEarlyErrors(t *testing.T) {
+	t.Setenv("MONIKER_LOG_FORMAT", "json")
+	for _, args := range [][]string{{"serve"}, {"serve", "--shh"}} {
+		_, out, errs := command(t, args...)
+		wantJSON(t, out+errs, "error exiting: ")
+	}
+}
+
+func TestLogLevelIsRememberedAndLeavesMessages(t *testing.T) {
+	t.Parallel()
+	c := founder(t, "n1")
+	for _, run := range []struct {
+		level       string
+		info, debug bool
+	}{{"WARNING", false, false}, {"", false, false}, {"debug", true, true}, {"info", true, false}} {
+		c.LogLevel = run.level
+		log, stop := ready(t, c)
+		stop()
+		if got := log.String(); strings.Contains(got, "[INFO]") != run.info || strings.Contains(got, "[DEBUG]") != run.debug {
+			t.Errorf("the log with level %q:\n%s", run.level, got)
+		}
+	}
+	c.LogLevel = "off"
+	wantTrouble(t, c.Validate(), 2, "invalid log level: off.")
+}
