@@ -71,6 +71,10 @@ func (n *Node) Counts() Counts {
 		Term: int64(n.view.Term()), Level: int64(n.view.Level()), Voters: int64(len(n.view.Voters())),
 		ClockAhead: n.survey.ClockAhead().Milliseconds(),
 	}
+	up, lag := n.survey.Recent()
+	if c.VotersUp, c.Lag = int64(up), lag.Milliseconds(); lag < 0 {
+		c.Lag = -1
+	}
 	c.Applied, c.Messages, c.SnapshotsTaken, c.FeedLost = n.machine.Counts()
 	c.Proposed, c.Resent, c.OutboxPending = n.stream.Counts()
 	c.LeaderChanges, c.TimesWaiting, c.TimesReadOnly = n.judge.Counts()

@@ -28,6 +28,8 @@ type Counts struct {
 	Level          int64 // the cluster's feature level, as this node knows it
 	HasLeader      int64 // 1 while this node knows the leader, else 0
 	Voters         int64 // voters in raft's newest configuration here
+	VotersUp       int64 // those that answered this node when it last asked, some seconds ago; it counts itself
+	Lag            int64 // milliseconds for which another node has had an entry that is not applied here; -1 if that is not known
 	ClockAhead     int64 // milliseconds that its wall clock is ahead of the other nodes'; zero if that is not known
 	TakenAddresses int64 // addresses of members at which another cluster answers
 }

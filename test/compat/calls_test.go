@@ -50,10 +50,12 @@ func readInterface(t *testing.T) map[string]list {
 	endWatch()
 	c.local("status", "")
 	c.local("status", "--check")
+	c.local("status", "--strict")
 	c.pages()
 	c.n1.stop(t, syscall.SIGTERM)
 	c.local("status", "")
 	c.local("status", "--check")
+	c.local("status", "--strict")
 	c.withoutNode()
 	c.checkComplete(commands, slashCommands)
 	return map[string]list{

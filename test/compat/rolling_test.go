@@ -4,7 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"math"
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -106,6 +108,7 @@ func TestNodesOfTwoReleasesJoinEachOther(t *testing.T) {
 		n1.start(t, released, "--init")
 		n2.join(t, program, n1)
 		n3.join(t, released, n2)
+		awaitAllVotersUp(t, n2)
 		for _, old := range []*node{n1, n3} {
 			lead(t, n2)
 			old.stop(t, syscall.SIGTERM)
@@ -123,6 +126,21 @@ func TestNodesOfTwoReleasesJoinEachOther(t *testing.T) {
 			t.Errorf("it is refused with: %s", said)
 		}
 		n4.start(t, program, "--join", n1.peer, "--token", token)
+	})
+}
+
+// awaitAllVotersUp waits until a node of today counts three voters as up and none as behind, whichever
+// release they run.
+func awaitAllVotersUp(t *testing.T, n *node) {
+	t.Helper()
+	rig.Eventually(t, deadline, n.name+" counts three voters as up", func() bool {
+		answer, err := http.Get("http://" + n.metrics + "/metrics")
+		if err != nil {
+			return false
+		}
+		defer answer.Body.Close()
+		text, _ := io.ReadAll(answer.Body) // a part of it fails the check
+		return strings.Contains(string(text), "\nmoniker_voters_up 3\n") && n.admin(t, "status", "--strict").Exit == 0
 	})
 }
 

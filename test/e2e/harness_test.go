@@ -354,6 +354,7 @@ type (
 		Calls       any          `json:"other_cluster_calls"`
 		Taken       any          `json:"other_cluster_addresses"`
 		Slow        any          `json:"slow"`
+		Degraded    bool         `json:"degraded"`
 		Waits       string       `json:"waits_for_leader"`
 	}
 	nodeAnswer struct {
@@ -369,6 +370,7 @@ type (
 		Release   string `json:"release"`
 		Knows     int    `json:"known_feature_level"`
 		Ahead     int64  `json:"clock_ahead_ms"`
+		Lag       int64  `json:"lag_ms"`
 		Leaving   bool   `json:"leaving"`
 		Stale     bool   `json:"stale_configuration"`
 	}

@@ -1,6 +1,6 @@
 // Package survey asks the other nodes how they are: for an operator who wants the Status, and every few
-// seconds to measure their speed and their clocks. It logs what is slow, a wrong clock, and other
-// clusters that share an address with this one.
+// seconds to measure their speed, their clocks and their lag. It logs what is slow, a wrong clock, and
+// other clusters that share an address with this one.
 //
 // # Invariants
 //

@@ -8,9 +8,12 @@ import (
 	"moniker/transport"
 )
 
+// farBehind is the lag from which a node counts as behind.
+const farBehind = 10 * time.Second
+
 // NodeStatus is what is known of one node.
 type NodeStatus struct {
-	Name      string
+	Name      string // its address for nodes, if the node that was asked has not applied the entry with its name
 	ID        id.Node
 	Peer, SSH string
 	Leader    bool
@@ -19,6 +22,7 @@ type NodeStatus struct {
 	Reachable bool          // it answered now, or is the node that was asked
 	Unheard   time.Duration // while not Reachable: time since it last answered this node or renewed its lease; negative if not known
 	Applied   id.Index      // zero if it did not answer
+	Lag       time.Duration // for how long, at least, another node has had an entry that it has not applied; zero if it did not answer
 	Sessions  int           // zero if it did not answer
 	Release   string        // the version of its program; empty if it did not answer, or runs release 0.1.0
 	Knows     uint64        // the newest feature level that it knows; zero if it has never run
@@ -32,6 +36,24 @@ type NodeStatus struct {
 
 // ClockIsWrong reports whether the node's wall clock is far from the others'.
 func (s NodeStatus) ClockIsWrong() bool { return s.Ahead.Abs() >= timing.WrongClock }
+
+// IsBehind reports whether the node answers, but lacks entries that others have had for a while.
+func (s NodeStatus) IsBehind() bool { return s.Lag >= farBehind }
+
+// State returns one word for the node: unreachable, leaving, behind, leader or up.
+func (s NodeStatus) State() string {
+	switch {
+	case !s.Reachable:
+		return "unreachable"
+	case s.Leaving:
+		return "leaving"
+	case s.IsBehind():
+		return "behind"
+	case s.Leader:
+		return "leader"
+	}
+	return "up"
+}
 
 // Status is the cluster as one node sees it.
 type Status struct {
@@ -47,6 +69,31 @@ type Status struct {
 
 	Cluster string // the cluster's id
 	Others  OtherClusters
+}
+
+// Voters returns how many voters are up, which means that they answer, and how many there are.
+func (s Status) Voters() (up, all int) {
+	for _, n := range s.Nodes {
+		if !n.Voter {
+			continue
+		}
+		all++
+		if n.Reachable {
+			up++
+		}
+	}
+	return up, all
+}
+
+// Degraded returns the voters that are down or behind. With them the cluster survives fewer failures
+// than its size promises.
+func (s Status) Degraded() (voters []NodeStatus) {
+	for _, n := range s.Nodes {
+		if n.Voter && (!n.Reachable || n.IsBehind()) {
+			voters = append(voters, n)
+		}
+	}
+	return voters
 }
 
 // Levels returns the feature level to which the cluster can be raised, which is the newest

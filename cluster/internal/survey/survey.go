@@ -2,9 +2,12 @@ package survey
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"moniker/cluster/internal/base"
 	"moniker/cluster/internal/peer"
@@ -29,6 +32,8 @@ type Survey struct {
 	timing  *timing.Timing
 	peers   *peer.Peers
 	others  *Observer
+
+	progress progress
 }
 
 // New returns a Survey.
@@ -55,13 +60,38 @@ func (s *Survey) Run(ctx context.Context, measured func()) {
 func (s *Survey) measure(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, measureTimeout)
 	defer cancel()
-	voters, nodes := s.view.Voters(), s.view.Nodes()
+	voters, reports := s.view.Voters(), s.ask(ctx)
+	s.progress.record(reports, s.env.Clock.Boot())
 	answered := map[id.Node]bool{}
-	for i, r := range s.peers.Reports(ctx, nodes) {
-		answered[nodes[i]] = r != nil
+	for node, r := range reports {
+		answered[node] = r != nil
 	}
 	s.timing.Asked(answered)
 	s.timing.Decide(s.env.Self, voters)
+}
+
+// ask returns the reports of all nodes. That of a node that did not answer is nil.
+func (s *Survey) ask(ctx context.Context) map[id.Node]*peer.Report {
+	nodes, reports := s.view.Nodes(), map[id.Node]*peer.Report{}
+	for i, r := range s.peers.Reports(ctx, nodes) {
+		reports[nodes[i]] = r
+	}
+	return reports
+}
+
+// Recent returns how many voters answered in the last round of measurements, and the lag of this node.
+// The lag is negative if it is not known, because a majority that does not answer may be ahead. Recent
+// asks no node and does not block.
+func (s *Survey) Recent() (votersUp int, lag time.Duration) {
+	now, applied := s.env.Clock.Boot(), s.view.Applied()
+	reports := map[id.Node]*peer.Report{}
+	maps.Copy(reports, s.progress.last())
+	reports[s.env.Self] = &peer.Report{Applied: applied} // also before the first round
+	up, all := Status{Nodes: s.nodes(reports, now)}.Voters()
+	if lag = s.progress.lag(applied, now); lag == 0 && up <= all/2 {
+		lag = -1
+	}
+	return up, lag
 }
 
 // ClockAhead returns how far this node's wall clock is ahead of the others', or zero if that is not
@@ -73,50 +103,71 @@ func (s *Survey) ClockAhead() time.Duration { return s.timing.Clocks(s.env.Self)
 func (s *Survey) Status(ctx context.Context) Status {
 	ctx, cancel := s.timing.Within(ctx, base.AskTimeout)
 	defer cancel()
-	sum, voters := s.machine.Summary(), s.view.Voters()
-	st := Status{Self: s.env.Name, Cluster: s.env.Cluster, Term: s.view.Term(), Time: sum.Time, Level: sum.Level}
-	// A removed node is shown as long as raft counts its vote.
-	members := slices.DeleteFunc(slices.Clone(sum.Members), func(m member.Member) bool {
-		return m.Role == member.Removed && !slices.Contains(voters, m.ID)
-	})
-	slices.SortFunc(members, func(a, b member.Member) int { return strings.Compare(a.Name, b.Name) })
-	nodes := make([]id.Node, len(members))
-	for i, m := range members {
-		nodes[i] = m.ID
-	}
-	reports := s.peers.Reports(ctx, nodes)
-	seen, clocks := s.machine.SinceSeen(), s.timing.Clocks(s.env.Self)
-	leader, _, _ := s.view.Leader()
-	count, up := 0, 0
-	for i, m := range members {
-		ns := NodeStatus{
-			Name: m.Name, ID: m.ID, Peer: m.Peer, SSH: m.SSH, Voter: slices.Contains(voters, m.ID),
-			Leaving: m.Role == member.Removed, Knows: m.Version, Ahead: clocks[m.ID],
+	asked := s.env.Clock.Boot()
+	nodes := s.nodes(s.ask(ctx), asked)
+	sum, seen, clocks := s.machine.Summary(), s.machine.SinceSeen(), s.timing.Clocks(s.env.Self)
+	st := Status{Self: s.env.Name, Cluster: s.env.Cluster, Term: s.view.Term(), Time: sum.Time, Level: sum.Level, Nodes: nodes}
+	for i := range nodes {
+		n := &nodes[i]
+		n.Ahead = clocks[n.ID]
+		if !n.Reachable {
+			n.Unheard = s.unheard(n.ID, seen)
 		}
-		if r := reports[i]; r != nil {
-			ns.Reachable, ns.Applied, ns.Sessions = true, r.Applied, int(r.Sessions)
-			ns.Admits, ns.HostKeys, ns.CA, ns.Stale = r.Admits, r.HostKeys, r.CA, r.LostConfiguration != 0
-			ns.Release, ns.Knows = r.Release, min(m.Version, r.Level) // the state knows a new release only once the node has registered
-		} else {
-			ns.Unheard = s.unheard(m.ID, seen)
+		if n.Leader {
+			st.Leader = n.Name
 		}
-		if ns.Voter {
-			count++
-			if ns.Reachable {
-				up++
-			}
-		}
-		if m.ID == leader && ns.Reachable {
-			ns.Leader, st.Leader = true, m.Name
-		}
-		st.Nodes = append(st.Nodes, ns)
 	}
 	if cause, slow := s.slowest(); slow {
 		st.Slow = &cause
 	}
 	st.Others, _ = s.others.Seen()
-	st.Quorum = up > count/2 && st.Leader != ""
+	up, all := st.Voters()
+	st.Quorum = up > all/2 && st.Leader != ""
 	return st
+}
+
+// nodes returns the nodes with their reports, which were asked for at a time of the boot clock. It
+// leaves out Ahead and Unheard.
+func (s *Survey) nodes(reports map[id.Node]*peer.Report, asked time.Duration) []NodeStatus {
+	nodes := s.members()
+	for i := range nodes {
+		n := &nodes[i]
+		r := reports[n.ID]
+		if r == nil {
+			n.Leader = false
+			continue
+		}
+		n.Reachable, n.Applied, n.Lag, n.Sessions = true, r.Applied, s.progress.lag(r.Applied, asked), int(r.Sessions)
+		n.Admits, n.HostKeys, n.CA, n.Stale = r.Admits, r.HostKeys, r.CA, r.LostConfiguration != 0
+		n.Release, n.Knows = r.Release, min(n.Knows, r.Level) // the state knows a new release only once the node has registered
+	}
+	return nodes
+}
+
+// members returns what this node knows of the nodes without asking them, sorted by name. It has every
+// node whose vote raft counts: one that was removed, and one that the state does not have. The state
+// lacks voters after a start without a majority, because no entry is known to be committed then.
+func (s *Survey) members() (nodes []NodeStatus) {
+	voters := s.view.Voters()
+	leader, _, _ := s.view.Leader()
+	for _, m := range s.view.Members() {
+		if votes, removed := slices.Contains(voters, m.ID), m.Role == member.Removed; votes || !removed {
+			nodes = append(nodes, NodeStatus{
+				Name: m.Name, ID: m.ID, Peer: m.Peer, SSH: m.SSH, Leader: m.ID == leader, Voter: votes, Leaving: removed, Knows: m.Version,
+			})
+		}
+	}
+	for _, server := range s.view.Servers() {
+		n := NodeStatus{Name: string(server.Address), ID: id.Node(server.ID), Peer: string(server.Address), Voter: true}
+		if n.ID == s.env.Self {
+			n.Name = s.env.Name
+		}
+		if server.Suffrage == raft.Voter && !slices.ContainsFunc(nodes, func(m NodeStatus) bool { return m.ID == n.ID }) {
+			nodes = append(nodes, n)
+		}
+	}
+	slices.SortFunc(nodes, func(a, b NodeStatus) int { return strings.Compare(a.Name, b.Name) })
+	return nodes
 }
 
 // unheard returns how long ago a node last answered this one or was seen in the log, whichever is

@@ -140,9 +140,9 @@ func TestNodeCommandsTakeNameOrID(t *testing.T) {
 	golden(t, f.run(80, "node demote n1"), 1, "",
 		"moniker: n1 is the last voter, and the cluster needs one.\n  Make another node a voter first: moniker admin node promote NAME\n")
 	golden(t, f.run(80, "node list"), 0, ""+
-		"NODE  ROLE       SSH             PEER            VERSION  KEY\n"+
-		"n1    voter      127.0.0.1:2201  127.0.0.1:7201        3  SHA256:n1n1n1n1\n"+
-		"n2    non-voter  127.0.0.1:2202  127.0.0.1:7202        3  SHA256:n2n2n2n2\n"+
+		"NODE  ROLE       SSH             PEER            LEVEL  KEY              RELEASE\n"+
+		"n1    voter      127.0.0.1:2201  127.0.0.1:7201      3  SHA256:n1n1n1n1  -\n"+
+		"n2    non-voter  127.0.0.1:2202  127.0.0.1:7202      3  SHA256:n2n2n2n2  -\n"+
 		"feature level 2\n", "")
 	golden(t, f.run(80, "node promote "+string(node2)), 0, "", "")
 	golden(t, f.run(80, "node remove n2"), 0, "", "")

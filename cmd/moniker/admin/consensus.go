@@ -100,7 +100,7 @@ func (c *call) noLeader(ctx context.Context, hint string) error {
 	within, cancel := context.WithTimeout(ctx, statusWithin)
 	defer cancel()
 	s := c.cluster.Status(within)
-	up, all := voters(s)
+	up, all := s.Voters()
 	e := &cli.Error{Exit: cli.NoLeader, Do: "Nothing was changed. " + hint}
 	if need := all/2 + 1; all > 0 && up < need {
 		e.What = fmt.Sprintf("no leader: %s reaches %d of %d voters, and a majority is %d.", c.config.Self, up, all, need)
@@ -108,20 +108,6 @@ func (c *call) noLeader(ctx context.Context, hint string) error {
 		e.What = fmt.Sprintf("no leader answered %s within %s.", c.config.Self, render.Ago(patience))
 	}
 	return e
-}
-
-// voters returns how many voters answer, and how many there are.
-func voters(s cluster.Status) (up, all int) {
-	for _, n := range s.Nodes {
-		if !n.Voter {
-			continue
-		}
-		all++
-		if n.Reachable {
-			up++
-		}
-	}
-	return up, all
 }
 
 // propose returns nil once command was applied. subject is what the command is about, for

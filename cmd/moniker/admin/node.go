@@ -71,7 +71,7 @@ func (c *call) nodeList(cmd *cobra.Command, _ []string) error {
 		return c.showJSON(nodes)
 	}
 	t := render.Table{Columns: []render.Column{
-		{Title: "NODE"}, {Title: "ROLE"}, {Title: "SSH"}, {Title: "PEER"}, {Title: "VERSION", Right: true}, {Title: "KEY"}, {Title: "RELEASE"},
+		{Title: "NODE"}, {Title: "ROLE"}, {Title: "SSH"}, {Title: "PEER"}, {Title: "LEVEL", Right: true}, {Title: "KEY"}, {Title: "RELEASE"},
 	}}
 	for _, n := range nodes {
 		t.Rows = append(t.Rows, []string{n.Name, n.Role, n.SSH.orDash(), n.Peer, strconv.FormatUint(n.Version, 10), short(n.ID), n.Release.orDash()})
@@ -162,7 +162,7 @@ func majorityStays(s cluster.Status, node id.Node, action string) error {
 		}
 		others.Nodes = append(others.Nodes, n)
 	}
-	up, all := voters(others)
+	up, all := others.Voters()
 	need := all/2 + 1
 	if !votes || all == 0 || up >= need {
 		return nil
@@ -200,7 +200,7 @@ func (c *call) refuseLeader(s cluster.Status, name string) error {
 		if !n.Leader || n.Name != name && string(n.ID) != name {
 			continue
 		}
-		switch _, all := voters(s); {
+		switch _, all := s.Voters(); {
 		case len(s.Nodes) == 1:
 			return cli.Failf("To replace it, add another node first: moniker admin token create", "%s is the only node of the cluster.", n.Name)
 		case all == 1:

@@ -29,9 +29,9 @@ func TestStatusScreen(t *testing.T) {
 		"n3    yes    leader             18,231\n"+
 		"feature level 2\n", "")
 	golden(t, f.run(40, "status -o json"), 0, `{"leader":"n3","term":5,"quorum":true,"cluster_time_ms":4320000,"nodes":[`+
-		`{"name":"n1","id":"SHA256:n1n1n1n1n1n1","leader":false,"voter":true,"reachable":false,"applied_index":18224,"sessions":null,"ssh":"127.0.0.1:2201","peer":"127.0.0.1:7201","release":null,"known_feature_level":2,"clock_ahead_ms":0},`+
-		`{"name":"n2","id":"SHA256:n2n2n2n2n2n2","leader":false,"voter":true,"reachable":true,"applied_index":18231,"sessions":1,"ssh":"127.0.0.1:2202","peer":"127.0.0.1:7202","release":"v1.4.0","known_feature_level":2,"clock_ahead_ms":0},`+
-		`{"name":"n3","id":"SHA256:n3n3n3n3n3n3","leader":true,"voter":true,"reachable":true,"applied_index":18231,"sessions":0,"ssh":"127.0.0.1:2203","peer":"127.0.0.1:7203","release":"v1.4.0","known_feature_level":2,"clock_ahead_ms":0}],"feature_level":2,"possible_feature_level":2,"held_back_by":[],"slow":null}`+"\n", "")
+		`{"name":"n1","id":"SHA256:n1n1n1n1n1n1","leader":false,"voter":true,"reachable":false,"applied_index":18224,"sessions":null,"ssh":"127.0.0.1:2201","peer":"127.0.0.1:7201","release":null,"known_feature_level":2,"clock_ahead_ms":0,"lag_ms":0},`+
+		`{"name":"n2","id":"SHA256:n2n2n2n2n2n2","leader":false,"voter":true,"reachable":true,"applied_index":18231,"sessions":1,"ssh":"127.0.0.1:2202","peer":"127.0.0.1:7202","release":"v1.4.0","known_feature_level":2,"clock_ahead_ms":0,"lag_ms":0},`+
+		`{"name":"n3","id":"SHA256:n3n3n3n3n3n3","leader":true,"voter":true,"reachable":true,"applied_index":18231,"sessions":0,"ssh":"127.0.0.1:2203","peer":"127.0.0.1:7203","release":"v1.4.0","known_feature_level":2,"clock_ahead_ms":0,"lag_ms":0}],"feature_level":2,"possible_feature_level":2,"held_back_by":[],"slow":null,"degraded":true}`+"\n", "")
 }
 
 func TestStatusNamesSlowDisksAndWrongClocks(t *testing.T) {
@@ -77,6 +77,29 @@ func TestStatusCheckFailsWithoutMajority(t *testing.T) {
 	golden(t, f.run(80, "status --check --json"), 3, "", "moniker: no majority: n1 reaches 2 of 3 voters, and not n1.\n"+do)
 	f.status.Nodes[0].Reachable = true
 	golden(t, f.run(80, "status --check"), 3, "", "moniker: no majority: n1 reaches 3 of 3 voters, and none of them leads.\n"+do)
+}
+
+func TestStrictStatusReportsADegradedCluster(t *testing.T) {
+	f := empty(t)
+	const do = "  The chat continues. Bring all voters back before you stop another node.\n"
+	golden(t, f.run(80, "status --check --strict"), 6, f.run(80, "status").out, "moniker: the cluster is degraded: n1 is unreachable.\n"+do)
+	f.status.Nodes[1].Lag = 42 * time.Second
+	golden(t, f.run(80, "status --strict --json"), 6, f.run(80, "status --json").out,
+		"moniker: the cluster is degraded: n1 is unreachable, n2 is at least 42 s behind.\n"+do)
+	if got := f.run(80, "status --check"); got.exit != 0 || !strings.Contains(got.out, "n2    yes    behind, 42 s") {
+		t.Errorf("without --strict: %+v", got)
+	}
+	f.status.Nodes[0].Voter, f.status.Nodes[1].Lag = false, time.Second
+	if got := f.run(80, "status --strict --json"); got.exit != 0 || !strings.Contains(got.out, `"degraded":false`) || !strings.Contains(got.out, `"lag_ms":1000`) {
+		t.Errorf("with a non-voter that is down, and a short lag: %+v", got)
+	}
+	f.status.Quorum = false
+	if got := f.run(80, "status --strict"); got != f.run(80, "status --check") || got.exit != 3 {
+		t.Errorf("without a majority: %+v", got)
+	}
+	if got := f.run(80, "status --json"); !strings.Contains(got.out, `"degraded":true`) {
+		t.Errorf("without a majority: %+v", got)
+	}
 }
 
 func TestNickListScreen(t *testing.T) {

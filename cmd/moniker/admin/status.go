@@ -28,6 +28,8 @@ type statusJSON struct {
 	Behind []string         `json:"held_back_by"`           // nodes that do not know the newest level that another one knows
 	Slow   *slowJSON        `json:"slow"`                   // what makes the cluster slow; null if nothing does
 
+	Degraded bool `json:"degraded"` // there is no quorum, or a voter is down or behind
+
 	Waits   string      `json:"waits_for_leader,omitempty"` // why the node that was asked knows no leader
 	Cluster string      `json:"cluster_id,omitempty"`
 	Caller  *callerJSON `json:"other_cluster_calls,omitempty"`     // a node of another cluster has dialled this one lately
@@ -65,12 +67,13 @@ type nodeStatusJSON struct {
 	Release   text    `json:"release"`             // null if it is not known
 	Knows     uint64  `json:"known_feature_level"` // the newest that it knows; 0 if it has never run
 	Ahead     int64   `json:"clock_ahead_ms"`      // compared with the other nodes; 0 if it is not known
+	Lag       int64   `json:"lag_ms"`              // 0 if it is not known
 	Stale     bool    `json:"stale_configuration,omitempty"`
 }
 
 // statusCommand works without a majority, because operators need it most then.
 func (c *call) statusCommand() *cobra.Command {
-	check := false
+	check, strict := false, false
 	cmd := queryCommand("status", "show the leader, the quorum and the state of each node", func(cmd *cobra.Command, _ []string) error {
 		if err := c.permitted(); err != nil {
 			return err
@@ -78,28 +81,55 @@ func (c *call) statusCommand() *cobra.Command {
 		ctx, cancel := context.WithTimeout(cmd.Context(), patience)
 		defer cancel()
 		s := c.cluster.Status(ctx)
-		if check && !s.Quorum {
+		if (check || strict) && !s.Quorum {
 			return noMajority(s)
 		}
 		if c.stale {
 			c.tellAge()
 		}
-		if c.json {
-			return c.showJSON(statusAsJSON(s))
+		if err := c.showStatus(s); err != nil || !strict {
+			return err
 		}
-		io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+electionLines(s)+slowLine(s)+clockLines(s)+clusterLines(s)+levelLine(s))
-		if gone := majorityGone(s); len(gone) > 0 {
-			fmt.Fprintf(c.Stderr, "Without %s there is no majority. If they are lost for good: moniker recover --help\n", strings.Join(gone, " and "))
-		}
-		return nil
+		return degraded(s)
 	})
 	cmd.Flags().BoolVar(&check, "check", false, "without a majority, say only that and exit with 3; for monitoring")
+	cmd.Flags().BoolVar(&strict, "strict", false, "as --check, and exit with 6 if a voter is down or behind")
 	return cmd
+}
+
+func (c *call) showStatus(s cluster.Status) error {
+	if c.json {
+		return c.showJSON(statusAsJSON(s))
+	}
+	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+electionLines(s)+slowLine(s)+clockLines(s)+clusterLines(s)+levelLine(s))
+	if gone := majorityGone(s); len(gone) > 0 {
+		fmt.Fprintf(c.Stderr, "Without %s there is no majority. If they are lost for good: moniker recover --help\n", strings.Join(gone, " and "))
+	}
+	return nil
+}
+
+// degraded returns the error of --strict, or nil if all voters are well.
+func degraded(s cluster.Status) error {
+	var troubles []string
+	for _, n := range s.Degraded() {
+		if n.Reachable {
+			troubles = append(troubles, n.Name+" is at least "+render.Ago(n.Lag)+" behind")
+		} else {
+			troubles = append(troubles, n.Name+" is unreachable")
+		}
+	}
+	if len(troubles) == 0 {
+		return nil
+	}
+	return &cli.Error{
+		Exit: cli.Degraded, What: "the cluster is degraded: " + strings.Join(troubles, ", ") + ".",
+		Do: "The chat continues. Bring all voters back before you stop another node.",
+	}
 }
 
 // noMajority returns the error of --check. It names the voters that do not answer.
 func noMajority(s cluster.Status) error {
-	up, all := voters(s)
+	up, all := s.Voters()
 	what := fmt.Sprintf("no majority: %s reaches %d of %d voters", s.Self, up, all)
 	var silent []string
 	for _, n := range s.Nodes {
@@ -126,7 +156,7 @@ func majorityGone(s cluster.Status) (gone []string) {
 			gone = append(gone, n.Name)
 		}
 	}
-	if _, all := voters(s); s.Quorum || all-len(gone) > all/2 {
+	if _, all := s.Voters(); s.Quorum || all-len(gone) > all/2 {
 		return nil
 	}
 	return gone
@@ -138,6 +168,7 @@ func statusAsJSON(s cluster.Status) statusJSON {
 		Leader: s.Leader, Term: s.Term, Quorum: s.Quorum,
 		Time: id.Duration(s.Time).Milliseconds(), Nodes: []nodeStatusJSON{},
 		Level: s.Level, Next: possible, Behind: []string{}, Cluster: s.Cluster, Waits: s.Waits,
+		Degraded: !s.Quorum || len(s.Degraded()) > 0,
 	}
 	if c := s.Others.Caller; c != nil {
 		out.Caller = &callerJSON{c.Host, text(c.Cluster)}
@@ -157,7 +188,7 @@ func statusAsJSON(s cluster.Status) statusJSON {
 	for _, n := range s.Nodes {
 		j := nodeStatusJSON{
 			Name: n.Name, ID: n.ID, Leader: n.Leader, Voter: n.Voter, Leaving: n.Leaving, Reachable: n.Reachable, SSH: n.SSH, Peer: n.Peer,
-			Release: text(n.Release), Knows: n.Knows, Ahead: n.Ahead.Milliseconds(), Stale: n.Stale,
+			Release: text(n.Release), Knows: n.Knows, Ahead: n.Ahead.Milliseconds(), Lag: n.Lag.Milliseconds(), Stale: n.Stale,
 		}
 		if n.Reachable || n.Applied > 0 {
 			j.Applied = new(uint64(n.Applied))
@@ -173,7 +204,7 @@ func statusAsJSON(s cluster.Status) statusJSON {
 // statusLine returns the line above the table. Items that do not fit are left out from the
 // right.
 func statusLine(s cluster.Status, width int, color bool) string {
-	up, all := voters(s)
+	up, all := s.Voters()
 	leader, quorum := s.Leader, "yes"
 	if leader == "" {
 		leader = "none"
@@ -204,7 +235,9 @@ func statusTable(s cluster.Status) render.Table {
 	t := render.Table{Columns: []render.Column{
 		{Title: "NODE"}, {Title: "VOTER"}, {Title: "STATE"}, {Title: "APPLIED", Right: true}, {Title: "SESSIONS", Right: true}, {Title: "SSH"}, {Title: "RELEASE"},
 	}}
-	t.Bold = func(row, col int) bool { return col == stateColumn && !s.Nodes[row].Reachable }
+	t.Bold = func(row, col int) bool {
+		return col == stateColumn && (!s.Nodes[row].Reachable || s.Nodes[row].IsBehind())
+	}
 	for _, n := range s.Nodes {
 		voter, applied, sessions := "no", "-", "-"
 		if n.Voter {
@@ -267,16 +300,13 @@ func clusterLines(s cluster.Status) (lines string) {
 	return lines
 }
 
+// nodeState returns the state of a node, and how long it has lasted if that matters.
 func nodeState(n cluster.NodeStatus) string {
 	switch {
-	case n.Leaving && n.Reachable:
-		return "leaving"
-	case !n.Reachable && n.Unheard < 0:
-		return "unreachable"
-	case !n.Reachable:
-		return "unreachable, " + render.Ago(n.Unheard)
-	case n.Leader:
-		return "leader"
+	case !n.Reachable && n.Unheard >= 0:
+		return n.State() + ", " + render.Ago(n.Unheard)
+	case n.IsBehind() && !n.Leaving:
+		return n.State() + ", " + render.Ago(n.Lag)
 	}
-	return "up"
+	return n.State()
 }

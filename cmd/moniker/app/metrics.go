@@ -25,6 +25,10 @@ func clusterMetric(id string) metrics.Metric {
 
 // nodeMetrics returns a node's counters under the names that scrapers know.
 func nodeMetrics(c cluster.Counts) []metrics.Metric {
+	lag := seconds("moniker_lag_seconds", "how long another node has had an entry that this node has not applied; -1 if unknown, without a majority", c.Lag)
+	if c.Lag < 0 {
+		lag.Value = -1000
+	}
 	return []metrics.Metric{
 		counter("moniker_applied_entries_total", "log entries applied by this node", c.Applied),
 		counter("moniker_proposed_commands_total", "commands proposed by this node", c.Proposed),
@@ -47,11 +51,14 @@ func nodeMetrics(c cluster.Counts) []metrics.Metric {
 		gauge("moniker_leads", "1 while this node is the leader, else 0", c.Leads),
 		gauge("moniker_has_leader", "1 while this node knows the leader, else 0", c.HasLeader),
 		gauge("moniker_voters", "nodes whose vote counts, as this node knows them", c.Voters),
+		gauge("moniker_voters_up", "voters that answered this node within the last seconds, with itself", c.VotersUp),
+		lag,
 		gauge("moniker_standing", "0 serving, 1 waiting for a majority, 2 read-only, 3 lost or removed, 4 starting", c.Standing),
 		gauge("moniker_term", "raft term known to this node", c.Term),
 		gauge("moniker_ready", "1 once this node has served users, 0 before", c.Ready),
 		gauge("moniker_feature_level", "feature level of the cluster; 'admin status' says whether it can be raised", c.Level),
-		gauge("moniker_clock_ahead_milliseconds", "how far this node's clock is ahead of the other nodes' clocks; 0 if unknown", c.ClockAhead),
+		seconds("moniker_clock_ahead_seconds", "how far this node's clock is ahead of the other nodes' clocks; 0 if unknown", c.ClockAhead),
+		gauge("moniker_clock_ahead_milliseconds", "the same as moniker_clock_ahead_seconds, in milliseconds", c.ClockAhead),
 	}
 }
 
@@ -87,6 +94,10 @@ func frontMetrics(c sshfront.Counts) []metrics.Metric {
 
 func counter(name, help string, value int64) metrics.Metric {
 	return metrics.Metric{Name: name, Help: help, Kind: metrics.Counter, Value: value}
+}
+
+func seconds(name, help string, milliseconds int64) metrics.Metric {
+	return metrics.Metric{Name: name, Help: help, Kind: metrics.Gauge, Value: milliseconds, Milli: true}
 }
 
 func gauge(name, help string, value int64) metrics.Metric {

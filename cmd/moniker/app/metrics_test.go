@@ -10,6 +10,9 @@ import (
 	"moniker/sshfront"
 )
 
+// oldClockMetric stays beside the name that Prometheus' conventions ask for.
+const oldClockMetric = "moniker_clock_ahead_milliseconds"
+
 func TestEveryCounterHasOneMetric(t *testing.T) {
 	var node cluster.Counts
 	var front sshfront.Counts
@@ -23,7 +26,7 @@ func TestEveryCounterHasOneMetric(t *testing.T) {
 		kind := reflect.TypeOf(c.counts)
 		values := map[int64]bool{}
 		for _, m := range c.shown {
-			if names[m.Name] || values[m.Value] {
+			if names[m.Name] || values[m.Value] && m.Name != oldClockMetric {
 				t.Errorf("%s is there already, or its count is", m.Name)
 			}
 			names[m.Name], values[m.Value] = true, true
@@ -35,6 +38,18 @@ func TestEveryCounterHasOneMetric(t *testing.T) {
 			if !values[int64(i+1)] {
 				t.Errorf("%s: %s is not shown", kind, kind.Field(i).Name)
 			}
+		}
+	}
+}
+
+func TestSpansAreShownInSeconds(t *testing.T) {
+	for counts, want := range map[cluster.Counts][2]float64{{Lag: 1500, ClockAhead: -2250}: {1.5, -2.25}, {Lag: -1}: {-1, 0}} {
+		got := map[string]float64{}
+		for _, m := range nodeMetrics(counts) {
+			got[m.Name] = m.Float()
+		}
+		if got["moniker_lag_seconds"] != want[0] || got["moniker_clock_ahead_seconds"] != want[1] || got[oldClockMetric] != 1000*want[1] {
+			t.Errorf("%v, want %v", got, want)
 		}
 	}
 }

@@ -44,26 +44,13 @@ func lookAtCluster(n pageNode, now func() time.Duration) func() page.View {
 
 func statusView(s cluster.Status) page.View {
 	v := page.View{Self: s.Self, Leader: s.Leader, Quorum: s.Quorum}
+	v.Up, v.Voters = s.Voters()
 	sessions := 0
 	for _, n := range s.Nodes {
-		row := page.Node{Name: n.Name, State: "up", Up: n.Reachable, Voter: n.Voter, Sessions: "-", Applied: "-", Release: n.Release}
-		switch {
-		case !n.Reachable:
-			row.State = "unreachable"
-		case n.Leaving:
-			row.State = "leaving"
-		case n.Leader:
-			row.State = "leader"
-		}
+		row := page.Node{Name: n.Name, State: n.State(), Up: n.Reachable && !n.IsBehind(), Voter: n.Voter, Sessions: "-", Applied: "-", Release: n.Release}
 		if n.Reachable {
 			sessions += n.Sessions
 			row.Sessions, row.Applied = render.Thousands(int64(n.Sessions)), render.Thousands(int64(n.Applied))
-		}
-		if n.Voter {
-			v.Voters++
-			if n.Reachable {
-				v.Up++
-			}
 		}
 		v.Nodes = append(v.Nodes, row)
 	}

@@ -89,6 +89,13 @@ func TestStatusPageShowsNamesOnlyIfOperatorsWantIt(t *testing.T) {
 	}
 }
 
+func TestStatusPageMarksANodeThatIsBehind(t *testing.T) {
+	v := statusView(cluster.Status{Nodes: []cluster.NodeStatus{{Name: "n1", Voter: true, Reachable: true, Lag: time.Minute}}})
+	if v.Up != 1 || v.Nodes[0].State != "behind" || v.Nodes[0].Up {
+		t.Errorf("%+v", v)
+	}
+}
+
 func TestStatusPageShowsNodes(t *testing.T) {
 	v := lookAtCluster(newStateNode(t), func() time.Duration { return 0 })()
 	want := []page.Node{

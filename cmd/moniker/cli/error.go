@@ -19,6 +19,7 @@ const (
 	NoLeader = 3 // no leader or no running node; nothing was changed
 	Unknown  = 4 // the command may or may not have been applied
 	Removed  = 5 // the node was removed from its cluster, so starting it again is of no use
+	Degraded = 6 // the cluster has a majority, but a voter is down or behind
 )
 
 // Error is an error as the user reads it.

@@ -41,7 +41,16 @@ type Metric struct {
 	Help   string
 	Kind   Kind
 	Value  int64
+	Milli  bool              // Value is in thousandths of the unit that Name has
 	Labels map[string]string // always the same; may be nil
+}
+
+// Float returns the value as a scrape shows it.
+func (m Metric) Float() float64 {
+	if m.Milli {
+		return float64(m.Value) / 1000
+	}
+	return float64(m.Value)
 }
 
 // Source returns the current metrics. It must be fast and always return the same names.
@@ -95,7 +104,7 @@ func (s source) Collect(to chan<- prometheus.Metric) {
 		if m.Kind == Gauge {
 			kind = prometheus.GaugeValue
 		}
-		to <- prometheus.MustNewConstMetric(m.desc(), kind, float64(m.Value))
+		to <- prometheus.MustNewConstMetric(m.desc(), kind, m.Float())
 	}
 }
 

@@ -1,0 +1,89 @@
+package sim
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"moniker/fsm"
+	"moniker/fsm/member"
+)
+
+// awaitVotersUp waits until the nodes count so many voters as up, in their metrics and in their status.
+func awaitVotersUp(c *Cluster, want, of int, nodes ...*Node) {
+	c.T.Helper()
+	for _, n := range nodes {
+		c.Await(fmt.Sprintf("%s counts %d of %d voters", n.Name, want, of), func() bool {
+			up, all := n.Status(c.T.Context()).Voters()
+			counts := n.Counts()
+			return up == want && all == of && counts.VotersUp == int64(want) && counts.Voters == int64(of)
+		})
+	}
+}
+
+func TestEveryNodeCountsTheVotersThatAreUp(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 3)
+		defer c.Close()
+		n1, n2, n3, n4 := c.Nodes[0], c.Nodes[1], c.Nodes[2], c.Join(member.NonVoter)
+		awaitVotersUp(c, 3, 3, n1, n2, n3, n4)
+		n1.Crash()
+		awaitVotersUp(c, 2, 3, n2, n3, n4)
+		c.Isolate(n2)
+		awaitVotersUp(c, 1, 3, n2, n3, n4)
+
+		began := time.Now() // virtual time passes only while all goroutines wait
+		if lag := n2.Counts().Lag; lag != -1 || time.Since(began) > 0 {
+			t.Errorf("a node that is cut off has the lag %d after %v", lag, time.Since(began))
+		}
+	})
+}
+
+// Such a node has applied no entry, so only raft's configuration has the voters.
+func TestNodeThatStartsWithoutAMajorityCountsAllVoters(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 5)
+		defer c.Close()
+		for _, n := range c.Nodes {
+			n.Crash()
+		}
+		c.Nodes[0].Start()
+		c.Nodes[1].Start()
+		awaitVotersUp(c, 2, 5, c.Nodes[0], c.Nodes[1])
+		for _, n := range c.Nodes[2:] {
+			n.Start()
+		}
+		awaitVotersUp(c, 5, 5, c.Nodes...)
+	})
+}
+
+func TestFollowerThatCannotKeepUpIsBehind(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := NewTuned(t, 3, func(c *raft.Config) { c.MaxAppendEntries = 1 })
+		defer c.Close()
+		leader := c.Leader()
+		slow, well := c.Others(leader)[0], c.Others(leader)[1]
+		slow.SlowDisk(time.Second)
+		for range 40 {
+			c.must(leader.Do(fsm.SetMotd{Text: "hello"}))
+		}
+		c.Await("the follower knows its lag", func() bool { return slow.Counts().Lag >= 10_000 })
+		for _, n := range []*Node{leader, well} {
+			c.Await(n.Name+" sees that the follower is behind", func() bool {
+				degraded := n.Status(t.Context()).Degraded()
+				return len(degraded) == 1 && degraded[0].Name == slow.Name && degraded[0].State() == "behind"
+			})
+			if got := n.Counts(); got.Lag != 0 || got.VotersUp != 3 {
+				t.Errorf("%s has the lag %d, and counts %d voters", n.Name, got.Lag, got.VotersUp)
+			}
+		}
+		slow.SlowDisk(0)
+		c.Await("the follower catches up", func() bool { return slow.Counts().Lag == 0 && len(well.Status(t.Context()).Degraded()) == 0 })
+	})
+}
