@@ -14,7 +14,6 @@ import (
 
 	"moniker/cmd/moniker/admin"
 	"moniker/fsm/setting"
-	"moniker/test/ports"
 )
 
 var update = flag.Bool("update", false, "write the generated tables of REFERENCE.md")
@@ -79,12 +78,8 @@ func TestReferenceListsEverySetting(t *testing.T) {
 	wantTable(t, "settings", "setting | default | range | level | what it is", rows)
 }
 
-// The metrics come from a running node, because several parts register them.
 func TestReferenceListsEveryMetric(t *testing.T) {
-	c := Config{Dir: t.TempDir(), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Metrics: ports.FreeAddr(t), Init: true}
-	out, _ := start(t, c)
-	out.until(t, "n1 is ready")
-	scrape := fetch(t, "http://"+c.Metrics+"/metrics")
+	scrape := scrapeOfNewNode(t)
 	var rows, names []string
 	for _, m := range regexp.MustCompile(`(?m)^# HELP (moniker_\w+) (.*)\n# TYPE \w+ (\w+)$`).FindAllStringSubmatch(scrape, -1) {
 		rows, names = append(rows, fmt.Sprintf("`%s` | %s | %s", m[1], m[3], m[2])), append(names, m[1])

@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -91,7 +90,6 @@ func TestServeInitJoinAndRestart(t *testing.T) {
 func counted(t *testing.T, url string) {
 	t.Helper()
 	text := fetch(t, url)
-	inDashboard(t, text)
 	for line, want := range map[string]bool{
 		"moniker_sessions 0\n": true, "moniker_applied_entries_total 0\n": false, "moniker_voters 0\n": false,
 		"moniker_fsync_seconds_count 0\n": false, "moniker_commit_seconds_count 0\n": false, "moniker_disk_free_bytes -1\n": false,
@@ -99,37 +97,6 @@ func counted(t *testing.T, url string) {
 	} {
 		if strings.Contains(text, "\n"+line) != want {
 			t.Errorf("%q is there: %v", line, !want)
-		}
-	}
-}
-
-// inDashboard checks that the queries of the dashboard for Grafana only use metrics of a scrape.
-func inDashboard(t *testing.T, scrape string) {
-	t.Helper()
-	dashboard, err := os.ReadFile("../package/grafana.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var d struct {
-		Panels []struct{ Targets []struct{ Expr string } }
-	}
-	if err := json.Unmarshal(dashboard, &d); err != nil {
-		t.Fatal(err)
-	}
-	names := map[string]bool{}
-	for _, p := range d.Panels {
-		for _, q := range p.Targets {
-			for _, name := range regexp.MustCompile(`\b(?:moniker|process|go)_\w+`).FindAllString(q.Expr, -1) {
-				names[name] = true
-			}
-		}
-	}
-	if len(names) < 10 {
-		t.Errorf("the dashboard has only %d metrics", len(names))
-	}
-	for name := range names {
-		if !strings.Contains(scrape, "\n"+name+" ") && !strings.Contains(scrape, "\n"+name+"{") {
-			t.Errorf("the dashboard asks for %s, which does not exist", name)
 		}
 	}
 }

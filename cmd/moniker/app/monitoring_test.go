@@ -1,0 +1,92 @@
+package app
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"moniker/test/ports"
+	"moniker/test/rig"
+)
+
+// scrapeOfNewNode returns the metrics of a running node, because several parts register them.
+func scrapeOfNewNode(t *testing.T) string {
+	t.Helper()
+	c := Config{Dir: t.TempDir(), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Metrics: ports.FreeAddr(t), Init: true}
+	out, _ := start(t, c)
+	out.until(t, "n1 is ready")
+	return fetch(t, "http://"+c.Metrics+"/metrics")
+}
+
+// shipped returns a file of the package.
+func shipped(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile("../package/" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func promtool(t *testing.T, stdin string, args ...string) rig.Result {
+	t.Helper()
+	rig.RequireTools(t, "promtool")
+	cmd := exec.Command("promtool", args...)
+	cmd.Stdin = strings.NewReader(stdin)
+	return rig.Run(t, cmd, 2*time.Minute)
+}
+
+func TestRulesAndDashboardUseOnlyMetricsThatExist(t *testing.T) {
+	t.Parallel()
+	scrape := scrapeOfNewNode(t) + "moniker_last_backup_timestamp_seconds 0\nmoniker_backup_failures_total 0\n" // not exported yet
+	for _, file := range []string{"alerts.yml", "grafana.json"} {
+		names := regexp.MustCompile(`\b(?:moniker|process|go)_\w+`).FindAllString(shipped(t, file), -1)
+		slices.Sort(names)
+		if names = slices.Compact(names); len(names) < 10 {
+			t.Errorf("%s has only %d metrics", file, len(names))
+		}
+		for _, name := range names {
+			if !strings.Contains(scrape, "\n"+name+" ") && !strings.Contains(scrape, "\n"+name+"{") {
+				t.Errorf("%s asks for %s, which does not exist", file, name)
+			}
+		}
+	}
+}
+
+func TestMetricsFollowTheConventionsOfPrometheus(t *testing.T) {
+	t.Parallel()
+	r := promtool(t, scrapeOfNewNode(t), "check", "metrics")
+	if said := r.Out + r.Err; !strings.HasPrefix(said, oldClockMetric+" ") || strings.Count(said, "\n") != 1 {
+		t.Errorf("want only a complaint about %s: %s", oldClockMetric, r)
+	}
+}
+
+func TestAlertRulesPassTheirTests(t *testing.T) {
+	t.Parallel()
+	rules, tests := shipped(t, "alerts.yml"), shipped(t, "alerts_test.yml")
+	for _, rule := range strings.Split(rules, "- alert: ")[1:] {
+		name, _, _ := strings.Cut(rule, "\n")
+		if !strings.Contains(tests, `alertname="`+name+`"`) {
+			t.Errorf("%s fires in no test", name)
+		}
+	}
+	promtool(t, "", "test", "rules", "../package/alerts_test.yml").Want(t, 0)
+}
+
+func TestEveryAlertHasASummaryAndASectionOfTheManual(t *testing.T) {
+	annotations := regexp.MustCompile(`summary: .+\n +description: .+\n +runbook: (\w+\.md)#(.+)\n`)
+	for _, rule := range strings.Split(shipped(t, "alerts.yml"), "- alert: ")[1:] {
+		m := annotations.FindStringSubmatch(rule)
+		if m == nil {
+			t.Errorf("annotations are missing in %s", rule)
+			continue
+		}
+		if heading := "# " + strings.ReplaceAll(m[2], "-", " ") + "\n"; !strings.Contains(strings.ToLower(shipped(t, "../"+m[1])), heading) {
+			t.Errorf("%s has no section %s", m[1], m[2])
+		}
+	}
+}

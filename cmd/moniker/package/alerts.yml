@@ -1,0 +1,223 @@
+# Alert rules for Prometheus. "Metrics to watch" in MAINTENANCE.md has the scrape configuration.
+# After a change, run: promtool test rules alerts_test.yml
+#
+# The name of the job must contain "moniker". Targets are one cluster if their labels job, namespace
+# and cluster are equal. The last two may be missing.
+groups:
+  - name: moniker
+    rules:
+      # Critical: users cannot write, or there are two chats.
+
+      # The targets may be gone as well, so a cluster is remembered for a day.
+      - alert: MonikerClusterDown
+        expr: |
+          group by (job, namespace, cluster) (last_over_time(up{job=~".*moniker.*"}[1d]))
+          unless group by (job, namespace, cluster) (moniker_standing)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No node of {{ or $labels.cluster $labels.namespace $labels.job }} answers.
+          description: Start the nodes. If they run, Prometheus cannot reach them or they wait for their peers.
+          runbook: MAINTENANCE.md#what-to-do-when
+
+      - alert: MonikerNotScraped
+        expr: absent(up{job=~".*moniker.*"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus has no target in a job with "moniker" in its name.
+          description: The nodes are gone from service discovery, or the job has another name.
+          runbook: MAINTENANCE.md#metrics-to-watch
+
+      # A node of release 0.2.0 does not count the voters, but it says whether it has a leader.
+      - alert: MonikerNoMajority
+        expr: |
+          max by (job, namespace, cluster) (2 * moniker_voters_up - moniker_voters) <= 0
+          unless max by (job, namespace, cluster) (moniker_has_leader) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: No node of {{ or $labels.cluster $labels.namespace $labels.job }} reaches a majority of the voters.
+          description: Start the missing nodes, or repair the network. Recover a node only if they are lost for good.
+          runbook: MAINTENANCE.md#when-the-majority-is-lost
+
+      - alert: MonikerNoLeader
+        expr: max by (job, namespace, cluster) (moniker_has_leader) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: No node of {{ or $labels.cluster $labels.namespace $labels.job }} knows a leader, so users cannot write.
+          description: moniker admin status says what the nodes wait for.
+          runbook: MAINTENANCE.md#what-to-do-when
+
+      - alert: MonikerSplitBrain
+        expr: count by (job, namespace, cluster) (group by (job, namespace, cluster, cluster_id) (moniker_cluster_info)) > 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The nodes of {{ or $labels.cluster $labels.namespace $labels.job }} belong to {{ $value }} different clusters.
+          description: Stop the nodes whose cluster_id in moniker_cluster_info is wrong. If this is on purpose, give each cluster a label of its own.
+          runbook: MAINTENANCE.md#when-a-node-has-lost-its-folder
+
+      # Warnings: the chat continues.
+
+      # A node that waits for its peers answers a scrape, but has no standing.
+      - alert: MonikerNodeDown
+        expr: up{job=~".*moniker.*"} unless moniker_standing
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The node at {{ $labels.instance }} is down.
+          description: Read the end of its log, and start it again. Replace it if it is lost.
+          runbook: MAINTENANCE.md#what-to-do-when
+
+      # This also finds a voter that is no target. It waits longer, because the pauses of a rolling
+      # restart add up.
+      - alert: MonikerVoterUnreachable
+        expr: max by (job, namespace, cluster) (moniker_voters - moniker_voters_up) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A node of {{ or $labels.cluster $labels.namespace $labels.job }} does not reach {{ $value }} of the voters.
+          description: moniker admin status on each node shows which. Start them, repair the network, or remove them.
+          runbook: MAINTENANCE.md#nodes
+
+      - alert: MonikerNodeNotServing
+        expr: moniker_standing != 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The node at {{ $labels.instance }} runs, but cannot serve its users.
+          description: Its page /readyz and moniker admin status say why.
+          runbook: MAINTENANCE.md#what-to-do-when
+
+      - alert: MonikerNodeBehind
+        expr: moniker_lag_seconds >= 10
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The node at {{ $labels.instance }} is {{ $value | humanizeDuration }} behind.
+          description: Look at its disk, and at its link to the leader.
+          runbook: MAINTENANCE.md#slow-disks-and-long-distances
+
+      - alert: MonikerOtherCluster
+        expr: moniker_other_cluster_addresses > 0 or increase(moniker_other_cluster_calls_total[2m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The node at {{ $labels.instance }} meets another cluster, which may be a split brain.
+          description: moniker admin status on that node says where the other cluster is.
+          runbook: MAINTENANCE.md#when-a-node-has-lost-its-folder
+
+      # A rolling restart changes the leader at most once for each node.
+      - alert: MonikerLeaderFlapping
+        expr: max by (job, namespace, cluster) (increase(moniker_leader_changes_total[30m])) > 10
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The leader of {{ or $labels.cluster $labels.namespace $labels.job }} changes again and again.
+          description: A disk or the network is slow.
+          runbook: MAINTENANCE.md#slow-disks-and-long-distances
+
+      # Such a node is never down for long enough for MonikerNodeDown.
+      - alert: MonikerNodeFlapping
+        expr: changes(process_start_time_seconds{job=~".*moniker.*"}[30m]) > 3 or increase(moniker_times_read_only_total[30m]) > 3.5
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The node at {{ $labels.instance }} restarts or loses the others again and again.
+          description: Its log says why.
+          runbook: MAINTENANCE.md#what-to-do-when
+
+      - alert: MonikerDiskAlmostFull
+        expr: moniker_disk_free_bytes >= 0 < 1e9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The node at {{ $labels.instance }} has only {{ $value | humanize }}B of free disk space.
+          description: Make room, because a node that cannot write stops.
+          runbook: MAINTENANCE.md#what-to-do-when
+
+      - alert: MonikerSnapshotsFail
+        expr: moniker_log_bytes > 1e9 and delta(moniker_log_bytes[1h]) > 0 and increase(moniker_snapshots_taken_total[1h]) == 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The raft log of the node at {{ $labels.instance }} grows, and the node takes no snapshots.
+          description: Its log says why.
+          runbook: MAINTENANCE.md#what-to-do-when
+
+      - alert: MonikerSlowDisk
+        expr: histogram_quantile(0.99, rate(moniker_fsync_seconds_bucket[5m])) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Writes to the disk of the node at {{ $labels.instance }} take more than a second.
+          description: The node stops if a write hangs.
+          runbook: MAINTENANCE.md#slow-disks-and-long-distances
+
+      # The short window keeps the failovers of a rolling restart from adding up.
+      - alert: MonikerSlowCommits
+        expr: histogram_quantile(0.99, rate(moniker_commit_seconds_bucket[2m])) > 1 or moniker_pending_commands > 100
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Lines of the users at {{ $labels.instance }} take long to be accepted.
+          description: moniker admin status names a slow disk or link. If there is none, the leader does not keep up.
+          runbook: MAINTENANCE.md#slow-disks-and-long-distances
+
+      - alert: MonikerClockWrong
+        expr: abs(moniker_clock_ahead_seconds) >= 2
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The clock of the node at {{ $labels.instance }} is {{ $value | humanizeDuration }} from the other nodes' clocks.
+          description: Users see wrong times. Check the machine's time service.
+          runbook: MAINTENANCE.md#slow-disks-and-long-distances
+
+      # The limit is for a daily backup. The node that knows of the newest one may be down.
+      - alert: MonikerBackupOld
+        expr: time() - max by (job, namespace, cluster) (max_over_time(moniker_last_backup_timestamp_seconds[26h])) > 26 * 3600
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: No node of {{ or $labels.cluster $labels.namespace $labels.job }} knows of a backup in the last 26 hours.
+          description: Make a backup, and see that one is made every day.
+          runbook: MAINTENANCE.md#back-up
+
+      # A schedule tries again at least every 15 minutes, so one failure alone raises no alert.
+      - alert: MonikerBackupsFail
+        expr: increase(moniker_backup_failures_total[20m]) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Backups keep failing on the node at {{ $labels.instance }}.
+          description: Its log says why.
+          runbook: MAINTENANCE.md#back-up
+
+      - alert: MonikerClientsOverBudget
+        expr: increase(moniker_ssh_over_budget_total[10m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The node at {{ $labels.instance }} keeps ending clients that hold too much memory.
+          description: moniker_ssh_client_bytes shows how much they hold. Ban them, or give the node more memory.
+          runbook: REFERENCE.md#memory
+
+      - alert: MonikerConnectionsRefused
+        expr: rate(moniker_ssh_refused_total[2m]) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The node at {{ $labels.instance }} refuses {{ $value | humanize }} connections a second.
+          description: This is a flood, or limit.address or limit.connections is too low.
+          runbook: MAINTENANCE.md#what-to-do-when
+
+      - alert: MonikerCodesGuessed
+        expr: sum by (job, namespace, cluster) (increase(moniker_codes_wrong_total[30m])) > 20
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Clients of {{ or $labels.cluster $labels.namespace $labels.job }} give many wrong codes of /key add.
+          description: A client may be guessing. Find it in the log, and ban it.
+          runbook: MAINTENANCE.md#users
