@@ -1,38 +1,47 @@
-# Three nodes on one machine. From the top folder of a clone:
+# Three nodes on one machine. In this folder, make the cluster's secret once, and start them:
 #
-#   docker compose -f cmd/moniker/package/container/compose.yaml up
+#   (umask 077; echo "MONIKER_SECRET=$(head -c 32 /dev/urandom | base64)" >.env)
+#   docker compose up --build
 #   ssh -p 2201 alice@localhost
 #
-# The service tokens makes the join tokens of n2 and n3, once.
+# The status page is http://localhost:7211. Only this machine reaches the ports. For other users, take
+# 127.0.0.1 out of the ports 2201 to 2203, and put the machine's name into MONIKER_ADVERTISE_SSH.
 name: moniker
+
 x-node: &node
   image: moniker
-  build: {context: ../../../.., dockerfile: cmd/moniker/package/container/Containerfile}
-  restart: on-failure
+  pull_policy: never # n1 builds it
+  restart: unless-stopped
   stop_grace_period: 30s
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  logging: {driver: local} # which limits its files
+
+x-environment: &environment
+  MONIKER_PEERS: n1:7201,n2:7201,n3:7201
+  MONIKER_SECRET: ${MONIKER_SECRET:?the top of compose.yaml says how to make it}
+  MONIKER_METRICS: ":7202"
+
 services:
   n1:
     <<: *node
-    command: serve --dir /data --name n1 --ssh n1:2222 --peer n1:7201 --metrics n1:9100 --init
-    ports: ["2201:2222"]
+    build: {context: ../../../.., dockerfile: cmd/moniker/package/container/Containerfile}
+    hostname: n1
+    environment: {<<: *environment, MONIKER_ADVERTISE_SSH: "localhost:2201"}
+    ports: ["127.0.0.1:2201:2222", "127.0.0.1:7211:7202"]
     volumes: ["n1:/data"]
-  tokens:
-    image: moniker
-    entrypoint: [sh, -ec]
-    command: ['for n in n2 n3; do [ -s /tokens/$$n ] || moniker admin --dir /data token create >/tokens/$$n; done']
-    depends_on: {n1: {condition: service_healthy}}
-    healthcheck: {disable: true}
-    volumes: ["n1:/data", "tokens:/tokens"]
   n2:
     <<: *node
-    command: serve --dir /data --name n2 --ssh n2:2222 --peer n2:7201 --metrics n2:9100 --join n1:7201 --token @/tokens/n2
-    depends_on: {tokens: {condition: service_completed_successfully}}
-    ports: ["2202:2222"]
-    volumes: ["n2:/data", "tokens:/tokens:ro"]
+    hostname: n2
+    environment: {<<: *environment, MONIKER_ADVERTISE_SSH: "localhost:2202"}
+    ports: ["127.0.0.1:2202:2222", "127.0.0.1:7212:7202"]
+    volumes: ["n2:/data"]
   n3:
     <<: *node
-    command: serve --dir /data --name n3 --ssh n3:2222 --peer n3:7201 --metrics n3:9100 --join n1:7201 --token @/tokens/n3
-    depends_on: {tokens: {condition: service_completed_successfully}}
-    ports: ["2203:2222"]
-    volumes: ["n3:/data", "tokens:/tokens:ro"]
-volumes: {n1: {}, n2: {}, n3: {}, tokens: {}}
+    hostname: n3
+    environment: {<<: *environment, MONIKER_ADVERTISE_SSH: "localhost:2203"}
+    ports: ["127.0.0.1:2203:2222", "127.0.0.1:7213:7202"]
+    volumes: ["n3:/data"]
+
+volumes: {n1: {}, n2: {}, n3: {}}

@@ -1,0 +1,122 @@
+# Three nodes in Kubernetes. Set image and MONIKER_ADVERTISE_SSH below, make the cluster's secret once, and apply:
+#
+#   head -c 32 /dev/urandom | base64 | kubectl create secret generic moniker --from-file=secret=/dev/stdin
+#   kubectl apply -f kubernetes.yaml
+#   kubectl exec moniker-0 -- moniker admin status
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: moniker
+spec:
+  replicas: 3 # MONIKER_PEERS names each of them
+  serviceName: moniker-nodes
+  # No node is ready without the others, so none may wait for another one to be ready.
+  podManagementPolicy: Parallel
+  # In a rolling update, the users of one node have this long to move before the next one stops.
+  minReadySeconds: 10
+  selector:
+    matchLabels: {app.kubernetes.io/name: moniker}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: moniker}
+    spec:
+      # The variables for a service would begin with MONIKER_, as the options do.
+      enableServiceLinks: false
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 30
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app.kubernetes.io/name: moniker}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 7201
+        runAsGroup: 7201
+        fsGroup: 7201
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: moniker
+          image: registry.example.org/moniker:0.3.0
+          env:
+            # The top folder of a volume belongs to root, so the node makes a private one in it.
+            - {name: MONIKER_DIR, value: /data/node}
+            - {name: MONIKER_PEERS, value: "moniker-0.moniker-nodes:7201,moniker-1.moniker-nodes:7201,moniker-2.moniker-nodes:7201"}
+            - {name: MONIKER_SECRET, value: "@/etc/moniker/secret"}
+            - {name: MONIKER_METRICS, value: ":7202"}
+            # Where users reach the service moniker.
+            - {name: MONIKER_ADVERTISE_SSH, value: "chat.example.org:2222"}
+          ports:
+            - {name: ssh, containerPort: 2222}
+            - {name: peer, containerPort: 7201}
+            - {name: metrics, containerPort: 7202}
+          startupProbe:
+            httpGet: {path: /healthz, port: metrics}
+            periodSeconds: 2
+            failureThreshold: 150
+          livenessProbe:
+            httpGet: {path: /healthz, port: metrics}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: metrics}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          resources:
+            requests: {cpu: 500m, memory: 2Gi}
+            limits: {memory: 2Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: secret, mountPath: /etc/moniker, readOnly: true}
+      volumes:
+        - name: secret
+          secret: {secretName: moniker, defaultMode: 0440}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 5Gi}
+---
+# The names by which the nodes find each other.
+apiVersion: v1
+kind: Service
+metadata:
+  name: moniker-nodes
+spec:
+  clusterIP: None
+  # A node gets ready only after the others have reached it.
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: moniker}
+  ports:
+    - {name: peer, port: 7201, targetPort: peer}
+    - {name: metrics, port: 7202, targetPort: metrics}
+---
+# The address for users. It may be public, and by default any SSH key may log in.
+apiVersion: v1
+kind: Service
+metadata:
+  name: moniker
+spec:
+  type: LoadBalancer
+  # Kubernetes then keeps the client's address, which bans and limits need.
+  externalTrafficPolicy: Local
+  selector: {app.kubernetes.io/name: moniker}
+  ports:
+    - {name: ssh, port: 2222, targetPort: ssh}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: moniker
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: moniker}
