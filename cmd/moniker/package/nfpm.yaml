@@ -4,11 +4,16 @@ arch: ${ARCH}
 platform: linux
 version: ${VERSION}
 section: net
-maintainer: The moniker maintainers
+maintainer: ${MAINTAINER}
 description: |
-  Chat over SSH in which a nickname has exactly one owner.
+  chat over SSH in which a nickname has exactly one owner
   Several nodes are one chat, and any SSH client can log in to any of them.
+  Names, rooms and messages are replicated with Raft, so a cluster of three
+  nodes continues when one of them is lost.
 license: MIT
+overrides:
+  deb: {depends: [passwd]} # for useradd
+  rpm: {depends: [/usr/sbin/useradd]}
 recommends: [openssh-client]
 scripts:
   postinstall: linux/after-install
@@ -16,13 +21,15 @@ scripts:
   postremove: linux/after-remove
 contents:
   - {src: "${FILES}/moniker", dst: /usr/bin/moniker, expand: true}
-  - {src: linux/moniker.service, dst: /lib/systemd/system/moniker.service, packager: deb}
-  - {src: linux/moniker.service, dst: /usr/lib/systemd/system/moniker.service, packager: rpm}
+  - {src: linux/moniker.service, dst: /lib/systemd/system/moniker.service, packager: deb, file_info: &public {mode: 0644}}
+  - {src: linux/moniker.service, dst: /usr/lib/systemd/system/moniker.service, packager: rpm, file_info: *public}
   - {src: linux/moniker.default, dst: /etc/default/moniker, type: "config|noreplace", file_info: {mode: 0600}}
   - {src: "${FILES}/man/", dst: /usr/share/man/man1, type: tree, expand: true}
   - {src: "${FILES}/moniker.bash", dst: /usr/share/bash-completion/completions/moniker, expand: true}
   - {src: "${FILES}/_moniker", dst: /usr/share/zsh/vendor-completions/_moniker, packager: deb, expand: true}
   - {src: "${FILES}/_moniker", dst: /usr/share/zsh/site-functions/_moniker, packager: rpm, expand: true}
   - {src: "${FILES}/moniker.fish", dst: /usr/share/fish/vendor_completions.d/moniker.fish, expand: true}
-  - {src: grafana.json, dst: /usr/share/doc/moniker/grafana.json}
-  - {src: ../../../LICENSE, dst: /usr/share/doc/moniker/copyright}
+  - {src: "${FILES}/doc/", dst: /usr/share/doc/moniker, type: tree, expand: true}
+  - {src: "${FILES}/changelog.gz", dst: /usr/share/doc/moniker/changelog.gz, packager: deb, expand: true}
+  - {src: linux/lintian-overrides, dst: /usr/share/lintian/overrides/moniker, packager: deb, file_info: *public}
+  - {src: "${FILES}/LICENSE", dst: /usr/share/doc/moniker/copyright, expand: true}

@@ -1,10 +1,16 @@
-// Man writes a manual page for each command of moniker into a folder.
+// Man writes the manuals of a package: a manual page for each command of moniker into one folder, and
+// the pages for operators and users into another. It runs in the top folder of the repository.
 package main
 
 import (
+	"fmt"
+	"io/fs"
 	"log"
 	"os"
+	"regexp"
+	"strings"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
 
 	"moniker/cmd/moniker/admin"
@@ -13,16 +19,32 @@ import (
 
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) != 2 {
-		log.Fatal("usage: man FOLDER")
+	if len(os.Args) < 2 || len(os.Args) > 3 {
+		log.Fatal("usage: man MAN-FOLDER [DOC-FOLDER]")
 	}
-	if err := write(os.Args[1]); err != nil {
+	err := writeMan(os.DirFS("."), os.Args[1])
+	if err == nil && len(os.Args) == 3 {
+		err = writeDoc(os.DirFS("."), os.Args[2])
+	}
+	if err != nil {
 		log.Fatal(err)
 	}
 }
 
-func write(dir string) error {
+func writeMan(repo fs.FS, dir string) error {
+	overview, err := fs.ReadFile(repo, "cmd/moniker/package/man/overview.txt")
+	if err != nil {
+		return err
+	}
+	reference, err := fs.ReadFile(repo, "cmd/moniker/REFERENCE.md")
+	if err != nil {
+		return err
+	}
 	program, operators := app.Tree(), admin.Tree()
+	program.Use = "moniker COMMAND"
+	if program.Long, err = describe(program, string(overview), string(reference)); err != nil {
+		return err
+	}
 	program.DisableAutoGenTag, operators.DisableAutoGenTag = true, true
 	header := doc.GenManHeader{Section: "1", Source: "moniker", Manual: "moniker"}
 	if err := doc.GenManTree(program, &header, dir); err != nil {
@@ -30,3 +52,40 @@ func write(dir string) error {
 	}
 	return doc.GenManTree(operators, &header, dir)
 }
+
+// describe returns the text of moniker(1). In overview, "{{Commands}}" stands for the commands of program,
+// and a mark such as "{{Exit statuses}}" for the table under that heading in the reference.
+func describe(program *cobra.Command, overview, reference string) (text string, err error) {
+	var commands string
+	for _, c := range program.Commands() {
+		if c.IsAvailableCommand() {
+			commands += item("**"+c.Name()+"**", c.Short)
+		}
+	}
+	text = strings.Replace(overview, "{{Commands}}", commands, 1)
+	text = regexp.MustCompile(`{{.*}}`).ReplaceAllStringFunc(text, func(mark string) string {
+		heading := strings.Trim(mark, "{}")
+		list := tableAsList(reference, heading)
+		if list == "" {
+			err = fmt.Errorf("the reference has no table under %q", heading)
+		}
+		return list
+	})
+	return text, err
+}
+
+// tableAsList returns the rows of the first table under a heading as a list of definitions, without links.
+// The table has two columns.
+func tableAsList(page, heading string) (list string) {
+	_, section, _ := strings.Cut(page, "# "+heading+"\n")
+	_, rows, _ := strings.Cut(section, "|---|---|\n")
+	rows, _, _ = strings.Cut(rows, "\n\n")
+	for row := range strings.Lines(link.ReplaceAllString(rows, "$1")) {
+		if term, meaning, ok := strings.Cut(strings.Trim(row, "| \n"), " | "); ok {
+			list += item(term, meaning)
+		}
+	}
+	return list
+}
+
+func item(term, meaning string) string { return term + "\n: " + meaning + "\n\n" }

@@ -1,0 +1,66 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+const repository = "../../../.."
+
+func TestLinksOfShippedPagesLeadToShippedFiles(t *testing.T) {
+	dir := t.TempDir()
+	if err := writeDoc(os.DirFS(repository), dir); err != nil {
+		t.Fatal(err)
+	}
+	pages, _ := filepath.Glob(filepath.Join(dir, "*.md"))
+	links := 0
+	for _, page := range pages {
+		for _, target := range regexp.MustCompile(`\]\(([^)#:]+)[)#]`).FindAllStringSubmatch(read(t, page), -1) {
+			links++
+			if _, err := os.Stat(filepath.Join(dir, target[1])); err != nil {
+				t.Errorf("%s: %v", filepath.Base(page), err)
+			}
+		}
+	}
+	if links == 0 {
+		t.Error("the pages have no links")
+	}
+}
+
+func TestRelink(t *testing.T) {
+	for text, want := range map[string]string{
+		"[a](../../sshfront/README.md#keys)":    "[a](USERS.md#keys)",
+		"[a\nb](package/README.md)":             "[a\nb](DEPLOYMENT.md)",
+		"[a](#own) [b](https://example.org/#c)": "[a](#own) [b](https://example.org/#c)",
+		"[a](../../test/bench/README.md#speed)": "a (`test/bench/README.md` in the source)",
+	} {
+		if got := relink("cmd/moniker/README.md", text); got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestMainManualPageHasFirstStepsFilesAndExitStatuses(t *testing.T) {
+	dir := t.TempDir()
+	if err := writeMan(os.DirFS(repository), dir); err != nil {
+		t.Fatal(err)
+	}
+	page := read(t, filepath.Join(dir, "moniker.1"))
+	for _, want := range []string{".SH FIRST STEPS", ".SH ENVIRONMENT", "/etc/default/moniker", "run a node", ".TP\n2\nwrong usage"} {
+		if !strings.Contains(page, want) {
+			t.Errorf("moniker(1) lacks %q:\n%s", want, page)
+		}
+	}
+}
+
+func read(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
