@@ -70,7 +70,7 @@ func kindOf(t *testing.T, d *demo, own *handmade, l string) string {
 			t.Errorf("%s: there is no such program", l)
 		}
 		return "bench"
-	case l == "cmd/moniker/package/build", strings.HasPrefix(l, "sudo systemctl "): // .ci/package builds, installs and checks what they need
+	case l == "cmd/moniker/package/build", l == "CGO_ENABLED=0 go install ./cmd/moniker", strings.HasPrefix(l, "sudo systemctl "): // .ci/package builds, installs and checks what they need
 		return "package"
 	case strings.HasPrefix(l, "ssh -F moniker-demo/ssh_config "):
 		args := strings.Fields(strings.ReplaceAll(l, "moniker-demo/", d.dir+"/"))

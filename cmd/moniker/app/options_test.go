@@ -154,7 +154,7 @@ func TestTildeIsTheHomeFolder(t *testing.T) {
 }
 
 func TestEnvironmentAsFilesLeaveIt(t *testing.T) {
-	t.Setenv("MONIKER_METRICS", "\"127.0.0.1:9100\" \r")
+	t.Setenv("MONIKER_METRICS", "\"127.0.0.1:7202\" \r")
 	t.Setenv("MONIKER_INIT_WAIT", "0\r")
 	t.Setenv("MONIKER_DIR", "none")
 	wantUsage(t, "moniker: --name is missing.\n", "serve")
