@@ -5,8 +5,10 @@ import (
 	"math"
 	"slices"
 
+	"moniker/fsm/audit"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
+	"moniker/fsm/turn"
 )
 
 // BeginEpoch turns the state of a cluster that is lost into that of a new cluster, whose only
@@ -40,6 +42,18 @@ func (s *State) BeginEpoch(cluster string, self member.Member) error {
 	self.Role, self.Version, self.Incarnation = member.Voter, s.meta.level, 0
 	s.step(func(t *tx) { t.members.Replace(t.Turn, self) })
 	return s.Invariants()
+}
+
+// RecordAct adds the act that has begun an epoch to the record of operators' acts, if the feature level has
+// that record. Like BeginEpoch, which it follows, it is not a command.
+func (s *State) RecordAct(a audit.Act) {
+	if s.Level() < KindBeginAct.Level() {
+		return
+	}
+	s.step(func(t *tx) {
+		a.ID = t.Emit(turn.Event{Kind: turn.ActBegun})
+		t.acts.Begin(t.Turn, a)
+	})
 }
 
 // step changes the state as an entry of its own does, so that the events of a large state are

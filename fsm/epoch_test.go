@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"moniker/fsm/audit"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
@@ -191,6 +192,19 @@ func TestNewEpochTakesManySmallSteps(t *testing.T) {
 			if e.ID.Sub > 3*TickBudget {
 				t.Fatalf("one step has %d events", e.ID.Sub)
 			}
+		}
+	}
+}
+
+func TestActThatBeganAnEpochIsRecordedWhereTheLevelHasARecord(t *testing.T) {
+	for _, s := range []*State{newStory(t).s, specimenState(t)} {
+		if err := s.BeginEpoch("c2", survivor()); err != nil {
+			t.Fatal(err)
+		}
+		s.RecordAct(audit.Act{Command: "recover", Ended: true})
+		acts := restored(t, s).Acts().Acts()
+		if recorded := len(acts) > 0 && acts[len(acts)-1].Command == "recover"; recorded != (s.Level() >= 2) {
+			t.Errorf("at level %d the acts are %+v", s.Level(), acts)
 		}
 	}
 }
