@@ -93,7 +93,7 @@ func (d *demo) hostKey(node int) (ssh.PublicKey, error) {
 	}
 	signer, err := ssh.ParsePrivateKey(data)
 	if err != nil {
-		return nil, folder.Damaged(path, "it is not an SSH key")
+		return nil, folder.DamagedDemo(path, "it is not an SSH key")
 	}
 	return signer.PublicKey(), nil
 }

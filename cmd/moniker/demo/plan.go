@@ -60,10 +60,10 @@ func makePlan(c Config, f *folder.Folder) (plan, error) {
 	}
 	if ok {
 		if err := folder.Strict(data, &p); err != nil {
-			return p, folder.Damaged(f.Path(planFile), err.Error())
+			return p, folder.DamagedDemo(f.Path(planFile), err.Error())
 		}
 		if err := p.check(); err != nil {
-			return p, folder.Damaged(f.Path(planFile), err.Error())
+			return p, folder.DamagedDemo(f.Path(planFile), err.Error())
 		}
 	} else {
 		if err := refuseForeign(f); err != nil {

@@ -39,7 +39,7 @@ func (d *demo) makeKeys() error {
 		}
 		if ok {
 			if _, err := ssh.ParsePrivateKey(data); err != nil {
-				return folder.Damaged(d.path(private), "it is not an SSH key")
+				return folder.DamagedDemo(d.path(private), "it is not an SSH key")
 			}
 			continue
 		}

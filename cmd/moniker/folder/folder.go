@@ -21,6 +21,7 @@ import (
 	"strings"
 	"syscall"
 
+	"moniker/cluster/store"
 	"moniker/cmd/moniker/cli"
 )
 
@@ -38,6 +39,8 @@ const (
 	RemovedFile = "removed"
 	// InitRefusedFile exists if another cluster dialled the node before it could make its own. It has the reason.
 	InitRefusedFile = "init-refused"
+	// LastBackupFile has the time of the newest good backup that the node knows of.
+	LastBackupFile = "last-backup"
 	// DemoFile has the nodes and ports of a demo.
 	DemoFile = "demo.json"
 )
@@ -59,8 +62,12 @@ type Folder struct {
 }
 
 // Open creates dir if necessary, locks it and writes the pid of this process. It fails at
-// once if another process has the folder open.
+// once if another process has the folder open, or if it belongs to another user.
 func Open(dir string, kind Kind) (*Folder, error) {
+	command := map[Kind]string{Node: "serve", Demo: "demo"}[kind]
+	if err := CheckUser(dir, command+" --dir "+cli.QuoteArg(dir), ""); err != nil {
+		return nil, err
+	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, cli.Failf(advice(dir, err), "cannot create %s: %s.", cli.Path(dir), reason(err))
 	}
@@ -267,10 +274,15 @@ func PID(dir string) (int, bool) {
 	return n, err == nil && n > 0
 }
 
-// Damaged returns the error for a file with wrong content.
+// Damaged returns the error for a file of a node with wrong content. The advice is the same as for a damaged
+// log, because nothing shows what else the folder has lost.
 func Damaged(path, why string) error {
-	return cli.Failf("Nothing was changed. Put the file back from a copy, or use another folder: --dir OTHER",
-		"%s is damaged: %s.", cli.Path(path), why)
+	return cli.Failf(store.JoinAnew, "%s is damaged: %s.", cli.Path(path), why)
+}
+
+// DamagedDemo returns the error for a file of a demo with wrong content.
+func DamagedDemo(path, why string) error {
+	return cli.Failf("Nothing was changed. Delete the folder of the demo, or use another one: --dir OTHER", "%s is damaged: %s.", cli.Path(path), why)
 }
 
 // advice returns what the user can do about an error of the file system, or "".

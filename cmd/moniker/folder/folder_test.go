@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"moniker/cluster/store"
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/transport"
@@ -167,6 +168,9 @@ func TestDamagedFilesAreNamedAndKept(t *testing.T) {
 			}
 			if err == nil || !strings.HasPrefix(err.Error(), path+" is damaged: ") || !strings.Contains(err.Error(), c.why) {
 				t.Errorf("got %v", err)
+			}
+			if e := new(cli.Error); !errors.As(err, &e) || e.Do != store.JoinAnew {
+				t.Errorf("the advice is not to replace the node: %q", e.Do)
 			}
 			if left, _ := os.ReadFile(path); string(left) != c.text {
 				t.Errorf("the file is %q now", left)

@@ -62,6 +62,10 @@ type Options struct {
 // Further are the options that release 0.2.0 does not know. The reader of their file ignores unknown
 // fields, so that all later releases can share it.
 type Further struct {
+	BackupDir   string `json:"backup_dir,omitempty"`   // empty: no scheduled backups
+	BackupEvery string `json:"backup_every,omitempty"` // as it was typed; empty: the default
+	BackupKeep  string `json:"backup_keep,omitempty"`  // as it was typed; empty: the default
+
 	LogLevel string `json:"log_level,omitempty"` // empty: info
 }
 

@@ -13,3 +13,6 @@ func lockNow(f *os.File) (taken bool, err error) {
 	err = windows.LockFileEx(windows.Handle(f.Fd()), how, 0, 1, 0, new(windows.Overlapped))
 	return errors.Is(err, windows.ERROR_LOCK_VIOLATION), err
 }
+
+// ownerOf knows no owners, because new files inherit the rights of their folder on Windows.
+func ownerOf(string) (uid int, usable, ok bool) { return 0, false, false }
