@@ -52,6 +52,8 @@ func kindOf(t *testing.T, d *demo, own *handmade, l string) string {
 	switch short := strings.TrimPrefix(l, "go run ./cmd/moniker "); {
 	case l == "go run ./cmd/moniker demo": // CI runs this command
 		return "demo"
+	case regexp.MustCompile(`^sudo .*moniker (admin backup|restore|recover) `).MatchString(l): // TestRunbookWorksOnAPackagedMachine runs these
+		return "package"
 	case l == "go test ./...", l == "go test -race ./...": // this is the running test
 		return "tests"
 	case l == "go install ./cmd/moniker":

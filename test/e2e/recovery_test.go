@@ -215,34 +215,3 @@ func TestKilledRecoveryCanBeRepeated(t *testing.T) {
 	d.serve(t, "n1")
 	goesOn(t, d, "n1", token)
 }
-
-// TestCronLineOfTheManual runs the line for cron, once with a node and once without.
-func TestCronLineOfTheManual(t *testing.T) {
-	d := sharedDemo(t)
-	page, err := os.ReadFile(filepath.Join("..", "..", "cmd", "moniker", "MAINTENANCE.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	m := regexp.MustCompile(`(?m)^30 3 \* \* \*  (.*)$`).FindSubmatch(page)
-	if m == nil {
-		t.Fatal("the manual has no line for cron")
-	}
-	into := t.TempDir()
-	cron := func(dir string) rig.Result {
-		line := strings.NewReplacer(`\%`, "%", "/var/backups/moniker", into, "/var/lib/moniker", dir, " moniker admin", " "+program+" admin").Replace(string(m[1]))
-		return run(t, d.env, "", "sh", "-c", line)
-	}
-	if r := cron(d.path("n1")).Want(t, exitDone); r.Out+r.Err != "" {
-		t.Errorf("it is not silent: %s", r)
-	}
-	backups, _ := filepath.Glob(filepath.Join(into, "20??-??-??"))
-	if len(backups) != 1 {
-		t.Fatalf("there are %d backups", len(backups))
-	}
-	if info, err := os.Stat(backups[0]); err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("%v, %v", info.Mode(), err)
-	}
-	if r := cron(d.path("none")); r.Exit != exitNoLeader || !strings.Contains(r.Out, "there is no folder ") {
-		t.Errorf("without a node: %s", r)
-	}
-}

@@ -120,7 +120,7 @@ func describe(cmd *cobra.Command, args []string) act {
 	}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		switch value := f.Value.String(); {
-		case cmd.InheritedFlags().Lookup(f.Name) != nil: // an output option
+		case cmd.InheritedFlags().Lookup(f.Name) != nil, f.Hidden: // an output option, or one that the program has added
 		case f.NoOptDefVal == "":
 			words = append(words, "--"+f.Name, cli.QuoteArg(safe.Line(plain.Text(value))))
 		case value == f.NoOptDefVal:

@@ -79,6 +79,9 @@ type Config struct {
 	Stopping <-chan struct{}       // closed when the node is about to stop; nil: never
 	Logger   hclog.Logger          // gets a line for each command that may have changed something; nil: none
 
+	// BackupEnded gets the result of each backup that was begun, except of one with --stale. It may be nil.
+	BackupEnded func(good bool)
+
 	// FetchHostKeys returns nil once Cluster.HostKeys has the newest keys of the cluster, or one of cluster's
 	// errors. If it is nil, this node's keys count as the newest.
 	FetchHostKeys func(context.Context) error
@@ -176,7 +179,7 @@ func (c *call) tree() *cobra.Command {
 	flags.BoolVar(&c.json, "json", false, "the same as -o json")
 	flags.BoolVar(&c.stale, "stale", false, "read this node's own copy, which may be out of date; works without a majority")
 	if c.program {
-		flags.String("dir", "", "folder of the node to ask, or of a demo; without it, ./moniker-demo")
+		flags.String("dir", "", "folder of the node to ask, or of a demo; without it, MONIKER_DIR, then ./moniker-demo, then /var/lib/moniker")
 	}
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		c.act = describe(cmd, args)

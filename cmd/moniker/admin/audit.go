@@ -191,6 +191,9 @@ func (a actJSON) key() string {
 }
 
 func (a actJSON) from() string {
+	if name, _, _ := strings.Cut(a.Command, " "); name == "restore" || name == "recover" { // no node ran
+		return "folder"
+	}
 	if a.UID != nil {
 		return "socket"
 	}

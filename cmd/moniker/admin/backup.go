@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -11,29 +12,50 @@ import (
 	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
+	"moniker/fsm/audit"
+	"moniker/sshfront/safe"
+)
+
+// The program adds the option Confirm to a backup. The node then reads standard input after the last byte, and
+// the backup counts only if that is Saved. Anything else is the reason why the file is not on the disk.
+const (
+	Confirm = "--confirm-saved"
+	Saved   = "saved"
 )
 
 func (c *call) backupCommand() *cobra.Command {
-	cmd := queryCommand("backup", "write a backup of the cluster to standard output", c.backup)
-	cmd.Long = "Write a backup of the cluster to standard output: moniker admin backup > FILE\n\n" +
+	var to string
+	var confirm bool
+	cmd := queryCommand("backup", "write a backup of the cluster to a file or to standard output", func(cmd *cobra.Command, _ []string) error {
+		if to != "" && to != "-" { // the program has taken the option out
+			return &cli.Error{Exit: cli.Usage, What: "a node opens no files, so --to does not work over SSH.", Do: overSSH}
+		}
+		return c.backup(cmd, confirm)
+	})
+	cmd.Long = "Write a backup of the cluster: moniker admin backup --to FILE\n" +
+		"Over SSH it goes to standard output: ssh HOST admin backup > FILE\n\n" +
 		"It has everything that was acknowledged before: users, rooms, messages, private ones too,\n" +
 		"settings, and the SSH host keys. Keep it secret. The node reads it back while it writes it.\n" +
-		"The file is whole if the exit status is 0.\n" +
-		"To make a new cluster from it: moniker restore"
+		"The file is whole if the exit status is 0.\n\n" +
+		"For backups on a schedule: moniker serve --backup-dir DIR\n" +
+		"To check a file, or to make a new cluster from it: moniker restore"
 	cmd.Annotations[file] = "yes"
+	cmd.Flags().StringVar(&to, "to", "", "file to write, with mode 0600; it is replaced only by a whole backup; not over SSH")
+	cmd.Flags().BoolVar(&confirm, Confirm[2:], false, "")
+	cmd.Flags().MarkHidden(Confirm[2:])
 	cmd.Args = func(_ *cobra.Command, args []string) error {
 		if len(args) == 0 && (c.output == "table" || c.output == "json") {
 			return nil
 		}
-		return &cli.Error{Exit: cli.Usage, What: "backup takes no file name, because it writes to standard output.", Do: toFile}
+		return &cli.Error{Exit: cli.Usage, What: "backup takes no file name as an argument or after -o.", Do: c.toFile()}
 	}
 	return cmd
 }
 
-func (c *call) backup(cmd *cobra.Command, _ []string) error {
+func (c *call) backup(cmd *cobra.Command, confirm bool) error {
 	switch {
 	case c.Width > 0:
-		return BackupToTerminal()
+		return notForTerminal(c.toFile())
 	case c.json:
 		return &cli.Error{Exit: cli.Usage, What: "a backup is not JSON.", Do: "Leave -o json out."}
 	}
@@ -56,6 +78,14 @@ func (c *call) backup(cmd *cobra.Command, _ []string) error {
 	} else if err := c.beginAct(cmd.Context()); err != nil {
 		return err
 	}
+	err := c.sendBackup(confirm)
+	if !c.stale && c.config.BackupEnded != nil {
+		c.config.BackupEnded(err == nil)
+	}
+	return err
+}
+
+func (c *call) sendBackup(confirm bool) error {
 	fmt.Fprintln(c.Stderr, backup.Notice)
 	out := &counter{Writer: c.Stdout}
 	stop := cli.Progress(c.Stderr, func() string { return fmt.Sprintf("%.1f MB written", float64(out.written.Load())/1e6) })
@@ -67,14 +97,34 @@ func (c *call) backup(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return cli.Failf("Delete the file, and make another backup.", "the backup is not whole: %s.", err)
 	}
+	if !confirm {
+		return nil
+	}
+	answer, _ := io.ReadAll(io.LimitReader(c.stdin(), audit.MaxError))
+	if string(answer) != Saved {
+		return cli.Failf("", "the backup was not saved: %s.", cmp.Or(safe.Line(string(answer)), "the client has not written all of it"))
+	}
 	return nil
 }
 
-const toFile = "Write it to a file: moniker admin backup > FILE"
+const (
+	toFile  = "Write it to a file: moniker admin backup --to FILE"
+	overSSH = "Write it to a private file on your machine: (umask 077; ssh HOST admin backup > FILE)"
+)
+
+// toFile returns how the caller gets a backup into a file.
+func (c *call) toFile() string {
+	if c.local {
+		return toFile
+	}
+	return overSSH
+}
 
 // BackupToTerminal returns the error for a backup whose output is a terminal.
-func BackupToTerminal() error {
-	return &cli.Error{Exit: cli.Usage, What: "a backup is not text for a terminal.", Do: toFile}
+func BackupToTerminal() error { return notForTerminal(toFile) }
+
+func notForTerminal(do string) error {
+	return &cli.Error{Exit: cli.Usage, What: "a backup is not text for a terminal.", Do: do}
 }
 
 // counter counts the bytes that are written.

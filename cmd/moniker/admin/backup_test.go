@@ -3,6 +3,7 @@ package admin
 import (
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -19,7 +20,7 @@ const secretNote = "Keep this backup secret: it has the SSH host key and all pri
 func TestBackupIsWrittenToFilesOnly(t *testing.T) {
 	f := empty(t)
 	golden(t, f.run(0, "backup"), 0, "a backup", secretNote)
-	golden(t, f.run(80, "backup"), 2, "", "moniker: a backup is not text for a terminal.\n  Write it to a file: moniker admin backup > FILE\n")
+	golden(t, f.run(80, "backup"), 2, "", "moniker: a backup is not text for a terminal.\n  Write it to a file: moniker admin backup --to FILE\n")
 	golden(t, f.run(0, "backup -o json"), 2, "", "moniker: a backup is not JSON.\n  Leave -o json out.\n")
 }
 
@@ -95,6 +96,37 @@ func TestBackupWithAFileNameShowsHowToWriteAFile(t *testing.T) {
 	f := empty(t)
 	for _, line := range []string{"backup chat.backup", "backup -o chat.backup"} {
 		golden(t, f.run(0, line), 2, "",
-			"moniker: backup takes no file name, because it writes to standard output.\n  Write it to a file: moniker admin backup > FILE\n")
+			"moniker: backup takes no file name as an argument or after -o.\n  Write it to a file: moniker admin backup --to FILE\n")
+	}
+}
+
+func TestBackupToAFileIsRefusedOverSSH(t *testing.T) {
+	f := empty(t)
+	f.ok(inc1, fsm.AddOperator{Identity: alice})
+	golden(t, f.call(Request{Args: []string{"backup", "--to", "chat.backup"}, Who: alice}), 2, "",
+		"moniker: a node opens no files, so --to does not work over SSH.\n"+
+			"  Write it to a private file on your machine: (umask 077; ssh HOST admin backup > FILE)\n")
+}
+
+func TestBackupCountsOnlyIfTheClientHasSavedIt(t *testing.T) {
+	for _, c := range []struct {
+		line, answer string
+		exit         int
+		results      []bool
+	}{
+		{"backup " + Confirm, Saved, cli.Done, []bool{true}},
+		{"backup " + Confirm, "input/output error", cli.Failed, []bool{false}},
+		{"backup " + Confirm, "", cli.Failed, []bool{false}},
+		{"backup", "", cli.Done, []bool{true}},
+		{"backup --stale", "", cli.Done, nil},
+	} {
+		f := empty(t)
+		var results []bool
+		config := f.config()
+		config.BackupEnded = func(good bool) { results = append(results, good) }
+		r := Request{Args: strings.Fields(c.line), Stdin: strings.NewReader(c.answer), Stdout: io.Discard, Stderr: io.Discard}
+		if exit := run(t.Context(), New(f, f, config), r); exit != c.exit || !slices.Equal(results, c.results) {
+			t.Errorf("%s with %q: exit status %d, results %v", c.line, c.answer, exit, results)
+		}
 	}
 }

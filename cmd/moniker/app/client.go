@@ -133,42 +133,6 @@ func ask(ctx context.Context, dir string, call socket.Call, s Streams) (exit int
 	}
 }
 
-// save is ask for a call whose answer is a file. It returns when the file is on the disk.
-func save(ctx context.Context, dir string, call socket.Call, s Streams) (exit int, err error) {
-	file, ok := s.Out.(*os.File)
-	if ok && term.IsTerminal(int(file.Fd())) { // a terminal that does not report its width looks like a file to the node
-		return 0, admin.BackupToTerminal()
-	}
-	errs := s.Err
-	var held bytes.Buffer
-	if sameFile(s.Out, s.Err) { // after 2>&1, a notice would spoil the file
-		s.Err = &held
-	}
-	exit, err = ask(ctx, dir, call, s)
-	if !ok || err != nil || exit != cli.Done {
-		held.WriteTo(errs)
-		return exit, err
-	}
-	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() {
-		return exit, nil
-	}
-	if err := file.Sync(); err != nil {
-		return 0, &socket.OutputError{Err: err}
-	}
-	return exit, nil
-}
-
-// sameFile reports whether two outputs are the same file or pipe.
-func sameFile(a, b io.Writer) bool {
-	info := func(w io.Writer) (i os.FileInfo) {
-		if file, ok := w.(*os.File); ok {
-			i, _ = file.Stat()
-		}
-		return i
-	}
-	return os.SameFile(info(a), info(b))
-}
-
 // watch runs a call that ends when ctx does. If the node stops or dies and dir is a demo's
 // folder, the call continues through another node, once through each. Events in between are
 // not shown.
@@ -219,30 +183,51 @@ func (c *countingReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// takeDir removes the option --dir from args, wherever it is before "--".
+// packagedDir is the folder of the systemd service.
+const packagedDir = "/var/lib/moniker"
+
+// takeDir removes the option --dir from args. Without it, the folder is MONIKER_DIR, or that of a demo, or
+// that of the service.
 func takeDir(args []string) (dir string, rest []string, err error) {
-	dir, rest = cli.ExpandPath(cmp.Or(variable("MONIKER_DIR"), defaultDir)), []string{}
+	dir, rest, err = takePath(args, "--dir", "The folder of a node or a demo: --dir DIR")
+	return cmp.Or(dir, cli.ExpandPath(variable("MONIKER_DIR")), firstFolder(defaultDir, packagedDir)), rest, err
+}
+
+// firstFolder returns the first of dirs that exists, and the first of all if none does.
+func firstFolder(dirs ...string) string {
+	for _, dir := range dirs {
+		if info, err := os.Stat(dir); err == nil && info.IsDir() {
+			return dir
+		}
+	}
+	return dirs[0]
+}
+
+// takePath removes an option for this process from args, wherever it is before "--", and returns its value
+// or "". hint is for the error if the value is missing.
+func takePath(args []string, option, hint string) (path string, rest []string, err error) {
+	rest = []string{}
 	for i := 0; i < len(args); i++ {
-		value, has := strings.CutPrefix(args[i], "--dir=")
+		value, has := strings.CutPrefix(args[i], option+"=")
 		switch {
 		case args[i] == "--":
-			return dir, append(rest, args[i:]...), nil
+			return path, append(rest, args[i:]...), nil
 		case has:
-			dir = cli.ExpandPath(value)
-		case args[i] == "--dir" && i+1 < len(args):
+		case args[i] == option && i+1 < len(args):
 			i++
-			dir = cli.ExpandPath(args[i])
-		case args[i] == "--dir":
-			dir = ""
+			value = args[i]
+		case args[i] == option:
+			value = ""
 		default:
 			rest = append(rest, args[i])
 			continue
 		}
-		if dir == "" {
-			return "", nil, usageError("--dir requires a value.", "The folder of a node or a demo: --dir DIR")
+		if value == "" {
+			return "", nil, usageError(option+" requires a value.", hint)
 		}
+		path = cli.ExpandPath(value)
 	}
-	return dir, rest, nil
+	return path, rest, nil
 }
 
 // wantsHelp reports whether the call only asks for help, for which no node is needed.

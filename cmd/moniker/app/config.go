@@ -27,6 +27,9 @@ type Config struct {
 	SSHConfig     string        // ssh_config that a demo's users need to reach other nodes; unset: none from now on
 	LogFormat     string        // text or json
 	LogLevel      string        // debug, info, warn or error
+	BackupDir     string        // folder for scheduled backups; unset: none from now on
+	BackupEvery   string        // a span
+	BackupKeep    string        // a number
 	Init          bool          // make a new cluster, if the folder is new
 	InitWait      time.Duration // how long Init first listens for a cluster that knows Peer already; zero: not at all
 	Join          string        // addresses of nodes whose cluster to join, with commas between them; if this one is a member already, where to look for the others

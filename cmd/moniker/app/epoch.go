@@ -6,35 +6,30 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/user"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/crypto/ssh"
 
 	"moniker/cluster"
-	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/fsm"
+	"moniker/fsm/audit"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/sshfront/render"
+	"moniker/sshfront/safe"
 	"moniker/transport"
 )
-
-// writeBackup writes a backup of what this node has applied.
-func writeBackup(w io.Writer, p parts, node *cluster.Node) error {
-	host := node.HostKeys()
-	return backup.Write(w, backup.Header{
-		Release: buildVersion(), Made: p.clock.Now().UTC(), Node: p.record.Name, HostKey: host.Now, NextHostKey: host.Next,
-	}, node.Image())
-}
 
 // beginEpoch makes the node of a folder the only one of a new cluster, which continues with the
 // state of an old one and has its SSH host keys. The nodes of the old cluster are strangers to
 // it, because it has another CA. The folder has the old files or the new ones, whenever this
-// is interrupted. The new ones are read back before they count.
-func beginEpoch(f *folder.Folder, r folder.Record, state *fsm.State, host cluster.HostKeys, errs io.Writer) error {
+// is interrupted. The new ones are read back before they count. command is for `admin audit`.
+func beginEpoch(f *folder.Folder, r folder.Record, state *fsm.State, host cluster.HostKeys, command string, errs io.Writer) error {
 	began := time.Now()
 	defer cli.Progress(errs, func() string { return "writing the new cluster: " + render.Ago(time.Since(began)) + " so far" })()
 	signers, err := parseHostKeys(host)
@@ -58,6 +53,7 @@ func beginEpoch(f *folder.Folder, r folder.Record, state *fsm.State, host cluste
 	if err != nil {
 		return err
 	}
+	state.RecordAct(localAct(command, r.Name, began))
 	files, err := f.Replacement()
 	if err != nil {
 		return err
@@ -67,6 +63,19 @@ func beginEpoch(f *folder.Folder, r folder.Record, state *fsm.State, host cluste
 		return err
 	}
 	return f.Replace(files)
+}
+
+// localAct returns the line of the audit for a command of this process that has succeeded.
+func localAct(command, node string, began time.Time) audit.Act {
+	line := func(text string, limit int) string {
+		text = safe.Line(text)
+		return strings.ToValidUTF8(text[:min(len(text), limit)], "")
+	}
+	a := audit.Act{Wall: id.Wall(began.UnixMicro()), UID: uint32(os.Geteuid()), Node: node, Command: line(command, audit.MaxCommand), Ended: true}
+	if u, err := user.Current(); err == nil {
+		a.Name = line(u.Username, audit.MaxName)
+	}
+	return a
 }
 
 // writeEpoch writes the files of a new cluster, and reads them as the start of a node does.
@@ -110,8 +119,9 @@ func printHostKeys(out io.Writer, host cluster.HostKeys, source string) {
 // printBegun prints how to continue with a folder after beginEpoch.
 func printBegun(out io.Writer, dir string, r folder.Record) {
 	arg := cli.QuoteArg(dir)
-	fmt.Fprintf(out, "%s is a cluster of its own now. To start it:\n  moniker serve --dir %s\n"+
-		"Other nodes join with an empty folder and a token:\n  moniker admin --dir %s token create\n", r.Name, arg, arg)
+	fmt.Fprintf(out, "APPLIED in `admin status` jumps to about 16 digits, so that no event id is given out twice.\n"+
+		"%s is a cluster of its own now. Start its service as usual, or:\n  moniker serve --dir %s\n"+
+		"Other nodes join with an empty folder: by --peers and --secret, or with a token:\n  moniker admin --dir %s token create\n", r.Name, arg, arg)
 }
 
 // contents says what a state has: "57 names, 1 room, 4,312 messages".

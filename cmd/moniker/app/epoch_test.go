@@ -235,7 +235,7 @@ func TestEpochThatCannotBeReadBackReplacesNothing(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := beginEpoch(f, r, state, cluster.HostKeys{Now: h.HostKey}, io.Discard); err == nil || clusterID(t, c) != was {
+		if err := beginEpoch(f, r, state, cluster.HostKeys{Now: h.HostKey}, "restore", io.Discard); err == nil || clusterID(t, c) != was {
 			t.Fatalf("%s has replaced the folder: %v", name, err)
 		}
 	}

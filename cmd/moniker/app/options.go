@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -49,6 +50,12 @@ func options(c *Config, r *folder.Record) []option {
 			usage: "format of the log: text or json"},
 		{flag: "log-level", given: &c.LogLevel, kept: &r.LogLevel, check: checkLogLevel,
 			usage: "least important lines that the log has: debug, info (the default), warn or error"},
+		{flag: "backup-dir", given: &c.BackupDir, kept: &r.BackupDir, optional: true, path: true,
+			usage: "existing folder for scheduled backups, local or shared by the nodes; off: make none"},
+		{flag: "backup-every", given: &c.BackupEvery, kept: &r.BackupEvery, check: checkBackupEvery,
+			usage: "make a backup when the newest in --backup-dir is so old (default " + defaultBackupEvery + ")"},
+		{flag: "backup-keep", given: &c.BackupKeep, kept: &r.BackupKeep, check: checkBackupKeep,
+			usage: "how many backups of this cluster stay in --backup-dir (default " + defaultBackupKeep + ")"},
 		{flag: "ssh-config", given: &c.SSHConfig, kept: &r.SSHConfig, optional: true, hidden: true,
 			usage: "ssh_config that a demo's users need; off: none"},
 	}
@@ -92,6 +99,9 @@ func (c Config) applyOptions(r folder.Record) folder.Record {
 	for _, o := range options(&c, &r) {
 		if *o.kept = cmp.Or(*o.given, *o.kept); o.optional && *o.kept == unset {
 			*o.kept = ""
+		}
+		if abs, err := filepath.Abs(*o.kept); o.path && *o.kept != "" && err == nil { // the next start may be in another folder
+			*o.kept = abs
 		}
 	}
 	if r.LogFormat == "text" {

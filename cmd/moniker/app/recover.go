@@ -50,6 +50,13 @@ func recoverNode(ctx context.Context, dir string, yes, copied bool, s Streams) e
 	if dir == "" {
 		return usageError("--dir is missing.", "The folder of the node that is left: --dir DIR")
 	}
+	command := "recover"
+	if copied {
+		command += " --from-copy"
+	}
+	if err := folder.CheckUser(dir, command+" --dir "+cli.QuoteArg(dir), ""); err != nil {
+		return err
+	}
 	if err := folder.FinishReplacing(dir); err != nil {
 		return err
 	}
@@ -87,7 +94,8 @@ func recoverNode(ctx context.Context, dir string, yes, copied bool, s Streams) e
 	if !yes && !confirmed(ctx, s) {
 		return cli.Failf("", "nothing was changed.")
 	}
-	if err := beginEpoch(f, r, left.State, hostKeysOf(keys), s.Err); err != nil {
+	command += fmt.Sprintf(" (cluster %s up to entry %d of term %d)", r.Cluster, left.Index, left.Term)
+	if err := beginEpoch(f, r, left.State, hostKeysOf(keys), command, s.Err); err != nil {
 		return err
 	}
 	printHostKeys(s.Out, hostKeysOf(keys), r.Name)

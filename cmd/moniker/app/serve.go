@@ -3,7 +3,6 @@ package app
 import (
 	"context"
 	"errors"
-	"io"
 	"net"
 	"strings"
 	"sync"
@@ -70,6 +69,9 @@ func withExitStatus(err error) error {
 
 func serve(ctx context.Context, c Config) (err error) {
 	if err := c.Validate(); err != nil {
+		return err
+	}
+	if err := folder.CheckUser(c.Dir, "serve --dir "+cli.QuoteArg(c.Dir), ""); err != nil {
 		return err
 	}
 	if err := folder.FinishReplacing(c.Dir); err != nil {
@@ -167,10 +169,11 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 	}
 	sshCtx, stopSSH := context.WithCancel(ctx)
 	defer stopSSH()
+	backups := newBackups(p, node)
 	commands := admin.New(node, node, admin.Config{
 		Self: p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(),
 		Age:    func() time.Duration { return node.Health().Away },
-		Backup: func(w io.Writer) error { return writeBackup(w, p, node) },
+		Backup: backups.write, BackupEnded: backups.ended,
 		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys,
 	})
 	front, err := newFront(p, node, commands)
@@ -212,6 +215,7 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 			stopSSH()
 		}
 	})
+	all.Go(func() { backups.schedule(sshCtx) })
 	all.Go(func() { recordLevel(operatorCtx, node, p) })
 	all.Go(func() { systemd().follow(node, sshCtx.Done(), operatorCtx.Done()) })
 	if p.scrape != nil {

@@ -191,7 +191,7 @@ func Other(dir string, than map[string]bool) (conn net.Conn, name string, ok boo
 
 // notReadable returns the error for a folder of another user.
 func notReadable(dir string) error {
-	return cli.Failf("Nothing was changed. Only the user that runs a node can use its folder.", "cannot read %s: permission denied.", cli.Path(dir))
+	return cli.Failf("Nothing was changed. Only root and the user that runs a node can use its folder: sudo moniker admin ...", "cannot read %s: permission denied.", cli.Path(dir))
 }
 
 func notRunning(format string, args ...any) error {

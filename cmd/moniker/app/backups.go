@@ -1,0 +1,125 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"syscall"
+	"time"
+
+	"moniker/cluster"
+	"moniker/cmd/moniker/backup"
+	"moniker/cmd/moniker/internal/backupdir"
+	"moniker/cmd/moniker/metrics"
+	"moniker/sshfront/amount"
+)
+
+const (
+	defaultBackupEvery = "24h"
+	defaultBackupKeep  = "7"
+	// majorityWithin is how long a scheduled backup waits for a majority, so that an election is no failure.
+	majorityWithin = 30 * time.Second
+	// reserve is the space that backups leave to a node on the same disk, because a node that cannot write stops.
+	reserve = 256 << 20
+)
+
+func checkBackupEvery(flag, typed string) error {
+	if every, err := amount.Span(typed); err != nil || every < time.Second || every == amount.Forever {
+		return usageError(fmt.Sprintf("invalid value for %s: %s.", flag, shown(typed)), "It is a time such as 24h or 30m. To make no backups: --backup-dir off")
+	}
+	return nil
+}
+
+func checkBackupKeep(flag, typed string) error {
+	if keep, err := amount.Number(typed); err != nil || keep < 1 || int64(int(keep)) != keep {
+		return usageError(fmt.Sprintf("invalid value for %s: %s.", flag, shown(typed)), "It is a number of backups, and at least 1.")
+	}
+	return nil
+}
+
+// backups makes the backups of a node, for its schedule and for `admin backup`.
+type backups struct {
+	parts
+	node  *cluster.Node
+	tally *backupdir.Tally
+}
+
+// newBackups also adds the metrics of backups.
+func newBackups(p parts, node *cluster.Node) backups {
+	b := backups{p, node, backupdir.NewTally(p.folder, p.clock.Now)}
+	p.metrics.Add(func() []metrics.Metric {
+		last, failures := b.tally.Counts()
+		return []metrics.Metric{
+			gauge("moniker_last_backup_timestamp_seconds", "Unix time of the newest good backup that this node has made or has seen in --backup-dir; 0 if none", last),
+			counter("moniker_backup_failures_total", "backups of this node that failed, scheduled or by 'admin backup'", failures),
+		}
+	})
+	return b
+}
+
+// write writes a backup of what this node has applied.
+func (b backups) write(w io.Writer) error {
+	host := b.node.HostKeys()
+	return backup.Write(w, backup.Header{
+		Release: buildVersion(), Made: b.clock.Now().UTC(), Node: b.record.Name, HostKey: host.Now, NextHostKey: host.Next,
+	}, b.node.Image())
+}
+
+// ended records the result of an `admin backup`.
+func (b backups) ended(good bool) {
+	if good {
+		b.tally.Good(b.clock.Now())
+	} else {
+		b.tally.Failed()
+	}
+}
+
+// schedule makes backups in --backup-dir from when the node serves until ctx ends.
+func (b backups) schedule(ctx context.Context) {
+	r, log := b.record, b.log.Named("backup")
+	if r.BackupDir == "" {
+		if r.BackupEvery != "" || r.BackupKeep != "" {
+			log.Warn("--backup-every and --backup-keep have no effect without --backup-dir")
+		}
+		return
+	}
+	typedEvery, typedKeep := cmp.Or(r.BackupEvery, defaultBackupEvery), cmp.Or(r.BackupKeep, defaultBackupKeep)
+	if err := errors.Join(checkBackupEvery("--backup-every", typedEvery), checkBackupKeep("--backup-keep", typedKeep)); err != nil { // the folder has remembered them
+		log.Error("this node makes no backups", "error", err)
+		return
+	}
+	every, _ := amount.Span(typedEvery)
+	keep, _ := amount.Number(typedKeep)
+	select {
+	case <-b.node.Ready():
+	case <-ctx.Done():
+		return
+	}
+	(&backupdir.Schedule{
+		Dir: r.BackupDir, Every: every, Keep: int(keep), Cluster: r.Cluster, Node: r.Name,
+		Sync: b.sync, Write: b.write, Now: b.clock.Now, Tally: b.tally, Log: log,
+		Room: func() error { return checkRoom(diskFree, b.folder.Dir(), r.BackupDir) },
+	}).Run(ctx)
+}
+
+// sync returns nil once the node has the newest state and host keys.
+func (b backups) sync(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, majorityWithin)
+	defer cancel()
+	if b.node.Read(ctx) != nil || b.node.FetchHostKeys(ctx) != nil {
+		return errors.New("this node reaches no majority, so its data may be out of date")
+	}
+	return nil
+}
+
+// checkRoom returns an error if all folders have less than the reserve, which is how one disk that fills looks.
+func checkRoom(free func(dir string) int64, dirs ...string) error {
+	for _, dir := range dirs {
+		if n := free(dir); n < 0 || n >= reserve {
+			return nil
+		}
+	}
+	return fmt.Errorf("%w: the last %d MiB are left to the node", syscall.ENOSPC, reserve>>20)
+}

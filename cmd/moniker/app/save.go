@@ -1,0 +1,127 @@
+package app
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/term"
+
+	"moniker/cmd/moniker/admin"
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/backupdir"
+	"moniker/cmd/moniker/socket"
+)
+
+// save is ask for `admin backup`. It returns when the backup is on the disk.
+func save(ctx context.Context, dir string, call socket.Call, s Streams) (exit int, err error) {
+	to, args, err := takePath(call.Args, "--to", "The file for the backup: --to FILE")
+	if err != nil {
+		return 0, err
+	}
+	call.Args = args
+	if to == "" || to == stdin {
+		return saveToOutput(ctx, dir, call, s)
+	}
+	failed := func(err error) error {
+		return cli.Failf("No backup was saved, and an earlier file of that name is unchanged.", "cannot write %s: %s.", cli.Path(to), reason(err))
+	}
+	file, err := backupdir.Create(to)
+	if err != nil {
+		return 0, failed(err)
+	}
+	defer file.Discard()
+	call.Width = 0
+	exit, unsaved, err := receive(ctx, dir, call, file, file.Commit, s.Err)
+	if unsaved != nil {
+		return 0, failed(unsaved)
+	}
+	return exit, err
+}
+
+// saveToOutput is save for standard output.
+func saveToOutput(ctx context.Context, dir string, call socket.Call, s Streams) (exit int, err error) {
+	file, ok := s.Out.(*os.File)
+	if ok && term.IsTerminal(int(file.Fd())) { // a terminal that does not report its width looks like a file to the node
+		return 0, admin.BackupToTerminal()
+	}
+	info, commit := infoOf(s.Out), func() error { return nil }
+	regular := info != nil && info.Mode().IsRegular()
+	if regular {
+		commit = file.Sync
+	}
+	var said bytes.Buffer
+	exit, unsaved, err := receive(ctx, dir, call, s.Out, commit, &said)
+	if unsaved != nil {
+		exit, err = 0, &socket.OutputError{Err: unsaved}
+	}
+	good := err == nil && exit == cli.Done
+	if good && regular && info.Mode().Perm()&0o044 != 0 && runtime.GOOS != "windows" {
+		fmt.Fprintf(&said, "moniker: other users may read this file, because it has mode %03o.\n  Run chmod 600 on it. To make a private file at once: moniker admin backup --to FILE\n", info.Mode().Perm())
+	}
+	if !good || !os.SameFile(info, infoOf(s.Err)) { // after 2>&1, a notice would spoil the file
+		said.WriteTo(s.Err)
+	}
+	return exit, err
+}
+
+// infoOf returns nil unless w is an open file or pipe.
+func infoOf(w io.Writer) (info os.FileInfo) {
+	if file, ok := w.(*os.File); ok {
+		info, _ = file.Stat()
+	}
+	return info
+}
+
+// receive writes a backup to out, and calls commit if it is whole. The node learns the result before it records
+// the command. unsaved is the error of out or of commit.
+func receive(ctx context.Context, dir string, call socket.Call, out io.Writer, commit func() error, errs io.Writer) (exit int, unsaved, err error) {
+	written, committed := &checked{Writer: out}, false
+	finish := sync.OnceValue(func() error {
+		unsaved = commit()
+		committed = unsaved == nil
+		return unsaved
+	})
+	confirming := call
+	confirming.Args = append(slices.Clone(call.Args), admin.Confirm)
+	var said bytes.Buffer
+	exit, err = ask(ctx, dir, confirming, Streams{In: &confirmation{finish: finish}, Out: written, Err: &said})
+	if err == nil && exit == cli.Usage { // a node of 0.2.0 does not know the option
+		said.Reset()
+		exit, err = ask(ctx, dir, call, Streams{Out: written, Err: &said})
+	}
+	if err == nil && exit == cli.Done {
+		finish()
+	}
+	if unsaved = cmp.Or(written.err, unsaved); unsaved == nil {
+		said.WriteTo(errs)
+	}
+	if committed { // also if the node has ended since
+		return cli.Done, nil, nil
+	}
+	return exit, unsaved, err
+}
+
+// confirmation is the standard input of a backup with admin.Confirm.
+type confirmation struct {
+	finish func() error
+	answer io.Reader
+}
+
+// Read implements io.Reader.
+func (c *confirmation) Read(p []byte) (int, error) {
+	if c.answer == nil {
+		c.answer = strings.NewReader(admin.Saved)
+		if err := c.finish(); err != nil {
+			c.answer = strings.NewReader(reason(err))
+		}
+	}
+	return c.answer.Read(p)
+}
