@@ -61,8 +61,7 @@ func restoreCommand(s Streams) *cobra.Command {
 func restore(ctx context.Context, c Config, from string, s Streams) error {
 	given := c.applyOptions(folder.Record{})
 	if host, err := os.Hostname(); err == nil {
-		name, _, _ := strings.Cut(host, ".")
-		c.Name, c.SSH, c.Peer = cmp.Or(c.Name, name), cmp.Or(c.SSH, ":2222"), cmp.Or(c.Peer, net.JoinHostPort(host, "7201"))
+		c = c.onHost(host, variable("MONIKER_PEERS") != "")
 	}
 	if err := c.Validate(); err != nil {
 		return err
@@ -104,6 +103,17 @@ func restore(ctx context.Context, c Config, from string, s Streams) error {
 	printHostKeys(s.Out, hostKeysIn(h), "the backup")
 	printBegun(s.Out, c.Dir, r)
 	return nil
+}
+
+// onHost returns c with the defaults of restore. The addresses matter only until serve is given others. If the node
+// will start with --peers, it finds its address in that list, so --peer need not have a host.
+func (c Config) onHost(host string, withPeers bool) Config {
+	name, _, _ := strings.Cut(host, ".")
+	c.Name, c.SSH, c.Peer = cmp.Or(c.Name, name), cmp.Or(c.SSH, ":2222"), cmp.Or(c.Peer, net.JoinHostPort(host, "7201"))
+	if listens, port, err := net.SplitHostPort(c.Peer); err == nil && isWildcard(listens) && withPeers {
+		c.AdvertisePeer = cmp.Or(c.AdvertisePeer, net.JoinHostPort(host, port))
+	}
+	return c
 }
 
 // readBackup reads and checks all of a backup.

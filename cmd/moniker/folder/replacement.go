@@ -94,14 +94,15 @@ func FinishReplacing(dir string) error {
 }
 
 // CheckEmpty returns an error if dir has files, so that no data is replaced by mistake.
-// What an interrupted restore or a failed first start leaves does not count.
+// What an interrupted restore leaves does not count, nor what a node leaves that has never been in a cluster.
 func CheckEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return cli.Failf(advice(dir, err), "%s cannot be used: %s.", cli.Path(dir), reason(err))
 	}
+	leftovers := []string{lockFile, pidFile, LogFile, LogFile + ".old", SocketFile, SocketName, nodeKeyFile, InitRefusedFile, "lost+found"}
 	for _, e := range entries {
-		if !slices.Contains([]string{lockFile, pidFile, LogFile, InitRefusedFile, "lost+found"}, e.Name()) && !strings.HasPrefix(e.Name(), unfinished) {
+		if !slices.Contains(leftovers, e.Name()) && !strings.HasPrefix(e.Name(), unfinished) {
 			return cli.Failf("Use an empty folder or a new one: --dir OTHER", "%s is not empty.", cli.Path(dir))
 		}
 	}

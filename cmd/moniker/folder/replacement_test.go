@@ -121,3 +121,15 @@ func TestCheckEmpty(t *testing.T) {
 		t.Errorf("with files: %v", err)
 	}
 }
+
+func TestFolderOfANodeThatOnlyWaitedIsEmpty(t *testing.T) {
+	f := open(t)
+	for _, name := range []string{LogFile, SocketFile, nodeKeyFile, nodeCertFile} {
+		if err := f.Write(name, nil); err != nil {
+			t.Fatal(err)
+		}
+		if err := CheckEmpty(f.Dir()); (err != nil) != (name == nodeCertFile) {
+			t.Errorf("with %s: %v", name, err)
+		}
+	}
+}
