@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -161,6 +162,7 @@ func checkBackup(ctx context.Context, from string, s Streams) error {
 			nodes = append(nodes, m.Name)
 		}
 	}
+	slices.Sort(nodes)
 	var out strings.Builder
 	row := func(label, format string, args ...any) {
 		fmt.Fprintf(&out, "%-14s %s\n", label, safe.Line(fmt.Sprintf(format, args...)))
