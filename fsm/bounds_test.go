@@ -15,6 +15,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
+	"moniker/fsm/member"
 	"moniker/fsm/origin"
 	"moniker/fsm/people"
 	"moniker/fsm/presence"
@@ -65,6 +66,7 @@ func TestTablesFitInMemory(t *testing.T) {
 
 		table.Histories: limit(setting.LimitAllBytes) + limit(setting.LimitAllMessages)*text,
 
+		table.Secrets:         500 + member.MaxBarred*2*member.MaxName,
 		table.Meta:            hashesKept * 100,
 		table.Settings:        len(setting.Definitions()) * 500,
 		table.Notices:         2 * setting.MaxMotd,

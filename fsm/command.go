@@ -77,6 +77,9 @@ const (
 	KindSetRegistered
 	KindForgetMember
 	KindSetReadOnly
+	KindSetSecret
+	KindPermitNode
+	KindAdmitMember
 	kinds // the number of kinds plus one; keep it last
 )
 
@@ -228,6 +231,12 @@ func (k Kind) command() (blank Command, level uint64) {
 		return ForgetMember{}, 2
 	case KindSetReadOnly:
 		return SetReadOnly{}, 3
+	case KindSetSecret:
+		return SetSecret{}, 3
+	case KindPermitNode:
+		return PermitNode{}, 3
+	case KindAdmitMember:
+		return AdmitMember{}, 3
 	}
 	return nil, 0
 }

@@ -88,6 +88,7 @@
 //   - rooms that wait for their operator: room.Room.Awaits
 //   - rooms for announcements: SetReadOnly and room.Room.ReadOnly
 //   - the preference private: who may write to a user in private, and invite them; room.Read.Wrote
+//   - nodes that join by a shared secret, and replace one that has lost its disk (secret.go)
 //
 // To add a command, write its type with the methods Kind, fields and run in the file of its
 // subject. Append its number, and its line in Kind.command with its feature level, to

@@ -170,6 +170,7 @@ func (c AddMember) run(t *tx) Answer {
 	if limit := t.setting.Get(setting.LimitMembers); int64(t.members.Len()) >= limit {
 		return tooMany(limit)
 	}
+	t.members.SetBarred(t.Turn, c.Name, false)
 	k.Used = c.Node
 	t.members.PutToken(t.Turn, k, turn.TokenSpent)
 	return done(t.members.PutMember(t.Turn, member.Member{
@@ -209,9 +210,9 @@ func (c SetRole) run(t *tx) Answer {
 	return done(t.members.PutMember(t.Turn, m, turn.MemberChanged))
 }
 
-func (t *tx) voters() int {
+func (s *State) voters() int {
 	n := 0
-	for _, m := range t.members.Members() {
+	for _, m := range s.members.Members() {
 		if m.Role == member.Voter {
 			n++
 		}
@@ -220,7 +221,8 @@ func (t *tx) voters() int {
 }
 
 // RemoveMember removes a node for good: its key is refused, its node lease ends, and its
-// names are in grace. The leader removes it from raft's configuration.
+// names are in grace. The leader removes it from raft's configuration. The shared secret does
+// not admit another node of its name.
 type RemoveMember struct{ Node id.Node }
 
 // Kind implements Command.
@@ -239,12 +241,17 @@ func (c RemoveMember) run(t *tx) Answer {
 	case m.Role == member.Voter && t.voters() == 1:
 		return refuse(LastVoter)
 	}
+	t.members.SetBarred(t.Turn, m.Name, true)
+	return done(t.removeMember(m))
+}
+
+func (t *tx) removeMember(m member.Member) id.Event {
 	t.lease.End(t.Turn, m.Incarnation, t.grace(), turn.NodeRemoved)
 	m.Role = member.Removed
 	if t.meta.level >= 2 {
 		t.members.NoteRemoval(t.Turn, m.ID)
 	}
-	return done(t.members.PutMember(t.Turn, m, turn.MemberRemoved))
+	return t.members.PutMember(t.Turn, m, turn.MemberRemoved)
 }
 
 // noteEarlierRemovals counts the removals of level 1, which have no time, from now.

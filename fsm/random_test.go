@@ -325,6 +325,12 @@ func (c *chaos) command(from id.Incarnation) Command {
 		return RemoveOperator{c.who()}
 	case k == 41:
 		return MakeToken{ID: fmt.Sprint(c.pick(4, "id")), Role: member.Role(c.pick(4, "role")), TTL: id.Minute}
+	case k == 42 && c.one(2):
+		n := c.node()
+		return []Command{
+			SetSecret{Fingerprint: []string{"", "f", "f", "g"}[c.pick(4, "secret")], First: c.one(2)}, PermitNode{"name" + string(n)},
+			AdmitMember{"f", c.node(), "name" + string(n), "p" + string(n), "s", c.node()},
+		}[c.pick(3, "of the secret")]
 	case k == 42:
 		return RevokeToken{fmt.Sprint(c.pick(4, "id"))}
 	case k == 43:

@@ -27,6 +27,9 @@ const (
 	overhead = 256 // bytes of an act beside its texts
 )
 
+// BySecret is the Name of an act that the shared secret has allowed. It has no Who, and the node's Address.
+const BySecret = "the secret"
+
 // Act is a command that an operator gave.
 type Act struct {
 	ID      id.Event

@@ -1,4 +1,4 @@
-// Package member holds the nodes of the cluster, the join tokens and the operators. It
+// Package member holds the nodes of the cluster, the join tokens, the shared secret and the operators. It
 // does not know raft: the leader brings raft's configuration in line with it.
 package member
 
@@ -104,6 +104,7 @@ type Table struct {
 	members   table.Table[id.Node, Member]
 	removals  table.Table[id.Node, removal]
 	tokens    table.Table[string, Token]
+	secret    table.Table[string, Secret]
 	operators table.Table[id.Identity, Operator]
 }
 
@@ -113,6 +114,7 @@ func New() *Table {
 		members:   table.ByText[id.Node, Member](),
 		removals:  table.ByText[id.Node, removal](),
 		tokens:    table.ByText[string, Token](),
+		secret:    table.ByText[string, Secret](),
 		operators: table.ByText[id.Identity, Operator](),
 	}
 }
@@ -152,7 +154,7 @@ func (t *Table) NoteIncarnation(tn *turn.Turn, m Member) {
 	m.Code(tn.Journal.Put(table.Members))
 }
 
-// Replace makes m the only node, and removes all join tokens.
+// Replace makes m the only node, and removes all join tokens and the secret.
 func (t *Table) Replace(tn *turn.Turn, m Member) {
 	for _, old := range t.members.Sorted() {
 		t.Forget(tn, old.ID)
@@ -160,6 +162,7 @@ func (t *Table) Replace(tn *turn.Turn, m Member) {
 	for _, k := range t.tokens.Sorted() {
 		t.DropToken(tn, k, false)
 	}
+	t.dropSecret(tn)
 	t.PutMember(tn, m, turn.MemberAdded)
 }
 
@@ -216,6 +219,7 @@ func (t *Table) Parts() []table.Part {
 		table.Rows(table.Tokens, &t.tokens, nil),
 		table.Rows(table.Operators, &t.operators, nil),
 		table.Rows(table.Removals, &t.removals, nil),
+		table.Rows(table.Secrets, &t.secret, nil),
 	}
 }
 

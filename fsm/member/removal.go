@@ -48,3 +48,13 @@ func (t *Table) Forget(tn *turn.Turn, n id.Node) {
 		tn.Journal.Delete(table.Removals, string(n))
 	}
 }
+
+// ForgetEarly deletes a removed node before KeepRemoved has passed, and the token that it could use again.
+func (t *Table) ForgetEarly(tn *turn.Turn, n id.Node) {
+	for _, k := range t.tokens.Sorted() {
+		if k.Used == n {
+			t.DropToken(tn, k, false)
+		}
+	}
+	t.Forget(tn, n)
+}

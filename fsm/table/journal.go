@@ -46,6 +46,7 @@ const (
 	ReadOnlyRooms
 	WaitingRooms
 	Writers
+	Secrets
 )
 
 // Level returns the feature level from which on snapshots have the section.

@@ -1,0 +1,146 @@
+package fsm
+
+import (
+	"slices"
+
+	"moniker/fsm/audit"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/member"
+	"moniker/fsm/setting"
+	"moniker/fsm/turn"
+	"moniker/fsm/wire"
+)
+
+// SetSecret registers the secret with which nodes join, or revokes it if Fingerprint is empty. With
+// First, it is refused if the cluster has or had one, so that no node undoes what an operator did.
+type SetSecret struct {
+	Fingerprint string
+	First       bool
+	By          id.Identity
+}
+
+// Kind implements Command.
+func (SetSecret) Kind() Kind { return KindSetSecret }
+
+func (c SetSecret) fields(x *wire.Coder) Command {
+	wire.String(x, &c.Fingerprint, member.MaxFingerprint)
+	x.Bool(&c.First)
+	wire.String(x, &c.By, lease.MaxIdentity)
+	return c
+}
+
+func (c SetSecret) run(t *tx) Answer {
+	switch s, had := t.members.Secret(); {
+	case had && s.Fingerprint == c.Fingerprint:
+		return Answer{Code: OK}
+	case had && c.First:
+		return refuse(Exists)
+	}
+	return done(t.members.SetSecret(t.Turn, c.Fingerprint, c.By))
+}
+
+// PermitNode lets the secret admit a node again whose name an operator has removed.
+type PermitNode struct{ Name string }
+
+// Kind implements Command.
+func (PermitNode) Kind() Kind { return KindPermitNode }
+
+func (c PermitNode) fields(x *wire.Coder) Command {
+	wire.String(x, &c.Name, member.MaxName)
+	return c
+}
+
+func (c PermitNode) run(t *tx) Answer {
+	if !t.members.SetBarred(t.Turn, c.Name, false) {
+		return refuse(NotThere)
+	}
+	return Answer{Code: OK}
+}
+
+// AdmitMember makes a node a member that has proven the secret. If a member has its name and address and
+// no live lease, the node takes the place and the role of that one, which has lost its disk. The same
+// node may repeat the command. It is recorded as an act.
+type AdmitMember struct {
+	Fingerprint string // of the secret
+	Node        id.Node
+	Name        string
+	Peer        string
+	SSH         string
+	Forget      id.Node // a removed node that raft does not know any more; it makes room at limit.members
+}
+
+// Kind implements Command.
+func (AdmitMember) Kind() Kind { return KindAdmitMember }
+
+func (c AdmitMember) fields(x *wire.Coder) Command {
+	wire.String(x, &c.Fingerprint, member.MaxFingerprint)
+	wire.String(x, &c.Node, lease.MaxNode)
+	wire.String(x, &c.Name, member.MaxName)
+	wire.String(x, &c.Peer, member.MaxAddr)
+	wire.String(x, &c.SSH, member.MaxAddr)
+	wire.String(x, &c.Forget, lease.MaxNode)
+	return c
+}
+
+// Check returns the answer that the command would get now, and the member that stands in its way or that it
+// replaces. A node asks it first, so that one that waits causes no entries.
+func (c AdmitMember) Check(s *State) (a Answer, other member.Member) {
+	secret, _ := s.members.Secret()
+	m, known := s.members.Member(c.Node)
+	switch {
+	case c.Node == "" || c.Name == "" || c.Peer == "":
+		return refuse(BadName), other
+	case c.Fingerprint == "" || c.Fingerprint != secret.Fingerprint:
+		return refuse(NoSuchToken), other
+	case known && m.Role == member.Removed:
+		return refuse(Denied), other
+	case known && m.Name != c.Name:
+		return refuse(Exists), m
+	case known:
+		return Answer{Code: OK}, other
+	}
+	for _, m := range s.members.Members() {
+		switch {
+		case m.Role == member.Removed || m.Name != c.Name && m.Peer != c.Peer:
+		case m.Name != c.Name || m.Peer != c.Peer:
+			return refuse(Exists), m
+		default:
+			other = m
+		}
+	}
+	forget, _ := s.members.Member(c.Forget)
+	switch limit := s.setting.Get(setting.LimitMembers); {
+	case slices.Contains(secret.Barred, c.Name):
+		return refuse(Unwanted), other
+	case s.lease.Live(other.Incarnation):
+		return refuse(InUse), other
+	case other.Role == member.Voter && s.voters() == 1:
+		return refuse(LastVoter), other
+	case int64(s.members.Len()) >= limit && forget.Role != member.Removed:
+		return tooMany(limit), other
+	}
+	return Answer{Code: OK}, other
+}
+
+func (c AdmitMember) run(t *tx) Answer {
+	a, old := c.Check(t.State)
+	if _, known := t.members.Member(c.Node); known || a.Code != OK {
+		return a
+	}
+	if int64(t.members.Len()) >= t.setting.Get(setting.LimitMembers) {
+		t.members.ForgetEarly(t.Turn, c.Forget)
+	}
+	role, act := member.Voter, "join "+c.Name
+	if old.ID != "" {
+		role, act = old.Role, "replace "+c.Name
+		t.removeMember(old)
+	}
+	at := t.members.PutMember(t.Turn, member.Member{ID: c.Node, Name: c.Name, Peer: c.Peer, SSH: c.SSH, Role: role, Wall: t.Wall}, turn.MemberAdded)
+	i, _ := t.lease.Incarnation(t.from)
+	admitter, _ := t.members.Member(i.Node)
+	t.acts.Begin(t.Turn, audit.Act{
+		ID: at, Wall: t.Wall, Name: audit.BySecret, Address: c.Peer[:min(len(c.Peer), audit.MaxAddress)], Node: admitter.Name, Command: act, Ended: true,
+	})
+	return done(at)
+}
