@@ -17,7 +17,8 @@
 // A node that is not a member yet has no certificate. It joins (Join) with a JoinToken that is
 // valid once. Both sides prove that they know the token. The proof includes a value that is
 // unique to the TLS connection, so the secret is never sent and a man in the middle cannot use
-// the proof.
+// the proof. A secret that all nodes share is proven in the same way (SecretToken), also to a node
+// that is no member yet (Newcomer).
 //
 // Nodes of different clusters refuse each other. A port reports them (Observer), and AwaitCaller and
 // ClusterAt find them without a port. None of this is authenticated.

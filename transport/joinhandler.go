@@ -54,13 +54,12 @@ func (p *Port) HandleJoin(
 func (d *joinHandler) serve(ctx context.Context, raw net.Conn, secure *tls.Conn, leave func()) {
 	conn := &Conn{Conn: secure, raw: raw, table: d.port.conns}
 	defer conn.Close()
-	proof, key, request, err := d.prove(ctx, secure)
+	within, cancel := context.WithTimeout(ctx, d.port.config.HandshakeTimeout)
+	proof, key, request, err := proveJoin(within, secure, d.port.config.Credentials.Key.Public(), d.lookup)
+	cancel()
 	leave()
 	conn.PeerID = NodeID(request.PeerPub)
 	if err != nil {
-		if errors.Is(err, ErrTokenRefused) {
-			WriteFrame(secure, kindToken, nil)
-		}
 		d.port.logRejected(raw, fmt.Errorf("join request: %w", err))
 		return
 	}
@@ -73,9 +72,15 @@ func (d *joinHandler) serve(ctx context.Context, raw net.Conn, secure *tls.Conn,
 	WriteFrame(secure, kind, proof.seal(key, kind, body))
 }
 
-// prove reads a request and checks that the sender knows the token. An unknown token takes the
-// same steps as a wrong secret, so that the answer does not tell them apart.
-func (d *joinHandler) prove(ctx context.Context, secure *tls.Conn) (proof joinProof, key [32]byte, request JoinRequest, err error) {
+// errOtherSecret is ErrTokenRefused for the log of a node, if the token was a shared secret.
+var errOtherSecret = errors.New("its shared secret is not that of this node")
+
+// proveJoin reads a request and checks that the sender knows the token, or sends the refusal. An unknown
+// token takes the same steps as a wrong secret, so that the answer does not tell them apart. own is the
+// key of this side.
+func proveJoin(
+	ctx context.Context, secure *tls.Conn, own ed25519.PublicKey, lookup func(ctx context.Context, tokenID string) ([32]byte, bool),
+) (proof joinProof, key [32]byte, request JoinRequest, err error) {
 	pub, err := peerKey(secure.ConnectionState())
 	if err != nil {
 		return proof, key, request, err
@@ -92,15 +97,16 @@ func (d *joinHandler) prove(ctx context.Context, secure *tls.Conn) (proof joinPr
 	if err != nil {
 		return proof, key, request, err
 	}
-	own := d.port.config.Credentials.Key.Public()
 	if proof, err = newJoinProof(secure, msg.tokenID, own, false); err != nil {
 		return proof, key, request, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, d.port.config.HandshakeTimeout)
-	defer cancel()
-	key, known := d.lookup(ctx, msg.tokenID)
+	key, known := lookup(ctx, msg.tokenID)
 	right := hmac.Equal(msg.mac, proof.mac(key, roleJoiner, kindJoin, msg.payload))
 	if !known || !right {
+		WriteFrame(secure, kindToken, nil)
+		if msg.tokenID == SecretID {
+			return proof, key, request, errOtherSecret
+		}
 		return proof, key, request, ErrTokenRefused
 	}
 	request.TokenID, request.Payload = msg.tokenID, msg.payload

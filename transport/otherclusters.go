@@ -108,13 +108,13 @@ func AwaitCaller(ctx context.Context, l net.Listener) (first Caller, called bool
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var once sync.Once
-	stop, ok := handshakeAll(l, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+	stop, ok := handshakeAll(l, nil, func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if caller, isNode := callerOf(hello); isNode {
 			once.Do(func() { first, called = caller, true })
 			cancel()
 		}
 		return nil, errors.New("no node runs here yet")
-	}})
+	})
 	if ok {
 		<-ctx.Done()
 	}
@@ -122,23 +122,30 @@ func AwaitCaller(ctx context.Context, l net.Listener) (first Caller, called bool
 	return first, called
 }
 
-// ClusterAt returns the ID of the cluster whose node answers at addr. It begins to join with key
-// and leaves after the handshake, so the other node takes it for no Caller.
+// ClusterAt returns the ID of the cluster whose node answers at addr.
 func ClusterAt(ctx context.Context, network Network, addr string, key NodeKey) (string, error) {
+	_, cluster, err := NodeAt(ctx, network, addr, key)
+	if err == nil && cluster == "" {
+		err = fmt.Errorf("%s answered with a certificate that names no cluster", addr)
+	}
+	return cluster, err
+}
+
+// NodeAt returns the ID of the node that answers at addr, and that of its cluster, which is empty for a
+// Newcomer. It begins to join with key and leaves after the handshake, so the other node takes it for no Caller.
+func NodeAt(ctx context.Context, network Network, addr string, key NodeKey) (node, cluster string, err error) {
 	config, err := joinClient(key)
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
 	raw, secure, err := joinDial(ctx, network, addr, config)
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
 	defer raw.Close()
 	raw.SetDeadline(time.Now().Add(defaultHandshakeTimeout))
 	_ = secure.Close() // an orderly end is not logged there
-	id := clusterOf(secure.ConnectionState().PeerCertificates[0])
-	if id == "" {
-		return "", fmt.Errorf("%s answered with a certificate that names no cluster", addr)
-	}
-	return id, nil
+	state := secure.ConnectionState()
+	pub, err := peerKey(state)
+	return NodeID(pub), clusterOf(state.PeerCertificates[0]), err
 }

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"sync"
-	"time"
 )
 
 // reachProto is spoken by a node that joins. It has no content: the handshake proves who
@@ -17,43 +15,7 @@ const reachProto = "moniker-reach/1"
 // AnswerReaches answers Port.Reaches on l, as the owner of key, until stop is called. l stays
 // open. AnswerReaches returns false if l cannot be interrupted, which TCP can.
 func AnswerReaches(l net.Listener, key NodeKey) (stop func(), ok bool) {
-	config, err := joinClient(key)
-	if err != nil {
-		return func() {}, false
-	}
-	config.NextProtos, config.VerifyConnection = []string{reachProto}, nil
-	return handshakeAll(l, config)
-}
-
-// handshakeAll answers each connection of l with a handshake and closes it, until stop is called. l
-// stays open. ok is false if l cannot be interrupted.
-func handshakeAll(l net.Listener, config *tls.Config) (stop func(), ok bool) {
-	interruptible, ok := l.(interface{ SetDeadline(time.Time) error })
-	if !ok {
-		return func() {}, false
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	var work sync.WaitGroup
-	work.Go(func() {
-		for {
-			raw, err := l.Accept()
-			if err != nil {
-				return
-			}
-			work.Go(func() {
-				defer raw.Close()
-				within, cancel := context.WithTimeout(ctx, defaultHandshakeTimeout)
-				defer cancel()
-				_ = tls.Server(raw, config).HandshakeContext(within) // the other side sees whether it fails
-			})
-		}
-	})
-	return func() {
-		cancel()
-		interruptible.SetDeadline(time.Unix(1, 0))
-		work.Wait()
-		interruptible.SetDeadline(time.Time{})
-	}, true
+	return Newcomer{Key: key}.Answer(l)
 }
 
 // Reaches returns nil if the node with this ID answers at addr. It must be in AnswerReaches.
