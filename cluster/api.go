@@ -10,7 +10,15 @@ import (
 
 // Ready returns a channel that is closed when the node serves. By then its incarnation is
 // registered, so it has applied everything that was committed before.
-func (n *Node) Ready() <-chan struct{} { return n.env.Ready.Done() }
+func (n *Node) Ready() <-chan struct{} { return n.entry.Ready().Done() }
+
+// Admits returns a channel that is closed when users may connect, which is never after Ready. It is closed
+// from the start unless the node has Shared.Peers. Then a new node waits for its vote, and a new cluster
+// for all its peers.
+func (n *Node) Admits() <-chan struct{} { return n.entry.Open().Done() }
+
+// Awaits returns what Admits waits for, or nothing.
+func (n *Node) Awaits() string { return n.entry.Awaits() }
 
 // Name returns the node's name.
 func (n *Node) Name() string { return n.env.Name }
@@ -67,7 +75,7 @@ func (n *Node) Counts() Counts {
 		TimesLeading: n.leadership.Times(), IncarnationsLost: n.keeper.Lost(), ReadsConfirmed: n.reader.Confirmed(),
 		SnapshotsInstalled: n.installed.Load(), OtherClusterCalls: calls, TakenAddresses: int64(len(others.Taken)),
 		LogBytes: n.store.Size(), Sessions: int64(n.seats.Count()), Standing: standingGauge(n.Health().Standing),
-		Leads: gauge(n.leadership.Leads()), Ready: gauge(n.env.Ready.IsSet()), HasLeader: gauge(hasLeader),
+		Leads: gauge(n.leadership.Leads()), Ready: gauge(n.entry.Ready().IsSet()), HasLeader: gauge(hasLeader),
 		Term: int64(n.view.Term()), Level: int64(n.view.Level()), Voters: int64(len(n.view.Voters())),
 		ClockAhead: n.survey.ClockAhead().Milliseconds(),
 	}

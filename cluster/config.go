@@ -22,6 +22,7 @@ type Config struct {
 	Peer, SSH string   // addresses for other nodes and for users
 	Found     bool     // this node founds the cluster: on an empty store it becomes the first voter
 	Hints     []string // addresses at which other members may be, for a node that does not know where they have moved
+	Shared    Shared   // the configuration that all nodes share; may be zero
 
 	Port      func(removed, stranger func(nodeID string) bool) (*transport.Port, error) // for transport.Config
 	Self      id.Node

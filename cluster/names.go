@@ -106,6 +106,8 @@ type (
 	HostKeys = secrets.HostKeys
 	// Applicant is how a new node describes itself.
 	Applicant = join.Applicant
+	// Shared is the configuration that all nodes of a cluster share.
+	Shared = join.Shared
 	// Joined is everything a new node needs to be a member.
 	Joined = join.Joined
 )

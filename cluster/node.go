@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -72,6 +73,7 @@ type Node struct {
 
 	// Membership.
 	secrets    *secrets.Keeper
+	entry      *join.Entry
 	reconciler *membership.Reconciler
 	removal    *membership.Removal
 	search     *membership.Search
@@ -163,13 +165,15 @@ func (n *Node) wireMembership(c Config) {
 	n.secrets = secrets.New(n.env, n.view, n.timing, n.port, n.peers, c.Authority, c.HostKeys, secrets.Hooks{
 		KeepHostKeys: c.KeepHostKeys, KeepCA: c.KeepCA, Read: n.reader.Read, Status: n.survey.Status, CAChanged: n.gate.Recheck,
 	})
-	join.Serve(n.env, n.view, n.machine, n.port, n.peers, n.secrets, join.Cluster{Read: n.reader.Read, Propose: n.keeper.Propose})
+	whole := join.Cluster{Read: n.reader.Read, Propose: n.keeper.Propose}
+	join.Serve(n.env, n.view, n.machine, n.port, n.peers, n.secrets, whole, c.Shared.Secret)
+	n.entry = join.NewEntry(n.env, n.view, n.machine, whole, c.Shared)
 	n.reconciler = membership.NewReconciler(n.env, n.view, n.machine, n.timing, n.peers, membership.Hooks{
 		OpenTerm: n.leadership.OpenTerm, HandOver: n.handover.ToAny, Propose: n.keeper.Propose,
 		LostElsewhere: n.configuration.IsLostElsewhere, BeginMove: n.trans.BeginMove,
 	})
 	n.removal = membership.NewRemoval(n.env, n.view, n.timing, n.peers)
-	n.search = membership.NewSearch(n.env, n.view, n.peers, n.gate, n.configuration, c.Hints)
+	n.search = membership.NewSearch(n.env, n.view, n.peers, n.gate, n.configuration, slices.Concat(c.Hints, c.Shared.Peers))
 }
 
 // loops returns what Run starts. Each has a goroutine, and returns when ctx ends.
@@ -195,6 +199,8 @@ func (n *Node) loops(ctx context.Context) []func() {
 		func() { n.witness.Keep(ctx, n.view.IsMember, n.store.Write) },
 		func() { n.survey.Run(ctx, n.measured) },
 		func() { n.secrets.Run(ctx) },
+		func() { n.entry.Run(ctx) },
+		func() { n.entry.Compare(ctx) },
 		func() { n.reconciler.Run(ctx) },
 		func() { n.removal.Run(ctx) },
 		func() { n.search.Run(ctx, func() bool { return n.Health().Standing == Serving }) },

@@ -38,17 +38,21 @@ type admitter struct {
 	peers   *peer.Peers
 	secrets *secrets.Keeper
 	cluster Cluster
+	secret  transport.JoinToken // zero if this node has none
 }
 
 // Serve makes a port admit new nodes.
-func Serve(env *base.Env, v *view.View, m *replica.Machine, port *transport.Port, peers *peer.Peers, s *secrets.Keeper, c Cluster) {
-	ad := &admitter{env: env, view: v, machine: m, port: port, peers: peers, secrets: s, cluster: c}
+func Serve(env *base.Env, v *view.View, m *replica.Machine, port *transport.Port, peers *peer.Peers, s *secrets.Keeper, c Cluster, secret transport.JoinToken) {
+	ad := &admitter{env: env, view: v, machine: m, port: port, peers: peers, secrets: s, cluster: c, secret: secret}
 	port.HandleJoin(ad.lookupToken, ad.admit)
 }
 
 // lookupToken reads only this node's state, because unauthenticated nodes can cause the
 // call.
 func (ad *admitter) lookupToken(_ context.Context, tokenID string) (key [32]byte, ok bool) {
+	if tokenID == ad.secret.ID { // no request has an empty ID
+		return ad.secret.Key(), true
+	}
 	ad.machine.View(func(s *fsm.State) {
 		t, known := s.Members().Token(tokenID)
 		key, ok = t.Key256, known && t.Expires > s.Time()
@@ -63,6 +67,10 @@ func (ad *admitter) admit(ctx context.Context, r transport.JoinRequest) ([]byte,
 	if err != nil {
 		return nil, err
 	}
+	bySecret := r.TokenID == ad.secret.ID
+	if err := ad.checkLeader(); err != nil && bySecret {
+		return nil, err
+	}
 	if authority, _ := ad.secrets.Get(); authority == nil {
 		return nil, ad.redirectToLeader()
 	}
@@ -74,12 +82,16 @@ func (ad *admitter) admit(ctx context.Context, r transport.JoinRequest) ([]byte,
 	if level := ad.view.Level(); a.Level < level {
 		return nil, ad.outdated(a, level)
 	}
+	var command fsm.Command = fsm.AddMember{Token: r.TokenID, Node: id.Node(r.PeerID), Name: a.Name, Peer: a.Peer, SSH: a.SSH}
+	if bySecret {
+		if command, err = ad.bySecret(id.Node(r.PeerID), a); err != nil {
+			return nil, err
+		}
+	}
 	if err := ad.checkReach(ctx, r.PeerID, a); err != nil {
 		return nil, err
 	}
-	answer, err := ad.cluster.Propose(ctx, fsm.AddMember{
-		Token: r.TokenID, Node: id.Node(r.PeerID), Name: a.Name, Peer: a.Peer, SSH: a.SSH,
-	})
+	answer, err := ad.cluster.Propose(ctx, command)
 	if err != nil {
 		return nil, fmt.Errorf("%w; try again", err)
 	}
@@ -124,9 +136,11 @@ func admissionError(a fsm.Answer, name string) error {
 	case fsm.NoSuchToken:
 		return errors.New(tokenSpent)
 	case fsm.Exists:
-		return fmt.Errorf("the cluster has a node called %s already: choose another --name", name)
+		return fmt.Errorf("the cluster has a node called %s already: choose another --name, or if that node is lost: moniker admin node remove %[1]s", name)
 	case fsm.Denied:
 		return errors.New("this node was removed from the cluster, for good: start with an empty folder")
+	case fsm.InUse, fsm.Unwanted, fsm.LastVoter:
+		return fmt.Errorf("%s cannot be replaced now", name)
 	case fsm.TooMany:
 		return fmt.Errorf("the cluster has %d nodes, its limit", a.Refusal.Limit)
 	}

@@ -1,0 +1,69 @@
+package join
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/member"
+)
+
+// checkLeader refuses a node with the secret at once if there is no leader, so that it asks the next peer.
+func (ad *admitter) checkLeader() error {
+	if _, _, known := ad.view.Leader(); known {
+		return nil
+	}
+	return fmt.Errorf("%s knows no leader. Start the other members. If a majority of them has lost its disks: moniker recover --help", ad.env.Name)
+}
+
+// bySecret returns the command that admits a node with the secret, or what the node must wait for.
+//
+// The command replaces a voter only if the other voters are a majority, because they alone commit it: the
+// lease of the old one has ended, and the new one has its address. The CA's key is not lost, because
+// this node has it.
+func (ad *admitter) bySecret(node id.Node, a Applicant) (fsm.Command, error) {
+	c := fsm.AdmitMember{Fingerprint: ad.secret.Fingerprint(), Node: node, Name: a.Name, Peer: a.Peer, SSH: a.SSH, Forget: ad.oldestRemoved()}
+	if answer, newer := fsm.RefuseNewer(c, ad.view.Level()); newer {
+		return nil, fmt.Errorf("joining by the secret needs feature level %d. On a member: moniker admin upgrade", answer.Refusal.Limit)
+	}
+	var answer fsm.Answer
+	var other member.Member
+	var secret member.Secret
+	var registered bool
+	ad.machine.View(func(s *fsm.State) {
+		answer, other = c.Check(s)
+		secret, registered = s.Members().Secret()
+	})
+	switch code := answer.Code; {
+	case code == fsm.NoSuchToken && !registered:
+		return nil, errors.New("the cluster has not registered the secret yet")
+	case code == fsm.NoSuchToken && secret.Fingerprint == "":
+		return nil, fmt.Errorf("an operator has revoked the cluster's secret. To register this one, on %s: moniker admin token secret set", ad.env.Name)
+	case code == fsm.NoSuchToken:
+		return nil, fmt.Errorf("the cluster has registered another secret. To register this one, on %s: moniker admin token secret set", ad.env.Name)
+	case code == fsm.Unwanted:
+		return nil, fmt.Errorf("an operator has removed %s. To let it return, on a member: moniker admin token secret permit %[1]s", a.Name)
+	case code == fsm.InUse:
+		return nil, fmt.Errorf("%s is a member, and is replaced when its lease has ended", a.Name)
+	case code == fsm.Exists && other.Name != a.Name:
+		return nil, fmt.Errorf("the member at %s is called %s. To replace it: --name %[2]s", other.Peer, other.Name)
+	case code == fsm.Exists:
+		return nil, fmt.Errorf("a member is called %s and is at %s, not at %s. Choose another --name, or if that one is lost, on a member: "+
+			"moniker admin node remove %[1]s && moniker admin token secret permit %[1]s", a.Name, other.Peer, a.Peer)
+	}
+	return c, admissionError(answer, a.Name)
+}
+
+// oldestRemoved returns the removed node that joined first and that raft does not know, or nothing.
+func (ad *admitter) oldestRemoved() id.Node {
+	removed := slices.DeleteFunc(slices.Clone(ad.view.Members()), func(m member.Member) bool {
+		return m.Role != member.Removed || ad.view.IsServer(m.ID)
+	})
+	if len(removed) == 0 {
+		return ""
+	}
+	return slices.MinFunc(removed, func(a, b member.Member) int { return cmp.Compare(a.Wall, b.Wall) }).ID
+}
