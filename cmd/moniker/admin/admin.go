@@ -75,6 +75,7 @@ type Config struct {
 	Self     string               // this node's name
 	Age      func() time.Duration // time since this node last had the newest state for sure
 	Feed     Feed
+	Secret   string                // the fingerprint of this node's shared secret; empty: it has none
 	Backup   func(io.Writer) error // writes a backup of what this node has applied
 	Stopping <-chan struct{}       // closed when the node is about to stop; nil: never
 	Logger   hclog.Logger          // gets a line for each command that may have changed something; nil: none

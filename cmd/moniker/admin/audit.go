@@ -22,7 +22,7 @@ import (
 // actJSON is an act of an operator.
 type actJSON struct {
 	Time    stamp   `json:"time"`
-	By      text    `json:"by"`      // the operator; null for a local user
+	By      text    `json:"by"`      // the operator; null for a local user, and for a node that joined by the secret
 	ByNick  text    `json:"by_nick"` // the operator's name at that time
 	UID     *uint32 `json:"uid"`     // of the local user; null for an operator with a key
 	User    text    `json:"user"`    // the name of the local user
@@ -172,7 +172,10 @@ func copyAct(a audit.Act) actJSON {
 	j := actJSON{
 		Time: stamp(a.Wall), By: text(a.Who), ByNick: text(a.Name), Address: text(a.Address), Node: a.Node, Command: a.Command, Error: text(a.Error),
 	}
-	if a.Who == "" {
+	switch {
+	case a.Who == "" && a.Address != "": // audit.BySecret
+		j.User, j.ByNick = text(a.Name), ""
+	case a.Who == "":
 		j.UID, j.User, j.ByNick = &a.UID, text(a.Name), ""
 	}
 	if a.Ended {
@@ -187,7 +190,7 @@ func (a actJSON) key() string {
 	if a.UID != nil {
 		return localUser(*a.UID)
 	}
-	return short(string(a.By))
+	return cmp.Or(short(string(a.By)), "-")
 }
 
 func (a actJSON) from() string {

@@ -34,8 +34,8 @@ type madeTokenJSON struct {
 }
 
 func (c *call) tokenCommand() *cobra.Command {
-	return cli.Group("token", "tokens with which new nodes join; each works once",
-		c.tokenCreate(),
+	return cli.Group("token", "tokens with which new nodes join, each once, and the secret of --peers",
+		c.tokenCreate(), c.secretCommand(),
 		queryCommand("list", "list all tokens that have not expired", c.tokenList),
 		cli.Command("revoke ID", "revoke a token; a node that has used it stays", func(cmd *cobra.Command, args []string) error {
 			if err := c.changeBlind(cmd.Context()); err != nil {

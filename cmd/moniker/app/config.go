@@ -30,6 +30,9 @@ type Config struct {
 	BackupDir     string        // folder for scheduled backups; unset: none from now on
 	BackupEvery   string        // a span
 	BackupKeep    string        // a number
+	Peers         string        // addresses of all voters, with commas between them; unset: none from now on. With them, empty fields are not remembered
+	Secret        string        // @FILE with the secret that they share; unset: none from now on
+	SecretText    string        // or the secret itself, which is not remembered
 	Init          bool          // make a new cluster, if the folder is new
 	InitWait      time.Duration // how long Init first listens for a cluster that knows Peer already; zero: not at all
 	Join          string        // addresses of nodes whose cluster to join, with commas between them; if this one is a member already, where to look for the others
@@ -53,6 +56,10 @@ func (c Config) Validate() error {
 		return usageError("--init-wait is negative.", "It is a time such as 30s, or 0.")
 	case c.Init && c.Join != "":
 		return usageError("--init and --join exclude each other.", "--init makes a new cluster, and --join joins an existing one.")
+	case c.isComplete() && (c.Init || c.Join != ""):
+		return usageError("--peers excludes --init and --join.", "Leave them out. With --peers, the nodes found a cluster or join theirs by themselves.")
+	case c.isComplete() && c.SecretText == "" && (c.Secret == "" || c.Secret == unset):
+		return usageError("--peers requires a secret: --secret @FILE, or MONIKER_SECRET.", makeSecret)
 	}
 	if err := c.checkOptions(); err != nil || c.Join == "" {
 		return err
@@ -75,33 +82,44 @@ func (c Config) othersToJoin(r folder.Record) []string {
 // has a record.
 func (c Config) merge(was folder.Record, known bool) (folder.Record, error) {
 	r := c.applyOptions(was)
+	if c.isComplete() {
+		var err error
+		if r, err = c.withDefaults(was); err != nil {
+			return r, err
+		}
+	}
 	if known && was.Node != "" && r.Name != was.Name {
 		return r, cli.Failf("Start it as "+was.Name+", or use another folder: --dir OTHER", "%s is the folder of %s.", cli.Path(c.Dir), was.Name)
 	}
 	for _, f := range []struct{ flag, value string }{{"--name", r.Name}, {"--ssh", r.SSH}, {"--peer", r.Peer}} {
 		if f.value == "" {
-			return r, usageError(f.flag+" is missing.", "The first start with a folder needs --name, --ssh and --peer.")
+			return r, usageError(f.flag+" is missing.", "The first start with a folder needs --peers and --secret, or --name, --ssh and --peer.")
 		}
 	}
-	if host, _, _ := net.SplitHostPort(r.Peer); r.Advertise == "" && isWildcard(host) {
+	if host, _, _ := net.SplitHostPort(r.Peer); r.Advertise == "" && isWildcard(host) && r.Peers == "" {
 		return r, usageError("other nodes cannot connect to "+r.Peer+".", "Add the address that they can use: --advertise-peer HOST:PORT")
 	}
-	isNew := !r.Initialised && r.Cluster == ""
-	if isNew && !c.Init && c.Join == "" {
+	if isNew(r) && c.isComplete() && r.Advertise != "" && ownEntry(r) == "" {
+		return r, usageError("--peers does not have "+r.Advertise+", the address of this node.", "It must name all voters.")
+	}
+	if isNew(r) && !c.Init && c.Join == "" && !c.isComplete() {
 		return r, notInCluster(r)
 	}
-	if isNew && c.Join != "" && c.Token == nil {
+	if isNew(r) && c.Join != "" && c.Token == nil {
 		return r, noToken()
 	}
 	return r, nil
 }
+
+// isNew reports whether a node is in no cluster yet.
+func isNew(r folder.Record) bool { return !r.Initialised && r.Cluster == "" }
 
 func noToken() error {
 	return usageError("--join requires a token.", "On a node of the cluster: moniker admin token create\nThen here: --token @FILE, or MONIKER_TOKEN")
 }
 
 func notInCluster(r folder.Record) error {
-	return usageError(r.Name+" is not in a cluster yet.", "To make a new cluster: --init\nTo join a cluster: --join ADDR --token @FILE")
+	return usageError(r.Name+" is not in a cluster yet.", "To make a new cluster: --init\nTo join a cluster: --join ADDR --token @FILE\nFor both, the same on all nodes: --peers ADDR,ADDR,ADDR --secret @FILE")
 }
 
 // isWildcard reports whether a listener on host accepts connections to every address.

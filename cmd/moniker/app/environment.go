@@ -24,9 +24,9 @@ func variableOf(flag string) string {
 }
 
 // readEnvironment gives each option that the command line lacks, or has empty, the value of its variable.
-// It leaves out the options in except, and the token, whose variable may have what a command line must not.
+// It leaves out the options in except, the token and the secret, whose variables may have what a command line must not.
 func readEnvironment(flags *pflag.FlagSet, except ...string) (err error) {
-	except = append(except, "help", "token")
+	except = append(except, "help", "token", "secret")
 	flags.VisitAll(func(f *pflag.Flag) {
 		value := variable(variableOf(f.Name))
 		if err != nil || value == "" || f.Hidden || f.Changed && f.Value.String() != "" || slices.Contains(except, f.Name) {

@@ -17,10 +17,26 @@ import (
 	"moniker/transport"
 )
 
+// enrolment is what a node needs to become a member.
+type enrolment struct {
+	config  Config
+	folder  *folder.Folder
+	was     folder.Record // of the last start
+	network *boundNetwork
+	secret  transport.JoinToken // that the nodes share; may be zero
+	standby *standby
+}
+
 // enrol gives a new node its key and makes it a member of a new or an existing cluster. For
 // a node that is a member already it only stores the record. If enrol is interrupted, the
 // same command line continues, because the node's certificate is written last.
-func enrol(ctx context.Context, c Config, f *folder.Folder, r folder.Record, network *boundNetwork) (folder.Record, folder.Keys, error) {
+func (e enrolment) enrol(ctx context.Context, r folder.Record) (folder.Record, folder.Keys, error) {
+	f := e.folder
+	if e.config.Init && isNew(r) {
+		if err := checkNoClusterCalls(ctx, e.config, f, r, e.network, e.standby.out); err != nil {
+			return r, folder.Keys{}, err
+		}
+	}
 	keys, err := f.Keys()
 	if err != nil {
 		return r, keys, err
@@ -44,13 +60,15 @@ func enrol(ctx context.Context, c Config, f *folder.Folder, r folder.Record, net
 		if r.Initialised {
 			return r, keys, folder.Damaged(f.Path("node.crt"), "it is missing, or "+folder.RecordFile+" has no cluster id")
 		}
-		if r, keys, err = admit(ctx, c, r, keys, network); err != nil {
+		if r, keys, err = e.admit(ctx, r, keys); err != nil {
 			return r, keys, err
 		}
 		// The record is written first, because a certificate means that everything else exists.
 		if err := errors.Join(f.SetRecord(r), f.SetKeys(keys)); err != nil {
 			return r, keys, err
 		}
+	} else {
+		r = e.locate(ctx, r, keys.Node)
 	}
 	if err := keys.Credentials(r.Cluster).Validate(); err != nil {
 		return r, keys, folder.Damaged(f.Dir(), err.Error())
@@ -61,12 +79,14 @@ func enrol(ctx context.Context, c Config, f *folder.Folder, r folder.Record, net
 	return r, keys, f.SetRecord(r)
 }
 
-func admit(ctx context.Context, c Config, r folder.Record, keys folder.Keys, network *boundNetwork) (folder.Record, folder.Keys, error) {
-	switch {
+func (e enrolment) admit(ctx context.Context, r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
+	switch c := e.config; {
+	case c.isComplete():
+		return e.seek(ctx, r, keys)
 	case c.Init:
 		return newCluster(r, keys)
 	case c.Join != "":
-		return join(ctx, c, r, keys, network)
+		return join(ctx, c, r, keys, e.network)
 	}
 	return r, keys, notInCluster(r)
 }
@@ -102,13 +122,11 @@ func join(ctx context.Context, c Config, r folder.Record, keys folder.Keys, netw
 	if err != nil {
 		return r, keys, err
 	}
-	stop, answers := network.answer(keys.Node)
+	stop, answers := transport.AnswerReaches(network.listener(), keys.Node)
 	defer stop()
 	var failures []*cli.Error
 	for _, addr := range c.othersToJoin(r) {
-		j, err := cluster.Join(ctx, network, addr, token, keys.Node, cluster.Applicant{
-			Name: r.Name, Peer: peerAddress(r), SSH: sshAddress(r), Release: buildVersion(), Level: fsm.Newest, Answers: answers,
-		})
+		j, err := cluster.Join(ctx, network, addr, token, keys.Node, applicant(r, answers))
 		switch {
 		case err == nil:
 			return joined(addr, j, r, keys)
@@ -118,6 +136,10 @@ func join(ctx context.Context, c Config, r folder.Record, keys folder.Keys, netw
 		failures = append(failures, joinError(addr, err))
 	}
 	return r, keys, allFailed(failures)
+}
+
+func applicant(r folder.Record, answers bool) cluster.Applicant {
+	return cluster.Applicant{Name: r.Name, Peer: peerAddress(r), SSH: sshAddress(r), Release: buildVersion(), Level: fsm.Newest, Answers: answers}
 }
 
 // joined adds what the node at addr has answered to the record and the keys.

@@ -1,7 +1,6 @@
 package app
 
 import (
-	"context"
 	"errors"
 	"net"
 	"os"
@@ -10,6 +9,7 @@ import (
 	"syscall"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/folder"
 	"moniker/transport"
 )
 
@@ -26,6 +26,20 @@ func listen(network transport.Network, addr, flag string) (net.Listener, error) 
 		return nil, cli.Failf("To use another address: "+flag+" HOST:PORT", "cannot listen on %s: %s.", addr, reason(err))
 	}
 	return l, nil
+}
+
+// listenForMetrics returns nil if the node has no --metrics.
+func listenForMetrics(r folder.Record) (net.Listener, error) {
+	if r.Metrics == "" {
+		return nil, nil
+	}
+	return listen(transport.TCP{}, r.Metrics, "--metrics")
+}
+
+func closeIfOpen(l net.Listener) {
+	if l != nil {
+		l.Close()
+	}
 }
 
 // privileged returns the hint for a port, such as 22, that the system keeps for programs with a
@@ -61,24 +75,11 @@ type boundNetwork struct {
 	l  net.Listener
 }
 
-// answer lets other nodes find out whether they reach this one, until stop is called. Call it
-// before Listen.
-func (b *boundNetwork) answer(key transport.NodeKey) (stop func(), ok bool) {
+// listener returns the listener, which stays open. Call it before Listen.
+func (b *boundNetwork) listener() net.Listener {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.l == nil {
-		return func() {}, false
-	}
-	return transport.AnswerReaches(b.l, key)
-}
-
-// awaitCaller returns the first member of any cluster that dials this node before ctx ends. Call it
-// before Listen.
-func (b *boundNetwork) awaitCaller(ctx context.Context) (transport.Caller, bool) {
-	b.mu.Lock()
-	l := b.l
-	b.mu.Unlock()
-	return transport.AwaitCaller(ctx, l)
+	return b.l
 }
 
 // Listen returns the listener, once.

@@ -32,6 +32,7 @@ func newNode(p *parts) (*cluster.Node, error) {
 	n, err := cluster.New(cluster.Config{
 		Name: p.record.Name, Cluster: p.record.Cluster, Self: id.Node(p.record.Node),
 		Peer: peerAddress(p.record), SSH: sshAddress(p.record), Found: p.record.Founder, Hints: p.hints,
+		Shared: cluster.Shared{Peers: peersOf(p.record), Secret: p.secret},
 		Port: func(removed, stranger func(string) bool) (*transport.Port, error) {
 			return transport.NewPort(transport.Config{
 				Network: p.network, Addr: p.record.Peer, Credentials: p.keys.Credentials(p.record.Cluster),

@@ -35,15 +35,19 @@ type option struct {
 func options(c *Config, r *folder.Record) []option {
 	return []option{
 		{flag: "name", given: &c.Name, kept: &r.Name, check: checkName,
-			usage: "name of the node, such as n1"},
+			usage: "name of the node, such as n1; with --peers, the host's name by default"},
 		{flag: "ssh", given: &c.SSH, kept: &r.SSH, check: checkAddress,
-			usage: "HOST:PORT to listen on for users"},
+			usage: "HOST:PORT to listen on for users; with --peers, :2222 by default"},
 		{flag: "peer", given: &c.Peer, kept: &r.Peer, check: checkAddress,
-			usage: "HOST:PORT to listen on for other nodes"},
+			usage: "HOST:PORT to listen on for other nodes; with --peers, the port of that list by default"},
 		{flag: "advertise-peer", given: &c.AdvertisePeer, kept: &r.Advertise, check: checkAddress, optional: true,
 			usage: "HOST:PORT that other nodes connect to, if it differs from --peer; off: --peer"},
 		{flag: "advertise-ssh", given: &c.AdvertiseSSH, kept: &r.AdvertiseSSH, check: checkUsersAddress, optional: true,
 			usage: "HOST:PORT that users connect to, if it differs from --ssh, such as behind NAT; off: --ssh"},
+		{flag: "peers", given: &c.Peers, kept: &r.Peers, check: checkPeers, optional: true, list: true,
+			usage: "HOST:PORT of all voters, this node included, with commas between them: join their cluster, or found it with them; off: none"},
+		{flag: "secret", given: &c.Secret, kept: &r.Secret, check: checkSecretOption, optional: true,
+			usage: "@FILE with the secret that the nodes of --peers share; MONIKER_SECRET may have the secret itself; off: none"},
 		{flag: "metrics", given: &c.Metrics, kept: &r.Metrics, check: checkAddress, optional: true,
 			usage: "HOST:PORT to serve /metrics, /healthz, /readyz and a status page on; off: none"},
 		{flag: "log-format", given: &c.LogFormat, kept: &r.LogFormat, check: checkLogFormat,
@@ -96,6 +100,7 @@ func (c Config) checkOptions() error {
 
 // applyOptions returns r with the options that c has.
 func (c Config) applyOptions(r folder.Record) folder.Record {
+	c.Secret = c.secretOption()
 	for _, o := range options(&c, &r) {
 		if *o.kept = cmp.Or(*o.given, *o.kept); o.optional && *o.kept == unset {
 			*o.kept = ""

@@ -170,7 +170,7 @@ func TestEveryOptionOfServeHasAVariable(t *testing.T) {
 	serve, _, _ := Tree().Find([]string{"serve"})
 	want := map[string]string{}
 	serve.Flags().VisitAll(func(f *pflag.Flag) {
-		if f.Hidden || f.Name == "token" {
+		if f.Hidden || f.Name == "token" || f.Name == "secret" {
 			return
 		}
 		want[f.Name] = map[string]string{"string": "x", "list": "x", "bool": "true"}[f.Value.Type()]

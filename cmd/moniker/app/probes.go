@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"io"
 	"net/http"
 
@@ -13,6 +14,7 @@ type probed interface {
 	View(func(*fsm.State))
 	Ready() <-chan struct{}
 	Health() cluster.Health
+	Awaits() string
 }
 
 // alive answers /healthz. It answers nothing while the node's state is locked, so that a node
@@ -46,7 +48,7 @@ func notReady(n probed, stopping <-chan struct{}) string {
 	select {
 	case <-n.Ready():
 	default:
-		return "starting: not in touch with a majority of the nodes yet"
+		return "starting: " + cmp.Or(n.Awaits(), "not in touch with a majority of the nodes yet")
 	}
 	switch n.Health().Standing {
 	case cluster.Serving:

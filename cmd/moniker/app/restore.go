@@ -110,7 +110,7 @@ func restore(ctx context.Context, c Config, from string, s Streams) error {
 // will start with --peers, it finds its address in that list, so --peer need not have a host.
 func (c Config) onHost(host string, withPeers bool) Config {
 	name, _, _ := strings.Cut(host, ".")
-	c.Name, c.SSH, c.Peer = cmp.Or(c.Name, name), cmp.Or(c.SSH, ":2222"), cmp.Or(c.Peer, net.JoinHostPort(host, "7201"))
+	c.Name, c.SSH, c.Peer = cmp.Or(c.Name, name), cmp.Or(c.SSH, defaultSSH), cmp.Or(c.Peer, net.JoinHostPort(host, "7201"))
 	if listens, port, err := net.SplitHostPort(c.Peer); err == nil && isWildcard(listens) && withPeers {
 		c.AdvertisePeer = cmp.Or(c.AdvertisePeer, net.JoinHostPort(host, port))
 	}

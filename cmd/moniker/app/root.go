@@ -103,16 +103,21 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 	})
 	cmd.Long = "Run a node. The same command line works for the first start and for every later one.\n" +
 		"The folder remembers the options, so this is enough later: moniker serve --dir DIR\n\n" +
+		"With --peers, all nodes have the same options, and start in any order. They found a\n" +
+		"cluster once, and a node with an empty folder replaces itself. Such a command line is\n" +
+		"complete: the options of earlier starts do not count.\n\n" +
 		"Every option is also an environment variable: --metrics is MONIKER_METRICS, and\n" +
 		"--advertise-ssh is MONIKER_ADVERTISE_SSH. The command line wins.\n\n" +
 		"The log goes to standard error and to DIR/log, which is renamed to DIR/log.old at\n" +
 		"8 MiB. SIGHUP reopens DIR/log, for logrotate. SIGTERM and Ctrl-C stop the node."
+	cmd.Example = "  head -c 32 /dev/urandom | base64 > secret    # once; copy it to each machine\n" +
+		"  moniker serve --dir data --peers chat1:7201,chat2:7201,chat3:7201 --secret @secret"
 	flags := cmd.Flags()
 	cli.PathVar(flags, &c.Dir, "dir", "folder for the data of the node")
 	c.defineOptions(flags)
 	flags.BoolVar(&c.Init, "init", false, "make a new cluster if the folder is empty, unless a cluster dials --peer already")
 	c.InitWait = defaultInitWait
-	flags.Var((*amount.SpanFlag)(&c.InitWait), "init-wait", "how long --init first listens for such a cluster; 0: not at all")
+	flags.Var((*amount.SpanFlag)(&c.InitWait), "init-wait", "how long a node listens for such a cluster before it makes one; 0: not at all")
 	flags.Var((*listValue)(&c.Join), "join", "join the cluster of the node whose --peer is HOST:PORT, or of the first of several that answers; a member looks there for nodes that have moved")
 	flags.StringVar(&token, "token", "", "@FILE with the join token; MONIKER_TOKEN may have the token itself")
 	flags.IntVar(&fd, "until-eof-of-fd", 0, "stop when this file descriptor reaches its end")
@@ -128,7 +133,9 @@ func serveFlags(ctx context.Context, c Config, s Streams, token string, fd, swit
 	if c.Token, err = Token(token, variable("MONIKER_TOKEN"), func(path string) ([]byte, error) { return s.readTokenFile(ctx, path) }); err != nil {
 		return err
 	}
-	if fd > 0 {
+	if fd == 0 {
+		c.readSecretVariable()
+	} else {
 		c.Stderr = nil // a demo started this node, and reads the log in the folder
 		var stop func()
 		ctx, stop = untilEOF(ctx, fd)

@@ -19,6 +19,7 @@ import (
 	"moniker/cmd/moniker/metrics"
 	"moniker/cmd/moniker/page"
 	"moniker/cmd/moniker/socket"
+	"moniker/sshfront"
 	"moniker/transport"
 )
 
@@ -29,7 +30,8 @@ type parts struct {
 	keys    folder.Keys
 	network transport.Network // its Listen returns the listener for --peer
 	clock   cluster.Clock
-	ssh     net.Listener
+	ssh     net.Listener        // nil: it is opened when the node admits users
+	secret  transport.JoinToken // that the nodes share; may be zero
 	metrics *metrics.Exporter
 	scrape  net.Listener // for --metrics; nil: there is none
 	out     *reporter
@@ -95,11 +97,29 @@ func serve(ctx context.Context, c Config) (err error) {
 		return err
 	}
 	defer func() { out.close(err) }()
+	if lacks := c.forgotten(was, r); len(lacks) > 0 {
+		out.log.Warn("options of the last start do not count, because a command line with --peers is complete: " + strings.Join(lacks, " "))
+	}
+	return withPeersAdvice(serveFolder(ctx, c, f, was, r, out), r)
+}
+
+// serveFolder runs the node of an open folder. was is the record of its last start, and r that of this one.
+func serveFolder(ctx context.Context, c Config, f *folder.Folder, was, r folder.Record, out *reporter) error {
+	secret, err := c.secret(r)
+	if err != nil && c.Secret == "" && c.SecretText == "" { // the folder remembers a file that is gone
+		out.log.Warn("no node can join by the secret here: " + err.Error())
+	} else if err != nil {
+		return err
+	}
 	ssh, err := listen(transport.TCP{}, r.SSH, "--ssh")
 	if err != nil {
 		return err
 	}
 	defer ssh.Close()
+	if r.Peers != "" { // the node may wait for long, and clients and load balancers should pass it over
+		ssh.Close()
+		ssh = nil
+	}
 	peerNetwork, clock := c.networkAndClock()
 	peer, err := listen(peerNetwork, r.Peer, "--peer")
 	if err != nil {
@@ -107,27 +127,36 @@ func serve(ctx context.Context, c Config) (err error) {
 	}
 	network := &boundNetwork{Network: peerNetwork, l: peer}
 	defer network.Close()
-	var scrape net.Listener
-	if r.Metrics != "" {
-		if scrape, err = listen(transport.TCP{}, r.Metrics, "--metrics"); err != nil {
-			return err
-		}
-		defer scrape.Close()
-	}
-	if c.Init && r.Cluster == "" && !r.Initialised {
-		if err := checkNoClusterCalls(ctx, c, f, r, network, out); err != nil {
-			return err
-		}
-	}
 	p := parts{
-		folder: f, network: network, clock: clock, ssh: ssh, metrics: metrics.New(), scrape: scrape, hostKeys: new(hostKeys),
+		folder: f, network: network, clock: clock, ssh: ssh, secret: secret, metrics: metrics.New(), hostKeys: new(hostKeys),
 		out: out, log: out.log,
 	}
-	if p.record, p.keys, err = enrol(ctx, c, f, r, network); err != nil {
+	scrape, err := listenForMetrics(r)
+	if err != nil {
 		return err
 	}
+	defer closeIfOpen(scrape)
+	waiting := &standby{name: r.Name, out: out}
+	enrol := func() (err error) {
+		p.record, p.keys, err = enrolment{config: c, folder: f, was: was, network: network, secret: secret, standby: waiting}.enrol(ctx, r)
+		return err
+	}
+	if isNew(r) && (c.isComplete() || c.Init && c.InitWait > 0) {
+		if err = waiting.during(ctx, f, scrape, enrol); err == nil {
+			scrape, err = listenForMetrics(r)
+			defer closeIfOpen(scrape)
+		}
+	} else {
+		err = enrol()
+	}
+	if errors.Is(err, context.Canceled) { // it was stopped while it waited for its peers
+		return nil
+	} else if err != nil {
+		return err
+	}
+	p.scrape = scrape
 	f.Remove(folder.InitRefusedFile)
-	if c.Init && r.Cluster != p.record.Cluster {
+	if p.record.Founder && r.Cluster != p.record.Cluster {
 		p.log.Info("made a new cluster", "cluster", p.record.Cluster)
 	}
 	p.hints = c.othersToJoin(p.record)
@@ -174,7 +203,7 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 		Self: p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(),
 		Age:    func() time.Duration { return node.Health().Away },
 		Backup: backups.write, BackupEnded: backups.ended,
-		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys,
+		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys, Secret: fingerprintOf(p.secret),
 	})
 	front, err := newFront(p, node, commands)
 	if err != nil {
@@ -194,10 +223,10 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 
 	var all sync.WaitGroup
 	var frontErr, nodeErr, joinErr error
-	nodeEnded := make(chan struct{})
+	nodeEnded, listening := make(chan struct{}), make(chan struct{})
 	all.Go(func() {
 		defer stopNode()
-		frontErr = front.Serve(sshCtx, p.ssh)
+		frontErr = serveUsers(sshCtx, p, node, front, listening)
 	})
 	all.Go(func() {
 		defer stopOperators()
@@ -226,11 +255,9 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 		})
 	}
 	all.Go(func() {
-		select {
-		case <-node.Ready():
+		if await(sshCtx, listening) && await(sshCtx, node.Ready()) {
 			host, port, _ := net.SplitHostPort(sshAddress(p.record))
 			p.out.say("%s is ready: ssh -p %s %s", p.record.Name, port, host)
-		case <-sshCtx.Done():
 		}
 	})
 	<-nodeEnded
@@ -238,6 +265,31 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 		return errors.Join(nodeErr, err)
 	}
 	return errors.Join(nodeErr, frontErr, joinErr)
+}
+
+// serveUsers runs the SSH server from when the node admits users until ctx ends. It closes listening when
+// the port is open.
+func serveUsers(ctx context.Context, p parts, node *cluster.Node, front *sshfront.Server, listening chan<- struct{}) (err error) {
+	if p.ssh == nil {
+		if !await(ctx, node.Admits()) {
+			return nil
+		}
+		if p.ssh, err = listen(transport.TCP{}, p.record.SSH, "--ssh"); err != nil {
+			return err
+		}
+	}
+	close(listening)
+	return front.Serve(ctx, p.ssh)
+}
+
+// await reports whether done is closed before ctx ends.
+func await(ctx context.Context, done <-chan struct{}) bool {
+	select {
+	case <-done:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }
 
 // endWithin is the time that everything else has to end after the node has ended.

@@ -207,21 +207,21 @@ func TestInterruptedEnrolmentContinues(t *testing.T) {
 	defer f.Close()
 	c := Config{Dir: f.Dir(), Init: true}
 	r := folder.Record{Name: "n1", SSH: "a:1", Peer: "a:2"}
-	one, keys, err := enrol(t.Context(), c, f, r, &boundNetwork{Network: transport.TCP{}})
+	one, keys, err := enrolling(c, f).enrol(t.Context(), r)
 	if err != nil || !one.Founder || one.Cluster == "" {
 		t.Fatalf("%+v, %v", one, err)
 	}
 	f.Remove("node.crt") // as if the process had died before the last write
-	two, again, err := enrol(t.Context(), c, f, one, &boundNetwork{Network: transport.TCP{}})
+	two, again, err := enrolling(c, f).enrol(t.Context(), one)
 	if err != nil || again.Node.ID() != keys.Node.ID() {
 		t.Fatalf("%+v, %v", two, err)
 	}
 	two.Initialised = true
-	if _, _, err := enrol(t.Context(), Config{Dir: f.Dir()}, f, two, &boundNetwork{Network: transport.TCP{}}); err != nil {
+	if _, _, err := enrolling(Config{Dir: f.Dir()}, f).enrol(t.Context(), two); err != nil {
 		t.Error(err)
 	}
 	f.Remove("node.key")
-	_, _, err = enrol(t.Context(), c, f, two, &boundNetwork{Network: transport.TCP{}})
+	_, _, err = enrolling(c, f).enrol(t.Context(), two)
 	wantTrouble(t, err, 1, f.Path("node.key")+" is damaged: it is missing, and the cluster identifies n1 by it.")
 }
 
@@ -318,4 +318,8 @@ func TestLogCanBeJSON(t *testing.T) {
 	if err := json.Unmarshal(out.Bytes(), &line); err != nil || strings.Count(out.String(), "\n") != 1 || line["name"] != "\"al\nice\"" || line["@module"] != "n1.ssh" {
 		t.Errorf("%v in %s", err, out.String())
 	}
+}
+
+func enrolling(c Config, f *folder.Folder) enrolment {
+	return enrolment{config: c, folder: f, network: &boundNetwork{Network: transport.TCP{}}, standby: new(standby)}
 }

@@ -37,7 +37,7 @@ func checkNoClusterCalls(ctx context.Context, c Config, f *folder.Folder, r fold
 	out.say("%s listens for %v whether a cluster knows %s already", r.Name, c.InitWait, peerAddress(r))
 	within, cancel := context.WithTimeout(ctx, c.InitWait)
 	defer cancel()
-	caller, called := network.awaitCaller(within)
+	caller, called := transport.AwaitCaller(within, network.listener())
 	switch {
 	case called:
 		other := "a cluster"

@@ -1,0 +1,163 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"os"
+	"slices"
+	"strings"
+
+	"moniker/cluster"
+	"moniker/cluster/store"
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/peers"
+	"moniker/transport"
+)
+
+const (
+	defaultSSH = ":2222"
+	maxPeers   = 15
+)
+
+// peersOf returns the list of --peers.
+func peersOf(r folder.Record) []string { return peers.Sorted(splitList(r.Peers)) }
+
+func checkPeers(flag, list string) error {
+	if err := checkAddresses(flag, list); err != nil {
+		return err
+	}
+	all := peers.Sorted(splitList(list))
+	for i, addr := range all {
+		if host, _, _ := net.SplitHostPort(addr); isWildcard(host) {
+			return usageError("other nodes cannot connect to "+addr+".", flag+" has the addresses at which the nodes reach each other.")
+		}
+		if i > 0 && addr == all[i-1] {
+			return usageError(flag+" has "+addr+" twice.", "It has one address for each node.")
+		}
+	}
+	if len(all) > maxPeers {
+		return usageError(flag+" has more than 15 addresses.", "It lists the voters, usually three or five. Further nodes join with: moniker admin token create --non-voter")
+	}
+	return nil
+}
+
+// isComplete reports whether c has --peers. Such a configuration is the same for all nodes and is kept
+// outside of them, so the folder adds nothing to it but the node's name.
+func (c Config) isComplete() bool { return c.Peers != "" && c.Peers != unset }
+
+// withDefaults returns the record of a complete configuration.
+func (c Config) withDefaults(was folder.Record) (folder.Record, error) {
+	r := was
+	for _, o := range options(new(Config), &r) {
+		*o.kept = ""
+	}
+	r = c.applyOptions(r)
+	if r.Name = cmp.Or(r.Name, was.Name); r.Name == "" {
+		host, _ := os.Hostname()
+		if r.Name, _, _ = strings.Cut(host, "."); r.Name == "" || checkName("", r.Name) != nil {
+			return r, usageError("--name is missing.", "The name of this host cannot be that of a node.")
+		}
+	}
+	r.SSH = cmp.Or(r.SSH, defaultSSH)
+	if r.Peer != "" {
+		return r, nil
+	}
+	list := peersOf(r)
+	if r.Advertise != "" {
+		list = []string{r.Advertise}
+	}
+	for _, addr := range list {
+		_, port, _ := net.SplitHostPort(addr)
+		if r.Peer != "" && r.Peer != ":"+port {
+			return r, usageError("--peer is missing.", "The addresses of --peers have different ports, so each node needs its own: --peer HOST:PORT")
+		}
+		r.Peer = ":" + port
+	}
+	return r, nil
+}
+
+// forgotten returns the options of the last start that a complete configuration lacks.
+func (c Config) forgotten(was, r folder.Record) (all []string) {
+	now := options(&c, &r)
+	for i, o := range options(new(Config), &was) {
+		if c.isComplete() && *o.kept != "" && *now[i].given == "" && *now[i].kept != *o.kept && o.flag != "advertise-peer" && o.flag != "secret" {
+			all = append(all, "--"+o.flag+" "+cli.QuoteArg(*o.kept))
+		}
+	}
+	return all
+}
+
+// ownEntry returns the node's entry in --peers if its options name it, or nothing.
+func ownEntry(r folder.Record) string {
+	if addr := strings.ToLower(peerAddress(r)); slices.Contains(peersOf(r), addr) {
+		return addr
+	}
+	return ""
+}
+
+// at returns the record of a node that other nodes reach at addr.
+func at(r folder.Record, addr string) folder.Record {
+	if r.Advertise = addr; addr == r.Peer {
+		r.Advertise = ""
+	}
+	return r
+}
+
+func (e enrolment) seeker(r folder.Record, key transport.NodeKey) peers.Seeker {
+	return peers.Seeker{
+		Network: e.network, Listener: e.network.listener(), Key: key, Secret: e.secret, Name: r.Name, Peers: peersOf(r), Peer: ownEntry(r),
+		Quiet: e.config.InitWait, Waits: e.standby.waits, Reason: reason,
+		Applicant: func(peer string) cluster.Applicant { return applicant(at(r, peer), true) },
+	}
+}
+
+// seek makes a new node a member of the cluster of its peers, or its founder.
+func (e enrolment) seek(ctx context.Context, r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
+	e.standby.out.say("%s is starting. Its folder is empty.", r.Name)
+	found, err := e.seeker(r, keys.Node).Seek(ctx)
+	switch {
+	case err != nil:
+		return r, keys, err
+	case found.Joined == nil:
+		return newCluster(at(r, found.Peer), keys)
+	}
+	return joined(found.Via, *found.Joined, at(r, found.Peer), keys)
+}
+
+// locate returns the record of a member with its entry in --peers as its address. If it has none, or its name
+// does not resolve yet, it stays where it was, because a member must start in any case.
+func (e enrolment) locate(ctx context.Context, r folder.Record, key transport.NodeKey) folder.Record {
+	if r.Peers == "" || e.config.AdvertisePeer != "" || r.Advertise == "" && ownEntry(r) != "" {
+		return r
+	}
+	if addr := e.seeker(r, key).Locate(ctx); addr != "" {
+		return at(r, addr)
+	}
+	if host, _, _ := net.SplitHostPort(peerAddress(r)); isWildcard(host) {
+		return at(r, peerAddress(e.was))
+	}
+	return r
+}
+
+// withPeersAdvice replaces the advice of an error by that for a node with --peers, which needs no token.
+func withPeersAdvice(err error, r folder.Record) error {
+	var unusable *store.Error
+	var known *cli.Error
+	if r.Peers == "" || !errors.As(withExitStatus(err), &known) {
+		return err
+	}
+	advised := *known
+	switch {
+	case errors.Is(err, cluster.ErrRemoved):
+		advised.Do = "An operator has removed it, or a node with an empty folder has replaced it, for example while this disk was not mounted.\n" +
+			"To let it join again, empty the folder and start it. It then says if it needs an operator's permission."
+	case errors.As(err, &unusable) && unusable.Do == store.JoinAnew:
+		advised.Do = "If the other nodes have a majority, empty the folder and start the node. It then replaces itself."
+	default:
+		return err
+	}
+	return &advised
+}

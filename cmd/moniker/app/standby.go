@@ -1,0 +1,98 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"moniker/cluster"
+	"moniker/cmd/moniker/admin"
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/metrics"
+	"moniker/cmd/moniker/socket"
+	"moniker/fsm"
+)
+
+const (
+	sayAfter = time.Second // so that a node says nothing of the steps of an ordinary start
+	sayAgain = time.Minute
+)
+
+// standby stands for a node that is in no cluster yet. It answers admin, the probes and systemd, so that a
+// node that waits is not taken for one that hangs.
+type standby struct {
+	name string
+	out  *reporter
+	why  atomic.Value // a string
+
+	sayAt time.Time // belongs to the caller of waits
+}
+
+// waits records what the node waits for, and says it if it lasts.
+func (s *standby) waits(why string) {
+	switch now := time.Now(); {
+	case s.why.Swap(why) != why:
+		s.sayAt = now.Add(sayAfter)
+	case now.After(s.sayAt):
+		s.sayAt = now.Add(sayAgain)
+		s.out.say("%s", why)
+	}
+}
+
+// View implements probed. There is no state.
+func (*standby) View(func(*fsm.State)) {}
+
+// Ready implements probed. The channel is never ready.
+func (*standby) Ready() <-chan struct{} { return nil }
+
+// Health implements probed.
+func (*standby) Health() cluster.Health { return cluster.Health{Standing: cluster.Starting} }
+
+// Awaits implements probed.
+func (s *standby) Awaits() string {
+	if why, ok := s.why.Load().(string); ok {
+		return why
+	}
+	return "it listens whether a cluster knows its address"
+}
+
+// during answers while enrol runs, and returns the error of that. It closes scrape, which may be nil.
+func (s *standby) during(ctx context.Context, f *folder.Folder, scrape net.Listener, enrol func() error) error {
+	local, err := socket.Listen(f)
+	if err != nil {
+		return err
+	}
+	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
+	var all sync.WaitGroup
+	all.Go(func() { socket.Server{Run: s.refuse}.Serve(serving, local) }) // the node opens its ports anew, and reports failures then
+	all.Go(func() { systemd().follow(s, ctx.Done(), serving.Done()) })
+	if scrape != nil {
+		pages := metrics.New()
+		pages.Add(standbyMetrics)
+		pages.Handle("/", readiness(s, ctx.Done()))
+		pages.Handle("/healthz", alive(s))
+		pages.Handle("/readyz", readiness(s, ctx.Done()))
+		all.Go(func() { pages.Serve(serving, scrape) })
+	}
+	err = enrol()
+	stop()
+	return cmp.Or(err, awaitEnd(&all))
+}
+
+// refuse answers each command of admin.
+func (s *standby) refuse(_ context.Context, r admin.Request, _ func(string)) (exit int) {
+	return cli.Print(r.Stderr, &cli.Error{Exit: cli.NoLeader, What: s.name + " is in no cluster yet.", Do: s.Awaits()})
+}
+
+// standbyMetrics returns those metrics of a node that are known without a cluster.
+func standbyMetrics() []metrics.Metric {
+	const starting = 4
+	return slices.DeleteFunc(nodeMetrics(cluster.Counts{Standing: starting}), func(m metrics.Metric) bool {
+		return m.Name != "moniker_standing" && m.Name != "moniker_ready"
+	})
+}
