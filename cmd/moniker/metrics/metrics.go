@@ -1,13 +1,16 @@
 // Package metrics serves metrics at /metrics over HTTP, in the text format of Prometheus, and
 // the other pages that a node adds. Everyone who reaches the port can read them. The number and
-// the duration of connections are limited, so that scrapers cannot slow the node down.
+// the duration of connections are limited, so that scrapers cannot slow the node down. Idle or
+// slow connections keep no other out.
 package metrics
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,7 +23,8 @@ import (
 
 const (
 	path       = "/metrics"
-	maxConns   = 8                // at a time; more are closed at once
+	maxConns   = 256              // at a time; the oldest one is closed for one more
+	maxDraws   = 4                // answers of one page that are made at a time
 	headBytes  = 8 << 10          // of a request
 	headWithin = 5 * time.Second  // to receive a request
 	sendWithin = 10 * time.Second // to send an answer
@@ -77,7 +81,7 @@ func New() *Exporter {
 func (e *Exporter) Add(s Source) { e.registry.MustRegister(source{s}) }
 
 // Handle adds a page. It gets only GET and HEAD requests for exactly this path.
-func (e *Exporter) Handle(path string, page http.Handler) { e.pages[path] = page }
+func (e *Exporter) Handle(path string, page http.Handler) { e.pages[path] = limited(page) }
 
 // Durations adds a histogram of durations, and returns the function that counts one. Its name
 // ends in _seconds.
@@ -126,8 +130,9 @@ func (e *Exporter) Serve(ctx context.Context, l net.Listener) error {
 			}
 		}),
 		ReadTimeout: headWithin, WriteTimeout: sendWithin, MaxHeaderBytes: headBytes,
+		ConnContext: func(_ context.Context, c net.Conn) context.Context { return c.(*conn).open },
 	}
-	server.SetKeepAlivesEnabled(false) // so that idle connections do not take slots
+	server.SetKeepAlivesEnabled(false) // so that idle connections end at once
 	var all sync.WaitGroup
 	defer all.Wait()
 	stop := make(chan struct{})
@@ -139,44 +144,74 @@ func (e *Exporter) Serve(ctx context.Context, l net.Listener) error {
 		}
 		server.Close()
 	})
-	err := server.Serve(&limitedListener{Listener: l, slots: make(chan struct{}, maxConns), ctx: ctx})
+	err := server.Serve(&limitedListener{Listener: l, ctx: ctx})
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}
 	return err
 }
 
-// limitedListener closes new connections while all slots are taken.
+// limited returns a page that works on maxDraws requests at a time. It sends an answer only when
+// that is complete, so that a client that reads slowly keeps no other waiting.
+func limited(page http.Handler) http.Handler {
+	slots := make(chan struct{}, maxDraws)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		answer := &heldAnswer{ResponseWriter: w}
+		defer answer.body.WriteTo(w)
+		select {
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
+			page.ServeHTTP(answer, r)
+		case <-r.Context().Done():
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	})
+}
+
+// heldAnswer keeps the body of an answer.
+type heldAnswer struct {
+	http.ResponseWriter
+	body bytes.Buffer
+}
+
+func (a *heldAnswer) Write(p []byte) (int, error) { return a.body.Write(p) }
+
+// limitedListener has at most maxConns open connections. It closes the oldest one for a new one,
+// because a probe or a scrape takes milliseconds.
 type limitedListener struct {
 	net.Listener
-	slots chan struct{}
 	ctx   context.Context
+	conns []*conn // the oldest first; only Accept uses it
 }
 
-// Accept returns the next connection that gets a slot.
-func (f *limitedListener) Accept() (net.Conn, error) {
-	for {
-		conn, err := accept.Next(f.ctx, f.Listener)
-		if err != nil {
-			return nil, err
-		}
-		select {
-		case f.slots <- struct{}{}:
-			return &slotConn{Conn: conn, free: sync.OnceFunc(func() { <-f.slots })}, nil
-		default:
-			conn.Close()
-		}
+// Accept returns the next connection.
+func (l *limitedListener) Accept() (net.Conn, error) {
+	nc, err := accept.Next(l.ctx, l.Listener)
+	if err != nil {
+		return nil, err
 	}
+	if len(l.conns) == maxConns {
+		l.conns = slices.DeleteFunc(l.conns, func(c *conn) bool { return c.open.Err() != nil })
+	}
+	if len(l.conns) == maxConns {
+		l.conns[0].Close()
+		l.conns = slices.Delete(l.conns, 0, 1)
+	}
+	c := &conn{Conn: nc}
+	c.open, c.end = context.WithCancel(context.Background())
+	l.conns = append(l.conns, c)
+	return c, nil
 }
 
-// slotConn is a connection that frees its slot when it is closed.
-type slotConn struct {
+// conn is a connection whose request stops waiting when it is closed.
+type conn struct {
 	net.Conn
-	free func()
+	open context.Context
+	end  context.CancelFunc
 }
 
 // Close closes the connection.
-func (o *slotConn) Close() error {
-	o.free()
-	return o.Conn.Close()
+func (c *conn) Close() error {
+	defer c.end()
+	return c.Conn.Close()
 }

@@ -5,8 +5,11 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -89,45 +92,97 @@ func TestOtherPathsAndMethodsAreRefused(t *testing.T) {
 	}
 }
 
-func TestConnectionsAreLimited(t *testing.T) {
-	addr, stop := exporter(t)
-	var silent []net.Conn
-	for range maxConns + 1 {
+// hold opens connections that send a text and then neither write nor read.
+func hold(t *testing.T, addr string, n int, text string) (all []net.Conn) {
+	t.Helper()
+	for range n {
 		c, err := net.Dial("tcp", addr)
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer c.Close()
-		silent = append(silent, c)
+		t.Cleanup(func() { c.Close() })
+		if _, err := io.WriteString(c, text); err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, c)
 	}
-	last := silent[maxConns] // accepted in order: all slots are taken
-	last.SetReadDeadline(time.Now().Add(10 * time.Second))
-	if n, err := last.Read(make([]byte, 1)); n != 0 || err != io.EOF {
-		t.Errorf("one too many got %d bytes, %v", n, err)
-	}
-	stop() // does not wait for the open connections
+	return all
 }
 
-func TestSlotIsFreedOnce(t *testing.T) {
-	here, there := net.Pipe()
-	defer there.Close()
-	slots := make(chan struct{}, 2)
-	f := &limitedListener{Listener: &queue{here}, slots: slots}
-	c, err := f.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
-	slots <- struct{}{}
-	c.Close()
-	c.Close()
-	if len(slots) != 1 {
-		t.Errorf("%d slots are taken, want 1", len(slots))
+func TestIdleConnectionsKeepNoScrapeOut(t *testing.T) {
+	for _, text := range []string{"", "GET /metrics HTTP/1.1\r\nHost:", "GET /none HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\n"} {
+		addr, stop := exporter(t)
+		hold(t, addr, maxConns+10, text)
+		if status, _ := ask(t, "GET", "http://"+addr+path); status != 200 {
+			t.Errorf("after %q: %d", text, status)
+		}
+		stop() // does not wait for the open connections
 	}
 }
 
-// queue is a listener that has one connection.
-type queue struct{ conn net.Conn }
+func TestOldestConnectionIsClosedForOneMore(t *testing.T) {
+	l := &limitedListener{Listener: pipes{}, ctx: t.Context()}
+	var all []*conn
+	accept := func(n int) {
+		for range n {
+			c, _ := l.Accept()
+			all = append(all, c.(*conn))
+		}
+	}
+	accept(maxConns)
+	all[5].Close()
+	accept(3)
+	for i, c := range all {
+		if closed := c.open.Err() != nil; closed != (i < 2 || i == 5) {
+			t.Errorf("connection %d is closed: %v", i, closed)
+		}
+	}
+}
 
-func (q *queue) Accept() (net.Conn, error) { return q.conn, nil }
-func (q *queue) Close() error              { return nil }
-func (q *queue) Addr() net.Addr            { return nil }
+// pipes is a listener that always has a connection.
+type pipes struct{ net.Listener }
+
+func (pipes) Accept() (net.Conn, error) {
+	c, _ := net.Pipe()
+	return c, nil
+}
+
+// stuck is a client that does not read until the channel is closed.
+type stuck struct {
+	http.ResponseWriter
+	until chan struct{}
+}
+
+func (s stuck) Write(p []byte) (int, error) {
+	<-s.until
+	return len(p), nil
+}
+
+func TestPageWaitsForItsWorkAndNotForSlowReaders(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var drawn atomic.Int64
+		work, read := make(chan struct{}), make(chan struct{})
+		defer close(read)
+		page := limited(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			drawn.Add(1)
+			<-work
+			io.WriteString(w, "ok")
+		}))
+		for range 3 * maxDraws {
+			go page.ServeHTTP(stuck{httptest.NewRecorder(), read}, httptest.NewRequest("GET", "/", nil))
+		}
+		if synctest.Wait(); drawn.Load() != maxDraws {
+			t.Errorf("%d answers are made at a time", drawn.Load())
+		}
+		closed, cancel := context.WithCancel(t.Context())
+		cancel()
+		gone := httptest.NewRecorder()
+		if page.ServeHTTP(gone, httptest.NewRequestWithContext(closed, "GET", "/", nil)); gone.Code != http.StatusServiceUnavailable {
+			t.Errorf("a closed connection got %d", gone.Code)
+		}
+		close(work)
+		if synctest.Wait(); drawn.Load() != 3*maxDraws {
+			t.Errorf("%d answers were made while no client read", drawn.Load())
+		}
+	})
+}
