@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/netip"
 
 	"golang.org/x/crypto/ssh"
 
@@ -20,6 +21,10 @@ type Config struct {
 	// ClientMemory is how many bytes all connections together may hold beyond the first MiB of each.
 	// For seconds they may hold twice as much. Zero means 1 GiB.
 	ClientMemory int64
+
+	// ProxyFrom are the networks of load balancers. A connection from there must begin with a PROXY
+	// header, which names its client. A connection from elsewhere must not.
+	ProxyFrom []netip.Prefix
 }
 
 // AdminRequest is one `ssh host admin ...` of an operator.

@@ -9,8 +9,8 @@ type Counts struct {
 	Unproven    int64 // of those, the ones that have not authenticated
 
 	Accepted           int64 // connections admitted
-	RefusedConnections int64 // connections over a limit
-	HandshakesFailed   int64 // connections that ended before they had authenticated, with those of the next two
+	RefusedConnections int64 // connections over a limit, or with a PROXY header that is missing or not allowed
+	HandshakesFailed   int64 // connections that ended before they had authenticated, with those of the next two and without health checks
 	HandshakesLate     int64 // which took longer than Limits.Handshake
 	HandshakesGaveWay  int64 // which were closed for another connection
 	Proven             int64 // connections that authenticated

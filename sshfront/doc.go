@@ -37,6 +37,7 @@
 //	bot              programs that chat: the protocol moniker-json, with examples
 //	resume           carries the terminal of moniker chat from node to node
 //	gate             admission of connections; internal/budget: the bytes that they make the node keep
+//	internal/proxy   the PROXY header, by which a load balancer names the client
 //	chat             the slash commands; internal/texts: refusals and notices
 //	line             the line editor; internal/queue: what was entered and is not done
 //	internal/screen  draws and writes; internal/timeline: events become lines

@@ -36,6 +36,7 @@ const (
 var (
 	errGaveWay = errors.New("it did not go on, and another wanted in")
 	errLate    = errors.New("it took too long")
+	errProbe   = errors.New("it was closed before its first byte, as a health check is")
 )
 
 // serverConfig names every algorithm, because the defaults of the library still contain SHA-1.
@@ -117,6 +118,8 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	}
 	if !unhook() {
 		err = context.Cause(ctx)
+	} else if err != nil && !hc.Heard() && !errors.Is(err, os.ErrDeadlineExceeded) {
+		return nil, errProbe
 	}
 	if err == nil {
 		err = nc.SetDeadline(time.Time{})
@@ -142,6 +145,9 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 
 // handshakeFailed counts and logs a handshake that did not complete.
 func (s *Server) handshakeFailed(ctx context.Context, nc net.Conn, err error) {
+	if errors.Is(err, errProbe) {
+		return
+	}
 	s.counts.failed.Add(1)
 	known := true
 	switch {

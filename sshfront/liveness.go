@@ -8,13 +8,14 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/proxy"
 )
 
 // setTCPTimeouts makes TCP close the connection to a dead machine within limit. Keepalive does
 // so while the connection is idle, and TCP_USER_TIMEOUT while sent bytes are not acknowledged. A
 // connection that is not TCP has only the method keepalive.
 func setTCPTimeouts(nc net.Conn, limit time.Duration) {
-	if tcp, ok := nc.(*net.TCPConn); ok {
+	if tcp, ok := proxy.Socket(nc).(*net.TCPConn); ok {
 		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: limit / 2, Interval: limit / 6, Count: 3})
 		_ = setUserTimeout(tcp, limit)
 	}

@@ -3,6 +3,7 @@ package sshfront
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"io"
 	"net"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/sshfront/gate"
+	"moniker/sshfront/internal/proxy"
 )
 
 const (
@@ -20,14 +22,39 @@ const (
 	refusalTime = time.Second
 
 	disconnect         = 1  // SSH_MSG_DISCONNECT
+	protocolError      = 2  // SSH_DISCONNECT_PROTOCOL_ERROR
 	tooManyConnections = 12 // SSH_DISCONNECT_TOO_MANY_CONNECTIONS
 )
 
 // refuse tells a client in SSH why its connection is not admitted, and closes it. This
 // happens before the key exchange, so it costs nothing. refuse does not block.
 func (s *Server) refuse(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, why gate.Refusal, l gate.Limits) {
-	s.counts.refused.Add(1)
 	s.LogSeldom(hclog.Info, "connection refused", why, "from", nc.RemoteAddr())
+	s.sendRefusal(ctx, wg, nc, disconnectPacket(tooManyConnections, why.Message(s.NodeName, l)))
+}
+
+// refuseBalancer is refuse for a connection of a load balancer that has no valid header. err is from proxy.Read.
+func (s *Server) refuseBalancer(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, err error) {
+	why, more := proxy.ErrMissing, []any{}
+	if !errors.Is(err, why) { // the text of err may differ each time, which LogSeldom would not limit
+		why, more = proxy.ErrMalformed, []any{"error", err}
+	}
+	s.LogSeldom(hclog.Warn, "connection refused", why, append(more, "from", nc.RemoteAddr(),
+		"hint", "this address is in --proxy-from: turn on the PROXY protocol in the load balancer, or list only balancers")...)
+	s.sendRefusal(ctx, wg, nc, disconnectPacket(protocolError, s.NodeName+" needs a PROXY header from this address (serve --proxy-from)."))
+}
+
+// refuseHeader is refuse for a connection with a header that it may not have. The server has sent its version.
+func (s *Server) refuseHeader(ctx context.Context, wg *sync.WaitGroup, nc net.Conn) {
+	s.LogSeldom(hclog.Warn, "connection refused", gate.ErrProxyHeader, "from", nc.RemoteAddr(),
+		"hint", "if this address is your load balancer's, add it to serve --proxy-from")
+	packet := disconnectPacket(protocolError, s.NodeName+" takes no PROXY header from this address (serve --proxy-from).")
+	s.sendRefusal(ctx, wg, nc, packet[len(version+"\r\n"):])
+}
+
+// sendRefusal counts a refusal, sends its bytes and closes the connection. It does not block.
+func (s *Server) sendRefusal(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, refusal []byte) {
+	s.counts.refused.Add(1)
 	select {
 	case s.refusals <- struct{}{}:
 	default:
@@ -42,11 +69,11 @@ func (s *Server) refuse(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, wh
 		if nc.SetDeadline(time.Now().Add(refusalTime)) != nil {
 			return
 		}
-		if _, err := nc.Write(disconnectPacket(tooManyConnections, why.Message(s.NodeName, l))); err != nil {
+		if _, err := nc.Write(refusal); err != nil {
 			return
 		}
 		// Closing with bytes unread would make TCP take back what was written.
-		if half, ok := nc.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
+		if half, ok := proxy.Socket(nc).(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
 			_, _ = io.CopyN(io.Discard, nc, gate.LongestOpening)
 		}
 	})

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,8 +18,13 @@ import (
 	"moniker/fsm/setting"
 	"moniker/sshfront/gate"
 	"moniker/sshfront/internal/budget"
+	"moniker/sshfront/internal/proxy"
 	"moniker/sshfront/session"
 )
+
+// headerTime is how long a load balancer has for its PROXY header. It is enough for TCP to send a lost
+// packet again.
+const headerTime = 5 * time.Second
 
 // Server accepts SSH connections. Its methods are safe for concurrent use.
 type Server struct {
@@ -29,7 +36,8 @@ type Server struct {
 	counts counters
 	open   connections
 
-	hostKeys func() []ssh.Signer
+	hostKeys  func() []ssh.Signer
+	balancers []netip.Prefix
 
 	refusals chan struct{} // one for each client that is being sent the reason for its refusal
 }
@@ -41,6 +49,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s := &Server{
 		Host: session.NewHost(cfg.Config), admin: cfg.Admin, hostKeys: cfg.HostKeys, ssh: serverConfig(), refusals: make(chan struct{}, maxRefusals),
+		balancers: cfg.ProxyFrom,
 	}
 	s.gate = gate.New(s.admissionLimits)
 	s.memory = budget.NewNode(cmp.Or(cfg.ClientMemory, defaultClientMemory))
@@ -64,7 +73,11 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 		switch {
 		case err == nil:
 			pause = 0
-			s.admit(ctx, &wg, nc)
+			if s.isBalancer(nc.RemoteAddr()) {
+				s.awaitHeader(ctx, &wg, nc)
+			} else {
+				s.admit(ctx, &wg, nc)
+			}
 		case ctx.Err() != nil:
 			return nil
 		case errors.Is(err, net.ErrClosed):
@@ -87,6 +100,40 @@ func (s *Server) admissionLimits() (l gate.Limits) {
 		}
 	})
 	return l
+}
+
+func (s *Server) isBalancer(addr net.Addr) bool {
+	ip, _ := gate.AddressOf(addr)
+	return slices.ContainsFunc(s.balancers, func(p netip.Prefix) bool { return p.Contains(ip) })
+}
+
+// awaitHeader has a goroutine read the PROXY header of a load balancer's connection, and then admits
+// the connection as one of the client. It counts as unauthenticated meanwhile.
+func (s *Server) awaitHeader(ctx context.Context, wg *sync.WaitGroup, nc net.Conn) {
+	ours, end := context.WithCancelCause(ctx)
+	admitted, why, limits := s.gate.AdmitBalancer(gate.SourceOf(nc.RemoteAddr()), func() { end(errGaveWay) })
+	if why != 0 {
+		end(nil)
+		s.refuse(ctx, wg, nc, why, limits)
+		return
+	}
+	wg.Go(func() {
+		defer end(nil)
+		unhook := context.AfterFunc(ours, func() { nc.Close() })
+		_ = nc.SetDeadline(time.Now().Add(min(headerTime, s.Limits.Handshake))) // if it fails, so does the read
+		client, err := proxy.Read(nc)
+		s.gate.Leave(admitted)
+		switch {
+		case !unhook():
+			s.handshakeFailed(ctx, nc, fmt.Errorf("%w: %w", proxy.ErrMissing, context.Cause(ours)))
+		case errors.Is(err, proxy.ErrClosed): // a health check
+			nc.Close()
+		case err != nil:
+			s.refuseBalancer(ctx, wg, nc, err)
+		default:
+			s.admit(ctx, wg, client)
+		}
+	})
 }
 
 // admit gives a connection its goroutines, if the gate admits it.
@@ -115,9 +162,13 @@ func (s *Server) admit(ctx context.Context, wg *sync.WaitGroup, nc net.Conn) {
 		c, err := s.handshake(ours, nc, admitted, account)
 		end(nil)
 		if err != nil {
-			nc.Close()
 			account.Close()
 			s.gate.Leave(admitted)
+			if errors.Is(err, gate.ErrProxyHeader) {
+				s.refuseHeader(ctx, wg, nc)
+				return
+			}
+			nc.Close()
 			s.handshakeFailed(ctx, nc, err)
 			return
 		}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"moniker/sshfront/internal/proxy"
 )
 
 // A user who opens the laptop types before TCP has sent the lost bytes again. A timeout below the
@@ -27,7 +29,7 @@ func TestTCPTimeoutStaysRaisedUntilTheClientAnswers(t *testing.T) {
 		h.must(err)
 		return time.Duration(ms) * time.Millisecond
 	}
-	c := &conn{srv: h.srv, net: nc, began: time.Now().Add(-asleep)}
+	c := &conn{srv: h.srv, net: &proxy.Conn{Conn: nc}, began: time.Now().Add(-asleep)} // the socket is below a load balancer's header
 	ctx, answered := context.WithCancel(t.Context())
 	var waiting sync.WaitGroup
 	t.Cleanup(waiting.Wait)

@@ -7,6 +7,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/proxy"
 	"moniker/sshfront/render"
 )
 
@@ -108,7 +109,7 @@ func (c *conn) mayBeStuck() bool {
 }
 
 func (c *conn) setTCPTimeout(limit time.Duration) {
-	if tcp, ok := c.net.(*net.TCPConn); ok {
+	if tcp, ok := proxy.Socket(c.net).(*net.TCPConn); ok {
 		_ = setUserTimeout(tcp, limit)
 	}
 }

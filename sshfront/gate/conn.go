@@ -4,9 +4,16 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"net"
 	"sync/atomic"
+
+	"moniker/sshfront/internal/proxy"
 )
+
+// ErrProxyHeader is the error of Conn.Read for a PROXY header in the place of the client's version.
+// The SSH library would pass over one of version 1, and the balancer would count as the client.
+var ErrProxyHeader = errors.New("it sent a PROXY header and is not listed in --proxy-from")
 
 // Conn is an admitted connection as the SSH library reads and writes it. Until SetDone it
 // lets the library work on what has arrived only while the connection has a slot, except for
@@ -20,7 +27,9 @@ type Conn struct {
 	done atomic.Bool
 
 	opening   opening // used by the reader only
+	heard     atomic.Bool
 	opened    atomic.Bool
+	keptOpen  atomic.Bool
 	exchanged atomic.Bool // the key exchange is over, and authentication follows
 }
 
@@ -46,6 +55,11 @@ func (c *Conn) Read(b []byte) (int, error) {
 		n, err := c.Conn.Read(b[:min(want, len(b))])
 		c.opening.take(b[:n])
 		c.opened.Store(c.opening.want() == 0)
+		c.heard.Store(len(c.opening.first) > 0)
+		if proxy.IsHeader(c.opening.first) {
+			c.keptOpen.Store(true)
+			return 0, ErrProxyHeader
+		}
 		return n, err
 	}
 	c.gate.release(c.c)
@@ -65,6 +79,17 @@ func (c *Conn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
+// Close closes the socket. After ErrProxyHeader it does not, so that the server can send the reason.
+func (c *Conn) Close() error {
+	if c.keptOpen.Load() {
+		return nil
+	}
+	return c.Conn.Close()
+}
+
+// Heard reports whether the client has sent a byte.
+func (c *Conn) Heard() bool { return c.heard.Load() }
+
 // Stage says, for the log, how far the handshake has come.
 func (c *Conn) Stage() string {
 	switch {
@@ -79,6 +104,7 @@ func (c *Conn) Stage() string {
 // opening follows the first bytes of a client: its version (RFC 4253, 4.2), and the packet
 // that lists its algorithms (7.1). Neither makes the server work.
 type opening struct {
+	first  []byte // the beginning of all
 	line   []byte // the beginning of the current line
 	header []byte // of the packet
 	left   int    // bytes of the packet that are to come
@@ -101,6 +127,7 @@ func (o *opening) want() int {
 
 // take takes in b, which is at most what want returned.
 func (o *opening) take(b []byte) {
+	o.first = append(o.first, b[:min(len(b), proxy.SignatureBytes-len(o.first))]...)
 	for _, c := range b {
 		switch o.stage {
 		case 0:

@@ -10,6 +10,7 @@ package gate
 
 import (
 	"context"
+	"math"
 	"sync"
 	"time"
 )
@@ -29,11 +30,25 @@ func New(limits func() Limits) *Gate { return &Gate{limits: limits, admission: n
 // Admit admits a connection, or returns why not and the limits in force. It calls closeIt,
 // which must not block, if the connection has to be closed for another.
 func (g *Gate) Admit(from Source, closeIt func()) (*Connection, Refusal, Limits) {
-	c := &Connection{granted: make(chan struct{}, 1), closeIt: closeIt}
 	l := g.limits()
+	return g.admit(l, l, from, closeIt)
+}
+
+// AdmitBalancer is Admit for a connection of a load balancer that has not named its client yet. Only
+// the limit on all unauthenticated connections applies, because a balancer stands for many addresses.
+// When the client is known, the server calls Leave and then Admit.
+func (g *Gate) AdmitBalancer(from Source, closeIt func()) (*Connection, Refusal, Limits) {
+	l := g.limits()
+	wide := Limits{Connections: math.MaxInt, Address: math.MaxInt, Handshakes: l.Handshakes, PerAddress: l.Handshakes + 1}
+	return g.admit(l, wide, from, closeIt)
+}
+
+// admit judges a connection by applied. l are the limits in force.
+func (g *Gate) admit(l, applied Limits, from Source, closeIt func()) (*Connection, Refusal, Limits) {
+	c := &Connection{granted: make(chan struct{}, 1), closeIt: closeIt}
 	g.mu.Lock()
 	g.current = l
-	why, closed := g.admission.admit(l, from, c, time.Now())
+	why, closed := g.admission.admit(applied, from, c, time.Now())
 	g.grantLocked()
 	g.mu.Unlock()
 	if closed != nil {

@@ -23,6 +23,7 @@ type Config struct {
 	SSH, Peer     string        // addresses to listen on, for users and for other nodes
 	AdvertisePeer string        // the address that other nodes use instead of Peer; unset: Peer from now on
 	AdvertiseSSH  string        // the address that users use instead of SSH; unset: SSH from now on
+	ProxyFrom     string        // addresses and networks of load balancers, with commas between them; unset: none from now on
 	Metrics       string        // address for metrics; unset: none from now on
 	SSHConfig     string        // ssh_config that a demo's users need to reach other nodes; unset: none from now on
 	LogFormat     string        // text or json

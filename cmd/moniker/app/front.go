@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/admin"
@@ -21,8 +22,12 @@ import (
 
 // newFront returns the SSH server of a node.
 func newFront(p parts, n *cluster.Node, commands *admin.Commands) (*sshfront.Server, error) {
+	balancers, err := parseBalancers(p.record.ProxyFrom)
+	if err != nil {
+		return nil, err
+	}
 	server, err := sshfront.New(sshfront.Config{
-		HostKeys: p.hostKeys.get, Admin: commands.Run, ClientMemory: clientMemory(),
+		HostKeys: p.hostKeys.get, Admin: commands.Run, ClientMemory: clientMemory(), ProxyFrom: balancers,
 		Config: session.Config{
 			NodeName: p.record.Name, Cluster: frontCluster{n}, Logger: p.log.Named("ssh"), Now: p.clock.Now,
 			Health: func() session.Health { return frontHealth(n.Health()) },
@@ -36,7 +41,8 @@ func newFront(p parts, n *cluster.Node, commands *admin.Commands) (*sshfront.Ser
 }
 
 // otherNodes returns the ssh commands that reach the other nodes. A demo's ssh_config finds
-// the key by the user name of the login, which may differ from the current name.
+// the key by the user name of the login, which may differ from the current name. Nodes behind one
+// load balancer have the same address, which is listed once.
 func otherNodes(n admin.Node, self folder.Record, name, user string) []string {
 	var commands []string
 	n.View(func(s *fsm.State) {
@@ -47,7 +53,9 @@ func otherNodes(n admin.Node, self folder.Record, name, user string) []string {
 			case self.SSHConfig != "":
 				commands = append(commands, "ssh -F "+cli.QuoteArg(self.SSHConfig)+" "+user+"@"+m.Name)
 			default:
-				commands = append(commands, "ssh -p "+port+" "+name+"@"+host)
+				if command := "ssh -p " + port + " " + name + "@" + host; !slices.Contains(commands, command) {
+					commands = append(commands, command)
+				}
 			}
 		}
 	})

@@ -44,4 +44,11 @@ func TestCommandForAnotherNodeWorks(t *testing.T) {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
+
+	// Behind a load balancer, nodes have the same address.
+	apply(fsm.Proposal{From: 1, Number: 3, Command: fsm.MakeToken{ID: "u", Role: member.Voter, TTL: id.Minute}})
+	apply(fsm.Proposal{From: 1, Number: 4, Command: fsm.AddMember{Token: "u", Node: "SHA256:c", Name: "n3", Peer: "127.0.0.1:7203", SSH: "127.0.0.1:2202"}})
+	if got := otherNodes(known{s: s}, folder.Record{Node: "SHA256:a"}, "bob", "bob"); len(got) != 1 {
+		t.Errorf("%q, want the address once", got)
+	}
 }

@@ -48,6 +48,8 @@ func options(c *Config, r *folder.Record) []option {
 			usage: "HOST:PORT of all voters, this node included, with commas between them: join their cluster, or found it with them; off: none"},
 		{flag: "secret", given: &c.Secret, kept: &r.Secret, check: checkSecretOption, optional: true,
 			usage: "@FILE with the secret that the nodes of --peers share; MONIKER_SECRET may have the secret itself; off: none"},
+		{flag: "proxy-from", given: &c.ProxyFrom, kept: &r.ProxyFrom, check: checkBalancers, optional: true, list: true,
+			usage: "addresses or networks of load balancers, which must send a PROXY header (v1 or v2); off: none"},
 		{flag: "metrics", given: &c.Metrics, kept: &r.Metrics, check: checkAddress, optional: true,
 			usage: "HOST:PORT to serve /metrics, /healthz, /readyz and a status page on; off: none"},
 		{flag: "log-format", given: &c.LogFormat, kept: &r.LogFormat, check: checkLogFormat,

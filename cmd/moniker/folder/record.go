@@ -66,9 +66,10 @@ type Further struct {
 	BackupEvery string `json:"backup_every,omitempty"` // as it was typed; empty: the default
 	BackupKeep  string `json:"backup_keep,omitempty"`  // as it was typed; empty: the default
 
-	Peers    string `json:"peers,omitempty"`     // with commas between them
-	Secret   string `json:"secret,omitempty"`    // @FILE, and never the secret itself
-	LogLevel string `json:"log_level,omitempty"` // empty: info
+	Peers     string `json:"peers,omitempty"`     // with commas between them
+	Secret    string `json:"secret,omitempty"`    // @FILE, and never the secret itself
+	LogLevel  string `json:"log_level,omitempty"` // empty: info
+	ProxyFrom string `json:"proxy_from,omitempty"`
 }
 
 // format returns the format of a folder with this record.
