@@ -225,11 +225,11 @@ func (h *channel) startSession(was *resume.State) bool {
 
 // startCommand starts a command. It reports false if the channel has already started something.
 func (h *channel) startCommand(line string) bool {
-	if !h.start(func() int { return h.exec(line) }) {
+	p := newPipe()
+	if !h.start(func() int { return h.exec(line, p) }) {
 		return false
 	}
 	h.keep(len(line))
-	p := newPipe()
 	h.ssh = countedChannel{h.ssh, p}
 	h.wg.Go(func() { p.fill(h.ctx, h.in, h.keep) })
 	return true

@@ -39,6 +39,10 @@ type AdminRequest struct {
 	User           string      // the name of the local user, if it has one
 	Width          int         // of the terminal; 0 if there is none
 	Color          bool        // the terminal wants colour
+
+	// Ask shows a question and returns the line that the operator types. It is nil without a terminal.
+	// A command asks before it changes anything.
+	Ask func(ctx context.Context, question string) (answer string, err error)
 }
 
 // Validate returns an error if something is missing or out of range.

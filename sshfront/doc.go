@@ -22,7 +22,7 @@
 //	handshake.go  authenticates; keychoice.go finds the right one among a client's keys
 //	conn.go       carries one connection
 //	memory.go     charges channels to the budget, and ends those of a client that holds too much
-//	pipe.go       reads the input of a command
+//	pipe.go       reads the input of a command, and keyboard.go that at a terminal
 //	liveness.go   finds out whether the client is there; suspension.go waits while it is not
 //	channel.go    turns the requests of a channel into a session or a command
 //	exec.go       connects a channel to `ssh host COMMAND`, and bot.go to a bot; output.go writes for both

@@ -1,7 +1,6 @@
 package sshfront
 
 import (
-	"bytes"
 	"context"
 	"io"
 	"strings"
@@ -10,8 +9,8 @@ import (
 	"moniker/sshfront/internal/exec"
 )
 
-// exec runs a command line and returns the exit status.
-func (h *channel) exec(line string) int {
+// exec runs a command line and returns the exit status. in is what h.ssh reads.
+func (h *channel) exec(line string, in *pipe) int {
 	ctx, cancel := context.WithCancelCause(h.ctx)
 	out := h.commandOutput(ctx)
 	ch := exec.Channel{
@@ -19,27 +18,31 @@ func (h *channel) exec(line string) int {
 		Out: out.stream(h.ssh), Err: out.stream(h.stderr()),
 		Server: h.server, Suspension: h.conn.suspension, Cancel: cancel, Go: h.wg.Go,
 	}
+	var ask func(context.Context, string) (string, error)
 	if h.term.PTY {
 		ch.In = strings.NewReader("")
 		ch.Width, _ = h.term.Cells()
-		h.wg.Go(func() { h.interrupts(func() { cancel(nil) }) })
+		keys := newKeyboard(h.conn)
+		h.wg.Go(func() { keys.watch(proofReader{h.conn, h.ssh}, func() { cancel(nil) }) })
+		ask = func(ctx context.Context, question string) (string, error) { return keys.ask(ctx, ch.Err, question) }
 	}
 	if h.conn.srv.admin != nil {
-		ch.Admin = func(ctx context.Context, args []string) int { return h.admin(ctx, ch, args, strings.TrimSpace(line)) }
+		ch.Admin = func(ctx context.Context, args []string) int {
+			defer context.AfterFunc(ctx, in.abort)() // so that a server that stops does not wait for input
+			return h.admin(ctx, ch, AdminRequest{Args: args, Line: strings.TrimSpace(line), Ask: ask})
+		}
 	}
 	return out.end(exec.Run(ctx, ch, line))
 }
 
-// admin passes an operator's command to the program.
-func (h *channel) admin(ctx context.Context, ch exec.Channel, args []string, line string) int {
-	address := ""
+// admin completes the request of an operator, and passes it to the program.
+func (h *channel) admin(ctx context.Context, ch exec.Channel, r AdminRequest) int {
 	if ip, ok := gate.AddressOf(h.conn.net.RemoteAddr()); ok {
-		address = ip.String()
+		r.Address = ip.String()
 	}
-	return h.conn.srv.admin(ctx, AdminRequest{
-		Args: args, Line: line, Stdin: wholeInput{ch.In, h}, Stdout: ch.Out, Stderr: ch.Err,
-		Who: h.client.Identity(), Address: address, Width: ch.Width, Color: h.term.Color(),
-	})
+	r.Stdin, r.Stdout, r.Stderr = wholeInput{ch.In, h}, ch.Out, ch.Err
+	r.Who, r.Width, r.Color = h.client.Identity(), ch.Width, h.term.Color()
+	return h.conn.srv.admin(ctx, r)
 }
 
 // wholeInput is standard input that ends with io.EOF only if the client has ended it. The library
@@ -57,24 +60,6 @@ func (in wholeInput) Read(b []byte) (int, error) {
 		}
 	}
 	return n, err
-}
-
-// interrupts cancels a command at a terminal when the user presses Ctrl-C. The end of input
-// cancels nothing, because `ssh -tt HOST admin status </dev/null` must be answered.
-func (h *channel) interrupts(cancel func()) {
-	buf := make([]byte, 64)
-	for {
-		n, err := h.ssh.Read(buf)
-		if n > 0 {
-			h.conn.Heard()
-		}
-		if bytes.IndexByte(buf[:n], 0x03) >= 0 {
-			cancel()
-		}
-		if err != nil {
-			return
-		}
-	}
 }
 
 // proofReader reads what a client pipes in, and records each piece as a sign of life.

@@ -27,7 +27,7 @@ func newPipe() *pipe {
 // fill reads r until it ends or ctx does. It calls keep with the size of each piece, for the first
 // pipeBytes.
 func (p *pipe) fill(ctx context.Context, r io.Reader, keep func(int)) {
-	defer context.AfterFunc(ctx, func() { p.add(nil, io.ErrClosedPipe) })()
+	defer context.AfterFunc(ctx, p.abort)()
 	buf, left := make([]byte, 4<<10), pipeBytes
 	for {
 		n, err := r.Read(buf)
@@ -40,6 +40,9 @@ func (p *pipe) fill(ctx context.Context, r io.Reader, keep func(int)) {
 		}
 	}
 }
+
+// abort ends the input with an error, unless it has ended.
+func (p *pipe) abort() { p.add(nil, io.ErrClosedPipe) }
 
 // add appends the result of a read, and waits until there is room for more. It reports false after
 // an error.

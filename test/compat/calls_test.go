@@ -359,6 +359,8 @@ func (c *caller) bans() {
 		c.admin(command+" remove", "mallory")
 		c.admin(command+" remove", "mallory")
 	}
+	c.admin("ban add", "192.0.2.0/24 --dry-run")
+	c.admin("ban add", "192.0.2.0/24 --yes")
 	c.admin("ban add", "192.0.2.0/24")
 	c.admin("ban list", "")
 	c.local("allow add", "$bob --note his")
@@ -455,6 +457,7 @@ func (c *caller) cluster() {
 // members makes the calls about nodes. n2 joins for that, and is removed.
 func (c *caller) members(n2 *node) {
 	c.admin("node remove", "n1") // the only one
+	c.admin("node remove", "n1 --yes")
 	c.local("token create", "")
 	c.take(c.admin("token list", ""), "role", "voter")
 	c.admin("token revoke", "$id")

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"strings"
+	"syscall"
 	"testing"
 
 	"moniker/test/rig"
@@ -74,4 +75,49 @@ func TestUserBanAndUnban(t *testing.T) {
 	back.say("that was a drill")
 	alice.hears("mallory", "that was a drill", waitMax)
 	d.admin(t, "nick", "history", "mallory").Want(t, exitDone, "renamed by an operator")
+}
+
+// TestAdminAsksOnlyAtATerminal checks the question through the socket and through OpenSSH. All users of a demo
+// come from one address.
+func TestAdminAsksOnlyAtATerminal(t *testing.T) {
+	d := startDemo(t)
+	d.person(t, "alice", "n2")
+	d.person(t, "mallory", "n2")
+	d.change(t, "operator", "add", d.path("keys", "bob.pub")).Want(t, exitDone)
+	d.settled(t)
+	local := []string{program, "admin", "--dir", d.path("n1"), "ban", "add", "mallory", "--address"}
+	remote := append([]string{"ssh", "-t"}, d.sshArgs(t, "bob", "bob", "n1", append([]string{"admin"}, local[4:]...)...)...)
+	ask := func(line []string) *terminal {
+		t.Helper()
+		p := newPerson(t, "bob", d.env, line...)
+		p.waitFor("Ban the address all the same? [y/N]", waitMax)
+		return p
+	}
+	for _, line := range [][]string{local, remote} {
+		for _, keys := range []string{"n\r", "\x03", "\x04"} {
+			p := ask(line)
+			if p.press(keys); p.gone() != exitRefused || !p.saw("nothing was changed") {
+				t.Errorf("after %q:\n%s", keys, p.text())
+			}
+		}
+	}
+	if r := d.change(t, "ban", "list"); strings.Contains(r.Out, "mallory") {
+		t.Fatalf("without a yes: %s", r)
+	}
+	for _, line := range [][]string{local, remote} {
+		p := ask(line)
+		if p.press("y\r"); p.gone() != exitDone || !p.saw("127.0.0.1/32 is banned") {
+			t.Errorf("after a yes:\n%s", p.text())
+		}
+	}
+	run(t, d.env, "", local[0], local[1:]...).Want(t, exitDone, "is banned")
+	run(t, d.env, "", "ssh", append([]string{"-tt"}, remote[2:]...)...).Want(t, exitDone, "is banned")
+
+	waiting := []*terminal{ask(local), ask(remote)}
+	d.kill(t, "n1", syscall.SIGTERM)
+	for _, p := range waiting {
+		if p.gone() != 3 || !p.saw("n1 is stopping") {
+			t.Errorf("when the node stops:\n%s", p.text())
+		}
+	}
 }

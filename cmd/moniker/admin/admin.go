@@ -147,6 +147,7 @@ type call struct {
 	output string
 	json   bool
 	stale  bool
+	yes    bool
 	act    act
 }
 

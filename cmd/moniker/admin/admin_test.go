@@ -145,7 +145,7 @@ func TestNodeCommandsTakeNameOrID(t *testing.T) {
 		"n2    non-voter  127.0.0.1:2202  127.0.0.1:7202      3  SHA256:n2n2n2n2  -\n"+
 		"feature level 2\n", "")
 	golden(t, f.run(80, "node promote "+string(node2)), 0, "", "")
-	golden(t, f.run(80, "node remove n2"), 0, "", "")
+	golden(t, f.run(80, "node remove n2"), 0, "", removedN2)
 	golden(t, f.run(80, "node remove n2"), 1, "", "moniker: there is no node n2.\n  To list all nodes: moniker admin node list\n")
 	n1, n2 := cluster.NodeStatus{Name: "n1", ID: node1, Leader: true, Voter: true}, cluster.NodeStatus{Name: "n2", ID: node2}
 	f.status.Nodes = []cluster.NodeStatus{n1}
@@ -232,11 +232,13 @@ func TestVoterIsNotRemovedIfMajorityWouldBeLost(t *testing.T) {
 	}
 	f.status.Nodes[1].Reachable = false // a dead voter can be removed, because 3 of the other 4 are up
 	f.status.Nodes[3].Reachable = true
-	golden(t, f.run(80, "node remove n2"), 0, "", "")
+	golden(t, f.run(80, "node remove n2"), 0, "", removedN2)
 	if len(f.awaited) != 1 || f.awaited[0] != node2 {
 		t.Errorf("the votes of %v were waited for to end", f.awaited)
 	}
 }
+
+const removedN2 = "n2 is removed. You may switch it off and delete its folder.\n"
 
 func TestNodeRemoveCanBeRepeatedAfterTimeout(t *testing.T) {
 	f := empty(t)
@@ -255,7 +257,7 @@ func TestNodeRemoveCanBeRepeatedAfterTimeout(t *testing.T) {
 		"n2    yes    leaving        0         0       -\n"+
 		"feature level 2\n", "")
 	f.votes = false
-	golden(t, f.run(80, "node remove n2"), 0, "", "")
+	golden(t, f.run(80, "node remove n2"), 0, "", removedN2)
 }
 
 func (f *fake) member(node id.Node) (name string, role member.Role) {

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"time"
 
@@ -33,6 +34,7 @@ type madeBanJSON struct {
 	Ended *int `json:"sessions_ended"` // null for a mute, and for a network, whose sessions each node ends by itself
 
 	Networks []network `json:"networks,omitempty"` // from where the person comes, or that was banned
+	DryRun   bool      `json:"dry_run,omitempty"`  // the other fields say what would be
 }
 
 // sanction has the texts of the ban commands or of the mute commands. Both work alike and
@@ -43,8 +45,7 @@ type sanction struct {
 	long        string
 	list        string
 	remove      string
-	done        string // with %s
-	doneFor     string // with %s and the duration
+	done        string // what the person is then
 	undone      string // with %s
 	missing     string // with %s
 	ambiguous   string // with the number of matches and %s
@@ -59,9 +60,10 @@ func (c *call) banCommand() *cobra.Command {
 			"at once on every node, with the reason. A second ban replaces the time and the\n" +
 			"reason of the first. Operators cannot be banned and can log in from every address.\n" +
 			"--address bans a person and their addresses, so that a new key does not help. The\n" +
-			"answer tells who else comes from there.",
+			"answer tells who else comes from there. At a terminal, the command asks before it bans\n" +
+			"an address or a network of other users.",
 		list: "list all bans; those of single rooms are in `room show`", remove: "lift a ban",
-		done: "%s is banned.", doneFor: "%s is banned for %s.", undone: "%s is no longer banned.", missing: "%s is not banned.",
+		done: "banned", undone: "%s is no longer banned.", missing: "%s is not banned.",
 		ambiguous: "%d people who had the name %s are banned.",
 	})
 }
@@ -73,7 +75,7 @@ func (c *call) muteCommand() *cobra.Command {
 			"name or a key (SHA256:...). A name that is not in use means its last owner. A second\n" +
 			"mute replaces the time and the reason of the first. Operators cannot be muted.",
 		list: "list all mutes; those of single rooms are in `room show`", remove: "lift a mute",
-		done: "%s is muted.", doneFor: "%s is muted for %s.", undone: "%s is no longer muted.", missing: "%s is not muted.",
+		done: "muted", undone: "%s is no longer muted.", missing: "%s is not muted.",
 		ambiguous: "%d people who had the name %s are muted.",
 	})
 }
@@ -85,9 +87,12 @@ func (c *call) sanctionCommand(k sanction) *cobra.Command {
 		takes(Person, cli.Command("remove WHO", k.remove, func(cmd *cobra.Command, args []string) error { return c.sanctionRemove(cmd, k, args[0]) })))
 }
 
+// banOptions are the options that only `ban add` has.
+type banOptions struct{ address, dry bool }
+
 func (c *call) sanctionAdd(k sanction) *cobra.Command {
 	var span, reason string
-	var address bool
+	var o banOptions
 	cmd := cli.Command("add WHO", k.name+" a person", func(cmd *cobra.Command, args []string) error {
 		var d id.Duration
 		typed, _ := amount.Span(span)
@@ -97,20 +102,22 @@ func (c *call) sanctionAdd(k sanction) *cobra.Command {
 				return err
 			}
 		}
-		return c.sanction(cmd, k, args[0], fsm.Ban{What: k.kind, For: d, Reason: oneLine(reason), By: c.Who}, address)
+		return c.sanction(cmd, k, args[0], fsm.Ban{What: k.kind, For: d, Reason: oneLine(reason), By: c.Who}, o)
 	})
 	cmd.Long = k.long + keyOfPerson
 	cmd.Flags().StringVar(&span, "for", "", "how long: 10m, 2h, 7d, 1w; without it, or with forever, until it is removed")
 	cmd.Flags().StringVar(&reason, "reason", "", "why; the person reads it")
 	cli.AllowEmpty(cmd.Flags(), "reason")
 	if k.kind == ban.Out {
-		cmd.Flags().BoolVar(&address, "address", false, "ban the addresses of the person as well")
+		cmd.Flags().BoolVar(&o.address, "address", false, "ban the addresses of the person as well")
+		cmd.Flags().BoolVar(&o.dry, "dry-run", false, "only show whom the ban would affect")
+		c.asking(cmd)
 	}
 	return cmd
 }
 
 // sanction bans or mutes the person or network that was typed, as what says.
-func (c *call) sanction(cmd *cobra.Command, k sanction, typed string, what fsm.Ban, address bool) error {
+func (c *call) sanction(cmd *cobra.Command, k sanction, typed string, what fsm.Ban, o banOptions) error {
 	if len(what.Reason) > ban.MaxReason {
 		return tooLong("the reason", ban.MaxReason)
 	}
@@ -118,60 +125,121 @@ func (c *call) sanction(cmd *cobra.Command, k sanction, typed string, what fsm.B
 	if err != nil {
 		return err
 	}
-	found, err := who.resolve(cmd.Context(), c.change, nil)
+	ctx, view := cmd.Context(), c.change
+	if o.dry {
+		view = c.read
+	}
+	found, err := who.resolve(ctx, view, nil)
 	if err != nil {
 		return err
 	}
-	var networks []network
-	if k.kind == ban.Out {
-		networks = c.networksOf(found)
-	}
 	what.Subject = found.subject
-	if err := c.propose(cmd.Context(), what, found.shortName()); err != nil {
-		return err
+	made := madeBanJSON{banJSON: banJSON{Nick: found.nick}, DryRun: o.dry}
+	if k.kind == ban.Out {
+		made.Networks = c.networksOf(found)
 	}
-	if found.network() {
-		networks[0].Banned = true
-	} else if address {
-		for i := range networks {
-			what.Subject = networks[i].Network
-			if err := c.propose(cmd.Context(), what, what.Subject); err != nil {
-				return err
-			}
-			networks[i].Banned = true
-		}
-	}
-	made := madeBanJSON{banJSON: banJSON{Nick: found.nick}, Networks: networks}
-	c.node.View(func(s *fsm.State) {
-		if b, there := s.Bans().Get(ban.Key{Kind: k.kind, Subject: found.subject}); there {
-			made.banJSON = copyBan(s, b)
-		}
-	})
 	if k.kind == ban.Out && !found.network() {
 		made.Ended = &found.sessions
+	}
+	var networks []network // that it bans
+	if o.address || found.network() {
+		networks = made.Networks
+	}
+	if o.dry {
+		made.banJSON, err = c.foresee(what, found)
+	} else {
+		err = c.impose(ctx, what, &found, networks, &made.banJSON)
+	}
+	if err != nil {
+		return err
+	}
+	for i := range networks {
+		networks[i].Banned = true
 	}
 	if c.json {
 		return c.showJSON(made)
 	}
-	if what.For == 0 {
-		fmt.Fprintf(c.Stdout, k.done, found.fullName())
-	} else {
-		fmt.Fprintf(c.Stdout, k.doneFor, found.fullName(), exactSpan(what.For))
+	c.printSanction(k, what.For, found, made, o)
+	return nil
+}
+
+// impose bans or mutes a target, and bans networks with it. It asks first if other users come from there.
+func (c *call) impose(ctx context.Context, what fsm.Ban, found *banTarget, networks []network, made *banJSON) error {
+	if warning, question := c.bystanders(*found, networks); warning != nil {
+		err := c.confirm(ctx, warning, question, func() error {
+			c.node.View(func(s *fsm.State) { found.sessions = len(s.Lease().Of(id.Identity(found.subject))) })
+			return nil
+		})
+		if err != nil {
+			return err
+		}
 	}
-	if made.Ended != nil && *made.Ended > 0 {
-		fmt.Fprintf(c.Stdout, " %s ended.", render.Plural(*made.Ended, "session"))
-	}
-	fmt.Fprintln(c.Stdout)
-	if what.For == 0 {
-		fmt.Fprintf(c.Stderr, "This is a %s without an end.\n", k.name)
-	}
-	if address && len(networks) == 0 {
-		fmt.Fprintf(c.Stderr, "No address of %s is known.\n", found.shortName())
+	if err := c.propose(ctx, what, found.shortName()); err != nil {
+		return err
 	}
 	for _, n := range networks {
-		fmt.Fprint(c.Stdout, n.describe(found.network()))
+		if what.Subject = n.Network; n.Network == found.subject {
+			continue
+		}
+		if err := c.propose(ctx, what, n.Network); err != nil {
+			return err
+		}
 	}
+	c.node.View(func(s *fsm.State) {
+		if b, there := s.Bans().Get(ban.Key{Kind: what.What, Subject: found.subject}); there {
+			*made = copyBan(s, b)
+		}
+	})
 	return nil
+}
+
+// foresee returns the ban that impose would make, or the refusal for a person who cannot be banned.
+func (c *call) foresee(what fsm.Ban, found banTarget) (made banJSON, err error) {
+	c.node.View(func(s *fsm.State) {
+		who := id.Identity(found.subject)
+		if _, operator := s.Members().Operator(who); operator {
+			err = refusal(fsm.Answer{Code: fsm.IsOperator}, found.shortName())
+		} else if who.Guest() {
+			err = refusal(fsm.Answer{Code: fsm.NoKey}, found.shortName())
+		}
+		by, _ := s.People().Get(what.By)
+		b := ban.Ban{ID: ban.Key{Subject: found.subject}, Nick: string(found.nick), Reason: what.Reason, By: what.By, ByNick: by.Nick, Wall: s.Clock()}
+		if what.For > 0 {
+			b.Until = s.Time().Add(what.For)
+		}
+		made = copyBan(s, b)
+	})
+	return made, err
+}
+
+func (c *call) printSanction(k sanction, span id.Duration, found banTarget, made madeBanJSON, o banOptions) {
+	is, ended := "is", "ended"
+	if o.dry {
+		is, ended = "would be", "would end"
+	}
+	fmt.Fprintf(c.Stdout, "%s %s %s", found.fullName(), is, k.done)
+	if span > 0 {
+		fmt.Fprintf(c.Stdout, " for %s", exactSpan(span))
+	}
+	if made.Ended != nil && *made.Ended > 0 {
+		fmt.Fprintf(c.Stdout, ". %s %s", render.Plural(*made.Ended, "session"), ended)
+	}
+	fmt.Fprintln(c.Stdout, ".")
+	if span == 0 && !o.dry {
+		fmt.Fprintf(c.Stderr, "This is a %s without an end.\n", k.name)
+	}
+	if o.address && len(made.Networks) == 0 {
+		fmt.Fprintf(c.Stderr, "No address of %s is known.\n", found.shortName())
+	}
+	if !o.address {
+		is = "is"
+	}
+	for _, n := range made.Networks {
+		fmt.Fprint(c.Stdout, n.describe(found.network(), is))
+	}
+	if o.dry {
+		fmt.Fprintln(c.Stdout, "This was a dry run, so nothing was changed.")
+	}
 }
 
 func (c *call) sanctionList(cmd *cobra.Command, k sanction) error {

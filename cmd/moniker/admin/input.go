@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/sshfront"
 	"moniker/sshfront/plain"
 	"moniker/sshfront/pubkey"
 	"moniker/sshfront/safe"
@@ -212,7 +213,58 @@ func (c *call) readInput(cmd *cobra.Command, read func(io.Reader) error) error {
 		err.Do += "\nThe node does not read it when ssh asks for a terminal. Use ssh -T."
 		return err
 	}
-	return read(Announce(c.stdin(), c.Stderr))
+	err := read(Announce(c.stdin(), c.Stderr))
+	if err != nil {
+		return c.unlessStopping(err)
+	}
+	return nil
+}
+
+// unlessStopping returns err, which has ended a wait for the operator, or says that the node is stopping.
+func (c *call) unlessStopping(err error) error {
+	select {
+	case <-c.config.Stopping:
+		return &cli.Error{Exit: cli.NoLeader, What: c.config.Self + " is stopping.", Do: "Nothing was changed. Use another node."}
+	default:
+		return err
+	}
+}
+
+// asking gives a command that calls confirm its option.
+func (c *call) asking(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().BoolVar(&c.yes, "yes", false, "do not ask at a terminal")
+	return cmd
+}
+
+// confirm shows a warning and asks a question, and returns an error unless the answer is yes. Without a
+// terminal, and with --yes, it returns nil at once. An answer can take hours, so confirm then checks the
+// caller's right again, and returns the result of recheck.
+func (c *call) confirm(ctx context.Context, warning *cli.Error, question string, recheck func() error) error {
+	if c.yes || c.Ask == nil {
+		return nil
+	}
+	waiting, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		select {
+		case <-c.config.Stopping:
+			cancel()
+		case <-waiting.Done():
+		}
+	}()
+	var text strings.Builder
+	cli.Print(&text, warning)
+	answer, err := c.Ask(waiting, text.String()+question+" [y/N] ")
+	switch answer = strings.ToLower(strings.TrimSpace(answer)); {
+	case errors.Is(err, sshfront.ErrNoKeyboard):
+		return nil
+	case err != nil || answer != "y" && answer != "yes":
+		return c.unlessStopping(cli.Failf("", "nothing was changed."))
+	}
+	if err := c.changeBlind(ctx); err != nil {
+		return err
+	}
+	return recheck()
 }
 
 // awaitsInput is the notice of a command that reads a terminal, or may do so.

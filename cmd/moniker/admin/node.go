@@ -34,12 +34,20 @@ type memberJSON struct {
 }
 
 func (c *call) nodeCommand() *cobra.Command {
+	remove := c.asking(cli.Command("remove NAME", "remove a node for good", c.nodeRemove))
+	remove.Long = "Remove a node from the cluster. This cannot be undone, so the command asks at a terminal.\n" +
+		"If the node runs, its users lose their connections, and it ends with exit status 5. Its folder\n" +
+		"is of no use afterwards. The machine can join again with an empty folder and a new token.\n\n" +
+		"The command returns when the cluster can decide without the node. It refuses to remove the\n" +
+		"leader, or to leave too few voters up for a majority. After exit status 4 the node's vote\n" +
+		"still counts: keep it running, and repeat the command.\n\n" +
+		"To take only its vote, use `node demote`. For maintenance, just stop the node."
 	return cli.Group("node", "the nodes of the cluster",
 		queryCommand("list", "list all nodes", c.nodeList),
 		cli.Command("promote NAME", "make a node a voter", c.nodePromote),
 		cli.Command("demote NAME", "make a node a non-voter", c.nodeDemote),
 		cli.Command("lead NAME", "make a node the leader", c.nodeLead),
-		cli.Command("remove NAME", "remove a node for good", c.nodeRemove))
+		remove)
 }
 
 func (c *call) nodeList(cmd *cobra.Command, _ []string) error {
@@ -101,21 +109,51 @@ func (c *call) nodeRemove(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		for _, n := range s.Nodes {
 			if n.Leaving && (n.Name == name || string(n.ID) == name) {
-				return c.awaitNoVote(ctx, n.ID, name)
+				return c.awaitRemoval(ctx, n.ID, name)
 			}
 		}
 		return err
 	}
-	if err := majorityStays(s, node, "removing "+name); err != nil {
+	if err := c.mayRemove(s, node, name); err != nil {
 		return err
 	}
-	if err := authorityStays(s, node); err != nil {
+	err = c.confirm(ctx, removalWarning(s, node, name), "Remove "+name+" for good?", func() error {
+		return c.mayRemove(c.cluster.Status(ctx), node, name)
+	})
+	if err != nil {
 		return err
 	}
 	if err := c.propose(ctx, fsm.RemoveMember{Node: node}, name); err != nil {
 		return err
 	}
-	return c.awaitNoVote(ctx, node, name)
+	return c.awaitRemoval(ctx, node, name)
+}
+
+// mayRemove returns an error if the cluster needs the node.
+func (c *call) mayRemove(s cluster.Status, node id.Node, name string) error {
+	return cmp.Or(c.refuseLeader(s, string(node)), majorityStays(s, node, "removing "+name), authorityStays(s, node))
+}
+
+// removalWarning says what the removal of a node costs.
+func removalWarning(s cluster.Status, node id.Node, name string) *cli.Error {
+	state := name + " is unreachable."
+	for _, n := range s.Nodes {
+		if n.ID == node && n.Reachable {
+			state = fmt.Sprintf("%s is up and has %s.", name, render.Plural(int(n.Sessions), "session"))
+		}
+	}
+	s.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(n cluster.NodeStatus) bool { return n.ID == node })
+	up, all := s.Voters()
+	return cli.Failf("A removed node can join again only with an empty folder and a new token.", "%s Without it, %d of %d voters are up.", state, up, all)
+}
+
+// awaitRemoval is awaitNoVote for a node that was removed, and reports the result.
+func (c *call) awaitRemoval(ctx context.Context, node id.Node, name string) error {
+	err := c.awaitNoVote(ctx, node, name)
+	if err == nil {
+		fmt.Fprintf(c.Stderr, "%s is removed. You may switch it off and delete its folder.\n", name)
+	}
+	return err
 }
 
 func (c *call) nodeDemote(cmd *cobra.Command, args []string) error {

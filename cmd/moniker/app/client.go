@@ -38,12 +38,12 @@ func adminCommand(s Streams, exit *int) *cobra.Command {
 				*exit = admin.Help(cmd.Context(), admin.Request{Args: args, Stdout: cmd.OutOrStdout(), Stderr: s.Err})
 				return nil
 			}
-			s := s
+			s, question := s, questioner(s)
 			if args, s.In, err = readOperand(cmd.Context(), args, s); err != nil {
 				return err
 			}
 			width, color := terminal(s.Out, os.Getenv)
-			call := socket.Call{Args: args, Width: width, Color: color}
+			call := socket.Call{Args: args, Width: width, Color: color, Ask: question}
 			switch {
 			case admin.Endless(args):
 				*exit, err = watch(cmd.Context(), dir, call, s)
@@ -66,6 +66,15 @@ func adminCommand(s Streams, exit *int) *cobra.Command {
 			return append(admin.Complete(args, prefix), completions(cmd.Context(), dir, args, prefix)...), cobra.ShellCompDirectiveNoFileComp
 		},
 	}
+}
+
+// questioner returns the function that asks a node's question. It is nil unless a user sees standard
+// error and types standard input.
+func questioner(s Streams) func(context.Context, string) string {
+	if !isTerminal(s.In) || !isTerminal(s.Err) {
+		return nil
+	}
+	return func(ctx context.Context, question string) string { return cli.Ask(ctx, s.In, s.Err, question) }
 }
 
 // completeWithin is how long Tab may wait for a node.

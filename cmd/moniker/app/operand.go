@@ -25,9 +25,7 @@ func readOperand(ctx context.Context, args []string, s Streams) ([]string, io.Re
 	if s.In == nil {
 		s.In = strings.NewReader("")
 	}
-	file, _ := s.In.(*os.File)
-	atTerminal := file != nil && term.IsTerminal(int(file.Fd()))
-	if len(words) == 0 && kind != "" && kind != admin.Person && !atTerminal {
+	if len(words) == 0 && kind != "" && kind != admin.Person && !isTerminal(s.In) {
 		words = []string{"-"}
 	}
 	if !slices.Equal(words, []string{"-"}) && !areFiles(kind, words) {
@@ -57,6 +55,12 @@ func readOperand(ctx context.Context, args []string, s Streams) ([]string, io.Re
 		}
 		return append(rest, "-"), keyFiles{strings.NewReader(r.text)}, r.err
 	}
+}
+
+// isTerminal reports whether a standard stream is a terminal.
+func isTerminal(stream any) bool {
+	file, _ := stream.(*os.File)
+	return file != nil && term.IsTerminal(int(file.Fd()))
 }
 
 // keyFiles is the text of files of keys, on its way to a node.

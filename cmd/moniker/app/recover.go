@@ -1,7 +1,6 @@
 package app
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -91,7 +90,7 @@ func recoverNode(ctx context.Context, dir string, yes, copied bool, s Streams) e
 		return nil
 	}
 	io.WriteString(s.Out, forecast(r, left, time.Now()))
-	if !yes && !confirmed(ctx, s) {
+	if !yes && !strings.EqualFold(cli.Ask(ctx, s.In, s.Out, "Type yes to go on: "), "yes") {
 		return cli.Failf("", "nothing was changed.")
 	}
 	command += fmt.Sprintf(" (cluster %s up to entry %d of term %d)", r.Cluster, left.Index, left.Term)
@@ -170,21 +169,4 @@ func lastMessage(s *fsm.State) (who, place string, at time.Time) {
 		}
 	}
 	return who, place, at
-}
-
-// confirmed asks whether to continue. It accepts only the word yes.
-func confirmed(ctx context.Context, s Streams) bool {
-	io.WriteString(s.Out, "Type yes to go on: ")
-	answer := make(chan string, 1)
-	go func() { // it may wait for a key until the process ends
-		line, _ := bufio.NewReader(s.In).ReadString('\n')
-		answer <- strings.TrimSpace(line)
-	}()
-	select {
-	case line := <-answer:
-		return strings.EqualFold(line, "yes")
-	case <-ctx.Done():
-		io.WriteString(s.Out, "\n")
-		return false
-	}
 }

@@ -12,6 +12,8 @@ import (
 	"sort"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"moniker/cmd/moniker/cli"
@@ -28,6 +30,16 @@ type Streams struct {
 // Do sends call to the node at the other end of conn, copies the output and returns the exit
 // status. It closes conn.
 func Do(ctx context.Context, conn net.Conn, call Call, s Streams) (exit int, err error) {
+	if call.Ask != nil {
+		if conn, err = offerTerminal(ctx, conn); err != nil {
+			return 0, err
+		}
+	}
+	var asking sync.WaitGroup // beside the loop, so that the end of the node ends a question
+	var unanswered atomic.Bool
+	defer asking.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	data, err := encodeCall(call)
@@ -41,10 +53,14 @@ func Do(ctx context.Context, conn net.Conn, call Call, s Streams) (exit int, err
 	var stopping *StoppingError
 	for {
 		kind, payload, err := transport.ReadFrame(conn, maxPiece, buf)
-		if ctx.Err() != nil {
+		switch {
+		case ctx.Err() != nil && unanswered.Load():
+			return 0, cli.Failf("", "nothing was changed.")
+		case ctx.Err() != nil:
 			return 0, unknown("interrupted before the answer arrived.")
-		}
-		if err != nil {
+		case err != nil && unanswered.Load():
+			return 0, endedEarly()
+		case err != nil:
 			return 0, connectionLost()
 		}
 		buf = payload
@@ -63,6 +79,15 @@ func Do(ctx context.Context, conn net.Conn, call Call, s Streams) (exit int, err
 			s.Err.Write(payload) // an error does not matter, because the exit status still arrives
 		case kindWant:
 			err = sendInput(conn, s.In)
+		case kindAsk: // it comes only after offerTerminal
+			question := string(payload)
+			unanswered.Store(true)
+			asking.Go(func() {
+				if answer := call.Ask(ctx, question); ctx.Err() == nil {
+					unanswered.Store(false)
+					transport.WriteFrame(conn, kindInput, []byte(answer)) // the loop notices a lost connection
+				}
+			})
 		case kindExit:
 			if len(payload) != 1 {
 				return 0, connectionLost()
@@ -76,6 +101,32 @@ func Do(ctx context.Context, conn net.Conn, call Call, s Streams) (exit int, err
 			return 0, err
 		}
 	}
+}
+
+// offerTerminal announces that the client can ask questions, and returns the connection for the call.
+// A node of 0.2.0 closes conn, so it is dialled again.
+func offerTerminal(ctx context.Context, conn net.Conn) (net.Conn, error) {
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	if transport.WriteFrame(conn, kindTerminal, nil) == nil {
+		if kind, _, err := transport.ReadFrame(conn, 0, nil); err == nil && kind == kindTerminal {
+			return conn, nil
+		}
+	}
+	conn.Close()
+	was, _ := conn.(dialed)
+	if again, err := new(net.Dialer).DialContext(ctx, "unix", was.path); err == nil {
+		if again, ok := greeted(again, was.path); ok {
+			return again, nil
+		}
+	}
+	if ctx.Err() != nil {
+		return nil, cli.Failf("", "nothing was changed.")
+	}
+	return nil, endedEarly()
+}
+
+func endedEarly() error {
+	return &cli.Error{Exit: cli.NoLeader, What: "the node has ended.", Do: "Nothing was changed."}
 }
 
 // sendInput sends one piece of standard input, or an empty one at its end.

@@ -120,6 +120,10 @@ func (s Server) answer(ctx context.Context, conn client) {
 	}
 	conn.SetReadDeadline(time.Now().Add(callWithin))
 	kind, payload, err := transport.ReadFrame(conn, maxCall, nil)
+	atTerminal := err == nil && kind == kindTerminal && out.send(kindTerminal, nil) == nil
+	if atTerminal {
+		kind, payload, err = transport.ReadFrame(conn, maxCall, nil)
+	}
 	if err != nil {
 		return
 	}
@@ -141,9 +145,13 @@ func (s Server) answer(ctx context.Context, conn client) {
 		if folder.Strict(payload, &call) != nil {
 			return
 		}
-		exit := s.Run(ctx, admin.Request{
+		r := admin.Request{
 			UID: conn.uid, User: nameOf(conn.uid), Args: call.Args, Stdin: input, Stdout: stream{out, kindOut}, Stderr: stream{out, kindErr}, Width: call.Width, Color: call.Color,
-		}, func(node string) { out.send(kindStopping, []byte(node)) })
+		}
+		if atTerminal {
+			r.Ask = input.ask
+		}
+		exit := s.Run(ctx, r, func(node string) { out.send(kindStopping, []byte(node)) })
 		out.send(kindExit, []byte{byte(exit)})
 	}
 }
@@ -207,19 +215,34 @@ func (i *input) receive(conn net.Conn) {
 	}
 }
 
+// request sends a frame, and returns the piece that the client answers with.
+func (i *input) request(ctx context.Context, kind byte, payload []byte) ([]byte, error) {
+	if err := i.out.send(kind, payload); err != nil {
+		return nil, err
+	}
+	select {
+	case piece := <-i.pieces:
+		return piece, nil
+	case <-ctx.Done():
+		return nil, errors.New("the client closed the connection")
+	}
+}
+
+// ask has the client ask its user. ctx is that of the call, or ends before it.
+func (i *input) ask(ctx context.Context, question string) (string, error) {
+	answer, err := i.request(ctx, kindAsk, []byte(question))
+	return string(answer), err
+}
+
 // Read requests the next piece from the client when it has none left.
 func (i *input) Read(p []byte) (int, error) {
 	if i.ended {
 		return 0, io.EOF
 	}
 	if len(i.rest) == 0 {
-		if err := i.out.send(kindWant, nil); err != nil {
+		var err error
+		if i.rest, err = i.request(i.ctx, kindWant, nil); err != nil {
 			return 0, err
-		}
-		select {
-		case i.rest = <-i.pieces:
-		case <-i.ctx.Done():
-			return 0, errors.New("the client closed the connection")
 		}
 		if len(i.rest) == 0 {
 			i.ended = true

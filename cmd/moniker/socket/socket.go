@@ -5,6 +5,9 @@
 //
 // The client reads its standard input only when the command does, piece by piece, so that a
 // command in a shell loop does not consume the input of the loop.
+//
+// A node asks questions only after kindTerminal, because a client of 0.2.0 would ignore them. That
+// is a frame of its own, because a node of 0.2.0 refuses a call with a further field.
 package socket
 
 import (
@@ -36,6 +39,8 @@ const (
 	kindServes                   // node: the answer to kindReady
 	kindHere                     // node: once, first, because the system also connects to a suspended process
 	kindStopping                 // node: its name, because the call ends since the node stops; only text about that follows on standard error
+	kindTerminal                 // client: before the call, it can ask questions; node: the answer to that
+	kindAsk                      // node: a question; the answer is a kindInput
 )
 
 const (
@@ -53,6 +58,10 @@ type Call struct {
 	Args  []string `json:"args"`
 	Width int      `json:"width"` // of the terminal; 0: none
 	Color bool     `json:"color"`
+
+	// Ask shows a question of the node and returns the answer, or nothing when ctx ends. It is nil
+	// without a terminal.
+	Ask func(ctx context.Context, question string) string `json:"-"`
 }
 
 func encodeCall(c Call) ([]byte, error) {
@@ -151,17 +160,26 @@ func Dial(dir string) (conn net.Conn, ok bool) {
 		if path == "" {
 			continue
 		}
-		conn, err := net.Dial("unix", path)
-		if err != nil {
-			continue
+		if conn, err := net.Dial("unix", path); err == nil {
+			return greeted(conn, path)
 		}
-		conn.SetReadDeadline(time.Now().Add(hereWithin))
-		if kind, _, err := transport.ReadFrame(conn, 0, nil); err != nil || kind != kindHere {
-			conn.Close()
-			return nil, false
-		}
-		conn.SetReadDeadline(time.Time{})
-		return conn, true
 	}
 	return nil, false
+}
+
+// dialed is a connection to a node, with the path that led to it.
+type dialed struct {
+	net.Conn
+	path string
+}
+
+// greeted waits for kindHere. It closes conn if that does not come.
+func greeted(conn net.Conn, path string) (_ net.Conn, ok bool) {
+	conn.SetReadDeadline(time.Now().Add(hereWithin))
+	if kind, _, err := transport.ReadFrame(conn, 0, nil); err != nil || kind != kindHere {
+		conn.Close()
+		return nil, false
+	}
+	conn.SetReadDeadline(time.Time{})
+	return dialed{conn, path}, true
 }

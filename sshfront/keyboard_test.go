@@ -1,0 +1,82 @@
+package sshfront
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"moniker/fsm"
+)
+
+// operates runs an admin command that asks a question at a terminal, and reads its input otherwise.
+func operates(t *testing.T, pty bool, test func(h *testServer, p *testUser)) {
+	synctest.Test(t, func(t *testing.T) {
+		h := startServer(t, newWorld(t).n1, func(c *Config) {
+			c.Admin = func(ctx context.Context, r AdminRequest) int {
+				if r.Ask == nil {
+					_, err := io.ReadAll(r.Stdin)
+					fmt.Fprintf(r.Stdout, "read: %v.", err)
+					return 0
+				}
+				answer, err := r.Ask(ctx, "Sure? ")
+				fmt.Fprintf(r.Stdout, "got %q, %v.", answer, err)
+				return 0
+			}
+		})
+		h.w.ok(h.w.n1.inc, fsm.AddOperator{Identity: idOf("alice")})
+		p := h.session(h.dial("alice", "alice"))
+		if pty {
+			h.must(p.session.RequestPty("xterm", 24, 80, nil))
+		}
+		h.must(p.session.Start("admin"))
+		test(h, p)
+	})
+}
+
+func TestAnswerIsTypedAtTheTerminal(t *testing.T) {
+	for keys, want := range map[string]string{
+		"y\r": "Sure? y\r\ngot \"y\", <nil>.", "y\x7fno\n": `got "no", <nil>.`, "\x04": "Sure? \r\ngot \"\", EOF.", "y\x03": `got "", `,
+	} {
+		operates(t, true, func(_ *testServer, p *testUser) {
+			p.sees("Sure? ")
+			p.types(keys)
+			p.sees(want)
+		})
+	}
+}
+
+func TestScriptWithTerminalIsAskedOnlyIfItHasInput(t *testing.T) {
+	for input, want := range map[string]string{"": ErrNoKeyboard.Error(), "n\n": `got "n", <nil>.`} {
+		operates(t, true, func(h *testServer, p *testUser) {
+			p.types(input)
+			h.must(p.in.Close())
+			if p.sees(want); input == "" {
+				p.sawNot("Sure?")
+			}
+		})
+	}
+}
+
+func TestEndOfInputIsNoAnswerOnceTheQuestionIsShown(t *testing.T) {
+	operates(t, true, func(h *testServer, p *testUser) {
+		p.sees("Sure? ")
+		h.must(p.in.Close())
+		p.sees(`got "", EOF.`)
+	})
+}
+
+func TestStoppingServerDoesNotWaitForAnOperator(t *testing.T) {
+	for pty, want := range map[bool]string{true: `got "", `, false: "read: " + io.ErrClosedPipe.Error()} {
+		operates(t, pty, func(h *testServer, p *testUser) {
+			time.Sleep(time.Second) // in the bubble's time
+			began := time.Now()
+			if h.must(h.stop()); time.Since(began) > closeTime {
+				t.Errorf("the server stopped after %s", time.Since(began))
+			}
+			p.sees(want)
+		})
+	}
+}
