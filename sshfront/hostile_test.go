@@ -178,7 +178,9 @@ func TestClosedConnectionsLeaveNothing(t *testing.T) {
 	s := besieged(t, nil, nil)
 	s.hostile.client.Close()
 	var wg sync.WaitGroup
-	for _, sent := range []string{"", "SSH-2.0-hostile\r\n", opened(t, s.testServer), "garbage\n"} {
+	texts := []string{"", "SSH-2.0-hostile\r\n", opened(t, s.testServer), "garbage\n"}
+	before := s.srv.Counts().Accepted
+	for _, sent := range texts {
 		wg.Go(func() {
 			for range 300 {
 				if nc, err := net.Dial("tcp", s.addr); err == nil {
@@ -192,7 +194,7 @@ func TestClosedConnectionsLeaveNothing(t *testing.T) {
 	s.ends()
 	until(t, "were all of them over", func() bool { // some wait to be accepted still
 		n := s.srv.Counts()
-		return n.Unproven == 0 && n.HandshakesFailed+n.RefusedConnections >= 1200
+		return n.Unproven == 0 && n.Accepted+n.RefusedConnections >= before+1200
 	})
 	if n := s.srv.Counts(); n.Evicted != 0 {
 		t.Errorf("%+v", n)
