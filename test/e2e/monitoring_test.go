@@ -96,7 +96,7 @@ func (p prometheus) await(t *testing.T, expr, pattern string, show func(sample) 
 // of the test.
 func (p prometheus) awaitAlerts(t *testing.T, want ...string) {
 	t.Helper()
-	const firing = `ALERTS{alertstate="firing", alertname!~"MonikerDiskAlmostFull|MonikerSlow.*|Moniker.*Flapping|MonikerBackupOld"}`
+	const firing = `ALERTS{alertstate="firing", alertname!~"MonikerDiskAlmostFull|MonikerSlow.*|Moniker.*Flapping"}`
 	p.await(t, firing, strings.Join(want, ", "), func(s sample) string {
 		return strings.TrimSpace(strings.TrimPrefix(s.Metric["alertname"], "Moniker") + " " + s.Metric["instance"])
 	})
@@ -193,6 +193,9 @@ func TestPrometheusNoticesDeadNodes(t *testing.T) {
 	p.awaitPanels(t, map[string]string{
 		"Leader": `127\S+ green`, "Nodes that serve": "3 green", "Voters down": "0 green", "Lag": `\S+ green`, "Age of the last backup": "none red",
 	})
+	p.awaitAlerts(t, "BackupOld")
+	d.change(t, "n3", "backup")
+	p.awaitPanels(t, map[string]string{"Age of the last backup": `\S+ green`})
 	p.awaitAlerts(t)
 
 	d.kill(t, "n3", syscall.SIGKILL)

@@ -42,7 +42,7 @@ func promtool(t *testing.T, stdin string, args ...string) rig.Result {
 
 func TestRulesAndDashboardUseOnlyMetricsThatExist(t *testing.T) {
 	t.Parallel()
-	scrape := scrapeOfNewNode(t) + "moniker_last_backup_timestamp_seconds 0\nmoniker_backup_failures_total 0\n" // not exported yet
+	scrape := scrapeOfNewNode(t)
 	for _, file := range []string{"alerts.yml", "grafana.json"} {
 		names := regexp.MustCompile(`\b(?:moniker|process|go)_\w+`).FindAllString(shipped(t, file), -1)
 		slices.Sort(names)
