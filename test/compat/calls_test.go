@@ -419,7 +419,7 @@ func (c *caller) withoutNode() {
 	for _, args := range []string{
 		"version", "--version", "nonsense", "completion bash", "serve", "recover", "recover --dir $dir --yes", "chat",
 		"restore --dir $dir.new --name n1 --ssh 127.0.0.1:1 --peer 127.0.0.1:2",
-		"restore --dir $dir.new --name n1 --ssh 127.0.0.1:1 --peer 127.0.0.1:2 --from $dir/node.json",
+		"restore --dir $dir.new --name n1 --ssh 127.0.0.1:1 --peer 127.0.0.1:2 --from $dir/node.json", "restore --check $dir.backup",
 		"chat alice@127.0.0.1:1", "chat --print-config alice@127.0.0.1:1,127.0.0.1:2",
 	} {
 		c.note("moniker", args, "", run(c.t, program, strings.Fields(c.expand(args))...))
@@ -471,6 +471,7 @@ func (c *caller) members(n2 *node) {
 	c.succeeds("node lead", "n1")
 	c.interrupted(n2)
 	c.local("backup", "")
+	c.local("backup", "--to $dir.backup")
 	c.succeeds("node demote", "n2")
 	c.succeeds("node remove", "n2")
 }
