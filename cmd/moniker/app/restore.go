@@ -62,7 +62,7 @@ func restoreCommand(s Streams) *cobra.Command {
 func restore(ctx context.Context, c Config, from string, s Streams) error {
 	given := c.applyOptions(folder.Record{})
 	if host, err := os.Hostname(); err == nil {
-		c = c.onHost(host, variable("MONIKER_PEERS") != "")
+		c = onHost(c, host, variable("MONIKER_PEERS") != "")
 	}
 	if err := c.Validate(); err != nil {
 		return err
@@ -108,7 +108,7 @@ func restore(ctx context.Context, c Config, from string, s Streams) error {
 
 // onHost returns c with the defaults of restore. The addresses matter only until serve is given others. If the node
 // will start with --peers, it finds its address in that list, so --peer need not have a host.
-func (c Config) onHost(host string, withPeers bool) Config {
+func onHost(c Config, host string, withPeers bool) Config {
 	name, _, _ := strings.Cut(host, ".")
 	c.Name, c.SSH, c.Peer = cmp.Or(c.Name, name), cmp.Or(c.SSH, defaultSSH), cmp.Or(c.Peer, net.JoinHostPort(host, "7201"))
 	if listens, port, err := net.SplitHostPort(c.Peer); err == nil && isWildcard(listens) && withPeers {
