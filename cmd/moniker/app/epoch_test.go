@@ -251,3 +251,13 @@ func TestRestoredNodeIsNamedAfterItsHost(t *testing.T) {
 		}
 	}
 }
+
+func TestDamagedFileOfANodeWithPeersGetsTheAdviceToEmptyTheFolder(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, folder.RecordFile), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var said strings.Builder
+	cli.Print(&said, failedStart(t, Config{Dir: dir, Peers: "127.0.0.1:1", SecretText: rand.Text() + rand.Text()}))
+	wantIn(t, said.String(), "node.json is damaged", "It then replaces itself.")
+}

@@ -144,7 +144,6 @@ func (e enrolment) locate(ctx context.Context, r folder.Record, key transport.No
 
 // withPeersAdvice replaces the advice of an error by that for a node with --peers, which needs no token.
 func withPeersAdvice(err error, r folder.Record) error {
-	var unusable *store.Error
 	var known *cli.Error
 	if r.Peers == "" || !errors.As(withExitStatus(err), &known) {
 		return err
@@ -154,7 +153,7 @@ func withPeersAdvice(err error, r folder.Record) error {
 	case errors.Is(err, cluster.ErrRemoved):
 		advised.Do = "An operator has removed it, or a node with an empty folder has replaced it, for example while this disk was not mounted.\n" +
 			"To let it join again, empty the folder and start it. It then says if it needs an operator's permission."
-	case errors.As(err, &unusable) && unusable.Do == store.JoinAnew:
+	case known.Do == store.JoinAnew:
 		advised.Do = "If the other nodes have a majority, empty the folder and start the node. It then replaces itself."
 	default:
 		return err
