@@ -69,7 +69,7 @@ func frontMetrics(c sshfront.Counts) []metrics.Metric {
 		gauge("moniker_ssh_unproven_connections", "open SSH connections that have not authenticated yet", c.Unproven),
 		counter("moniker_ssh_accepted_total", "SSH connections accepted", c.Accepted),
 		counter("moniker_ssh_refused_total", "SSH connections refused because of a limit, or of a PROXY header that is missing or not allowed", c.RefusedConnections),
-		counter("moniker_ssh_handshakes_failed_total", "SSH connections that ended before they authenticated", c.HandshakesFailed),
+		counter("moniker_ssh_handshakes_failed_total", "SSH connections that ended before they authenticated, without health checks", c.HandshakesFailed),
 		counter("moniker_ssh_handshakes_late_total", "failed handshakes that took too long", c.HandshakesLate),
 		counter("moniker_ssh_handshakes_gave_way_total", "failed handshakes that made no progress while new connections were waiting", c.HandshakesGaveWay),
 		counter("moniker_ssh_proven_total", "SSH connections that authenticated", c.Proven),
