@@ -36,6 +36,7 @@
 // its invariants, and imports only packages above it here. Where it needs one below, Node gives it a hook.
 //
 //	base         who this node is, its clock and log, errors, ways to wait
+//	raftlog      the levels of raft's own lines in the log
 //	replica      the state machine as raft calls it, the feed of events, snapshots
 //	view         who leads, who votes and who is a member, without a lock
 //	timing       time-outs that suit the disks and links

@@ -92,7 +92,8 @@ func New(c Config) (*Node, error) {
 	n.store.Guard(n.env.Halt, n.timing.Wrote) // c.Store stays without the watchdog, for parts that only read or that call Write
 	n.machine = replica.New(n.env)
 	n.view = view.New(c.Self, n.machine, n.store.Log)
-	n.configuration = raftguard.NewConfiguration(c.Store.Log, c.Store.Snapshots, c.Logger)
+	n.env.Log = n.view.NamingLog(c.Logger)
+	n.configuration = raftguard.NewConfiguration(c.Store.Log, c.Store.Snapshots, n.env.Log)
 	var err error
 	if n.witness, err = integrity.NewWitness(c.Store.Stable); err != nil {
 		return nil, err
@@ -119,7 +120,7 @@ func New(c Config) (*Node, error) {
 	if c.Inspect != nil {
 		c.Inspect(r)
 	}
-	n.timeouts = raftguard.NewTimeouts(r, n.timing, c.Logger)
+	n.timeouts = raftguard.NewTimeouts(r, n.timing, n.env.Log)
 	n.gate.DropRemoved() // for members that the snapshot shows as removed
 	return n, nil
 }
@@ -136,6 +137,7 @@ func (n *Node) wireNetwork(c Config) (err error) {
 	n.gate = roster.NewGate(n.env, members, n.timing, n.port, n.peers)
 	n.others = survey.NewObserver(n.env, n.view, n.peers.Address)
 	n.port.SetObserver(n.others)
+	n.port.SetLogger(n.env.Log.Named("port"))
 	n.survey = survey.New(n.env, n.view, n.machine, n.timing, n.peers, n.others)
 	n.comparer = integrity.NewComparer(n.env, n.view, n.machine, n.timing, n.peers, n.witness)
 	layer := n.port.Layer(raftguard.Proto)
@@ -281,6 +283,7 @@ func (n *Node) applied(out fsm.Outcome) {
 	for _, e := range out.Events {
 		switch e.Kind {
 		case turn.MemberAdded, turn.MemberChanged:
+			n.peers.MembersChanged()
 			if e.Node == n.env.Self {
 				n.gate.DropStrangers()
 				n.secrets.Wake() // it may have become a voter
@@ -296,6 +299,7 @@ func (n *Node) applied(out fsm.Outcome) {
 // restored is called after a snapshot has replaced the state.
 func (n *Node) restored() {
 	n.configuration.Restored()
+	n.peers.MembersChanged()
 	if n.view.Raft() == nil {
 		n.env.Log.Info("started from its newest snapshot", "index", n.view.Applied())
 	} else {

@@ -9,6 +9,8 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 )
 
 // The first byte that the accepting side sends. In TLS 1.3, the handshake of the dialling
@@ -91,6 +93,9 @@ func (p *Port) greet(raw net.Conn, secure *tls.Conn) (*Conn, error) {
 	}
 	return conn, nil
 }
+
+// SetLogger replaces Config.Logger. Call it before Run.
+func (p *Port) SetLogger(l hclog.Logger) { p.config.Logger = l }
 
 // logRejected logs a failed handshake. The number of log lines is limited, because anyone can
 // cause them.

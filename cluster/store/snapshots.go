@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"moniker/cluster/internal/raftlog"
 )
 
 const (
@@ -45,7 +47,7 @@ func openSnapshots(dir string, log hclog.Logger) (*snapshotDir, error) {
 	if err := makePrivate(path); err != nil {
 		return nil, err
 	}
-	files, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, log)
+	files, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, raftlog.Plain(log))
 	if err != nil {
 		return nil, explain(path, err)
 	}

@@ -237,22 +237,29 @@ type Health struct {
 type loggedLeader struct {
 	node id.Node
 	term uint64
+	seen time.Duration // boot clock when a leader was last known
 }
+
+// logLeaderlessAfter is how long a node is without a leader before it logs that. A handover takes less. A
+// leader that falls silent has a line of package raftlog.
+const logLeaderlessAfter = time.Second
 
 // logLeader logs the leader if it has changed since the last call, and returns what is
 // logged by now.
 func (j *Judge) logLeader(logged loggedLeader) loggedLeader {
 	leader, _, ok := j.view.Leader()
-	now := loggedLeader{leader, j.view.Term()}
+	now := loggedLeader{leader, j.view.Term(), j.env.Clock.Boot()}
 	switch {
-	case now == logged, !ok && logged.node == "", ok && j.view.NameOf(leader) == string(leader):
-		return logged // a new node does not have the names of the others yet
+	case !ok && (logged.node == "" || now.seen-logged.seen < logLeaderlessAfter || j.env.Removed.IsSet()):
+		return logged
 	case !ok:
-		j.env.Log.Info("no leader is known", "before", j.view.NameOf(logged.node), "term", now.term)
-		return now
+		j.env.Log.Warn("no leader is known", "before", j.view.NameOf(logged.node), "term", now.term)
+	case j.view.NameOf(leader) == string(leader):
+		return logged // a new node does not have the names of the others yet
+	case now.node != logged.node || now.term != logged.term:
+		j.leaders.Add(1)
+		j.env.Log.Info(j.view.NameOf(leader)+" leads", "term", now.term)
 	}
-	j.leaders.Add(1)
-	j.env.Log.Info(j.view.NameOf(leader)+" leads", "term", now.term)
 	return now
 }
 

@@ -13,7 +13,7 @@ import (
 	"moniker/fsm/turn"
 )
 
-// LogDepartures logs which nodes go, from the moment this node serves until ctx
+// LogDepartures logs which nodes go and come back, from the moment this node serves until ctx
 // ends. It reads the feed as a session does, so that applying entries never waits for the
 // log.
 func LogDepartures(ctx context.Context, env *base.Env, v *view.View, m *replica.Machine) {
@@ -40,6 +40,7 @@ type departure struct {
 	node   id.Node
 	reason turn.Why
 	names  int
+	back   bool // the node has a new incarnation already
 }
 
 // departures has the nodes that have gone and are not logged yet.
@@ -49,10 +50,11 @@ type departures struct {
 	machine *replica.Machine
 	at      uint64 // the cursor up to which the feed was read
 	gone    map[id.Incarnation]*departure
+	away    map[id.Node]bool // the nodes that were logged as gone
 }
 
 func newDepartures(env *base.Env, v *view.View, m *replica.Machine) *departures {
-	return &departures{env: env, view: v, machine: m, at: m.Feed().Head(), gone: map[id.Incarnation]*departure{}}
+	return &departures{env: env, view: v, machine: m, at: m.Feed().Head(), gone: map[id.Incarnation]*departure{}, away: map[id.Node]bool{}}
 }
 
 // read reads the feed to its end.
@@ -66,6 +68,8 @@ func (all *departures) read() {
 			switch e.Kind {
 			case turn.NodeDown:
 				all.gone[e.Session.Incarnation] = &departure{node: e.Node, reason: e.Why}
+			case turn.NodeUp:
+				all.logReturn(e.Node)
 			case turn.Graced:
 				for _, d := range all.gone {
 					if d.node == e.Node && d.reason == e.Why {
@@ -87,14 +91,36 @@ func (all *departures) log() {
 			continue
 		}
 		delete(all.gone, inc)
-		level, what := hclog.Info, all.view.NameOf(d.node)+" is gone: "
-		if d.node == all.env.Self {
-			what = "this node's incarnation has ended: "
-			if !all.env.IsEnding() {
-				level = hclog.Warn
+		level, what := hclog.Warn, all.view.NameOf(d.node)+" is gone: "
+		switch {
+		case d.node == all.env.Self:
+			if what = "this node's incarnation has ended: "; all.env.IsEnding() {
+				level = hclog.Info
 			}
+		case d.reason == turn.NodeRemoved:
+			level = hclog.Info
+			delete(all.away, d.node)
+		case d.reason == turn.NodeExited:
+			level = hclog.Info
+			fallthrough
+		default:
+			all.away[d.node] = true
 		}
 		all.env.Log.Log(level, what+departureReason(d.reason), "names_in_grace", d.names)
+		if d.back {
+			all.logReturn(d.node)
+		}
+	}
+}
+
+// logReturn logs that a node serves again, after the line that it was gone.
+func (all *departures) logReturn(node id.Node) {
+	for _, d := range all.gone {
+		d.back = d.back || d.node == node
+	}
+	if all.away[node] {
+		delete(all.away, node)
+		all.env.Log.Info(all.view.NameOf(node) + " is back")
 	}
 }
 
@@ -103,7 +129,7 @@ func departureReason(why turn.Why) string {
 	case turn.NodeExpired:
 		return "its lease has ended"
 	case turn.NodeReplaced:
-		return "it has started again"
+		return "it has started again without a clean stop"
 	case turn.NodeExited:
 		return "it was stopped"
 	case turn.NodeRemoved:

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"moniker/cluster/internal/base"
 	"moniker/cluster/internal/peer"
 	"moniker/cluster/internal/raftguard"
@@ -108,7 +110,11 @@ func (s *Search) Run(ctx context.Context, serving func() bool) {
 		why := s.whyNoLeader(answers)
 		s.waits.Store(&why)
 		if why != explained || now-explainedAt >= explainAgain {
-			s.env.Log.Warn("this node waits for a leader: " + why)
+			level := hclog.Warn // while a cluster starts, its nodes wait for each other
+			if s.env.Ready.IsSet() && !s.env.Removed.IsSet() {
+				level = hclog.Error
+			}
+			s.env.Log.Log(level, "this node waits for a leader: "+why)
 			explained, explainedAt = why, now
 		}
 	}

@@ -37,10 +37,13 @@ type Peers struct {
 	oneways map[Kind]func(from id.Node, payload []byte)
 	shutOut atomic.Bool
 
+	newMembers base.Signal // receives when the names are to be stored
+
 	mu         sync.Mutex
 	open       map[linkKey]*transport.Peer
 	closed     bool                      // the node has stopped, so new connections are closed at once
 	answeredAt map[id.Node]time.Duration // boot clock of each node's last answer
+	absent     map[id.Node]absence
 }
 
 // Handler answers a call of another node. The caller gets the text of an error.
@@ -56,14 +59,14 @@ type linkKey struct {
 func New(env *base.Env, v *view.View, t *timing.Timing, port *transport.Port, stable raft.StableStore) (*Peers, error) {
 	p := &Peers{
 		env: env, view: v, timing: t, port: port, calls: map[Kind]Handler{}, oneways: map[Kind]func(id.Node, []byte){},
-		open: map[linkKey]*transport.Peer{}, answeredAt: map[id.Node]time.Duration{},
+		open: map[linkKey]*transport.Peer{}, answeredAt: map[id.Node]time.Duration{}, absent: map[id.Node]absence{}, newMembers: base.NewSignal(),
 	}
 	p.book = &addressBook{member: v.Member, servers: v.Servers, connect: p.DialAt, stable: stable, changed: base.NewSignal()}
 	p.Handle(MsgReport, p.serveReport)
 	port.Handle(Proto, func(ctx context.Context, conn *transport.Conn) {
 		_ = transport.Serve(ctx, conn, transport.Handler{Call: p.serveCall, Oneway: p.serveOneway}, transport.Limits{})
 	})
-	return p, p.book.load()
+	return p, errors.Join(p.book.load(), loadNames(stable, v))
 }
 
 // Handle makes h answer the calls of a kind.
@@ -97,10 +100,7 @@ func (p *Peers) Call(ctx context.Context, node id.Node, kind Kind, payload []byt
 	}
 	answer, err := link.Call(ctx, byte(kind), payload)
 	if err == nil {
-		now := p.env.Clock.Boot()
-		p.mu.Lock()
-		p.answeredAt[node] = now
-		p.mu.Unlock()
+		p.recordAnswer(node)
 	}
 	return answer, err
 }
@@ -181,8 +181,8 @@ func (p *Peers) FoundAt(node id.Node, addr string) (moved bool) { return p.book.
 // Forget deletes where a removed node has answered.
 func (p *Peers) Forget(node id.Node) { p.book.forget(node) }
 
-// KeepAddresses stores each change of an address at once, until ctx ends. write is store.Store.Write,
-// whose error ends the node.
+// KeepAddresses stores each change of an address or of the names at once, until ctx ends. write is
+// store.Store.Write, whose error ends the node.
 func (p *Peers) KeepAddresses(ctx context.Context, write func(what string, write func() error) error) {
 	for {
 		select {
@@ -190,6 +190,8 @@ func (p *Peers) KeepAddresses(ctx context.Context, write func(what string, write
 			return
 		case <-p.book.changed:
 			_ = write("save where other nodes are", p.book.save)
+		case <-p.newMembers:
+			_ = write("save the names of the nodes", func() error { return saveNames(p.book.stable, p.view) })
 		}
 	}
 }

@@ -102,6 +102,7 @@ func (p *Peers) Report(ctx context.Context, node id.Node) (Report, error) {
 	asked := time.Now()
 	answer, err := p.Call(ctx, node, MsgReport, []byte{wantLong})
 	if err != nil {
+		p.recordSilence(node, err)
 		return Report{}, err
 	}
 	roundTrip := time.Since(asked)

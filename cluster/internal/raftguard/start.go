@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"moniker/cluster/internal/base"
+	"moniker/cluster/internal/raftlog"
 	"moniker/cluster/internal/replica"
 	"moniker/cluster/internal/timing"
 	"moniker/cluster/store"
@@ -39,7 +40,7 @@ func raftConfig(self id.Node, log hclog.Logger) *raft.Config {
 // Start starts raft on a store. If the node founds its cluster and the store is empty, the node becomes
 // the first voter. tune changes raft's settings in tests, and may be nil.
 func Start(env *base.Env, s store.Store, machine *replica.Machine, trans raft.Transport, tune func(*raft.Config)) (*raft.Raft, error) {
-	c := raftConfig(env.Self, base.NewDedupLog(env.Log.Named("raft"), env.Clock))
+	c := raftConfig(env.Self, raftlog.New(env, "raft"))
 	if tune != nil {
 		tune(c)
 	}
@@ -113,24 +114,4 @@ func (t *Timeouts) Update() {
 	if err := t.raft.ReloadConfig(c); err != nil {
 		t.log.Warn("raft's time-outs could not be changed", "why", err)
 	}
-}
-
-// closingLog logs the transport's errors at level Debug while the node is stopping.
-// Transport.Shutdown closes the streams before raft stops, and the errors would make a
-// normal stop look like a crash.
-type closingLog struct {
-	hclog.Logger
-	ending func() bool
-}
-
-// Error implements hclog.Logger.
-func (l closingLog) Error(msg string, args ...any) {
-	switch msg {
-	case "failed to decode incoming command", "failed to flush response", "failed to accept connection":
-		if l.ending() {
-			l.Logger.Debug(msg, args...)
-			return
-		}
-	}
-	l.Logger.Error(msg, args...)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"moniker/cluster/internal/base"
+	"moniker/cluster/internal/raftlog"
 	"moniker/cluster/internal/timing"
 	"moniker/cluster/internal/view"
 	"moniker/fsm/id"
@@ -43,7 +44,7 @@ type Transport struct {
 
 // NewTransport returns a transport that accepts connections from layer. layer.Greet must be set.
 func NewTransport(env *base.Env, v *view.View, speed *timing.Timing, c *Configuration, layer *transport.Layer, nodes Directory) *Transport {
-	log := closingLog{base.NewDedupLog(env.Log.Named("raft-net"), env.Clock), env.IsEnding}
+	log := raftlog.New(env, "raft-net")
 	net := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:                  &streamLayer{Layer: layer, ctx: env.Stopped(), dial: nodes.Dial, advertised: advertised(env.Peer)},
 		ServerAddressProvider:   provider{nodes.Address},

@@ -1,9 +1,7 @@
 package raftguard
 
 import (
-	"bytes"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -57,22 +55,6 @@ func TestAppendIsLimitedInBytes(t *testing.T) {
 		_ = trans.AppendEntries("n", "n", args, new(raft.AppendEntriesResponse))
 		if len(args.Entries) != c.want || args.LeaderCommitIndex != uint64(10+c.want) {
 			t.Errorf("entries of %d bytes: %d are sent, and %d is committed", c.size, len(args.Entries), args.LeaderCommitIndex)
-		}
-	}
-}
-
-func TestStoppingNodeLogsNoTransportErrors(t *testing.T) {
-	var log bytes.Buffer
-	ending := false
-	l := closingLog{hclog.New(&hclog.LoggerOptions{Output: &log, DisableTime: true, Level: hclog.Debug}), func() bool { return ending }}
-	for _, ending = range []bool{false, true} {
-		l.Error("failed to decode incoming command", "error", "closed")
-		l.Error("failed to accept connection", "error", "closed")
-		l.Error("anything else")
-	}
-	for i, line := range strings.Split(strings.TrimSpace(log.String()), "\n") {
-		if want := i == 3 || i == 4; strings.HasPrefix(line, "[DEBUG]") != want {
-			t.Error(line)
 		}
 	}
 }

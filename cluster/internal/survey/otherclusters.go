@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -129,7 +128,7 @@ func (o *Observer) Dialled(nodeID, addr, otherCluster string) {
 }
 
 func (o *Observer) warn(w Warning) {
-	o.env.Log.Warn(w.What + ". " + strings.ReplaceAll(w.Do, "\n", " "))
+	o.env.Log.Warn(w.What + ". To see what to do: moniker admin status")
 }
 
 // Seen returns what is current, and the number of all calls.

@@ -31,6 +31,8 @@ type View struct {
 	machine *replica.Machine
 	log     raft.LogStore
 	raft    atomic.Pointer[raft.Raft]
+
+	storedNames atomic.Pointer[map[id.Node]string]
 }
 
 // New returns the view of the node self, which has this machine and log.
@@ -176,14 +178,6 @@ func (v *View) AbsentAt(node id.Node) id.Index {
 		return 0
 	}
 	return sum.Applied
-}
-
-// NameOf returns the name of a node, or its id if the state does not have the node.
-func (v *View) NameOf(node id.Node) string {
-	if m, ok := v.Member(node); ok {
-		return m.Name
-	}
-	return string(node)
 }
 
 // IsRemoved reports whether the state shows a node as removed.

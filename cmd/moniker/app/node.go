@@ -36,7 +36,7 @@ func newNode(p *parts) (*cluster.Node, error) {
 		Port: func(removed, stranger func(string) bool) (*transport.Port, error) {
 			return transport.NewPort(transport.Config{
 				Network: p.network, Addr: p.record.Peer, Credentials: p.keys.Credentials(p.record.Cluster),
-				Denied: removed, Stranger: stranger, Logger: p.log.Named("port"),
+				Denied: removed, Stranger: stranger,
 			})
 		},
 		Authority: p.keys.Authority, HostKeys: host, Members: p.keys.Members, KeepHostKeys: p.keepHostKeys, KeepCA: p.folder.SetCA,
