@@ -54,8 +54,8 @@ func TestRefusalsAreLogged(t *testing.T) {
 			t.Fatal("bob got in")
 		}
 	}
-	if got := log.String(); !strings.Contains(got, `connection refused: why="too many connections" from=127.0.0.1:`) ||
-		strings.Count(got, "\n") > 3 {
+	if got := log.String(); !strings.Contains(got, `connection refused: from=127.0.0.1:`) || !strings.Contains(got, `why="too many connections"`) ||
+		strings.Count(got, "\n") > 10 {
 		t.Errorf("logged\n%s", got)
 	}
 }

@@ -151,6 +151,7 @@ func TestEveryCommandIsAWayIn(t *testing.T) {
 // measure is something that is done against alice.
 type measure struct {
 	reason     string // a regular expression for what she is shown
+	logged     string // the reason in the log, as a regular expression; only of measures that refuse or end
 	prepare    func(*scene)
 	take       func(*scene)
 	atLogin    bool // SSH may refuse a new connection
@@ -169,21 +170,25 @@ var (
 	aliceKey = id.Fingerprint(idOf("alice"))
 
 	userBan = measure{
+		logged: "banned",
 		reason: "You are banned from this cluster: spam",
 		take:   operating(fsm.Ban{What: ban.Out, Subject: string(idOf("alice")), Reason: "spam"}),
 	}
 	networkBan = measure{
+		logged: "banned with the network 192.0.2.0/24",
 		reason: "192.0.2.0/24, which is your network, is banned from this cluster: spam",
 		take:   operating(fsm.Ban{What: ban.Out, Subject: "192.0.2.0/24", Reason: "spam"}),
 	}
-	allowlistOn  = measure{reason: "has an allowlist, and your key is not on it", take: operating(settingTo(setting.Allowlist, 1))}
-	registeredOn = measure{reason: "Only users with a registered name", take: operating(settingTo(setting.Registered, 1))}
+	allowlistOn  = measure{logged: "not on the allowlist", reason: "has an allowlist, and your key is not on it", take: operating(settingTo(setting.Allowlist, 1))}
+	registeredOn = measure{logged: "no registered name", reason: "Only users with a registered name", take: operating(settingTo(setting.Registered, 1))}
 	delisted     = measure{
+		logged:  "not on the allowlist",
 		reason:  allowlistOn.reason,
 		prepare: operating(fsm.Allow{Identity: idOf("alice")}, settingTo(setting.Allowlist, 1)),
 		take:    operating(fsm.Disallow{Identity: idOf("alice")}),
 	}
 	guestsOff = measure{
+		logged: "guests are not admitted",
 		reason: "Guests are not admitted", atLogin: true,
 		prepare: func(s *scene) {
 			s.operate(settingTo(setting.Guests, 1), fsm.FreeName{Key: nameOf("alice").Key})
@@ -192,18 +197,20 @@ var (
 		take: operating(settingTo(setting.Guests, 0)),
 	}
 	keyRemoved = measure{
+		logged: "the key was removed",
 		reason: "key was removed", offersCode: true,
 		prepare: operating(fsm.AssignKey{Who: idOf("alice"), Key: id.Fingerprint(idOf("alice's other key"))}),
 		take:    operating(fsm.RevokeKey{Who: idOf("alice"), Key: aliceKey}),
 	}
-	keyMoved  = measure{reason: "key belongs to another user", take: operating(fsm.AssignKey{Who: idOf("bob"), Key: aliceKey})}
-	nameFreed = measure{reason: "An operator has freed alice", take: operating(fsm.FreeName{Key: nameOf("alice").Key})}
-	kicked    = measure{reason: "An operator has ended this session", take: func(s *scene) {
+	keyMoved  = measure{logged: "the key belongs to another user", reason: "key belongs to another user", take: operating(fsm.AssignKey{Who: idOf("bob"), Key: aliceKey})}
+	nameFreed = measure{logged: "ended by an operator", reason: "An operator has freed alice", take: operating(fsm.FreeName{Key: nameOf("alice").Key})}
+	kicked    = measure{logged: "ended by an operator", reason: "An operator has ended this session", take: func(s *scene) {
 		for _, l := range s.sessions() {
 			s.operate(fsm.Kick{Session: l.ID})
 		}
 	}}
 	displaced = measure{
+		logged:  "too many sessions",
 		reason:  "one session too many",
 		prepare: operating(settingTo(setting.LimitSessions, 2)),
 		take: func(s *scene) {
@@ -262,6 +269,7 @@ func (m measure) refuses(s *scene) {
 	if n := s.srv.Counts().SessionsBegun; n != 0 {
 		s.Errorf("%d sessions have begun", n)
 	}
+	s.hasLogged(`turned away: from=` + aliceAddress + `:\d+ why="?` + m.logged + `"? key=\S+`)
 }
 
 // ends checks that the open way ends with the reason, and shows nothing that is said afterwards.
@@ -274,6 +282,10 @@ func (m measure) ends(s *scene) {
 	s.settle()
 	v.hasEnded(1, m.reason)
 	v.hides("classified", "cut off")
+	if s.way.has(hasSession) {
+		s.hasLogged(`joined: name=alice .*from=` + aliceAddress + `:\d+`)
+		s.hasLogged(`left: name=alice .*from=` + aliceAddress + `:\d+ .*because="?` + m.logged + `"?\n`)
+	}
 	for _, l := range s.sessions() {
 		if len(own) > 0 && l.ID == own[0].ID {
 			s.Errorf("the session is still there: %+v", l)

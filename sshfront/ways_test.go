@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm"
@@ -123,6 +124,7 @@ type scene struct {
 	way      way
 	w        *world
 	srv      *Server
+	log      tape
 	network  *fake.Listener
 	old      id.Event                  // before all that happens in the rooms
 	guest    bool                      // alice comes without a key
@@ -145,10 +147,18 @@ func newScene(t *testing.T, way way) *scene {
 		s.joins(name, "spare")
 	}
 	s.srv = startServerAt(t, s.network, s.w.n1, func(c *Config) {
-		c.Health = s.health
+		c.Health, c.Logger = s.health, hclog.New(&hclog.LoggerOptions{Output: &s.log})
 		c.Admin = func(ctx context.Context, _ AdminRequest) int { <-ctx.Done(); return 0 }
 	}).srv
 	return s
+}
+
+// hasLogged checks that the log matches a regular expression.
+func (s *scene) hasLogged(want string) {
+	s.Helper()
+	if got := s.log.String(); !regexp.MustCompile(want).MatchString(got) {
+		s.Errorf("the log does not match %s:\n%s", want, got)
+	}
 }
 
 func (s *scene) health() session.Health {

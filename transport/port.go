@@ -69,6 +69,7 @@ type Port struct {
 	handshakes *handshakeSlots
 	conns      *connTable
 	logLimit   rate.Sometimes // limits log lines about rejected connections
+	logRemoved rate.Sometimes // the same for those of removed nodes
 
 	mu      sync.Mutex
 	started bool
@@ -112,6 +113,7 @@ func NewPort(config Config) (*Port, error) {
 		handshakes: &handshakeSlots{limit: config.MaxHandshakes},
 		conns:      newConnTable(),
 		logLimit:   rate.Sometimes{First: 10, Interval: 10 * time.Second},
+		logRemoved: rate.Sometimes{Interval: time.Minute},
 	}
 	p.identity.Store(who)
 	return p, nil

@@ -70,7 +70,7 @@ func (p *Port) greet(raw net.Conn, secure *tls.Conn) (*Conn, error) {
 	}
 	switch {
 	case p.config.Denied(id):
-		greeting, err = greetRemoved, fmt.Errorf("node %s was removed from this cluster", id)
+		greeting, err = greetRemoved, fmt.Errorf("node %s %w", id, errShutOut)
 	case err == nil && p.config.Stranger(id): // before the CA is checked, because it may be a new member with a newer CA
 		greeting, err = greetStranger, fmt.Errorf("node %s is not known as a member", id)
 	case !p.roster.Knows(id) && p.identity.Load().verify(state.PeerCertificates[0]) != nil:
@@ -94,6 +94,8 @@ func (p *Port) greet(raw net.Conn, secure *tls.Conn) (*Conn, error) {
 	return conn, nil
 }
 
+var errShutOut = errors.New("was removed from this cluster")
+
 // SetLogger replaces Config.Logger. Call it before Run.
 func (p *Port) SetLogger(l hclog.Logger) { p.config.Logger = l }
 
@@ -103,7 +105,11 @@ func (p *Port) logRejected(raw net.Conn, err error) {
 	if errors.Is(err, context.Canceled) || errors.Is(err, net.ErrClosed) || errors.Is(err, io.EOF) {
 		return // the port is stopping, the slot was needed, or a client only checked whether the port is open
 	}
-	p.logLimit.Do(func() {
-		p.config.Logger.Warn("rejected a connection on the node port", "from", raw.RemoteAddr().String(), "error", err)
+	level, limit := hclog.Warn, &p.logLimit
+	if errors.Is(err, errShutOut) { // this is how a node learns of its removal
+		level, limit = hclog.Info, &p.logRemoved
+	}
+	limit.Do(func() {
+		p.config.Logger.Log(level, "rejected a connection on the node port", "from", raw.RemoteAddr().String(), "error", err)
 	})
 }

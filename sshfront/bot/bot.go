@@ -101,7 +101,7 @@ func (b *link) read(quit <-chan struct{}) <-chan input {
 }
 
 // serve logs the bot in, and does what it asks for. It returns nil if the bot has left.
-func (b *link) serve(ctx context.Context) error {
+func (b *link) serve(ctx context.Context) (err error) {
 	if err := b.admit(); err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (b *link) serve(ctx context.Context) error {
 		return err
 	}
 	b.user = b.client.Attach(host.Bot, b.wake.Raise, b.wake.Raise)
-	defer b.user.Close(fsm.LinkLost, "the bot has left", b.host.Limits.Goodbye) // its name is kept for a while
+	defer func() { _ = b.user.Close(fsm.LinkLost, because(err), b.host.Limits.Goodbye) }() // its name is kept for a while
 	at, err := b.login(ctx)
 	if err != nil {
 		return err
@@ -126,6 +126,18 @@ func (b *link) serve(ctx context.Context) error {
 	}
 	b.events = newEvents(b.user, at)
 	return b.loop(ctx)
+}
+
+// because returns why serve has ended with err, for the log.
+func because(err error) string {
+	var end ending
+	switch {
+	case !errors.As(err, &end):
+		return "the bot has left"
+	case end.err == stopping:
+		return "this node stops"
+	}
+	return end.err
 }
 
 // admit returns an error if the client may not log in.

@@ -54,6 +54,7 @@ func (l *login) admitted() bool {
 	case why == "":
 		return true
 	case l.client.Banned() == "" && !l.client.Identify():
+		l.client.LogTurnedAway()
 		l.askForCode()
 	default:
 		l.turnAway(why)

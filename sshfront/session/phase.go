@@ -47,7 +47,7 @@ const (
 func (r reason) String() string {
 	return [...]string{
 		userQuits: "/quit", nameReleased: "/release", inputEnds: "end of input", linkLost: "connection gone", serverStops: "this node stops",
-		noName: "no name chosen", noAnswer: "no answer from the cluster", unsure: "no answer in time", sessionEnded: "ended in the log", nodeLost: "cut off for too long",
+		noName: "no name chosen", noAnswer: "no answer from the cluster", unsure: "no answer in time", sessionEnded: "the cluster has ended the session", nodeLost: "cut off for too long",
 	}[r]
 }
 

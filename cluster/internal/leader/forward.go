@@ -2,7 +2,9 @@ package leader
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -89,8 +91,11 @@ func (f *Forwarder) receive(from id.Node, kind peer.Kind, payload []byte) {
 	for len(payload) > 0 {
 		d := wire.NewDecoder(payload)
 		p := fsm.DecodeProposal(d)
+		if _, founds := p.Command.(fsm.Found); founds {
+			return // the founder has started again, and has not applied the log yet
+		}
 		if d.Err() != nil || !f.mayPropose(from, p) || (p.Number == 0) != (kind == peer.MsgUrgent) {
-			f.env.Log.Warn("refused a proposal from another node", "node", string(from), "why", d.Err())
+			f.env.Log.Warn("refused a proposal from another node", "node", from, "why", cmp.Or(d.Err(), errors.New("it may not propose that")))
 			return
 		}
 		size := len(payload) - d.Left()

@@ -110,11 +110,7 @@ func (s *Search) Run(ctx context.Context, serving func() bool) {
 		why := s.whyNoLeader(answers)
 		s.waits.Store(&why)
 		if why != explained || now-explainedAt >= explainAgain {
-			level := hclog.Warn // while a cluster starts, its nodes wait for each other
-			if s.env.Ready.IsSet() && !s.env.Removed.IsSet() {
-				level = hclog.Error
-			}
-			s.env.Log.Log(level, "this node waits for a leader: "+why)
+			s.env.Log.Log(s.levelOf(answers, now-began), "this node waits for a leader: "+why)
 			explained, explainedAt = why, now
 		}
 	}
@@ -303,18 +299,33 @@ func (s *Search) serveFind(ctx context.Context, node id.Node, payload []byte) ([
 	return peer.Encode(&w), nil
 }
 
-// whyNoLeader returns what a node without a leader waits for, as the end of a sentence.
-func (s *Search) whyNoLeader(answers []whereabouts) string {
-	if s.configuration.MayLead() != nil {
-		return "it has lost a change of members, so it does not stand for election. " + raftguard.StaleConfigurationAdvice
-	}
-	answered := map[id.Node]bool{s.env.Self: true}
+// whoAnswered returns the nodes that have answered, with this one, and whether they are a majority.
+func (s *Search) whoAnswered(answers []whereabouts) (answered map[id.Node]bool, majority bool) {
+	answered = map[id.Node]bool{s.env.Self: true}
 	for _, w := range answers {
 		answered[w.node] = answered[w.node] || w.err == nil
 	}
 	voters := s.view.Voters()
 	missing := slices.DeleteFunc(slices.Clone(voters), func(v id.Node) bool { return answered[v] })
-	majority := len(voters)-len(missing) > len(voters)/2
+	return answered, len(voters)-len(missing) > len(voters)/2
+}
+
+// levelOf returns the level of the line that this node has waited so long for a leader. An election, and
+// nodes that wait for each other at their start, are no error at first.
+func (s *Search) levelOf(answers []whereabouts, waited time.Duration) hclog.Level {
+	_, majority := s.whoAnswered(answers)
+	if !s.env.Removed.IsSet() && (waited >= explainAgain || !majority && s.env.Ready.IsSet()) {
+		return hclog.Error
+	}
+	return hclog.Warn
+}
+
+// whyNoLeader returns what a node without a leader waits for, as the end of a sentence.
+func (s *Search) whyNoLeader(answers []whereabouts) string {
+	if s.configuration.MayLead() != nil {
+		return "it has lost a change of members, so it does not stand for election. " + raftguard.StaleConfigurationAdvice
+	}
+	answered, majority := s.whoAnswered(answers)
 	var up, silent []string
 	for _, w := range answers {
 		switch {

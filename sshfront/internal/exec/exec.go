@@ -170,6 +170,9 @@ func (c command) misused(format string, args ...any) int {
 func (c command) admin() int {
 	who, operator := c.Client.Identity(), false
 	c.Host.View(func(st *fsm.State) { _, operator = st.Members().Operator(who) })
+	if !operator {
+		c.Client.Log("admin refused", "no operator")
+	}
 	switch {
 	case who.Guest():
 		return c.refuse("admin is for operators, and a guest cannot be one.")

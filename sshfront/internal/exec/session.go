@@ -23,9 +23,21 @@ type session struct {
 // withSession runs f with a session that is not open yet, and ends that afterwards.
 func (c command) withSession(passive bool, f func(*session) error) error {
 	s := &session{CommandSession: c.Client.NewCommandSession(passive), c: c}
-	defer s.End()
+	defer s.end()
 	s.c.Out, s.c.Err = keepingWriter{s, c.Out}, keepingWriter{s, c.Err}
 	return f(s)
+}
+
+// end logs the client out.
+func (s *session) end() {
+	switch cause := context.Cause(s.c.ctx); {
+	case cause == errStopping:
+		s.Leave("this node stops")
+	case cause != nil:
+		s.Leave("interrupted, or connection gone")
+	default:
+		s.End()
+	}
 }
 
 // keep makes the session follow the client, the node and the state. An error ends the command.

@@ -136,9 +136,13 @@ func (a *Attachment) NameAnswered(n lease.Nick, answer fsm.Answer) {
 	}
 }
 
-// DropName records that the session has no name any more, and logs why.
+// DropName records that the session has no name any more, and logs why. A reason that the state has, such
+// as a ban, takes the place of because.
 func (a *Attachment) DropName(because string) {
 	if a.Named() {
+		if end := a.WhyEnded(); end != nil {
+			because = end.because
+		}
 		a.Log("left", "because", because)
 		a.client.host.counts.ended.Add(1)
 		a.name = lease.Nick{}
@@ -219,7 +223,7 @@ func (a *Attachment) Texts() texts.User {
 
 // Log logs what the user did, or what happened to their session.
 func (a *Attachment) Log(what string, more ...any) {
-	args := []any{"name", a.name.Display, "key", texts.Short(a.client.who), "session", a.Seat().Holds().Session.Short()}
+	args := []any{"name", a.name.Display, "key", texts.Short(a.client.who), "session", a.Seat().Holds().Session.Short(), "from", a.client.addr}
 	if a.way != Terminal {
 		args = append(args, "way", string(a.way))
 	}
@@ -246,6 +250,8 @@ type End struct {
 	Code  fsm.Code
 
 	ByNode bool // the state still has the session, and the node does not let it stay
+
+	because string // for the log; set by WhyEnded
 }
 
 func (e *End) Error() string { return e.Text }
@@ -272,15 +278,17 @@ func (a *Attachment) WhyEnded() *End {
 	})
 	switch {
 	case v.removed:
-		return &End{Cause: KeyRemoved, Text: a.Texts().SessionEnded(turn.KeyGone)}
+		return &End{Cause: KeyRemoved, Text: a.Texts().SessionEnded(turn.KeyGone), because: v.rule()}
 	case v.who != c.who:
-		return &End{Cause: KeyMoved, Text: a.Texts().Refused(fsm.Answer{Code: fsm.NotByKey})}
+		return &End{Cause: KeyMoved, Text: a.Texts().Refused(fsm.Answer{Code: fsm.NotByKey}), because: "the key belongs to another user"}
 	case !v.stays():
-		return &End{Cause: Excluded, Text: c.whyNotAllowed(v), ByNode: open}
-	case why == turn.GaveWay || why == turn.ByOperator || why == turn.Barred:
-		return &End{Cause: Ended, Text: a.Texts().SessionEnded(why)}
+		return &End{Cause: Excluded, Text: c.whyNotAllowed(v), ByNode: open, because: v.rule()}
 	}
-	return nil
+	because, ended := map[turn.Why]string{turn.GaveWay: "too many sessions", turn.ByOperator: "ended by an operator", turn.Barred: "banned"}[why]
+	if !ended {
+		return nil
+	}
+	return &End{Cause: Ended, Text: a.Texts().SessionEnded(why), because: because}
 }
 
 // TurnAway counts and logs, once, that a rule of admission keeps the client out.

@@ -71,6 +71,25 @@ type verdict struct {
 // stays reports whether an open session may stay.
 func (v *verdict) stays() bool { return !v.removed && !v.banned && !v.delisted }
 
+// rule returns the rule that keeps a client out, as the log shows it.
+func (v *verdict) rule() string {
+	switch {
+	case v.removed:
+		return "the key was removed"
+	case v.banned && ban.Network(v.ban.ID.Subject):
+		return "banned with the network " + v.ban.ID.Subject
+	case v.banned:
+		return "banned"
+	case v.unlisted:
+		return "not on the allowlist"
+	case v.unregistered:
+		return "no registered name"
+	case v.noGuests:
+		return "guests are not admitted"
+	}
+	return "refused by the cluster"
+}
+
 // judge applies the rules of admission. A banned network does not keep operators out, so that they
 // can undo the ban.
 func (c *Client) judge(st *fsm.State) verdict {
@@ -187,10 +206,21 @@ func (c *Client) AwaitExclusion(ctx context.Context, who id.Identity, hasSession
 	}
 }
 
-// TurnedAway counts and logs that a ban or the allowlist keeps the client out.
+// TurnedAway counts and logs that a rule of admission keeps the client out.
 func (c *Client) TurnedAway() {
 	c.host.counts.turnedAway.Add(1)
-	c.host.LogSeldom(hclog.Info, "turned away, banned or not on the allowlist", nil, "key", c.key, "from", c.addr)
+	c.LogTurnedAway()
+}
+
+// LogTurnedAway logs that a rule of admission keeps the client out, and which.
+func (c *Client) LogTurnedAway() {
+	v := c.verdict()
+	c.Log("turned away", v.rule())
+}
+
+// Log logs a refusal that the client can cause at will.
+func (c *Client) Log(what, why string) {
+	c.host.LogSeldom(hclog.Info, what, why, "from", c.addr, "key", c.key)
 }
 
 // DefaultName returns the name for a session that asks for none. That is the one that the client

@@ -37,15 +37,16 @@ func (c *Client) NewCommandSession(passive bool) *CommandSession {
 }
 
 // End logs the client out.
-func (s *CommandSession) End() { s.leave("the command has ended") }
+func (s *CommandSession) End() { s.Leave("the command has ended") }
 
-func (s *CommandSession) leave(because string) {
+// Leave is End with another reason for the log.
+func (s *CommandSession) Leave(because string) {
 	_ = s.Close(fsm.Finished, because, s.client.host.Limits.Goodbye)
 }
 
 // release gives up the session, and prepares for the next one.
 func (s *CommandSession) release(because string) {
-	s.leave(because)
+	s.Leave(because)
 	s.Reopen()
 	s.Look()
 }

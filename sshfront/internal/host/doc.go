@@ -26,7 +26,8 @@
 // # Files
 //
 //	cluster.go     what the front end needs of its node; health.go follows whether the node serves
-//	host.go        what all clients of a node share: configuration, counters, the log
+//	host.go        what all clients of a node share: configuration and counters
+//	log.go         limits the lines of the log that any client can cause
 //	client.go      who a client is, and whether it may enter and stay; networks.go: banned networks
 //	attachment.go  a client's session in the cluster: its seat, name and commands
 //	program.go     the login, the retries and the end of a command or a bot

@@ -2,8 +2,6 @@ package host
 
 import (
 	"errors"
-	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -140,46 +138,4 @@ func (h *Host) Counts() Counts {
 		Begun: c.begun.Load(), Ended: c.ended.Load(), NamesRefused: c.namesRefused.Load(), TurnedAway: c.turnedAway.Load(),
 		CodesWrong: c.codesWrong.Load(), LinesSaid: c.linesSaid.Load(), LinesHeldBack: c.heldBack.Load(), Skipped: c.skipped.Load(),
 	}
-}
-
-// logLimiter keeps a flood from filling the log.
-type logLimiter struct {
-	mu   sync.Mutex
-	last map[string]logged
-}
-
-type logged struct {
-	at      time.Time
-	leftOut int
-}
-
-const logPause = time.Second
-
-// LogSeldom logs an event that any client can cause at will. It logs at most one line a
-// second for each message and reason, with the number of lines that were left out.
-func (h *Host) LogSeldom(level hclog.Level, message string, reason any, args ...any) {
-	if leftOut, ok := h.floods.may(fmt.Sprint(message, reason), time.Now()); ok {
-		if reason != nil {
-			args = append([]any{"why", reason}, args...)
-		}
-		h.Logger.Log(level, message, append(args, "suppressed", leftOut)...)
-	}
-}
-
-// may reports whether a line may be logged now, and how many like it have been left out
-// since the last one.
-func (s *logLimiter) may(key string, now time.Time) (leftOut int, ok bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.last == nil {
-		s.last = map[string]logged{}
-	}
-	l, before := s.last[key]
-	if before && now.Sub(l.at) < logPause {
-		l.leftOut++
-		s.last[key] = l
-		return 0, false
-	}
-	s.last[key] = logged{at: now}
-	return l.leftOut, true
 }

@@ -1,11 +1,13 @@
 package host
 
 import (
+	"net"
 	"reflect"
 	"testing"
 	"time"
 
 	"moniker/sshfront/fake"
+	"moniker/sshfront/gate"
 )
 
 func TestCountsHasEveryCounter(t *testing.T) {
@@ -28,20 +30,30 @@ func TestCountsHasEveryCounter(t *testing.T) {
 }
 
 func TestFloodDoesNotFillTheLog(t *testing.T) {
+	source := func(n int) gate.Source {
+		return gate.SourceOf(&net.TCPAddr{IP: net.IPv4(10, 0, byte(n>>8), byte(n))})
+	}
 	var s logLimiter
 	at := fake.Born()
-	said, left := 0, 0
-	for range 10_000 {
-		at = at.Add(time.Millisecond)
-		if n, ok := s.may("late", at); ok {
-			said++
-			left += n
+	flood := func(from func(try int) int) (lines int) {
+		for try := range 9_000 {
+			at = at.Add(time.Millisecond)
+			if _, ok := s.may("late", source(from(try)), at); ok {
+				lines++
+			}
 		}
+		return lines
 	}
-	if said != 10 || left != 9_000-9 {
-		t.Errorf("%d lines in 10 s, %d left out", said, left)
+	if lines := flood(func(int) int { return 0 }); lines != sourceBurst {
+		t.Errorf("%d lines of one address", lines)
 	}
-	if _, ok := s.may("gave way", at); !ok {
-		t.Error("one kind silences another")
+	if leftOut, ok := s.may("late", source(1), at); !ok || leftOut != 9_000-sourceBurst {
+		t.Errorf("another address after the flood: logged %t, %d left out", ok, leftOut)
+	}
+	if lines := flood(func(try int) int { return try }); lines < allBurst || lines > allBurst+9 {
+		t.Errorf("%d lines of many addresses", lines)
+	}
+	if _, ok := s.may("gave way", source(0), at); !ok {
+		t.Error("one message silences another")
 	}
 }
