@@ -200,13 +200,13 @@ func TestSettingValuesAreChecked(t *testing.T) {
 func TestOperatorsAreAddedAndRemovedByKey(t *testing.T) {
 	f := empty(t)
 	golden(t, f.run(80, "operator list"), 0, "KEY  NOTE  SINCE (UTC)  BY\n", "")
-	golden(t, f.run(80, "operator add ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGPKSUTyz1HwHReFVvD5obVsALAgJRNarH4TRpNePnAS alice at home"), 0, "", "")
-	golden(t, f.run(80, "operator add --note x "+string(alice)), 0, "", "")
+	golden(t, f.run(0, "operator add ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGPKSUTyz1HwHReFVvD5obVsALAgJRNarH4TRpNePnAS alice at home"), 0, "", "")
+	golden(t, f.run(0, "operator add --note x "+string(alice)), 0, "", "")
 	got := f.run(80, "operator list -o json")
 	if want := 2; len(f.s.Members().Operators()) != want || got.exit != 0 {
 		t.Fatalf("operators are %+v", f.s.Members().Operators())
 	}
-	golden(t, f.run(80, "operator remove "+string(alice)), 0, "", "")
+	golden(t, f.run(0, "operator remove "+string(alice)), 0, "", "")
 	golden(t, f.run(80, "operator remove "+string(alice)), 1, "", "moniker: there is no operator SHA256:JKd708Me.\n")
 	if o := f.s.Members().Operators(); len(o) != 1 || o[0].Note != "alice at home" {
 		t.Errorf("operators are %+v", o)

@@ -206,7 +206,7 @@ func TestAllowlist(t *testing.T) {
 	if c := comes(); c != fsm.NotAllowed {
 		t.Errorf("who is not on it comes in: %v", c)
 	}
-	golden(t, f.run(80, "allow add "+string(mallory)+" --note phone"), 0, "", "")
+	golden(t, f.run(0, "allow add "+string(mallory)+" --note phone"), 0, "", "")
 	golden(t, f.run(80, "setting set allowlist 1"), 0, "", "")
 	if c := comes(); c != fsm.OK {
 		t.Errorf("who is on it does not: %v", c)
@@ -216,10 +216,10 @@ func TestAllowlist(t *testing.T) {
 		string(mallory)+"  mallory  phone  10:52:08     a local user\n", "")
 	golden(t, f.run(80, "allow list -o json"), 0,
 		`[{"identity":"`+string(mallory)+`","nick":"mallory","note":"phone","by":null,"since":"2026-01-06T10:52:08Z"}]`+"\n", "")
-	golden(t, f.run(80, "allow remove "+string(mallory)), 0, "", "")
+	golden(t, f.run(0, "allow remove "+string(mallory)), 0, "", "")
 	golden(t, f.run(80, "allow remove "+string(mallory)), 1, "", "moniker: there is no SHA256:wKSXdhsX on the allowlist.\n")
 	golden(t, f.run(80, "setting set allowlist 0"), 0, "", "")
-	golden(t, f.run(80, "allow add "+string(carol)), 0, "", "The allowlist is off, so every key may log in. To turn it on: moniker admin setting set allowlist 1\n")
+	golden(t, f.run(0, "allow add "+string(carol)), 0, "", "The allowlist is off, so every key may log in. To turn it on: moniker admin setting set allowlist 1\n")
 	golden(t, f.run(80, "allow add carol"), 2, "", "moniker: carol is a name, not a key.\n  To see its key: moniker admin nick show carol\n")
 }
 

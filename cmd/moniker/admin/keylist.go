@@ -171,7 +171,8 @@ func (c *call) removeCommand(l keyList, short string) *cobra.Command {
 	return cmd
 }
 
-// changeList makes the changes that plan returns, and shows them unless there is one key as an argument.
+// changeList makes the changes that plan returns, and shows them. One key as an argument is shown only at
+// a terminal, because scripts expect no output then.
 func (c *call) changeList(cmd *cobra.Command, l keyList, args []string, keys []pubkey.Key, plan func(*fsm.State, []pubkey.Key) ([]changeJSON, error)) error {
 	var changes []changeJSON
 	var refused *cli.Error
@@ -192,7 +193,7 @@ func (c *call) changeList(cmd *cobra.Command, l keyList, args []string, keys []p
 		fmt.Fprintf(c.Stderr, "The arguments are one key, with the comment: %s\n", cutTo(keys[0].Comment, fsm.MaxNote))
 	}
 	made, err := c.apply(cmd.Context(), l, changes)
-	if (len(keys) > 1 || c.piped(args)) && len(made) > 0 {
+	if (len(keys) > 1 || c.piped(args) || c.Width > 0) && len(made) > 0 {
 		return cmp.Or(err, c.showChanges(made))
 	}
 	return err
