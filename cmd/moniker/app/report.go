@@ -139,7 +139,7 @@ func styleOfArgs(args []string) logStyle {
 
 // logger returns a logger that writes to to.
 func (s logStyle) logger(to io.Writer) hclog.Logger {
-	return hclog.New(&hclog.LoggerOptions{Name: s.name, Level: s.level, Output: to, JSONFormat: s.json})
+	return asText(hclog.New(&hclog.LoggerOptions{Name: s.name, Level: s.level, Output: to, JSONFormat: s.json}))
 }
 
 // line returns one line of the log, whatever the level of s is.

@@ -2,9 +2,11 @@ package app
 
 import (
 	"encoding/json"
+	"errors"
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -141,4 +143,23 @@ func TestLogLevelIsRememberedAndLeavesMessages(t *testing.T) {
 	}
 	c.LogLevel = "off"
 	wantTrouble(t, c.Validate(), 2, "invalid log level: off.")
+}
+
+func TestClientsCannotForgeLinesOrFields(t *testing.T) {
+	const lines, fields = "a\n2030-01-01T00:00:00.000Z [ERROR] n1: \x1b[2J", `b\" from=192.0.2.9:1 x="`
+	write := func(style logStyle) string {
+		var out strings.Builder
+		from := &net.TCPAddr{IP: net.IPv6loopback, Port: 22}
+		style.logger(&out).Named("ssh").Info("said "+lines, "from", from, "why", errors.New(lines), "name", fields, "n", 7)
+		return out.String()
+	}
+	want := ` [INFO]  n1.ssh: said ` + strings.Trim(strconv.Quote(lines), `"`) + `: from=[::1]:22 why=` + strconv.Quote(lines) + " name=" + strconv.Quote(fields) + " n=7\n"
+	if got := write(logStyle{name: "n1"}); !strings.HasSuffix(got, want) {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+	var line map[string]any
+	got := write(logStyle{name: "n1", json: true})
+	if err := json.Unmarshal([]byte(got), &line); err != nil || line["from"] != "[::1]:22" || line["why"] != lines || line["name"] != fields || line["n"] != 7.0 || line["@module"] != "n1.ssh" {
+		t.Errorf("%v in %s", err, got)
+	}
 }
