@@ -2,7 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"io"
 	"regexp"
 	"strings"
 	"sync"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"moniker/fsm"
 	"moniker/fsm/id"
 )
 
@@ -19,11 +19,11 @@ import (
 type logbook struct {
 	mu    sync.Mutex
 	lines map[string][]string
+	level hclog.Level // zero: Info
 }
 
 func (b *logbook) of(node string) hclog.Logger {
-	r, w := &lineWriter{book: b, node: node}, hclog.Info
-	return hclog.New(&hclog.LoggerOptions{Output: io.Writer(r), Level: w, DisableTime: true})
+	return hclog.New(&hclog.LoggerOptions{Output: &lineWriter{book: b, node: node}, Level: b.level, DisableTime: true})
 }
 
 type lineWriter struct {
@@ -97,8 +97,7 @@ func TestGracefulStopIsLoggedAsSuch(t *testing.T) {
 				if len(lines) < 2 || !strings.HasPrefix(lines[0], "[INFO]  stopping") || !strings.HasPrefix(lines[len(lines)-1], "[INFO]  stopped") {
 					t.Errorf("it goes with %q", lines)
 				}
-				// Raft itself may log the election of the others.
-				if bad := matching(lines, `(ERROR|WARN)\] +(raft-net|port|no answer|read-only|lost|stopped leading|this node)|no leader is known`); len(bad) > 0 {
+				if bad := matching(lines, `^\[(ERROR|WARN)\]`); len(bad) > 0 {
 					t.Errorf("of\n%s\nthese are bad: %q", strings.Join(lines, "\n"), bad)
 				}
 			})
@@ -157,7 +156,83 @@ func TestImportantEventsAreLogged(t *testing.T) {
 		away.Stop()
 		book.has(c, other, away.Name+` is gone: it was stopped`)
 		leader.Crash()
-		book.has(c, other, `no leader is known: before=`+leader.Name)
+		book.has(c, other, `^\[WARN\] +no leader is known: before=`+leader.Name)
+	})
+}
+
+// TestLevelsFollowImportance takes a cluster through its life. After each step, the lines that it has caused
+// must have the wanted ones, and no other warning or error.
+func TestLevelsFollowImportance(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		book := &logbook{}
+		c := NewLogged(t, 3, nil, book.of)
+		defer c.Close()
+		read := map[string]int{}
+		step := func(what string, lasts time.Duration, at *Node, want ...string) {
+			t.Helper()
+			time.Sleep(lasts) // virtual time
+			lines := book.get(at.Name)[read[at.Name]:]
+			for _, w := range want {
+				if w, optional := strings.CutPrefix(w, "?"); !optional && len(matching(lines, w)) == 0 {
+					t.Errorf("%s: no %q in the log of %s:\n%s", what, w, at.Name, strings.Join(lines, "\n"))
+				}
+			}
+			expected := regexp.MustCompile(`^\[INFO\]|` + strings.ReplaceAll(strings.Join(append(want, "^$"), "|"), "?", ""))
+			for _, n := range c.Nodes {
+				all := book.get(n.Name)
+				for _, line := range all[read[n.Name]:] {
+					if !expected.MatchString(line) || len(line) > 220 || strings.Contains(line, "SHA256:") && !strings.Contains(line, " id=") {
+						t.Errorf("%s: %s logs %s", what, n.Name, line)
+					}
+				}
+				read[n.Name] = len(all)
+			}
+		}
+		crash := func(n *Node) {
+			n.Crash()
+			read[n.Name] = len(book.get(n.Name)) // a real process writes nothing as it dies
+		}
+		step("first start and joins", 15*time.Second, c.Nodes[0], `node joined: node=n3`)
+		for _, n := range c.Nodes {
+			n.Stop()
+			time.Sleep(2 * time.Second)
+			n.Start()
+			step("rolling restart", 15*time.Second, c.Others(n)[0], n.Name+` is gone: it was stopped`, n.Name+` is back`)
+		}
+
+		leader := c.Leader()
+		follower, other := c.Others(leader)[0], c.Others(leader)[1]
+		death := func(n *Node) []string {
+			return []string{`^\[WARN\] +` + n.Name + ` does not answer: at=`, `^\[WARN\] +` + n.Name + ` is gone: its lease has ended`}
+		}
+		crash(follower)
+		step("a follower dies", time.Minute, other, death(follower)...)
+		follower.Start()
+		step("the follower returns", 15*time.Second, other, follower.Name+` answers again`, follower.Name+` is back`)
+		crash(leader)
+		lost := `^\[WARN\] +raft: lost the leader, which sends no heartbeats: leader=` + leader.Name
+		const slowElection = `?^\[WARN\] +(no leader is known|no answer from the other nodes)`
+		step("the leader dies", time.Minute, other, append(death(leader), lost, `n\d leads`, slowElection)...)
+		leader.Start()
+		step("the old leader returns", 15*time.Second, other, leader.Name+` is back`)
+
+		leader = c.Leader()
+		follower, other = c.Others(leader)[0], c.Others(leader)[1]
+		crash(follower)
+		crash(other)
+		waits := `^\[ERROR\] this node waits for a leader: no other node answers: n\d at \S+, n\d at `
+		step("the majority is lost", time.Minute, leader,
+			`^\[WARN\] +raft: lost the majority`, `^\[WARN\] +no leader is known`, waits, `?^\[WARN\] +(n\d does not answer|no answer from|read-only|lost:)`)
+		crash(leader)
+		leader.Start()
+		step("a node starts alone, without a snapshot", time.Minute, leader, waits, `?^\[WARN\] +(n\d does not answer|this node waits)`)
+		follower.Start()
+		other.Start()
+		step("the majority returns", 30*time.Second, leader, `n\d leads`, other.Name+` answers again`, `?^\[WARN\] +(n\d is gone|lines take long)`)
+
+		c.must(leader.Do(fsm.RemoveMember{Node: other.ID}))
+		step("a removal", 30*time.Second, leader, other.Name+` is gone: it was removed`, `?this node.* was removed from the cluster`)
 	})
 }
 
@@ -173,7 +248,7 @@ func TestIsolatedNodeLogsLittle(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		before := len(book.get(away.Name))
 		time.Sleep(time.Minute)
-		if lines := book.get(away.Name)[before:]; len(lines) > 60 {
+		if lines := book.get(away.Name)[before:]; len(lines) > 5 {
 			t.Errorf("%d lines in a minute:\n%s", len(lines), strings.Join(lines[:20], "\n"))
 		} else {
 			t.Logf("%d lines in a minute alone", len(lines))

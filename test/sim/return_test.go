@@ -5,6 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"moniker/fsm"
 )
 
@@ -46,7 +48,7 @@ func TestLeaderStopsCallingADeadFollower(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				book := &logbook{}
+				book := &logbook{level: hclog.Debug}
 				c := NewLogged(t, 3, nil, book.of)
 				defer c.Close()
 				leader := c.Leader()

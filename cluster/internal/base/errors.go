@@ -24,3 +24,6 @@ type TwinError struct{ Addr string } // where the other process answers
 func (e TwinError) Error() string {
 	return fmt.Sprintf("another process runs with the key of this node, at %s", e.Addr)
 }
+
+// ErrNoAddress means that a node cannot be dialled, for example because it was removed.
+var ErrNoAddress = errors.New("no address is known for this server")

@@ -109,7 +109,7 @@ func (s *Search) Run(ctx context.Context, serving func() bool) {
 		}
 		why := s.whyNoLeader(answers)
 		s.waits.Store(&why)
-		if why != explained || now-explainedAt >= explainAgain {
+		if (why != explained || now-explainedAt >= explainAgain) && !s.env.Removed.IsSet() {
 			s.env.Log.Log(s.levelOf(answers, now-began), "this node waits for a leader: "+why)
 			explained, explainedAt = why, now
 		}
@@ -314,7 +314,7 @@ func (s *Search) whoAnswered(answers []whereabouts) (answered map[id.Node]bool, 
 // nodes that wait for each other at their start, are no error at first.
 func (s *Search) levelOf(answers []whereabouts, waited time.Duration) hclog.Level {
 	_, majority := s.whoAnswered(answers)
-	if !s.env.Removed.IsSet() && (waited >= explainAgain || !majority && s.env.Ready.IsSet()) {
+	if waited >= explainAgain || !majority && s.env.Ready.IsSet() {
 		return hclog.Error
 	}
 	return hclog.Warn

@@ -26,8 +26,6 @@ const (
 // MaxNodes bounds the lists of nodes that other nodes can make grow.
 const MaxNodes = 256
 
-var errUnknownServer = errors.New("no address is known for this server")
-
 // addressBook knows where the other nodes are. It has three sources, and each can be out of date:
 //
 //   - where a node last answered, which is stored, because the next process may have no other source;
@@ -112,7 +110,7 @@ func (b *addressBook) dial(ctx context.Context, proto string, node id.Node) (*tr
 	}
 	all := b.all(node)
 	if len(all) == 0 {
-		return nil, errUnknownServer
+		return nil, base.ErrNoAddress
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

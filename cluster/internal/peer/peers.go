@@ -120,7 +120,7 @@ func (p *Peers) Send(ctx context.Context, node id.Node, kind Kind, payload []byt
 func (p *Peers) link(node id.Node, urgent bool) (*transport.Peer, error) {
 	k := linkKey{node, p.Address(node), urgent}
 	if k.addr == "" {
-		return nil, errUnknownServer
+		return nil, base.ErrNoAddress
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

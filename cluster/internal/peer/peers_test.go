@@ -43,7 +43,7 @@ func TestRemovedNodeGetsReportsAndNothingElse(t *testing.T) {
 		go ports[1].Run(t.Context())
 
 		p := peers[0]
-		if _, err := p.Call(t.Context(), callee, MsgHash, nil); err != errUnknownServer {
+		if _, err := p.Call(t.Context(), callee, MsgHash, nil); err != base.ErrNoAddress {
 			t.Errorf("a node without an address: %v", err)
 		}
 		p.FoundAt(callee, "host1:1")

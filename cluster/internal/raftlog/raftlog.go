@@ -126,7 +126,8 @@ func judge(l *base.LogLine, leaving bool) {
 	}
 }
 
-// isAway reports whether err says only that the other node has ended, does not run or does not know this one yet.
+// isAway reports whether err says only that the other node has ended, does not run, was removed or does not know
+// this one yet.
 func isAway(err error) bool {
 	if decoding, ok := err.(interface{ Cause() error }); ok { // msgpack's errors have no Unwrap
 		err = decoding.Cause()
@@ -134,7 +135,7 @@ func isAway(err error) bool {
 	var op *net.OpError
 	return errors.As(err, &op) && op.Op == "dial" || slices.ContainsFunc([]error{
 		io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE, net.ErrClosed, context.Canceled, context.DeadlineExceeded,
-		raft.ErrTransportShutdown, transport.ErrStranger,
+		raft.ErrTransportShutdown, transport.ErrStranger, base.ErrNoAddress,
 	}, func(away error) bool { return errors.Is(err, away) })
 }
 
