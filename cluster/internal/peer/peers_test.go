@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"moniker/cluster/internal/base"
 	"moniker/cluster/internal/fake"
 	"moniker/cluster/internal/replica"
 	"moniker/cluster/internal/timing"

@@ -84,6 +84,12 @@ func TestSeveralKeysAreAllAddedAndRemoved(t *testing.T) {
 	}
 }
 
+func TestChangeOfOneKeyIsShownAtATerminal(t *testing.T) {
+	f, a := recorded(t), generateKey("ann")
+	expect(t, f.run(80, "operator add "+a.print), 0, "added", a.print)
+	golden(t, f.run(0, "operator remove "+a.print), 0, "", "")
+}
+
 func TestOneRefusedKeyChangesNothing(t *testing.T) {
 	f, a, b, c := recorded(t), generateKey("ann"), generateKey("ben"), generateKey("cat")
 	expect(t, f.piped("operator add", a.line), 0, "added")
