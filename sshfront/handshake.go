@@ -149,18 +149,16 @@ func (s *Server) handshakeFailed(ctx context.Context, nc net.Conn, err error) {
 		return
 	}
 	s.counts.failed.Add(1)
-	known := true
+	what := "handshake given up"
 	switch {
 	case errors.Is(err, errGaveWay):
 		s.counts.gaveWay.Add(1)
 	case errors.Is(err, errLate) || errors.Is(err, os.ErrDeadlineExceeded):
 		s.counts.late.Add(1)
-	default:
-		known = false
+	default: // scanners, and keys that are refused
+		what = "handshake failed"
 	}
-	if !known || ctx.Err() != nil { // scanners, keys that are refused, the end of Serve
-		s.Logger.Debug("no handshake", "why", err, "from", nc.RemoteAddr())
-		return
+	if ctx.Err() == nil { // else Serve has ended it
+		s.LogSeldom(hclog.Info, what, fmt.Sprintf("%.140s", err), "from", nc.RemoteAddr()) // err may quote the client
 	}
-	s.LogSeldom(hclog.Info, "handshake given up", err, "from", nc.RemoteAddr())
 }

@@ -2,10 +2,12 @@ package sshfront
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -158,7 +160,7 @@ func TestMisplacedAndMissingHeadersAreRefusedAndLogged(t *testing.T) {
 				}
 			}
 			log := h.log.String()
-			if strings.Count(log, "\n") != 1 || !strings.Contains(log, c.logged) || !strings.Contains(log, "from="+c.address) || !strings.Contains(log, "hint=") {
+			if strings.Count(log, "\n") != 2 || !strings.Contains(log, c.logged) || !strings.Contains(log, "from="+c.address) || !strings.Contains(log, "hint=") {
 				t.Errorf("%q was logged as\n%s", c.sent, log)
 			}
 			if n := h.srv.Counts(); n.RefusedConnections != 2 || n.Connections != 0 {
@@ -207,6 +209,35 @@ func TestConnectionsWithoutHeaderCountAsUnproven(t *testing.T) {
 		began := time.Now()
 		if h.must(h.stop()); time.Since(began) > 0 {
 			t.Errorf("the server waited %s for headers", time.Since(began))
+		}
+	})
+}
+
+func TestFailedHandshakesAreLoggedWithTheClientsAddress(t *testing.T) {
+	behindBalancer(t, func(t *testing.T, h balanced) {
+		lists := ssh.Marshal(struct {
+			Cookie [16]byte `sshtype:"20"`
+			Lists  [10 * 4]byte
+			Rest   [5]byte
+		}{})
+		offer := binary.BigEndian.AppendUint32([]byte("SSH-2.0-scanner\r\n"), uint32(1+len(lists)+5))
+		offer = append(append(append(offer, 5), lists...), make([]byte, 5)...)
+		for _, client := range append(slices.Repeat([]string{"192.0.2.1"}, 20), "192.0.2.2") {
+			nc := h.sends(balancer, headerOf(1, client), string(offer))
+			io.Copy(io.Discard, nc)
+			nc.Close()
+			synctest.Wait()
+		}
+		log := h.log.String()
+		for want, lines := range map[string]int{"192.0.2.1": 5, "192.0.2.2": 1} {
+			if strings.Count(log, "[INFO]  handshake failed: from="+want+":") != lines {
+				t.Errorf("want %d lines of %s in\n%s", lines, want, log)
+			}
+		}
+		for line := range strings.Lines(log) {
+			if len(line) > 280 || !strings.Contains(line, "no common algorithm") {
+				t.Errorf("logged %s", line)
+			}
 		}
 	})
 }

@@ -3,7 +3,6 @@ package sshfront
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"io"
 	"net"
 	"sync"
@@ -35,12 +34,8 @@ func (s *Server) refuse(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, wh
 
 // refuseBalancer is refuse for a connection of a load balancer that has no valid header. err is from proxy.Read.
 func (s *Server) refuseBalancer(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, err error) {
-	why, more := proxy.ErrMissing, []any{}
-	if !errors.Is(err, why) { // the text of err may differ each time, which LogSeldom would not limit
-		why, more = proxy.ErrMalformed, []any{"error", err}
-	}
-	s.LogSeldom(hclog.Warn, "connection refused", why, append(more, "from", nc.RemoteAddr(),
-		"hint", "this address is in --proxy-from: turn on the PROXY protocol in the load balancer, or list only balancers")...)
+	s.LogSeldom(hclog.Warn, "connection refused", err, "from", nc.RemoteAddr(),
+		"hint", "this address is in --proxy-from: turn on the PROXY protocol in the load balancer, or list only balancers")
 	s.sendRefusal(ctx, wg, nc, disconnectPacket(protocolError, s.NodeName+" needs a PROXY header from this address (serve --proxy-from)."))
 }
 

@@ -115,8 +115,8 @@ func checkLogLevel(_, name string) error {
 	return nil
 }
 
-// logStyle returns the style that c and its folder ask for, also if c is not valid.
-func (c Config) logStyle() logStyle {
+// styleOfConfig returns the style that c and its folder ask for, also if c is not valid.
+func styleOfConfig(c Config) logStyle {
 	var was folder.Record
 	if c.Dir != "" {
 		was, _, _ = folder.ReadRecord(c.Dir) // serve reports the error
@@ -134,7 +134,7 @@ func styleOfArgs(args []string) logStyle {
 	c.defineOptions(flags)
 	flags.Parse(args)
 	readEnvironment(flags)
-	return c.logStyle()
+	return styleOfConfig(c)
 }
 
 // logger returns a logger that writes to to.

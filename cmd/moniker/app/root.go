@@ -86,7 +86,7 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 		hangup := make(chan os.Signal, 1)
 		signal.Notify(hangup, syscall.SIGHUP)
 		defer signal.Stop(hangup)
-		style := c.logStyle()
+		style := styleOfConfig(c)
 		out, errs := newOutput(s.Out, style), newOutput(s.Err, style)
 		c.Hangup, c.Stdout, c.Stderr = hangup, out, errs
 		for _, warning := range unusedOptions(cmd.Flags()) {

@@ -139,3 +139,10 @@ func (h *Host) Counts() Counts {
 		CodesWrong: c.codesWrong.Load(), LinesSaid: c.linesSaid.Load(), LinesHeldBack: c.heldBack.Load(), Skipped: c.skipped.Load(),
 	}
 }
+
+// LogSeldom logs an event that any client can cause at will. It limits the lines of each message for
+// each address and for all together, and adds the number of lines that were left out. The address is the
+// value of the key "from". It stands first in the line, before any text that a client has chosen.
+func (h *Host) LogSeldom(level hclog.Level, message string, reason any, args ...any) {
+	h.floods.log(h.Logger, level, message, reason, args)
+}

@@ -20,32 +20,6 @@ const (
 	maxLogSources            = 1024 // that are remembered
 )
 
-// LogSeldom logs an event that any client can cause at will. It limits the lines of each message for
-// each address and for all together, and adds the number of lines that were left out. The address is the
-// value of the key "from". It stands first in the line, before any text that a client has chosen.
-func (h *Host) LogSeldom(level hclog.Level, message string, reason any, args ...any) {
-	var line []any
-	var source gate.Source
-	for i := 0; i+1 < len(args); i += 2 {
-		if from, ok := args[i+1].(net.Addr); ok && args[i] == "from" {
-			line, source = []any{"from", from}, gate.SourceOf(from)
-			args = slices.Concat(args[:i], args[i+2:])
-			break
-		}
-	}
-	leftOut, ok := h.floods.may(message, source, time.Now())
-	if !ok {
-		return
-	}
-	if reason != nil {
-		line = append(line, "why", reason)
-	}
-	if line = append(line, args...); leftOut > 0 {
-		line = append(line, "suppressed", leftOut)
-	}
-	h.Logger.Log(level, message, line...)
-}
-
 // logLimiter keeps a flood from filling the log.
 type logLimiter struct {
 	mu       sync.Mutex
@@ -56,6 +30,30 @@ type messageLimit struct {
 	all     *rate.Limiter
 	sources map[gate.Source]*rate.Limiter
 	leftOut int
+}
+
+// log is Host.LogSeldom.
+func (s *logLimiter) log(to hclog.Logger, level hclog.Level, message string, reason any, args []any) {
+	var line []any
+	var source gate.Source
+	for i := 0; i+1 < len(args); i += 2 {
+		if from, ok := args[i+1].(net.Addr); ok && args[i] == "from" {
+			line, source = []any{"from", from}, gate.SourceOf(from)
+			args = slices.Concat(args[:i], args[i+2:])
+			break
+		}
+	}
+	leftOut, ok := s.may(message, source, time.Now())
+	if !ok {
+		return
+	}
+	if reason != nil {
+		line = append(line, "why", reason)
+	}
+	if line = append(line, args...); leftOut > 0 {
+		line = append(line, "suppressed", leftOut)
+	}
+	to.Log(level, message, line...)
 }
 
 // may reports whether a line may be logged now, and how many with its message have been left out
