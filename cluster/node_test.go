@@ -8,6 +8,7 @@ import (
 	"moniker/cluster/internal/incarnation"
 	"moniker/cluster/internal/membership"
 	"moniker/cluster/internal/outbox"
+	"moniker/cluster/internal/peer"
 	"moniker/cluster/internal/replica"
 	"moniker/fsm/member"
 )
@@ -19,6 +20,7 @@ func TestNewMemberWakesTheReconciler(t *testing.T) {
 		m := replica.New(env)
 		n := &Node{
 			env:    env,
+			peers:  new(peer.Peers),
 			keeper: incarnation.NewKeeper(incarnation.NewSeats(env, m, outbox.New(env.Clock, nil, nil)), nil, nil, nil, incarnation.Hooks{}),
 			reconciler: membership.NewReconciler(env, nil, m, nil, nil, membership.Hooks{OpenTerm: func() (uint64, bool) {
 				looks <- struct{}{}

@@ -121,7 +121,8 @@ func styleOfConfig(c Config) logStyle {
 	if c.Dir != "" {
 		was, _, _ = folder.ReadRecord(c.Dir) // serve reports the error
 	}
-	return styleOf(c.applyOptions(was))
+	r, _ := c.merge(was, false)
+	return styleOf(r)
 }
 
 // styleOfArgs returns the style for a command line of serve that could not be parsed.
