@@ -68,6 +68,6 @@ func withServiceHint(err error) error {
 	if os.Getenv("NOTIFY_SOCKET") == "" || !errors.As(err, &e) || e.Exit != cli.Usage {
 		return err
 	}
-	return usageError(e.What, strings.TrimLeft(e.Do+"\n", "\n")+"moniker.service takes its options from the line MONIKER_OPTIONS=... in /etc/default/moniker.\n"+
-		"That line has no # or export before it, and no comment after it.")
+	return usageError(e.What, strings.TrimLeft(e.Do+"\n", "\n")+"moniker.service takes its options from the variables in /etc/default/moniker.\n"+
+		"A line there has no # or export before it, and no comment after it.")
 }

@@ -191,7 +191,7 @@ func TestEveryOptionOfServeHasAVariable(t *testing.T) {
 }
 
 func TestServiceNamesTheFileOfItsOptions(t *testing.T) {
-	const hint = "MONIKER_OPTIONS=... in /etc/default/moniker"
+	const hint = "the variables in /etc/default/moniker"
 	t.Setenv("NOTIFY_SOCKET", filepath.Join(t.TempDir(), "notify"))
 	wantUsage(t, hint, "serve", "--dir", "none")
 	wantUsage(t, hint, "serve", "--dir", "none", "--init", "#", "first")
