@@ -56,7 +56,7 @@ func (s *State) ownerLogLimits() boundedlog.Limits {
 // PeopleBytes returns about how much memory everything takes that is kept about people.
 func (s *State) PeopleBytes() int {
 	return s.lease.Bytes() + s.people.Bytes() + s.rooms.Bytes() + s.profiles.Bytes() +
-		s.presence.Bytes() + s.keys.Bytes() + s.bans.Bytes() + s.bots.Bytes()
+		s.presence.Bytes() + s.keys.Bytes() + s.bans.Bytes() + s.bots.Bytes() + s.learned.Bytes()
 }
 
 // makeRoomForAll raises limit.all.people.bytes if what was kept before there was this limit
@@ -88,7 +88,8 @@ func (s *State) crowded() bool {
 // overLimits reports whether trim has something to remove.
 func (s *State) overLimits() bool {
 	_, gone := s.people.LongestGone()
-	return gone && s.crowded() || s.history.Over(s.historyLimits()) || s.ownerLog.Over(s.ownerLogLimits())
+	return gone && s.crowded() || s.history.Over(s.historyLimits()) || s.ownerLog.Over(s.ownerLogLimits()) ||
+		s.learned.Bytes() > s.learnedLimit()
 }
 
 // trim removes up to budget rows that are over the limits for the whole state.
@@ -96,6 +97,7 @@ func (t *tx) trim(budget int) {
 	emptied, budget := t.history.Trim(t.Turn, t.historyLimits(), budget)
 	t.endConversations(emptied)
 	_, budget = t.ownerLog.Trim(t.Turn, t.ownerLogLimits(), budget)
+	budget = t.learned.Trim(t.Turn, t.learnedLimit(), budget)
 	for n := forgottenAtOnce; n > 0 && budget > 0 && t.crowded() && t.forgetLongestGone(1); n-- {
 	}
 }

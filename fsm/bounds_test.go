@@ -62,7 +62,7 @@ func TestTablesFitInMemory(t *testing.T) {
 		table.Bans:        limit(setting.LimitBans) * (500 + 4*text + ban.MaxReason),
 		table.Memberships: 0, table.Invitations: 0, table.Profiles: 0, table.Aways: 0, table.Idles: 0, table.Keys: 0, table.Codes: 0,
 		table.Bots: 0, table.Offers: 0, table.Purposes: 0, table.RoomsMade: 0, table.ReadOnlyRooms: 0,
-		table.WaitingRooms: 0, table.Writers: 0,
+		table.WaitingRooms: 0, table.Writers: 0, table.LearnedHostKeys: 0,
 
 		table.Histories: limit(setting.LimitAllBytes) + limit(setting.LimitAllMessages)*text,
 

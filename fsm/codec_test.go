@@ -62,6 +62,7 @@ func specimens() []Command {
 		RefuseName{n, "SHA256:a"}, PermitName{"alice", "SHA256:a"}, Clear{"#r", "SHA256:b", "SHA256:a"}, RoomClear{s, 71, "#r", "SHA256:b"},
 		SetRegistered{s, 71, "#r", true}, ForgetMember{"SHA256:n"}, SetReadOnly{s, 71, "#r", true},
 		SetSecret{"f", true, "SHA256:a"}, PermitNode{"n"}, AdmitMember{"f", "SHA256:n", "n", "p:1", "s:2", "SHA256:m"},
+		LearnHostKey{"SHA256:k", "SHA256:h"},
 	}
 }
 
@@ -152,6 +153,7 @@ func newestSpecimen(t testing.TB) *State {
 	st.ok(78, SetBot{s, token, true, []bot.Command{{Name: "remind"}, {Name: "poll"}}})
 	st.ok(78, SetReadOnly{s, token, "#new", true})
 	st.ok(78, SetSecret{Fingerprint: "f", By: alice})
+	st.ok(78, LearnHostKey{alice.First(), "SHA256:h"})
 	return st.s
 }
 
@@ -286,9 +288,9 @@ func TestNumbersOnTheWireArePinned(t *testing.T) {
 			t.Errorf("%s go from %d to %d, want 1 to %d: numbers are only ever appended", what, first, last, n)
 		}
 	}
-	pin("kinds", int(KindLeaderStart), int(kinds-1), 70)
+	pin("kinds", int(KindLeaderStart), int(kinds-1), 71)
 	pin("codes", int(OK), int(Unwelcome), 46)
-	pin("sections", int(table.Meta), int(table.Secrets), 39)
+	pin("sections", int(table.Meta), int(table.LearnedHostKeys), 40)
 	pin("event kinds", int(turn.LeaderStarted), int(turn.RoomWritable), 57)
 	pin("reasons", int(turn.WasFree), int(turn.Moved), 21)
 	pin("verdicts", int(stream.Next), int(stream.Ended), 4)

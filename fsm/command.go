@@ -80,6 +80,7 @@ const (
 	KindSetSecret
 	KindPermitNode
 	KindAdmitMember
+	KindLearnHostKey
 	kinds // the number of kinds plus one; keep it last
 )
 
@@ -237,6 +238,8 @@ func (k Kind) command() (blank Command, level uint64) {
 		return PermitNode{}, 3
 	case KindAdmitMember:
 		return AdmitMember{}, 3
+	case KindLearnHostKey:
+		return LearnHostKey{}, 3
 	}
 	return nil, 0
 }

@@ -28,15 +28,15 @@
 //
 // State.Apply (apply.go) takes the stamp of an entry and runs its commands. The commands
 // stand in files by subject: names.go, sessions.go, messages.go, rooms.go, bans.go,
-// people.go, drafts.go, bots.go, clear.go, keys.go, members.go, nodes.go, settings.go and
-// acts.go. rights.go decides who may do what in a room. State.BeginEpoch (epoch.go) is no
+// people.go, drafts.go, bots.go, clear.go, keys.go, hostkeys.go, members.go, nodes.go,
+// settings.go and acts.go. rights.go decides who may do what in a room. State.BeginEpoch (epoch.go) is no
 // command: it makes the state of a new cluster from that of a lost one.
 //
 // Commands change tables. Each table is a small package: lease (names, sessions and node
 // leases), stream, room, history, people, keyring (people with several keys), profile,
-// presence, ban, member, setting, ownerlog, audit, draft, bot, refused (names) and origin (of
-// logins). They share id (identifiers and times), wire (the binary form), turn (the events and
-// changes of an entry), table (rows and snapshots) and boundedlog.
+// presence, ban, member, setting, ownerlog, audit, draft, bot, refused (names), origin (of
+// logins) and learned (host keys). They share id (identifiers and times), wire (the binary form),
+// turn (the events and changes of an entry), table (rows and snapshots) and boundedlog.
 //
 // # Changing it
 //
@@ -89,6 +89,7 @@
 //   - rooms for announcements: SetReadOnly and room.Room.ReadOnly
 //   - the preference private: who may write to a user in private, and invite them; room.Read.Wrote
 //   - nodes that join by a shared secret, and replace one that has lost its disk (secret.go)
+//   - which clients have learned a new SSH host key: LearnHostKey and the table of package learned
 //
 // To add a command, write its type with the methods Kind, fields and run in the file of its
 // subject. Append its number, and its line in Kind.command with its feature level, to

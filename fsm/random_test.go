@@ -385,6 +385,9 @@ func (c *chaos) ofOrder(s id.Session) Command {
 	case 0:
 		return RefuseName{c.nick(), alice}
 	case 1:
+		if c.s.Level() >= 3 && c.one(2) {
+			return LearnHostKey{c.who().First(), id.Fingerprint(fmt.Sprint("SHA256:h", c.pick(2, "host key")))}
+		}
 		return PermitName{c.nick().Key, alice}
 	case 2:
 		return Clear{c.room(), c.who(), alice}

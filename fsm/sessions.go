@@ -227,6 +227,9 @@ func (t *tx) forgetLongestGone(n int) bool {
 			continue
 		}
 		t.forget(who, "")
+		for _, k := range t.keys.Of(who) {
+			t.learned.Forget(t.Turn, k.Print)
+		}
 		if !t.operator(who) {
 			t.keys.Forget(t.Turn, who)
 		}

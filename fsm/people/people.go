@@ -6,6 +6,7 @@ package people
 import (
 	"cmp"
 	"fmt"
+	"iter"
 
 	"moniker/fsm/id"
 	"moniker/fsm/table"
@@ -118,6 +119,9 @@ func (t *Table) Bytes() int { return t.rows.Bytes() }
 
 // Len returns the number of known people.
 func (t *Table) Len() int { return t.rows.Len() }
+
+// In returns the people of one of lease.Groups, in no particular order.
+func (t *Table) In(group int) iter.Seq[Person] { return t.rows.Shard(group) }
 
 // See records that an identity is online, with its name.
 func (t *Table) See(tn *turn.Turn, who id.Identity, nick string) {

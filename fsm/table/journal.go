@@ -47,6 +47,7 @@ const (
 	WaitingRooms
 	Writers
 	Secrets
+	LearnedHostKeys
 )
 
 // Level returns the feature level from which on snapshots have the section.

@@ -1,0 +1,101 @@
+// Package learned records which SSH host key the client behind each login key has learned last. A
+// client that has a host key does not ask for it again, so a node cannot tell it from one that will never
+// learn it. The oldest rows are forgotten first.
+package learned
+
+import (
+	"cmp"
+	"fmt"
+
+	"moniker/fsm/id"
+	"moniker/fsm/table"
+	"moniker/fsm/turn"
+	"moniker/fsm/wire"
+)
+
+// MaxPrint is the longest fingerprint, in bytes.
+const MaxPrint = 64
+
+// RowBytes is about how much memory a row takes.
+const RowBytes = 275
+
+// row says that the client that logs in with one key knows a host key.
+type row struct {
+	login, host id.Fingerprint
+	at          id.Index // the entry that recorded it
+}
+
+// Key returns the login key.
+func (r row) Key() id.Fingerprint { return r.login }
+
+// Code implements wire.Coded.
+func (r *row) Code(x *wire.Coder) {
+	wire.String(x, &r.login, MaxPrint)
+	wire.String(x, &r.host, MaxPrint)
+	wire.Uint(x, &r.at)
+}
+
+// Table holds a host key for each login key.
+type Table struct {
+	rows   table.Table[id.Fingerprint, row]
+	oldest table.Queue[id.Fingerprint, id.Index] // worked out from the rows
+}
+
+// New returns an empty table.
+func New() *Table {
+	return &Table{
+		rows:   table.ByText[id.Fingerprint, row]().Counted(func(row) int { return RowBytes }),
+		oldest: table.NewQueue(cmp.Compare[id.Index], cmp.Compare[id.Fingerprint]),
+	}
+}
+
+// Knows reports whether the client that logs in with a key has learned a host key.
+func (t *Table) Knows(login, host id.Fingerprint) bool {
+	r, ok := t.rows.Get(login)
+	return ok && r.host == host
+}
+
+// Record records that a client has learned a host key, in place of an earlier one.
+func (t *Table) Record(tn *turn.Turn, login, host id.Fingerprint) {
+	r := row{login, host, tn.Index}
+	t.rows.Put(r)
+	t.index(r)
+	r.Code(tn.Journal.Put(table.LearnedHostKeys))
+}
+
+func (t *Table) index(r row) { t.oldest.Set(r.login, r.at) }
+
+// Bytes returns about how much memory the table takes.
+func (t *Table) Bytes() int { return t.rows.Bytes() }
+
+// Trim removes up to budget of the oldest rows while the table takes more than limit bytes. It returns the
+// rest of the budget.
+func (t *Table) Trim(tn *turn.Turn, limit, budget int) int {
+	for ; budget > 0 && t.Bytes() > limit; budget-- {
+		login, _, _ := t.oldest.First()
+		t.Forget(tn, login)
+	}
+	return budget
+}
+
+// Forget removes the row of a login key, if it has one.
+func (t *Table) Forget(tn *turn.Turn, login id.Fingerprint) {
+	if t.rows.Has(login) {
+		t.rows.Delete(login)
+		t.oldest.Delete(login)
+		tn.Journal.Delete(table.LearnedHostKeys, string(login))
+	}
+}
+
+// Parts returns the section of the table.
+func (t *Table) Parts() []table.Part {
+	return []table.Part{table.Rows(table.LearnedHostKeys, &t.rows, t.index)}
+}
+
+// Check returns an error for the first invariant that is broken, or nil.
+func (t *Table) Check() error {
+	if t.oldest.Len() != t.rows.Len() {
+		return fmt.Errorf("learned: there are %d rows, and %d are in order", t.rows.Len(), t.oldest.Len())
+	}
+	return nil
+}
