@@ -216,7 +216,7 @@ func (h *channel) startSession(was *resume.State) bool {
 	c := h.conn
 	s := session.New(c.srv.Host, h.client, c, session.Channel{
 		Terminal: &h.term, Resume: was, Input: h.ssh, Output: h.ssh, Errors: h.stderr(),
-		Context: h.ctx, ServerContext: h.server, HangUp: h.hangUp, Go: h.wg.Go,
+		Context: h.ctx, ServerContext: h.server, HangUp: h.hangUp, Go: h.wg.Go, HostKeys: c.hostKeys.state,
 	})
 	h.resized.f = s.Resized
 	h.terminal.Store(true)
@@ -256,7 +256,9 @@ func (h *channel) launch() {
 	h.wg.Go(func() {
 		defer close(h.done)
 		defer h.hangUp()
-		h.finish(f())
+		status := f()
+		h.conn.hostKeys.await(h.server)
+		h.finish(status)
 	})
 }
 

@@ -18,6 +18,10 @@ type Config struct {
 	HostKeys func() []ssh.Signer                     // the first one is shown to clients, and they learn the others
 	Admin    func(context.Context, AdminRequest) int // runs an operator's command; nil: there is none
 
+	// HostKeysChanged receives a value when HostKeys has a new answer, so that the clients that are
+	// connected hear of a new key. It may be nil.
+	HostKeysChanged <-chan struct{}
+
 	// ClientMemory is how many bytes all connections together may hold beyond the first MiB of each.
 	// For seconds they may hold twice as much. Zero means 1 GiB.
 	ClientMemory int64

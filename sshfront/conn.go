@@ -63,7 +63,8 @@ type conn struct {
 	states atomic.Int64  // bytes of states whose sessions have not begun
 	closed chan struct{} // receives one value for each channel that both sides have closed
 	probe  chan struct{} // holds a value while a request for a sign of life is in flight
-	proven bool          // the client has asked for a proof of the host keys
+
+	hostKeys *keyOffers
 
 	account *budget.Account
 	refusal atomic.Pointer[string] // why it takes no channel for now; nil if it does
@@ -92,7 +93,7 @@ func (c *conn) serve(ctx context.Context) {
 	c.asks, c.closed = newRequestLimit(), make(chan struct{}, maxSessions)
 	var wg sync.WaitGroup
 	wg.Go(func() { c.keepalive(alive) })
-	wg.Go(c.announceHostKeys)
+	c.hostKeys.offer(alive, &wg) // before a channel opens, so that the client has heard of it when its command ends
 	c.loop(ctx, alive, &wg)
 	if c.rekeys.Load() {
 		c.drop(manyNewKeys)
@@ -125,17 +126,14 @@ func (c *conn) loop(ctx, alive context.Context, wg *sync.WaitGroup) {
 			if !ok {
 				return
 			}
-			c.Heard()
-			switch within := c.spend(); {
-			case r.Type == resume.ReadyRequest:
-				c.tellReady(r)
-			case within && r.Type == resume.NodesRequest:
-				c.listNodes(r)
-			case within && r.Type == proveHostKeys:
-				c.proveHostKeys(r)
-			default:
-				reply(r, false)
+			c.answer(ctx, wg, r)
+		case <-c.hostKeys.changed:
+			c.hostKeys.offer(alive, wg)
+		case then := <-c.hostKeys.answered:
+			for range len(c.reqs) { // the client has sent these before its answer
+				c.answer(ctx, wg, <-c.reqs)
 			}
+			then()
 		case <-c.closed:
 			if open--; open > 0 {
 				continue
@@ -158,6 +156,21 @@ func (c *conn) loop(ctx, alive context.Context, wg *sync.WaitGroup) {
 				return
 			}
 		}
+	}
+}
+
+// answer answers a request that belongs to no channel.
+func (c *conn) answer(ctx context.Context, wg *sync.WaitGroup, r *ssh.Request) {
+	c.Heard()
+	switch within := c.spend(); {
+	case r.Type == resume.ReadyRequest:
+		c.tellReady(r)
+	case within && r.Type == resume.NodesRequest:
+		c.listNodes(r)
+	case within && r.Type == proveHostKeys:
+		c.hostKeys.prove(ctx, wg, r)
+	default:
+		reply(r, false)
 	}
 }
 

@@ -27,6 +27,7 @@
 //	channel.go    turns the requests of a channel into a session or a command
 //	exec.go       connects a channel to `ssh host COMMAND`, and bot.go to a bot; output.go writes for both
 //	resume.go     the requests of moniker chat, whose terminals outlive a node
+//	hostkeys.go   offers a new host key to clients, and finds out which of them learn it
 //	bans.go       ends sessions when a network is banned
 //
 // The packages below it:

@@ -132,6 +132,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 		srv: s, net: nc, ssh: sc, key: key, bare: id.Fingerprint(sc.Permissions.Extensions[bareKey]), chans: chans, reqs: reqs, rekeys: signs.over, began: time.Now(),
 		account: account, probe: make(chan struct{}, 1),
 	}
+	c.hostKeys = newKeyOffers(c, signs.PublicKey())
 	if err == nil && key == "" {
 		err = errors.New("it authenticated as nobody")
 	}

@@ -36,8 +36,9 @@ type Server struct {
 	counts counters
 	open   connections
 
-	hostKeys  func() []ssh.Signer
-	balancers []netip.Prefix
+	balancers       []netip.Prefix
+	hostKeys        func() []ssh.Signer
+	hostKeysChanged <-chan struct{}
 
 	refusals chan struct{} // one for each client that is being sent the reason for its refusal
 }
@@ -49,7 +50,8 @@ func New(cfg Config) (*Server, error) {
 	}
 	s := &Server{
 		Host: session.NewHost(cfg.Config), admin: cfg.Admin, hostKeys: cfg.HostKeys, ssh: serverConfig(), refusals: make(chan struct{}, maxRefusals),
-		balancers: cfg.ProxyFrom,
+		balancers:       cfg.ProxyFrom,
+		hostKeysChanged: cfg.HostKeysChanged,
 	}
 	s.gate = gate.New(s.admissionLimits)
 	s.memory = budget.NewNode(cmp.Or(cfg.ClientMemory, defaultClientMemory))
@@ -68,6 +70,7 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 	defer wg.Wait()
 	defer cancel()
 	wg.Go(func() { s.enforceBans(ctx) })
+	wg.Go(func() { s.followHostKeys(ctx) })
 	for pause := time.Duration(0); ; {
 		nc, err := ln.Accept()
 		switch {

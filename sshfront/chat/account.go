@@ -69,6 +69,7 @@ func accountCommands() []Command {
 			Run:      key,
 			Complete: completeKey,
 		},
+		hostKeyCommand(),
 		{
 			Name: "quit", FreeText: true,
 			Help: "leave, as Ctrl-D does. Your name is kept for at least {lease.grace}; /release gives it up. Guests have no key, so their " +

@@ -41,6 +41,8 @@ type Call struct {
 	Leader  string // the leader's name; empty while none is known
 	Trouble string // why the state may be out of date: "n1 has no majority for 12 s"; else empty
 
+	HostKeys HostKeys // of the user's connection
+
 	command Command  // the one that runs
 	words   []string // of Args, unless the command has free text
 }

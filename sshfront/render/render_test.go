@@ -355,7 +355,7 @@ func TestNumberStaysWithItsUnit(t *testing.T) {
 	}
 }
 
-// A command that the reader is to copy must not be broken while any row has room for it.
+// A command that the reader is to copy must not be broken. If no row has room for it, the terminal wraps it.
 func TestIndentedCommandStaysOnOneRow(t *testing.T) {
 	const command = "ssh -F moniker-demo/ssh_config alice@n2"
 	for _, width := range []int{0, 39, 40, 41, 59, 60, 80} {
@@ -370,7 +370,7 @@ func TestIndentedCommandStaysOnOneRow(t *testing.T) {
 		}
 	}
 	got := string(System(nil, Style{Width: 30}, "10:47", "Through:\n    "+command, true))
-	if want := "\n  Through:\nssh -F moniker-demo/ssh_config\n  alice@n2\n"; !strings.HasSuffix(got, want) {
+	if want := "\n  Through:\n" + command + "\n"; !strings.HasSuffix(got, want) {
 		t.Errorf("%q", got)
 	}
 	code := Message(nil, Style{Width: 40}, "10:47", ' ', "bob", -1, "so:\n    "+command, "", false)

@@ -52,22 +52,27 @@ func (w *wrapper) systemLines(text string) {
 	w.line(markup.Line{Text: first, Hang: w.st.entryIndent(first)})
 	for more {
 		first, rest, more = strings.Cut(rest, "\n")
-		w.line(w.nextSystemLine(first))
+		w.nextSystemLine(first)
 	}
 }
 
-// nextSystemLine starts the row of a further line by the server and returns the line to
-// append. A line that is indented like code is a command or a key to copy. If it would not fit
-// into one row, it starts further to the left.
-func (w *wrapper) nextSystemLine(line string) markup.Line {
+// nextSystemLine appends a further line by the server. A line that is indented like code is a command
+// or a key to copy. If it would not fit into one row, it starts further to the left. A command that fits into
+// no row is left to the terminal to wrap, because a shell would take a break for the end of the command.
+func (w *wrapper) nextSystemLine(line string) {
 	code := strings.TrimLeft(line, " ")
 	indent, room := len(line)-len(code), w.st.Width-w.st.cells(code)
 	if w.st.Width <= 0 || indent < codeIndent || room >= w.hang+indent {
 		w.nextRow(w.hang)
-		return markup.Line{Text: line, Hang: w.st.entryIndent(line)}
+		w.line(markup.Line{Text: line, Hang: w.st.entryIndent(line)})
+		return
 	}
 	w.nextRow(max(0, room))
-	return markup.Line{Text: code, Hang: w.st.textIndent() - w.hang}
+	if isASCII(code) { // other text may be a user's, with signs that look like blanks
+		w.dst, w.col = append(w.dst, code...), w.st.Width
+		return
+	}
+	w.line(markup.Line{Text: code, Hang: w.st.textIndent() - w.hang})
 }
 
 // lines appends lines with their markup.

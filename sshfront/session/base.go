@@ -49,6 +49,8 @@ type base struct {
 	inbox  inbox
 	life   life
 
+	hostKeys func() chat.HostKeys // may be nil
+
 	user     *host.Attachment
 	screen   *screen.Screen
 	queue    *queue.Queue
@@ -197,6 +199,9 @@ func (b *base) texts() texts.User {
 func (b *base) call() chat.Call {
 	c := b.timeline.Call()
 	c.Leader, c.Trouble = b.host.Health().Leader, b.trouble()
+	if b.hostKeys != nil {
+		c.HostKeys = b.hostKeys()
+	}
 	return c
 }
 

@@ -43,6 +43,8 @@ type Session struct {
 	quit   chan struct{} // closed when Run returns
 	alarm  alarm
 	exit   int // the exit status, after the end
+
+	hostKeysChecked bool // since the last call of CheckHostKeys
 }
 
 // Channel is what a session reads, writes and ends with.
@@ -55,6 +57,8 @@ type Channel struct {
 	ServerContext  context.Context // ends when the server is to stop
 	HangUp         func()          // ends Context
 	Go             func(func())    // starts a goroutine that the connection waits for
+
+	HostKeys func() chat.HostKeys // of the connection; may be nil
 }
 
 // New returns a session of a client on a channel. Run runs it.
@@ -63,7 +67,7 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 	ch.Resume = nil // it may be large, and the session keeps only what it needs
 	s := &Session{ch: ch, in: make(chan []byte, 1), quit: make(chan struct{})}
 	b := &s.base
-	b.host, b.client, b.conn, b.ctx = h.Host, client, conn, ch.Context
+	b.host, b.client, b.conn, b.ctx, b.hostKeys = h.Host, client, conn, ch.Context, ch.HostKeys
 	b.inbox.wake, b.inbox.urgent = host.NewSignal(), s.deputy.call
 	s.deputy = deputy{inbox: &b.inbox, wait: s.wait, step: s.step, done: make(chan bool)}
 
@@ -107,6 +111,9 @@ func (s *Session) CheckBan() {
 		b.inbox.post(func() { b.turnAway(b.client.Banned()) })
 	}
 }
+
+// CheckHostKeys reports that the client has missed a new host key. It does not block.
+func (s *Session) CheckHostKeys() { s.base.inbox.post(func() { s.hostKeysChecked = false }) }
 
 // StandStill reports that the client has stopped responding. It does not block.
 func (s *Session) StandStill() { s.base.inbox.post(func() { s.suspension.silent = true }) }
@@ -187,6 +194,10 @@ func (s *Session) turn() {
 	}
 	s.keeper.followState()
 	s.keeper.places.followMissed()
+	if !s.hostKeysChecked && b.life.phase == attached && b.kind != pipe {
+		s.hostKeysChecked = true
+		b.screen.System(chat.HostKeyNotice(b.call()), true)
+	}
 	if b.mayOffer && b.queue.Idle() {
 		b.offer() // only now, because all that came with the last key has been taken in
 	}

@@ -10,7 +10,12 @@ import (
 )
 
 // hostKeys has the SSH host keys of the node. They may change while it runs.
-type hostKeys struct{ signers atomic.Pointer[[]ssh.Signer] }
+type hostKeys struct {
+	signers atomic.Pointer[[]ssh.Signer]
+	changed chan struct{} // holds a value after set
+}
+
+func newHostKeys() *hostKeys { return &hostKeys{changed: make(chan struct{}, 1)} }
 
 // get returns the key that clients are shown, and then those that they learn.
 func (h *hostKeys) get() []ssh.Signer { return *h.signers.Load() }
@@ -18,10 +23,15 @@ func (h *hostKeys) get() []ssh.Signer { return *h.signers.Load() }
 // set replaces the keys. It changes nothing if it returns an error.
 func (h *hostKeys) set(k cluster.HostKeys) error {
 	signers, err := parseHostKeys(k)
-	if err == nil {
-		h.signers.Store(&signers)
+	if err != nil {
+		return err
 	}
-	return err
+	h.signers.Store(&signers)
+	select {
+	case h.changed <- struct{}{}:
+	default:
+	}
+	return nil
 }
 
 // parseHostKeys returns the present key, and then the next one if there is one.

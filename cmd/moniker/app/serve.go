@@ -128,7 +128,7 @@ func serveFolder(ctx context.Context, c Config, f *folder.Folder, was, r folder.
 	network := &boundNetwork{Network: peerNetwork, l: peer}
 	defer network.Close()
 	p := parts{
-		folder: f, network: network, clock: clock, ssh: ssh, secret: secret, metrics: metrics.New(), hostKeys: new(hostKeys),
+		folder: f, network: network, clock: clock, ssh: ssh, secret: secret, metrics: metrics.New(), hostKeys: newHostKeys(),
 		out: out, log: out.log,
 	}
 	scrape, err := listenForMetrics(r)

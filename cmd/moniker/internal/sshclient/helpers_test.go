@@ -112,6 +112,7 @@ type node struct {
 	address, port string
 	logins        chan string   // "USER with KEY" for each login
 	proved        chan struct{} // has a value for each proof
+	learned       chan struct{} // has a value for each client that has handled the announcement
 }
 
 // keyName returns whose key or certificate this is.
@@ -132,6 +133,7 @@ func (n node) start(t *testing.T) *node {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	n.address, n.logins, n.proved = ln.Addr().String(), make(chan string, 100), make(chan struct{}, 100)
+	n.learned = make(chan struct{}, 100)
 	_, n.port, _ = net.SplitHostPort(n.address)
 	as := func(key string) (*ssh.Permissions, error) {
 		if n.refuses {
@@ -165,6 +167,10 @@ func (n *node) serve(conn ssh.Conn, chans <-chan ssh.NewChannel, reqs <-chan *ss
 			payload = append(payload, ssh.Marshal(struct{ Key []byte }{key})...)
 		}
 		_, _, _ = conn.SendRequest(announceHostKeys, false, payload)
+		go func() {
+			_, _, _ = conn.SendRequest("keepalive@openssh.com", true, nil)
+			n.learned <- struct{}{}
+		}()
 	}
 	for {
 		select {
@@ -203,8 +209,8 @@ func (n *node) answer(conn ssh.Conn, r *ssh.Request) {
 			signature, _ := rig.Key(n.signs).Sign(rand.Reader, ssh.Marshal(struct{ Request, Session, Key []byte }{[]byte(r.Type), conn.SessionID(), key}))
 			proofs = append(proofs, ssh.Marshal(struct{ Signature []byte }{ssh.Marshal(signature)})...)
 		}
-		_ = r.Reply(true, proofs)
 		n.proved <- struct{}{}
+		_ = r.Reply(true, proofs)
 	default:
 		_ = r.Reply(false, nil)
 	}
@@ -261,9 +267,8 @@ func visit(t *testing.T, d *Dialer, name string, n *node) (login string, err err
 	if err != nil {
 		return "", err
 	}
-	if n.announce != nil && d.host(name).config.on("updatehostkeys") {
-		<-n.proved
-		_, _, _ = conn.SendRequest("after the proof", true, nil)
+	if n.announce != nil {
+		<-n.learned
 	}
 	conn.Close()
 	d.Wait()

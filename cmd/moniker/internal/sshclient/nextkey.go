@@ -13,25 +13,40 @@ const (
 	announceHostKeys = "hostkeys-00@openssh.com"
 	proveHostKeys    = "hostkeys-prove-00@openssh.com"
 
-	maxAnnounced = 16 // keys that are read of an announcement
+	maxAnnounced     = 16 // keys that are read of an announcement
+	maxAnnouncements = 8  // that are read of a connection
+	maxWaiting       = 32 // requests that wait while a key is learned
 )
 
-// answer refuses the requests of a node until the connection ends, and learns its next host key.
-// v has the key that the node was accepted with.
+// answer refuses the requests of a node until the connection ends, and learns its next host keys.
+// v has the key that the node was accepted with. The requests after an announcement are answered when the
+// key is recorded, because the node concludes from that whether the user needs a notice.
 func (k *hostKeys) answer(h *host, conn ssh.Conn, v *voucher, reqs <-chan *ssh.Request) {
-	var learning sync.WaitGroup // apart, because requests that are not taken hold up the proof
-	defer learning.Wait()
-	learns := h.config.on("updatehostkeys")
-	for r := range reqs {
-		if r.Type == announceHostKeys && learns {
-			learns = false
-			learning.Go(func() { k.learn(h, conn, v, r.Payload) })
+	waiting := make(chan *ssh.Request, maxWaiting)
+	var answering sync.WaitGroup // apart, because requests that are not taken hold up the proof
+	defer answering.Wait()
+	defer close(waiting)
+	answering.Go(func() {
+		announcements := 0
+		for r := range waiting {
+			if r.Type == announceHostKeys && h.config.on("updatehostkeys") && announcements < maxAnnouncements {
+				announcements++
+				k.learn(h, conn, v, r.Payload)
+			}
+			_ = r.Reply(false, nil) // an error means that the connection is over
 		}
-		_ = r.Reply(false, nil) // an error means that the connection is over
+	})
+	for r := range reqs {
+		select {
+		case waiting <- r:
+		default:
+			_ = r.Reply(false, nil) // all answers are equal, so their order does not matter
+		}
 	}
 }
 
-// learn adds the announced keys to known_hosts, if the node proves that it has them all.
+// learn adds the announced keys to known_hosts, if the node proves that it has them all. The node takes
+// the request for a proof to mean that the user has the keys, so there is none if that will not be so.
 func (k *hostKeys) learn(reached *host, conn ssh.Conn, v *voucher, announced []byte) {
 	var next []ssh.PublicKey
 	for _, data := range splitStrings(announced) {
@@ -44,15 +59,23 @@ func (k *hostKeys) learn(reached *host, conn ssh.Conn, v *voucher, announced []b
 		return
 	}
 	nodes, _ := v.nodes(conn)
-	if !proves(conn, next) {
+	hosts := slices.Concat(k.hosts, nodes)
+	updates := func(h *host, key ssh.PublicKey) bool {
+		return h.updates(v.key, key, h == reached || slices.ContainsFunc(nodes, h.sameAddress))
+	}
+	k.mu.Lock()
+	useful := slices.ContainsFunc(hosts, func(h *host) bool {
+		return slices.ContainsFunc(next, func(key ssh.PublicKey) bool { return updates(h, key) }) || h.knows(next[len(next)-1])
+	})
+	k.mu.Unlock()
+	if !useful || !proves(conn, next) {
 		return
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for _, h := range slices.Concat(k.hosts, nodes) {
-		isNode := h == reached || slices.ContainsFunc(nodes, h.sameAddress)
+	for _, h := range hosts {
 		for _, key := range next {
-			if h.updates(v.key, key, isNode) {
+			if updates(h, key) {
 				_ = h.record(key) // the next login tries again
 			}
 		}

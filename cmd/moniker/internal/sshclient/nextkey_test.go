@@ -35,3 +35,30 @@ func TestNextHostKeyIsLearnedForListedNodesAndNotForOtherNamesOfALine(t *testing
 		t.Errorf("known_hosts has\n%swant\n%s", got, want)
 	}
 }
+
+// A node takes the request for a proof to mean that the user needs no notice.
+func TestProofIsAskedForOnlyIfTheUserWillHaveTheKey(t *testing.T) {
+	for name, c := range map[string]struct {
+		own, global []string // keys of the node in the two files
+		proofs      int
+	}{
+		"it is recorded":       {own: []string{"host"}, proofs: 1},
+		"it is known already":  {global: []string{"host", "next"}, proofs: 1},
+		"it is not the user's": {global: []string{"host"}},
+	} {
+		dir := t.TempDir()
+		n := node{key: "host", signs: "next", announce: [][]byte{public("host").Marshal(), public("next").Marshal()}}.start(t)
+		for file, keys := range map[string][]string{"known_hosts": c.own, "global": c.global} {
+			text := ""
+			for _, key := range keys {
+				text += n.listed(key)
+			}
+			write(t, dir, file, text)
+		}
+		_, err := visit(t, dialer(t, &person{}, dir, n.address, "UpdateHostKeys yes"), n.address, n)
+		must(t, err)
+		if len(n.proved) != c.proofs {
+			t.Errorf("%s: %d proofs were asked for, want %d", name, len(n.proved), c.proofs)
+		}
+	}
+}

@@ -362,8 +362,8 @@ func (f *fixture) runOpenSSH(t *testing.T, askpass string) (outcome, log string)
 	if r.Exit == 0 {
 		login = <-f.node.logins
 	}
-	for len(f.node.proved) > 0 {
-		<-f.node.proved
+	if r.Exit == 0 && f.node.announce != nil {
+		<-f.node.learned
 	}
 	return f.outcome(t, exists(questions), login, before), r.Err
 }

@@ -1,0 +1,102 @@
+package chat
+
+import (
+	"encoding/base64"
+	"strings"
+
+	"golang.org/x/crypto/ssh"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+)
+
+// HostKeys is what a node knows about the SSH host keys of one connection.
+type HostKeys struct {
+	Shown  ssh.PublicKey // that the client has accepted
+	New    ssh.PublicKey // that replaces Shown; nil if none does
+	Missed bool          // the client has not learned New on this connection, and will not
+}
+
+func hostKeyCommand() Command {
+	return Command{
+		Name: "hostkey", Usage: "[done]", Reads: bare,
+		Help: "show the host key by which your SSH client recognises this chat, and how to add the new one while operators change it. " +
+			"done: you have added it, and need no reminder",
+		Run:      hostKey,
+		Complete: func(_ Call, _, word string) []string { return withPrefix([]string{"done"}, word) },
+	}
+}
+
+func hostKey(c Call) Outcome {
+	k, done := c.HostKeys, strings.EqualFold(c.Args, "done")
+	switch {
+	case c.Args != "" && !done:
+		return usage(c)
+	case k.Shown == nil:
+		return refuse("This connection has no host key.")
+	case k.New == nil:
+		return answer("No change of the host key is planned. It is\n    " + ssh.FingerprintSHA256(k.Shown))
+	case done && c.Who.Guest():
+		return refusef("You are a guest, so the chat cannot remember that. With a key it could: %s", makeKey)
+	case done:
+		learn := fsm.LearnHostKey{Key: c.Key, HostKey: k.newPrint()}
+		return Outcome{
+			Propose: func(id.Session, id.Token) fsm.Command { return learn },
+			Done: func() string {
+				return "You get no more reminders with this key. If you use it on other machines, add the host key there, too."
+			},
+		}
+	}
+	last := "Then type /hostkey done."
+	switch known, remembers := c.hostKeyRecord(); {
+	case known:
+		last = "A client with your key has learned it already."
+	case !remembers:
+		last = cannotRemember
+	}
+	return answer("The host key of this chat changes from the first of these to the second:\n    " +
+		ssh.FingerprintSHA256(k.Shown) + "\n    " + ssh.FingerprintSHA256(k.New) + "\n" + k.howToAdd() +
+		"It copies each line that has the old key, puts the new key into the copy, and prints that. " +
+		"If your ssh_config has a UserKnownHostsFile, name that file instead. Without sed, do the same in an editor. " +
+		"A client without such a file, like PuTTY, warns after the change: accept only the second fingerprint.\n" + last)
+}
+
+const cannotRemember = "It does no harm if you have the key already, which the chat cannot remember."
+
+// HostKeyNotice returns the text for a user whose client may lack the new host key, and "" for other users.
+func HostKeyNotice(c Call) string {
+	if !c.HostKeys.Missed {
+		return ""
+	}
+	last := "Then type /hostkey done."
+	switch known, remembers := c.hostKeyRecord(); {
+	case known:
+		return ""
+	case !remembers:
+		last = cannotRemember
+	}
+	return "The host key of this chat changes, and your SSH client has not asked for the new one.\n" + c.HostKeys.howToAdd() +
+		last + " If it prints nothing, or you use another client, see /hostkey."
+}
+
+// hostKeyRecord reports whether the cluster has recorded that the user's client knows the new key, and whether it can.
+func (c Call) hostKeyRecord() (known, remembers bool) {
+	c.View(func(st *fsm.State) {
+		known = st.KnowsHostKey(c.Key, c.HostKeys.newPrint())
+		remembers = st.Level() >= fsm.KindLearnHostKey.Level() && !c.Who.Guest()
+	})
+	return known, remembers
+}
+
+func (k HostKeys) newPrint() id.Fingerprint { return id.Fingerprint(ssh.FingerprintSHA256(k.New)) }
+
+// howToAdd returns lines with the command that adds the new key. A node does not know under which names
+// the user knows it, and the names in known_hosts may be hashed. So the command finds the lines by the old key.
+func (k HostKeys) howToAdd() string {
+	old, next := base64.StdEncoding.EncodeToString(k.Shown.Marshal()), base64.StdEncoding.EncodeToString(k.New.Marshal())
+	if k.Shown.Type() != k.New.Type() {
+		old, next = k.Shown.Type()+" "+old, k.New.Type()+" "+next
+	}
+	return "Without it, ssh refuses to connect after the change. To add it, run this in a shell on your own machine:\n" +
+		`    sed -i.bak -e '\|` + old + `|p' -e 's||` + next + "|w /dev/stdout' ~/.ssh/known_hosts\n"
+}
