@@ -446,6 +446,7 @@ func (c *caller) cluster() {
 	c.admin("upgrade", "")
 	c.local("hostkey show", "--json")
 	c.local("hostkey rotate", "--json")
+	c.local("hostkey pending", "--json")
 	c.admin("hostkey rotate", "--finish")
 	c.local("ca rotate", "--json")
 	c.local("ca show", "--json")

@@ -189,6 +189,7 @@ func chatSteps() []step {
 		{"/release alicia", `alicia is free now`},
 		{"/unregister", `yours for 10 min after you leave`},
 		{"/key", `SHA256:`},
+		{"/hostkey", `No change of the host key is planned`},
 		{"/history 5", `any news`},
 		{"/search waves", `alice waves`},
 		{"/motd", `There is no message of the day`},

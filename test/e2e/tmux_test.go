@@ -26,6 +26,12 @@ type pane struct {
 // pane logs in inside a tmux server of its own with the given size.
 func (d *demo) pane(t *testing.T, name, node string, width, height int) *pane {
 	t.Helper()
+	return d.paneWith(t, name, width, height, d.sshArgs(t, name, name, node, "-o", "SendEnv=NO_COLOR"))
+}
+
+// paneWith is pane with the arguments of ssh.
+func (d *demo) paneWith(t *testing.T, name string, width, height int, sshArgs []string) *pane {
+	t.Helper()
 	rig.RequireTools(t, "tmux")
 	dir := t.TempDir()
 	p := &pane{
@@ -34,7 +40,7 @@ func (d *demo) pane(t *testing.T, name, node string, width, height int) *pane {
 	}
 	args := []string{"-f", "/dev/null", "-u", "new-session", "-d", "-x", strconv.Itoa(width), "-y", strconv.Itoa(height),
 		"sh", "-c", `ssh "$@"; echo $? >"$0"`, p.status}
-	args = append(args, d.sshArgs(t, name, name, node, "-o", "SendEnv=NO_COLOR")...)
+	args = append(args, sshArgs...)
 	p.tmux(append(args, ";", "set", "remain-on-exit", "on", ";", "set", "status", "off")...)
 	pid, err := strconv.Atoi(p.tmux("display-message", "-p", "#{pid}"))
 	if err != nil {

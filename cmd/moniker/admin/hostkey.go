@@ -1,73 +1,147 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/crypto/ssh"
+	"golang.org/x/crypto/ssh/knownhosts"
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/member"
 	"moniker/sshfront/render"
 )
 
-// hostKeysJSON has the fingerprints of the SSH host keys.
+// hostKeysJSON describes the SSH host keys.
 type hostKeysJSON struct {
-	Now  string `json:"fingerprint"`
-	Next text   `json:"next_fingerprint"` // null if there is none
+	Now        string   `json:"fingerprint"`
+	Next       text     `json:"next_fingerprint"` // null if there is none
+	KnownHosts []string `json:"known_hosts"`      // a line for each key and each address of a node
+
+	// These are about the next key, or the one that --finish has made the present one. They are null if there
+	// is none, and Pending also below feature level 3.
+	Recent  *int `json:"recent_users"`
+	Pending *int `json:"pending_users"` // who have not learned it
 }
 
 func (c *call) hostKeyCommand() *cobra.Command {
-	return cli.Group("hostkey", "the SSH host key, by which users recognise the cluster",
-		queryCommand("show", "show the fingerprint of the key, and of the next one", c.hostKeyShow),
+	group := cli.Group("hostkey", "the SSH host key, by which users recognise the cluster",
+		queryCommand("show", "show the key and the next one, with lines for known_hosts", c.hostKeyShow),
+		queryCommand("pending", "list the recent users who have not learned the next key", c.hostKeyPending),
 		c.hostKeyRotate())
+	group.Long = "The key changes in two steps, because clients refuse a key that they do not know.\n" + whoLearns
+	return group
 }
 
-func (c *call) hostKeyShow(*cobra.Command, []string) error {
+const whoLearns = `moniker chat learns the new key by itself. OpenSSH does so at a login, but only if it knows the cluster
+under one name and port, and UpdateHostKeys is on. Other users at a terminal are shown a command that
+adds it. Scripts and bots are shown nothing.`
+
+// hostKeyShow works without a majority, too.
+func (c *call) hostKeyShow(cmd *cobra.Command, _ []string) error {
 	if err := c.permitted(); err != nil {
 		return err
 	}
-	keys, err := fingerprints(c.cluster.HostKeys())
+	keys, err := c.describeHostKeys(c.cluster.HostKeys())
 	if err != nil {
 		return err
 	}
-	return c.show(keys, func() render.Table {
-		t := render.Table{Columns: []render.Column{{Title: "HOST KEY"}, {Title: "FINGERPRINT"}}, Rows: [][]string{{"now", keys.Now}}}
-		if keys.Next != "" {
-			t.Rows = append(t.Rows, []string{"next", string(keys.Next)})
+	advice := ""
+	if keys.Next != "" {
+		within, cancel := context.WithTimeout(cmd.Context(), statusWithin)
+		defer cancel()
+		if c.stale || c.node.Read(within) != nil {
+			c.tellAge()
 		}
-		return t
-	})
+		l := countLearners(c.node, id.Fingerprint(keys.Next))
+		keys.setCounts(l)
+		advice = "\n" + l.advice()
+	}
+	if c.json {
+		return c.showJSON(keys)
+	}
+	t := render.Table{Columns: []render.Column{{Title: "HOST KEY"}, {Title: "FINGERPRINT"}}, Rows: [][]string{{"now", keys.Now}}}
+	if keys.Next != "" {
+		t.Rows = append(t.Rows, []string{"next", string(keys.Next)})
+	}
+	fmt.Fprintf(c.Stdout, "%s\nLines for known_hosts:\n%s\n%s", t.Text(c.Width, c.Color), strings.Join(keys.KnownHosts, "\n"), advice)
+	return nil
 }
 
-// fingerprints returns those of the public keys.
-func fingerprints(keys cluster.HostKeys) (out hostKeysJSON, err error) {
-	for _, k := range []struct {
-		pem  []byte
-		into func(string)
-	}{{keys.Now, func(s string) { out.Now = s }}, {keys.Next, func(s string) { out.Next = text(s) }}} {
-		if len(k.pem) == 0 {
+func (c *call) hostKeyPending(cmd *cobra.Command, _ []string) error {
+	level := uint64(0)
+	if err := c.read(cmd.Context(), func(s *fsm.State) { level = s.Level() }); err != nil {
+		return err
+	}
+	if a, newer := fsm.RefuseNewer(fsm.LearnHostKey{}, level); newer {
+		return refusal(a, "this command")
+	}
+	keys, err := c.describeHostKeys(c.cluster.HostKeys())
+	if err != nil {
+		return err
+	}
+	l := learners{pending: []pendingJSON{}}
+	if keys.Next == "" {
+		fmt.Fprintln(c.Stderr, "There is no next host key.")
+	} else {
+		l = countLearners(c.node, id.Fingerprint(keys.Next))
+	}
+	return c.show(l.pending, l.table)
+}
+
+// describeHostKeys returns the public side of the keys, without counts.
+func (c *call) describeHostKeys(keys cluster.HostKeys) (hostKeysJSON, error) {
+	var names []string
+	c.node.View(func(s *fsm.State) {
+		for _, m := range s.Members().Members() {
+			if m.Role != member.Removed && m.SSH != "" {
+				names = append(names, knownhosts.Normalize(strings.ToLower(m.SSH)))
+			}
+		}
+	})
+	slices.Sort(names)
+	names = slices.Compact(names)
+	out := hostKeysJSON{KnownHosts: []string{}}
+	for i, pem := range [][]byte{keys.Now, keys.Next} {
+		if len(pem) == 0 {
 			continue
 		}
-		signer, err := ssh.ParsePrivateKey(k.pem)
+		signer, err := ssh.ParsePrivateKey(pem)
 		if err != nil {
 			return out, cli.Failf("", "the SSH host key cannot be read: %s.", err)
 		}
-		k.into(ssh.FingerprintSHA256(signer.PublicKey()))
+		if print := ssh.FingerprintSHA256(signer.PublicKey()); i == 0 {
+			out.Now = print
+		} else {
+			out.Next = text(print)
+		}
+		for _, name := range names {
+			out.KnownHosts = append(out.KnownHosts, name+" "+strings.TrimSpace(string(ssh.MarshalAuthorizedKey(signer.PublicKey()))))
+		}
 	}
 	return out, nil
+}
+
+func (k *hostKeysJSON) setCounts(l learners) {
+	if k.Recent = &l.recent; l.known {
+		k.Pending = &l.behind
+	}
 }
 
 // hostKeyRotate changes the key in two steps, because a client that does not know the new key
 // refuses to connect.
 func (c *call) hostKeyRotate() *cobra.Command {
 	finish := false
-	cmd := cli.Command("rotate", "make a new host key, which clients learn; with --finish: use it from now on", func(cmd *cobra.Command, _ []string) error {
+	cmd := cli.Command("rotate", "make a new host key and offer it to clients; with --finish: use it from now on", func(cmd *cobra.Command, _ []string) error {
 		ctx := cmd.Context()
 		if err := c.changeSecrets(ctx); err != nil {
 			return err
@@ -82,7 +156,7 @@ func (c *call) hostKeyRotate() *cobra.Command {
 		case finish:
 			keys.Now, keys.Next = keys.Next, nil
 		case len(keys.Next) > 0:
-			return cli.Failf("To use it from now on: moniker admin hostkey rotate --finish", "there is a new host key already, which clients are learning.")
+			return cli.Failf("To use it from now on: moniker admin hostkey rotate --finish", "there is a new host key already, which is offered to clients.")
 		default:
 			var err error
 			if keys.Next, _, err = folder.NewHostKey(); err != nil {
@@ -133,16 +207,22 @@ func (c *call) setHostKeys(ctx context.Context, keys cluster.HostKeys, finish bo
 	if len(missing) > 0 {
 		fmt.Fprintf(c.Stderr, "Not reached: %s. They get the keys when they are back.\n", strings.Join(missing, ", "))
 	}
-	now, err := fingerprints(keys)
-	switch {
-	case err != nil:
+	now, err := c.describeHostKeys(keys)
+	if err != nil {
 		return err
+	}
+	l := countLearners(c.node, id.Fingerprint(cmp.Or(string(now.Next), now.Now)))
+	switch now.setCounts(l); {
 	case c.json:
 		return c.showJSON(now)
 	case finish:
-		fmt.Fprintf(c.Stdout, "All nodes show this host key from now on: %s\n", now.Now)
+		fmt.Fprintf(c.Stdout, "All nodes show this host key from now on: %s\n%s\n", now.Now, l.summary())
+		if l.behind > 0 {
+			fmt.Fprintln(c.Stdout, "A client without it refuses to connect. For lines to hand out: moniker admin hostkey show")
+		}
 	default:
-		fmt.Fprintf(c.Stdout, "The new host key is %s\nOpenSSH learns it at each login, if UpdateHostKeys is on. The nodes show the old one until all users had time for that and you run:\n  moniker admin hostkey rotate --finish\n", now.Next)
+		fmt.Fprintf(c.Stdout, "The new host key is %s\n%s\n%sThe nodes show the old key until you run:\n  moniker admin hostkey rotate --finish\n",
+			now.Next, whoLearns, l.advice())
 	}
 	return nil
 }

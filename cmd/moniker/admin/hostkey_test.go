@@ -1,9 +1,11 @@
 package admin
 
 import (
+	"encoding/json"
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/folder"
@@ -40,6 +42,65 @@ func TestHostKeyIsChangedInTwoSteps(t *testing.T) {
 			t.Error("the next key is not the one that is shown")
 		}
 	}
+}
+
+// rotating returns peopled at a feature level, after the first step of a rotation.
+func rotating(t *testing.T, level uint64) (f *fake, keys hostKeysJSON) {
+	f = peopled(t)
+	f.again()
+	f.ok(0, fsm.RaiseLevel{Level: level})
+	var err error
+	if f.hostKeys.Now, _, err = folder.NewHostKey(); err == nil {
+		err = json.Unmarshal([]byte(f.run(0, "hostkey rotate --json").out), &keys)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return f, keys
+}
+
+func (f *fake) answers(line string, texts ...string) {
+	f.t.Helper()
+	r := f.run(0, line)
+	for _, text := range texts {
+		if !strings.Contains(r.out+r.err, text) {
+			f.t.Errorf("%s: exit %d, and no %q in\n%s%s", line, r.exit, text, r.out, r.err)
+		}
+	}
+}
+
+func TestHostKeyShowHasLinesForKnownHostsAlsoWithoutAMajority(t *testing.T) {
+	f, keys := rotating(t, 3)
+	if len(keys.KnownHosts) != 4 || !strings.HasPrefix(keys.KnownHosts[3], "[127.0.0.1]:2202 ssh-ed25519 ") {
+		t.Fatalf("two nodes with two keys have the lines %q", keys.KnownHosts)
+	}
+	f.readErr = cluster.ErrNoLeader
+	f.answers("hostkey show", "\n"+strings.Join(keys.KnownHosts, "\n")+"\n", "n1's own copy")
+}
+
+func TestRecentUsersWithoutTheNextHostKeyAreCounted(t *testing.T) {
+	const laptop = id.Fingerprint("SHA256:laptoplaptop")
+	f, keys := rotating(t, 3)
+	learn := func(key id.Fingerprint) { f.ok(inc2, fsm.LearnHostKey{Key: key, HostKey: id.Fingerprint(keys.Next)}) }
+	f.answers("hostkey show", "2 of the 2 users of the last 30 days have not")
+	learn(alice.First())
+	f.ok(inc2, fsm.AssignKey{Who: alice, Key: laptop})
+	f.answers("hostkey show --json", `"recent_users":2,"pending_users":1`) // the laptop has never logged in
+	f.ok(inc2, fsm.Attach{Session: id.Session{Incarnation: inc2, Number: 0xc2}, Identity: alice, By: laptop, Nick: nickOf("alice")})
+	f.answers("hostkey pending", "alice    SHA256:laptopla  online", "mallory  SHA256:wKSXdhsX")
+
+	f.pass(31 * 24 * time.Hour)
+	f.ok(0, fsm.Renew{Incarnation: inc2, Counter: 3})
+	f.answers("hostkey show", "1 of the 1 user of the last 30 days has not")
+	learn(laptop)
+	f.answers("hostkey rotate --finish --json", `"recent_users":1,"pending_users":0`)
+}
+
+func TestWhoHasLearnedTheHostKeyIsUnknownBelowLevel3(t *testing.T) {
+	f, _ := rotating(t, 2)
+	f.answers("hostkey show", "It is not known who of the 2 users")
+	f.answers("hostkey show --json", `"recent_users":2,"pending_users":null`)
+	f.answers("hostkey pending", "feature level 3")
 }
 
 func TestNodeThatMissedARotationBringsNoRetiredKeyBack(t *testing.T) {

@@ -1,0 +1,115 @@
+package admin
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/keyring"
+	"moniker/fsm/lease"
+	"moniker/fsm/people"
+	"moniker/sshfront/render"
+)
+
+// recentDays is for how long after the last session a user counts as recent.
+const recentDays = 30
+
+// pendingJSON is a login key whose client has not learned the next host key.
+type pendingJSON struct {
+	Nick     text           `json:"nick"` // the user's latest name
+	Identity id.Identity    `json:"identity"`
+	Key      id.Fingerprint `json:"key"`
+	Online   bool           `json:"online"` // the key has a session
+	Seen     stamp          `json:"last_seen"`
+	Bot      bool           `json:"bot"`
+}
+
+// learners says how far the recent users are with a host key. Guests are left out, because they have no key.
+type learners struct {
+	known   bool          // the cluster records who learns; if not, all recent users are pending
+	recent  int           // users
+	behind  int           // users with a key in pending
+	pending []pendingJSON // by name
+	now     stamp
+}
+
+// countLearners reads the users in groups, so that it does not lock the state for long.
+func countLearners(node Node, hostKey id.Fingerprint) learners {
+	l := learners{pending: []pendingJSON{}}
+	for group := range lease.Groups {
+		node.View(func(s *fsm.State) {
+			l.known, l.now = s.Level() >= fsm.KindLearnHostKey.Level(), stamp(s.Clock())
+			for p := range s.People().In(group) {
+				l.add(s, p, hostKey)
+			}
+		})
+	}
+	slices.SortFunc(l.pending, func(a, b pendingJSON) int { return cmp.Or(cmp.Compare(a.Nick, b.Nick), cmp.Compare(a.Key, b.Key)) })
+	return l
+}
+
+// add counts a user who is recent. Of several keys, those count that were used recently, and the one that was used last.
+func (l *learners) add(s *fsm.State, p people.Person, hostKey id.Fingerprint) {
+	const recent = recentDays * 24 * 60 * id.Minute
+	sessions := s.Lease().Of(p.ID)
+	if p.ID.Guest() || len(sessions) == 0 && s.Time().Sub(p.Seen) > recent {
+		return
+	}
+	keys, before := s.Keys().Of(p.ID), len(l.pending)
+	last := slices.MaxFunc(keys, func(a, b keyring.Key) int { return cmp.Compare(a.Used, b.Used) })
+	_, bot := s.Bots().Get(p.ID)
+	for _, k := range keys {
+		online := slices.ContainsFunc(sessions, func(sid id.Session) bool {
+			row, _ := s.Lease().Session(sid)
+			return row.Print() == k.Print
+		})
+		seen := k.Used
+		if seen == 0 && k.First() || len(keys) == 1 { // logins are recorded only once a user has a second key
+			seen = p.Wall
+		}
+		if (online || k == last || id.Duration(s.Clock()-seen) <= recent) && !s.KnowsHostKey(k.Print, hostKey) {
+			l.pending = append(l.pending, pendingJSON{text(p.Nick), p.ID, k.Print, online, stamp(seen), bot})
+		}
+	}
+	if l.recent++; len(l.pending) > before {
+		l.behind++
+	}
+}
+
+// summary returns a sentence about the users who have not learned the key.
+func (l learners) summary() string {
+	users := fmt.Sprintf("%s of the last %d days", render.Plural(l.recent, "user"), recentDays)
+	if !l.known {
+		return fmt.Sprintf("It is not known who of the %s has learned the new key. That needs feature level %d.", users, fsm.KindLearnHostKey.Level())
+	}
+	verb := "have"
+	if l.behind == 1 {
+		verb = "has"
+	}
+	return fmt.Sprintf("%d of the %s %s not learned the new key.", l.behind, users, verb)
+}
+
+// advice returns the summary as lines, with the command that lists the users.
+func (l learners) advice() string {
+	if !l.known || l.behind == 0 {
+		return l.summary() + "\n"
+	}
+	return l.summary() + "\n  To list them: moniker admin hostkey pending\n"
+}
+
+func (l learners) table() render.Table {
+	t := render.Table{Columns: []render.Column{{Title: "NAME"}, {Title: "KEY"}, {Title: "LAST SEEN"}, {Title: "BOT"}}}
+	for _, p := range l.pending {
+		seen, bot := p.Seen.clock(l.now), "no"
+		if p.Online {
+			seen = "online"
+		}
+		if p.Bot {
+			bot = "yes"
+		}
+		t.Rows = append(t.Rows, []string{p.Nick.orDash(), short(p.Key), seen, bot})
+	}
+	return t
+}
