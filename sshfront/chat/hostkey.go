@@ -57,7 +57,8 @@ func hostKey(c Call) Outcome {
 	return answer("The host key of this chat changes from the first of these to the second:\n    " +
 		ssh.FingerprintSHA256(k.Shown) + "\n    " + ssh.FingerprintSHA256(k.New) + "\n" + k.howToAdd() +
 		"It copies each line that has the old key, puts the new key into the copy, and prints that. " +
-		"If your ssh_config has a UserKnownHostsFile, name that file instead. Without sed, do the same in an editor. " +
+		"If it prints nothing, name the file that has the old key: your UserKnownHostsFile, or /etc/ssh/ssh_known_hosts. " +
+		"Without sed, do the same in an editor. " +
 		"A client without such a file, like PuTTY, warns after the change: accept only the second fingerprint.\n" + last)
 }
 
@@ -76,7 +77,7 @@ func HostKeyNotice(c Call) string {
 		last = cannotRemember
 	}
 	return "The host key of this chat changes, and your SSH client has not asked for the new one.\n" + c.HostKeys.howToAdd() +
-		last + " If it prints nothing, or you use another client, see /hostkey."
+		last + " If sed is missing or prints nothing, see /hostkey."
 }
 
 // hostKeyRecord reports whether the cluster has recorded that the user's client knows the new key, and whether it can.

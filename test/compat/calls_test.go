@@ -448,6 +448,7 @@ func (c *caller) cluster() {
 	c.local("hostkey rotate", "--json")
 	c.local("hostkey pending", "--json")
 	c.admin("hostkey rotate", "--finish")
+	c.admin("hostkey rotate", "--finish --yes")
 	c.local("ca rotate", "--json")
 	c.local("ca show", "--json")
 	c.local("audit", "--last 1 --json")

@@ -91,7 +91,7 @@ func TestUsersOfOneAndOfTwoNodesGetThroughAHostKeyRotation(t *testing.T) {
 			return slices.Equal(got, want)
 		})
 		shown := d.change(t, "n1", "hostkey", "show").Out
-		if !slices.Equal(got, want) || !strings.Contains(shown, fmt.Sprintf("\n%d of the 6 users", len(want))) {
+		if !slices.Equal(got, want) || !strings.Contains(shown, fmt.Sprintf("Of 6 users in the last 30 days, %d have", len(want))) {
 			t.Fatalf("%v are pending, want %v:\n%s", got, want, shown)
 		}
 	}
@@ -120,7 +120,7 @@ func TestUsersOfOneAndOfTwoNodesGetThroughAHostKeyRotation(t *testing.T) {
 	wantPending("absent", "stays")
 	two.open(2, "ssh").leavesUntold()
 
-	d.change(t, "n1", "hostkey", "rotate", "--finish").Want(t, exitDone, "2 of the 6 users")
+	d.change(t, "n1", "hostkey", "rotate", "--finish").Want(t, exitDone, "2 have not learned")
 	for _, r := range []rig.Result{two.run(1, "help"), two.run(2, "help"), one.run(1, "help"), script.run(1, "help")} {
 		r.Want(t, exitDone)
 	}

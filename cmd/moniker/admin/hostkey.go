@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -154,6 +155,9 @@ func (c *call) hostKeyRotate() *cobra.Command {
 		case finish && len(keys.Next) == 0:
 			return cli.Failf("To make one: moniker admin hostkey rotate", "there is no new host key yet.")
 		case finish:
+			if err := c.confirmFinish(ctx, keys); err != nil {
+				return err
+			}
 			keys.Now, keys.Next = keys.Next, nil
 		case len(keys.Next) > 0:
 			return cli.Failf("To use it from now on: moniker admin hostkey rotate --finish", "there is a new host key already, which is offered to clients.")
@@ -166,7 +170,32 @@ func (c *call) hostKeyRotate() *cobra.Command {
 		return c.setHostKeys(ctx, keys, finish)
 	})
 	cmd.Flags().BoolVar(&finish, "finish", false, "show the new key to clients, and forget the old one")
-	return cmd
+	return c.asking(cmd)
+}
+
+// confirmFinish asks at a terminal if recent users may lack the next key.
+func (c *call) confirmFinish(ctx context.Context, keys cluster.HostKeys) error {
+	described, err := c.describeHostKeys(keys)
+	if err != nil {
+		return err
+	}
+	l := countLearners(c.node, id.Fingerprint(described.Next))
+	if l.behind == 0 {
+		return nil
+	}
+	do := lockedOut
+	if l.known {
+		do += " " + listPending
+	}
+	return c.confirm(ctx, cli.Failf(do, "%s", l.summary()), "Use the new key all the same?", func() error {
+		if err := c.fetchHostKeys(ctx); err != nil {
+			return err
+		}
+		if !bytes.Equal(c.cluster.HostKeys().Next, keys.Next) {
+			return cli.Failf("Nothing was changed. See: moniker admin hostkey show", "another operator has changed the host keys meanwhile.")
+		}
+		return nil
+	})
 }
 
 // fetchHostKeys brings this node's host keys up to date. A node that was cut off may have a retired key,
@@ -216,9 +245,9 @@ func (c *call) setHostKeys(ctx context.Context, keys cluster.HostKeys, finish bo
 	case c.json:
 		return c.showJSON(now)
 	case finish:
-		fmt.Fprintf(c.Stdout, "All nodes show this host key from now on: %s\n%s\n", now.Now, l.summary())
+		fmt.Fprintf(c.Stdout, "All nodes show this host key from now on: %s\n%s\n", now.Now, l.sentence())
 		if l.behind > 0 {
-			fmt.Fprintln(c.Stdout, "A client without it refuses to connect. For lines to hand out: moniker admin hostkey show")
+			fmt.Fprintln(c.Stdout, lockedOut, "For lines to hand out: moniker admin hostkey show")
 		}
 	default:
 		fmt.Fprintf(c.Stdout, "The new host key is %s\n%s\n%sThe nodes show the old key until you run:\n  moniker admin hostkey rotate --finish\n",

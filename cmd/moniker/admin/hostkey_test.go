@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"encoding/json"
 	"reflect"
 	"strings"
@@ -82,7 +83,7 @@ func TestRecentUsersWithoutTheNextHostKeyAreCounted(t *testing.T) {
 	const laptop = id.Fingerprint("SHA256:laptoplaptop")
 	f, keys := rotating(t, 3)
 	learn := func(key id.Fingerprint) { f.ok(inc2, fsm.LearnHostKey{Key: key, HostKey: id.Fingerprint(keys.Next)}) }
-	f.answers("hostkey show", "2 of the 2 users of the last 30 days have not")
+	f.answers("hostkey show", "Of 2 users in the last 30 days, 2 have not")
 	learn(alice.First())
 	f.ok(inc2, fsm.AssignKey{Who: alice, Key: laptop})
 	f.answers("hostkey show --json", `"recent_users":2,"pending_users":1`) // the laptop has never logged in
@@ -91,16 +92,50 @@ func TestRecentUsersWithoutTheNextHostKeyAreCounted(t *testing.T) {
 
 	f.pass(31 * 24 * time.Hour)
 	f.ok(0, fsm.Renew{Incarnation: inc2, Counter: 3})
-	f.answers("hostkey show", "1 of the 1 user of the last 30 days has not")
+	f.answers("hostkey show", "Of 1 user in the last 30 days, 1 has not")
 	learn(laptop)
 	f.answers("hostkey rotate --finish --json", `"recent_users":1,"pending_users":0`)
 }
 
 func TestWhoHasLearnedTheHostKeyIsUnknownBelowLevel3(t *testing.T) {
 	f, _ := rotating(t, 2)
-	f.answers("hostkey show", "It is not known who of the 2 users")
+	f.answers("hostkey show", "Of 2 users in the last 30 days, any may lack")
 	f.answers("hostkey show --json", `"recent_users":2,"pending_users":null`)
 	f.answers("hostkey pending", "feature level 3")
+}
+
+func TestFinishAsksIfUsersMayLackTheHostKey(t *testing.T) {
+	for _, c := range []struct {
+		level       uint64
+		learned     []id.Identity
+		flag, about string // about is a part of the question; "" if there is none
+	}{
+		{3, []id.Identity{alice}, "", "1 has not learned"},
+		{3, []id.Identity{alice}, " --yes", ""},
+		{3, []id.Identity{alice, mallory}, "", ""},
+		{2, nil, "", "any may lack"},
+	} {
+		f, keys := rotating(t, c.level)
+		for _, who := range c.learned {
+			f.ok(inc2, fsm.LearnHostKey{Key: who.First(), HostKey: id.Fingerprint(keys.Next)})
+		}
+		r, question := f.asked("hostkey rotate --finish"+c.flag, types("n"))
+		if finished := f.hostKeys.Next == nil; !strings.Contains(question, c.about) || finished != (c.about == "") {
+			t.Errorf("%+v: asked %q, and ended with %+v", c, question, r)
+		}
+	}
+}
+
+func TestFinishIsRefusedIfTheHostKeysChangeDuringItsQuestion(t *testing.T) {
+	f, _ := rotating(t, 3)
+	newer := cluster.HostKeys{Now: f.hostKeys.Next, Next: f.hostKeys.Now}
+	r, _ := f.asked("hostkey rotate --finish", func(context.Context) (string, error) {
+		f.newerKeys = &newer
+		return "y", nil
+	})
+	if r.exit != 1 || !reflect.DeepEqual(f.hostKeys, newer) {
+		t.Errorf("the other operator's keys are replaced: %+v", r)
+	}
 }
 
 func TestNodeThatMissedARotationBringsNoRetiredKeyBack(t *testing.T) {

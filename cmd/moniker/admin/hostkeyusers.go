@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -78,25 +79,35 @@ func (l *learners) add(s *fsm.State, p people.Person, hostKey id.Fingerprint) {
 	}
 }
 
-// summary returns a sentence about the users who have not learned the key.
+const (
+	lockedOut   = "A client without it refuses to connect."
+	listPending = "To list the users: moniker admin hostkey pending"
+)
+
+// summary says how many users have not learned the key. It begins in lower case, as errors do.
 func (l learners) summary() string {
-	users := fmt.Sprintf("%s of the last %d days", render.Plural(l.recent, "user"), recentDays)
-	if !l.known {
-		return fmt.Sprintf("It is not known who of the %s has learned the new key. That needs feature level %d.", users, fsm.KindLearnHostKey.Level())
+	users := fmt.Sprintf("of %s in the last %d days", render.Plural(l.recent, "user"), recentDays)
+	switch {
+	case !l.known:
+		return fmt.Sprintf("%s, any may lack the new key. To know who does, the cluster needs feature level %d.", users, fsm.KindLearnHostKey.Level())
+	case l.behind == 1:
+		return users + ", 1 has not learned the new key."
 	}
-	verb := "have"
-	if l.behind == 1 {
-		verb = "has"
-	}
-	return fmt.Sprintf("%d of the %s %s not learned the new key.", l.behind, users, verb)
+	return fmt.Sprintf("%s, %d have not learned the new key.", users, l.behind)
 }
 
-// advice returns the summary as lines, with the command that lists the users.
+// sentence is summary for the start of a line.
+func (l learners) sentence() string {
+	s := l.summary()
+	return strings.ToUpper(s[:1]) + s[1:]
+}
+
+// advice returns lines with the summary and the command that lists the users.
 func (l learners) advice() string {
 	if !l.known || l.behind == 0 {
-		return l.summary() + "\n"
+		return l.sentence() + "\n"
 	}
-	return l.summary() + "\n  To list them: moniker admin hostkey pending\n"
+	return l.sentence() + "\n  " + listPending + "\n"
 }
 
 func (l learners) table() render.Table {
