@@ -53,6 +53,10 @@ func (s *State) ownerLogLimits() boundedlog.Limits {
 	}
 }
 
+// learnedLimit returns the share of limit.all.people.bytes for the records of LearnHostKey. They need a limit
+// of their own, because a key that has never had a session is not forgotten with a user.
+func (s *State) learnedLimit() int { return int(s.setting.Get(setting.LimitPeopleBytes)) / 16 }
+
 // PeopleBytes returns about how much memory everything takes that is kept about people.
 func (s *State) PeopleBytes() int {
 	return s.lease.Bytes() + s.people.Bytes() + s.rooms.Bytes() + s.profiles.Bytes() +

@@ -4,7 +4,6 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/internal/learned"
 	"moniker/fsm/room"
-	"moniker/fsm/setting"
 	"moniker/fsm/wire"
 )
 
@@ -40,10 +39,3 @@ func (c LearnHostKey) run(t *tx) Answer {
 	t.learned.Trim(t.Turn, limit, 1)
 	return Answer{Code: OK}
 }
-
-// learnedLimit returns the share of limit.all.people.bytes for the records of LearnHostKey. They need a limit
-// of their own, because a key that has never had a session is not forgotten with a user.
-func (s *State) learnedLimit() int { return int(s.setting.Get(setting.LimitPeopleBytes)) / 16 }
-
-// KnowsHostKey reports whether the client that logs in with a key is recorded as knowing a host key.
-func (s *State) KnowsHostKey(key, hostKey id.Fingerprint) bool { return s.learned.Knows(key, hostKey) }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"encoding/base64"
 	"slices"
 	"strings"
 	"sync"
@@ -27,20 +28,6 @@ const (
 // learnTime is how long the end of a command waits for its client to learn a new host key.
 const learnTime = 2 * time.Second
 
-// followHostKeys passes changes of the host keys on to all connections, until ctx ends.
-func (s *Server) followHostKeys(ctx context.Context) {
-	for {
-		select {
-		case <-s.hostKeysChanged:
-			for _, c := range s.open.list() {
-				c.hostKeys.changed.Raise()
-			}
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
 // keyOffers offers new host keys to the client of one connection, and finds out whether it learns them.
 //
 // A client asks for the proof of a key only if it is going to record it, and it handles requests in
@@ -50,7 +37,7 @@ func (s *Server) followHostKeys(ctx context.Context) {
 // The connection's loop calls offer and prove. Any goroutine may call state and await.
 type keyOffers struct {
 	conn     *conn
-	shown    ssh.PublicKey
+	shown    chat.HostKey
 	changed  host.Signal // the server has other keys
 	answered chan func() // the loop calls these after the requests that have arrived
 
@@ -58,14 +45,14 @@ type keyOffers struct {
 	mayProve  bool // a client may ask once for each announcement
 
 	mu      sync.Mutex
-	newest  ssh.PublicKey // that was offered; nil if there was none but shown
+	newest  chat.HostKey  // that was offered; zero if there was none but shown
 	settled bool          // the client has had its chance to ask for newest
 	proven  bool          // it has asked
 	step    chan struct{} // closed when the last step of learning is over; nil if there was none
 }
 
 func newKeyOffers(c *conn, shown ssh.PublicKey) *keyOffers {
-	return &keyOffers{conn: c, shown: shown, changed: host.NewSignal(), answered: make(chan func()), mayProve: true}
+	return &keyOffers{conn: c, shown: describeKey(shown), changed: host.NewSignal(), answered: make(chan func()), mayProve: true}
 }
 
 // state returns what a session may know of the host keys.
@@ -79,9 +66,8 @@ func (o *keyOffers) state() chat.HostKeys {
 // sessions show a notice. alive ends with the connection.
 func (o *keyOffers) offer(alive context.Context, wg *sync.WaitGroup) {
 	keys := o.conn.srv.hostKeys()
-	newest := keys[len(keys)-1].PublicKey()
-	isNew := !sameKey(newest, o.shown) && !sameKey(newest, o.state().New)
-	if !isNew {
+	newest := describeKey(keys[len(keys)-1].PublicKey())
+	if newest == o.shown || newest == o.state().New {
 		if !o.announced {
 			o.announce(keys) // by which OpenSSH forgets a retired key
 		}
@@ -125,9 +111,9 @@ func (o *keyOffers) announce(keys []ssh.Signer) bool {
 }
 
 // settle ends the client's chance to ask for a key.
-func (o *keyOffers) settle(key ssh.PublicKey) {
+func (o *keyOffers) settle(key chat.HostKey) {
 	o.mu.Lock()
-	current := sameKey(key, o.newest)
+	current := key == o.newest
 	o.settled = o.settled || current
 	o.mu.Unlock()
 	if current {
@@ -141,15 +127,18 @@ func (o *keyOffers) settle(key ssh.PublicKey) {
 // server is to stop.
 func (o *keyOffers) prove(ctx context.Context, wg *sync.WaitGroup, r *ssh.Request) {
 	var proofs []byte
+	keys := o.conn.srv.hostKeys()
 	if o.mayProve {
-		proofs = prove(o.conn.srv.hostKeys(), o.conn.ssh.SessionID(), r.Payload)
+		proofs = prove(keys, o.conn.ssh.SessionID(), r.Payload)
 	}
 	o.mayProve = false
 	if r.WantReply {
 		_ = r.Reply(proofs != nil, proofs)
 	}
 	key := o.state().New
-	if proofs == nil || key == nil || !bytes.Contains(r.Payload, key.Marshal()) {
+	if proofs == nil || !slices.ContainsFunc(keys, func(k ssh.Signer) bool {
+		return describeKey(k.PublicKey()) == key && bytes.Contains(r.Payload, k.PublicKey().Marshal())
+	}) {
 		return
 	}
 	o.mu.Lock()
@@ -166,9 +155,9 @@ func (o *keyOffers) prove(ctx context.Context, wg *sync.WaitGroup, r *ssh.Reques
 
 // record has the cluster remember that the client has learned a key. If that fails, its user gets a
 // needless notice at the next login.
-func (o *keyOffers) record(ctx context.Context, key ssh.PublicKey) {
+func (o *keyOffers) record(ctx context.Context, key chat.HostKey) {
 	c := o.conn
-	learn := fsm.LearnHostKey{Key: c.key, HostKey: id.Fingerprint(ssh.FingerprintSHA256(key))}
+	learn := fsm.LearnHostKey{Key: c.key, HostKey: key.Print}
 	needless := c.key.Own().Guest() || c.srv.NewClient(c.key, c.ssh.User(), c.net.RemoteAddr()).NotAdmitted() != ""
 	c.srv.View(func(st *fsm.State) {
 		needless = needless || st.Level() < learn.Kind().Level() || st.KnowsHostKey(learn.Key, learn.HostKey)
@@ -216,8 +205,9 @@ func (o *keyOffers) await(ctx context.Context) {
 	}
 }
 
-// sameKey reports whether two keys are equal. b may be nil.
-func sameKey(a, b ssh.PublicKey) bool { return b != nil && bytes.Equal(a.Marshal(), b.Marshal()) }
+func describeKey(key ssh.PublicKey) chat.HostKey {
+	return chat.HostKey{Type: key.Type(), Base64: base64.StdEncoding.EncodeToString(key.Marshal()), Print: id.Fingerprint(ssh.FingerprintSHA256(key))}
+}
 
 // prove returns the signatures for the keys in a request. It returns nil if one of them is none of
 // the server's, or if there are more than the server has.

@@ -93,6 +93,20 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 	}
 }
 
+// followHostKeys passes changes of the host keys on to all connections, until ctx ends.
+func (s *Server) followHostKeys(ctx context.Context) {
+	for {
+		select {
+		case <-s.hostKeysChanged:
+			for _, c := range s.open.list() {
+				c.hostKeys.changed.Raise()
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
 // admissionLimits returns the settings of the gate.
 func (s *Server) admissionLimits() (l gate.Limits) {
 	s.View(func(st *fsm.State) {

@@ -2,7 +2,7 @@
 // that answer them.
 //
 // A command reads the replicated state and returns an Outcome, which says what to show and
-// what to propose. It changes nothing itself. The package knows nothing of connections, terminals
+// what to propose. It changes nothing itself. The package knows nothing of SSH, terminals
 // or the clock: the state and the caller's Call have all that a command needs.
 //
 // # Adding a command

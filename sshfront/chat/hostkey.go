@@ -1,20 +1,23 @@
 package chat
 
 import (
-	"encoding/base64"
 	"strings"
-
-	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
 )
 
+// HostKey is the public side of an SSH host key.
+type HostKey struct {
+	Type, Base64 string // as known_hosts has them
+	Print        id.Fingerprint
+}
+
 // HostKeys is what a node knows about the SSH host keys of one connection.
 type HostKeys struct {
-	Shown  ssh.PublicKey // that the client has accepted
-	New    ssh.PublicKey // that replaces Shown; nil if none does
-	Missed bool          // the client has not learned New on this connection, and will not
+	Shown  HostKey // that the client has accepted
+	New    HostKey // that replaces Shown; zero if none does
+	Missed bool    // the client has not learned New on this connection, and will not
 }
 
 func hostKeyCommand() Command {
@@ -32,14 +35,12 @@ func hostKey(c Call) Outcome {
 	switch {
 	case c.Args != "" && !done:
 		return usage(c)
-	case k.Shown == nil:
-		return refuse("This connection has no host key.")
-	case k.New == nil:
-		return answer("No change of the host key is planned. It is\n    " + ssh.FingerprintSHA256(k.Shown))
+	case k.New == HostKey{}:
+		return answer("No change of the host key is planned. It is\n    " + string(k.Shown.Print))
 	case done && c.Who.Guest():
 		return refusef("You are a guest, so the chat cannot remember that. With a key it could: %s", makeKey)
 	case done:
-		learn := fsm.LearnHostKey{Key: c.Key, HostKey: k.newPrint()}
+		learn := fsm.LearnHostKey{Key: c.Key, HostKey: k.New.Print}
 		return Outcome{
 			Propose: func(id.Session, id.Token) fsm.Command { return learn },
 			Done: func() string {
@@ -55,7 +56,7 @@ func hostKey(c Call) Outcome {
 		last = cannotRemember
 	}
 	return answer("The host key of this chat changes from the first of these to the second:\n    " +
-		ssh.FingerprintSHA256(k.Shown) + "\n    " + ssh.FingerprintSHA256(k.New) + "\n" + k.howToAdd() +
+		string(k.Shown.Print) + "\n    " + string(k.New.Print) + "\n" + k.howToAdd() +
 		"It copies each line that has the old key, puts the new key into the copy, and prints that. " +
 		"If it prints nothing, name the file that has the old key: your UserKnownHostsFile, or /etc/ssh/ssh_known_hosts. " +
 		"Without sed, do the same in an editor. " +
@@ -83,20 +84,18 @@ func HostKeyNotice(c Call) string {
 // hostKeyRecord reports whether the cluster has recorded that the user's client knows the new key, and whether it can.
 func (c Call) hostKeyRecord() (known, remembers bool) {
 	c.View(func(st *fsm.State) {
-		known = st.KnowsHostKey(c.Key, c.HostKeys.newPrint())
+		known = st.KnowsHostKey(c.Key, c.HostKeys.New.Print)
 		remembers = st.Level() >= fsm.KindLearnHostKey.Level() && !c.Who.Guest()
 	})
 	return known, remembers
 }
 
-func (k HostKeys) newPrint() id.Fingerprint { return id.Fingerprint(ssh.FingerprintSHA256(k.New)) }
-
 // howToAdd returns lines with the command that adds the new key. A node does not know under which names
 // the user knows it, and the names in known_hosts may be hashed. So the command finds the lines by the old key.
 func (k HostKeys) howToAdd() string {
-	old, next := base64.StdEncoding.EncodeToString(k.Shown.Marshal()), base64.StdEncoding.EncodeToString(k.New.Marshal())
-	if k.Shown.Type() != k.New.Type() {
-		old, next = k.Shown.Type()+" "+old, k.New.Type()+" "+next
+	old, next := k.Shown.Base64, k.New.Base64
+	if k.Shown.Type != k.New.Type {
+		old, next = k.Shown.Type+" "+old, k.New.Type+" "+next
 	}
 	return "Without it, ssh refuses to connect after the change. To add it, run this in a shell on your own machine:\n" +
 		`    sed -i.bak -e '\|` + old + `|p' -e 's||` + next + "|w /dev/stdout' ~/.ssh/known_hosts\n"

@@ -38,7 +38,6 @@ var spreadTypes = map[string]exception{
 	// These types have several jobs.
 	"cmd/moniker/demo.demo":         {8, "it starts the nodes, writes the users' SSH files and runs the console"},
 	"sshfront.Server":               {8, "it accepts connections, runs their handshakes and watches them"},
-	"sshfront.conn":                 {7, "it serves a connection's requests and watches whether its client responds"},
 	"sshfront/internal/host.Client": {7, "it decides on access and rate, and opens each kind of session"},
 	"sshfront/line.Editor":          {17, "it decodes keys, edits the draft and draws it"},
 	"transport.Port":                {7, "it accepts and dials connections, admits joining nodes and rotates certificates"},
