@@ -180,7 +180,7 @@ func TestHostKeyDoneEndsTheNoticesOfOneRotation(t *testing.T) {
 
 func TestNoticeOffersHostKeyDoneOnlyFromLevel3(t *testing.T) {
 	bob := startServer(t, foundWorld(t, nil, 2).n1, withNextHostKey).inLobby("bob")
-	bob.sees("see /hostkey.")
+	bob.sees("prints nothing")
 	bob.sawNot("done")
 }
 
