@@ -137,7 +137,7 @@ func explainHandshake(addr string, err error) error {
 	case errors.As(err, &notTLS):
 		return fmt.Errorf("%s does not use TLS. Use the address of the node port, not of the SSH port: %w", addr, err)
 	case errors.As(err, &alert), isRemoteAlert(err):
-		return fmt.Errorf("%s refused the connection. It belongs to another cluster or does not support this protocol: %w", addr, err)
+		return fmt.Errorf("%s refused the connection. It has an empty folder, belongs to another cluster, or does not support this protocol: %w", addr, err)
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%s accepted the connection but did not complete the handshake in time: %w", addr, err)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):

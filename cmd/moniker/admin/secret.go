@@ -72,6 +72,10 @@ func (c *call) secretShow(cmd *cobra.Command, _ []string) error {
 		own = "no secret"
 	case j.Fingerprint:
 		own = "this secret"
+	default:
+		if j.Fingerprint == "" {
+			own = "a secret"
+		}
 	}
 	return c.show(j, func() render.Table {
 		return render.Table{

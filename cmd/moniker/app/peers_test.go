@@ -1,0 +1,275 @@
+package app
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"moniker/cluster"
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/folder"
+	"moniker/test/ports"
+	"moniker/test/rig"
+)
+
+const aSecret = "dGhpcyBpcyBvbmx5IGEgdGVzdCwgbm8gc2VjcmV0IQ=="
+
+// equals returns the configurations of nodes with the same --peers, in the order of that list.
+func equals(t *testing.T, n int) []Config {
+	t.Helper()
+	var list []string
+	for range n {
+		list = append(list, ports.FreeAddr(t))
+	}
+	list = peersOf(folder.Record{Further: folder.Further{Peers: strings.Join(list, ",")}})
+	all := make([]Config, n)
+	for i := range all {
+		name := fmt.Sprint("n", i+1)
+		all[i] = Config{
+			Dir: filepath.Join(t.TempDir(), name), Name: name, SSH: ports.FreeAddr(t), Peer: list[i], Peers: strings.Join(list, ","), SecretText: aSecret,
+		}
+	}
+	return all
+}
+
+// together starts nodes at the same time, and waits until all serve.
+func together(t *testing.T, all ...Config) (stops []func() error) {
+	t.Helper()
+	var outs []*console
+	for _, c := range all {
+		out, stop := start(t, c)
+		outs, stops = append(outs, out), append(stops, stop)
+	}
+	for _, out := range outs {
+		out.until(t, " is ready: ")
+	}
+	return stops
+}
+
+// awaitReason waits until admin reports that a node is in no cluster, and why.
+func awaitReason(t *testing.T, c Config, why string) {
+	t.Helper()
+	var errs string
+	if !rig.Holds(time.Minute, func() bool {
+		var exit int
+		exit, _, errs = command(t, "admin", "--dir", c.Dir, "status")
+		return exit == cli.NoLeader && strings.Contains(errs, c.Name+" is in no cluster yet.") && strings.Contains(errs, why)
+	}) {
+		t.Fatalf("no %q in %q", why, errs)
+	}
+}
+
+func wipe(t *testing.T, c Config, stop func() error) {
+	t.Helper()
+	if err := errors.Join(stop(), os.RemoveAll(c.Dir)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestWaitingNodeAnswersProbesAndNoUsers(t *testing.T) {
+	t.Parallel()
+	all := equals(t, 2)
+	c := all[0]
+	c.Metrics = ports.FreeAddr(t)
+	out, stop := start(t, c)
+	why := "waiting for " + all[1].Peer + " (connection refused): a new cluster needs all 2 peers"
+	awaitReason(t, c, why)
+	out.until(t, "n1 is starting. Its folder is empty.\n"+why+"\n")
+	wantIn(t, fetch(t, "http://"+c.Metrics+"/healthz"), "ok")
+	wantIn(t, fetch(t, "http://"+c.Metrics+"/metrics"), "\nmoniker_standing 4\n")
+	if conn, err := net.Dial("tcp", c.SSH); err == nil {
+		conn.Close()
+		t.Error("the port for users is open")
+	}
+
+	all[1].SecretText = aSecret + "x"
+	_, stopOther := start(t, all[1])
+	awaitReason(t, c, "(it has another --secret, or none)")
+	if err := errors.Join(stop(), stopOther(), folder.CheckEmpty(c.Dir)); err != nil {
+		t.Errorf("a node that is stopped while it waits: %v", err)
+	}
+}
+
+func TestFounderAdmitsNoUsersBeforeAllPeersVote(t *testing.T) {
+	t.Parallel()
+	all := equals(t, 2)
+	first := all[0] // as if it had founded the cluster, and its peer had died then
+	first.Peers, first.SecretText, first.Init = "", "", true
+	_, stop := ready(t, first)
+	if err := stop(); err != nil {
+		t.Fatal(err)
+	}
+	log := newConsole()
+	all[0].Stderr = log
+	out, _ := start(t, all[0])
+	log.until(t, "admits no users yet: a new cluster needs all 2 peers as voters, and has 1")
+	if conn, err := net.Dial("tcp", first.SSH); err == nil {
+		conn.Close()
+		t.Error("the port for users is open")
+	} else if strings.Contains(out.String(), "is ready") {
+		t.Errorf("it admits users:\n%s", out)
+	}
+	together(t, all[1])
+	out.until(t, "n1 is ready")
+}
+
+func TestOperatorDecidesWhoReturnsByTheSecret(t *testing.T) {
+	t.Parallel()
+	all := equals(t, 3)
+	stops := together(t, all...)
+	rig.Eventually(t, time.Minute, "n3 is removed", func() bool {
+		command(t, "admin", "--dir", all[0].Dir, "node", "lead", "n1")
+		exit, _, _ := command(t, "admin", "--dir", all[0].Dir, "node", "remove", "n3")
+		return exit == cli.Done
+	})
+	stops[2]()
+	wantTrouble(t, withExitStatus(failedStart(t, all[2])), cli.Removed, cluster.ErrRemoved.Error()+".")
+	wipe(t, all[2], func() error { return nil })
+
+	out, _ := start(t, all[2])
+	awaitReason(t, all[2], "an operator has removed n3. To let it return, on a member: moniker admin token secret permit n3")
+	wantIn(t, adminOf(t, all[0], "token", "secret", "show", "--json"), `"barred_nodes":["n3"]`)
+	adminOf(t, all[0], "token", "secret", "revoke")
+	adminOf(t, all[0], "token", "secret", "permit", "n3")
+	awaitReason(t, all[2], "an operator has revoked the cluster's secret")
+	adminOf(t, all[1], "token", "secret", "set")
+	out.until(t, "n3 is ready")
+	wantIn(t, adminOf(t, all[2], "status"), "3 of 3 voters up")
+}
+
+func TestSecretIsReplaced(t *testing.T) {
+	t.Parallel()
+	all := equals(t, 2)
+	alone := all[0]
+	alone.Peers = alone.Peer
+	_, stop := ready(t, alone)
+	rig.Eventually(t, time.Minute, "the secret is registered", func() bool {
+		return strings.Contains(adminOf(t, alone, "token", "secret", "show"), "registered  this secret")
+	})
+	if err := stop(); err != nil {
+		t.Fatal(err)
+	}
+	alone.SecretText, all[1].SecretText = aSecret+"2", aSecret+"2"
+	log, _ := ready(t, alone)
+	log.until(t, "no node can join by this node's secret")
+	out, _ := start(t, all[1])
+	awaitReason(t, all[1], "the cluster has registered another secret")
+	adminOf(t, alone, "token", "secret", "set")
+	out.until(t, "n2 is ready")
+	log.until(t, "--peers must name all voters, so that lost disks cannot cause a second cluster. It lacks n2 at "+all[1].Peer)
+
+	files, _ := filepath.Glob(filepath.Join(alone.Dir, "*"))
+	for _, file := range files {
+		if data, _ := os.ReadFile(file); strings.Contains(string(data), aSecret) {
+			t.Errorf("%s has the secret", file)
+		}
+	}
+}
+
+func TestNoClusterIsFoundedWhileMembersCall(t *testing.T) {
+	t.Parallel()
+	lost, n2, _, _ := lostFolder(t)
+	lost.Init, lost.Peers, lost.SecretText, lost.InitWait = false, lost.Peer, aSecret, time.Minute
+	start(t, lost)
+	awaitReason(t, lost, `no cluster is founded while "cluster `+clusterID(t, n2))
+}
+
+func TestNodeFindsItsOwnEntry(t *testing.T) {
+	t.Parallel()
+	all := equals(t, 2)
+	byName := strings.ReplaceAll(all[0].Peers, "127.0.0.1", "LocalHost")
+	all[0].Peers, all[1].Peers = byName, byName
+	for _, stop := range together(t, all...) {
+		stop()
+	}
+	together(t, all...)
+	if list := adminOf(t, all[0], "node", "list", "--json"); strings.Count(list, `"peer":"localhost:`) != 2 {
+		t.Errorf("the nodes are %s", list)
+	}
+}
+
+func TestOthersJoinARecoveredNodeByTheSecret(t *testing.T) {
+	t.Parallel()
+	all := equals(t, 2)
+	stops := together(t, all...)
+	was := clusterID(t, all[0])
+	wipe(t, all[0], stops[0])
+	out, _ := start(t, all[0])
+	awaitReason(t, all[0], "n2 knows no leader")
+	stops[1]()
+	if exit, _, errs := command(t, "recover", "--dir", all[1].Dir, "--yes"); exit != cli.Done {
+		t.Fatal(errs)
+	}
+	together(t, all[1])
+	out.until(t, "n1 is ready")
+	if now := clusterID(t, all[0]); now == was || now != clusterID(t, all[1]) {
+		t.Errorf("n1 is in cluster %s", now)
+	}
+}
+
+func TestCommandLineWithPeersIsComplete(t *testing.T) {
+	was := folder.Record{Name: "n1", Node: "x", Cluster: "c", SSH: "a:22", Peer: "a:1", Metrics: "a:3"}
+	c := Config{Dir: "x", Peers: "a:1,b:1", Secret: "@/secret"}
+	r, err := c.merge(was, true)
+	if line := commandLine("x", r); err != nil || line != "moniker serve --dir x --name n1 --ssh :2222 --peer :1 --peers a:1,b:1 --secret @/secret" {
+		t.Errorf("%s: %v", line, err)
+	}
+	if lacks := strings.Join(c.forgotten(was, r), " "); lacks != "--ssh a:22 --peer a:1 --metrics a:3" {
+		t.Errorf("it warns of %s", lacks)
+	}
+	if again, err := (Config{Dir: "x"}).merge(r, true); again != r || err != nil {
+		t.Errorf("--dir alone: %+v, %v", again, err)
+	}
+	host, _ := os.Hostname()
+	if r, err := c.merge(folder.Record{}, false); err != nil || r.Name == "" || !strings.HasPrefix(host+".", r.Name+".") {
+		t.Errorf("the name on %s is %q: %v", host, r.Name, err)
+	}
+}
+
+func TestWrongSharedOptionsAreNamed(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for name, text := range map[string]string{"good": aSecret, "short": "hunter2\n", "raw": "\xc3(\xa0\xa1" + aSecret, "command": "$(head -c 32 /dev/urandom | base64 -w 0 -)"} {
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for line, says := range map[string]string{
+		"--peers a:1,b:1":                                     "--peers requires a secret",
+		"--peers a:1,b:1 --secret " + aSecret:                 "--secret requires a file: --secret @FILE.\n",
+		"--peers a:1,b:1 --secret @short":                     "too short: it needs 32 characters.\n  To make one, once for all nodes: head -c 32 /dev/urandom | base64\n",
+		"--peers a:1,b:1 --secret @raw":                       "A secret is text.",
+		"--peers a:1,b:1 --secret @command":                   "that no shell has replaced",
+		"--peers a:1,b:1 --secret @good --init":               "--peers excludes --init and --join.",
+		"--peers a:1 --peers A:1 --secret @good":              "--peers has a:1 twice.",
+		"--peers a,b --secret @good":                          "invalid address for --peers: a.",
+		"--peers :1,b:1 --secret @good":                       "other nodes cannot connect to :1.",
+		"--peers a:1,b:2 --secret @good":                      "--peer is missing.",
+		"--peers a:1,b:1 --secret @good --advertise-peer c:1": "--peers does not have c:1",
+	} {
+		wantUsage(t, says, append([]string{"serve", "--dir", "n1"}, strings.Fields(line)...)...)
+	}
+	t.Setenv("MONIKER_SECRET", "good")
+	wantUsage(t, "MONIKER_SECRET=@FILE", "serve", "--dir", "n1", "--peers", "a:1")
+}
+
+func TestSecretIsTheSameHoweverItWasSaved(t *testing.T) {
+	want, err := Config{SecretText: aSecret}.secret(folder.Record{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	wide := "\xff\xfe" + strings.Join(strings.Split(aSecret+"\r\n", ""), "\x00") + "\x00"
+	for _, text := range []string{aSecret + "\n", "\ufeff" + aSecret + " \r\n\r\n", aSecret[:20] + "\n" + aSecret[20:], `"` + aSecret + `"`, wide} {
+		path := filepath.Join(t.TempDir(), "secret")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := (Config{}).secret(folder.Record{Further: folder.Further{Secret: "@" + path}}); got != want || err != nil {
+			t.Errorf("%q is another secret: %v", text, err)
+		}
+	}
+}
