@@ -6,8 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -88,8 +86,8 @@ func kindOf(t *testing.T, d *demo, own *handmade, l string) string {
 		script := "set -- nowhere n1 n2; " + strings.ReplaceAll(l, "moniker.conf", d.path("ssh_config")+" -l alice")
 		run(t, d.env, "hello from the loop\n", "sh", "-c", script).Want(t, 0, "hello from the loop")
 		return "ssh"
-	case regexp.MustCompile(`^moniker (serve|restore|recover|admin --dir n1) `).MatchString(l):
-		own.run(t, words[1:])
+	case regexp.MustCompile(`^(moniker (serve|admin) --dir data |head .* > secret$)`).MatchString(l):
+		own.run(t, l)
 		return "by hand"
 	case short != l && strings.HasPrefix(short, "admin "), strings.HasPrefix(l, "moniker admin "):
 		args := strings.Fields(strings.TrimPrefix(short, "moniker "))
@@ -119,66 +117,39 @@ func inDemo(d *demo, args []string) []string {
 	return append([]string{args[0], "--dir", d.dir}, args[1:]...)
 }
 
-// handmade is the cluster that the README builds step by step. Its addresses and files replace
-// those of the text.
+// handmade is the cluster that the README builds step by step, on three machines with one folder for the secret.
 type handmade struct {
-	demo  *demo // ends its nodes
-	nodes []*rig.Process
-	dir   string
-	port  int
-	token string // the file called FILE in the text
+	demo *demo // ends its nodes
+	dir  string
+	port int
 }
 
 func newHandmade(t *testing.T, d *demo) *handmade {
-	dir := t.TempDir()
-	return &handmade{demo: d, dir: dir, port: ports.Free(t), token: filepath.Join(dir, "FILE")}
+	return &handmade{demo: d, dir: t.TempDir(), port: ports.Free(t)}
 }
 
-var anAddress = regexp.MustCompile(`^10\.0\.0\.(\d):(\d+)$`)
-
-// run runs one of the lines. It returns from serve when the node is ready, and from other commands
-// at their end. Before recover it kills all nodes, as a disaster does.
-func (h *handmade) run(t *testing.T, words []string) {
+// run runs serve on all machines and waits until they are ready, or another line on the first.
+func (h *handmade) run(t *testing.T, line string) {
 	t.Helper()
-	args, into := slices.Clone(words), ""
-	if i := slices.Index(args, ">"); i >= 0 {
-		args, into = args[:i], filepath.Join(h.dir, args[i+1])
+	on := func(machine int, line string) []string {
+		line = strings.NewReplacer("moniker ", program+" ", "--dir data", fmt.Sprint("--dir data", machine)).Replace(line)
+		return []string{"sh", "-c", "cd " + h.dir + " && exec " + line}
 	}
-	for i, a := range args {
-		if m := anAddress.FindStringSubmatch(a); m != nil {
-			port, _ := strconv.Atoi(m[1])
-			port += h.port - 1
-			if m[2] == "7201" {
-				port += ports.Offset
-			}
-			args[i] = fmt.Sprintf("127.0.0.1:%d", port)
-		}
-		if a == "@FILE" {
-			args[i] = "@" + h.token
-		}
-		if i > 0 && (args[i-1] == "--dir" || args[i-1] == "--from") {
-			args[i] = filepath.Join(h.dir, a)
-		}
-	}
-	if args[0] == "recover" {
-		for _, n := range h.nodes {
-			n.Kill()
-		}
-	}
-	if args[0] != "serve" {
-		r := run(t, h.demo.env, "yes\n", program, args...).Want(t, exitDone)
-		if slices.Contains(args, "token") {
-			into = h.token
-		}
-		if into == "" {
-			return
-		}
-		if err := os.WriteFile(into, []byte(r.Out), 0o600); err != nil {
-			t.Fatal(err)
-		}
+	if !strings.HasPrefix(line, "moniker serve ") {
+		run(t, h.demo.env, "", "sh", on(0, line)[1:]...).Want(t, exitDone)
 		return
 	}
-	h.nodes = append(h.nodes, h.demo.startNode(t, " is ready", append([]string{program}, args...)...))
+	peer := func(machine int) string { return fmt.Sprintf("127.0.0.1:%d", h.port+ports.Offset+machine) }
+	line = strings.NewReplacer("chat1:7201", peer(0), "chat2:7201", peer(1), "chat3:7201", peer(2)).Replace(line)
+	var all []*rig.Process
+	for i := range 3 {
+		all = append(all, h.demo.launch(t, on(i, fmt.Sprintf("%s --name chat%d --ssh 127.0.0.1:%d --peer %s", line, i+1, h.port+i, peer(i)))...))
+	}
+	for _, node := range all {
+		if err := node.AwaitOutput(" is ready", readyWithin); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 // readme returns the text of the README and of the manuals for users and for operators.

@@ -193,6 +193,17 @@ func TestNodeFindsItsOwnEntry(t *testing.T) {
 	}
 }
 
+func TestAllNodesMoveWithANewList(t *testing.T) {
+	t.Parallel()
+	all, moved := equals(t, 2), equals(t, 2)
+	for i, stop := range together(t, all...) {
+		stop()
+		moved[i].Dir = all[i].Dir
+	}
+	together(t, moved...)
+	wantIn(t, adminOf(t, moved[0], "node", "list"), moved[1].Peer)
+}
+
 func TestOthersJoinARecoveredNodeByTheSecret(t *testing.T) {
 	t.Parallel()
 	all := equals(t, 2)
