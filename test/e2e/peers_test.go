@@ -21,7 +21,7 @@ type equals struct {
 
 func newEquals(t *testing.T) *equals {
 	e := &equals{demo: unstartedDemo(t), first: ports.Free(t), runs: map[string]*rig.Process{}}
-	e.env = append(e.env, "MONIKER_PEERS="+e.peer("n2")+","+e.peer("n3")+","+e.peer("n1"), "MONIKER_SECRET="+strings.Repeat("a test ", 6))
+	e.env = append(e.env, "MONIKER_PEERS="+e.peer("n2")+","+e.peer("n3")+","+e.peer("n1"), "MONIKER_SECRET="+strings.Repeat("a test ", 8))
 	return e
 }
 
