@@ -203,21 +203,11 @@ func (c SetRole) run(t *tx) Answer {
 		return refuse(BadName)
 	case m.Role == c.Role:
 		return Answer{Code: OK}
-	case c.Role == member.NonVoter && t.voters() == 1:
+	case c.Role == member.NonVoter && t.members.Voters() == 1:
 		return refuse(LastVoter)
 	}
 	m.Role = c.Role
 	return done(t.members.PutMember(t.Turn, m, turn.MemberChanged))
-}
-
-func (s *State) voters() int {
-	n := 0
-	for _, m := range s.members.Members() {
-		if m.Role == member.Voter {
-			n++
-		}
-	}
-	return n
 }
 
 // RemoveMember removes a node for good: its key is refused, its node lease ends, and its
@@ -238,7 +228,7 @@ func (c RemoveMember) run(t *tx) Answer {
 	switch {
 	case !ok:
 		return refuse(NoSuchNode)
-	case m.Role == member.Voter && t.voters() == 1:
+	case m.Role == member.Voter && t.members.Voters() == 1:
 		return refuse(LastVoter)
 	}
 	t.members.SetBarred(t.Turn, m.Name, true)

@@ -115,7 +115,7 @@ func (c AdmitMember) Check(s *State) (a Answer, other member.Member) {
 		return refuse(Unwanted), other
 	case s.lease.Live(other.Incarnation):
 		return refuse(InUse), other
-	case other.Role == member.Voter && s.voters() == 1:
+	case other.Role == member.Voter && s.members.Voters() == 1:
 		return refuse(LastVoter), other
 	case int64(s.members.Len()) >= limit && forget.Role != member.Removed:
 		return tooMany(limit), other

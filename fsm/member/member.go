@@ -128,6 +128,16 @@ func (t *Table) Members() []Member { return t.members.Sorted() }
 // Len returns the number of nodes, with removed ones.
 func (t *Table) Len() int { return t.members.Len() }
 
+// Voters returns the number of nodes with the role Voter.
+func (t *Table) Voters() (n int) {
+	for _, m := range t.Members() {
+		if m.Role == Voter {
+			n++
+		}
+	}
+	return n
+}
+
 // Named returns the node with this name that was not removed.
 func (t *Table) Named(name string) (found Member, ok bool) {
 	ok = t.members.Any(func(m Member) bool { // there is one at most

@@ -81,7 +81,6 @@ func TestWaitingNodeAnswersProbesAndNoUsers(t *testing.T) {
 	awaitReason(t, c, why)
 	out.until(t, "n1 is starting. Its folder is empty.\n"+why+"\n")
 	wantIn(t, fetch(t, "http://"+c.Metrics+"/healthz"), "ok")
-	wantIn(t, fetch(t, "http://"+c.Metrics+"/metrics"), "\nmoniker_standing 4\n")
 	if conn, err := net.Dial("tcp", c.SSH); err == nil {
 		conn.Close()
 		t.Error("the port for users is open")

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -72,8 +71,7 @@ func (s *standby) during(ctx context.Context, f *folder.Folder, scrape net.Liste
 	all.Go(func() { socket.Server{Run: s.refuse}.Serve(serving, local) }) // the node opens its ports anew, and reports failures then
 	all.Go(func() { systemd().follow(s, ctx.Done(), serving.Done()) })
 	if scrape != nil {
-		pages := metrics.New()
-		pages.Add(standbyMetrics)
+		pages := metrics.New() // without those of a node, so that the alerts count it as down
 		pages.Handle("/", readiness(s, ctx.Done()))
 		pages.Handle("/healthz", alive(s))
 		pages.Handle("/readyz", readiness(s, ctx.Done()))
@@ -87,12 +85,4 @@ func (s *standby) during(ctx context.Context, f *folder.Folder, scrape net.Liste
 // refuse answers each command of admin.
 func (s *standby) refuse(_ context.Context, r admin.Request, _ func(string)) (exit int) {
 	return cli.Print(r.Stderr, &cli.Error{Exit: cli.NoLeader, What: s.name + " is in no cluster yet.", Do: s.Awaits()})
-}
-
-// standbyMetrics returns those metrics of a node that are known without a cluster.
-func standbyMetrics() []metrics.Metric {
-	const starting = 4
-	return slices.DeleteFunc(nodeMetrics(cluster.Counts{Standing: starting}), func(m metrics.Metric) bool {
-		return m.Name != "moniker_standing" && m.Name != "moniker_ready"
-	})
 }
