@@ -475,5 +475,9 @@ func (c *caller) members(n2 *node) {
 	c.local("backup", "")
 	c.local("backup", "--to $dir.backup")
 	c.succeeds("node demote", "n2")
+	c.admin("token secret set", "") // n1 has none
+	c.admin("token secret revoke", "")
 	c.succeeds("node remove", "n2")
+	c.admin("token secret show", "")
+	c.admin("token secret permit", "n2")
 }

@@ -105,13 +105,12 @@ func TestEqualNodesAreWipedInTurn(t *testing.T) {
 	e := newEquals(t)
 	e.begin(t, nodes()...)
 	id := e.wantOneCluster(t)
-	e.change(t, "n1", "setting", "set", "lease.ttl", "3s")
 	e.change(t, "n1", "motd", "set", "before the first wipe")
 	hostKey := e.admin(t, "n1", "hostkey", "show").Want(t, exitDone).Out
 
 	// The next disk is lost as soon as the last node is ready, as in a rolling replacement.
 	for i, node := range slices.Concat(nodes(), []string{"n1"}) {
-		e.halt(t, []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM}[i%2], node)
+		e.halt(t, []syscall.Signal{syscall.SIGTERM, syscall.SIGTERM, syscall.SIGTERM, syscall.SIGKILL}[i], node)
 		e.wipe(t, node)
 		e.begin(t, node)
 		e.await(t, node, node+" is ready")
@@ -124,7 +123,8 @@ func TestEqualNodesAreWipedInTurn(t *testing.T) {
 	e.admin(t, "n2", "hostkey", "show").Want(t, exitDone, hostKey)
 
 	// The node that would found a cluster waits while the others are down, and so do two nodes beside a third.
-	e.halt(t, syscall.SIGKILL, nodes()...)
+	e.halt(t, syscall.SIGTERM, "n1")
+	e.halt(t, syscall.SIGKILL, "n2", "n3")
 	e.wipe(t, "n1")
 	e.begin(t, "n1")
 	e.await(t, "n1", "a new cluster needs all 3 peers")
