@@ -323,6 +323,7 @@ func (c *caller) rooms() {
 	c.says("alice", "/join #ops", "hello", "/topic disks", "/slow 10s", "/private", "/invite bob", "/open")
 	c.says("alice", "/join #ops", "/registered", "/registered off")
 	c.says("alice", "/join #ops", "/readonly", "/readonly off")
+	c.says("bob", "/hostkey")
 	c.says("bob", "/history", "/search hello", "/search all hello", "/names", "/who", "/whois alice", "/rooms", "/cluster", "/motd", "/bans")
 	c.says("bob", "/focus #lobby", "/focus off", "/ignore alice", "/ignore", "/unignore alice", "/away", "/back")
 	c.says("bob", "/register", "/unregister", "/key", "/key add", "/nick bobby")
