@@ -13,7 +13,7 @@ import (
 )
 
 // SetSecret registers the secret with which nodes join, or revokes it if Fingerprint is empty. With
-// First, it is refused if the cluster has or had one, so that no node undoes what an operator did.
+// First, it is refused if this epoch has one or it is revoked, so that no node undoes what an operator did.
 type SetSecret struct {
 	Fingerprint string
 	First       bool
@@ -32,6 +32,7 @@ func (c SetSecret) fields(x *wire.Coder) Command {
 
 func (c SetSecret) run(t *tx) Answer {
 	switch s, had := t.members.Secret(); {
+	case s.Inherited:
 	case had && s.Fingerprint == c.Fingerprint:
 		return Answer{Code: OK}
 	case had && c.First:

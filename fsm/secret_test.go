@@ -113,12 +113,26 @@ func TestBarredNamesAreBounded(t *testing.T) {
 	}
 }
 
-func TestNewEpochHasNoSecret(t *testing.T) {
-	st := secretStory(t)
-	if err := st.s.BeginEpoch("c2", member.Member{ID: "SHA256:c", Name: "n1"}); err != nil {
-		t.Fatal(err)
-	}
-	if s, had := st.s.Members().Secret(); had {
-		t.Errorf("the secret is %+v", s)
+func TestNewEpochTakesAnotherSecretAndKeepsWhatWasForbidden(t *testing.T) {
+	for _, revoked := range []bool{false, true} {
+		st := secretStory(t)
+		st.ok(newA, RemoveMember{nodeB})
+		if revoked {
+			st.ok(newA, SetSecret{})
+		}
+		if err := st.s.BeginEpoch("c2", member.Member{ID: "SHA256:c", Name: "n1"}); err != nil {
+			t.Fatal(err)
+		}
+		s, _ := st.s.Members().Secret()
+		if s.Inherited == revoked || !slices.Equal(s.Barred, []string{"n2"}) {
+			t.Errorf("the secret is %+v", s)
+		}
+		for i, want := range map[bool][]Code{false: {OK, Exists}, true: {Exists, Exists}}[revoked] {
+			st.s.step(func(tx *tx) {
+				if a := (SetSecret{Fingerprint: fmt.Sprint(i), First: true}).run(tx); a.Code != want {
+					t.Errorf("revoked: %v, secret %d gets %v", revoked, i, a.Code)
+				}
+			})
+		}
 	}
 }

@@ -164,7 +164,7 @@ func (t *Table) NoteIncarnation(tn *turn.Turn, m Member) {
 	m.Code(tn.Journal.Put(table.Members))
 }
 
-// Replace makes m the only node, and removes all join tokens and the secret.
+// Replace makes m the only node, and removes all join tokens.
 func (t *Table) Replace(tn *turn.Turn, m Member) {
 	for _, old := range t.members.Sorted() {
 		t.Forget(tn, old.ID)
@@ -172,7 +172,8 @@ func (t *Table) Replace(tn *turn.Turn, m Member) {
 	for _, k := range t.tokens.Sorted() {
 		t.DropToken(tn, k, false)
 	}
-	t.dropSecret(tn)
+	t.inheritSecret(tn)
+	t.SetBarred(tn, m.Name, false)
 	t.PutMember(tn, m, turn.MemberAdded)
 }
 

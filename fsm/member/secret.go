@@ -24,6 +24,7 @@ type Secret struct {
 	Fingerprint string // empty if it was revoked
 	By          id.Identity
 	Wall        id.Wall
+	Inherited   bool     // it is that of the epoch before, and gives way to the first one that a node registers
 	Barred      []string // names of nodes that operators have removed, oldest first; the secret does not admit them
 }
 
@@ -35,6 +36,7 @@ func (s *Secret) Code(x *wire.Coder) {
 	wire.String(x, &s.Fingerprint, MaxFingerprint)
 	wire.String(x, &s.By, maxID)
 	wire.Int(x, &s.Wall)
+	x.Bool(&s.Inherited)
 	wire.List(x, &s.Barred, MaxBarred, func(x *wire.Coder, name *string) { wire.String(x, name, MaxName) })
 }
 
@@ -44,7 +46,7 @@ func (t *Table) Secret() (s Secret, ok bool) { return t.secret.Get(SecretKey) }
 // SetSecret stores another fingerprint, and emits an event.
 func (t *Table) SetSecret(tn *turn.Turn, fingerprint string, by id.Identity) id.Event {
 	s, _ := t.Secret()
-	s.Fingerprint, s.By, s.Wall = fingerprint, by, tn.Wall
+	s.Fingerprint, s.By, s.Wall, s.Inherited = fingerprint, by, tn.Wall, false
 	t.putSecret(tn, s)
 	kind := turn.TokenMade
 	if fingerprint == "" {
@@ -73,10 +75,11 @@ func (t *Table) putSecret(tn *turn.Turn, s Secret) {
 	s.Code(tn.Journal.Put(table.Secrets))
 }
 
-// dropSecret makes the table that of a cluster that has never had a secret.
-func (t *Table) dropSecret(tn *turn.Turn) {
-	if _, ok := t.Secret(); ok {
-		t.secret.Delete(SecretKey)
-		tn.Journal.Delete(table.Secrets, SecretKey)
+// inheritSecret prepares the secret for a new epoch. What operators have forbidden stays forbidden, because
+// a theft is a reason for a new epoch.
+func (t *Table) inheritSecret(tn *turn.Turn) {
+	if s, _ := t.Secret(); s.Fingerprint != "" {
+		s.Inherited = true
+		t.putSecret(tn, s)
 	}
 }
