@@ -12,8 +12,6 @@ spec:
   serviceName: moniker-nodes
   # No node is ready without the others, so none may wait for another one to be ready.
   podManagementPolicy: Parallel
-  # In a rolling update, the users of one node have this long to move before the next one stops.
-  minReadySeconds: 10
   selector:
     matchLabels: {app.kubernetes.io/name: moniker}
   template:
