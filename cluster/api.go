@@ -63,7 +63,7 @@ func (n *Node) Image() *fsm.Image { return n.machine.Image() }
 // what this node knows of the cluster.
 func (n *Node) Status(ctx context.Context) Status {
 	s := n.survey.Status(ctx)
-	s.Waits = n.search.Waits()
+	s.Waits, s.Awaits = n.search.Waits(), n.Awaits()
 	return s
 }
 

@@ -88,8 +88,10 @@ func (ad *admitter) admit(ctx context.Context, r transport.JoinRequest) ([]byte,
 			return nil, err
 		}
 	}
-	if err := ad.checkReach(ctx, r.PeerID, a); err != nil {
+	if err := ad.checkReach(ctx, r.PeerID, a); err != nil && bySecret {
 		return nil, err
+	} else if err != nil {
+		return nil, fmt.Errorf("%w, and use the same token", err)
 	}
 	answer, err := ad.cluster.Propose(ctx, command)
 	if err != nil {
@@ -119,7 +121,7 @@ func (ad *admitter) checkReach(ctx context.Context, node string, a Applicant) er
 	if errors.Is(err, transport.ErrWrongPeer) {
 		what = "finds another node instead of"
 	}
-	return fmt.Errorf("%s %s %s at %s; correct --peer, --advertise-peer or the firewall, and use the same token", ad.env.Name, what, a.Name, a.Peer)
+	return fmt.Errorf("%s %s %s at %s; correct --peer, --advertise-peer or the firewall", ad.env.Name, what, a.Name, a.Peer)
 }
 
 // outdated returns the refusal of a new node whose release does not know the cluster's
@@ -142,7 +144,7 @@ func admissionError(a fsm.Answer, name string) error {
 	case fsm.InUse, fsm.Unwanted, fsm.LastVoter:
 		return fmt.Errorf("%s cannot be replaced now", name)
 	case fsm.TooMany:
-		return fmt.Errorf("the cluster has %d nodes, its limit", a.Refusal.Limit)
+		return fmt.Errorf("the cluster has %d nodes, its limit, which counts removed ones too: moniker admin setting set limit.members N", a.Refusal.Limit)
 	}
 	return errors.New("the name or the address is not valid")
 }

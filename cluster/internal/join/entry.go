@@ -3,6 +3,7 @@ package join
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -98,13 +99,21 @@ func (e *Entry) missing() string {
 	}
 	unused := false
 	e.machine.View(func(s *fsm.State) { unused = s.Epoch() == 0 && s.Lease().Last() == 0 })
-	if voters, all := len(e.view.Voters()), len(e.shared.Peers); unused && voters < all {
-		return fmt.Sprintf("a new cluster needs all %d peers as voters, and has %d", all, voters)
+	// A peer that an operator has demoted or removed is not awaited.
+	arrived := map[string]bool{}
+	for _, m := range e.view.Members() {
+		if _, known := arrived[m.Name]; !known || m.Role != member.Removed {
+			arrived[m.Name] = m.Role != member.Voter || e.view.HasVote(m.ID)
+		}
+	}
+	maps.DeleteFunc(arrived, func(_ string, has bool) bool { return !has })
+	if all := len(e.shared.Peers); unused && max(len(arrived), len(e.view.Voters())) < all {
+		return fmt.Sprintf("a new cluster needs all %d peers as voters, and has %d", all, len(e.view.Voters()))
 	}
 	return ""
 }
 
-// Compare registers the secret if the cluster has never had one, and warns when the configuration does not
+// Compare registers the secret if this cluster has never had one, and warns when the configuration does not
 // fit the cluster, until ctx ends.
 func (e *Entry) Compare(ctx context.Context) {
 	if e.shared.Secret.ID == "" && len(e.shared.Peers) == 0 {
@@ -130,10 +139,10 @@ func (e *Entry) compareSecret(ctx context.Context) (warning string) {
 	e.machine.View(func(s *fsm.State) { secret, had = s.Members().Secret() })
 	own := e.shared.Secret.Fingerprint()
 	switch {
-	case e.shared.Secret.ID == "" || secret.Fingerprint == own:
+	case e.shared.Secret.ID == "" || secret.Fingerprint == own && !secret.Inherited:
 	case e.view.Level() < fsm.KindSetSecret.Level():
 		return "no node can join by the secret before 'moniker admin upgrade'"
-	case had:
+	case had && !secret.Inherited:
 		return "no node can join by this node's secret, because the cluster has revoked or replaced it: see 'moniker admin token secret show'"
 	default:
 		_, _ = e.cluster.Propose(ctx, fsm.SetSecret{Fingerprint: own, First: true}) // Compare tries again if this fails

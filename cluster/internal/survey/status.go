@@ -67,6 +67,7 @@ type Status struct {
 	Slow   *Slow        // what makes the cluster slow for the node that was asked; nil if nothing does
 	Waits  string       // why the node that was asked knows no leader, and what to do; empty if it knows one or has not found out yet
 
+	Awaits  string // why the node that was asked admits no users yet; empty if it does
 	Cluster string // the cluster's id
 	Others  OtherClusters
 }

@@ -31,6 +31,7 @@ type statusJSON struct {
 	Degraded bool `json:"degraded"` // there is no quorum, or a voter is down or behind
 
 	Waits   string      `json:"waits_for_leader,omitempty"` // why the node that was asked knows no leader
+	Awaits  string      `json:"admits_no_users,omitempty"`  // why the node that was asked does not
 	Cluster string      `json:"cluster_id,omitempty"`
 	Caller  *callerJSON `json:"other_cluster_calls,omitempty"`     // a node of another cluster has dialled this one lately
 	Taken   []takenJSON `json:"other_cluster_addresses,omitempty"` // members' addresses at which another cluster answers
@@ -102,6 +103,9 @@ func (c *call) showStatus(s cluster.Status) error {
 		return c.showJSON(statusAsJSON(s))
 	}
 	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+electionLines(s)+slowLine(s)+clockLines(s)+clusterLines(s)+levelLine(s))
+	if s.Awaits != "" {
+		fmt.Fprintf(c.Stdout, "%s admits no users yet: %s\n", s.Self, s.Awaits)
+	}
 	if gone := majorityGone(s); len(gone) > 0 {
 		fmt.Fprintf(c.Stderr, "Without %s there is no majority. If they are lost for good: moniker recover --help\n", strings.Join(gone, " and "))
 	}
@@ -167,7 +171,7 @@ func statusAsJSON(s cluster.Status) statusJSON {
 	out := statusJSON{
 		Leader: s.Leader, Term: s.Term, Quorum: s.Quorum,
 		Time: id.Duration(s.Time).Milliseconds(), Nodes: []nodeStatusJSON{},
-		Level: s.Level, Next: possible, Behind: []string{}, Cluster: s.Cluster, Waits: s.Waits,
+		Level: s.Level, Next: possible, Behind: []string{}, Cluster: s.Cluster, Waits: s.Waits, Awaits: s.Awaits,
 		Degraded: !s.Quorum || len(s.Degraded()) > 0,
 	}
 	if c := s.Others.Caller; c != nil {

@@ -125,6 +125,9 @@ type secretJSON struct {
 
 func (c *call) secretCommand() *cobra.Command {
 	set := cli.Command("set", "let nodes join by the --secret of this node, and by no other", func(cmd *cobra.Command, _ []string) error {
+		if err := c.changeBlind(cmd.Context()); err != nil {
+			return err
+		}
 		if c.config.Secret == "" {
 			return cli.Failf("Start it with --secret @FILE first.", "%s has no secret.", c.config.Self)
 		}

@@ -133,7 +133,7 @@ func (e enrolment) locate(ctx context.Context, r folder.Record, key transport.No
 	if r.Peers == "" || e.config.AdvertisePeer != "" || r.Advertise == "" && ownEntry(r) != "" {
 		return r
 	}
-	if addr := e.seeker(r, key).Locate(ctx); addr != "" {
+	if addr := e.seeker(r, key).Locate(ctx, peerAddress(e.was)); addr != "" {
 		return at(r, addr)
 	}
 	if host, _, _ := net.SplitHostPort(peerAddress(r)); isWildcard(host) {

@@ -107,6 +107,7 @@ func TestFounderAdmitsNoUsersBeforeAllPeersVote(t *testing.T) {
 	all[0].Stderr = log
 	out, _ := start(t, all[0])
 	log.until(t, "admits no users yet: a new cluster needs all 2 peers as voters, and has 1")
+	wantIn(t, adminOf(t, first, "status"), "\nn1 admits no users yet: a new cluster needs")
 	if conn, err := net.Dial("tcp", first.SSH); err == nil {
 		conn.Close()
 		t.Error("the port for users is open")
@@ -115,6 +116,17 @@ func TestFounderAdmitsNoUsersBeforeAllPeersVote(t *testing.T) {
 	}
 	together(t, all[1])
 	out.until(t, "n1 is ready")
+}
+
+func TestUnusedClusterAwaitsNoPeerThatWasDemoted(t *testing.T) {
+	t.Parallel()
+	all := equals(t, 2)
+	stops := together(t, all...)
+	adminOf(t, all[0], "node", "demote", "n2")
+	if err := stops[0](); err != nil {
+		t.Fatal(err)
+	}
+	together(t, all[0])
 }
 
 func TestOperatorDecidesWhoReturnsByTheSecret(t *testing.T) {
@@ -209,8 +221,11 @@ func TestOthersJoinARecoveredNodeByTheSecret(t *testing.T) {
 	stops := together(t, all...)
 	was := clusterID(t, all[0])
 	wipe(t, all[0], stops[0])
-	out, _ := start(t, all[0])
+	_, stop := start(t, all[0])
 	awaitReason(t, all[0], "n2 knows no leader")
+	stop()
+	all[0].SecretText, all[1].SecretText = aSecret+"2", aSecret+"2" // the first start registers it
+	out, _ := start(t, all[0])
 	stops[1]()
 	if exit, _, errs := command(t, "recover", "--dir", all[1].Dir, "--yes"); exit != cli.Done {
 		t.Fatal(errs)
@@ -263,8 +278,13 @@ func TestWrongSharedOptionsAreNamed(t *testing.T) {
 	} {
 		wantUsage(t, says, append([]string{"serve", "--dir", "n1"}, strings.Fields(line)...)...)
 	}
-	t.Setenv("MONIKER_SECRET", "good")
-	wantUsage(t, "MONIKER_SECRET=@FILE", "serve", "--dir", "n1", "--peers", "a:1")
+	for _, path := range []string{"good", "/home/Admin/moniker/the-cluster-secret", "/run/secrets/moniker/cluster/secret"} {
+		t.Setenv("MONIKER_SECRET", path)
+		wantUsage(t, "MONIKER_SECRET=@FILE", "serve", "--dir", "n1", "--peers", "a:1")
+	}
+	if _, err := parseSecret("/"+aSecret[1:], "a file"); err != nil {
+		t.Errorf("base64 that begins with a slash: %v", err)
+	}
 }
 
 func TestSecretIsTheSameHoweverItWasSaved(t *testing.T) {

@@ -79,12 +79,18 @@ func parseSecret(text, source string) (transport.JoinToken, error) {
 	switch {
 	case strings.HasPrefix(text, "$(") || strings.HasPrefix(text, "${") || strings.HasPrefix(text, "`"):
 		return transport.JoinToken{}, usageError(source+" has a command or a variable that no shell has replaced.", "Write the secret itself. "+makeSecret)
-	case notAFile == nil:
+	case notAFile == nil || looksLikePath(text):
 		return transport.JoinToken{}, usageError(source+" has the name of a file in place of the secret.", "To name a file: MONIKER_SECRET=@FILE")
 	case utf8.RuneCountInString(text) < minSecret:
 		return transport.JoinToken{}, usageError("the secret in "+source+" is too short: it needs 32 characters.", makeSecret)
 	}
 	return transport.SecretToken(text)
+}
+
+// looksLikePath reports whether a text is a path and no random base64, which may begin with a slash too.
+// The file may be one that the node cannot see.
+func looksLikePath(text string) bool {
+	return strings.HasPrefix(strings.TrimLeft(text, ".~"), "/") && (strings.ContainsAny(text, "-_.~") || text == strings.ToLower(text))
 }
 
 // fingerprintOf returns nothing for the zero value.

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	sayAfter = time.Second // so that a node says nothing of the steps of an ordinary start
-	sayAgain = time.Minute
+	sayAfter  = time.Second // so that a node says nothing of the steps of an ordinary start
+	warnEvery = time.Minute
 )
 
 // standby stands for a node that is in no cluster yet. It answers admin, the probes and systemd, so that a
@@ -29,16 +29,22 @@ type standby struct {
 	out  *reporter
 	why  atomic.Value // a string
 
-	sayAt time.Time // belongs to the caller of waits
+	// These belong to the caller of waits.
+	sayAt time.Time
+	said  bool
 }
 
-// waits records what the node waits for, and says it if it lasts.
+// waits records what the node waits for. It says that if it lasts, and then warns of it now and then.
 func (s *standby) waits(why string) {
 	switch now := time.Now(); {
 	case s.why.Swap(why) != why:
-		s.sayAt = now.Add(sayAfter)
-	case now.After(s.sayAt):
-		s.sayAt = now.Add(sayAgain)
+		s.sayAt, s.said = now.Add(sayAfter), false
+	case now.Before(s.sayAt):
+	case s.said:
+		s.sayAt = now.Add(warnEvery)
+		s.out.log.Warn(why)
+	default:
+		s.sayAt, s.said = now.Add(warnEvery/2), true
 		s.out.say("%s", why)
 	}
 }

@@ -69,3 +69,20 @@ func obstacle(self string, own description, seen []sighting) string {
 	}
 	return ""
 }
+
+// ownEntry returns the first address at which the node self answers, or nothing.
+func ownEntry(self string, seen []sighting) string {
+	if i := slices.IndexFunc(seen, func(s sighting) bool { return s.node == self }); i >= 0 {
+		return seen[i].addr
+	}
+	return ""
+}
+
+// entryOfMember returns the address of a member that was at was. It keeps an entry of the list unless another
+// node answers there, because the name of another entry may lead to this node by a stale record.
+func entryOfMember(self, was string, seen []sighting) string {
+	if slices.ContainsFunc(seen, func(s sighting) bool { return s.addr == was && (s.node == "" || s.node == self) }) {
+		return was
+	}
+	return ownEntry(self, seen)
+}

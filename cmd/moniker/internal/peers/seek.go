@@ -59,14 +59,16 @@ type Found struct {
 // search is the state of one Seek.
 type search struct {
 	Seeker
-	mu       sync.Mutex // guards Peer and the fields below
+
+	mu       sync.Mutex
+	entry    string // Peer, or where the node has last found itself; names may resolve wrongly for a while
 	caller   string
 	calledAt time.Time
 }
 
 // Seek returns when the node has joined a cluster or must found one, or with the error of ctx.
 func (s Seeker) Seek(ctx context.Context) (Found, error) {
-	run := &search{Seeker: s}
+	run := &search{Seeker: s, entry: s.Peer}
 	stop, ok := transport.Newcomer{Key: s.Key, Secret: s.Secret, Called: run.called, Describe: func() []byte {
 		text, _ := json.Marshal(run.describe()) // strings cannot fail
 		return text
@@ -96,17 +98,23 @@ func (s Seeker) Seek(ctx context.Context) (Found, error) {
 	}
 }
 
-// Locate returns the entry of the list at which a node that is a member answers itself, or nothing.
-func (s Seeker) Locate(ctx context.Context) string {
+// Locate returns the entry of the list that is the address of a member, or nothing if that is not known. was
+// is its address so far.
+func (s Seeker) Locate(ctx context.Context, was string) string {
 	stop, _ := transport.Newcomer{Key: s.Key, Secret: s.Secret, Describe: func() []byte { return nil }}.Answer(s.Listener)
 	defer stop()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	return s.ownEntry(s.probe(ctx, cancel))
+	was = strings.ToLower(was)
+	return entryOfMember(s.Key.ID(), was, s.probe(ctx, func(addr string) {
+		if addr == was {
+			cancel()
+		}
+	}))
 }
 
 // probe finds out which node answers at each address. It calls foundSelf when that is this node.
-func (s Seeker) probe(ctx context.Context, foundSelf func()) []sighting {
+func (s Seeker) probe(ctx context.Context, foundSelf func(addr string)) []sighting {
 	ctx, cancel := context.WithTimeout(ctx, probeWithin)
 	defer cancel()
 	seen := make([]sighting, len(s.Peers))
@@ -117,7 +125,7 @@ func (s Seeker) probe(ctx context.Context, foundSelf func()) []sighting {
 			if seen[i] = (sighting{addr: addr, node: node, cluster: cluster}); err != nil {
 				seen[i] = sighting{addr: addr, trouble: s.explain(err)}
 			} else if node == s.Key.ID() {
-				foundSelf()
+				foundSelf(addr)
 			}
 		})
 	}
@@ -125,19 +133,12 @@ func (s Seeker) probe(ctx context.Context, foundSelf func()) []sighting {
 	return seen
 }
 
-func (s Seeker) ownEntry(seen []sighting) string {
-	if i := slices.IndexFunc(seen, func(at sighting) bool { return at.node == s.Key.ID() }); i >= 0 {
-		return seen[i].addr
-	}
-	return ""
-}
-
 // try asks all peers once. If it returns no reason to wait and has not joined, the node must found the cluster.
 func (s *search) try(ctx context.Context) (found Found, why string) {
-	seen := s.probe(ctx, func() {})
+	seen := s.probe(ctx, func(string) {})
 	s.mu.Lock()
-	s.Peer = cmp.Or(s.Peer, Seeker{Key: s.Key}.ownEntry(seen))
-	found.Peer = s.Peer
+	s.entry = cmp.Or(s.Peer, ownEntry(s.Key.ID(), seen))
+	found.Peer = s.entry
 	s.mu.Unlock()
 	if found.Peer == "" {
 		return found, notListed(seen)
@@ -202,7 +203,7 @@ func (s *search) called(c transport.Caller) {
 func (s *search) describe() description {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	d := description{Name: s.Name, Peer: s.Peer, Peers: s.Peers}
+	d := description{Name: s.Name, Peer: s.entry, Peers: s.Peers}
 	if time.Since(s.calledAt) < callsLast {
 		d.Called = s.caller
 	}
