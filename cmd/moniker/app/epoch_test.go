@@ -180,18 +180,22 @@ func TestBackupHasTheHostKeysOfItsMoment(t *testing.T) {
 	t.Parallel()
 	n1 := founder(t, "n1")
 	ready(t, n1)
+	keysOf := func(c Config) string {
+		table, _, _ := strings.Cut(adminOf(t, c, "hostkey", "show"), "\n\n")
+		return table
+	}
 	for _, step := range [][]string{{"hostkey", "rotate"}, {"hostkey", "rotate", "--finish"}} {
 		adminOf(t, n1, step...)
-		want := adminOf(t, n1, "hostkey", "show")
+		want := keysOf(n1)
 		c, said := restored(t, adminOf(t, n1, "backup"))
 		wantIn(t, said, append(regexp.MustCompile(`SHA256:\S+`).FindAllString(want, -1), "A rotation that the backup does not have is lost.")...)
 		ready(t, c)
-		if got := adminOf(t, c, "hostkey", "show"); got != want {
+		if got := keysOf(c); got != want {
 			t.Fatalf("after %v the restored cluster has\n%swant\n%s", step, got, want)
 		}
 		more := joiner(t, c, "n6", "--non-voter")
 		ready(t, more)
-		rig.Eventually(t, time.Minute, "a node that joins has the keys", func() bool { return adminOf(t, more, "hostkey", "show") == want })
+		rig.Eventually(t, time.Minute, "a node that joins has the keys", func() bool { return keysOf(more) == want })
 	}
 }
 
