@@ -80,6 +80,10 @@ type Config struct {
 	Stopping <-chan struct{}       // closed when the node is about to stop; nil: never
 	Logger   hclog.Logger          // gets a line for each command that may have changed something; nil: none
 
+	// Ready is closed when the node has caught up for the first time since its start. Until then its copy may lack
+	// all entries after its last snapshot, and Age says nothing about it. nil: it has caught up.
+	Ready <-chan struct{}
+
 	// BackupEnded gets the result of each backup that was begun, except of one with --stale. It may be nil.
 	BackupEnded func(good bool)
 

@@ -63,6 +63,10 @@ func (c *call) backup(cmd *cobra.Command, confirm bool) error {
 	if err := c.read(cmd.Context(), func(s *fsm.State) { cluster = s.Cluster() }); err != nil {
 		return err
 	}
+	if c.stale && !c.caughtUp() {
+		return cli.Failf("Start the missing nodes, or use a node that was not restarted.\nIf the others are lost for good, this keeps all entries: moniker recover --help",
+			"%s has not caught up since its start, so a backup would lack entries that it has on its disk.", c.config.Self)
+	}
 	if cluster == "" {
 		return cli.Failf("Make the backup on another node.", "%s has no data of the cluster yet.", c.config.Self)
 	}

@@ -52,7 +52,21 @@ func (c *call) readGroups(ctx context.Context, gather func(*fsm.State), each fun
 
 // tellAge writes how old this node's copy of the state may be.
 func (c *call) tellAge() {
+	if !c.caughtUp() {
+		fmt.Fprintf(c.Stderr, "%s's own copy, of unknown age\n", c.config.Self)
+		return
+	}
 	fmt.Fprintf(c.Stderr, "%s's own copy, up to %s old\n", c.config.Self, render.Ago(c.config.Age()))
+}
+
+// caughtUp reports whether this node has had the newest state at some time since its start.
+func (c *call) caughtUp() bool {
+	select {
+	case <-c.config.Ready:
+		return true
+	default:
+		return c.config.Ready == nil
+	}
 }
 
 // readNewest runs gather on the newest state. hint is for the error if there is no leader.

@@ -154,3 +154,22 @@ func TestAdminLooksForADemoAndThenForTheService(t *testing.T) {
 		}
 	}
 }
+
+func TestNodeThatStartsWithoutAMajorityMakesNoStaleBackup(t *testing.T) {
+	t.Parallel()
+	n1, _, stop := pair(t)
+	adminOf(t, n1, "backup", "--stale")
+	stop()
+	start(t, n1)
+	var errs string
+	rig.Eventually(t, time.Minute, "n1 answers", func() bool {
+		var exit int
+		exit, _, errs = command(t, "admin", "--dir", n1.Dir, "nick", "list", "--stale")
+		return exit == cli.Done
+	})
+	wantIn(t, errs, "n1's own copy, of unknown age")
+	exit, out, errs := command(t, "admin", "--dir", n1.Dir, "backup", "--stale")
+	if wantIn(t, errs, "n1 has not caught up since its start", "moniker recover"); exit != cli.Failed || out != "" {
+		t.Errorf("exit status %d and %d bytes", exit, len(out))
+	}
+}
