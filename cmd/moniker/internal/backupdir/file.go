@@ -24,13 +24,11 @@ type File struct {
 	sum  hash.Hash
 }
 
-// Create begins a file. The caller must call Discard. If path is a symbolic link, its target is replaced.
+// Create begins a file. The caller must call Discard. A symbolic link is refused, because another user
+// could make root replace any file with one.
 func Create(path string) (*File, error) {
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target
-	}
-	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
-		return nil, errors.New("it is a folder, a device or a pipe")
+	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
+		return nil, errors.New("it is a symbolic link, a folder, a device or a pipe")
 	}
 	temp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+unfinished+"*")
 	if err != nil {

@@ -39,15 +39,14 @@ func TestFileReplacesAnEarlierOneOnlyWhenItIsWhole(t *testing.T) {
 		}, true, "old"},
 	} {
 		dir := t.TempDir()
-		path, link := filepath.Join(dir, "backup"), filepath.Join(dir, "link")
+		path := filepath.Join(dir, "backup")
 		must(t, os.WriteFile(path, []byte("old"), 0o644))
-		must(t, os.Symlink(path, link))
-		f, err := Create(link)
+		f, err := Create(path)
 		must(t, err)
 		io.WriteString(f, "new")
 		err = c.end(f)
 		f.Discard()
-		if got, _ := os.ReadFile(path); string(got) != c.want || (err != nil) != c.fail || !slices.Equal(names(t, dir), []string{"backup", "link"}) {
+		if got, _ := os.ReadFile(path); string(got) != c.want || (err != nil) != c.fail || !slices.Equal(names(t, dir), []string{"backup"}) {
 			t.Errorf("%s: the file has %q, the folder has %v, and the error is %v", name, got, names(t, dir), err)
 		}
 		if info, _ := os.Stat(path); c.want == "new" && info.Mode().Perm() != 0o600 {
@@ -57,8 +56,14 @@ func TestFileReplacesAnEarlierOneOnlyWhenItIsWhole(t *testing.T) {
 }
 
 func TestOnlyRegularFilesAreReplaced(t *testing.T) {
-	if f, err := Create(t.TempDir()); err == nil {
-		f.Discard()
-		t.Error("a folder would be replaced")
+	dir := t.TempDir()
+	target, link := filepath.Join(dir, "target"), filepath.Join(dir, "link")
+	must(t, os.WriteFile(target, nil, 0o600))
+	must(t, os.Symlink(target, link))
+	for _, path := range []string{dir, link} {
+		if f, err := Create(path); err == nil {
+			f.Discard()
+			t.Errorf("%s would be replaced", path)
+		}
 	}
 }
