@@ -36,6 +36,7 @@ type channel struct {
 	ctx      context.Context // ends with the channel
 	hangUp   context.CancelFunc
 	term     session.Terminal
+	attended bool   // the terminal has a size and modes; `ssh -tt` with piped input sends neither, and libraries usually no modes
 	state    []byte // of a terminal that was at another node
 	stateErr error  // why the state is refused
 	started  bool
@@ -157,6 +158,7 @@ func (h *channel) pty(payload []byte) bool {
 	}
 	h.term.PTY, h.term.Term = true, m.Term
 	h.term.Resize(m.Width, m.Height)
+	h.attended = m.Width > 0 && len(m.Modes) > 1 // the modes end with one byte
 	return true
 }
 

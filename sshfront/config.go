@@ -44,7 +44,7 @@ type AdminRequest struct {
 	Width          int         // of the terminal; 0 if there is none
 	Color          bool        // the terminal wants colour
 
-	// Ask shows a question and returns the line that the operator types. It is nil without a terminal.
+	// Ask shows a question and returns the line that the operator types. It is nil without a user's terminal.
 	// A command asks before it changes anything.
 	Ask func(ctx context.Context, question string) (answer string, err error)
 }

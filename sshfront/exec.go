@@ -24,7 +24,9 @@ func (h *channel) exec(line string, in *pipe) int {
 		ch.Width, _ = h.term.Cells()
 		keys := newKeyboard(h.conn)
 		h.wg.Go(func() { keys.watch(proofReader{h.conn, h.ssh}, func() { cancel(nil) }) })
-		ask = func(ctx context.Context, question string) (string, error) { return keys.ask(ctx, ch.Err, question) }
+		if h.attended {
+			ask = func(ctx context.Context, question string) (string, error) { return keys.ask(ctx, ch.Err, question) }
+		}
 	}
 	if h.conn.srv.admin != nil {
 		ch.Admin = func(ctx context.Context, args []string) int {

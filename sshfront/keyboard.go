@@ -20,8 +20,8 @@ const (
 	settleTime = 100 * time.Millisecond
 )
 
-// ErrNoKeyboard is the error of AdminRequest.Ask if a script has asked for the terminal, as
-// `ssh -tt HOST admin ... </dev/null` does. The question was not shown.
+// ErrNoKeyboard is the error of AdminRequest.Ask if a script has asked for a terminal like a user's,
+// and has ended its input at once. The question was not shown.
 var ErrNoKeyboard = errors.New("the terminal has no input")
 
 // keyboard is the input of a command at a terminal.

@@ -8,11 +8,21 @@ import (
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/crypto/ssh"
+
 	"moniker/fsm"
 )
 
+// ptyRequest is the terminal that a client asks for.
+type ptyRequest struct {
+	width int
+	modes ssh.TerminalModes
+}
+
+var usersTerminal = &ptyRequest{80, ssh.TerminalModes{ssh.ECHO: 1}}
+
 // operates runs an admin command that asks a question at a terminal, and reads its input otherwise.
-func operates(t *testing.T, pty bool, test func(h *testServer, p *testUser)) {
+func operates(t *testing.T, pty *ptyRequest, test func(h *testServer, p *testUser)) {
 	synctest.Test(t, func(t *testing.T) {
 		h := startServer(t, newWorld(t).n1, func(c *Config) {
 			c.Admin = func(ctx context.Context, r AdminRequest) int {
@@ -28,8 +38,8 @@ func operates(t *testing.T, pty bool, test func(h *testServer, p *testUser)) {
 		})
 		h.w.ok(h.w.n1.inc, fsm.AddOperator{Identity: idOf("alice")})
 		p := h.session(h.dial("alice", "alice"))
-		if pty {
-			h.must(p.session.RequestPty("xterm", 24, 80, nil))
+		if pty != nil {
+			h.must(p.session.RequestPty("xterm", 24, pty.width, pty.modes))
 		}
 		h.must(p.session.Start("admin"))
 		test(h, p)
@@ -40,7 +50,7 @@ func TestAnswerIsTypedAtTheTerminal(t *testing.T) {
 	for keys, want := range map[string]string{
 		"y\r": "Sure? y\r\ngot \"y\", <nil>.", "y\x7fno\n": `got "no", <nil>.`, "\x04": "Sure? \r\ngot \"\", EOF.", "y\x03": `got "", `,
 	} {
-		operates(t, true, func(_ *testServer, p *testUser) {
+		operates(t, usersTerminal, func(_ *testServer, p *testUser) {
 			p.sees("Sure? ")
 			p.types(keys)
 			p.sees(want)
@@ -50,7 +60,7 @@ func TestAnswerIsTypedAtTheTerminal(t *testing.T) {
 
 func TestScriptWithTerminalIsAskedOnlyIfItHasInput(t *testing.T) {
 	for input, want := range map[string]string{"": ErrNoKeyboard.Error(), "n\n": `got "n", <nil>.`} {
-		operates(t, true, func(h *testServer, p *testUser) {
+		operates(t, usersTerminal, func(h *testServer, p *testUser) {
 			p.types(input)
 			h.must(p.in.Close())
 			if p.sees(want); input == "" {
@@ -61,7 +71,7 @@ func TestScriptWithTerminalIsAskedOnlyIfItHasInput(t *testing.T) {
 }
 
 func TestEndOfInputIsNoAnswerOnceTheQuestionIsShown(t *testing.T) {
-	operates(t, true, func(h *testServer, p *testUser) {
+	operates(t, usersTerminal, func(h *testServer, p *testUser) {
 		p.sees("Sure? ")
 		h.must(p.in.Close())
 		p.sees(`got "", EOF.`)
@@ -69,7 +79,7 @@ func TestEndOfInputIsNoAnswerOnceTheQuestionIsShown(t *testing.T) {
 }
 
 func TestStoppingServerDoesNotWaitForAnOperator(t *testing.T) {
-	for pty, want := range map[bool]string{true: `got "", `, false: "read: " + io.ErrClosedPipe.Error()} {
+	for pty, want := range map[*ptyRequest]string{usersTerminal: `got "", `, nil: "read: " + io.ErrClosedPipe.Error()} {
 		operates(t, pty, func(h *testServer, p *testUser) {
 			time.Sleep(time.Second) // in the bubble's time
 			began := time.Now()
@@ -78,5 +88,11 @@ func TestStoppingServerDoesNotWaitForAnOperator(t *testing.T) {
 			}
 			p.sees(want)
 		})
+	}
+}
+
+func TestTerminalWithoutSizeOrModesIsNotAsked(t *testing.T) {
+	for _, pty := range []*ptyRequest{{0, nil}, {80, nil}, {0, usersTerminal.modes}} {
+		operates(t, pty, func(_ *testServer, p *testUser) { p.sees("read: <nil>.") })
 	}
 }

@@ -111,7 +111,9 @@ func TestAdminAsksOnlyAtATerminal(t *testing.T) {
 		}
 	}
 	run(t, d.env, "", local[0], local[1:]...).Want(t, exitDone, "is banned")
-	run(t, d.env, "", "ssh", append([]string{"-tt"}, remote[2:]...)...).Want(t, exitDone, "is banned")
+	for _, input := range []string{"", "the next line of a loop\n"} {
+		run(t, d.env, input, "ssh", append([]string{"-tt"}, remote[2:]...)...).Want(t, exitDone, "is banned")
+	}
 
 	waiting := []*terminal{ask(local), ask(remote)}
 	d.kill(t, "n1", syscall.SIGTERM)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 
 	"moniker/cluster"
 	"moniker/fsm"
@@ -152,4 +153,14 @@ func TestStoppingNodeEndsWaitForOperator(t *testing.T) {
 	})
 	golden(t, r, 3, "", stopping)
 	golden(t, f.call(Request{Args: []string{"allow", "add", "-"}, Stdin: iotest.ErrReader(errors.New("aborted"))}), 3, "", stopping)
+}
+
+func TestUnansweredQuestionEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, _ := threeUp(t).asked("node remove n2", func(ctx context.Context) (string, error) {
+			<-ctx.Done()
+			return "", io.ErrClosedPipe
+		})
+		golden(t, r, 1, "", "moniker: no answer within 30 s, so nothing was changed.\n  To leave the question out, as a script must: add --yes\n")
+	})
 }

@@ -17,6 +17,7 @@ import (
 	"moniker/sshfront"
 	"moniker/sshfront/plain"
 	"moniker/sshfront/pubkey"
+	"moniker/sshfront/render"
 	"moniker/sshfront/safe"
 )
 
@@ -236,14 +237,17 @@ func (c *call) asking(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
+// answerWithin is how long a question waits, because a script can have a terminal that looks like a user's.
+const answerWithin = 30 * time.Second
+
 // confirm shows a warning and asks a question, and returns an error unless the answer is yes. Without a
-// terminal, and with --yes, it returns nil at once. An answer can take hours, so confirm then checks the
+// terminal, and with --yes, it returns nil at once. An answer takes time, so confirm then checks the
 // caller's right again, and returns the result of recheck.
 func (c *call) confirm(ctx context.Context, warning *cli.Error, question string, recheck func() error) error {
 	if c.yes || c.Ask == nil {
 		return nil
 	}
-	waiting, cancel := context.WithCancel(ctx)
+	waiting, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()
 	go func() {
 		select {
@@ -258,6 +262,8 @@ func (c *call) confirm(ctx context.Context, warning *cli.Error, question string,
 	switch answer = strings.ToLower(strings.TrimSpace(answer)); {
 	case errors.Is(err, sshfront.ErrNoKeyboard):
 		return nil
+	case err != nil && errors.Is(waiting.Err(), context.DeadlineExceeded):
+		return cli.Failf("To leave the question out, as a script must: add --yes", "no answer within %s, so nothing was changed.", render.Ago(answerWithin))
 	case err != nil || answer != "y" && answer != "yes":
 		return c.unlessStopping(cli.Failf("", "nothing was changed."))
 	}

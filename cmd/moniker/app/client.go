@@ -69,9 +69,9 @@ func adminCommand(s Streams, exit *int) *cobra.Command {
 }
 
 // questioner returns the function that asks a node's question. It is nil unless a user sees standard
-// error and types standard input.
+// error and types standard input. A terminal without a size is a script's, as sshd makes one for `ssh -tt`.
 func questioner(s Streams) func(context.Context, string) string {
-	if !isTerminal(s.In) || !isTerminal(s.Err) {
+	if width, _ := terminal(s.Err, os.Getenv); width == 0 || !isTerminal(s.In) {
 		return nil
 	}
 	return func(ctx context.Context, question string) string { return cli.Ask(ctx, s.In, s.Err, question) }

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/creack/pty"
+
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 )
@@ -70,6 +72,23 @@ func TestCallThatReadInputIsNotRepeated(t *testing.T) {
 		exit := Main(t.Context(), []string{"admin", "--dir", dir, "status"}, Streams{In: strings.NewReader("input"), Out: &out, Err: io.Discard})
 		if exit != c.exit || out.String() != c.out {
 			t.Errorf("input read: %v; exit status %d, %q", c.reads, exit, out.String())
+		}
+	}
+}
+
+func TestTerminalWithoutASizeIsNotAsked(t *testing.T) {
+	keyboard, tty, err := pty.Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer keyboard.Close()
+	defer tty.Close()
+	for width, want := range map[uint16]bool{0: false, 80: true} {
+		if err := pty.Setsize(tty, &pty.Winsize{Cols: width}); err != nil {
+			t.Fatal(err)
+		}
+		if asks := questioner(Streams{In: tty, Err: tty}) != nil; asks != want {
+			t.Errorf("with %d columns it asks: %v", width, asks)
 		}
 	}
 }
