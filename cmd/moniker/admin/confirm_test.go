@@ -116,7 +116,7 @@ func TestNodeRemoveAsksFirst(t *testing.T) {
 	r, question := f.asked("node remove n2", types(""))
 	golden(t, r, 1, "", declined)
 	if want := "moniker: n2 is up and has 1 session. Without it, 2 of 2 voters are up.\n" +
-		"  A removed node can join again only with an empty folder and a new token.\nRemove n2 for good? [y/N] "; question != want {
+		"  It can join again only with an empty folder, after `token secret permit n2` or with a new token.\nRemove n2 for good? [y/N] "; question != want {
 		t.Errorf("it asked\n%s", question)
 	}
 	r, _ = f.asked("node remove n2", types("y"))
@@ -163,4 +163,15 @@ func TestUnansweredQuestionEnds(t *testing.T) {
 		})
 		golden(t, r, 1, "", "moniker: no answer within 30 s, so nothing was changed.\n  To leave the question out, as a script must: add --yes\n")
 	})
+}
+
+func TestNodeThatWasReplacedDuringTheQuestionStays(t *testing.T) {
+	f := threeUp(t)
+	r, _ := f.asked("node remove n2", func(context.Context) (string, error) {
+		f.ok(inc1, fsm.RemoveMember{Node: node2})
+		f.ok(inc1, fsm.MakeToken{ID: "t2", Role: member.Voter, TTL: id.Minute})
+		f.ok(inc1, fsm.AddMember{Token: "t2", Node: "SHA256:new", Name: "n2", Peer: "127.0.0.1:7202", SSH: "127.0.0.1:2202"})
+		return "y", nil
+	})
+	golden(t, r, 1, "", "moniker: n2 was replaced in the meantime.\n  Nothing was changed. To remove the new node, repeat the command.\n")
 }

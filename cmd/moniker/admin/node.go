@@ -37,7 +37,8 @@ func (c *call) nodeCommand() *cobra.Command {
 	remove := c.asking(cli.Command("remove NAME", "remove a node for good", c.nodeRemove))
 	remove.Long = "Remove a node from the cluster. This cannot be undone, so the command asks at a terminal.\n" +
 		"If the node runs, its users lose their connections, and it ends with exit status 5. Its folder\n" +
-		"is of no use afterwards. The machine can join again with an empty folder and a new token.\n\n" +
+		"is of no use afterwards. The machine can join again with an empty folder, after\n" +
+		"`token secret permit NAME` or with a new token.\n\n" +
 		"The command returns when the cluster can decide without the node. It refuses to remove the\n" +
 		"leader, or to leave too few voters up for a majority. After exit status 4 the node's vote\n" +
 		"still counts: keep it running, and repeat the command.\n\n" +
@@ -118,6 +119,9 @@ func (c *call) nodeRemove(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	err = c.confirm(ctx, removalWarning(s, node, name), "Remove "+name+" for good?", func() error {
+		if now, err := c.findNode(ctx, name); err == nil && now != node {
+			return cli.Failf("Nothing was changed. To remove the new node, repeat the command.", "%s was replaced in the meantime.", name)
+		}
 		return c.mayRemove(c.cluster.Status(ctx), node, name)
 	})
 	if err != nil {
@@ -144,7 +148,8 @@ func removalWarning(s cluster.Status, node id.Node, name string) *cli.Error {
 	}
 	s.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(n cluster.NodeStatus) bool { return n.ID == node })
 	up, all := s.Voters()
-	return cli.Failf("A removed node can join again only with an empty folder and a new token.", "%s Without it, %d of %d voters are up.", state, up, all)
+	back := "It can join again only with an empty folder, after `token secret permit " + name + "` or with a new token."
+	return cli.Failf(back, "%s Without it, %d of %d voters are up.", state, up, all)
 }
 
 // awaitRemoval is awaitNoVote for a node that was removed, and reports the result.
