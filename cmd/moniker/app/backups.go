@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"syscall"
 	"time"
 
@@ -37,6 +39,21 @@ func checkBackupKeep(flag, typed string) error {
 		return usageError(fmt.Sprintf("invalid value for %s: %s.", flag, shown(typed)), "It is a number of backups, and at least 1.")
 	}
 	return nil
+}
+
+// isInside reports whether an absolute path is dir or is below it. Neither has to exist.
+func isInside(path, dir string) bool {
+	dir, _ = filepath.Abs(dir)
+	outer, _ := os.Stat(dir)
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
+		if info, _ := os.Stat(path); path == dir || os.SameFile(info, outer) {
+			return true
+		}
+	}
+	return false
 }
 
 // backups makes the backups of a node, for its schedule and for `admin backup`.

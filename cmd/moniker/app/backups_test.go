@@ -173,3 +173,19 @@ func TestNodeThatStartsWithoutAMajorityMakesNoStaleBackup(t *testing.T) {
 		t.Errorf("exit status %d and %d bytes", exit, len(out))
 	}
 }
+
+func TestBackupsAreNotKeptInTheFolderOfTheNode(t *testing.T) {
+	top := t.TempDir()
+	if err := errors.Join(os.Mkdir(top+"/n1", 0o700), os.Symlink(top+"/n1", top+"/link")); err != nil {
+		t.Fatal(err)
+	}
+	for dirs, want := range map[[2]string]bool{
+		{"n1", "n1"}: true, {"new", "new/backups"}: true, {"n1", "link"}: true, {"link", "n1/backups"}: true,
+		{"n1", "n1-backups"}: false, {"new", "backups"}: false, {"n1", "."}: false,
+	} {
+		c := Config{Dir: filepath.Join(top, dirs[0]), BackupDir: filepath.Join(top, dirs[1]), Name: "n1", SSH: ":1", Peer: "a:2", Init: true}
+		if _, err := c.merge(folder.Record{}, false); (err != nil) != want {
+			t.Errorf("%q: %v", dirs, err)
+		}
+	}
+}

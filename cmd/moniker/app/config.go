@@ -89,6 +89,9 @@ func (c Config) merge(was folder.Record, known bool) (folder.Record, error) {
 			return r, err
 		}
 	}
+	if r.BackupDir != "" && isInside(r.BackupDir, c.Dir) {
+		return r, usageError("--backup-dir is in the node's folder, "+cli.Path(c.Dir)+".", "That folder is emptied before a restore. Choose one outside of it, best on another disk.")
+	}
 	if known && was.Node != "" && r.Name != was.Name {
 		return r, cli.Failf("Start it as "+was.Name+", or use another folder: --dir OTHER", "%s is the folder of %s.", cli.Path(c.Dir), was.Name)
 	}
