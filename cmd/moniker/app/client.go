@@ -38,6 +38,9 @@ func adminCommand(s Streams, exit *int) *cobra.Command {
 				*exit = admin.Help(cmd.Context(), admin.Request{Args: args, Stdout: cmd.OutOrStdout(), Stderr: s.Err})
 				return nil
 			}
+			if dir == "" {
+				dir = usualFolder(s.Err, defaultDir, packagedDir)
+			}
 			s, question := s, questioner(s)
 			if args, s.In, err = readOperand(cmd.Context(), args, s); err != nil {
 				return err
@@ -63,6 +66,7 @@ func adminCommand(s Streams, exit *int) *cobra.Command {
 			if err != nil {
 				return nil, cobra.ShellCompDirectiveNoFileComp
 			}
+			dir = cmp.Or(dir, usualFolder(io.Discard, defaultDir, packagedDir))
 			return append(admin.Complete(args, prefix), completions(cmd.Context(), dir, args, prefix)...), cobra.ShellCompDirectiveNoFileComp
 		},
 	}
@@ -195,21 +199,27 @@ func (c *countingReader) Read(p []byte) (int, error) {
 // packagedDir is the folder of the systemd service.
 const packagedDir = "/var/lib/moniker"
 
-// takeDir removes the option --dir from args. Without it, the folder is MONIKER_DIR, or that of a demo, or
-// that of the service.
+// takeDir removes the option --dir from args. Without it, the folder is MONIKER_DIR, which may be empty.
 func takeDir(args []string) (dir string, rest []string, err error) {
 	dir, rest, err = takePath(args, "--dir", "The folder of a node or a demo: --dir DIR")
-	return cmp.Or(dir, cli.ExpandPath(variable("MONIKER_DIR")), firstFolder(defaultDir, packagedDir)), rest, err
+	return cmp.Or(dir, cli.ExpandPath(variable("MONIKER_DIR"))), rest, err
 }
 
-// firstFolder returns the first of dirs that exists, and the first of all if none does.
-func firstFolder(dirs ...string) string {
-	for _, dir := range dirs {
-		if info, err := os.Stat(dir); err == nil && info.IsDir() {
-			return dir
-		}
+// usualFolder returns the folder of the demo, unless only that of the service exists. If both exist, it
+// writes a notice to w.
+func usualFolder(w io.Writer, demo, service string) string {
+	exists := func(dir string) bool {
+		info, err := os.Stat(dir)
+		return err == nil && info.IsDir()
 	}
-	return dirs[0]
+	switch {
+	case !exists(service):
+	case !exists(demo):
+		return service
+	default:
+		fmt.Fprintf(w, "Using the demo in %s. For the service: --dir %s\n", demo, service)
+	}
+	return demo
 }
 
 // takePath removes an option for this process from args, wherever it is before "--", and returns its value

@@ -12,10 +12,10 @@ import (
 
 func TestDirOptionIsFoundAnywhere(t *testing.T) {
 	for _, c := range []struct{ line, dir, words string }{
-		{"nick list", defaultDir, "nick list"},
+		{"nick list", "", "nick list"},
 		{"--dir x nick list", "x", "nick list"},
 		{"nick list --dir=x --json", "x", "nick list --json"},
-		{"setting set -- --dir x", defaultDir, "setting set -- --dir x"},
+		{"setting set -- --dir x", "", "setting set -- --dir x"},
 	} {
 		dir, words, err := takeDir(strings.Fields(c.line))
 		if err != nil || dir != c.dir || !slices.Equal(words, strings.Fields(c.words)) {
