@@ -73,8 +73,8 @@ func runbook(t *testing.T, has string) string {
 func TestRunbookWorksOnAPackagedMachine(t *testing.T) {
 	m := newPackaged(t, nobody, 0o700)
 	const refused = "belongs to the user nobody, and this command runs as root."
-	for _, command := range []string{"serve --name n1 --ssh 127.0.0.1:1 --peer 127.0.0.1:2 --init", "recover", "demo --dir /var/lib/moniker"} {
-		m.sh("sudo moniker "+command).Want(t, exitRefused, refused, "sudo -u nobody moniker "+strings.Fields(command)[0]+" --dir "+m.data+"\n")
+	for command, options := range map[string]string{"serve": " --name n1 --ssh 127.0.0.1:1 --peer 127.0.0.1:2 --init", "recover": "", "demo --dir /var/lib/moniker": ""} {
+		m.sh("sudo moniker "+command+options).Want(t, exitRefused, refused, "sudo -u nobody moniker "+strings.Fields(command)[0]+" --dir "+m.data+options+"\n")
 	}
 	if left, _ := os.ReadDir(m.data); len(left) > 0 {
 		t.Fatalf("root has left %v", left)

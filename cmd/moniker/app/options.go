@@ -128,6 +128,22 @@ func commandLine(dir string, r folder.Record) string {
 	return line
 }
 
+// asCommand returns the arguments that have the effect of c. They have @FILE in the place of a secret or a token.
+func (c Config) asCommand() string {
+	r := c.applyOptions(folder.Record{})
+	if c.SecretText != "" {
+		r.Secret = "@FILE"
+	}
+	line := strings.TrimPrefix(commandLine(c.Dir, r), "moniker ")
+	if c.Init {
+		line += " --init"
+	}
+	if c.Join != "" {
+		line += " --join " + cli.QuoteArg(c.Join) + " --token @FILE"
+	}
+	return line
+}
+
 // listValue is an option that may be repeated. It joins its values with commas.
 type listValue string
 

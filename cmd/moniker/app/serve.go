@@ -73,7 +73,7 @@ func serve(ctx context.Context, c Config) (err error) {
 	if err := c.Validate(); err != nil {
 		return err
 	}
-	if err := folder.CheckUser(c.Dir, "serve --dir "+cli.QuoteArg(c.Dir), ""); err != nil {
+	if err := folder.CheckUser(c.Dir, c.asCommand(), ""); err != nil {
 		return err
 	}
 	if err := folder.FinishReplacing(c.Dir); err != nil {
