@@ -103,6 +103,7 @@ func TestHeaderNamesTheClient(t *testing.T) {
 			{"::ffff:" + balancer, "192.0.2.4", []string{headerOf(2, "::ffff:192.0.2.4")}},
 			{balancer, "192.0.2.5", strings.Split(headerOf(1, "192.0.2.5"), "")},
 			{balancer, "192.0.2.6", strings.Split(headerOf(2, "192.0.2.6"), "")},
+			{balancer, "192.0.2.9", []string{"PROXY TCP6 192.0.2.9 2001:db8::2 1 2\r\n"}}, // as nginx writes it
 			{balancer, balancer, []string{localV2}},
 			{balancer, balancer, []string{unknownV1}},
 			{balancer, "192.0.2.7", []string{headerOf(1, "192.0.2.7") + "a line before the version\r\n"}},
@@ -162,6 +163,9 @@ func TestMisplacedAndMissingHeadersAreRefusedAndLogged(t *testing.T) {
 			log := h.log.String()
 			if strings.Count(log, "\n") != 2 || !strings.Contains(log, c.logged) || !strings.Contains(log, "from="+c.address) || !strings.Contains(log, "hint=") {
 				t.Errorf("%q was logged as\n%s", c.sent, log)
+			}
+			if strings.Contains(log, "turn on the PROXY protocol") != (c.logged == missing) {
+				t.Errorf("%q got the wrong hint:\n%s", c.sent, log)
 			}
 			if n := h.srv.Counts(); n.RefusedConnections != 2 || n.Connections != 0 {
 				t.Errorf("%q: %+v", c.sent, n)

@@ -3,6 +3,7 @@ package sshfront
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"io"
 	"net"
 	"sync"
@@ -34,9 +35,12 @@ func (s *Server) refuse(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, wh
 
 // refuseBalancer is refuse for a connection of a load balancer that has no valid header. err is from proxy.Read.
 func (s *Server) refuseBalancer(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, err error) {
-	s.LogSeldom(hclog.Warn, "connection refused", err, "from", nc.RemoteAddr(),
-		"hint", "this address is in --proxy-from: turn on the PROXY protocol in the load balancer, or list only balancers")
-	s.sendRefusal(ctx, wg, nc, disconnectPacket(protocolError, s.NodeName+" needs a PROXY header from this address (serve --proxy-from)."))
+	hint, needs := "this address is in --proxy-from: turn on the PROXY protocol in the load balancer, or list only balancers", " needs a"
+	if errors.Is(err, proxy.ErrMalformed) {
+		hint, needs = "try the other version of the PROXY protocol in the load balancer", " cannot read the"
+	}
+	s.LogSeldom(hclog.Warn, "connection refused", err, "from", nc.RemoteAddr(), "hint", hint)
+	s.sendRefusal(ctx, wg, nc, disconnectPacket(protocolError, s.NodeName+needs+" PROXY header from this address (serve --proxy-from)."))
 }
 
 // refuseHeader is refuse for a connection with a header that it may not have. The server has sent its version.

@@ -30,6 +30,9 @@ var (
 	ErrMalformed = errors.New("its PROXY header is malformed")
 )
 
+// The stream module of nginx writes an IPv4 address into a line for TCP6 if the families of the two ends differ.
+func init() { proxyproto.V1AcceptIPv4InTCP6 = true }
+
 // IsHeader reports whether the first bytes of a connection are those of a header.
 func IsHeader(first []byte) bool {
 	return bytes.HasPrefix(first, proxyproto.SIGV1) || bytes.HasPrefix(first, proxyproto.SIGV2)
