@@ -1,12 +1,12 @@
 # Alert rules for Prometheus. "Metrics to watch" in MAINTENANCE.md has the scrape configuration.
 # After a change, run: promtool test rules alerts_test.yml
 #
-# The name of the job must contain "moniker". Targets are one cluster if their labels job, namespace
-# and cluster are equal. The last two may be missing.
+# The name of the job must contain "moniker", and that of no other job may. Targets are one cluster
+# if their labels job, namespace and cluster are equal. The last two may be missing.
 groups:
   - name: moniker
     rules:
-      # Critical: users cannot write, or there are two chats.
+      # Critical: users cannot write, there are two chats, or the data is gone.
 
       # The targets may be gone as well, so a cluster is remembered for a day.
       - alert: MonikerClusterDown
@@ -58,6 +58,20 @@ groups:
           summary: The nodes of {{ or $labels.cluster $labels.namespace $labels.job }} belong to {{ $value }} different clusters.
           description: Stop the nodes whose cluster_id in moniker_cluster_info is wrong. If this is on purpose, give each cluster a label of its own.
           runbook: MAINTENANCE.md#when-a-node-has-lost-its-folder
+
+      # An id has appeared in the last hour, and another one of the last day is gone.
+      - alert: MonikerClusterReplaced
+        expr: |
+          group by (job, namespace, cluster) (
+            moniker_cluster_info unless on (job, namespace, cluster, cluster_id) last_over_time(moniker_cluster_info[1d] offset 1h))
+          and group by (job, namespace, cluster) (
+            last_over_time(moniker_cluster_info[1d]) unless on (job, namespace, cluster, cluster_id) moniker_cluster_info)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The nodes of {{ or $labels.cluster $labels.namespace $labels.job }} are a new cluster, which may be empty.
+          description: That is expected after restore and recover. Otherwise all nodes have lost their folders. Mount their volumes, or restore a backup.
+          runbook: MAINTENANCE.md#restore
 
       # Warnings: the chat continues.
 

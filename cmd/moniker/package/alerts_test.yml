@@ -344,3 +344,25 @@ tests:
         expr: *firing
         exp_samples:
           - {labels: '{alertname="MonikerBackupOld", cluster="a"}', value: 1}
+
+  - name: all nodes of a return after two hours as a new cluster, b only restarts, and c is new
+    interval: 1m
+    input_series:
+      - {series: 'up{job="moniker", cluster="a", instance="a1"}', values: 1x200}
+      - {series: 'moniker_standing{job="moniker", cluster="a", instance="a1"}', values: 0x200}
+      - {series: 'moniker_cluster_info{job="moniker", cluster="a", instance="a1", cluster_id="1"}', values: 1x4 stale}
+      - {series: 'moniker_cluster_info{job="moniker", cluster="a", instance="a1", cluster_id="2"}', values: _x125 1x75}
+      - {series: 'moniker_cluster_info{job="moniker", cluster="b", instance="b1", cluster_id="3"}', values: 1x4 stale}
+      - {series: 'moniker_cluster_info{job="moniker", cluster="b", instance="b2", cluster_id="3"}', values: _x125 1x75}
+      - {series: 'moniker_cluster_info{job="moniker", cluster="c", instance="c1", cluster_id="4"}', values: _x125 1x75}
+    promql_expr_test:
+      - eval_time: 124m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 127m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="MonikerClusterReplaced", cluster="a"}', value: 1}
+      - eval_time: 190m
+        expr: *firing
+        exp_samples: []
