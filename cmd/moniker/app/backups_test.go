@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -188,5 +189,25 @@ func TestBackupsAreNotKeptInTheFolderOfTheNode(t *testing.T) {
 		if _, err := c.merge(folder.Record{}, false); (err != nil) != want {
 			t.Errorf("%q: %v", dirs, err)
 		}
+	}
+}
+
+// It is not parallel, because the signal goes to the whole process.
+func TestHangupLeavesNoUnfinishedBackup(t *testing.T) {
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // also under nohup
+	defer signal.Reset(syscall.SIGHUP)
+	dir, to := t.TempDir(), t.TempDir()
+	watched(t, dir, "n1", func(ctx context.Context, _ admin.Request, _ func(string)) int {
+		self, _ := os.FindProcess(os.Getpid())
+		self.Signal(syscall.SIGHUP)
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Minute):
+		}
+		return cli.Done
+	})
+	exit, _, errs := command(t, "admin", "--dir", dir, "backup", "--to", filepath.Join(to, "backup"))
+	if left, _ := os.ReadDir(to); exit != cli.Failed || len(left) > 0 {
+		t.Errorf("exit status %d, and the folder has %v: %s", exit, left, errs)
 	}
 }

@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
 	"runtime"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 
 	"golang.org/x/term"
 
@@ -32,6 +34,11 @@ func save(ctx context.Context, dir string, call socket.Call, s Streams) (exit in
 	}
 	failed := func(err error) error {
 		return cli.Failf("No backup was saved, and an earlier file of that name is unchanged.", "cannot write %s: %s.", cli.Path(to), reason(err))
+	}
+	if !signal.Ignored(syscall.SIGHUP) { // so that a lost terminal leaves no unfinished file, unless nohup is used
+		var stop func()
+		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+		defer stop()
 	}
 	file, err := backupdir.Create(to)
 	if err != nil {
