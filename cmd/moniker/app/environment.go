@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"moniker/cmd/moniker/cli"
@@ -58,6 +59,24 @@ func unusedOptions(flags *pflag.FlagSet) (warnings []string) {
 			warnings = append(warnings, fmt.Sprintf("--%s is empty, so it counts as not given.", f.Name))
 		}
 	})
+	return append(warnings, mistypedVariables(flags, os.Environ())...)
+}
+
+// mistypedVariables returns warnings of variables that are nearly an option's. Others are left alone, because
+// Kubernetes and scripts set some that begin with MONIKER_ as well.
+func mistypedVariables(flags *pflag.FlagSet, environment []string) (warnings []string) {
+	var known cobra.Command // only for its suggestions
+	flags.VisitAll(func(f *pflag.Flag) {
+		known.AddCommand(&cobra.Command{Use: variableOf(f.Name), Hidden: f.Hidden, Run: func(*cobra.Command, []string) {}})
+	})
+	for _, entry := range environment {
+		name, _, _ := strings.Cut(entry, "=")
+		option, ours := strings.CutPrefix(name, "MONIKER_")
+		known.SuggestionsMinimumDistance = min(len(option)/3, 2)
+		if near := known.SuggestionsFor(name); ours && len(near) > 0 && !slices.Contains(near, name) {
+			warnings = append(warnings, fmt.Sprintf("%s is no option, so it is ignored. Did you mean %s?", shown(name), strings.Join(near, " or ")))
+		}
+	}
 	return warnings
 }
 

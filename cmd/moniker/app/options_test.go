@@ -200,3 +200,18 @@ func TestServiceNamesTheFileOfItsOptions(t *testing.T) {
 		t.Errorf("without systemd: %s", errs)
 	}
 }
+
+func TestMistypedVariableGetsAWarning(t *testing.T) {
+	for name, meant := range map[string]string{
+		"MONIKER_BACKUP_KEPP": "MONIKER_BACKUP_KEEP", "MONIKER_BACKUPDIR": "MONIKER_BACKUP_DIR", "MONIKER_METRIC": "MONIKER_METRICS",
+		"MONIKER_PEER": "", "MONIKER_OPTIONS": "", "MONIKER_PORT": "", "MONIKER_CI": "",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv(name, "")
+			_, _, errs := command(t, "serve")
+			if strings.Contains(errs, name+" is no option") != (meant != "") || !strings.Contains(errs, meant) {
+				t.Errorf("it says %s", errs)
+			}
+		})
+	}
+}
