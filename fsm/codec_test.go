@@ -62,7 +62,7 @@ func specimens() []Command {
 		RefuseName{n, "SHA256:a"}, PermitName{"alice", "SHA256:a"}, Clear{"#r", "SHA256:b", "SHA256:a"}, RoomClear{s, 71, "#r", "SHA256:b"},
 		SetRegistered{s, 71, "#r", true}, ForgetMember{"SHA256:n"}, SetReadOnly{s, 71, "#r", true},
 		SetSecret{"f", true, "SHA256:a"}, PermitNode{"n"}, AdmitMember{"f", "SHA256:n", "n", "p:1", "s:2", "SHA256:m"},
-		LearnHostKey{"SHA256:k", "SHA256:h"},
+		LearnHostKey{"SHA256:k", "SHA256:h", "n1"},
 	}
 }
 
@@ -153,7 +153,7 @@ func newestSpecimen(t testing.TB) *State {
 	st.ok(78, SetBot{s, token, true, []bot.Command{{Name: "remind"}, {Name: "poll"}}})
 	st.ok(78, SetReadOnly{s, token, "#new", true})
 	st.ok(78, SetSecret{Fingerprint: "f", By: alice})
-	st.ok(78, LearnHostKey{alice.First(), "SHA256:h"})
+	st.ok(78, LearnHostKey{alice.First(), "SHA256:h", "n1"})
 	return st.s
 }
 

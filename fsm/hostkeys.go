@@ -3,6 +3,7 @@ package fsm
 import (
 	"moniker/fsm/id"
 	"moniker/fsm/internal/learned"
+	"moniker/fsm/member"
 	"moniker/fsm/room"
 	"moniker/fsm/wire"
 )
@@ -13,6 +14,7 @@ import (
 type LearnHostKey struct {
 	Key     id.Fingerprint
 	HostKey id.Fingerprint
+	Node    string // name of the node at which the client has learned it; empty if the user has added it for all nodes
 }
 
 // Kind implements Command.
@@ -21,6 +23,7 @@ func (LearnHostKey) Kind() Kind { return KindLearnHostKey }
 func (c LearnHostKey) fields(x *wire.Coder) Command {
 	wire.String(x, &c.Key, learned.MaxPrint)
 	wire.String(x, &c.HostKey, learned.MaxPrint)
+	wire.String(x, &c.Node, member.MaxName)
 	return c
 }
 
@@ -35,7 +38,7 @@ func (c LearnHostKey) run(t *tx) Answer {
 	if t.full() {
 		limit = min(limit, t.learned.Bytes()) // so that a new row takes the place of the oldest one
 	}
-	t.learned.Record(t.Turn, c.Key, c.HostKey)
+	t.learned.Record(t.Turn, c.Key, c.HostKey, c.Node)
 	t.learned.Trim(t.Turn, limit, 1)
 	return Answer{Code: OK}
 }

@@ -386,7 +386,7 @@ func (c *chaos) ofOrder(s id.Session) Command {
 		return RefuseName{c.nick(), alice}
 	case 1:
 		if c.s.Level() >= 3 && c.one(2) {
-			return LearnHostKey{c.who().First(), id.Fingerprint(fmt.Sprint("SHA256:h", c.pick(2, "host key")))}
+			return LearnHostKey{c.who().First(), id.Fingerprint(fmt.Sprint("SHA256:h", c.pick(2, "host key"))), "n1"}
 		}
 		return PermitName{c.nick().Key, alice}
 	case 2:

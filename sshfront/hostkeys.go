@@ -28,11 +28,17 @@ const (
 // learnTime is how long the end of a command waits for its client to learn a new host key.
 const learnTime = 2 * time.Second
 
+// keysCurrentAfter is how long a node serves before it announces that there is no next key. OpenSSH deletes each
+// key that an announcement lacks, and a node that was away may have missed a rotation. By then it has asked the
+// other nodes several times.
+const keysCurrentAfter = 30 * time.Second
+
 // keyOffers offers new host keys to the client of one connection, and finds out whether it learns them.
 //
-// A client asks for the proof of a key only if it is going to record it, and it handles requests in
-// their order. So it has missed a key if it answers a request that follows the announcement without having
-// asked. It has recorded the key if it answers a request that follows the proof.
+// A client asks for the proof of a key before it records it, and it handles requests in their order. So it
+// has missed a key if it answers a request that follows the announcement without having asked. It counts as
+// having recorded the key if it answers a request that follows the proof. That is wrong if its user refuses
+// the key at the question of "UpdateHostKeys ask", which a server cannot see.
 //
 // The connection's loop calls offer and prove. Any goroutine may call state and await.
 type keyOffers struct {
@@ -41,7 +47,7 @@ type keyOffers struct {
 	changed  host.Signal // the server has other keys
 	answered chan func() // the loop calls these after the requests that have arrived
 
-	announced bool // once at least
+	announced bool // the first announcement was sent or left out
 	mayProve  bool // a client may ask once for each announcement
 
 	mu      sync.Mutex
@@ -68,9 +74,10 @@ func (o *keyOffers) offer(alive context.Context, wg *sync.WaitGroup) {
 	keys := o.conn.srv.hostKeys()
 	newest := describeKey(keys[len(keys)-1].PublicKey())
 	if newest == o.shown || newest == o.state().New {
-		if !o.announced {
+		if h := o.conn.srv.Health(); !o.announced && h.Standing == host.Serving && h.For >= keysCurrentAfter {
 			o.announce(keys) // by which OpenSSH forgets a retired key
 		}
+		o.announced = true
 		return
 	}
 	o.mu.Lock()
@@ -157,10 +164,10 @@ func (o *keyOffers) prove(ctx context.Context, wg *sync.WaitGroup, r *ssh.Reques
 // needless notice at the next login.
 func (o *keyOffers) record(ctx context.Context, key chat.HostKey) {
 	c := o.conn
-	learn := fsm.LearnHostKey{Key: c.key, HostKey: key.Print}
+	learn := fsm.LearnHostKey{Key: c.key, HostKey: key.Print, Node: c.srv.NodeName}
 	needless := c.key.Own().Guest() || c.srv.NewClient(c.key, c.ssh.User(), c.net.RemoteAddr()).NotAdmitted() != ""
 	c.srv.View(func(st *fsm.State) {
-		needless = needless || st.Level() < learn.Kind().Level() || st.KnowsHostKey(learn.Key, learn.HostKey)
+		needless = needless || st.Level() < learn.Kind().Level() || st.KnowsHostKeyAt(learn.Key, learn.HostKey, learn.Node)
 	})
 	if !needless {
 		ctx, cancel := context.WithTimeout(ctx, c.srv.Limits.Commit)

@@ -6,11 +6,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/sshfront/session"
 )
 
 // testHostKeys has the key that a test server shows.
@@ -96,6 +98,7 @@ func startRotating(t *testing.T, node *worldNode) (h *testServer, set func(names
 	set("host")
 	return startServer(t, node, func(c *Config) {
 		c.HostKeys, c.HostKeysChanged = func() []ssh.Signer { return *keys.Load() }, changed
+		c.Health = func() session.Health { return session.Health{Standing: session.Serving, For: time.Hour} }
 	}), set
 }
 
@@ -153,11 +156,12 @@ func TestOnlyUsersWhoLackTheNextHostKeyGetTheNotice(t *testing.T) {
 		n1, n2 := startServer(t, w.n1, withNextHostKey), startServer(t, w.n2, withNextHostKey)
 		got := fmt.Sprint(
 			n1.notified("alice", openSSHVersion, true),
-			n2.notified("alice", openSSHVersion, false), // she has the key now, and asks for nothing
+			n1.notified("alice", openSSHVersion, false), // she has the key now, and asks for nothing
+			n2.notified("alice", openSSHVersion, false), // she may know this node by another name
 			n1.notified("bob", openSSHVersion, false),
 			n1.notified("carol", "SSH-2.0-PuTTY", false),
 		)
-		if want := fmt.Sprint(false, level < 3, true, true); got != want {
+		if want := fmt.Sprint(false, level < 3, true, true, true); got != want {
 			t.Errorf("at level %d the notice is shown: %s, want %s", level, got, want)
 		}
 	}
@@ -206,6 +210,24 @@ func TestOpenSessionsHearOfANewHostKey(t *testing.T) {
 	bob.sees("like PuTTY") // also after the change, because he is connected by the old key
 	if n := toOpenSSH.Load(); n != 1 {
 		t.Errorf("OpenSSH got %d announcements, and a second one ends it", n)
+	}
+}
+
+// OpenSSH would delete the next key that it has learned at another node.
+func TestNodeThatMayHaveMissedARotationAnnouncesNoKeys(t *testing.T) {
+	for health, want := range map[session.Health]int32{
+		{Standing: session.Starting, For: time.Hour}: 0, {Standing: session.Waiting, For: time.Hour}: 0,
+		{Standing: session.Serving, For: time.Second}: 0, {Standing: session.Serving, For: time.Hour}: 1,
+	} {
+		h := startServer(t, newWorld(t).n1, func(c *Config) { c.Health = func() session.Health { return health } })
+		c, announcements := h.dialAs("alice", openSSHVersion, true)
+		_, _, err := c.SendRequest("ping", true, nil) // the answer follows the announcement
+		h.must(err)
+		c.Close()
+		until(t, "has the client counted", func() bool { return announcements.Load() >= want })
+		if n := announcements.Load(); n != want {
+			t.Errorf("%+v: %d announcements", health, n)
+		}
 	}
 }
 

@@ -44,21 +44,23 @@ func hostKey(c Call) Outcome {
 		return Outcome{
 			Propose: func(id.Session, id.Token) fsm.Command { return learn },
 			Done: func() string {
-				return "You get no more reminders with this key. If you use it on other machines, add the host key there, too."
+				return "You get no more reminders with this key. Add the host key on your other machines, too, " +
+					"and again if you begin to use another name or port of the chat."
 			},
 		}
 	}
 	last := "Then type /hostkey done."
-	switch known, remembers := c.hostKeyRecord(); {
-	case known:
+	switch r := c.hostKeyRecord(); {
+	case r.here:
 		last = "A client with your key has learned it already."
-	case !remembers:
+	case !r.possible:
 		last = cannotRemember
 	}
 	return answer("The host key of this chat changes from the first of these to the second:\n    " +
 		string(k.Shown.Print) + "\n    " + string(k.New.Print) + "\n" + k.howToAdd() +
 		"It copies each line that has the old key, puts the new key into the copy, and prints that. " +
-		"If it prints nothing, name the file that has the old key: your UserKnownHostsFile, or /etc/ssh/ssh_known_hosts. " +
+		"If it fails or prints nothing, name the file that has the old key: your UserKnownHostsFile, or /etc/ssh/ssh_known_hosts. " +
+		"If the file is a symbolic link, name its target, because sed replaces the link. " +
 		"Without sed, do the same in an editor. " +
 		"A client without such a file, like PuTTY, warns after the change: accept only the second fingerprint.\n" + last)
 }
@@ -70,24 +72,32 @@ func HostKeyNotice(c Call) string {
 	if !c.HostKeys.Missed {
 		return ""
 	}
-	last := "Then type /hostkey done."
-	switch known, remembers := c.hostKeyRecord(); {
-	case known:
+	first, last := "The host key of this chat changes, and your SSH client has not asked for the new one.\n", "Then type /hostkey done."
+	switch r := c.hostKeyRecord(); {
+	case r.here:
 		return ""
-	case !remembers:
+	case r.somewhere:
+		first = "The host key of this chat changes, and your SSH client has learned the new one at another node. " +
+			"If you reach all nodes by one name and port, just type /hostkey done. If not, it may lack the key for this node.\n"
+	case !r.possible:
 		last = cannotRemember
 	}
-	return "The host key of this chat changes, and your SSH client has not asked for the new one.\n" + c.HostKeys.howToAdd() +
-		last + " If sed is missing or prints nothing, see /hostkey."
+	return first + c.HostKeys.howToAdd() + last + " If sed fails or prints nothing, see /hostkey."
 }
 
-// hostKeyRecord reports whether the cluster has recorded that the user's client knows the new key, and whether it can.
-func (c Call) hostKeyRecord() (known, remembers bool) {
+// hostKeyRecord is what the cluster has recorded about a user's client and the new host key.
+type hostKeyRecord struct {
+	possible  bool // the cluster can keep a record for this user
+	somewhere bool // the client has learned the key
+	here      bool // that counts for this node
+}
+
+func (c Call) hostKeyRecord() (r hostKeyRecord) {
 	c.View(func(st *fsm.State) {
-		known = st.KnowsHostKey(c.Key, c.HostKeys.New.Print)
-		remembers = st.Level() >= fsm.KindLearnHostKey.Level() && !c.Who.Guest()
+		r.somewhere, r.here = st.KnowsHostKey(c.Key, c.HostKeys.New.Print), st.KnowsHostKeyAt(c.Key, c.HostKeys.New.Print, c.Self)
+		r.possible = st.Level() >= fsm.KindLearnHostKey.Level() && !c.Who.Guest()
 	})
-	return known, remembers
+	return r
 }
 
 // howToAdd returns lines with the command that adds the new key. A node does not know under which names

@@ -105,6 +105,10 @@ func TestUsersOfOneAndOfTwoNodesGetThroughAHostKeyRotation(t *testing.T) {
 	one.open(1, "ssh").leavesUntold()
 	wantPending("absent", "stays", "two")
 	one.open(1, "ssh").leavesUntold() // now ssh asks for nothing
+	failedOver := one.open(2, "ssh")  // for which ssh records only the old key
+	failedOver.shows(0, `sed -i`, waitMax)
+	failedOver.say("/quit")
+	failedOver.gone()
 
 	narrow := d.paneWith(t, "two", 44, 50, two.args(1))
 	var command string
@@ -120,7 +124,7 @@ func TestUsersOfOneAndOfTwoNodesGetThroughAHostKeyRotation(t *testing.T) {
 	wantPending("absent", "stays")
 	two.open(2, "ssh").leavesUntold()
 
-	d.change(t, "n1", "hostkey", "rotate", "--finish").Want(t, exitDone, "2 have not learned")
+	d.change(t, "n1", "hostkey", "rotate", "--finish").Want(t, exitDone, "2 have not learned", "absent")
 	for _, r := range []rig.Result{two.run(1, "help"), two.run(2, "help"), one.run(1, "help"), script.run(1, "help")} {
 		r.Want(t, exitDone)
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"moniker/fsm/id"
+	"moniker/fsm/member"
 	"moniker/fsm/table"
 	"moniker/fsm/turn"
 	"moniker/fsm/wire"
@@ -17,11 +18,12 @@ import (
 const MaxPrint = 64
 
 // RowBytes is about how much memory a row takes.
-const RowBytes = 275
+const RowBytes = 310
 
 // row says that the client that logs in with one key knows a host key.
 type row struct {
 	login, host id.Fingerprint
+	node        string   // where it has learned that; empty if the user has added the key for all nodes
 	at          id.Index // the entry that recorded it
 }
 
@@ -32,6 +34,7 @@ func (r row) Key() id.Fingerprint { return r.login }
 func (r *row) Code(x *wire.Coder) {
 	wire.String(x, &r.login, MaxPrint)
 	wire.String(x, &r.host, MaxPrint)
+	wire.String(x, &r.node, member.MaxName)
 	wire.Uint(x, &r.at)
 }
 
@@ -49,15 +52,15 @@ func New() *Table {
 	}
 }
 
-// Knows reports whether the client that logs in with a key has learned a host key.
-func (t *Table) Knows(login, host id.Fingerprint) bool {
+// Knows reports whether the client that logs in with a key has learned a host key, and at which node.
+func (t *Table) Knows(login, host id.Fingerprint) (node string, ok bool) {
 	r, ok := t.rows.Get(login)
-	return ok && r.host == host
+	return r.node, ok && r.host == host
 }
 
 // Record records that a client has learned a host key, in place of an earlier one.
-func (t *Table) Record(tn *turn.Turn, login, host id.Fingerprint) {
-	r := row{login, host, tn.Index}
+func (t *Table) Record(tn *turn.Turn, login, host id.Fingerprint, node string) {
+	r := row{login, host, node, tn.Index}
 	t.rows.Put(r)
 	t.index(r)
 	r.Code(tn.Journal.Put(table.LearnedHostKeys))
