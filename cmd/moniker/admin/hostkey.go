@@ -32,6 +32,9 @@ type hostKeysJSON struct {
 	// is none, and Pending also below feature level 3.
 	Recent  *int `json:"recent_users"`
 	Pending *int `json:"pending_users"` // who have not learned it
+
+	// LockedOut lists their keys. Only --finish sets it, because pending has no list afterwards.
+	LockedOut []pendingJSON `json:"locked_out,omitempty"`
 }
 
 func (c *call) hostKeyCommand() *cobra.Command {
@@ -43,8 +46,8 @@ func (c *call) hostKeyCommand() *cobra.Command {
 	return group
 }
 
-const whoLearns = `moniker chat learns the new key by itself. OpenSSH does so at a login, but only if it knows the cluster
-under one name and port, and UpdateHostKeys is on. Other users at a terminal are shown a command that
+const whoLearns = `If UpdateHostKeys is on, moniker chat learns the new key by itself. OpenSSH does so at a login, but only
+if it knows the cluster under one name and port. Other users at a terminal are shown a command that
 adds it. Scripts and bots are shown nothing.`
 
 // hostKeyShow works without a majority, too.
@@ -56,13 +59,13 @@ func (c *call) hostKeyShow(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
+	within, cancel := context.WithTimeout(cmd.Context(), statusWithin)
+	defer cancel()
+	if c.stale || c.node.Read(within) != nil {
+		c.tellAge()
+	}
 	advice := ""
 	if keys.Next != "" {
-		within, cancel := context.WithTimeout(cmd.Context(), statusWithin)
-		defer cancel()
-		if c.stale || c.node.Read(within) != nil {
-			c.tellAge()
-		}
 		l := countLearners(c.node, id.Fingerprint(keys.Next))
 		keys.setCounts(l)
 		advice = "\n" + l.advice()
@@ -241,17 +244,27 @@ func (c *call) setHostKeys(ctx context.Context, keys cluster.HostKeys, finish bo
 		return err
 	}
 	l := countLearners(c.node, id.Fingerprint(cmp.Or(string(now.Next), now.Now)))
+	if finish && l.known {
+		now.LockedOut = l.pending
+	}
 	switch now.setCounts(l); {
 	case c.json:
 		return c.showJSON(now)
 	case finish:
+		if len(now.LockedOut) > 0 {
+			fmt.Fprintln(c.Stdout, l.table().Text(c.Width, c.Color))
+		}
 		fmt.Fprintf(c.Stdout, "All nodes show this host key from now on: %s\n%s\n", now.Now, l.sentence())
 		if l.behind > 0 {
 			fmt.Fprintln(c.Stdout, lockedOut, "For lines to hand out: moniker admin hostkey show")
 		}
 	default:
+		who := whoLearns
+		if !l.known {
+			who += "\nNor are the users of nodes that still run release 0.2.0."
+		}
 		fmt.Fprintf(c.Stdout, "The new host key is %s\n%s\n%sThe nodes show the old key until you run:\n  moniker admin hostkey rotate --finish\n",
-			now.Next, whoLearns, l.advice())
+			now.Next, who, l.advice())
 	}
 	return nil
 }

@@ -77,6 +77,8 @@ func TestHostKeyShowHasLinesForKnownHostsAlsoWithoutAMajority(t *testing.T) {
 	}
 	f.readErr = cluster.ErrNoLeader
 	f.answers("hostkey show", "\n"+strings.Join(keys.KnownHosts, "\n")+"\n", "n1's own copy")
+	f.hostKeys.Next = nil // as on a node that has missed the rotation
+	f.answers("hostkey show", "n1's own copy")
 }
 
 func TestRecentUsersWithoutTheNextHostKeyAreCounted(t *testing.T) {
@@ -86,7 +88,7 @@ func TestRecentUsersWithoutTheNextHostKeyAreCounted(t *testing.T) {
 	f.answers("hostkey show", "Of 2 users in the last 30 days, 2 have not")
 	learn(alice.First())
 	f.ok(inc2, fsm.AssignKey{Who: alice, Key: laptop})
-	f.answers("hostkey show --json", `"recent_users":2,"pending_users":1`) // the laptop has never logged in
+	f.answers("hostkey show --json", `"recent_users":2,"pending_users":2`) // the laptop may have logged in as another user
 	f.ok(inc2, fsm.Attach{Session: id.Session{Incarnation: inc2, Number: 0xc2}, Identity: alice, By: laptop, Nick: nickOf("alice")})
 	f.answers("hostkey pending", "alice    SHA256:laptopla  online", "mallory  SHA256:wKSXdhsX")
 
@@ -97,11 +99,21 @@ func TestRecentUsersWithoutTheNextHostKeyAreCounted(t *testing.T) {
 	f.answers("hostkey rotate --finish --json", `"recent_users":1,"pending_users":0`)
 }
 
+func TestFinishListsTheUsersWhomItLocksOut(t *testing.T) {
+	for flag, want := range map[string]string{"": "mallory  SHA256:wKSXdhsX", " --json": `"locked_out":[{"nick":"mallory"`} {
+		f, keys := rotating(t, 3)
+		f.ok(inc2, fsm.LearnHostKey{Key: alice.First(), HostKey: id.Fingerprint(keys.Next)})
+		f.answers("hostkey rotate --finish"+flag, want)
+	}
+}
+
 func TestWhoHasLearnedTheHostKeyIsUnknownBelowLevel3(t *testing.T) {
 	f, _ := rotating(t, 2)
 	f.answers("hostkey show", "Of 2 users in the last 30 days, any may lack")
 	f.answers("hostkey show --json", `"recent_users":2,"pending_users":null`)
 	f.answers("hostkey pending", "feature level 3")
+	f.hostKeys.Next = nil
+	f.answers("hostkey rotate", "release 0.2.0")
 }
 
 func TestFinishAsksIfUsersMayLackTheHostKey(t *testing.T) {

@@ -51,7 +51,7 @@ func countLearners(node Node, hostKey id.Fingerprint) learners {
 	return l
 }
 
-// add counts a user who is recent. Of several keys, those count that were used recently, and the one that was used last.
+// add counts a user who is recent. Of several keys, those count that were used or added recently, and the one that was used last.
 func (l *learners) add(s *fsm.State, p people.Person, hostKey id.Fingerprint) {
 	const recent = recentDays * 24 * 60 * id.Minute
 	sessions := s.Lease().Of(p.ID)
@@ -70,7 +70,7 @@ func (l *learners) add(s *fsm.State, p people.Person, hostKey id.Fingerprint) {
 		if seen == 0 && k.First() || len(keys) == 1 { // logins are recorded only once a user has a second key
 			seen = p.Wall
 		}
-		if (online || k == last || id.Duration(s.Clock()-seen) <= recent) && !s.KnowsHostKey(k.Print, hostKey) {
+		if (online || k == last || id.Duration(s.Clock()-max(seen, k.Wall)) <= recent) && !s.KnowsHostKey(k.Print, hostKey) {
 			l.pending = append(l.pending, pendingJSON{text(p.Nick), p.ID, k.Print, online, stamp(seen), bot})
 		}
 	}
