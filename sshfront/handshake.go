@@ -8,7 +8,9 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -37,6 +39,7 @@ var (
 	errGaveWay = errors.New("it did not go on, and another wanted in")
 	errLate    = errors.New("it took too long")
 	errProbe   = errors.New("it was closed before its first byte, as a health check is")
+	errHungUp  = errors.New("it hung up")
 )
 
 // serverConfig names every algorithm, because the defaults of the library still contain SHA-1.
@@ -120,6 +123,8 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 		err = context.Cause(ctx)
 	} else if err != nil && !hc.Heard() && !errors.Is(err, os.ErrDeadlineExceeded) {
 		return nil, errProbe
+	} else if !hc.Exchanged() && isHangUp(err) {
+		err = errHungUp
 	}
 	if err == nil {
 		err = nc.SetDeadline(time.Time{})
@@ -144,6 +149,13 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	return c, nil
 }
 
+// isHangUp reports whether an error of the SSH library means that the client has closed the connection. The
+// library closes the socket if a write fails, and then returns the error of its reader.
+func isHangUp(err error) bool {
+	return slices.ContainsFunc([]error{io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE, net.ErrClosed},
+		func(gone error) bool { return errors.Is(err, gone) })
+}
+
 // handshakeFailed counts and logs a handshake that did not complete.
 func (s *Server) handshakeFailed(ctx context.Context, nc net.Conn, err error) {
 	if errors.Is(err, errProbe) {
@@ -156,6 +168,8 @@ func (s *Server) handshakeFailed(ctx context.Context, nc net.Conn, err error) {
 		s.counts.gaveWay.Add(1)
 	case errors.Is(err, errLate) || errors.Is(err, os.ErrDeadlineExceeded):
 		s.counts.late.Add(1)
+	case errors.Is(err, errHungUp): // has a message of its own, because users whom fail2ban must not ban cause it
+		what = "hung up in the handshake"
 	default: // scanners, and keys that are refused
 		what = "handshake failed"
 	}

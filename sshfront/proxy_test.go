@@ -245,3 +245,25 @@ func TestFailedHandshakesAreLoggedWithTheClientsAddress(t *testing.T) {
 		}
 	})
 }
+
+// The manual's rule for fail2ban bans for "handshake failed".
+func TestClientThatHangsUpBeforeItAuthenticatesHasNotFailed(t *testing.T) {
+	behindBalancer(t, func(t *testing.T, h balanced) {
+		impatient := h.sends(balancer, headerOf(1, "192.0.2.1"), chatVersion+"\r\n")
+		synctest.Wait()
+		impatient.Close()
+		wary := clientConfig("alice", ssh.PublicKeys(key("alice")))
+		wary.HostKeyCallback = ssh.FixedHostKey(key("retired host").PublicKey())
+		for client, config := range map[string]*ssh.ClientConfig{"192.0.2.2": wary, "192.0.2.3": clientConfig("keyless", ssh.Password("x"))} {
+			if _, _, _, err := ssh.NewClientConn(h.sends(balancer, headerOf(1, client)), "", config); err == nil {
+				t.Fatalf("%s has logged in", client)
+			}
+		}
+		synctest.Wait()
+		for _, want := range []string{"hung up in the handshake: from=192.0.2.1:", "hung up in the handshake: from=192.0.2.2:", "handshake failed: from=192.0.2.3:"} {
+			if log := h.log.String(); !strings.Contains(log, want) {
+				t.Errorf("no %q in\n%s", want, log)
+			}
+		}
+	})
+}

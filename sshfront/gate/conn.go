@@ -41,6 +41,9 @@ func (g *Gate) Conn(ctx context.Context, nc net.Conn, c *Connection) *Conn {
 // SetExchanged records that the key exchange is over.
 func (c *Conn) SetExchanged() { c.exchanged.Store(true) }
 
+// Exchanged reports whether the key exchange is over.
+func (c *Conn) Exchanged() bool { return c.exchanged.Load() }
+
 // SetDone records that the handshake has completed.
 func (c *Conn) SetDone() { c.done.Store(true) }
 
