@@ -101,9 +101,9 @@ func TestVoterThatMissedAReplacementVotes(t *testing.T) {
 		c.Await("n2 has stopped", func() bool { return !n2.Running() })
 		n1.Crash()
 		n3.Start()
-		const wayOut = "Start n3 again with --join n4:7201"
+		const wayOut = "Start n3 again with n4:7201 in its --peers or --join"
 		book.has(c, n4, "n3 runs, and does not know this node as a member.*"+wayOut)
-		book.has(c, n3, "If they have moved or were replaced, add --join")
+		book.has(c, n3, "If they have moved or were replaced, add .* to --peers or --join")
 		if why := n4.Status(t.Context()).Waits; !strings.Contains(why, wayOut) {
 			t.Errorf("the status of n4 says %q", why)
 		}

@@ -326,17 +326,16 @@ func (s *Search) whyNoLeader(answers []whereabouts) string {
 		return "it has lost a change of members, so it does not stand for election. " + raftguard.StaleConfigurationAdvice
 	}
 	answered, majority := s.whoAnswered(answers)
-	var up, silent []string
+	var up []string
+	var failed []whereabouts
 	for _, w := range answers {
 		switch {
 		case w.err != nil && answered[w.node]: // at another address
 		case errors.Is(w.err, transport.ErrStranger) && w.node != "" && !majority:
-			return fmt.Sprintf("%[1]s runs, and does not know this node as a member, because it has missed a change of members. Start %[1]s again with --join %[2]s",
+			return fmt.Sprintf("%[1]s runs, and does not know this node as a member, because it has missed a change of members. Start %[1]s again with %[2]s in its --peers or --join",
 				s.view.NameOf(w.node), s.env.Peer)
-		case w.err != nil && w.node != "":
-			silent = append(silent, s.view.NameOf(w.node)+" at "+w.addr)
 		case w.err != nil:
-			silent = append(silent, fmt.Sprintf("%s (%v)", w.addr, w.err))
+			failed = append(failed, w)
 		case w.unreached:
 			return w.name + " cannot reach it at " + s.env.Peer
 		case w.blocked != "":
@@ -348,18 +347,36 @@ func (s *Search) whyNoLeader(answers []whereabouts) string {
 		}
 	}
 	slices.Sort(up)
-	slices.Sort(silent)
-	up, silent = slices.Compact(up), slices.Compact(silent)
-	const orElsewhere = ". If they have moved or were replaced, add --join HOST:PORT, the --peer of a node that runs"
+	up, silent := slices.Compact(up), describeSilent(failed, s.view.NameOf)
+	const (
+		addPeer   = "add the --peer of a node that runs to --peers or --join"
+		startThem = ". Start them, so that there is a majority. If they have moved or were replaced, " + addPeer
+	)
 	switch {
 	case len(up) == 0 && len(silent) == 0:
-		return "it knows no other node. If it was started for the first time, another node will contact it; else add --join HOST:PORT, the --peer of another node"
+		return "it knows no other node. If it was started for the first time, another node will contact it; else " + addPeer
 	case len(up) == 0:
-		return "no other node answers: " + strings.Join(silent, ", ") + orElsewhere
+		return "no other node answers: " + strings.Join(silent, ", ") + startThem
 	case majority && s.configuration.IsLostElsewhere():
 		return "another node has lost a change of members, so it does not stand for election. " + raftguard.StaleConfigurationAdvice
 	case majority || len(silent) == 0:
 		return strings.Join(up, ", ") + " answer, and no node leads yet"
 	}
-	return "too few nodes are up for a majority: " + strings.Join(silent, ", ") + " do not answer" + orElsewhere
+	return "too few nodes are up for a majority. There is no answer from " + strings.Join(silent, ", ") + startThem
+}
+
+// describeSilent returns the members that have not answered, and then the hints that are the address of none of
+// them. Only a hint has its error, because it may be mistyped, and a silent member has a line of its own in the log.
+func describeSilent(failed []whereabouts, nameOf func(id.Node) string) []string {
+	var members, hints []string
+	for _, w := range failed {
+		if w.node != "" {
+			members = append(members, nameOf(w.node)+" at "+w.addr)
+		} else if !slices.ContainsFunc(failed, func(m whereabouts) bool { return m.node != "" && m.addr == w.addr }) {
+			hints = append(hints, fmt.Sprintf("%s (%v)", w.addr, w.err))
+		}
+	}
+	slices.Sort(members)
+	slices.Sort(hints)
+	return slices.Compact(append(members, hints...))
 }

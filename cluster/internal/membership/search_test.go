@@ -2,9 +2,12 @@ package membership
 
 import (
 	"bytes"
+	"io"
+	"strings"
 	"testing"
 
 	"moniker/cluster/internal/peer"
+	"moniker/fsm/id"
 )
 
 // Other releases read these bytes.
@@ -12,6 +15,17 @@ func TestWhereaboutsKeepTheirBytes(t *testing.T) {
 	w := whereabouts{name: "n", unreached: true, twin: "t", blocked: "b", leader: "l", members: []place{{"m", "a"}}}
 	if got, want := string(peer.Encode(&w)), "\x01n\x01\x01t\x01b\x01l\x01\x01m\x01a"; got != want {
 		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+func TestSilentMemberIsNamedOnceAndBeforeHints(t *testing.T) {
+	var failed []whereabouts
+	for _, p := range []place{{"", "b:1"}, {"", "a:1"}, {"n3", "c:1"}, {"n2", "b:1"}, {"", "c:1"}} {
+		failed = append(failed, whereabouts{place: p, err: io.EOF})
+	}
+	got := strings.Join(describeSilent(failed, func(n id.Node) string { return string(n) }), ", ")
+	if want := "n2 at b:1, n3 at c:1, a:1 (EOF)"; got != want {
+		t.Errorf("%s, want %s", got, want)
 	}
 }
 
