@@ -66,6 +66,7 @@ func (j *Judge) Run(ctx context.Context) {
 	logged := loggedStanding{lastServing: announced.lastServing}
 	var leader loggedLeader
 	for removed := j.env.Removed.Done(); ; {
+		idleFrom := j.env.Clock.Boot()
 		select {
 		case <-ctx.Done():
 			return
@@ -78,6 +79,7 @@ func (j *Judge) Run(ctx context.Context) {
 			j.judge(false)
 		case <-j.changed: // a caller of Health has found a change
 		}
+		j.logPause(j.env.Clock.Boot() - idleFrom)
 		v := j.newest.Load()
 		if !j.env.IsEnding() { // while a node stops, it loses its lease and the other nodes on purpose
 			leader = j.logLeader(leader)
@@ -231,6 +233,17 @@ type Health struct {
 	Away     time.Duration // since the node last was Serving, or since the process started; zero while it is Serving
 	Removed  bool          // it is no longer a member: it is Lost, its names are in grace, and its sessions have ended
 	Leader   string        // name of the leader; empty if none is known
+}
+
+// logPauseAfter is how long a round of Run may take before that is logged.
+const logPauseAfter = 2 * time.Second
+
+// logPause logs that the process has stood still, if a round of Run has taken so long. The other lines of that
+// moment blame the leader and the clients.
+func (j *Judge) logPause(round time.Duration) {
+	if round >= logPauseAfter {
+		j.env.Log.Warn("this node did not run: its process or machine was paused, or is overloaded", "for", round.Round(100*time.Millisecond))
+	}
 }
 
 // loggedLeader is the leader that was last logged, with its term.

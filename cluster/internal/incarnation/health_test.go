@@ -3,9 +3,11 @@ package incarnation
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"moniker/cluster/internal/fake"
+	"moniker/cluster/internal/view"
 )
 
 func TestStandingFollowsTheLease(t *testing.T) {
@@ -90,4 +92,21 @@ func TestOutageIsLoggedOnceWithItsLength(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestPauseOfTheProcessIsLoggedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newTestNode(t)
+		log := fake.Record(n.env)
+		go NewJudge(n.keeper, view.New("me", n.machine, nil)).Run(t.Context())
+		for _, round := range []time.Duration{judgeEvery, 40 * time.Second, judgeEvery} {
+			synctest.Wait()
+			n.clock.Advance(round)
+			time.Sleep(judgeEvery)
+		}
+		synctest.Wait()
+		if got := log.String(); strings.Count(got, "[WARN]  this node did not run") != 1 || !strings.Contains(got, "for=40s") {
+			t.Errorf("logged\n%s", got)
+		}
+	})
 }

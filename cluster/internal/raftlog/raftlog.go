@@ -10,6 +10,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -122,21 +123,30 @@ func judge(l *base.LogLine, leaving bool) {
 	case k == quorum:
 		l.Level, l.Text = hclog.Warn, "lost the majority, so this node no longer leads"
 	default:
-		l.Level = hclog.Warn
+		l.Level, l.Args = hclog.Warn, slices.Clone(l.Args)
+		if errors.Is(cause(err), os.ErrDeadlineExceeded) { // "msgpack decode error" would read like damage
+			l.Args[slices.Index(l.Args, any("error"))+1] = cause(err)
+		}
 	}
 }
 
 // isAway reports whether err says only that the other node has ended, does not run, was removed or does not know
 // this one yet.
 func isAway(err error) bool {
-	if decoding, ok := err.(interface{ Cause() error }); ok { // msgpack's errors have no Unwrap
-		err = decoding.Cause()
-	}
+	err = cause(err)
 	var op *net.OpError
 	return errors.As(err, &op) && op.Op == "dial" || slices.ContainsFunc([]error{
 		io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE, net.ErrClosed, context.Canceled, context.DeadlineExceeded,
 		raft.ErrTransportShutdown, transport.ErrStranger, base.ErrNoAddress,
 	}, func(away error) bool { return errors.Is(err, away) })
+}
+
+// cause returns the error inside one of msgpack, which has no Unwrap, or else err.
+func cause(err error) error {
+	if decoding, ok := err.(interface{ Cause() error }); ok {
+		return decoding.Cause()
+	}
+	return err
 }
 
 // valueOf returns the value of a key in a line, or nil.

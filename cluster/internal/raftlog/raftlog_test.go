@@ -53,6 +53,21 @@ func TestChatterIsDemotedAndRealErrorsAreNot(t *testing.T) {
 	}
 }
 
+// decodeError is like the errors of msgpack.
+type decodeError struct{ cause error }
+
+func (e decodeError) Error() string { return "msgpack decode error: " + e.cause.Error() }
+func (e decodeError) Cause() error  { return e.cause }
+
+func TestTimeoutDoesNotReadLikeDamage(t *testing.T) {
+	env := fake.Env("me", fake.NewClock())
+	out := fake.Record(env)
+	New(env, "raft").Error("failed to heartbeat to", "peer", "n2", "error", decodeError{os.ErrDeadlineExceeded})
+	if want := "[WARN]  raft: failed to heartbeat to: peer=n2 error=\"i/o timeout\"\n"; out.String() != want {
+		t.Errorf("logged %q, want %q", out, want)
+	}
+}
+
 func TestRepeatedLinesAreCountedForEachNode(t *testing.T) {
 	clock := fake.NewClock()
 	env := fake.Env("me", clock)

@@ -182,7 +182,6 @@ func (k *Keeper) takeHostKeys(host HostKeys) error {
 	k.mu.Lock()
 	k.host = host
 	k.mu.Unlock()
-	k.env.Log.Info("the SSH host keys have changed")
 	return nil
 }
 

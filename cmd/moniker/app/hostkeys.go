@@ -49,10 +49,18 @@ func hostKeysOf(k folder.Keys) cluster.HostKeys {
 	return cluster.HostKeys{Version: k.Version, Now: k.HostPEM, Next: k.NextPEM}
 }
 
-// keepHostKeys stores new host keys and uses them.
+// keepHostKeys stores new host keys, uses them and logs that.
 func (p parts) keepHostKeys(host cluster.HostKeys) error {
 	if err := p.folder.SetKeys(folder.Keys{HostPEM: host.Now, NextPEM: host.Next, Version: host.Version}); err != nil {
 		return err
 	}
-	return p.hostKeys.set(host)
+	if err := p.hostKeys.set(host); err != nil {
+		return err
+	}
+	var prints []any
+	for i, key := range p.hostKeys.get() {
+		prints = append(prints, [...]string{"shown", "next"}[i], ssh.FingerprintSHA256(key.PublicKey()))
+	}
+	p.log.Info("the SSH host keys have changed", prints...)
+	return nil
 }

@@ -177,9 +177,20 @@ func (s logStyle) exitLine(err error) []byte {
 	}
 	args := []any{"status", e.Exit}
 	if e.Do != "" {
-		args = append(args, "hint", strings.Join(strings.Fields(e.Do), " "))
+		args = append(args, "hint", oneLine(e.Do))
 	}
 	return s.line(hclog.Error, "exiting: "+strings.TrimSuffix(strings.ReplaceAll(e.What, "\n", "; "), "."), args...)
+}
+
+// oneLine joins the lines of a hint. An indented line is a command, and a semicolon ends it.
+func oneLine(hint string) string {
+	lines := strings.Split(strings.TrimRight(hint, "\n"), "\n")
+	for i, line := range lines[:len(lines)-1] {
+		if strings.HasPrefix(line, " ") {
+			lines[i] += ";"
+		}
+	}
+	return strings.Join(strings.Fields(strings.Join(lines, " ")), " ")
 }
 
 // printError is cli.Print in this style.

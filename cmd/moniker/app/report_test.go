@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/test/ports"
 	"moniker/transport"
@@ -87,6 +88,25 @@ func TestReasonOfFailedStartIsLastLineOfLog(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCommandsOfAHintStayApartInTheLog(t *testing.T) {
+	line := string(logStyle{json: true}.exitLine(cli.Failf("On another\nnode:\n  moniker a\n  moniker b\nThen wait.", "damaged.")))
+	if !strings.Contains(line, `"On another node: moniker a; moniker b; Then wait."`) {
+		t.Errorf("logged %s", line)
+	}
+}
+
+func TestLogSaysWhichHostKeyIsShown(t *testing.T) {
+	t.Parallel()
+	c := founder(t, "n1")
+	log, _ := ready(t, c)
+	adminOf(t, c, "hostkey", "rotate")
+	log.until(t, " next=")
+	_, next, _ := strings.Cut(log.String(), " next=")
+	next, _, _ = strings.Cut(next, "\n")
+	adminOf(t, c, "hostkey", "rotate", "--finish")
+	log.until(t, "the SSH host keys have changed: shown="+next+"\n")
 }
 
 func TestServeWritesOnlyJSONIfAsked(t *testing.T) {
