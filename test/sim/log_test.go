@@ -306,3 +306,24 @@ func TestCountsMatchEvents(t *testing.T) {
 		}
 	})
 }
+
+func TestOutageSoonAfterAnotherIsExplainedToo(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		book := &logbook{}
+		c := NewLogged(t, 3, nil, book.of)
+		defer c.Close()
+		stays, flaps := c.Nodes[0], c.Nodes[1]
+		c.Nodes[2].Crash()
+		for outage := 1; outage <= 2; outage++ {
+			flaps.Crash()
+			time.Sleep(12 * time.Second)
+			if lines := matching(book.get(stays.Name), "waits for a leader: no other node answers"); len(lines) != outage {
+				t.Fatalf("after %d outages: %q", outage, lines)
+			}
+			flaps.Start()
+			c.Await("there is a majority", stays.Serves)
+			time.Sleep(6 * time.Second)
+		}
+	})
+}

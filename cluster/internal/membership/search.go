@@ -93,7 +93,7 @@ func (s *Search) Run(ctx context.Context, serving func() bool) {
 		}
 		now := s.env.Clock.Boot()
 		if _, _, known := s.view.Leader(); known {
-			began = now
+			began, explained = now, ""
 			s.waits.Store(nil)
 			if serving() { // so its state has the members
 				s.gate.Recheck()
@@ -349,8 +349,8 @@ func (s *Search) whyNoLeader(answers []whereabouts) string {
 	slices.Sort(up)
 	up, silent := slices.Compact(up), describeSilent(failed, s.view.NameOf)
 	const (
-		addPeer   = "add the --peer of a node that runs to --peers or --join"
-		startThem = ". Start them, so that there is a majority. If they have moved or were replaced, " + addPeer
+		addPeer   = "add a running node's --peer to --peers or --join"
+		startThem = ". Start them. If they have moved or were replaced, " + addPeer
 	)
 	switch {
 	case len(up) == 0 && len(silent) == 0:

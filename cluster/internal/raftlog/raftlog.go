@@ -8,12 +8,10 @@ package raftlog
 import (
 	"context"
 	"errors"
-	"io"
 	"net"
 	"os"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -24,10 +22,14 @@ import (
 
 // New returns the logger for a part of raft. It applies the table, and limits repeated lines.
 func New(env *base.Env, name string) hclog.Logger {
-	log, seen := env.Log.Named(name), newRepeats(env.Clock)
+	log, seen, cut := env.Log.Named(name), newRepeats(env.Clock), newCuts(env.Clock)
 	return base.FilterLog(log, func(l *base.LogLine) bool {
-		judge(l, env.IsEnding() || env.Removed.IsSet())
-		return l.Level >= log.GetLevel() && seen.allow(l)
+		k, leaving := kindOf(l), env.IsEnding() || env.Removed.IsSet()
+		if judge(l, leaving); k == link && !leaving && cut.lasts(l) {
+			l.Level = hclog.Warn
+		}
+		outage := l.Level == hclog.Warn && (k == silence || k == quorum) // each one has its line
+		return l.Level >= log.GetLevel() && (outage || seen.allow(l))
 	})
 }
 
@@ -45,7 +47,7 @@ type kind byte
 const (
 	chatter kind = iota + 1 // level Debug
 	news                    // level Info
-	link                    // a message to or from another node failed: Debug if that node is away, else Warn
+	link                    // a message to or from another node failed: Debug if that node is away, else Warn; see also cuts
 	silence                 // no leader has sent a heartbeat: Warn if there was one, else Debug
 	quorum                  // this leader has no majority: Warn, unless it is leaving
 )
@@ -135,8 +137,8 @@ func judge(l *base.LogLine, leaving bool) {
 func isAway(err error) bool {
 	err = cause(err)
 	var op *net.OpError
-	return errors.As(err, &op) && op.Op == "dial" || slices.ContainsFunc([]error{
-		io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE, net.ErrClosed, context.Canceled, context.DeadlineExceeded,
+	return errors.As(err, &op) && op.Op == "dial" || isCut(err) || slices.ContainsFunc([]error{
+		net.ErrClosed, context.Canceled, context.DeadlineExceeded,
 		raft.ErrTransportShutdown, transport.ErrStranger, base.ErrNoAddress,
 	}, func(away error) bool { return errors.Is(err, away) })
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -65,6 +66,38 @@ func TestTimeoutDoesNotReadLikeDamage(t *testing.T) {
 	New(env, "raft").Error("failed to heartbeat to", "peer", "n2", "error", decodeError{os.ErrDeadlineExceeded})
 	if want := "[WARN]  raft: failed to heartbeat to: peer=n2 error=\"i/o timeout\"\n"; out.String() != want {
 		t.Errorf("logged %q, want %q", out, want)
+	}
+}
+
+func TestConnectionsThatKeepBreakingAreLogged(t *testing.T) {
+	clock := fake.NewClock()
+	env := fake.Env("me", clock)
+	out := fake.Record(env)
+	l := New(env, "raft")
+	for try := range 20 {
+		ended := error(&net.OpError{Op: "dial", Err: syscall.ECONNREFUSED})
+		if try%10 < 4 {
+			ended = io.EOF
+		}
+		l.Error("failed to appendEntries to", "peer", raft.ServerID("n2"), "error", ended)
+		l.Error("failed to appendEntries to", "peer", raft.ServerID("n3"), "error", syscall.ECONNRESET)
+		clock.Advance(time.Second)
+	}
+	if want := "[WARN]  raft: failed to appendEntries to: peer=n3 error=\"connection reset by peer\"\n"; out.String() != want {
+		t.Errorf("logged %q, want %q", out, want)
+	}
+}
+
+func TestEachOutageIsLogged(t *testing.T) {
+	env := fake.Env("me", fake.NewClock())
+	out := fake.Record(env)
+	l := New(env, "raft")
+	for range 2 {
+		l.Warn("failed to contact quorum of nodes, stepping down")
+		l.Warn("heartbeat timeout reached, starting election", "last-leader-id", raft.ServerID("n2"))
+	}
+	if strings.Count(out.String(), "lost the") != 4 {
+		t.Errorf("logged\n%s", out)
 	}
 }
 

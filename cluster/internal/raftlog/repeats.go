@@ -29,6 +29,17 @@ type messageKey struct {
 	node  any
 }
 
+func keyOf(l *base.LogLine) messageKey {
+	key := messageKey{level: l.Level, text: l.Text}
+	for _, arg := range l.Args {
+		switch arg.(type) {
+		case raft.Server, raft.ServerID, raft.ServerAddress:
+			key.node = arg
+		}
+	}
+	return key
+}
+
 type messageRecord struct {
 	allowedAt time.Duration
 	dropped   int
@@ -40,13 +51,7 @@ func newRepeats(clock base.Clock) *repeats {
 
 // allow reports whether a line may be logged now. It adds to the line how many like it were dropped.
 func (r *repeats) allow(l *base.LogLine) bool {
-	now, key := r.clock.Mono(), messageKey{level: l.Level, text: l.Text}
-	for _, arg := range l.Args {
-		switch arg.(type) {
-		case raft.Server, raft.ServerID, raft.ServerAddress:
-			key.node = arg
-		}
-	}
+	now, key := r.clock.Mono(), keyOf(l)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch last := r.messages[key]; {

@@ -53,3 +53,16 @@ func TestStatusSaysOnlyWhatIsKnown(t *testing.T) {
 		}
 	})
 }
+
+func TestNodeThatStaysBehindIsLogged(t *testing.T) {
+	s := &Survey{env: fake.Env("me", fake.NewClock())}
+	log := fake.Record(s.env)
+	var rounds map[id.Node]int
+	for _, lag := range []time.Duration{60, 0, 5, 10, 15, 20, 25, 0, 0} {
+		rounds = s.logBehind(rounds, []NodeStatus{{Name: "n3", ID: "c", Reachable: true, Lag: lag * time.Second}})
+	}
+	want := "[WARN]  n3 is behind: it answers, but lacks entries that other nodes have: for=15s\n[INFO]  n3 has caught up\n"
+	if log.String() != want {
+		t.Errorf("logged\n%s", log)
+	}
+}

@@ -6,6 +6,7 @@ import (
 
 	"moniker/cluster/internal/base"
 	"moniker/cluster/internal/timing"
+	"moniker/fsm/id"
 )
 
 // Slow is what makes a cluster slow: the disk of a node, or the way to it.
@@ -44,13 +45,14 @@ func (s *Survey) slowest() (cause Slow, slow bool) {
 	return cause, cause.Took >= timing.SlowStep
 }
 
-// troubles is what was last logged about slowness and clocks.
+// troubles is what was last logged about slowness, clocks and lag.
 type troubles struct {
 	slow, clock base.Trouble
 	cause       Slow
+	behind      map[id.Node]int // for how many rounds on end
 }
 
-// logTroubles logs what makes the cluster slow, and a wrong clock of this node.
+// logTroubles logs what makes the cluster slow, nodes that are behind, and a wrong clock of this node.
 func (s *Survey) logTroubles(t *troubles) {
 	now := s.env.Clock.Boot()
 	cause, slow := s.slowest()
@@ -61,6 +63,7 @@ func (s *Survey) logTroubles(t *troubles) {
 	case cause.Took < timing.SlowStep/2 && t.slow.Ends():
 		s.env.Log.Info("disks and links are fast again")
 	}
+	t.behind = s.logBehind(t.behind, s.nodes(s.progress.last(), now))
 	ahead := s.ClockAhead()
 	switch {
 	case ahead.Abs() >= timing.WrongClock && t.clock.Begins(now, false):
@@ -68,4 +71,30 @@ func (s *Survey) logTroubles(t *troubles) {
 	case ahead.Abs() < timing.WrongClock/2 && t.clock.Ends():
 		s.env.Log.Info("the clock of this node is right again")
 	}
+}
+
+// A node that has just started is behind for a moment, so the first round does not count.
+const (
+	logBehindAt    = 2 // rounds
+	logBehindEvery = int(10 * time.Minute / measureEvery)
+)
+
+// logBehind logs the nodes that answer and stay behind, and when they have caught up. was and the result say
+// for how many rounds each has been behind.
+func (s *Survey) logBehind(was map[id.Node]int, nodes []NodeStatus) map[id.Node]int {
+	rounds := map[id.Node]int{}
+	for _, n := range nodes {
+		switch {
+		case n.Leaving:
+		case !n.Reachable:
+			rounds[n.ID] = was[n.ID]
+		case n.IsBehind():
+			if rounds[n.ID] = was[n.ID] + 1; rounds[n.ID]%logBehindEvery == logBehindAt {
+				s.env.Log.Warn(n.Name+" is behind: it answers, but lacks entries that other nodes have", "for", n.Lag.Round(time.Second))
+			}
+		case was[n.ID] >= logBehindAt:
+			s.env.Log.Info(n.Name + " has caught up")
+		}
+	}
+	return rounds
 }
