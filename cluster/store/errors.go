@@ -26,7 +26,7 @@ func (e *Error) Unwrap() error { return e.Err }
 // JoinAnew is the advice for a node that has lost data. The node would start with an older
 // copy of its folder, but without the votes and entries that it has acknowledged since, and
 // the cluster could lose accepted messages.
-const JoinAnew = `Remove the node and let it join anew with an empty folder. On another node:
+const JoinAnew = `Let the node join anew with an empty folder. With --peers it then replaces itself. Without, on another node:
   moniker admin node remove NAME
   moniker admin token create
 Do not put back an older copy of the folder: messages that were accepted since could be lost.

@@ -19,8 +19,9 @@ import (
 )
 
 const (
-	admitTimeout = 25 * time.Second
-	reachTimeout = 3 * time.Second
+	admitTimeout  = 25 * time.Second
+	secretTimeout = 10 * time.Second // such a node asks again, and shows meanwhile what it waits for
+	reachTimeout  = 3 * time.Second
 )
 
 // Cluster reads and changes the replicated state.
@@ -74,7 +75,11 @@ func (ad *admitter) admit(ctx context.Context, r transport.JoinRequest) ([]byte,
 	if authority, _ := ad.secrets.Get(); authority == nil {
 		return nil, ad.redirectToLeader()
 	}
-	ctx, cancel := context.WithTimeout(ctx, admitTimeout)
+	within := admitTimeout
+	if bySecret {
+		within = secretTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	if err := ad.cluster.Read(ctx); err != nil { // the level may have been raised, and this node may lag
 		return nil, fmt.Errorf("%w; try again", err)

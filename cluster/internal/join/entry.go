@@ -108,6 +108,9 @@ func (e *Entry) missing() string {
 	}
 	maps.DeleteFunc(arrived, func(_ string, has bool) bool { return !has })
 	if all := len(e.shared.Peers); unused && max(len(arrived), len(e.view.Voters())) < all {
+		if !e.env.Ready.IsSet() { // so the state may lack its newest entries
+			return "it is not in touch with a majority of the nodes"
+		}
 		return fmt.Sprintf("a new cluster needs all %d peers as voters, and has %d", all, len(e.view.Voters()))
 	}
 	return ""

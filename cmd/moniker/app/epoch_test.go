@@ -263,5 +263,5 @@ func TestDamagedFileOfANodeWithPeersGetsTheAdviceToEmptyTheFolder(t *testing.T) 
 	}
 	var said strings.Builder
 	cli.Print(&said, failedStart(t, Config{Dir: dir, Peers: "127.0.0.1:1", SecretText: rand.Text() + rand.Text()}))
-	wantIn(t, said.String(), "node.json is damaged", "It then replaces itself.")
+	wantIn(t, said.String(), "node.json is damaged", "With --peers it then replaces itself.")
 }

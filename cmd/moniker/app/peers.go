@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"moniker/cluster"
-	"moniker/cluster/store"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/peers"
@@ -130,7 +129,10 @@ func (e enrolment) seek(ctx context.Context, r folder.Record, keys folder.Keys) 
 // locate returns the record of a member with its entry in --peers as its address. If it has none, or its name
 // does not resolve yet, it stays where it was, because a member must start in any case.
 func (e enrolment) locate(ctx context.Context, r folder.Record, key transport.NodeKey) folder.Record {
-	if r.Peers == "" || e.config.AdvertisePeer != "" || r.Advertise == "" && ownEntry(r) != "" {
+	if named := r.Advertise == "" || e.config.AdvertisePeer != ""; named && ownEntry(r) != "" {
+		return at(r, ownEntry(r))
+	}
+	if r.Peers == "" || e.config.AdvertisePeer != "" {
 		return r
 	}
 	if addr := e.seeker(r, key).Locate(ctx, peerAddress(e.was)); addr != "" {
@@ -142,21 +144,14 @@ func (e enrolment) locate(ctx context.Context, r folder.Record, key transport.No
 	return r
 }
 
-// withPeersAdvice replaces the advice of an error by that for a node with --peers, which needs no token.
+// withPeersAdvice replaces the advice for a removed node if it has --peers, and so needs no token.
 func withPeersAdvice(err error, r folder.Record) error {
-	var known *cli.Error
-	if r.Peers == "" || !errors.As(withExitStatus(err), &known) {
+	if r.Peers == "" || !errors.Is(err, cluster.ErrRemoved) {
 		return err
 	}
-	advised := *known
-	switch {
-	case errors.Is(err, cluster.ErrRemoved):
-		advised.Do = "An operator has removed it, or a node with an empty folder has replaced it, for example while this disk was not mounted.\n" +
-			"To let it join again, empty the folder and start it. It then says if it needs an operator's permission."
-	case known.Do == store.JoinAnew:
-		advised.Do = "If the other nodes have a majority, empty the folder and start the node. It then replaces itself."
-	default:
-		return err
+	return &cli.Error{
+		Exit: cli.Removed, What: cluster.ErrRemoved.Error() + ".",
+		Do: "An operator has removed it, or a node with an empty folder has replaced it, for example while this disk was not mounted.\n" +
+			"To let it join again, empty the folder and start it. It then says if it needs an operator's permission.",
 	}
-	return &advised
 }

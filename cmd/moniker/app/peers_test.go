@@ -195,6 +195,7 @@ func TestNodeFindsItsOwnEntry(t *testing.T) {
 	all := equals(t, 2)
 	byName := strings.ReplaceAll(all[0].Peers, "127.0.0.1", "LocalHost")
 	all[0].Peers, all[1].Peers = byName, byName
+	all[1].AdvertisePeer = strings.ReplaceAll(all[1].Peer, "127.0.0.1", "LocalHost")
 	for _, stop := range together(t, all...) {
 		stop()
 	}
@@ -202,6 +203,17 @@ func TestNodeFindsItsOwnEntry(t *testing.T) {
 	if list := adminOf(t, all[0], "node", "list", "--json"); strings.Count(list, `"peer":"localhost:`) != 2 {
 		t.Errorf("the nodes are %s", list)
 	}
+}
+
+func TestClonesOfAWaitingNodeFoundACluster(t *testing.T) {
+	t.Parallel()
+	all := equals(t, 2)
+	_, stop := start(t, all[0])
+	awaitReason(t, all[0], "waiting for ")
+	if err := errors.Join(stop(), os.CopyFS(all[1].Dir, os.DirFS(all[0].Dir))); err != nil {
+		t.Fatal(err)
+	}
+	together(t, all...)
 }
 
 func TestAllNodesMoveWithANewList(t *testing.T) {
@@ -271,6 +283,7 @@ func TestWrongSharedOptionsAreNamed(t *testing.T) {
 		"--peers a:1,b:1 --secret @command":                   "that no shell has replaced",
 		"--peers a:1,b:1 --secret @good --init":               "--peers excludes --init and --join.",
 		"--peers a:1 --peers A:1 --secret @good":              "--peers has a:1 twice.",
+		"--peers a:1,b:1 --secret @" + aSecret:                "the secret begins with @",
 		"--peers a,b --secret @good":                          "invalid address for --peers: a.",
 		"--peers :1,b:1 --secret @good":                       "other nodes cannot connect to :1.",
 		"--peers a:1,b:2 --secret @good":                      "--peer is missing.",

@@ -60,6 +60,9 @@ func (c Config) secret(r folder.Record) (transport.JoinToken, error) {
 		return transport.JoinToken{}, nil
 	}
 	file, err := os.Open(path)
+	if err != nil && len(c.Secret) >= minSecret && !strings.Contains(c.Secret, "/") { // so it is not shown
+		return transport.JoinToken{}, usageError("the secret begins with @, and so is taken for a file, which cannot be read.", makeSecret)
+	}
 	if err != nil {
 		return transport.JoinToken{}, cli.Failf("", "cannot read the secret in %s: %s.", cli.Path(path), reason(err))
 	}

@@ -81,7 +81,7 @@ func serve(ctx context.Context, c Config) (err error) {
 	}
 	was, known, err := folder.ReadRecord(c.Dir)
 	if err != nil {
-		return withPeersAdvice(err, c.applyOptions(was))
+		return err
 	}
 	r, err := c.merge(was, known)
 	if err != nil {

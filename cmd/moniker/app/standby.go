@@ -63,7 +63,7 @@ func (s *standby) Awaits() string {
 	if why, ok := s.why.Load().(string); ok {
 		return why
 	}
-	return "it listens whether a cluster knows its address"
+	return "it is looking for a cluster that knows its address"
 }
 
 // during answers while enrol runs, and returns the error of that. It closes scrape, which may be nil.

@@ -60,7 +60,7 @@ func obstacle(self string, own description, seen []sighting) string {
 		case names[d.Name] != "":
 			return fmt.Sprintf("%s and %s are both called %q. Give each its own --name", names[d.Name], s.addr, d.Name)
 		case d.Called != "":
-			return fmt.Sprintf("no cluster is founded while %q dials %s. Add its voters to --peers, or stop them", d.Called, s.addr)
+			return fmt.Sprintf("no cluster is founded while %q dials %s. If that node has the only data that is left, run moniker recover there. Otherwise add the cluster's voters to --peers, or stop it", d.Called, s.addr)
 		}
 		names[d.Name] = s.addr
 	}
