@@ -23,6 +23,8 @@ const (
 	defaultBackupKeep  = "7"
 	// majorityWithin is how long a scheduled backup waits for a majority, so that an election is no failure.
 	majorityWithin = 30 * time.Second
+	// maxSpread is the time over which nodes spread their backups, so that not all need the memory at once.
+	maxSpread = 2 * time.Minute
 	// reserve is the space that backups leave to a node on the same disk, because a node that cannot write stops.
 	reserve = 256 << 20
 )
@@ -115,7 +117,7 @@ func (b backups) schedule(ctx context.Context) {
 		return
 	}
 	(&backupdir.Schedule{
-		Dir: r.BackupDir, Every: every, Keep: int(keep), Cluster: r.Cluster, Node: r.Name,
+		Dir: r.BackupDir, Every: every, Keep: int(keep), Cluster: r.Cluster, Node: r.Name, Spread: min(every/10, maxSpread),
 		Sync: b.sync, Write: b.write, Now: b.clock.Now, Tally: b.tally, Log: log,
 		Room: func() error { return checkRoom(diskFree, b.folder.Dir(), r.BackupDir) },
 	}).Run(ctx)

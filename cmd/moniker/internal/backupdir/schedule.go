@@ -25,7 +25,7 @@ const (
 )
 
 // Schedule makes a backup whenever the newest one of the cluster in a folder is older than the interval. It
-// keeps no plan of its own, so a restart changes nothing, and the folder may be local or shared.
+// keeps no plan of its own, so a restart only delays a backup, and the folder may be local or shared.
 //
 // In a shared folder, an unfinished file is the claim of its writer. A node creates its own, and gives way if it
 // then sees another. That needs no locks of the file system, and a node that hangs delays the others only by
@@ -35,6 +35,7 @@ type Schedule struct {
 	Every         time.Duration
 	Keep          int // at least 1
 	Cluster, Node string
+	Spread        time.Duration // no backup begins for a random time below this, so that nodes that start together do not stay in step
 
 	Sync  func(context.Context) error // returns nil once the node has all that a majority has accepted
 	Write func(io.Writer) error       // writes a backup
@@ -43,7 +44,8 @@ type Schedule struct {
 	Tally *Tally
 	Log   hclog.Logger
 
-	grown map[entry]time.Time // when each unfinished file was first seen with its size
+	earliest time.Time           // of a backup
+	grown    map[entry]time.Time // when each unfinished file was first seen with its size
 }
 
 // Run makes backups until ctx ends. It leaves its goroutine behind if that hangs in the file system, as on a
@@ -62,6 +64,7 @@ func (s *Schedule) Run(ctx context.Context) {
 }
 
 func (s *Schedule) loop(ctx context.Context) {
+	s.earliest = time.Now().Add(s.firstPause())
 	retry := time.Duration(0)
 	for ctx.Err() == nil {
 		wait, err := s.look(ctx)
@@ -78,6 +81,19 @@ func (s *Schedule) loop(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// firstPause returns how long the node makes no backup after its start. If it has died in a backup, that counts as
+// a failure and the pause is long, because the backup may have taken all memory.
+func (s *Schedule) firstPause() time.Duration {
+	pause := rand.N(s.Spread + 1)
+	l, _ := list(s.Dir, s.Cluster, s.Now().Add(maxAhead)) // look reports the error
+	if slices.ContainsFunc(l.unfinished, func(e entry) bool { return e.node == s.Node }) {
+		pause += min(maxRetry, s.Every)
+		s.Tally.Failed()
+		s.Log.Error("the backup failed: the node ended in the middle of it. Check that it has enough memory", "folder", s.Dir)
+	}
+	return pause
 }
 
 // advice returns the end of the log's line about a failure.
@@ -97,6 +113,10 @@ func advice(err error) string {
 func (s *Schedule) look(ctx context.Context) (wait time.Duration, err error) {
 	if _, wait, err = s.turn(ctx, ""); wait > 0 || err != nil {
 		return wait, err
+	}
+	if wait = time.Until(s.earliest); wait > 0 {
+		s.Log.Info("a backup is due", "begins_in", wait.Round(time.Second).String())
+		return wait, nil
 	}
 	if err := s.Sync(ctx); err != nil {
 		return 0, err

@@ -156,12 +156,35 @@ func TestNodeThatHangsInABackupStopsAndIsTakenOver(t *testing.T) {
 	})
 }
 
-func TestFileThatACrashHasLeftIsDeleted(t *testing.T) {
+func TestCrashInABackupIsAFailureAndDelaysTheNextOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir, begin := t.TempDir(), time.Now()
 		plant(t, dir, "."+of(begin, 0)+".new-123")
-		newNode(t, dir, "n1").run(t, time.Minute)
-		wantFiles(t, dir, of(begin, 0))
+		n := newNode(t, dir, "n1")
+		n.run(t, maxRetry+time.Minute)
+		wantFiles(t, dir, of(begin.Add(maxRetry), 0))
+		if _, failures := n.Tally.Counts(); failures != 1 {
+			t.Errorf("%d failures", failures)
+		}
+	})
+}
+
+func TestNodesThatStartTogetherMakeTheirBackupsAtDifferentTimes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var all []*node
+		for range 6 {
+			n := newNode(t, t.TempDir(), "n1")
+			n.Keep, n.Spread = 1, every/10
+			all = append(all, n.start(t))
+		}
+		pass(every + every/2)
+		var files []string
+		for _, n := range all {
+			files = append(files, names(t, n.Dir)...)
+		}
+		if len(files) != len(all) || slices.Min(files) == slices.Max(files) {
+			t.Errorf("the folders have %q", files)
+		}
 	})
 }
 
