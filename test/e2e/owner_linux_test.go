@@ -98,6 +98,13 @@ func TestRunbookWorksOnAPackagedMachine(t *testing.T) {
 	m.sh("sudo moniker admin audit --by nobody").Want(t, exitDone, "restore (cluster ")
 }
 
+func TestEmptyFolderOfRootIsNoReasonToRunAsRoot(t *testing.T) {
+	r := newPackaged(t, 0, 0o755).sh("sudo -u moniker moniker serve").Want(t, exitRefused, "sudo chown -R 65534 ")
+	if strings.Contains(r.Err, "sudo -u root") {
+		t.Error(r.Err)
+	}
+}
+
 func TestVolumeOfRootThatAGroupMayWriteIsUsable(t *testing.T) {
 	m := newPackaged(t, 0, 0o775|os.ModeSetgid)
 	m.start("sudo -u moniker", "--name n1 --init")()

@@ -34,6 +34,9 @@ func CheckUser(dir, command, input string) error {
 	}
 	do := fmt.Sprintf("Nothing was changed. Run the command as that user:\n  %s\nOnly if %s shall run the node from now on: sudo chown -R %d %s",
 		line, userName(self), self, cli.QuoteArg(dir))
+	if files, err := os.ReadDir(dir); owner == 0 && err == nil && len(files) == 0 { // as after sudo mkdir
+		do = fmt.Sprintf("Nothing was changed. To give the folder to %s: sudo chown -R %d %s", userName(self), self, cli.QuoteArg(dir))
+	}
 	return cli.Failf(do, "%s belongs to the user %s, and this command runs as %s.", cli.Path(dir), userName(owner), userName(self))
 }
 
