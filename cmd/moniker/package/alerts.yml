@@ -227,6 +227,15 @@ groups:
           description: This is a flood, or limit.address or limit.connections is too low.
           runbook: MAINTENANCE.md#what-to-do-when
 
+      - alert: MonikerAllRefused
+        expr: increase(moniker_ssh_refused_total[10m]) > 3 and increase(moniker_ssh_proven_total[10m]) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The node at {{ $labels.instance }} refuses connections, and no client logs in.
+          description: Its log says why. Behind a load balancer, check that --proxy-from has the balancer's address, and that it sends the PROXY header.
+          runbook: MAINTENANCE.md#load-balancers
+
       - alert: MonikerCodesGuessed
         expr: sum by (job, namespace, cluster) (increase(moniker_codes_wrong_total[30m])) > 20
         for: 1m

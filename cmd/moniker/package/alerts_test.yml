@@ -366,3 +366,18 @@ tests:
       - eval_time: 190m
         expr: *firing
         exp_samples: []
+
+  - name: n1 refuses all clients, and n2 only some
+    interval: 1m
+    input_series:
+      - {series: 'up{job="moniker", instance="n1"}', values: 1x30}
+      - {series: 'moniker_standing{job="moniker", instance="n1"}', values: 0x30}
+      - {series: 'moniker_ssh_refused_total{job="moniker", instance="n1"}', values: 0+2x30}
+      - {series: 'moniker_ssh_proven_total{job="moniker", instance="n1"}', values: 5x30}
+      - {series: 'moniker_ssh_refused_total{job="moniker", instance="n2"}', values: 0+2x30}
+      - {series: 'moniker_ssh_proven_total{job="moniker", instance="n2"}', values: 0+1x30}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="MonikerAllRefused", instance="n1"}', value: 1}
