@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"regexp"
 
 	"github.com/pires/go-proxyproto"
 )
@@ -30,9 +31,6 @@ var (
 	ErrMalformed = errors.New("its PROXY header is malformed")
 )
 
-// The stream module of nginx writes an IPv4 address into a line for TCP6 if the families of the two ends differ.
-func init() { proxyproto.V1AcceptIPv4InTCP6 = true }
-
 // IsHeader reports whether the first bytes of a connection are those of a header.
 func IsHeader(first []byte) bool {
 	return bytes.HasPrefix(first, proxyproto.SIGV1) || bytes.HasPrefix(first, proxyproto.SIGV2)
@@ -49,6 +47,7 @@ type Conn struct {
 // as that of a health check does, the balancer counts as the client. Further fields (TLVs) are ignored.
 func Read(nc net.Conn) (*Conn, error) {
 	r := bufio.NewReaderSize(nc, 2*longestLine)
+	from := r
 	first, err := r.Peek(1)
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
@@ -56,9 +55,9 @@ func Read(nc net.Conn) (*Conn, error) {
 	case err != nil:
 		return nil, ErrClosed
 	case first[0] == proxyproto.SIGV1[0]:
-		bufferLine(r)
+		from = wholeLine(r)
 	}
-	header, err := proxyproto.Read(r)
+	header, err := proxyproto.Read(from)
 	switch {
 	case errors.Is(err, proxyproto.ErrNoProxyProtocol):
 		return nil, ErrMissing
@@ -73,14 +72,23 @@ func Read(nc net.Conn) (*Conn, error) {
 	return c, nil
 }
 
-// bufferLine waits until r has a whole line, because the parser refuses one that comes in pieces.
-func bufferLine(r *bufio.Reader) {
-	for n := 1; n <= longestLine; n++ {
-		if line, err := r.Peek(n); err != nil || line[n-1] == '\n' {
-			return
+// wholeLine reads a header of version 1 and returns it for the parser, which refuses one that comes in pieces.
+func wholeLine(r *bufio.Reader) *bufio.Reader {
+	var line []byte
+	for len(line) < longestLine && !bytes.HasSuffix(line, []byte("\n")) {
+		b, err := r.ReadByte()
+		if err != nil {
+			break
 		}
+		line = append(line, b)
 	}
+	if bytes.HasPrefix(line, []byte("PROXY TCP6 ")) { // nginx writes an IPv4 address there if the families of the two ends differ
+		line = plainIPv4.ReplaceAll(line, []byte(" ::ffff:$1"))
+	}
+	return bufio.NewReader(bytes.NewReader(line))
 }
+
+var plainIPv4 = regexp.MustCompile(` (\d+\.)`)
 
 // RemoteAddr returns the address of the client.
 func (c *Conn) RemoteAddr() net.Addr { return c.client }
