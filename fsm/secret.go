@@ -31,14 +31,21 @@ func (c SetSecret) fields(x *wire.Coder) Command {
 }
 
 func (c SetSecret) run(t *tx) Answer {
-	switch s, had := t.members.Secret(); {
+	s, had := t.members.Secret()
+	switch {
 	case s.Inherited:
 	case had && s.Fingerprint == c.Fingerprint:
 		return Answer{Code: OK}
 	case had && c.First:
 		return refuse(Exists)
 	}
-	return done(t.members.SetSecret(t.Turn, c.Fingerprint, c.By))
+	at := t.members.SetSecret(t.Turn, c.Fingerprint, c.By)
+	for _, m := range t.members.Members() {
+		if _, present := t.members.Named(m.Name); !had && !present { // it was removed before the cluster had a secret
+			t.members.SetBarred(t.Turn, m.Name, true)
+		}
+	}
+	return done(at)
 }
 
 // PermitNode lets the secret admit a node again whose name an operator has removed.

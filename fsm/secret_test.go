@@ -87,6 +87,15 @@ func TestRemovedNameDoesNotReturnByTheSecret(t *testing.T) {
 	st.ok(newA, admit("SHA256:e", "n2", "b:1")) // the token has permitted the name
 }
 
+func TestNameThatWasRemovedBeforeTheFirstSecretStaysOut(t *testing.T) {
+	st := newStory(t)
+	st.ok(incA, RemoveMember{nodeB})
+	st.ok(0, Register{nodeA, newA, incA, "a:1", "a:2", Newest})
+	st.ok(0, RaiseLevel{Level: Newest})
+	st.ok(newA, SetSecret{Fingerprint: "f", First: true})
+	st.refused(newA, admit("SHA256:c", "n2", "b:1"), Unwanted)
+}
+
 func TestReplacementsDoNotUseUpTheLimitOfMembers(t *testing.T) {
 	st := secretStory(t)
 	st.ok(newA, SetSetting{Name: setting.LimitMembers, Value: 3})
