@@ -42,6 +42,9 @@ func (o OtherClusters) Warnings(self string) (all []Warning) {
 	return all
 }
 
+// unmounted comes first in the advice, because all other steps empty a folder.
+const unmounted = "First check that each node's volume is mounted, and which cluster has your users' data.\n"
+
 func callWarning(c transport.Caller, self string) Warning {
 	other := "another cluster"
 	if c.Cluster != "" {
@@ -49,7 +52,7 @@ func callWarning(c transport.Caller, self string) Warning {
 	}
 	return Warning{
 		What: fmt.Sprintf("nodes of %s dial %s from %s, so there may be two chats with the same names", other, self, c.Host),
-		Do: fmt.Sprintf("If this cluster was recovered or restored from theirs, stop them and let them join here with an empty folder.\n"+
+		Do: fmt.Sprintf(unmounted+"If this cluster was recovered or restored from theirs, stop them and let them join here with an empty folder.\n"+
 			"If %s was their member and has made this cluster with --init, %s", self, rejoin(self, "one of them")),
 	}
 }
@@ -57,7 +60,7 @@ func callWarning(c transport.Caller, self string) Warning {
 func (t TakenAddress) warning() Warning {
 	return Warning{
 		What: fmt.Sprintf("another cluster (%s) answers at %s, the address of %s, so there may be two chats with the same names", t.Cluster, t.Addr, t.Node),
-		Do: fmt.Sprintf("If %s has lost its folder and was started with --init, %s\nIf that cluster was recovered or restored from this one, stop this node and let it join there with an empty folder.",
+		Do: fmt.Sprintf(unmounted+"If %s has lost its folder and was started with --init, %s\nIf that cluster was recovered or restored from this one, stop this node and let it join there with an empty folder.",
 			t.Node, rejoin(t.Node, "this node")),
 	}
 }
