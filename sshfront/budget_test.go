@@ -3,6 +3,7 @@ package sshfront
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"slices"
@@ -33,9 +34,10 @@ func budgeted(t *testing.T, memory int64, goodbye time.Duration) (*testServer, *
 
 // fillPipes starts n commands on a connection and pipes as much into each as the node takes.
 func (h *testServer) fillPipes(c *ssh.Client, n int) (all []*testUser) {
-	for range n {
+	for i := range n {
 		all = append(all, h.session(c))
-		h.must(all[len(all)-1].session.Start("send --lines @bob"))
+		// With an id, a pause of a busy machine does not end the reading ahead.
+		h.must(all[i].session.Start(fmt.Sprintf("send --lines --id pipe%d @bob", i)))
 	}
 	text := bytes.Repeat([]byte(strings.Repeat("y", 99)+"\n"), (sshWindow+800<<10)/100)
 	var wg sync.WaitGroup

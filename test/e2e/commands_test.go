@@ -273,7 +273,7 @@ func TestReadmeTextNamesTestedCommands(t *testing.T) {
 	for _, command := range shown {
 		kind, name := commandIn(command)
 		steps := map[string]func() []step{"chat": chatSteps, "demo": demoSteps}[kind]
-		if steps == nil {
+		if steps == nil || name == "/readyz" || name == "/healthz" { // pages of the port for metrics
 			continue
 		}
 		found[kind]++

@@ -231,6 +231,8 @@ func TestLevelsFollowImportance(t *testing.T) {
 		other.Start()
 		step("the majority returns", 30*time.Second, leader, `n\d leads`, other.Name+` answers again`, `?^\[WARN\] +(n\d is gone|lines take long)`)
 
+		leader = c.Leader()
+		other = c.Others(leader)[0]
 		c.must(leader.Do(fsm.RemoveMember{Node: other.ID}))
 		step("a removal", 30*time.Second, leader, other.Name+` is gone: it was removed`, `?this node.* was removed from the cluster`)
 	})

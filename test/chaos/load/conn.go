@@ -106,6 +106,9 @@ func (w *faultyConn) Read(p []byte) (int, error) {
 				}
 			}
 		}
+		if n > 0 {
+			w.awaitUsable() // the fault may have begun during the read
+		}
 		return n, err
 	}
 }
