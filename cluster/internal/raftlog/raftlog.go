@@ -125,10 +125,11 @@ func judge(l *base.LogLine, leaving bool) {
 	case k == quorum:
 		l.Level, l.Text = hclog.Warn, "lost the majority, so this node no longer leads"
 	default:
-		l.Level, l.Args = hclog.Warn, slices.Clone(l.Args)
-		if errors.Is(cause(err), os.ErrDeadlineExceeded) { // "msgpack decode error" would read like damage
-			l.Args[slices.Index(l.Args, any("error"))+1] = cause(err)
-		}
+		l.Level = hclog.Warn
+	}
+	if why := cause(err); k == link && (isCut(why) || errors.Is(why, os.ErrDeadlineExceeded)) {
+		l.Args = slices.Clone(l.Args)
+		l.Args[slices.Index(l.Args, any("error"))+1] = why // "msgpack decode error" would read like damage
 	}
 }
 

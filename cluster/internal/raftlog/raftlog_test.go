@@ -80,7 +80,7 @@ func TestConnectionsThatKeepBreakingAreLogged(t *testing.T) {
 			ended = io.EOF
 		}
 		l.Error("failed to appendEntries to", "peer", raft.ServerID("n2"), "error", ended)
-		l.Error("failed to appendEntries to", "peer", raft.ServerID("n3"), "error", syscall.ECONNRESET)
+		l.Error("failed to appendEntries to", "peer", raft.ServerID("n3"), "error", decodeError{syscall.ECONNRESET})
 		clock.Advance(time.Second)
 	}
 	if want := "[WARN]  raft: failed to appendEntries to: peer=n3 error=\"connection reset by peer\"\n"; out.String() != want {
