@@ -24,7 +24,11 @@ func SecretToken(secret string) (JoinToken, error) {
 }
 
 // Fingerprint returns a text by which two tokens can be compared. Unlike Key, it is of no use in a proof.
+// It is empty for the zero value.
 func (t JoinToken) Fingerprint() string {
+	if t.ID == "" {
+		return ""
+	}
 	mac := hmac.New(sha256.New, t.Secret[:])
 	mac.Write([]byte("moniker fingerprint v1"))
 	return hex.EncodeToString(mac.Sum(nil)[:16])

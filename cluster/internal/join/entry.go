@@ -142,7 +142,7 @@ func (e *Entry) compareSecret(ctx context.Context) (warning string) {
 	e.machine.View(func(s *fsm.State) { secret, had = s.Members().Secret() })
 	own := e.shared.Secret.Fingerprint()
 	switch {
-	case e.shared.Secret.ID == "" || secret.Fingerprint == own && !secret.Inherited:
+	case own == "" || secret.Fingerprint == own && !secret.Inherited:
 	case e.view.Level() < fsm.KindSetSecret.Level():
 		return "no node can join by the secret before 'moniker admin upgrade'"
 	case had && !secret.Inherited:

@@ -111,9 +111,7 @@ func (b backups) schedule(ctx context.Context) {
 	}
 	every, _ := amount.Span(typedEvery)
 	keep, _ := amount.Number(typedKeep)
-	select {
-	case <-b.node.Ready():
-	case <-ctx.Done():
+	if !await(ctx, b.node.Ready()) {
 		return
 	}
 	(&backupdir.Schedule{

@@ -14,8 +14,6 @@ import (
 	"sync"
 	"syscall"
 
-	"golang.org/x/term"
-
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/backupdir"
@@ -55,14 +53,13 @@ func save(ctx context.Context, dir string, call socket.Call, s Streams) (exit in
 
 // saveToOutput is save for standard output.
 func saveToOutput(ctx context.Context, dir string, call socket.Call, s Streams) (exit int, err error) {
-	file, ok := s.Out.(*os.File)
-	if ok && term.IsTerminal(int(file.Fd())) { // a terminal that does not report its width looks like a file to the node
+	if isTerminal(s.Out) { // a terminal that does not report its width looks like a file to the node
 		return 0, admin.BackupToTerminal()
 	}
 	info, commit := infoOf(s.Out), func() error { return nil }
 	regular := info != nil && info.Mode().IsRegular()
 	if regular {
-		commit = file.Sync
+		commit = s.Out.(*os.File).Sync
 	}
 	var said bytes.Buffer
 	exit, unsaved, err := receive(ctx, dir, call, s.Out, commit, &said)

@@ -95,11 +95,3 @@ func parseSecret(text, source string) (transport.JoinToken, error) {
 func looksLikePath(text string) bool {
 	return strings.HasPrefix(strings.TrimLeft(text, ".~"), "/") && (strings.ContainsAny(text, "-_.~") || text == strings.ToLower(text))
 }
-
-// fingerprintOf returns nothing for the zero value.
-func fingerprintOf(secret transport.JoinToken) string {
-	if secret.ID == "" {
-		return ""
-	}
-	return secret.Fingerprint()
-}

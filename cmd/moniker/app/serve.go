@@ -203,7 +203,7 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 		Self: p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(), Ready: node.Ready(),
 		Age:    func() time.Duration { return node.Health().Away },
 		Backup: backups.write, BackupEnded: backups.ended,
-		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys, Secret: fingerprintOf(p.secret),
+		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys, Secret: p.secret.Fingerprint(),
 	})
 	front, err := newFront(p, node, commands)
 	if err != nil {

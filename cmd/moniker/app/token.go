@@ -10,8 +10,6 @@ import (
 	"regexp"
 	"strings"
 
-	"golang.org/x/term"
-
 	"moniker/cmd/moniker/cli"
 	"moniker/sshfront/plain"
 	"moniker/transport"
@@ -97,7 +95,7 @@ func (s Streams) open(ctx context.Context, path string) (io.ReadCloser, error) {
 	if path != stdin {
 		return os.Open(path)
 	}
-	if in, ok := s.In.(*os.File); ok && term.IsTerminal(int(in.Fd())) {
+	if isTerminal(s.In) {
 		return nil, errors.New("it is a terminal. Name the file, or add < FILE")
 	}
 	r, w := io.Pipe()
