@@ -18,7 +18,7 @@ const (
 // SecretKey is the Key of the events about the secret, which are those of join tokens.
 const SecretKey = "secret"
 
-// Secret is what the cluster knows of the secret that all its nodes share, and with which new ones join.
+// Secret is the record of the secret that all its nodes share, and with which new ones join.
 // Feature level 3 has it. The fingerprint proves nothing, so a copy of the state admits no node.
 type Secret struct {
 	Fingerprint string // empty if it was revoked

@@ -45,7 +45,7 @@ func (s *Survey) slowest() (cause Slow, slow bool) {
 	return cause, cause.Took >= timing.SlowStep
 }
 
-// troubles is what was last logged about slowness, clocks and lag.
+// troubles records the last log lines about slowness, clocks and lag.
 type troubles struct {
 	slow, clock base.Trouble
 	cause       Slow

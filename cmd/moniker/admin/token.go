@@ -114,7 +114,7 @@ func (c *call) tokenList(cmd *cobra.Command, _ []string) error {
 	})
 }
 
-// secretJSON is what the cluster knows of the secret that its nodes share.
+// secretJSON describes the secret that the nodes share.
 type secretJSON struct {
 	State       string   `json:"state"`            // registered, revoked or none
 	Fingerprint text     `json:"fingerprint"`      // null unless it is registered

@@ -17,7 +17,7 @@ import (
 	"moniker/transport"
 )
 
-// enrolment is what a node needs to become a member.
+// enrolment makes a node a member of a cluster.
 type enrolment struct {
 	config  Config
 	folder  *folder.Folder

@@ -10,7 +10,7 @@ import (
 	"moniker/cmd/moniker/cli"
 )
 
-// CheckUser returns an error if dir is the folder of another user. command is what that user would run,
+// CheckUser returns an error if dir is the folder of another user. command is the command line for that user,
 // without the name of the program, and input is a file for its standard input, or "". Open checks this too,
 // but does not know the whole command.
 //

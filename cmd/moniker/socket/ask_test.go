@@ -29,7 +29,7 @@ func repeats(_ context.Context, question string) string { return question + " ye
 func TestOnlyClientAtTerminalIsAsked(t *testing.T) {
 	dir := t.TempDir()
 	serving(t, dir, Server{Run: asks})
-	for want, call := range map[string]Call{"sure? yes": {Ask: repeats}, "": {Width: 80}} { // the second is what 0.2.0 sends
+	for want, call := range map[string]Call{"sure? yes": {Ask: repeats}, "": {Width: 80}} { // 0.2.0 sends the second
 		var out bytes.Buffer
 		if exit, err := Do(t.Context(), dial(t, dir), call, Streams{Out: &out, Err: &out}); exit != 0 || err != nil || out.String() != want {
 			t.Errorf("exit %d, %v, %q; want %q", exit, err, out.String(), want)

@@ -23,7 +23,7 @@ type entry struct {
 	size       int64
 }
 
-// listing is what a folder has of one cluster.
+// listing has the files of one cluster in a folder.
 type listing struct {
 	whole      []entry // oldest first, without those that are ahead
 	unfinished []entry

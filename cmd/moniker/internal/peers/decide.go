@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// description is what an empty node says of itself, as JSON. Readers ignore unknown fields.
+// description is the answer of an empty node, as JSON. Readers ignore unknown fields.
 type description struct {
 	Name   string   `json:"name"`
 	Peer   string   `json:"peer"` // its entry in Peers; empty while it has not found that
@@ -14,7 +14,7 @@ type description struct {
 	Called string   `json:"called"` // who has lately dialled it as a member of a cluster; empty: no node has
 }
 
-// sighting is what was found at one address of the list.
+// sighting is the result of dialling one address of the list.
 type sighting struct {
 	addr    string
 	node    string // its id; empty if no node answered
