@@ -9,16 +9,20 @@ import (
 )
 
 // Ready returns a channel that is closed when the node serves. By then its incarnation is
-// registered, so it has applied everything that was committed before.
+// registered, so it has applied everything that was committed before. A node that has
+// joined is ready for the first time only when its archive is complete.
 func (n *Node) Ready() <-chan struct{} { return n.entry.Ready().Done() }
 
 // Admits returns a channel that is closed when users may connect, which is never after Ready. It is closed
-// from the start unless the node has Shared.Peers. Then a new node waits for its vote, and a new cluster
-// for all its peers.
+// from the start unless the node has Shared.Peers. Then a new node waits for its vote and its archive, and a
+// new cluster for all its peers.
 func (n *Node) Admits() <-chan struct{} { return n.entry.Open().Done() }
 
-// Awaits returns what Admits waits for, or nothing.
+// Awaits returns what Admits and Ready wait for, or nothing.
 func (n *Node) Awaits() string { return n.entry.Awaits() }
+
+// Copies reports whether the node has joined, and is still getting the cluster's data from the other nodes.
+func (n *Node) Copies() bool { return n.entry.Copies() }
 
 // Name returns the node's name.
 func (n *Node) Name() string { return n.env.Name }
@@ -29,8 +33,8 @@ func (n *Node) Health() Health { return n.judge.Health() }
 
 // Open returns a new seat without a name. key is the key that the user authenticated with;
 // if it is empty, it is the identity's first key. wake is called from a goroutine of the
-// node when the result of Holds has changed, or the Standing in the node's Health. It must
-// not block.
+// node when the result of Holds has changed, or the Standing in the node's Health, and when the
+// user has read further at another terminal. It must not block.
 func (n *Node) Open(who id.Identity, key id.Fingerprint, wake func()) *Seat {
 	return n.seats.Open(who, key, wake)
 }
@@ -55,6 +59,9 @@ func (n *Node) View(f func(*fsm.State)) { n.machine.View(f) }
 // Feed returns the events that this node has applied.
 func (n *Node) Feed() *Feed { return n.machine.Feed() }
 
+// Archive returns this node's archive, which has all messages.
+func (n *Node) Archive() *Archive { return n.archiver }
+
 // Image returns an image of the newest state that this node has applied. It takes
 // microseconds.
 func (n *Node) Image() *fsm.Image { return n.machine.Image() }
@@ -63,7 +70,9 @@ func (n *Node) Image() *fsm.Image { return n.machine.Image() }
 // what this node knows of the cluster.
 func (n *Node) Status(ctx context.Context) Status {
 	s := n.survey.Status(ctx)
-	s.Waits, s.Awaits = n.search.Waits(), n.Awaits()
+	if s.Waits = n.search.Waits(); !n.entry.Open().IsSet() {
+		s.Awaits = n.Awaits()
+	}
 	return s
 }
 
@@ -72,7 +81,7 @@ func (n *Node) Counts() Counts {
 	_, _, hasLeader := n.view.Leader()
 	others, calls := n.others.Seen()
 	c := Counts{
-		TimesLeading: n.leadership.Times(), IncarnationsLost: n.keeper.Lost(), ReadsConfirmed: n.reader.Confirmed(),
+		TimesLeading: n.leadership.Times(), Failovers: n.failover.Stood(), IncarnationsLost: n.keeper.Lost(), ReadsConfirmed: n.reader.Confirmed(),
 		SnapshotsInstalled: n.installed.Load(), OtherClusterCalls: calls, TakenAddresses: int64(len(others.Taken)),
 		LogBytes: n.store.Size(), Sessions: int64(n.seats.Count()), Standing: standingGauge(n.Health().Standing),
 		Leads: gauge(n.leadership.Leads()), Ready: gauge(n.entry.Ready().IsSet()), HasLeader: gauge(hasLeader),
@@ -84,6 +93,8 @@ func (n *Node) Counts() Counts {
 		c.Lag = -1
 	}
 	c.Applied, c.Messages, c.SnapshotsTaken, c.FeedLost = n.machine.Counts()
+	erased := n.scrubber.Report()
+	c.ErasedTextSince, c.ErasedTextOverdue = erased.Since/1000, gauge(erased.Overdue)
 	c.Proposed, c.Resent, c.OutboxPending = n.stream.Counts()
 	c.LeaderChanges, c.TimesWaiting, c.TimesReadOnly = n.judge.Counts()
 	return c

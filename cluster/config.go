@@ -35,6 +35,8 @@ type Config struct {
 	// none. authority is nil if this node shall not have the key. KeepCA may be nil.
 	KeepCA func(c transport.Credentials, authority *transport.Authority) error
 
+	Archive ArchiveStore // nil for a node without an archive; Run closes it, as it does Store
+
 	Store  store.Store
 	Clock  Clock
 	Random func() uint64 // for incarnations

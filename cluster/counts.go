@@ -8,6 +8,7 @@ type Counts struct {
 	Resent             int64 // how often a command was sent to a leader again
 	LeaderChanges      int64 // how often this node saw a new leader or a new term
 	TimesLeading       int64 // how often this node became leader
+	Failovers          int64 // how often it stood for election because a majority had lost the leader, before raft's time-out
 	IncarnationsLost   int64 // how often other nodes ended its incarnation while it ran: expired, replaced or removed
 	TimesWaiting       int64 // how often users' input began to wait for the leader
 	TimesReadOnly      int64 // how often its lease may have ended
@@ -32,6 +33,9 @@ type Counts struct {
 	Lag            int64 // milliseconds for which another node has had an entry that is not applied here; -1 if that is not known
 	ClockAhead     int64 // milliseconds that its wall clock is ahead of the other nodes'; zero if that is not known
 	TakenAddresses int64 // addresses of members at which another cluster answers
+
+	ErasedTextSince   int64 // Unix time in seconds since which its files may have erased text; zero if they have none
+	ErasedTextOverdue int64 // 1 while that is longer than erase.within, else 0
 }
 
 // standingGauge returns a standing as a metric value. The numbers are append-only.

@@ -27,8 +27,8 @@
 // # What it does not know
 //
 // SSH, terminals, what a chat command is, and the wall clock, except to stamp
-// entries for people to read. Clock, network and stores are handed to it, so that
-// whole clusters run in virtual time.
+// entries and to let messages expire. Clock, network and stores are handed to it, so
+// that whole clusters run in virtual time.
 //
 // # Parts
 //
@@ -42,17 +42,22 @@
 //	timing       time-outs that suit the disks and links
 //	peer         addresses of other nodes, and the messages to them
 //	roster       which nodes may connect
+//	archiver     writes the archive, and fills its gaps from other nodes
 //	raftguard    starts raft, and has every guard against its faults
 //	leader       the batcher and cluster time, forwarding, reads, handover
+//	failover     replaces a leader that is gone, before raft's time-outs
 //	outbox       this node's numbered commands, until it has applied them
 //	incarnation  this node's lease, its users' seats, its health
 //	integrity    stops a node whose state has diverged or was rolled back
 //	survey       status, measurements, other clusters
+//	retention    proposes which messages expire
+//	scrub        removes erased text from this node's files
 //	secrets      SSH host keys and the CA, outside the log
 //	join         admits new nodes
 //	membership   changes raft's configuration, removal, search, feature level
 //
-// Package store has the files. epoch.go reads and writes them while no node runs. Package fake has
+// Package archive has the SQLite file of the archive.
+// Package store has the other files. epoch.go reads and writes them while no node runs. Package fake has
 // what the tests of the parts share.
 //
 // # One message, from end to end

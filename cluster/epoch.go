@@ -12,8 +12,10 @@ import (
 	"moniker/cluster/internal/integrity"
 	"moniker/cluster/store"
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
+	"moniker/fsm/wire"
 )
 
 // Remains is what the store of a stopped node has.
@@ -28,6 +30,51 @@ type Remains struct {
 	NeverJoined bool
 	// Known has the newest entry that each other node is known to have applied.
 	Known map[id.Node]id.Index
+	// Archive has the rows and erasures of the entries after the snapshot.
+	Archive Sequel
+}
+
+// Sequel is the rows and erasures of some entries. The archive of a stopped node or of a backup needs it to
+// continue with a later state, such as that of a new epoch.
+type Sequel struct {
+	Entries archival.Range
+	archival.Batch
+}
+
+// SequelOf returns the empty sequel that begins after a state.
+func SequelOf(s *fsm.State) Sequel {
+	return Sequel{Entries: archival.Range{After: s.Applied(), Through: s.Applied()}}
+}
+
+// Extend adds what has changed until the state s. So the jump of the index in a new epoch is no gap.
+func (q *Sequel) Extend(b archival.Batch, s *fsm.State) {
+	q.Add(b)
+	q.Entries.Through = s.Applied()
+}
+
+// Coverage returns what becomes of an archive's coverage with the sequel.
+func (q *Sequel) Coverage(c archival.Coverage) archival.Coverage {
+	gaps := c.Gaps.With(archival.Range{After: c.Through, Through: q.Entries.Through})
+	return archival.Coverage{Through: q.Entries.Through, Gaps: gaps.Without(q.Entries), Lost: c.Lost.Without(q.Entries)}
+}
+
+// Code implements wire.Coded.
+func (q *Sequel) Code(x *wire.Coder) {
+	wire.Uint(x, &q.Entries.After)
+	wire.Uint(x, &q.Entries.Through)
+	q.Batch.Code(x)
+}
+
+func (q *Sequel) record(c archival.Changes, s *fsm.State) {
+	if c.Begins { // no earlier entry has rows
+		q.Entries.After = 0
+	}
+	for _, l := range c.Seed {
+		for _, m := range l.Messages {
+			q.Rows = append(q.Rows, archival.Row{Place: l.Place, Version: m.ID, Message: m})
+		}
+	}
+	q.Extend(c.Batch, s)
 }
 
 // ReadStore reads the store of node self, which must not run. It applies every entry of the
@@ -44,7 +91,7 @@ func ReadStore(ctx context.Context, s store.Store, self id.Node, progress func(d
 		return Remains{}, fmt.Errorf("read the log: %w", err)
 	}
 	servers, first := from.Configuration.Servers, from.Index+1
-	left := Remains{State: state, Term: from.Term, Index: id.Index(from.Index), Alone: true}
+	left := Remains{State: state, Term: from.Term, Index: id.Index(from.Index), Alone: true, Archive: SequelOf(state)}
 	configured := from.ConfigurationIndex
 	for index := first; index <= last && ctx.Err() == nil; index++ {
 		var l raft.Log
@@ -54,9 +101,11 @@ func ReadStore(ctx context.Context, s store.Store, self id.Node, progress func(d
 		switch l.Type {
 		case raft.LogCommand:
 			// The comparison with the leader's state helps no more, because nobody else is left.
-			if _, err := state.ApplyUnchecked(id.Index(index), l.Term, l.Data); err != nil {
+			out, err := state.ApplyUnchecked(id.Index(index), l.Term, l.Data)
+			if err != nil {
 				return Remains{}, err
 			}
+			left.Archive.record(out.Archive, state)
 		case raft.LogConfiguration:
 			servers, configured = raft.DecodeConfiguration(l.Data).Servers, index
 		}

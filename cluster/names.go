@@ -5,10 +5,12 @@ import (
 	"io"
 	"time"
 
+	"moniker/cluster/internal/archiver"
 	"moniker/cluster/internal/base"
 	"moniker/cluster/internal/incarnation"
 	"moniker/cluster/internal/integrity"
 	"moniker/cluster/internal/join"
+	"moniker/cluster/internal/peer"
 	"moniker/cluster/internal/raftguard"
 	"moniker/cluster/internal/replica"
 	"moniker/cluster/internal/secrets"
@@ -68,6 +70,16 @@ type (
 	Health = incarnation.Health
 	// Standing says how a node may act for its users.
 	Standing = incarnation.Standing
+)
+
+// The archive.
+type (
+	// Archive is the archive of a running node.
+	Archive = archiver.Archiver
+	// ArchiveStore holds an archive. Package archive has one in an SQLite file.
+	ArchiveStore = archiver.Store
+	// ArchiveReport is the condition of a node's archive.
+	ArchiveReport = peer.Archive
 )
 
 // Standings. The later ones are worse, except for Starting.

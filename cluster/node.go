@@ -12,7 +12,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"moniker/cluster/internal/archiver"
 	"moniker/cluster/internal/base"
+	"moniker/cluster/internal/failover"
 	"moniker/cluster/internal/incarnation"
 	"moniker/cluster/internal/integrity"
 	"moniker/cluster/internal/join"
@@ -22,7 +24,9 @@ import (
 	"moniker/cluster/internal/peer"
 	"moniker/cluster/internal/raftguard"
 	"moniker/cluster/internal/replica"
+	"moniker/cluster/internal/retention"
 	"moniker/cluster/internal/roster"
+	"moniker/cluster/internal/scrub"
 	"moniker/cluster/internal/secrets"
 	"moniker/cluster/internal/survey"
 	"moniker/cluster/internal/timing"
@@ -51,12 +55,16 @@ type Node struct {
 	timing        *timing.Timing
 	configuration *raftguard.Configuration
 	witness       *integrity.Witness
+	archiver      *archiver.Archiver
+	snapshots     *replica.Pacer
+	scrubber      *scrub.Scrubber
 
 	// Other nodes.
 	peers    *peer.Peers
 	gate     *roster.Gate
 	trans    *raftguard.Transport
 	timeouts *raftguard.Timeouts
+	failover *failover.Watcher
 	others   *survey.Observer
 	survey   *survey.Survey
 	comparer *integrity.Comparer
@@ -70,6 +78,7 @@ type Node struct {
 	leadership *leader.Leadership
 	reader     *leader.Reader
 	handover   *leader.Handover
+	expirer    *retention.Expirer
 
 	// Membership.
 	secrets    *secrets.Keeper
@@ -83,6 +92,9 @@ type Node struct {
 // until Run is called.
 func New(c Config) (*Node, error) {
 	if err := c.Validate(); err != nil {
+		return nil, err
+	}
+	if err := archiver.Check(c.Archive, c.Store.Log, c.Store.Snapshots); err != nil {
 		return nil, err
 	}
 	n := &Node{store: new(c.Store), timing: timing.New(), env: base.NewEnv(base.About{
@@ -107,10 +119,20 @@ func New(c Config) (*Node, error) {
 	if err := n.wireNetwork(c); err != nil {
 		return nil, err
 	}
+	n.archiver = archiver.New(n.env, n.machine, c.Archive)
+	n.archiver.Serve(n.peers)
 	n.wireCommands(c)
-	n.wireMembership(c)
+	if err := n.wireMembership(c); err != nil {
+		return nil, errors.Join(err, n.trans.Close(), n.port.Close())
+	}
+	n.snapshots = replica.NewPacer(func() raft.SnapshotFuture { return n.view.Raft().Snapshot() })
+	if n.scrubber, err = scrub.New(n.env, n.machine, c.Store, scrub.Hooks{
+		Snapshot: n.snapshots.Take, Renew: n.keeper.RenewSoon, Archive: n.archiver.Scrub, Write: n.store.Write,
+	}); err != nil {
+		return nil, errors.Join(err, n.trans.Close(), n.port.Close())
+	}
 	n.peers.Hooks = peer.Hooks{Own: n.report, Heard: n.heard}
-	n.machine.Hooks = replica.Hooks{Committed: n.committed, Applied: n.applied, Servers: n.gate.DropRemoved, Restored: n.restored}
+	n.machine.Hooks = replica.Hooks{Committed: n.committed, Applied: n.applied, Servers: n.gate.DropRemoved, Restored: n.restored, Archive: n.archiver.Hooks()}
 
 	r, err := raftguard.Start(n.env, *n.store, n.machine, n.trans, c.Tune)
 	if err != nil {
@@ -143,6 +165,7 @@ func (n *Node) wireNetwork(c Config) (err error) {
 	layer := n.port.Layer(raftguard.Proto)
 	layer.Greet = integrity.NewGreeter(n.env, n.view, n.peers, n.witness, n.configuration).Greet
 	n.trans = raftguard.NewTransport(n.env, n.view, n.timing, n.configuration, layer, n.peers)
+	n.failover = failover.New(n.env, n.view, n.timing, n.peers, n.trans)
 	return nil
 }
 
@@ -160,26 +183,29 @@ func (n *Node) wireCommands(c Config) {
 		Began: func() { n.secrets.Wake() }, Committed: c.Committed,
 	})
 	n.judge = incarnation.NewJudge(n.keeper, n.view)
+	n.expirer = retention.New(n.env, n.view, n.machine, n.timing, n.peers, n.archiver, retention.Hooks{Read: n.reader.Read, Propose: n.keeper.Propose})
 }
 
 // wireMembership makes the parts that admit, find and remove nodes.
-func (n *Node) wireMembership(c Config) {
+func (n *Node) wireMembership(c Config) (err error) {
 	n.secrets = secrets.New(n.env, n.view, n.timing, n.port, n.peers, c.Authority, c.HostKeys, secrets.Hooks{
 		KeepHostKeys: c.KeepHostKeys, KeepCA: c.KeepCA, Read: n.reader.Read, Status: n.survey.Status, CAChanged: n.gate.Recheck,
 	})
-	whole := join.Cluster{Read: n.reader.Read, Propose: n.keeper.Propose}
+	whole := join.Cluster{Read: n.reader.Read, Propose: n.keeper.Propose, Status: n.survey.Status, Archive: n.archiver.Report}
 	join.Serve(n.env, n.view, n.machine, n.port, n.peers, n.secrets, whole, c.Shared.Secret)
-	n.entry = join.NewEntry(n.env, n.view, n.machine, whole, c.Shared)
 	n.reconciler = membership.NewReconciler(n.env, n.view, n.machine, n.timing, n.peers, membership.Hooks{
 		OpenTerm: n.leadership.OpenTerm, HandOver: n.handover.ToAny, Propose: n.keeper.Propose,
 		LostElsewhere: n.configuration.IsLostElsewhere, BeginMove: n.trans.BeginMove,
 	})
 	n.removal = membership.NewRemoval(n.env, n.view, n.timing, n.peers)
 	n.search = membership.NewSearch(n.env, n.view, n.peers, n.gate, n.configuration, slices.Concat(c.Hints, c.Shared.Peers))
+	n.entry, err = join.NewEntry(n.env, n.view, n.machine, whole, c.Shared, n.store)
+	return err
 }
 
 // loops returns what Run starts. Each has a goroutine, and returns when ctx ends.
 func (n *Node) loops(ctx context.Context) []func() {
+	others := archiver.Others{View: n.view, Timing: n.timing, Peers: n.peers, Read: n.reader.Read, Log: n.store.Log, Snapshots: n.store.Snapshots}
 	return []func(){
 		func() {
 			if err := n.port.Run(ctx); err != nil {
@@ -188,15 +214,21 @@ func (n *Node) loops(ctx context.Context) []func() {
 		},
 		func() { n.store.Watch(ctx) },
 		func() { n.machine.Run(ctx) },
-		func() { n.machine.TakeSnapshots(ctx, n.view.Raft().Snapshot) },
+		func() { n.machine.TakeSnapshots(ctx, n.snapshots) },
+		func() { n.scrubber.Run(ctx) },
 		func() { n.view.WatchLeader(ctx, n.leaderChanged) },
 		func() { n.peers.KeepAddresses(ctx, n.store.Write) },
+		func() { n.archiver.Run(ctx) },
+		func() { n.archiver.Fill(ctx, others) },
+		func() { n.archiver.Throttle(ctx, others, n.seats.Gate.Hold) },
 		func() { n.gate.Run(ctx) },
 		func() { n.trans.Run(ctx) },
+		func() { n.failover.Run(ctx) },
 		func() { n.leadership.Run(ctx) },
 		func() { n.stream.Run(ctx, n.forwarder) },
 		func() { n.keeper.Run(ctx) },
 		func() { n.judge.Run(ctx) },
+		func() { n.expirer.Run(ctx) },
 		func() { n.comparer.Run(ctx, n.retire) },
 		func() { n.witness.Keep(ctx, n.view.IsMember, n.store.Write) },
 		func() { n.survey.Run(ctx, n.measured) },
@@ -265,7 +297,7 @@ func (n *Node) end(loops *sync.WaitGroup) error {
 	loops.Wait()
 	err := n.trans.Shutdown(n.view.Raft())
 	n.peers.Close()
-	return errors.Join(err, n.store.Close())
+	return errors.Join(err, n.archiver.Close(), n.store.Close())
 }
 
 // The methods below pass the news of one part on to others. The goroutine that applies entries
@@ -289,6 +321,8 @@ func (n *Node) applied(out fsm.Outcome) {
 				n.secrets.Wake() // it may have become a voter
 			}
 			n.reconciler.Wake()
+		case turn.SettingSet, turn.RoomRetained:
+			n.expirer.Wake()
 		case turn.MemberRemoved:
 			n.gate.DropRemoved()
 			n.reconciler.Wake()
@@ -338,7 +372,7 @@ func (n *Node) report() peer.Report {
 		Applied: n.view.Applied(), Sessions: uint64(n.seats.Count()), Term: n.view.Term(),
 		Release: n.env.Release, Level: n.env.Level, Process: n.env.Process,
 		Write: uint64(n.timing.Write().Microseconds()), Wall: n.env.Clock.Now().UnixMilli(),
-		Admits: authority != nil, HostKeys: host.Version,
+		Admits: authority != nil, HostKeys: host.Version, Archive: n.archiver.Report(), Unscrubbed: n.scrubber.Report(),
 	}
 	r.Leader, _, _ = n.view.Leader()
 	_, r.CA = n.port.Credentials()

@@ -32,7 +32,7 @@ const (
 	Exists            // it exists and differs
 	BadValue          // the setting cannot have this value (Refusal.Why)
 	LastVoter         // the cluster would be left without a voter
-	InUse             // the name has a live session
+	InUse             // the name has a live session; PartSafely: the room has messages and no other member
 	NotTheirs         // the name has another owner than expected
 	KeyDenied         // the key was removed from its identity
 	NotByKey          // the key belongs to another identity
@@ -101,7 +101,7 @@ func (c Code) String() string {
 type Refusal struct {
 	Rival lease.Status // Taken: the conflicting name
 	Limit int64        // TooMany, TooLong, NeedsLevel
-	Why   string       // BadValue; Unwelcome: the value of the preference private
+	Why   string       // BadValue; Unwelcome: the value of the preference private; TooSoon: set by ForgetSelf
 	Ban   ban.Ban      // Barred, Silenced
 	Wait  id.Duration  // TooSoon: the shortest time to wait
 	Room  string       // Alike: the other room; empty if the identity may not know of it

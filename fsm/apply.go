@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/ownerlog"
 	"moniker/fsm/stream"
@@ -17,6 +18,13 @@ import (
 type Outcome struct {
 	Answers []Answer // one per proposal, in order
 	Events  []turn.Event
+
+	// Overtaken has the terminals whose user has read further at another one. Read positions emit no
+	// event. It is not part of the hash, and may have a session twice.
+	Overtaken []id.Session
+
+	// Archive has the entry's rows and erasures. It is not part of the hash.
+	Archive archival.Changes
 }
 
 // Diverged is the error of a replica whose state differs from the leader's.
@@ -33,7 +41,9 @@ func (d Diverged) Error() string {
 type tx struct {
 	*State
 	*turn.Turn
-	from id.Incarnation
+	from      id.Incarnation
+	overtaken []id.Session     // see Outcome
+	changes   archival.Changes // see Outcome.Archive
 }
 
 // Apply applies the entry at index, which raft appended in term. It returns an error, and
@@ -74,7 +84,7 @@ func (s *State) apply(index id.Index, term uint64, data []byte, check bool) (Out
 	for i, p := range e.Proposals {
 		out.Answers[i] = s.execute(t, p)
 	}
-	out.Events = s.turn.Events
+	out.Events, out.Overtaken, out.Archive = s.turn.Events, t.overtaken, t.changes
 	s.roll(data, out)
 	return out, nil
 }
@@ -106,6 +116,7 @@ func (s *State) execute(t *tx, p Proposal) Answer {
 		a.Code = Stale
 		return a
 	case stream.Gap, stream.Repeat:
+		t.repeated(known.Event)
 		return a
 	}
 	s.lease.Heard(t.Turn, p.From, t.ttl())
@@ -119,14 +130,14 @@ func (s *State) execute(t *tx, p Proposal) Answer {
 // followUp does what a command's events imply in other tables. It closes the streams of
 // ended incarnations, notes when people left, clears their away and idle marks, withdraws
 // the commands of bots that are gone, forgets guests, and adds changes of ownership to the
-// ownership log.
+// ownership log, or removes those of a person who is erased.
 func (t *tx) followUp(before int) {
 	for _, e := range t.Events[before:] {
 		switch e.Kind {
 		case turn.NodeDown:
 			t.streams.Close(t.Turn, e.Session.Incarnation)
 		case turn.Detached:
-			if e.Why != turn.ForCommand {
+			if e.Why != turn.ForCommand && !e.Command {
 				t.people.Left(t.Turn, e.Identity)
 			}
 			t.presence.ClearIdle(t.Turn, e.Session)
@@ -136,6 +147,8 @@ func (t *tx) followUp(before int) {
 				t.bots.Withdraw(t.Turn, e.Identity)
 			}
 			t.forgetGuest(e.Identity)
+		case turn.Forgotten:
+			t.ownerLog.Forget(t.Turn, e.Identity)
 		}
 		if e.OfOwnership() {
 			t.people.NamesChanged(e.Identity)

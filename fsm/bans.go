@@ -67,7 +67,7 @@ func (t *tx) removeFromRoom(name string, who id.Identity, why turn.Why, by room.
 		Participant: room.Participant{Place: name, Who: who}, Nick: nick, Why: why, By: by.Who, ByNick: by.Nick, Reason: reason,
 	})
 	t.ensureInRoom(who, nick)
-	t.notifyOffline(who, people.PutOut{Place: name, Barred: why == turn.Barred, By: by.Who, ByNick: by.Nick, Reason: reason})
+	t.notifyOffline(who, people.PutOut{Place: name, Barred: why == turn.Barred, Deleted: why == turn.RoomGone, By: by.Who, ByNick: by.Nick, Reason: reason})
 	return at
 }
 

@@ -45,6 +45,18 @@ func (s *State) historyLimits() history.Limits {
 	}
 }
 
+// HistoryBegins returns the oldest message of all places, and whether the limits for all places may have
+// dropped older ones.
+func (s *State) HistoryBegins() (oldest history.Message, full bool) {
+	return s.history.Begins(s.historyLimits())
+}
+
+// HistoryCut reports whether the limits may have dropped messages of a place that came after an event. It is
+// false for a place that has no message left.
+func (s *State) HistoryCut(place string, after id.Event) bool {
+	return s.history.Cut(place, after, s.historyLimits())
+}
+
 func (s *State) ownerLogLimits() boundedlog.Limits {
 	return boundedlog.Limits{
 		PerKey: int(s.setting.Get(setting.LimitNameTrail)),
@@ -99,7 +111,7 @@ func (s *State) overLimits() bool {
 // trim removes up to budget rows that are over the limits for the whole state.
 func (t *tx) trim(budget int) {
 	emptied, budget := t.history.Trim(t.Turn, t.historyLimits(), budget)
-	t.endConversations(emptied)
+	t.outgrown(emptied)
 	_, budget = t.ownerLog.Trim(t.Turn, t.ownerLogLimits(), budget)
 	budget = t.learned.Trim(t.Turn, t.learnedLimit(), budget)
 	for n := forgottenAtOnce; n > 0 && budget > 0 && t.crowded() && t.forgetLongestGone(1); n-- {

@@ -13,6 +13,7 @@ import (
 	"moniker/fsm/draft"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
+	"moniker/fsm/internal/forgotten"
 	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
@@ -63,11 +64,13 @@ func TestTablesFitInMemory(t *testing.T) {
 		table.Memberships: 0, table.Invitations: 0, table.Profiles: 0, table.Aways: 0, table.Idles: 0, table.Keys: 0, table.Codes: 0,
 		table.Bots: 0, table.Offers: 0, table.Purposes: 0, table.RoomsMade: 0, table.ReadOnlyRooms: 0,
 		table.WaitingRooms: 0, table.Writers: 0, table.LearnedHostKeys: 0,
+		table.QuietRooms: 0, table.AlertedRooms: 0, table.SessionsBegan: 0, table.RoomAges: 0,
 
 		table.Histories: limit(setting.LimitAllBytes) + limit(setting.LimitAllMessages)*text,
 
 		table.Secrets:         500 + member.MaxBarred*2*member.MaxName,
 		table.Meta:            hashesKept * 100,
+		table.Erased:          0, // a number
 		table.Settings:        len(setting.Definitions()) * 500,
 		table.Notices:         2 * setting.MaxMotd,
 		table.Members:         nodes * 1500,
@@ -79,6 +82,7 @@ func TestTablesFitInMemory(t *testing.T) {
 		table.OwnerLog:        limit(setting.LimitTrail) * (boundedlog.KeyCost + boundedlog.EntryCost + 3*text),
 		table.Drafts:          draft.MaxAll,
 		table.EarlierDrafts:   0, // part of draft.MaxAll
+		table.Forgotten:       forgotten.Max * (boundedlog.KeyCost + boundedlog.EntryCost),
 		table.Origins:         origin.MaxAll,
 		table.Acts:            audit.MaxBytes + audit.MaxActs*boundedlog.EntryCost,
 		table.RefusedNames:    refused.Max * refused.MaxCost,

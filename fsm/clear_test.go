@@ -23,13 +23,13 @@ func (st *story) inRoom() (a, b id.Session, at, bt id.Token) {
 }
 
 func TestAllMessagesOfAUserAreDeletedInSteps(t *testing.T) {
-	st := newestStory(t)
+	st := storyAt(t, 2)
 	a, b, at, bt := st.inRoom()
 	st.ok(newA, Post{Session: a, Token: at, Room: "#r", Text: "stays"})
 	for i := range drops + 9 {
 		st.ok(newB, Post{Session: b, Token: bt, Room: "#r", Text: fmt.Sprint("buy ", i)})
 	}
-	st.refused(newB, RoomClear{b, bt, "#r", alice}, NotOperator)
+	st.refused(newB, RoomClear{b, bt, "#r", alice, 0}, NotOperator)
 	left := func() (n int) {
 		for _, m := range st.s.History().Last("#r", 2*drops) {
 			if !m.Deleted() && m.From == bob {
@@ -38,19 +38,19 @@ func TestAllMessagesOfAUserAreDeletedInSteps(t *testing.T) {
 		}
 		return n
 	}
-	st.ok(newA, RoomClear{a, at, "#r", bob})
+	st.ok(newA, RoomClear{a, at, "#r", bob, 0})
 	st.told(turn.Cleared)
 	if e := st.last.Events[0]; left() != 9 || e.Text != fmt.Sprint(drops) || e.Nick != "bob" || e.ByNick != "alice" {
 		t.Errorf("%d are left, told as %+v", left(), e)
 	}
 	st.reload()
-	st.ok(newA, Clear{"#r", bob, ""}) // an operator of the cluster
+	st.ok(newA, Clear{"#r", bob, "", 0}) // an operator of the cluster
 	if kept := st.s.History().Last("#r", 2*drops)[0]; left() != 0 || kept.Text != "stays" {
 		t.Errorf("%d are left, and %+v", left(), kept)
 	}
-	st.refused(newA, Clear{"#r", bob, ""}, NotThere)
+	st.refused(newA, Clear{"#r", bob, "", 0}, NotThere)
 	st.ok(newB, Post{Session: b, Token: bt, To: "alice", Text: "in private"})
-	st.refused(newA, Clear{room.Conversation(alice, bob), bob, ""}, NotThere)
+	st.refused(newA, Clear{room.Conversation(alice, bob), bob, "", 0}, NotThere)
 }
 
 func TestRoomsForRegisteredUsers(t *testing.T) {

@@ -39,7 +39,7 @@ func specimens() []Command {
 		LeaderStart{"SHA256:n"}, Tick{}, Found{"c", "SHA256:n", "n1", "p:1", "s:2", 0},
 		Register{"SHA256:n", 7, 6, "p:1", "s:2", 1}, Renew{7, 500, reads}, Exit{7},
 		Attach{s, "SHA256:a", n, "SHA256:k", "", 0}, Claim{s, n}, Release{s, reads}, Detach{s, nil, 0},
-		Post{s, 1<<48 + 71, "#lobby", "", "SHA256:b", true, "hi\nthere", "l1", Markdown}, join(s, 71, "#r"), Part{s, 71, "#r"},
+		Post{s, 1<<48 + 71, "#lobby", "", "SHA256:b", true, "hi\nthere", "l1", Markdown, id.Event{}}, join(s, 71, "#r"), Part{s, 71, "#r"},
 		SetSetting{setting.LeaseTTL, -5, "SHA256:a"}, AddOperator{"SHA256:a", "note", "SHA256:b"}, RemoveOperator{"SHA256:a"},
 		MakeToken{"t", [32]byte{1, 31: 9}, member.NonVoter, id.Hour, "SHA256:a"}, RevokeToken{"t"},
 		AddMember{"t", "SHA256:n", "n2", "p:1", "s:2"}, SetRole{"SHA256:n", member.Voter}, RemoveMember{"SHA256:n"},
@@ -59,10 +59,16 @@ func specimens() []Command {
 		KeepDraft{s, 71, draft.Text{Place: "#r", Lines: []string{"half a li", "what waited"}}}, TakeDraft{s, 71, 9},
 		SetBot{s, 71, true, []bot.Command{{Name: "remind", Usage: "TIME TEXT", Help: "say TEXT after TIME"}}}, MarkBot{"SHA256:b", true, "SHA256:a"},
 		CallBot{s, 71, "#r", "SHA256:b", "remind", "5m tea"},
-		RefuseName{n, "SHA256:a"}, PermitName{"alice", "SHA256:a"}, Clear{"#r", "SHA256:b", "SHA256:a"}, RoomClear{s, 71, "#r", "SHA256:b"},
+		RefuseName{n, "SHA256:a"}, PermitName{"alice", "SHA256:a"}, Clear{"#r", "SHA256:b", "SHA256:a", 0}, RoomClear{s, 71, "#r", "SHA256:b", 0},
 		SetRegistered{s, 71, "#r", true}, ForgetMember{"SHA256:n"}, SetReadOnly{s, 71, "#r", true},
 		SetSecret{"f", true, "SHA256:a"}, PermitNode{"n"}, AdmitMember{"f", "SHA256:n", "n", "p:1", "s:2", "SHA256:m"},
 		LearnHostKey{"SHA256:k", "SHA256:h", "n1"},
+		PartSafely{s, 71, "#r"},
+		SetNotify{s, 71, "#r", profile.NotifyMentions},
+		Expire{Retention{id.Day, 1 << 30}, []Floor{{"#r", id.Event{Index: 9, Sub: 2}, id.Hour, id.Event{Index: 4, Sub: 1}}}},
+		RoomRetain{s, 71, "#r", -1}, Retain{"#r", id.Hour, "SHA256:a"},
+		ForgetPerson{"SHA256:b", "SHA256:a"}, ForgetSelf{s, 71}, DeleteRoom{"#r", true, "SHA256:a"},
+		DeleteMessage{s, 71, "#r", id.Event{Index: 9, Sub: 2}, 5, "SHA256:a", "alice", "SHA256:b", "bob"},
 	}
 }
 
@@ -152,8 +158,12 @@ func newestSpecimen(t testing.TB) *State {
 	st.ok(78, KeepDraft{s, token, draft.Text{Place: "#new", Lines: []string{"another"}}})
 	st.ok(78, SetBot{s, token, true, []bot.Command{{Name: "remind"}, {Name: "poll"}}})
 	st.ok(78, SetReadOnly{s, token, "#new", true})
+	st.ok(78, RoomRetain{s, token, "#new", id.Day})
+	st.ok(78, SetNotify{s, token, "#new", profile.NotifyNothing})
+	st.ok(78, Post{Session: s, Token: token, Room: "#new", Text: "@here", Form: Here})
 	st.ok(78, SetSecret{Fingerprint: "f", By: alice})
 	st.ok(78, LearnHostKey{alice.First(), "SHA256:h", "n1"})
+	st.ok(78, ForgetPerson{"SHA256:gone", alice})
 	return st.s
 }
 
@@ -288,11 +298,11 @@ func TestNumbersOnTheWireArePinned(t *testing.T) {
 			t.Errorf("%s go from %d to %d, want 1 to %d: numbers are only ever appended", what, first, last, n)
 		}
 	}
-	pin("kinds", int(KindLeaderStart), int(kinds-1), 71)
+	pin("kinds", int(KindLeaderStart), int(kinds-1), 80)
 	pin("codes", int(OK), int(Unwelcome), 46)
-	pin("sections", int(table.Meta), int(table.LearnedHostKeys), 40)
-	pin("event kinds", int(turn.LeaderStarted), int(turn.RoomWritable), 57)
-	pin("reasons", int(turn.WasFree), int(turn.Moved), 21)
+	pin("sections", int(table.Meta), int(table.Forgotten), 46)
+	pin("event kinds", int(turn.LeaderStarted), int(turn.ClosedDeleted), 62)
+	pin("reasons", int(turn.WasFree), int(turn.RoomGone), 24)
 	pin("verdicts", int(stream.Next), int(stream.Ended), 4)
 	pin("roles", int(member.Voter), int(member.Removed), 3)
 	for got, want := range map[int]int{

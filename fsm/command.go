@@ -81,6 +81,15 @@ const (
 	KindPermitNode
 	KindAdmitMember
 	KindLearnHostKey
+	KindPartSafely
+	KindSetNotify
+	KindExpire
+	KindRoomRetain
+	KindRetain
+	KindForgetPerson
+	KindForgetSelf
+	KindDeleteRoom
+	KindDeleteMessage
 	kinds // the number of kinds plus one; keep it last
 )
 
@@ -240,6 +249,24 @@ func (k Kind) command() (blank Command, level uint64) {
 		return AdmitMember{}, 3
 	case KindLearnHostKey:
 		return LearnHostKey{}, 3
+	case KindPartSafely:
+		return PartSafely{}, 3
+	case KindSetNotify:
+		return SetNotify{}, 3
+	case KindExpire:
+		return Expire{}, 3
+	case KindRoomRetain:
+		return RoomRetain{}, 3
+	case KindRetain:
+		return Retain{}, 3
+	case KindForgetPerson:
+		return ForgetPerson{}, 3
+	case KindForgetSelf:
+		return ForgetSelf{}, 3
+	case KindDeleteRoom:
+		return DeleteRoom{}, 3
+	case KindDeleteMessage:
+		return DeleteMessage{}, 3
 	}
 	return nil, 0
 }

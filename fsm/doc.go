@@ -28,14 +28,14 @@
 //
 // State.Apply (apply.go) takes the stamp of an entry and runs its commands. The commands
 // stand in files by subject: names.go, sessions.go, messages.go, rooms.go, bans.go,
-// people.go, drafts.go, bots.go, clear.go, keys.go, hostkeys.go, members.go, nodes.go,
-// settings.go and acts.go. rights.go decides who may do what in a room. State.BeginEpoch (epoch.go) is no
+// people.go, notify.go, drafts.go, bots.go, erase.go, keys.go, hostkeys.go, members.go, nodes.go,
+// settings.go, retention.go and acts.go. rights.go decides who may do what in a room. State.BeginEpoch (epoch.go) is no
 // command: it makes the state of a new cluster from that of a lost one.
 //
 // Commands change tables. Each table is a small package: lease (names, sessions and node
 // leases), stream, room, history, people, keyring (people with several keys), profile,
 // presence, ban, member, setting, ownerlog, audit, draft, bot, refused (names), origin (of
-// logins) and learned (host keys). They share id (identifiers and times), wire (the binary form),
+// logins), learned (host keys) and forgotten (erased people). They share id (identifiers and times), wire (the binary form),
 // turn (the events and changes of an entry), table (rows and snapshots) and boundedlog.
 //
 // # Changing it
@@ -78,10 +78,13 @@
 //
 //   - what a session is for: a terminal, a pipe, a command or a bot. At limit.sessions a program
 //     never ends a terminal (sessions.go). A user who has only commands counts as absent for
-//     news of kicks and bans, and for CallBot
+//     news of kicks and bans, and for CallBot. The end of a command is never the end of a visit
 //   - the event that created a room: room.Room.Made
-//   - several drafts of one user
+//   - several drafts of one user, for each place of each terminal
+//   - leaving a room only if that deletes no messages: PartSafely
 //   - messages that are drawn without markup: Post.Form
+//   - replies: Post.ReplyTo
+//   - read positions in conversations of which only the archives have messages
 //   - the removal of a key closes its user's open code, and AssignKey does not count as a login
 //   - since when a bot offers each command, and no CallBot for a bot that is muted
 //   - muted members who inherit no room (rights.go), and muted operators who delete no messages
@@ -90,6 +93,15 @@
 //   - the preference private: who may write to a user in private, and invite them; room.Read.Wrote
 //   - nodes that join by a shared secret, and replace one that has lost its disk (secret.go)
 //   - which clients have learned a new SSH host key: LearnHostKey and the table of package learned
+//   - a level for each of a user's rooms: SetNotify; the preferences keywords, desktop, preview and title
+//   - @here (rights.go): the form Here, the settings here, here.interval and here.members,
+//     room.Room.Alerted and lease.Session.Began
+//   - the newest entry that has erased text: State.Erased and the setting erase.within
+//   - names that a login registers: the setting registration.auto
+//   - retention (retention.go): the settings retention.age and retention.bytes, Expire, RoomRetain,
+//     Retain and room.Room.Keeps
+//   - erasure (erase.go): ForgetPerson, ForgetSelf, DeleteRoom and the table of package forgotten. Clear and
+//     RoomClear erase all at once, and messages of any age can be deleted: DeleteMessage
 //
 // To add a command, write its type with the methods Kind, fields and run in the file of its
 // subject. Append its number, and its line in Kind.command with its feature level, to

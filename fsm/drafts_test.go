@@ -120,7 +120,7 @@ func TestDraftsOfSeveralTerminalsAreKept(t *testing.T) {
 	first := st.now.Add(draft.Life)
 	st.pass(id.Second)
 	st.entry(keep("#c", "6"))
-	want("#a one, #c 4, #c 5, #c 6")
+	want("#a three, #a one, #c 4, #c 5, #c 6")
 	st.now = first
 	st.tick()
 	want("#c 6")

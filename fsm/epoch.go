@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"moniker/fsm/archival"
 	"moniker/fsm/audit"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
@@ -20,28 +21,35 @@ import (
 // It is not a command: the new cluster's log begins after it. If it returns an error, the
 // state must not be used.
 func (s *State) BeginEpoch(cluster string, self member.Member) error {
+	_, err := s.NextEpoch(cluster, self)
+	return err
+}
+
+// NextEpoch is BeginEpoch, and returns what that changes in the archive. It ends all guests, for example, and so
+// erases their conversations.
+func (s *State) NextEpoch(cluster string, self member.Member) (b archival.Batch, err error) {
 	switch {
 	case s.meta.cluster == "":
-		return errors.New("fsm: this state belongs to no cluster")
+		return b, errors.New("fsm: this state belongs to no cluster")
 	case cluster == "" || cluster == s.meta.cluster || self.ID == "" || self.Name == "":
-		return errors.New("fsm: a new epoch needs a new cluster with a node")
+		return b, errors.New("fsm: a new epoch needs a new cluster with a node")
 	case s.meta.epoch == math.MaxUint16:
-		return errors.New("fsm: there is no epoch after this one")
+		return b, errors.New("fsm: there is no epoch after this one")
 	}
 	s.meta.cluster = cluster
 	s.meta.epoch++
 	s.meta.applied = id.Index(above(uint64(s.meta.applied), self.Wall, entriesPerSecond))
 	token := id.Token(above(uint64(s.lease.Last()), self.Wall, tokensPerSecond))
-	s.step(func(t *tx) { t.lease.EndAll(t.Turn, t.grace(), token) })
+	b.Add(s.step(func(t *tx) { t.lease.EndAll(t.Turn, t.grace(), token) }))
 	for more := true; more; {
-		s.step(func(t *tx) { more = t.lease.Sweep(t.Turn, TickBudget) })
+		b.Add(s.step(func(t *tx) { more = t.lease.Sweep(t.Turn, TickBudget) }))
 	}
 	for names := range slices.Chunk(s.lease.Names(), TickBudget) {
-		s.step(func(t *tx) { t.lease.Regrant(t.Turn, names, t.keep()) })
+		b.Add(s.step(func(t *tx) { t.lease.Regrant(t.Turn, names, t.keep()) }))
 	}
 	self.Role, self.Version, self.Incarnation = member.Voter, s.meta.level, 0
-	s.step(func(t *tx) { t.members.Replace(t.Turn, self) })
-	return s.Invariants()
+	b.Add(s.step(func(t *tx) { t.members.Replace(t.Turn, self) }))
+	return b, s.Invariants()
 }
 
 // RecordAct adds the act that has begun an epoch to the record of operators' acts, if the feature level has
@@ -58,13 +66,14 @@ func (s *State) RecordAct(a audit.Act) {
 
 // step changes the state as an entry of its own does, so that the events of a large state are
 // not all in memory at once.
-func (s *State) step(do func(*tx)) {
+func (s *State) step(do func(*tx)) archival.Batch {
 	s.meta.applied++
 	s.turn.Begin(s.meta.applied, s.meta.now, s.meta.wall)
 	t := &tx{State: s, Turn: &s.turn}
 	do(t)
 	t.followUp(0)
 	s.roll([]byte(s.meta.cluster), Outcome{Events: t.Events})
+	return t.changes.Batch
 }
 
 // More of them than a cluster uses in a second. Indexes stay below 2^53, the largest number

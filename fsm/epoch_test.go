@@ -7,10 +7,12 @@ import (
 
 	"pgregory.net/rapid"
 
+	"moniker/fsm/archival"
 	"moniker/fsm/audit"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
+	"moniker/fsm/setting"
 	"moniker/fsm/stream"
 	"moniker/fsm/turn"
 )
@@ -206,5 +208,16 @@ func TestActThatBeganAnEpochIsRecordedWhereTheLevelHasARecord(t *testing.T) {
 		if recorded := len(acts) > 0 && acts[len(acts)-1].Command == "recover"; recorded != (s.Level() >= 2) {
 			t.Errorf("at level %d the acts are %+v", s.Level(), acts)
 		}
+	}
+}
+
+func TestNewEpochErasesTheConversationsOfGuests(t *testing.T) {
+	st, s := archivedStory(t), sess(newA, 900)
+	st.ok(newA, SetSetting{setting.Guests, 1, ""})
+	st.visitor("alice", ForUser)
+	st.ok(newA, Post{Session: s, Token: st.attach(s, carol, nick("carol")).Token, To: "alice", Text: "private"})
+	changes, err := st.s.NextEpoch("c2", survivor())
+	if err != nil || len(changes.Erasures) != 1 || !archival.IsPartner(carol, changes.Erasures[0].Place) {
+		t.Errorf("%+v: %v", changes, err)
 	}
 }

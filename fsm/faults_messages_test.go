@@ -79,8 +79,11 @@ func forgetIgnored(r *rogue, bodies [][]byte) [][]byte {
 		for _, v := range row.Values {
 			t.Set(&turn.Turn{}, row.ID, v)
 		}
+		for _, q := range row.Quiet { // their column needs the row
+			t.SetNotify(&turn.Turn{}, row.ID, q.Room, q.Level)
+		}
 	}
-	bodies[table.Profiles-1] = tabletest.Bytes(t.Parts())
+	bodies[table.Profiles-1] = tabletest.Bytes(t.Parts()[:1])
 	return bodies
 }
 

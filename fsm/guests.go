@@ -34,10 +34,9 @@ func (t *tx) forgetGuest(who id.Identity) {
 		return
 	}
 	for _, place := range t.rooms.Reads(who) {
-		if a, b, private := room.Partners(place); private {
+		if _, _, private := room.Partners(place); private {
 			t.history.Drop(t.Turn, place)
-			t.rooms.Forget(t.Turn, room.Participant{Place: place, Who: a})
-			t.rooms.Forget(t.Turn, room.Participant{Place: place, Who: b})
+			t.endConversations([]string{place})
 		}
 	}
 	p, _ := t.people.Get(who)

@@ -49,7 +49,9 @@ func (c RaiseLevel) run(t *tx) Answer {
 	case len(t.Outdated(c.Level)) > 0:
 		return refuse(HeldBack)
 	}
-	return done(t.raise(c.Level, c.By))
+	at := t.raise(c.Level, c.By)
+	t.textErased() // earlier levels do not record what was deleted
+	return done(at)
 }
 
 // raise sets the feature level.
@@ -58,6 +60,9 @@ func (t *tx) raise(level uint64, by id.Identity) id.Event {
 	t.meta.level = level
 	t.setting.Raise(level)
 	at := t.Emit(turn.Event{Kind: turn.LevelRaised, Identity: by, Text: strconv.FormatUint(level, 10)})
+	if before < archiveLevel && t.HasArchive() {
+		t.beginArchive(at)
+	}
 	if before < 2 {
 		t.makeRoomForAll(by)
 		t.noteEarlierRemovals()
@@ -65,7 +70,7 @@ func (t *tx) raise(level uint64, by id.Identity) id.Event {
 	return at
 }
 
-// RefuseNewer returns the refusal of a command, or of a setting, that is newer than a
+// RefuseNewer returns the refusal of a command, a setting or a reply that is newer than a
 // feature level. Callers ask it before they number a command, because a leader of an older
 // release would drop the command, and the stream would stand still.
 func RefuseNewer(c Command, level uint64) (a Answer, newer bool) {
@@ -78,6 +83,9 @@ func RefuseNewer(c Command, level uint64) (a Answer, newer bool) {
 	if set, ok := c.(SetOwn); ok {
 		d, _ := profile.Define(set.Name)
 		needs = max(needs, d.Level)
+	}
+	if post, ok := c.(Post); ok && post.ReplyTo != (id.Event{}) {
+		needs = 3
 	}
 	if needs <= level {
 		return Answer{}, false

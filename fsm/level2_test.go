@@ -162,7 +162,7 @@ func (c *city) ofUser(row, other lease.Session) Command {
 		SetSlow{s, token, place, oneOf(c, 0, 5*id.Second)}, SetRegistered{s, token, place, c.one(3)},
 		RoomOperator{s, token, place, other.Identity, !c.one(3)}, RoomKick{s, token, place, other.Identity, "why"},
 		RoomBan{s, token, place, ban.Mute, other.Identity, 0, ""}, RoomUnban{s, token, place, ban.Mute, other.Identity},
-		RoomClear{s, token, place, other.Identity},
+		RoomClear{s, token, place, other.Identity, 0},
 		KeepDraft{s, token, draft.Text{Place: place, Lines: []string{strings.Repeat("a", oneOf(c, 1, 300, draft.MaxBytes))}}},
 		TakeDraft{s, token, kept.Kept}, SetBot{s, token, !c.one(4), offered[:c.rand.IntN(2)]},
 		CallBot{s, token, place, called, oneOf(c, "remind", "remind", "other"), "5m tea"},
@@ -184,7 +184,7 @@ func (c *city) ofOperator(row lease.Session) Command {
 		Allow{who, "note", by}, Disallow{who, by}, SetMotd{oneOf(c, "", "maintenance"), by},
 		BeginAct{by, "192.0.2.7", 1000, "carol", "ban add mallory"}, EndAct{act, audit.Result{Exit: 1, Error: "no"}},
 		AssignKey{who, c.key(), by}, RevokeKey{who, oneOf(c, c.key(), who.First()), by}, MarkBot{who, !c.one(3), by},
-		RefuseName{c.name(), by}, PermitName{c.name().Key, by}, Clear{oneOf(c, "", c.room()), who, by},
+		RefuseName{c.name(), by}, PermitName{c.name().Key, by}, Clear{oneOf(c, "", c.room()), who, by, 0},
 	)
 }
 

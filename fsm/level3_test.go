@@ -163,6 +163,7 @@ func TestRoomMadeAgainHasNothingOfTheOldOne(t *testing.T) {
 		}
 		if level >= 3 {
 			owner.ok(SetReadOnly{Room: name, On: true})
+			owner.ok(RoomRetain{Room: name, Keeps: id.Day})
 		}
 		old, _ := st.s.Drafts().Of(owner.who)
 		if !st.s.DraftFits(old) || len(st.s.News(banned.who)) != 1 {
@@ -237,4 +238,26 @@ func TestMutedBotGetsNoCall(t *testing.T) {
 	user.ok(call)
 	st.ok(0, RaiseLevel{Level: 3})
 	user.refused(call, NotThere)
+}
+
+func TestEndOfACommandIsNoEndOfAVisit(t *testing.T) {
+	for name, end := range map[string]func(*story, visitor){
+		"kick":      func(st *story, v visitor) { st.ok(v.s.Incarnation, Kick{Session: v.s}) },
+		"free name": func(st *story, v visitor) { st.ok(v.s.Incarnation, FreeName{Key: nick("bob").Key}) },
+		"node stop": func(st *story, v visitor) { st.ok(0, Exit{Incarnation: v.s.Incarnation}); st.ok(0, Tick{}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			st := newestStory(t)
+			owner, script := st.visitor("alice", ForUser), st.visitor("bob", ForCommand)
+			owner.ok(join(id.Session{}, 0, "#ops"))
+			script.ok(join(id.Session{}, 0, "#ops"))
+			owner.ok(RoomKick{Room: "#ops", Who: bob})
+			before, _ := st.s.People().Get(bob)
+			st.pass(id.Second)
+			end(st, script)
+			if after, _ := st.s.People().Get(bob); after.Wall != before.Wall || len(st.s.News(bob)) != 1 {
+				t.Errorf("bob was %+v, and is %+v", before, after)
+			}
+		})
+	}
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
@@ -9,6 +10,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 	"moniker/fsm/wire"
+	"slices"
 	"unicode/utf8"
 )
 
@@ -27,15 +29,17 @@ type Post struct {
 	Text    string
 	Line    string // an id that the sender chose, so that a repeat is not sent twice; may be empty
 	Form    Form
+	ReplyTo id.Event // the message of the same place that it answers, which must still be there; from level 3 on
 }
 
-// Form says how the text of a message is drawn.
+// Form says how the text of a message is read. It is a set of bits.
 type Form uint32
 
 // Forms.
 const (
-	Markdown Form = iota
-	Verbatim      // code, or the output of a program; from level 3 on
+	Markdown Form = 0
+	Verbatim Form = 1 // code, or the output of a program; from level 3 on
+	Here     Form = 2 // the text has @here, which alerts the room if State.MayAlert allows it; likewise
 )
 
 // At returns the form that a Post can state at a feature level.
@@ -57,7 +61,7 @@ func (c Post) fields(x *wire.Coder) Command {
 	x.Bool(&c.Emote)
 	wire.String(x, &c.Text, history.MaxText)
 	wire.String(x, &c.Line, people.MaxLine)
-	wire.Added(x, &c.Form)
+	wire.AddedPair(x, &c.Form, &c.ReplyTo, c.ReplyTo.Code)
 	return c
 }
 
@@ -79,18 +83,23 @@ func (c Post) run(t *tx) Answer {
 		return refuse(BadName)
 	}
 	if at, said := t.people.Said(s.Identity, c.Line); said && c.Line != "" {
+		t.repeated(at)
 		return done(at)
 	}
 	e := turn.Event{
 		Kind: turn.Said, Emote: c.Emote, Identity: s.Identity, Session: s.ID, Token: c.Token,
-		Key: s.Nick, Nick: t.lease.Row(s.Nick).Display, Text: c.Text, Verbatim: c.Form.At(t.meta.level) == Verbatim,
+		Key: s.Nick, Nick: t.lease.Row(s.Nick).Display, Text: c.Text, Verbatim: c.Form.At(t.meta.level)&Verbatim != 0,
 	}
 	if a, ok := t.resolvePlace(&e, c); !ok {
+		return a
+	}
+	if a, ok := t.resolveReply(&e, c); !ok {
 		return a
 	}
 	if a, ok := t.maySpeak(s.Identity, e.Place); !ok {
 		return a
 	}
+	e.Here = t.alert(c, s.Identity)
 	t.lease.Touch(t.Turn, s)
 	at := t.appendMessage(e, c.Line)
 	if t.presence.ClearIdle(t.Turn, s.ID) { // a message ends the session's idle mark
@@ -119,13 +128,40 @@ func (t *tx) resolvePlace(e *turn.Event, c Post) (Answer, bool) {
 	return Answer{}, true
 }
 
+// resolveReply sets the message that a reply answers.
+func (t *tx) resolveReply(e *turn.Event, c Post) (Answer, bool) {
+	if c.ReplyTo == (id.Event{}) {
+		return Answer{}, true
+	}
+	if a, newer := RefuseNewer(c, t.meta.level); newer {
+		return a, false
+	}
+	m, _ := t.history.Find(e.Place, c.ReplyTo)
+	if m.Deleted() {
+		return refuse(NotThere), false
+	}
+	e.Of, e.Answers = m.ID, m.From
+	return Answer{}, true
+}
+
 // appendMessage emits a message and adds it to the history.
 func (t *tx) appendMessage(e turn.Event, line string) id.Event {
+	r, _ := t.rooms.Room(e.Place)
+	if r.Keeps == room.KeepsNothing {
+		e.For = r.Keeps
+	}
 	at := t.Emit(e)
-	emptied := t.history.Append(t.Turn, e.Place, history.Message{
+	m := history.Message{
+		ReplyTo: e.Of, Answers: e.Answers,
 		ID: at, Wall: t.Wall, From: e.Identity, Nick: e.Nick, To: e.To, ToNick: e.ToNick, Emote: e.Emote, Verbatim: e.Verbatim, Text: e.Text,
-	}, t.historyLimits())
-	t.endConversations(emptied)
+		Here: e.Here,
+	}
+	if r.Keeps == room.KeepsNothing { // an erasure, because raft's log has the text
+		t.erase(archival.Erasure{Version: at, Place: e.Place, After: r.Made, Through: at})
+	} else {
+		t.archive(e.Place, m, at)
+		t.outgrown(t.history.Append(t.Turn, e.Place, m, t.historyLimits()))
+	}
 	if a, b, private := room.Partners(e.Place); private {
 		t.startReading(a, e.Place, at)
 		t.startReading(b, e.Place, at)
@@ -143,20 +179,37 @@ func (t *tx) appendMessage(e turn.Event, line string) id.Event {
 	return at
 }
 
-// endConversations removes the read positions of conversations that have no messages left.
+// outgrown ends the conversations whose last messages the limits have dropped, unless the archives have them.
+// Then the read positions stay, so that an unread message is still found. They take at most half of the memory
+// for people, except those of guests, by which forgetGuest finds what it has to erase.
+func (t *tx) outgrown(emptied []string) {
+	t.endConversations(slices.DeleteFunc(emptied, func(place string) bool {
+		a, b, _ := room.Partners(place)
+		return t.HasArchive() && (a.Guest() || b.Guest() || int64(t.PeopleBytes()) < t.setting.Get(setting.LimitPeopleBytes)/2)
+	}))
+}
+
+// endConversations removes the read positions of conversations that have no messages left. It erases
+// those of guests from the archives, because nothing would tell of them when the guest leaves.
 func (t *tx) endConversations(emptied []string) {
 	for _, place := range emptied {
 		if a, b, private := room.Partners(place); private {
+			if a.Guest() || b.Guest() {
+				t.erase(archival.Erasure{Version: t.lastEvent(), Place: place, Through: t.lastEvent()})
+			}
 			t.rooms.Forget(t.Turn, room.Participant{Place: place, Who: a})
 			t.rooms.Forget(t.Turn, room.Participant{Place: place, Who: b})
 		}
 	}
 }
 
-// replaceMessage stores a message that was changed.
-func (t *tx) replaceMessage(place string, m history.Message) {
-	emptied, _ := t.history.Replace(t.Turn, place, m, t.historyLimits())
-	t.endConversations(emptied)
+// replaceMessage stores a message that was changed, and emits the event of the change.
+func (t *tx) replaceMessage(m history.Message, e turn.Event) id.Event {
+	emptied, _ := t.history.Replace(t.Turn, e.Place, m, t.historyLimits())
+	t.outgrown(emptied)
+	at := t.Emit(e)
+	t.archive(e.Place, m, at)
+	return at
 }
 
 // startReading gives an identity a read position in a new conversation, before its first
@@ -168,7 +221,7 @@ func (t *tx) startReading(who id.Identity, place string, at id.Event) {
 	}
 }
 
-// Limits on changing messages.
+// Limits on changing messages. From level 3 on they do not limit deleting.
 const (
 	AmendOwn  = 20    // an author can change this many of their newest messages in a place
 	AmendBack = 1_000 // only this many of the newest messages in a place can be changed
@@ -211,18 +264,26 @@ func (c Amend) run(t *tx) Answer {
 	if limit := t.setting.Get(setting.LimitText); int64(utf8.RuneCountInString(c.Text)) > limit {
 		return Answer{Code: TooLong, Refusal: &Refusal{Limit: limit}}
 	}
+	if c.Text == "" && t.HasArchive() {
+		return t.deleteMessage(c, s, history.Message{})
+	}
 	m, since, a, ok := t.message(c.Place, c.Of, s.Identity)
 	if !ok {
 		return a
 	}
+	return t.amend(c, s, m, messagesFrom(since, s.Identity))
+}
+
+// amend changes a message if the session's user has the right. own is how many messages they have from it on.
+func (t *tx) amend(c Amend, s lease.Session, m history.Message, own int) (a Answer) {
 	e := turn.Event{
 		Kind: turn.Amended, Emote: m.Emote, Verbatim: m.Verbatim, Session: s.ID, Token: c.Token, Key: s.Nick, Place: c.Place, Of: m.ID,
-		Identity: m.From, Nick: m.Nick, To: m.To, ToNick: m.ToNick, Text: c.Text,
+		Identity: m.From, Nick: m.Nick, To: m.To, ToNick: m.ToNick, Text: c.Text, Here: m.Here,
 	}
 	switch {
 	case c.Text != "" && t.muted(c.Place, s.Identity, &a):
 		return a
-	case m.From == s.Identity && messagesFrom(since, s.Identity) > AmendOwn:
+	case m.From == s.Identity && own > AmendOwn:
 		return Answer{Code: TooOld, Refusal: &Refusal{Limit: AmendOwn}}
 	case m.From == s.Identity:
 	case c.Text == "" && t.mayDelete(c.Place, s.Identity):
@@ -238,8 +299,68 @@ func (c Amend) run(t *tx) Answer {
 	if c.Text == "" {
 		m.Reactions = nil
 	}
-	t.replaceMessage(c.Place, m)
-	return done(t.Emit(e))
+	return done(t.replaceMessage(m, e))
+}
+
+// DeleteMessage deletes a message of any age, with the rights of Amend. The proposer has found the message in
+// its archive. The fields after Of count only if the state no longer has it.
+type DeleteMessage struct {
+	Session id.Session
+	Token   id.Token
+	Place   string
+	Of      id.Event
+	Wall    id.Wall
+	From    id.Identity
+	Nick    string
+	To      id.Identity
+	ToNick  string
+}
+
+// Kind implements Command.
+func (DeleteMessage) Kind() Kind { return KindDeleteMessage }
+
+func (c DeleteMessage) fields(x *wire.Coder) Command {
+	speaker(x, &c.Session, &c.Token)
+	wire.String(x, &c.Place, maxPlace)
+	c.Of.Code(x)
+	wire.Int(x, &c.Wall)
+	wire.String(x, &c.From, lease.MaxIdentity)
+	wire.String(x, &c.Nick, lease.MaxNick)
+	wire.String(x, &c.To, lease.MaxIdentity)
+	wire.String(x, &c.ToNick, lease.MaxNick)
+	return c
+}
+
+// By returns c with the session that it comes from, and the token of its name.
+func (c DeleteMessage) By(s id.Session, token id.Token) Command {
+	c.Session, c.Token = s, token
+	return c
+}
+
+func (c DeleteMessage) run(t *tx) Answer {
+	s, a, ok := t.fenced(c.Session, c.Token)
+	if !ok {
+		return a
+	}
+	archived := history.Message{ID: c.Of, Wall: c.Wall, From: c.From, Nick: c.Nick, To: c.To, ToNick: c.ToNick}
+	return t.deleteMessage(Amend{Token: c.Token, Place: c.Place, Of: c.Of}, s, archived)
+}
+
+// deleteMessage deletes a message from level 3 on. archived stands in for one that is older than all that
+// the state has of the place. It is zero if the proposer has not looked into its archive.
+func (t *tx) deleteMessage(c Amend, s lease.Session, archived history.Message) Answer {
+	span, reads := t.Readable(s.Identity, c.Place)
+	if !reads {
+		return refuse(NotInRoom)
+	}
+	if m, _ := t.history.Find(c.Place, c.Of); !m.Deleted() {
+		return t.amend(c, s, m, 0)
+	}
+	kept := t.history.After(c.Place, id.Event{})
+	if archived.From == "" || !c.Of.After(span.After) || c.Of.Index >= t.Index || len(kept) > 0 && !kept[0].ID.After(c.Of) {
+		return refuse(NotThere)
+	}
+	return t.amend(c, s, archived, 0)
 }
 
 // message returns a message that is not deleted, in a place that the identity belongs to.
@@ -331,6 +452,5 @@ func (c React) run(t *tx) Answer {
 		e.Kind = turn.Unreacted
 	}
 	t.lease.Touch(t.Turn, s)
-	t.replaceMessage(c.Place, m)
-	return done(t.Emit(e))
+	return done(t.replaceMessage(m, e))
 }

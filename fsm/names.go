@@ -49,9 +49,28 @@ func (c Claim) run(t *tx) Answer {
 		return refuse(Full)
 	}
 	token, at := t.lease.Move(t.Turn, s, c.Nick, t.keep(), t.meta.level < 2)
+	t.autoRegister(s.Identity, c.Nick.Key, s.For)
 	t.endOldestGraces(s.Identity)
 	t.people.See(t.Turn, s.Identity, c.Nick.Display)
 	return Answer{Code: OK, Event: at, Token: token}
+}
+
+// autoRegister registers the name that a session has taken, if RegistersNames says so. A command
+// registers none, because it takes whichever name it can get. A further name is registered only if
+// limit.names then has room for another, so that the user can still change names.
+func (t *tx) autoRegister(who id.Identity, key string, p lease.Purpose) {
+	if !t.RegistersNames() || who.Guest() || p == lease.ForCommand {
+		return
+	}
+	var has int64
+	for _, key := range t.lease.Owned(who) {
+		if t.lease.Row(key).Registered {
+			has++
+		}
+	}
+	if has == 0 || has+1 < t.setting.Get(setting.LimitNames) {
+		t.lease.Register(t.Turn, key, true, "")
+	}
 }
 
 // KeepName registers the name that a session is on, or ends the registration. A registered

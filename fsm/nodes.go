@@ -104,26 +104,46 @@ func codeReads(x *wire.Coder, ps *[]Position) {
 // places that the identity is not in, and those beyond the newest entry, because they are
 // hints that may be outdated.
 func (t *tx) readTo(inc id.Incarnation, ps []Position) {
+	var last id.Session
 	for _, p := range ps {
 		s, ok := t.lease.Session(id.Session{Incarnation: inc, Number: p.Session})
-		if !ok || p.At.Index >= t.Index || !t.mayRead(s.Identity, p.Place) {
+		if !ok || p.At.Index >= t.Index || !t.Advances(s.Identity, p) {
 			continue
 		}
 		t.rooms.ReadTo(t.Turn, room.Read{Participant: room.Participant{Place: p.Place, Who: s.Identity}, At: p.At})
+		if s.ID != last {
+			last = s.ID
+			t.overtake(s)
+		}
 	}
 }
 
-func (t *tx) mayRead(who id.Identity, place string) bool {
-	if a, b, private := room.Partners(place); private {
-		return (who == a || who == b) && len(t.history.Last(place, 1)) > 0
+// overtake adds the other terminals of a session's user to Outcome.Overtaken.
+func (t *tx) overtake(by lease.Session) {
+	for _, sid := range t.lease.Of(by.Identity) {
+		if other, _ := t.lease.Session(sid); sid != by.ID && !other.For.Program() {
+			t.overtaken = append(t.overtaken, sid)
+		}
 	}
-	return t.rooms.In(place, who)
+}
+
+// Advances reports whether the state would accept a position of an identity, and does not have it yet.
+func (s *State) Advances(who id.Identity, p Position) bool {
+	return p.At.Index <= s.meta.applied && s.mayRead(who, p.Place) && p.At.After(s.rooms.ReadAt(room.Participant{Place: p.Place, Who: who}))
+}
+
+func (s *State) mayRead(who id.Identity, place string) bool {
+	if a, b, private := room.Partners(place); private {
+		archived := s.HasArchive() && s.rooms.ReadAt(room.Participant{Place: place, Who: who}) != id.Event{}
+		return (who == a || who == b) && (archived || len(s.history.Last(place, 1)) > 0)
+	}
+	return s.rooms.In(place, who)
 }
 
 // Renew extends the lease of an incarnation to a ttl from now, and reports read positions.
-// A node sends one per third of a ttl for all its sessions. Renew stands outside the
-// stream, so that it never waits behind other commands. Counter rises with each, so that a
-// delayed copy has no effect.
+// A node sends one per third of a ttl for all its sessions, and more while positions wait.
+// Renew stands outside the stream, so that it never waits behind other commands. Counter
+// rises with each, so that a delayed copy has no effect.
 type Renew struct {
 	Incarnation id.Incarnation
 	Counter     uint64

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"slices"
+	"strings"
 
 	"moniker/fsm/history"
 	"moniker/fsm/id"
@@ -42,7 +43,11 @@ func (o *observer) events(t *sight) {
 			o.partWith(e)
 		case turn.Said:
 			o.speak(e)
-			o.said[e.Place] = append(o.said[e.Place], message{at: e.ID, text: e.Text, by: e.Identity})
+			if !o.rooms.keepsNothing[e.Place] {
+				o.said[e.Place] = append(o.said[e.Place], message{at: e.ID, text: e.Text, by: e.Identity})
+			}
+		case turn.Expired:
+			o.expired(e)
 		case turn.Amended:
 			o.amend(e)
 		case turn.Reacted, turn.Unreacted:
@@ -56,6 +61,20 @@ func (o *observer) events(t *sight) {
 			o.keys[print] = keyring.Key{Print: print, Who: e.Identity, Removed: e.Kind == turn.KeyRemoved}
 		}
 		o.rule(t, e)
+	}
+}
+
+// expired forgets the messages below a floor.
+func (o *observer) expired(e turn.Event) {
+	for place, all := range o.said {
+		if e.Place != "" && e.Place != place {
+			continue
+		}
+		left := slices.DeleteFunc(all, func(m message) bool { return !m.at.After(e.Of) })
+		o.was.counts["messages in "+place] = min(o.was.counts["messages in "+place], len(left))
+		if o.said[place] = left; len(left) == 0 {
+			delete(o.said, place)
+		}
 	}
 }
 
@@ -136,6 +155,7 @@ func (o *observer) sets(e turn.Event) {
 	}
 	o.speak(e)
 	switch {
+	case e.Kind == turn.ProfileChanged && strings.HasPrefix(e.Key, "#"): // the level of a room
 	case e.Kind == turn.ProfileChanged:
 		o.own[owned{e.Identity, e.Key}] = e.Text
 	case e.Kind == turn.IgnoresChanged:

@@ -22,12 +22,14 @@ type roomRecords struct {
 	invited   map[room.Participant]bool
 	people    map[string]int
 	spoke     map[room.Participant]id.Time
+
+	keepsNothing map[string]bool
 }
 
 func ruled(s *State) roomRecords {
 	r := roomRecords{
 		bans: map[ban.Key]id.Time{}, operators: map[id.Identity]bool{}, private: map[string]bool{}, readOnly: map[string]bool{},
-		slow: map[string]id.Duration{},
+		slow: map[string]id.Duration{}, keepsNothing: map[string]bool{},
 		runs: map[room.Participant]bool{}, invited: map[room.Participant]bool{}, people: map[string]int{}, spoke: map[room.Participant]id.Time{},
 	}
 	for _, o := range s.Members().Operators() {
@@ -35,7 +37,7 @@ func ruled(s *State) roomRecords {
 	}
 	for _, x := range s.Rooms().Rooms() {
 		r.private[x.Name], r.slow[x.Name], r.people[x.Name] = x.Private, x.Slow, s.Rooms().Size(x.Name)
-		r.readOnly[x.Name] = x.ReadOnly
+		r.readOnly[x.Name], r.keepsNothing[x.Name] = x.ReadOnly, x.Keeps == room.KeepsNothing
 		for _, who := range s.Rooms().Operators(x.Name) {
 			r.runs[room.Participant{Place: x.Name, Who: who}] = true
 		}
@@ -79,6 +81,8 @@ func (o *observer) rule(t *sight, e turn.Event) {
 	case turn.RoomReadOnly, turn.RoomWritable:
 		r.readOnly[e.Place] = e.Kind == turn.RoomReadOnly
 		o.ruler(e)
+	case turn.RoomRetained:
+		r.keepsNothing[e.Place] = e.For == room.KeepsNothing
 	case turn.RoomSlowed:
 		r.slow[e.Place] = e.For
 		o.ruler(e)
@@ -152,6 +156,7 @@ func (o *observer) forgetRoom(name string) {
 	delete(r.private, name)
 	delete(r.readOnly, name)
 	delete(r.slow, name)
+	delete(r.keepsNothing, name)
 	for seat := range r.invited {
 		if seat.Place == name {
 			delete(r.invited, seat)

@@ -206,9 +206,9 @@ type Away struct {
 }
 
 // Away reports whether an identity is away: it is marked as away, or all its live sessions
-// are idle. An identity without a live session is offline, not away.
+// are idle. Commands do not count, and an identity without another live session is offline, not away.
 func (s *State) Away(who id.Identity) (Away, bool) {
-	live := s.lease.Of(who)
+	live := s.lease.Connections(s.lease.Of(who))
 	if len(live) == 0 {
 		return Away{}, false
 	}

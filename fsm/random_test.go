@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"moniker/fsm/archival"
 	"moniker/fsm/audit"
 	"moniker/fsm/ban"
 	"moniker/fsm/bot"
@@ -32,6 +33,7 @@ type chaos struct {
 	begun []Register
 
 	mood mood
+	rows []archival.Row // that the archives were given, if the test records them
 }
 
 // mood says what most commands of a log are about.
@@ -162,6 +164,9 @@ func (c *chaos) setting() SetSetting {
 		setting.LimitBans, setting.LimitAllowed, setting.Allowlist, setting.LimitIgnored,
 		setting.LimitKeys, setting.LimitAllKeys, setting.Guests, setting.LimitGuests, setting.LimitPeopleBytes, "bad",
 	}
+	if c.s.Level() >= 3 && c.one(20) {
+		return SetSetting{setting.RegistrationAuto, count(0, 1), c.who()}
+	}
 	name := names[c.pick(len(names), "setting")]
 	value := count(1, 25)
 	switch name {
@@ -241,6 +246,9 @@ func (c *chaos) ofKeys(s id.Session) Command {
 
 // command draws a command of any kind.
 func (c *chaos) command(from id.Incarnation) Command {
+	if c.s.Level() >= 3 && c.one(16) {
+		return c.ofErasure(c.session(from))
+	}
 	if c.mood == moderated && !c.one(8) {
 		return c.amongPeople(from)
 	}
@@ -301,6 +309,12 @@ func (c *chaos) command(from id.Incarnation) Command {
 		return SetKept{c.nick().Key, c.one(2), bob}
 	case k < 31:
 		p := Post{Session: s, Token: c.token(s), Room: c.room(), Text: "text"}
+		if c.s.Level() >= 3 && c.one(4) {
+			p.Form = Here
+		}
+		if last := c.s.history.Last(p.Room, 3); c.s.Level() >= 3 && len(last) > 0 && c.one(4) {
+			p.ReplyTo = last[0].ID
+		}
 		if p.Room == "" {
 			p.To = c.nick().Key
 		}
@@ -325,7 +339,7 @@ func (c *chaos) command(from id.Incarnation) Command {
 		return RemoveOperator{c.who()}
 	case k == 41:
 		return MakeToken{ID: fmt.Sprint(c.pick(4, "id")), Role: member.Role(c.pick(4, "role")), TTL: id.Minute}
-	case k == 42 && c.one(2):
+	case k == 42 && c.s.Level() >= 3 && c.one(2):
 		n := c.node()
 		return []Command{
 			SetSecret{Fingerprint: []string{"", "f", "f", "g"}[c.pick(4, "secret")], First: c.one(2)}, PermitNode{"name" + string(n)},
@@ -381,6 +395,9 @@ func (c *chaos) ofLevel2(from id.Incarnation) Command {
 
 // ofOrder draws a command by which operators keep order, or a login with an address.
 func (c *chaos) ofOrder(s id.Session) Command {
+	if c.s.Level() >= 3 && c.one(5) {
+		return c.ofRetention(s)
+	}
 	switch c.pick(6, "of order") {
 	case 0:
 		return RefuseName{c.nick(), alice}
@@ -390,9 +407,15 @@ func (c *chaos) ofOrder(s id.Session) Command {
 		}
 		return PermitName{c.nick().Key, alice}
 	case 2:
-		return Clear{c.room(), c.who(), alice}
+		if c.s.Level() >= 3 && c.one(2) {
+			return SetNotify{s, c.token(s), c.room(), profile.Notify(c.pick(4, "level"))}
+		}
+		return Clear{c.room(), c.who(), alice, 0}
 	case 3:
-		return RoomClear{s, c.token(s), c.room(), c.who()}
+		if c.s.Level() >= 3 && c.one(2) {
+			return PartSafely{s, c.token(s), c.room()}
+		}
+		return RoomClear{s, c.token(s), c.room(), c.who(), 0}
 	case 4:
 		if c.s.Level() >= 3 && c.one(2) {
 			return SetReadOnly{s, c.token(s), c.room(), !c.one(3)}
@@ -402,6 +425,22 @@ func (c *chaos) ofOrder(s id.Session) Command {
 	a := c.attach(s.Incarnation)
 	a.Address = fmt.Sprint("192.0.2.", c.pick(3, "address"))
 	return a
+}
+
+// ofRetention draws the age of a room, or a floor.
+func (c *chaos) ofRetention(s id.Session) Command {
+	keeps := []id.Duration{0, -1, id.Second, id.Hour}[c.pick(4, "keeps")]
+	switch c.pick(4, "of retention") {
+	case 0:
+		return RoomRetain{s, c.token(s), c.room(), keeps}
+	case 1:
+		return Retain{c.room(), keeps, ""}
+	}
+	f := Floor{Place: c.room(), Through: id.Event{Index: id.Index(c.pick(int(c.s.Applied())+2, "through")), Sub: 1}}
+	if r, _ := c.s.Rooms().Room(f.Place); c.one(2) {
+		f.Keeps, f.Made = r.Keeps, r.Made
+	}
+	return Expire{c.s.Retention(), []Floor{f}}
 }
 
 // ofBots draws a command about bots.

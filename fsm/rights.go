@@ -71,6 +71,12 @@ func (s *State) Unregistered(who id.Identity) bool {
 	return s.setting.Get(setting.Registered) == 1 && !s.registered(who) && !s.operator(who)
 }
 
+// RegistersNames reports whether names are registered without KeepName. They are not while only
+// registered users may log in, because operators then decide who is one.
+func (s *State) RegistersNames() bool {
+	return s.setting.Get(setting.RegistrationAuto) == 1 && s.setting.Get(setting.Registered) == 0
+}
+
 // registered reports whether an identity has a registered name.
 func (s *State) registered(who id.Identity) bool {
 	return slices.ContainsFunc(s.lease.Owned(who), func(key string) bool { return s.lease.Name(key).Registered })
@@ -238,4 +244,52 @@ func (t *tx) ensureInRoom(who id.Identity, nick string) {
 	if len(t.rooms.Of(who)) == 0 {
 		t.enterRoom(room.Participant{Place: room.Lobby, Who: who}, [2]string{}, nick)
 	}
+}
+
+// PartDeletes returns how many messages leave the state if an identity leaves a room.
+func (s *State) PartDeletes(name string, who id.Identity) int {
+	if name == room.Lobby || s.rooms.Size(name) > 1 || !s.rooms.In(name, who) {
+		return 0
+	}
+	return len(s.history.After(name, id.Event{}))
+}
+
+// MayAlert returns whether a message of an identity with @here would alert a room now. The code is OK,
+// NeedsLevel, NotAllowed if the setting here is off, NotOperator if the room has more members than
+// Refusal.Limit, or TooSoon.
+func (s *State) MayAlert(name string, who id.Identity) Answer {
+	r, _ := s.rooms.Room(name)
+	members, wait := s.setting.Get(setting.HereMembers), r.Alerted.Add(s.setting.Span(setting.HereInterval)).Sub(s.Time())
+	switch {
+	case s.meta.level < 3:
+		return Answer{Code: NeedsLevel, Refusal: &Refusal{Limit: 3}}
+	case s.setting.Get(setting.Here) == 0:
+		return refuse(NotAllowed)
+	case int64(s.rooms.Size(name)) > members && !s.Runs(name, who):
+		return Answer{Code: NotOperator, Refusal: &Refusal{Limit: members}}
+	case r.Alerted > 0 && wait > 0:
+		return Answer{Code: TooSoon, Refusal: &Refusal{Wait: wait}}
+	}
+	return Answer{Code: OK}
+}
+
+// alert reports whether a message alerts its room, and records the time if it does.
+func (t *tx) alert(c Post, who id.Identity) bool {
+	if c.Form&Here == 0 || c.Room == "" || t.MayAlert(c.Room, who).Code != OK {
+		return false
+	}
+	t.rooms.SetAlerted(t.Turn, c.Room)
+	return true
+}
+
+// ConnectedSince reports whether an identity has a live session that began before an event and is not
+// for a command. A message with @here is meant for the members of whom that is true, so it stops being
+// a mention when they leave.
+func (s *State) ConnectedSince(who id.Identity, at id.Event) bool {
+	for _, sid := range s.lease.Of(who) {
+		if row, _ := s.lease.Session(sid); row.For != lease.ForCommand && row.Began <= at.Index {
+			return true
+		}
+	}
+	return false
 }

@@ -4,6 +4,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/fsm/wire"
@@ -126,13 +127,39 @@ func (c Part) run(t *tx) Answer {
 	return done(t.leaveRoom(room.Departure{Participant: room.Participant{Place: c.Room, Who: s.Identity}, Nick: t.lease.Row(s.Nick).Display}))
 }
 
+// PartSafely is Part, but is refused if it would delete messages. Their last reader can then be asked first.
+type PartSafely Part
+
+// Kind implements Command.
+func (PartSafely) Kind() Kind { return KindPartSafely }
+
+func (c PartSafely) fields(x *wire.Coder) Command { return PartSafely(Part(c).fields(x).(Part)) }
+
+// By returns c with the session that it comes from, and the token of its name.
+func (c PartSafely) By(s id.Session, token id.Token) Command {
+	c.Session, c.Token = s, token
+	return c
+}
+
+func (c PartSafely) run(t *tx) Answer {
+	if s, _, ok := t.fenced(c.Session, c.Token); ok && t.PartDeletes(c.Room, s.Identity) > 0 {
+		return refuse(InUse)
+	}
+	return Part(c).run(t)
+}
+
 // leaveRoom removes an identity from a room. If the room is deleted, its messages and bans
-// are too.
+// are too. The archives keep the messages, unless the room had an age of its own, which ends with it.
 func (t *tx) leaveRoom(d room.Departure) id.Event {
+	r, _ := t.rooms.Room(d.Place)
 	at, gone := t.rooms.PartTo(t.Turn, d, t.fitToRun(d.Place))
+	t.profiles.SetNotify(t.Turn, d.Who, d.Place, profile.NotifyAll)
 	if gone {
 		t.history.Drop(t.Turn, d.Place)
 		t.bans.Drop(t.Turn, d.Place)
+		if r.Keeps > 0 {
+			t.expire(Floor{Place: d.Place, Made: r.Made, Through: at})
+		}
 	}
 	return at
 }
@@ -170,8 +197,12 @@ func (c SetTopic) run(t *tx) Answer {
 	if limit := t.setting.Get(setting.LimitTopic); int64(utf8.RuneCountInString(c.Text)) > limit {
 		return Answer{Code: TooLong, Refusal: &Refusal{Limit: limit}}
 	}
-	if r, _ := t.rooms.Room(c.Room); r.Topic.Text == c.Text {
+	r, _ := t.rooms.Room(c.Room)
+	if r.Topic.Text == c.Text {
 		return Answer{Code: OK}
+	}
+	if r.Topic.Text != "" {
+		t.textErased()
 	}
 	return done(t.rooms.SetTopic(t.Turn, c.Room, c.Text, by))
 }

@@ -543,3 +543,15 @@ func TestBansOfGuestsEndWithThem(t *testing.T) {
 	c.set(setting.Allowlist, 1)
 	c.refused(incA, Attach{Session: sess(incA, 10), Identity: id.Guest("y"), Nick: nick("y")}, NotAllowed)
 }
+
+func TestPartSafelyDeletesNoMessages(t *testing.T) {
+	u := newestStory(t).inChess("hana", "ivo")
+	hana, ivo := u[0], u[1]
+	hana.ok(Post{Room: chess, Text: "e4"})
+	ivo.ok(PartSafely{Room: chess})
+	ivo.refused(PartSafely{Room: chess}, NotInRoom)
+	hana.refused(PartSafely{Room: chess}, InUse)
+	hana.ok(Part{Room: chess})
+	hana.ok(Join{Room: chess, Skeletons: [2]string{"chess", "chess"}})
+	hana.ok(PartSafely{Room: chess})
+}

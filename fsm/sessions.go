@@ -116,6 +116,7 @@ func (c Attach) run(t *tx) Answer {
 	token, at := t.lease.Attach(t.Turn, lease.Attachment{
 		Session: c.Session, Identity: c.Identity, By: c.By, Nick: c.Nick, Command: c.For == ForCommand, For: purpose,
 	})
+	t.autoRegister(c.Identity, c.Nick.Key, purpose)
 	t.endOldestGraces(c.Identity)
 	if c.For == ForCommand {
 		t.people.Use(t.Turn, c.Identity, c.Nick.Display)
@@ -296,7 +297,8 @@ func (p Parting) Leave(session id.Session, reads []Position, level uint64) Comma
 }
 
 // Release ends a session because its user gave the name up. If it was the last session on its
-// name, the name is free, or reserved if it is registered.
+// name, the name is free, or reserved if it is registered. While State.RegistersNames holds, it is
+// free in any case, because its user has not asked for the registration.
 type Release struct {
 	Session id.Session
 	Reads   []Position // what it has read; the session numbers in them are its own
@@ -336,6 +338,9 @@ func (c Release) run(t *tx) Answer {
 		return refuse(NoSession)
 	}
 	t.readTo(c.Session.Incarnation, c.Reads)
+	if t.RegistersNames() && len(t.lease.Name(s.Nick).Live) == 1 {
+		t.lease.Register(t.Turn, s.Nick, false, "")
+	}
 	return done(t.lease.Release(t.Turn, s, t.keep(), turn.Quit))
 }
 

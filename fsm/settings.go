@@ -54,6 +54,9 @@ func (c SetMotd) run(t *tx) Answer {
 	if t.setting.Motd().Text == c.Text {
 		return Answer{Code: OK}
 	}
+	if t.setting.Motd().Text != "" {
+		t.textErased()
+	}
 	return done(t.setting.SetMotd(t.Turn, setting.Motd{Text: c.Text, By: c.By, Nick: t.nickOf(c.By)}))
 }
 

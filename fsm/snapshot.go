@@ -204,9 +204,14 @@ func (m *meta) code(x *wire.Coder) {
 	wire.List(x, &m.hashes, hashesKept, func(x *wire.Coder, c *Check) { c.code(x) })
 }
 
+func (m *meta) codeErased(x *wire.Coder) { wire.Fixed64(x, &m.erased) }
+
 func (m *meta) parts() []table.Part {
 	return []table.Part{{
 		Section: table.Meta, Code: m.code,
 		Clone: func() func(*wire.Coder) { clone := *m; return clone.code },
+	}, {
+		Section: table.Erased, Code: m.codeErased,
+		Clone: func() func(*wire.Coder) { clone := *m; return clone.codeErased },
 	}}
 }

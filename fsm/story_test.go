@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
+	"moniker/test/memarchive"
 )
 
 // story drives one replica like a leader, and checks the invariants after every entry.
@@ -22,6 +23,8 @@ type story struct {
 	next   map[id.Incarnation]uint64
 	counts map[id.Incarnation]uint64 // counters of renewals
 	last   Outcome
+
+	archive *memarchive.Archive // if it is set, it gets the changes of each entry and must agree with the state
 }
 
 const (
@@ -96,6 +99,12 @@ func (st *story) stamped(stamp Stamp, term uint64, ps ...Proposal) Outcome {
 	}
 	if err := st.s.Invariants(); err != nil {
 		st.t.Fatal(err)
+	}
+	if st.archive != nil {
+		st.archive.Apply(st.index, out.Archive)
+		if d := disagreement(st.s, st.archive); d != "" {
+			st.t.Fatalf("entry %d: %s", st.index, d)
+		}
 	}
 	st.last = out
 	return out

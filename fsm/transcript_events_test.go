@@ -105,7 +105,7 @@ func why(y turn.Why) string {
 		turn.Unregistered: "its registration was ended",
 		turn.KeyMoved:     "its owner's key is another's now", turn.KeyGone: "the key it came by was removed",
 		turn.Kicked: "kicked", turn.Barred: "banned", turn.Over: "its time is over",
-		turn.Moved: "an operator's hand", turn.ForCommand: "for a command",
+		turn.Moved: "an operator's hand", turn.ForCommand: "for a command", turn.Erased: "erased", turn.RoomGone: "the room was deleted",
 	}
 	return words[y]
 }

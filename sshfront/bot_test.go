@@ -314,7 +314,7 @@ func TestLinesOfABotAreSaidOnceAndInOrder(t *testing.T) {
 }
 
 func TestBotIsToldWhatIsMissing(t *testing.T) {
-	w := newWorld(t)
+	w := foundWorld(t, nil, 2) // without an archive
 	w.set(setting.LimitRoomMessages, 20)
 	h := startServer(t, w.n1, nil)
 	alice, b := h.inLobby("alice"), h.bot("echo", "")

@@ -12,6 +12,7 @@ import (
 
 	"moniker/sshfront/bot"
 	"moniker/sshfront/internal/budget"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/resume"
 	"moniker/sshfront/session"
 )
@@ -47,10 +48,10 @@ type channel struct {
 
 	abandoned atomic.Bool // a write is stuck, and nothing waits for it: see output
 
-	kept     atomic.Int64           // bytes that are charged to the connection
-	terminal atomic.Bool            // it runs a session
-	eviction atomic.Pointer[string] // the text with which it ends, because the connection holds too much
-	evicted  chan struct{}          // closed when eviction is set
+	kept     atomic.Int64                // bytes that are charged to the connection
+	terminal atomic.Bool                 // it runs a session
+	eviction atomic.Pointer[lang.Phrase] // the text with which it ends, because the connection holds too much
+	evicted  chan struct{}               // closed when eviction is set
 }
 
 // countedChannel is a channel whose input comes from another reader.

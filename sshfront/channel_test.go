@@ -148,8 +148,8 @@ func TestTablesFitADumbTerminal(t *testing.T) {
 	bob.types("/topic the disks of n3, and who is on call until noon\r")
 	bob.sees("--  bob set the topic")
 	for width, row := range map[int]string{
-		50: "#ops    -          1          1  the disks of ...\r\n",
-		90: "#ops    -          1          1  the disks of n3, and who is on call until noon\r\n",
+		57: "#ops           -          1          1  the disks of ...\r\n",
+		97: "#ops    -          1          1         the disks of n3, and who is on call until noon\r\n",
 	} {
 		p := h.session(h.dial("alice", "alice"))
 		h.must(p.session.RequestPty("dumb", 24, width, nil))

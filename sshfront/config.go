@@ -26,6 +26,10 @@ type Config struct {
 	// For seconds they may hold twice as much. Zero means 1 GiB.
 	ClientMemory int64
 
+	// OpenFiles is how many files the process may have open. The server refuses clients before it has used
+	// them all. Zero means any number.
+	OpenFiles int
+
 	// ProxyFrom are the networks of load balancers. A connection from there must begin with a PROXY
 	// header, which names its client. A connection from elsewhere must not.
 	ProxyFrom []netip.Prefix
@@ -56,6 +60,9 @@ func (c Config) Validate() error {
 	}
 	if c.ClientMemory < 0 {
 		return errors.New("sshfront: a negative amount of memory")
+	}
+	if c.OpenFiles < 0 {
+		return errors.New("sshfront: a negative number of open files")
 	}
 	return c.Config.Validate()
 }

@@ -14,6 +14,7 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/sshfront/internal/budget"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 	"moniker/sshfront/resume"
 	"moniker/sshfront/session"
@@ -67,7 +68,7 @@ type conn struct {
 	hostKeys *keyOffers
 
 	account *budget.Account
-	refusal atomic.Pointer[string] // why it takes no channel for now; nil if it does
+	refusal atomic.Pointer[lang.Phrase] // why it takes no channel for now; nil if it does
 
 	rekeys  *atomic.Bool // there were too many key exchanges, so that the library ends it
 	evicted atomic.Bool
@@ -92,7 +93,7 @@ func (c *conn) serve(ctx context.Context) {
 	defer c.srv.open.remove(c)
 	c.asks, c.closed = newRequestLimit(), make(chan struct{}, maxSessions)
 	var wg sync.WaitGroup
-	wg.Go(func() { c.keepalive(alive) })
+	defer c.keepalive(alive)()
 	c.hostKeys.offer(alive, &wg) // before a channel opens, so that the client has heard of it when its command ends
 	c.loop(ctx, alive, &wg)
 	if c.rekeys.Load() {
@@ -219,7 +220,7 @@ func (c *conn) open(ctx, alive context.Context, wg *sync.WaitGroup, nc ssh.NewCh
 		_ = nc.Reject(ssh.ResourceShortage, "too many requests")
 		return false
 	case refusal != nil:
-		_ = nc.Reject(ssh.ResourceShortage, *refusal)
+		_ = nc.Reject(ssh.ResourceShortage, refusal.Error())
 		return false
 	}
 	ch, reqs, err := nc.Accept()

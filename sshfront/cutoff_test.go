@@ -504,3 +504,19 @@ func TestUnsentLineIsOfferedOnceTheNodeServes(t *testing.T) {
 	alice.types("\r")
 	alice.sees("alice  one")
 }
+
+func TestLinesBehindAKeyDoNotReturnToThePromptOfThisPlace(t *testing.T) {
+	m, h := newMoody(t)
+	alice := h.inLobby("alice")
+	m.keepsUnsent(alice, "one")
+	alice.types("\x1b2for ops\rmark")
+	alice.sees("#lobby alice> mark")
+	alice.types("\x03") // it offers the next line, also if the node is back first
+	m.comesBack(alice)
+	alice.sees("What you typed for another place was not sent.")
+	alice.sees("#lobby alice> one")
+	alice.types("\r")
+	alice.sees("alice  one")
+	alice.types("\x1b[A\x1b[A")
+	alice.sees("#lobby alice> for ops")
+}

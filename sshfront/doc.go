@@ -23,7 +23,7 @@
 //	conn.go       carries one connection
 //	memory.go     charges channels to the budget, and ends those of a client that holds too much
 //	pipe.go       reads the input of a command, and keyboard.go that at a terminal
-//	liveness.go   finds out whether the client is there; suspension.go waits while it is not
+//	liveness.go   finds out whether the client is there, and what it has read; suspension.go waits for it
 //	channel.go    turns the requests of a channel into a session or a command
 //	exec.go       connects a channel to `ssh host COMMAND`, and bot.go to a bot; output.go writes for both
 //	resume.go     the requests of moniker chat, whose terminals outlive a node
@@ -38,11 +38,15 @@
 //	bot              programs that chat: the protocol moniker-json, with examples
 //	resume           carries the terminal of moniker chat from node to node
 //	gate             admission of connections; internal/budget: the bytes that they make the node keep
+//	internal/turnstile  keeps a burst of input or logins out of the run queues
 //	internal/proxy   the PROXY header, by which a load balancer names the client
 //	chat             the slash commands; internal/texts: refusals and notices
+//	internal/online  lists the users who are connected
+//	internal/search  finds old messages, for /search and `ssh host search`
 //	line             the line editor; internal/queue: what was entered and is not done
 //	internal/screen  draws and writes; internal/timeline: events become lines
 //	record           messages, events, rooms and users as JSON, for programs
+//	export           a room or a person as JSON lines
 //	render           text, tables and colours on a terminal; markup reads what users write
 //	nick             which names look alike; keycode: codes for another device
 //	pubkey           users' public keys as people have them, and which of them can log in

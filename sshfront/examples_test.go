@@ -20,6 +20,8 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/setting"
 	"moniker/test/ports"
 	"moniker/test/rig"
 )
@@ -90,13 +92,24 @@ func TestExampleComesBackAndMissesNothing(t *testing.T) {
 	if err := n1.stop(); err != nil {
 		t.Fatal(err)
 	}
-	alice.types("two\rthree\r")
+	w.set(setting.LimitRoomMessages, 20)
+	alice.types("two\r")
+	alice.sees("two")
+	for i := range 20 { // so that only the archive has the one before
+		alice.types(fmt.Sprint("more ", i, "\r"))
+		alice.sees(fmt.Sprint("more ", i))
+	}
+	alice.types("three\r")
 	alice.sees("three")
+	w.feed.Lose()
+	w.archive.Fail(archival.ErrIncomplete)
 	ln, err := net.Listen("tcp", n1.addr)
 	if err != nil {
 		t.Fatal(err)
 	}
-	startServerAt(t, ln, w.n1, nil)
+	again := startServerAt(t, ln, w.n1, nil)
+	until(t, "connected twice", func() bool { return again.srv.Host.Counts().Begun > 1 })
+	w.archive.Fail(nil)
 	alice.sees("[echo]  two")
 	alice.sees("[echo]  three")
 }
@@ -116,6 +129,13 @@ func TestExampleReminds(t *testing.T) {
 	})
 	alice.types("/remind 1ms it is ready\r")
 	alice.sees("alice: it is ready")
+	alice.types("/join #ops\r/invite tea\r")
+	until(t, "joined", func() (in bool) {
+		w.n1.View(func(st *fsm.State) { in = st.Rooms().In("#ops", idOf("tea")) })
+		return in
+	})
+	alice.types("/remind 1ms here too\r")
+	alice.sees("alice: here too")
 }
 
 func TestExampleJoinsARoomToIRC(t *testing.T) {

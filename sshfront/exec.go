@@ -16,7 +16,7 @@ func (h *channel) exec(line string, in *pipe) int {
 	ch := exec.Channel{
 		Host: h.conn.srv.Host.Host, Client: h.client, In: proofReader{h.conn, h.ssh},
 		Out: out.stream(h.ssh), Err: out.stream(h.stderr()),
-		Server: h.server, Suspension: h.conn.suspension, Cancel: cancel, Go: h.wg.Go,
+		Env: h.term.Env, Server: h.server, Suspension: h.conn.suspension, Cancel: cancel, Go: h.wg.Go,
 	}
 	var ask func(context.Context, string) (string, error)
 	if h.term.PTY {

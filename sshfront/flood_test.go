@@ -1,7 +1,7 @@
 package sshfront
 
 import (
-	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os/exec"
@@ -189,34 +189,53 @@ func TestOpenSSHPrintsARefusal(t *testing.T) {
 	t.Logf("%s", out)
 }
 
-// Clients that are told why they are refused do not delay others.
-func TestRefusalsAreBounded(t *testing.T) {
-	w := newWorld(t)
-	w.set(setting.LimitAddress, 1)
-	h := startServer(t, w.n1, nil)
-	h.inLobby("alice")
-	var open []net.Conn
-	defer func() {
-		for _, nc := range open {
-			nc.Close()
-		}
-	}()
-	for range 3 * maxRefusals {
+// Refused clients that neither read nor close take no reason from others, and use up no files.
+func TestEveryRefusedClientGetsTheReason(t *testing.T) {
+	const files, admitted, lingering = 157, 10, 19
+	h := startServer(t, newWorld(t).n1, func(c *Config) { c.OpenFiles = files })
+	for i := range admitted {
+		h.inLobby(fmt.Sprint("user", i))
+	}
+	const words = "n1 has as many connections as it takes (10)."
+	for range 50 {
 		nc, err := h.dialFrom("127.0.0.1")
 		h.must(err)
-		open = append(open, nc)
-	}
-	until(t, "refused", func() bool { return h.srv.Counts().RefusedConnections == 3*maxRefusals })
-	if n := len(h.srv.refusals); n > maxRefusals {
-		t.Errorf("%d are being told", n)
-	}
-	for _, nc := range open {
-		nc.SetReadDeadline(time.Now().Add(patience))
-		_, err := io.Copy(io.Discard, nc)
-		var late net.Error
-		if errors.As(err, &late) && late.Timeout() {
-			t.Fatal("a refused connection stays")
+		defer nc.Close()
+		h.must(nc.SetReadDeadline(time.Now().Add(patience)))
+		if got, err := io.ReadAll(nc); !strings.Contains(string(got), words) {
+			t.Fatalf("refused with %q, %v", got, err)
 		}
 	}
-	until(t, "told", func() bool { return len(h.srv.refusals) == 0 })
+	if _, err := h.login("127.0.0.1", "bob"); err == nil || !strings.Contains(err.Error(), words) {
+		t.Errorf("refused with %v", err)
+	}
+	h.srv.refused.mu.Lock()
+	defer h.srv.refused.mu.Unlock()
+	if n := len(h.srv.refused.conns); n > lingering {
+		t.Errorf("%d refused connections stay open", n)
+	}
+}
+
+func TestClientThatGivesWayGetsTheReason(t *testing.T) {
+	w := newWorld(t)
+	w.set(setting.LimitConnections, 2)
+	h := startServer(t, w.n1, nil)
+	reasons := make(chan string, 2)
+	for range 2 {
+		nc, err := h.dialFrom("127.0.0.1")
+		h.must(err)
+		defer nc.Close()
+		h.must(nc.SetReadDeadline(time.Now().Add(patience)))
+		go func() {
+			got, _ := io.ReadAll(nc)
+			reasons <- string(got)
+		}()
+	}
+	until(t, "full", func() bool { return h.srv.Counts().Unproven == 2 })
+	if _, err := h.login("127.0.0.2", "bob"); err != nil {
+		t.Fatal(err)
+	}
+	if got := <-reasons; strings.Count(got, version) != 1 || !strings.Contains(got, "Try again in a moment") {
+		t.Errorf("closed with %q", got)
+	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"moniker/fsm/setting"
 	"moniker/sshfront/gate"
 	"moniker/test/rig"
 )
@@ -29,7 +30,9 @@ func (s thinking) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
 // login of a user who types a passphrase.
 func TestPassphraseMayTakeItsTime(t *testing.T) {
 	rig.SkipIfShort(t, "its flood lasts for seconds of real time")
-	h := startServer(t, newWorld(t).n1, func(c *Config) { c.Limits.Handshake = 2 * patience })
+	w := newWorld(t)
+	w.set(setting.LimitHandshakes, 8)
+	h := startServer(t, w.n1, func(c *Config) { c.Limits.Handshake = 2 * patience })
 	s := thinking{key("alice"), make(chan struct{}), make(chan struct{})}
 	result := make(chan error, 1)
 	go func() {
@@ -59,7 +62,7 @@ func TestPassphraseMayTakeItsTime(t *testing.T) {
 	}
 }
 
-var usualRoom = int64(gate.Limits{Handshakes: 32}.Unauthenticated())
+var usualRoom = int64(gate.Limits{Handshakes: 8}.Unauthenticated())
 
 // A connection authenticates right after the gate has chosen to close it for another, and
 // before it is closed. The gate does not count it any more, so it would exceed the limits

@@ -36,10 +36,11 @@ const (
 )
 
 var (
-	errGaveWay = errors.New("it did not go on, and another wanted in")
+	errGaveWay = errors.New("it gave way to another at a limit")
 	errLate    = errors.New("it took too long")
 	errProbe   = errors.New("it was closed before its first byte, as a health check is")
 	errHungUp  = errors.New("it hung up")
+	errToRetry = errors.New("it is told to try again") // follows errGaveWay before the key exchange
 )
 
 // serverConfig names every algorithm, because the defaults of the library still contain SHA-1.
@@ -111,7 +112,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	conf.PublicKeyCallback, conf.VerifiedPublicKeyCallback = keys.offered, keys.signed
 	conf.KeyboardInteractiveCallback = keys.noneLeft
 	conf.AddHostKey(signs)
-	unhook := context.AfterFunc(ctx, func() { nc.Close() })
+	unhook := context.AfterFunc(ctx, func() { hc.Close() })
 	sc, chans, reqs, err := ssh.NewServerConn(account.Socket(hc), &conf)
 	if err == nil {
 		hc.SetDone()
@@ -128,6 +129,9 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 	}
 	if err == nil {
 		err = nc.SetDeadline(time.Time{})
+	}
+	if errors.Is(err, errGaveWay) && hc.Refusable() {
+		return nil, fmt.Errorf("%s: %w; %w", hc.Stage(), err, errToRetry)
 	}
 	if sc == nil {
 		return nil, fmt.Errorf("%s: %w", hc.Stage(), err)
@@ -164,7 +168,8 @@ func (s *Server) handshakeFailed(ctx context.Context, nc net.Conn, err error) {
 	s.counts.failed.Add(1)
 	what := "handshake given up"
 	switch {
-	case errors.Is(err, errGaveWay):
+	case errors.Is(err, errGaveWay): // fail2ban must not count it, because a full node does that to anybody
+		what = "connection refused"
 		s.counts.gaveWay.Add(1)
 	case errors.Is(err, errLate) || errors.Is(err, os.ErrDeadlineExceeded):
 		s.counts.late.Add(1)

@@ -114,7 +114,7 @@ func startServerAt(t testing.TB, ln net.Listener, node *worldNode, change func(*
 		name = "n2"
 	}
 	cfg := Config{HostKeys: testHostKeys, Config: session.Config{
-		NodeName: name, Cluster: node, Now: node.w.wall,
+		NodeName: name, Cluster: node, Archive: node.w, Now: node.w.wall,
 		Others: func(name, _ string) []string { return []string{"ssh -p 2202 " + name + "@127.0.0.1"} },
 	}}
 	if change != nil {

@@ -26,6 +26,7 @@ func TestSendReadsItsLineAsPeopleWriteIt(t *testing.T) {
 		{"send --id=-x -- lobby -- text", "", "-- text"},
 		{"send lobby -", "disk is full\n", "disk is full"},
 		{"send lobby - an item", "", "- an item"},
+		{"send lobby --force is needed, not --json", "", "--force is needed, not --json"},
 		{"send lobby --", "", "--"},
 		{"send lobby   a:\n  b:", "", "  a:\n  b:"},
 		{"send lobby \x1b[1mbold\x1b[m", "", "bold"},
@@ -40,6 +41,10 @@ func TestSendReadsItsLineAsPeopleWriteIt(t *testing.T) {
 		"send lobby --lines":          "options stand before ROOM",
 		"send lobby --id":             "options stand before ROOM",
 		"send lobby --id a --json -":  "options stand before ROOM",
+		"send lobby --json hello":     "write -- before ROOM",
+		"send lobby --id=5 hello":     "options stand before ROOM",
+		"send lobby -- --json hello":  "options stand before ROOM",
+		"send lobby - --json":         "options stand before ROOM",
 		"send lobby -h":               "options stand before ROOM",
 		"send --id a --id b lobby hi": "--id is given twice",
 		"tail -n 1 -n 2 lobby":        "--lines is given twice",
@@ -172,7 +177,7 @@ func TestCodeArrivesAsItIs(t *testing.T) {
 	bob.sees("done 🎉")
 
 	bob.types("\x1b[200~make :tada:\r\tcc *a*\x1b[201~")
-	bob.sees("make :tada:⏎⇥cc *a*")
+	bob.sees("make :tada:⏎\r\n⇥cc *a*")
 	bob.types("\r")
 	bob.sees("bob  make :tada:" + indent + "        cc *a*")
 	if said := w.said("#lobby"); said[len(said)-1] != "make :tada:\n\tcc *a*" {

@@ -3,12 +3,19 @@ package sshfront
 import (
 	"context"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/setting"
 	"moniker/sshfront/internal/proxy"
+	"moniker/sshfront/session"
+)
+
+const (
+	beats       = 10 // in the pause between two keepalives of a connection, at least
+	longestBeat = 50 * time.Millisecond
 )
 
 // setTCPTimeouts makes TCP close the connection to a dead machine within limit. Keepalive does
@@ -49,58 +56,87 @@ func (s *Server) keepaliveTimes() (ask, end time.Duration) {
 	return min(ask, end/2), end
 }
 
-// keepalive asks a silent client for a sign of life, until ctx ends.
-func (c *conn) keepalive(ctx context.Context) {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-timer.C:
+// confirmPause returns how often a client is asked whether it has what was written to it. The node sends
+// read positions in the last third of the time between two renewals, which is a third of the ttl.
+func (s *Server) confirmPause() (pause time.Duration) {
+	s.View(func(st *fsm.State) {
+		pause = time.Duration(st.Settings().Span(setting.LeaseTTL)) * time.Microsecond * 2 / 9
+	})
+	return pause
+}
+
+// keepalive asks a client for a sign of life while it is silent, and while messages were written that it
+// has not confirmed, until ctx ends. It has a goroutine only while it looks. The caller ends ctx and the
+// connection, and then calls wait.
+func (c *conn) keepalive(ctx context.Context) (wait func()) {
+	var looking sync.Mutex // is held while the client is asked
+	var timer *time.Timer
+	looking.Lock()
+	defer looking.Unlock()
+	timer = time.AfterFunc(0, func() {
+		looking.Lock()
+		defer looking.Unlock()
+		if pause, open := c.askIfDue(ctx); open {
+			timer.Reset(pause)
 		}
-		ask, end := c.srv.keepaliveTimes()
-		if left := ask - c.silence(); left > 0 {
-			timer.Reset(left)
-			continue
-		}
-		if !c.ask(ctx, end) {
-			return
-		}
-		timer.Reset(ask)
+	})
+	return func() {
+		looking.Lock()
+		defer looking.Unlock()
+		timer.Stop()
 	}
+}
+
+// askIfDue returns the time until its next call, or false if the connection is over. The client's own
+// keepalives confirm no message, because it may have sent them before.
+//
+// The calls of all connections fall on common beats, a little early, because waking the process costs more
+// than asking.
+func (c *conn) askIfDue(ctx context.Context) (pause time.Duration, open bool) {
+	if ctx.Err() != nil {
+		return 0, false
+	}
+	ask, end := c.srv.keepaliveTimes()
+	confirm := c.srv.confirmPause()
+	beat := min(ask/beats, confirm/beats, longestBeat)
+	due := c.silence() >= ask-beat || slices.ContainsFunc(c.sessions(), (*session.Session).Unconfirmed)
+	if due && !c.ask(ctx, end) {
+		return 0, false
+	}
+	return time.Until(time.Now().Add(min(ask-c.silence(), confirm)).Truncate(beat)), true
 }
 
 // ask sends a request and waits for its answer. The answer proves that the client has read what
 // was written before the request. The request itself has no time limit. After a silence of end
 // the client counts as gone: see suspension.go. ask reports false if the connection is over.
 func (c *conn) ask(ctx context.Context, end time.Duration) bool {
+	ctx, answered := context.WithCancel(ctx)
+	w := watch(end, c.silence, func() { c.awaitClient(ctx, end) })
+	c.probe <- struct{}{}
 	var seen []func()
 	for _, sess := range c.sessions() {
 		seen = append(seen, sess.Written())
 	}
-	ctx, answered := context.WithCancel(ctx)
-	w := watch(end, c.silence, func() { c.awaitClient(ctx, end) })
-	c.probe <- struct{}{}
-	ok := c.sendProbe()
+	ok := c.sendProbe(seen...)
 	answered()
-	w.stop()
-	if !ok {
-		return false
+	if w.stop(); ok {
+		c.Heard()
 	}
-	c.Heard()
-	for _, f := range seen {
-		f()
-	}
-	return true
+	return ok
 }
 
 // sendProbe asks for a sign of life, and reports whether it came before the connection ended. The
-// caller has filled c.probe, and sendProbe empties it.
-func (c *conn) sendProbe() bool {
-	_, _, err := c.ssh.SendRequest("keepalive@openssh.com", true, nil)
-	<-c.probe
-	return err == nil
+// caller has filled c.probe, and sendProbe empties it. After an answer it first calls then, because a
+// session that ends leaves its seat as soon as it has had its own turn in Answers.
+func (c *conn) sendProbe(then ...func()) bool {
+	defer func() { <-c.probe }()
+	if _, _, err := c.ssh.SendRequest("keepalive@openssh.com", true, nil); err != nil {
+		return false
+	}
+	for _, f := range then {
+		f()
+	}
+	return true
 }
 
 // Answers reports whether the client answers within limit. It sends no request while an earlier one

@@ -1,7 +1,6 @@
 package sshfront
 
 import (
-	"fmt"
 	"io"
 	"math"
 	"slices"
@@ -10,13 +9,14 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"moniker/sshfront/internal/budget"
+	"moniker/sshfront/lang"
 )
 
 // What channels cost, and what happens to a connection that holds too much. Package budget counts.
 const (
 	defaultClientMemory = 1 << 30
 
-	// channelBytes is charged for each channel. It covers what has a fixed bound: the draft, undo,
+	// channelBytes is charged for each channel. It covers what has a fixed bound: the drafts, undo,
 	// history and waiting lines of a terminal, the lines of a bot, and output that is not written yet.
 	channelBytes = 512 << 10
 	// pipeBytes is how much of what a command has read stays charged, because send reads ahead.
@@ -39,21 +39,21 @@ func (h *channel) keep(n int) {
 func (h *channel) release() { h.conn.account.Keep(-h.kept.Swap(math.MinInt64)) }
 
 // overBudget counts and logs that a connection holds too much, and returns the text for its user.
-func (s *Server) overBudget(why budget.Reason, held int64, who ...any) string {
-	text := fmt.Sprintf("%s is short of memory, and this connection holds the most", s.NodeName)
+func (s *Server) overBudget(why budget.Reason, held int64, who ...any) *lang.Phrase {
+	text := lang.New("%s is short of memory, and this connection holds the most", s.NodeName)
 	if why == budget.ConnectionFull {
-		text = fmt.Sprintf("a connection may hold %d MiB of memory, and this one holds more", budget.MaxConnection>>20)
+		text = lang.New("a connection may hold %d MiB of memory, and this one holds more", budget.MaxConnection>>20)
 	}
 	s.counts.overBudget.Add(1)
-	s.LogSeldom(hclog.Warn, "client holds too much memory", text, append(who, "bytes", held)...)
-	return "moniker: " + text + ". Send less at a time, or try again later."
+	s.LogSeldom(hclog.Warn, "client holds too much memory", text.Error(), append(who, "bytes", held)...)
+	return lang.New("moniker: %s. Send less at a time, or try again later.", text)
 }
 
 // shed ends channels because the connection holds too much. It does not block. The connection takes
 // no new channel for Limits.Goodbye, and is dropped if those channels are not closed by then.
 func (c *conn) shed(why budget.Reason, held int64) {
 	text := c.srv.overBudget(why, held, "who", c.name(), "from", c.net.RemoteAddr())
-	c.refusal.Store(&text)
+	c.refusal.Store(text)
 	ended := expendable(c.openChannels())
 	giveUp := func() {
 		c.drop(muchMemory)
@@ -92,8 +92,8 @@ func expendable(open []*channel) []*channel {
 }
 
 // evict has the channel end with a text. It does not block.
-func (h *channel) evict(text string) {
-	if h.eviction.CompareAndSwap(nil, &text) {
+func (h *channel) evict(text *lang.Phrase) {
+	if h.eviction.CompareAndSwap(nil, text) {
 		close(h.evicted)
 	}
 }
@@ -113,9 +113,9 @@ func (h *channel) reportEviction(status int) int {
 	if text == nil || h.abandoned.Load() {
 		return status
 	}
-	line := *text + "\n"
+	line := text.In(h.client.Lang()) + "\n"
 	if h.term.PTY {
-		line = "\r\n" + *text + "\r\n"
+		line = "\r\n" + text.In(h.client.Lang()) + "\r\n"
 	}
 	_, _ = io.WriteString(h.ssh.Stderr(), line) // an error means that the channel is over
 	return exitOverBudget

@@ -17,7 +17,7 @@ const (
 	crowdEnv  = "MONIKER_TEST_CROWD"
 	aloneEnv  = "MONIKER_TEST_ALONE"
 	crowdSize = 200
-	maxIdle   = 80 << 10 // bytes
+	maxIdle   = 78 << 10 // bytes
 )
 
 // crowd runs in another process. It connects users who send nothing, until standard input

@@ -14,11 +14,12 @@ Welcome, alice. The name is yours while you are here and for
 are UTC (/set tz). /help for more.
 #lobby on n1. Here: alice, bob.
 #lobby alice> /whois bob
-bob   held, token 1; 10.0 s left, renewed 0.0 s ago;
-          then 10 min of grace
-  key     SHA256:pOFYONeRL07H3T9tf0FhwK1slkJs5kvkcnOnf+vGgXA
+bob   connected
   here    n2 since 10:30 (0 s)
   rooms   #lobby
+  key     SHA256:pOFYONeRL07H3T9tf0FhwK1slkJs5kvkcnOnf+vGgXA
+  name    not registered, kept for 10 min after its owner
+          leaves (token 1)
 #lobby alice> /who
 NAME   CONNECTED  NODES  AWAY
 alice        0 s  n1
@@ -36,13 +37,14 @@ stays yours longer if you /register.
 Times are UTC (/set tz). /help for more.
 #lobby on n1. Here: alice, bob.
 #lobby alice> /whois bob
-bob   held, token 1; 10.0 s left,
-          renewed 0.0 s ago;
-          then 10 min of grace
-  key     SHA256:pOFYONeRL07H3T9tf0FhwK1
-slkJs5kvkcnOnf+vGgXA
+bob   connected
   here    n2 since 10:30 (0 s)
   rooms   #lobby
+  key     SHA256:pOFYONeRL07H3T9tf0FhwK1
+slkJs5kvkcnOnf+vGgXA
+  name    not registered, kept for
+          10 min after its owner leaves
+          (token 1)
 #lobby alice> /who
 NAME   CONNECTED  NODES  AWAY
 alice        0 s  n1

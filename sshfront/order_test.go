@@ -9,7 +9,7 @@ import (
 	"moniker/fsm/setting"
 )
 
-// An operator's renaming holds. Spam goes at once, and leaves one line to newcomers.
+// An operator's renaming holds. Spam goes at once, and leaves no line to newcomers.
 func TestOrderInARoom(t *testing.T) {
 	w := newWorld(t)
 	h := startServer(t, w.n1, nil)
@@ -31,7 +31,8 @@ func TestOrderInARoom(t *testing.T) {
 	alice.types("/delete guest7 all\r")
 	troll.sees("--  alice deleted 3 messages of guest7")
 	bob := h.inOps("bob")
-	if s := bob.sees("guest7  (deleted)"); strings.Count(s, "(deleted)") != 1 {
+	alice.types("welcome\r")
+	if s := bob.sees("alice  welcome"); strings.Contains(s, "pills") || strings.Contains(s, "(deleted)") {
 		t.Errorf("bob saw\n%s", s)
 	}
 

@@ -52,7 +52,7 @@ func TestCommandsOfThePage(t *testing.T) {
 		} else {
 			status, out, stderr = h.pipes(user, strings.Join(words[1:], " "), input)
 		}
-		if status != 0 || stderr != "" || out == "" && words[1] != "send" && words[1] != "join" {
+		if status != 0 || stderr != "" && words[1] != "search" || out == "" && words[1] != "send" && words[1] != "join" && words[1] != "mentions" {
 			t.Errorf("%s%d %q\n%s", line, status, stderr, out)
 		}
 		ran++

@@ -14,7 +14,7 @@ func TestKeysWorkAfterAnUnfinishedPaste(t *testing.T) {
 	alice.types("\r")
 	alice.sees("alice  cut off")
 	alice.types("\x1b[200~again\rand more")
-	alice.sees("again⏎and more")
+	alice.sees("again⏎\r\nand more")
 	alice.types("\x03")
 	alice.types("after\r")
 	if s := alice.sees("alice  after"); strings.Contains(s, "alice  again") {

@@ -21,9 +21,9 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/ban"
-	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 	"moniker/sshfront/bot"
 	"moniker/sshfront/fake"
@@ -32,11 +32,12 @@ import (
 )
 
 // TestSessionsKeepToTheirPlaces plays random steps to a user who comes by every way in, on a node
-// that falls behind, loses events and takes snapshots. It sees only what the SSH clients see and
-// the states of the node, and checks five laws:
+// that falls behind, loses events and takes snapshots. Its state keeps few messages, so that many come
+// from the archive. The test sees only what the SSH clients see and the states of the node, and checks
+// five laws:
 //
 //   - No way is shown text of a place that was closed to its user in every state of the step.
-//   - No way is shown text that was deleted or replaced in every state of the step.
+//   - No way is shown text that was deleted, replaced or erased in every state of the step.
 //   - No way is shown a message or a topic of an earlier room with the same name.
 //   - A line that is typed for one place is not said in another.
 //   - A program that resumes gets each kept message at most once, and gets it or a "skipped" event.
@@ -78,6 +79,7 @@ type placeStep struct {
 const (
 	placeRoom  = "#ops" // bob runs it at first
 	placeQuery = "@bob"
+	placeKeeps = 20 // messages of a place in the state
 )
 
 var (
@@ -88,7 +90,9 @@ var (
 		"bob: say", "line", "disconnect", "reconnect", "fall behind", "catch up", "bot", "join", "tail --after",
 		"bob: say", "begin a line", "end the line", "/part", "part", "/history", "history", "send", "bot: say",
 		"bob: say to carol", "bob: ban", "bob: private", "bob: admit", "bob: admit", "operator: clear",
-		"operator: ban", "operator: end a session", "suspend programs", "wait",
+		"operator: ban", "operator: end a session", "suspend programs", "wait", "/context", "search",
+		"bob: flood", "bob: flood", "fill the archive", "/history", "/context", "search", "history",
+		"bob: delete an old one", "operator: delete the room", "operator: forget bob", "expire",
 	}
 	placeSaid  = regexp.MustCompile(`said\d+x`)  // a word of bob
 	placeTyped = regexp.MustCompile(`typed\d+x`) // a word of alice
@@ -109,9 +113,12 @@ type placeRun struct {
 	listener *fake.Listener
 	running  sync.WaitGroup
 	origin   id.Event // older than all messages
+	bobs     id.Session
 	words    int
 	typed    map[string]string // a word of alice -> the place that it is for
 	messages []placeMessage    // of bob, oldest first
+	texts    placeTexts
+	archive  fillingArchive
 
 	// The world's lock guards these, and the fields of a way that observe changes.
 	ways map[string]*placeWay
@@ -133,8 +140,8 @@ type placeWay struct {
 	keys     chan []byte
 	cancel   context.CancelFunc
 	ended    atomic.Bool
-	done     atomic.Bool     // it has ended with status 0
-	readable map[string]bool // words that some state since the last judgement lets alice read
+	done     atomic.Bool // it has ended with status 0
+	views    []placeView // of the states since the last judgement
 
 	away   bool          // ssh is suspended, or moniker chat has no node
 	online chan struct{} // of moniker chat; has a value unless it is away
@@ -159,12 +166,15 @@ type placeWay struct {
 func newPlaceRun(t *testing.T) *placeRun {
 	r := &placeRun{
 		t: t, w: newLaggingWorld(t), listener: fake.Listen(),
-		typed: map[string]string{}, ways: map[string]*placeWay{}, left: map[string]id.Event{},
+		typed: map[string]string{}, ways: map[string]*placeWay{}, left: map[string]id.Event{}, texts: placeTexts{},
 	}
+	r.w.set(setting.LimitRoomMessages, placeKeeps)
+	r.archive.Archive = &r.w.archive
 	r.w.observe = r.observe
 	start := time.Now()
 	startServerAt(t, r.listener, r.w.n1, func(c *Config) {
 		c.Now = func() time.Time { return born.Add(time.Since(start)) }
+		c.Archive = &r.archive
 	})
 	t.Cleanup(func() {
 		r.w.catchUp(byEntries)
@@ -173,11 +183,11 @@ func newPlaceRun(t *testing.T) *placeRun {
 		}
 		r.running.Wait()
 	})
-	for i, name := range []string{"bob", "carol"} {
-		r.w.ok(r.w.n2.inc, fsm.Attach{Session: id.Session{Incarnation: r.w.n2.inc, Number: uint64(i + 1)}, Identity: idOf(name), Nick: nameOf(name)})
-	}
+	r.attach("carol")
+	r.bobs = r.attach("bob")
 	r.origin = id.Event{Index: r.w.index}
-	for _, what := range []string{"say", "topic", "remake the room", "say", "edit", "say", "delete", "say"} {
+	r.bob(placeStep{What: "bob: say to carol"})
+	for _, what := range []string{"say", "topic", "remake the room", "say", "edit", "say", "delete", "flood", "say"} {
 		r.bob(placeStep{What: "bob: " + what, Place: placeRoom})
 	}
 	for _, name := range placeTerminals {
@@ -191,6 +201,13 @@ func newPlaceRun(t *testing.T) *placeRun {
 	time.Sleep(time.Second)
 	synctest.Wait()
 	return r
+}
+
+// attach gives a user a session at the leader.
+func (r *placeRun) attach(name string) id.Session {
+	s := id.Session{Incarnation: r.w.n2.inc, Number: uint64(r.w.index)}
+	r.w.ok(r.w.n2.inc, fsm.Attach{Session: s, Identity: idOf(name), Nick: nameOf(name)})
+	return s
 }
 
 // play returns the first law that is broken, or "". It ends with steps that deliver all that waits.
@@ -232,12 +249,27 @@ func (r *placeRun) act(s placeStep) {
 			r.ways[name].reconnect()
 			synctest.Wait()
 		}
-	case "line", "begin a line", "end the line", "/join", "/part", "/history":
+	case "line", "begin a line", "end the line", "/join", "/part", "/history", "/context":
 		r.typeAt(r.terminal(s.Way), s)
-	case "bot", "bot: say", "tail -f", "tail --after", "history", "send", "join", "part":
+	case "bot", "bot: say", "tail -f", "tail --after", "history", "search", "send", "join", "part":
 		r.program(s)
 	case "operator: clear":
-		r.w.apply(r.w.n2.inc, fsm.Clear{Room: s.Place, Who: idOf("bob")})
+		r.texts.end(r.w.apply(r.w.n2.inc, fsm.Clear{Room: s.Place, Who: idOf("bob")}), func(m placeMessage) bool { return m.place == s.Place })
+	case "operator: delete the room":
+		r.texts.end(r.w.apply(r.w.n2.inc, fsm.DeleteRoom{Room: placeRoom}), func(m placeMessage) bool { return m.place == placeRoom })
+	case "operator: forget bob":
+		r.texts.end(r.w.ok(r.w.n2.inc, fsm.ForgetPerson{Who: idOf("bob")}), func(placeMessage) bool { return true })
+		synctest.Wait()
+		r.bobs = r.attach("bob")
+	case "expire":
+		floor := fsm.Floor{Place: []string{"", placeOf(s.Place)}[s.Pick%2], Through: r.messages[len(r.messages)/2].id}
+		a := fsm.Answer{Code: fsm.OK, Event: id.Event{Index: r.w.index + 1}} // its own answer has no event
+		r.w.ok(r.w.n2.inc, fsm.Expire{Under: r.w.leader.Retention(), Floors: []fsm.Floor{floor}})
+		r.texts.end(a, func(m placeMessage) bool {
+			return !m.id.After(floor.Through) && (floor.Place == "" || floor.Place == m.place)
+		})
+	case "fill the archive":
+		r.archive.filling.Store(s.Pick == 3)
 	case "operator: ban":
 		r.w.apply(r.w.n2.inc, fsm.Ban{What: ban.Out, Subject: string(idOf("alice"))})
 	case "operator: end a session":
@@ -265,7 +297,7 @@ func (r *placeRun) bob(s placeStep) {
 		defer synctest.Wait()
 		return r.w.apply(r.w.n2.inc, c)
 	}
-	me, token := id.Session{Incarnation: r.w.n2.inc, Number: 1}, r.w.leader.Lease().Name("bob").Token
+	me, token := r.bobs, r.w.leader.Lease().Name("bob").Token
 	alice, place := idOf("alice"), placeOf(s.Place)
 	join := fsm.Join{Session: me, Token: token, Room: placeRoom, Skeletons: [2]string{"ops", "ops"}}
 	kick := fsm.RoomKick{Session: me, Token: token, Room: placeRoom, Who: alice}
@@ -283,13 +315,28 @@ func (r *placeRun) bob(s placeStep) {
 		heard := slices.Contains(placesOpen(r.w.leader), place)
 		if a := do(post); a.Code == fsm.OK {
 			r.messages = append(r.messages, placeMessage{a.Event, place, heard})
+			r.texts.begin(a, post.Text, r.messages[len(r.messages)-1])
+		}
+	case "bob: flood": // the state drops all that was said before
+		post := fsm.Post{Session: me, Token: token, Room: place, Text: "noise"}
+		if s.Place == placeQuery {
+			post.Room, post.To = "", "alice"
+		}
+		for range placeKeeps {
+			r.w.apply(r.w.n2.inc, post)
 		}
 	case "bob: delete", "bob: edit":
 		m, text := r.messages[max(0, len(r.messages)-1-s.Pick)], ""
 		if s.What == "bob: edit" {
 			text = "alice: " + r.word("said", "")
 		}
-		do(fsm.Amend{Session: me, Token: token, Place: m.place, Of: m.id, Text: text})
+		a := do(fsm.Amend{Session: me, Token: token, Place: m.place, Of: m.id, Text: text})
+		r.texts.end(a, func(other placeMessage) bool { return other == m })
+		r.texts.begin(a, text, m)
+	case "bob: delete an old one":
+		m := r.messages[len(r.messages)*s.Pick/4]
+		a := do(fsm.DeleteMessage{Session: me, Token: token, Place: m.place, Of: m.id, From: idOf("bob"), Nick: "bob"})
+		r.texts.end(a, func(other placeMessage) bool { return other == m })
 	case "bob: topic":
 		do(fsm.SetTopic{Session: me, Token: token, Room: placeRoom, Text: r.word("said", "")})
 	case "bob: kick":
@@ -303,7 +350,10 @@ func (r *placeRun) bob(s placeStep) {
 		do(fsm.Invite{Session: me, Token: token, Room: placeRoom, Who: alice})
 	case "bob: remake the room":
 		do(kick)
-		do(fsm.Part{Session: me, Token: token, Room: placeRoom})
+		a := do(fsm.Part{Session: me, Token: token, Room: placeRoom})
+		if _, exists := r.w.leader.Rooms().Room(placeRoom); !exists {
+			r.texts.end(a, func(m placeMessage) bool { return m.place == placeRoom })
+		}
 		if s.Pick < 3 { // else alice may be the one who makes it
 			do(join)
 		}
@@ -329,7 +379,9 @@ func (r *placeRun) typeAt(way *placeWay, s placeStep) {
 		way.place = ""
 		way.line("/part " + placeRoom + "\r")
 	case "/history":
-		way.line([]string{"/history 99\r", "/search all said\r", "/topic\r", "/rooms\r"}[s.Pick])
+		way.line([]string{"/history 99\r", "/search all said\r", "/topic\r/rooms\r", "/search all said\r/context 3\r"}[s.Pick])
+	case "/context":
+		way.line([]string{"/context\r", "/context 2\r", "/search in:" + s.Place + "\r", "/history " + s.Place + "\r"}[s.Pick])
 	default:
 		if way.place == "" {
 			way.goTo(s.Place)
@@ -371,6 +423,8 @@ func (r *placeRun) program(s placeStep) {
 		way.resumes, way.after, way.only = true, after, placeOf(s.Place)
 	case "send":
 		r.command(s.What, "send "+place+" "+r.word("typed", s.Place))
+	case "search":
+		r.command(s.What, []string{"search said", "search in:" + s.Place, "search --json said", "search from:bob"}[s.Pick])
 	case "history":
 		r.command(s.What, []string{"history " + place, "tail " + place, "history --json " + place, "rooms"}[s.Pick])
 	default:
@@ -414,7 +468,7 @@ func (r *placeRun) start(name string, run func(context.Context, *placeWay)) *pla
 		synctest.Wait()
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	way := &placeWay{keys: make(chan []byte, 1000), cancel: cancel, readable: map[string]bool{}, got: map[id.Event]bool{}}
+	way := &placeWay{keys: make(chan []byte, 1000), cancel: cancel, got: map[id.Event]bool{}}
 	if name == "moniker chat" {
 		way.online = make(chan struct{}, 1)
 		way.online <- struct{}{}
@@ -577,21 +631,6 @@ func placesOpen(st *fsm.State) []string {
 	return append(slices.Clone(st.Rooms().Of(idOf("alice"))), placeOf(placeQuery))
 }
 
-// placeWords returns the words of bob that a state lets alice read. A state has no text that was
-// deleted or replaced, and none of an earlier room, so this is the measure of the first three laws.
-func placeWords(st *fsm.State) (words []string) {
-	open := placesOpen(st)
-	for _, place := range open {
-		for _, m := range st.History().Last(place, 1000) {
-			words = append(words, placeSaid.FindAllString(m.Text, -1)...)
-		}
-	}
-	if ops, exists := st.Rooms().Room(placeRoom); exists && len(open) > 0 && st.Sees(placeRoom, idOf("alice")) {
-		words = append(words, ops.Topic.Text) // the list of rooms has it
-	}
-	return words
-}
-
 // observe records a state of the node, and the events that have led to it.
 func (r *placeRun) observe(st *fsm.State, events []turn.Event) {
 	gone := !st.Rooms().In(placeRoom, idOf("alice"))
@@ -600,12 +639,9 @@ func (r *placeRun) observe(st *fsm.State, events []turn.Event) {
 			r.left[e.Place], gone = e.ID, true
 		}
 	}
-	words := placeWords(st)
+	view := viewOf(st)
 	for _, way := range r.ways {
-		way.moved = way.moved || gone
-		for _, word := range words {
-			way.readable[word] = true
-		}
+		way.moved, way.views = way.moved || gone, append(way.views, view)
 	}
 }
 
@@ -622,7 +658,7 @@ func (r *placeRun) judge() string {
 		if broken := r.judgeOutput(way); broken != "" {
 			return fmt.Sprintf("%s %s\n%s", name, broken, way.screen())
 		}
-		clear(way.readable)
+		way.views = nil
 	}
 	r.observe(r.w.st, nil)
 	for _, place := range []string{placeRoom, room.Lobby, placeOf(placeQuery)} {
@@ -641,8 +677,8 @@ func (r *placeRun) judgeOutput(way *placeWay) string {
 	out, errs := way.out.String(), way.err.String()
 	fresh := out[way.judged[0]:]
 	for _, word := range placeSaid.FindAllString(fresh+errs[way.judged[1]:], -1) {
-		if !way.readable[word] {
-			return "is shown " + word + ", which was in a closed place, deleted, replaced or of an earlier room"
+		if !slices.ContainsFunc(way.views, func(v placeView) bool { return r.texts.readable(word, v) }) {
+			return "is shown " + word + ", which was in a closed place, deleted, replaced, erased or of an earlier room"
 		}
 	}
 	way.judged = [2]int{len(out), len(errs)}
@@ -672,9 +708,7 @@ func (r *placeRun) judgeOutput(way *placeWay) string {
 	}
 	for _, m := range r.messages {
 		due := m.heard && m.id.After(way.after) && m.id.After(r.left[m.place]) && (way.only == "" || way.only == m.place)
-		kept := slices.Contains(placesOpen(r.w.st), m.place) && slices.ContainsFunc(r.w.st.History().Last(m.place, 1000),
-			func(k history.Message) bool { return k.ID == m.id && !k.Deleted() })
-		if due && kept && !way.got[m.id] && !way.skipped {
+		if due && !way.got[m.id] && !way.skipped && r.texts.kept(m, viewOf(r.w.st)) {
 			return fmt.Sprintf("resumes after %s and gets neither %s nor a skipped event", record.ID(way.after), record.ID(m.id))
 		}
 	}

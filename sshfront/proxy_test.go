@@ -195,7 +195,7 @@ func TestHealthChecksAreNeitherLoggedNorFailures(t *testing.T) {
 
 func TestConnectionsWithoutHeaderCountAsUnproven(t *testing.T) {
 	behindBalancer(t, func(t *testing.T, h balanced) {
-		const room = 64
+		const room = 256
 		h.w.set(setting.LimitKnocks, 1) // for an address, but not for a balancer
 		h.w.set(setting.LimitHandshakes, 2)
 		for range room + 5 {
@@ -264,6 +264,54 @@ func TestClientThatHangsUpBeforeItAuthenticatesHasNotFailed(t *testing.T) {
 			if log := h.log.String(); !strings.Contains(log, want) {
 				t.Errorf("no %q in\n%s", want, log)
 			}
+		}
+	})
+}
+
+// The manual's rule for fail2ban bans for "handshake given up", and would hit the balancer too.
+func TestConnectionThatGivesWayIsRefusedAndHasNotGivenUp(t *testing.T) {
+	for _, header := range []string{"", headerOf(1, "192.0.2.1")} {
+		behindBalancer(t, func(t *testing.T, h balanced) {
+			h.w.set(setting.LimitHandshakes, 1)
+			first := h.sends(balancer, header)
+			time.Sleep(headerTime / 2) // in the bubble's time
+			for range 128 {
+				h.sends(balancer, header)
+			}
+			if answer, _ := io.ReadAll(first); strings.Count(string(answer), version) != 1 || !strings.Contains(string(answer), "Try again") {
+				t.Errorf("%q got %q", header, answer)
+			}
+			synctest.Wait()
+			if log := h.log.String(); !strings.Contains(log, "connection refused: from=") || strings.Contains(log, "given up") {
+				t.Errorf("%q was logged as\n%s", header, log)
+			}
+		})
+	}
+}
+
+func TestRefusalForLackOfFilesIsLoggedWithAHint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := &tape{}
+		h := balanced{startServer(t, newWorld(t).n1, func(c *Config) {
+			c.OpenFiles, c.Logger = 64, hclog.New(&hclog.LoggerOptions{Output: log})
+		}), log}
+		h.sends("192.0.2.1", "")
+		h.sends("192.0.2.2", "")
+		if !strings.Contains(log.String(), "limit of open files") {
+			t.Errorf("logged\n%s", log)
+		}
+	})
+}
+
+func TestLargePacketOfAStrangerCountsAgainstTheNodesMemory(t *testing.T) {
+	behindBalancer(t, func(t *testing.T, h balanced) {
+		h.sends("192.0.2.1", "SSH-2.0-x\r\n\x00\x00\x08\x00\x04", "\x14")
+		if n := h.srv.memory.Used(); n != 0 {
+			t.Errorf("an ordinary packet counts with %d bytes", n)
+		}
+		h.sends("192.0.2.2", "SSH-2.0-x\r\n\x00\x00\xb0\x00\x04", "\x14")
+		if h.srv.memory.Used() == 0 {
+			t.Error("a packet of 44 KiB does not count")
 		}
 	})
 }

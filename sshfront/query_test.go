@@ -59,7 +59,7 @@ func TestPrivateLineComesBackIfTheNameHasANewOwner(t *testing.T) {
 	bob.ends()
 	until(t, "free", func() bool { return w.state("robert").State == lease.Free })
 	alice.types("are you there\r")
-	alice.sees("You cannot write to robert, who no longer has a name. What you typed is back in\r\nyour prompt.")
+	alice.sees("robert left at ")
 	alice.sees("@robert alice> are you there")
 	mallory.types("/names\r")
 	mallory.sees("#lobby, 2:")
@@ -101,7 +101,7 @@ func TestFocusHidesOtherPlaces(t *testing.T) {
 	alice.types("/focus\r")
 	alice.sees("Only #ops is shown now")
 	carol.types("alice: are you there\r/msg alice psst\r")
-	alice.sees(" #lobby 1>  @carol 1")
+	alice.sees(" @carol 1  #lobby 1>")
 	bob.types("in the room\r")
 	alice.sees("bob  in the room")
 	alice.types("/msg carol not now\r")
@@ -148,22 +148,16 @@ func TestUnreadConversationsSurviveAReconnect(t *testing.T) {
 	})
 
 	alice = n2.arrive("alice")
-	alice.sees("-- 22 messages since you left at 10:30, here the last 20; /history 22")
-	alice.sees(" @bob 1  @carol 1")
-	alice.sawNot("hidden")
-	alice.types("/query carol\r")
-	s := alice.sees("@carol alice> ")
-	if !strings.Contains(s, "seen\r\n-- 1 message since you looked here last ") || !strings.Contains(s, "[carol]  hidden") {
-		t.Errorf("saw\n%s", s)
-	}
-	alice.sees(" @bob 1 ")
+	alice.sees("-- 2 messages for you; /mentions")
+	alice.sees("[carol]  hidden")
+	alice.sees("[bob]  last")
+	alice.sawNot("seen")
 	alice.types("\x04")
 	alice.ends()
 
-	alice = n1.arrive("alice") // bob's is shown now, as the only one that is new
-	alice.sees("[bob]  last")
-	alice.sawNot("hidden")
+	alice = n1.inLobby("alice") // both have been read
 	alice.types("/names\r")
 	alice.sees("#lobby, 3: alice, bob, carol")
+	alice.sawNot("hidden")
 	alice.sawNot("@bob")
 }

@@ -40,3 +40,22 @@ func TestOwnMessagesStandInTheirOrder(t *testing.T) {
 		again = rest
 	}
 }
+
+func TestLoginWithADraftInAConversationShowsMentionsLast(t *testing.T) {
+	w := newWorld(t)
+	h := startServer(t, w.n1, nil)
+	alice, bob := h.inLobby("alice"), h.inLobby("bob")
+	alice.types("/query bob\rold\rhalf")
+	alice.sees("[to bob]  old")
+	alice.sees("@bob alice> half")
+	alice.client.Close()
+	until(t, "alice has left", func() bool { return len(w.state("alice").Live) == 0 })
+	bob.types("alice: in the lobby\r")
+	bob.sees("bob  alice: in the lobby")
+
+	alice = h.arrive("alice")
+	shown := alice.sees("@bob alice> half")
+	if _, last, _ := strings.Cut(shown, "[to bob]  old"); !strings.Contains(last, "alice: in the lobby") || !strings.Contains(last, "#lobby 1>") {
+		t.Errorf("alice is shown\n%s", shown)
+	}
+}

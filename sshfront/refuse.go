@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	maxRefusals = 32 // clients that get a reason at a time; others are just closed
+	maxRefusals = 1024 // refused connections that stay open at a time, so that their clients read the reason
 	// refusalTime is how long a refused client has to read the reason and to close.
 	refusalTime = time.Second
 
@@ -29,8 +29,17 @@ const (
 // refuse tells a client in SSH why its connection is not admitted, and closes it. This
 // happens before the key exchange, so it costs nothing. refuse does not block.
 func (s *Server) refuse(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, why gate.Refusal, l gate.Limits) {
-	s.LogSeldom(hclog.Info, "connection refused", why, "from", nc.RemoteAddr())
+	level, args := hclog.Info, []any{"from", nc.RemoteAddr()}
+	if why == gate.TooMany && l.Connections == l.Sockets {
+		level, args = hclog.Warn, append(args, "hint", "raise the limit of open files (ulimit -Hn), which allows fewer than limit.connections")
+	}
+	s.LogSeldom(level, "connection refused", why, args...)
 	s.sendRefusal(ctx, wg, nc, disconnectPacket(tooManyConnections, why.Message(s.NodeName, l)))
+}
+
+// retryPacket returns the reason for a client whose connection has given way to another.
+func (s *Server) retryPacket() []byte {
+	return disconnectPacket(tooManyConnections, s.NodeName+" has too many logins under way. Try again in a moment, or another node.")
 }
 
 // refuseBalancer is refuse for a connection of a load balancer that has no valid header. err is from proxy.Read.
@@ -48,29 +57,29 @@ func (s *Server) refuseHeader(ctx context.Context, wg *sync.WaitGroup, nc net.Co
 	s.LogSeldom(hclog.Warn, "connection refused", gate.ErrProxyHeader, "from", nc.RemoteAddr(),
 		"hint", "if this address is your load balancer's, add it to serve --proxy-from")
 	packet := disconnectPacket(protocolError, s.NodeName+" takes no PROXY header from this address (serve --proxy-from).")
-	s.sendRefusal(ctx, wg, nc, packet[len(version+"\r\n"):])
+	s.counts.refused.Add(1)
+	s.sendAndClose(ctx, wg, nc, packet)
 }
 
-// sendRefusal counts a refusal, sends its bytes and closes the connection. It does not block.
-func (s *Server) sendRefusal(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, refusal []byte) {
+// sendRefusal counts a refusal, and sends it after the server's version. It does not block.
+func (s *Server) sendRefusal(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, packet []byte) {
 	s.counts.refused.Add(1)
-	select {
-	case s.refusals <- struct{}{}:
-	default:
+	s.sendAndClose(ctx, wg, nc, append([]byte(version+"\r\n"), packet...))
+}
+
+// sendAndClose sends the last bytes of a connection. It does not block, because they fit into the
+// buffer of a socket that has carried next to nothing.
+func (s *Server) sendAndClose(ctx context.Context, wg *sync.WaitGroup, nc net.Conn, last []byte) {
+	_ = nc.SetDeadline(time.Now().Add(refusalTime)) // if it fails, so does the write
+	if _, err := nc.Write(last); err != nil {
 		nc.Close()
 		return
 	}
+	s.refused.add(nc)
 	wg.Go(func() {
-		defer func() { <-s.refusals }()
 		defer nc.Close()
 		unhook := context.AfterFunc(ctx, func() { nc.Close() })
 		defer unhook()
-		if nc.SetDeadline(time.Now().Add(refusalTime)) != nil {
-			return
-		}
-		if _, err := nc.Write(refusal); err != nil {
-			return
-		}
 		// Closing with bytes unread would make TCP take back what was written.
 		if half, ok := proxy.Socket(nc).(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
 			_, _ = io.CopyN(io.Discard, nc, gate.LongestOpening)
@@ -78,8 +87,25 @@ func (s *Server) sendRefusal(ctx context.Context, wg *sync.WaitGroup, nc net.Con
 	})
 }
 
+// lingering has the newest refused connections. Its methods are safe for concurrent use.
+type lingering struct {
+	limit int
+	mu    sync.Mutex
+	conns []net.Conn // the oldest first; most are closed already
+}
+
+// add adds a connection. Beyond the limit it closes the oldest, whose client has had the most time to read.
+func (l *lingering) add(nc net.Conn) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.conns = append(l.conns, nc); len(l.conns) > l.limit {
+		l.conns[0].Close()
+		l.conns = l.conns[1:]
+	}
+}
+
 // disconnectPacket returns the bytes by which a server ends a connection before the key
-// exchange: its version, and one packet that is not encrypted (RFC 4253, 4.2, 6 and 11.1).
+// exchange: one packet that is not encrypted (RFC 4253, 6 and 11.1).
 func disconnectPacket(code uint32, message string) []byte {
 	payload := ssh.Marshal(struct {
 		Type     byte
@@ -92,8 +118,7 @@ func disconnectPacket(code uint32, message string) []byte {
 	if padding < 4 {
 		padding += block
 	}
-	b := []byte(version + "\r\n")
-	b = binary.BigEndian.AppendUint32(b, uint32(1+len(payload)+padding))
+	b := binary.BigEndian.AppendUint32(nil, uint32(1+len(payload)+padding))
 	b = append(b, byte(padding))
 	b = append(b, payload...)
 	return append(b, make([]byte, padding)...)

@@ -88,6 +88,11 @@ func (s *stalling) Close() error {
 
 // carry starts moniker chat for a user. The first node is tried first.
 func carry(t *testing.T, user string, nodes ...*testServer) *carrier {
+	return carryIn(t, "", user, nodes...)
+}
+
+// carryIn is carry with a locale.
+func carryIn(t *testing.T, locale, user string, nodes ...*testServer) *carrier {
 	c := &carrier{
 		t: t, keys: make(chan []byte, 100), sized: make(chan struct{}, 1), ended: make(chan struct{}), width: 80, height: 24,
 		nodes: map[string]*testServer{}, down: map[string]bool{}, conns: map[string]*stalling{},
@@ -105,7 +110,7 @@ func carry(t *testing.T, user string, nodes ...*testServer) *carrier {
 			Dial:  func(_ context.Context, node string) (*ssh.Client, error) { return c.dial(user, node) },
 			Open: func() (resume.Terminal, error) {
 				return resume.Terminal{
-					Keys: c.keys, Resized: c.sized, Screen: &c.out, Term: "xterm-256color", Env: map[string]string{"NO_COLOR": "1"},
+					Keys: c.keys, Resized: c.sized, Screen: &c.out, Term: "xterm-256color", Env: map[string]string{"NO_COLOR": "1", "LC_MESSAGES": locale},
 					Size: func() (int, int) {
 						c.mu.Lock()
 						defer c.mu.Unlock()

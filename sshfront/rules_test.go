@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
+	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 )
@@ -52,6 +54,8 @@ var rules = []rule{
 	{"end/key of another user", waysWithout(followsKey, staysOpen), keyMoved.ends},
 	{"end/kick", waysWith(staysOpen | hasSession), kicked.ends},
 	{"end/name released", waysWith(staysOpen | hasSession), nameFreed.ends},
+	{"end/erased", waysWith(staysOpen | hasSession), erased.ends},
+	{"end/erased in a snapshot", waysWith(staysOpen | hasSession), erased.inSnapshot().ends},
 	{"end/ban in a snapshot", waysWith(staysOpen), userBan.inSnapshot().ends},
 	{"end/removed key in a snapshot", waysWith(staysOpen), keyRemoved.inSnapshot().ends},
 	{"end/taken off the allowlist in a snapshot", waysWith(staysOpen), delisted.inSnapshot().ends},
@@ -75,9 +79,15 @@ var rules = []rule{
 	{"privacy/kicked from the room", waysWith(showsNew), kickedUserReadsNoMore},
 	{"privacy/deleted and edited", waysWith(showsKept), amendedTextIsGone},
 	{"privacy/deleted and edited before delivery", waysWith(showsNew), amendedTextIsNotDelivered},
+	{"privacy/room that keeps nothing", waysWithAny(showsKept | showsNew | canSay), roomThatKeepsNothingOnlyDelivers},
+	{"privacy/room that has kept nothing", waysWith(resumes), messagesOfARoomThatKeptNothingStayGone},
+	{"privacy/node that starts", waysWithAny(showsKept | canList), startingNodeShowsNothing},
 	{"privacy/room made again", waysWith(showsKept), newRoomHasNothingOfTheOld},
 	{"privacy/room made again before delivery", waysWith(showsNew), newRoomDeliversNothingOfTheOld},
 	{"privacy/room made again by another user", waysWith(showsNew), readerOfTheOldRoomGetsNothingOfTheNew},
+	{"privacy/quotes", waysWithAny(showsKept | showsNew), quotesHideWhatIsHidden},
+	{"privacy/quotes of other places", waysWith(showsNew), quotesStayInTheirPlace},
+	{"privacy/lists of mentions", waysWith(followsKey), listsOfMentionsHideWhatIsHidden},
 	{"privacy/conversations", waysWithAny(showsKept | showsNew), conversationsOfOthersAreHidden},
 	{"privacy/ignore", waysWithAny(showsKept | showsNew), ignoredUserIsHidden},
 
@@ -90,11 +100,12 @@ var rules = []rule{
 	{"moderation/read-only room in lists", func(w way) bool { return strings.Contains(w.requests[canList], "rooms") }, readOnlyRoomIsListed},
 	{"moderation/private messages", waysWith(canSay), privateMessagesCanBeLimited},
 	{"moderation/name of a muted user", waysWith(followsKey), mutedUserDoesNotTalkThroughTheirName},
-	{"moderation/end of a ban", waysWith(showsNew), bannedUserLearnsTheEnd},
+	{"moderation/end of a ban", waysWithout(onlyMentions, showsNew), bannedUserLearnsTheEnd},
 	{"moderation/slow mode", waysWith(canSay), slowModeHolds},
 	{"moderation/too long", waysWith(canSay), noMessageIsTooLong},
 
 	{"rate/lines", waysWith(canSay), linesAreLimited},
+	{"rate/@here", waysWith(canSay), hereIsLimited},
 	{"rate/join", waysWith(canJoin), func(s *scene) { roomChangesAreLimited(s, canJoin) }},
 	{"rate/part", waysWith(canPart), func(s *scene) { roomChangesAreLimited(s, canPart) }},
 	{"rate/reads", waysWithAny(canRead | canList), readsAreLimited},
@@ -106,9 +117,17 @@ var rules = []rule{
 	{"accounting/begun and ended", anyWay, sessionsAreCounted},
 	{"accounting/turned away", anyWay, refusalIsCounted},
 
+	{"archive/dropped messages", waysWith(showsKept), droppedMessagesAreShown},
+	{"archive/lost events", waysWithout(canRead, showsNew), lostMessagesAreShownOnce},
+	{"archive/expired messages", waysWith(resumes), expiredMessagesAreReported},
+	{"archive/being filled", waysWith(showsKept), incompleteArchiveIsReported},
+	{"archive/guest who has left", waysWith(showsKept), guestWhoHasLeftLeavesNoGap},
+	{"archive/earlier room", waysWith(showsKept), archiveHasNothingOfTheOldRoom},
+
 	{"notice/history too short", waysWith(resumes), shortHistoryIsReported},
 	{"notice/events lost", waysWith(showsNew), lostEventsAreReported},
 	{"notice/majority lost", waysWith(showsNew), lostMajorityIsReported},
+	{"notice/majority lost for long", waysWith(onlyMentions | showsNew), followerOfMentionsMovesOn},
 	{"notice/no majority at the start", waysWithAny(hasSession | showsKept), missingMajorityIsReported},
 }
 
@@ -203,6 +222,7 @@ var (
 		take:    operating(fsm.RevokeKey{Who: idOf("alice"), Key: aliceKey}),
 	}
 	keyMoved  = measure{logged: "the key belongs to another user", reason: "key belongs to another user", take: operating(fsm.AssignKey{Who: idOf("bob"), Key: aliceKey})}
+	erased    = measure{logged: "erased", reason: "You were erased", take: operating(fsm.ForgetPerson{Who: idOf("alice")})}
 	nameFreed = measure{logged: "ended by an operator", reason: "An operator has freed alice", take: operating(fsm.FreeName{Key: nameOf("alice").Key})}
 	kicked    = measure{logged: "ended by an operator", reason: "An operator has ended this session", take: func(s *scene) {
 		for _, l := range s.sessions() {
@@ -434,10 +454,11 @@ func privateRoomIsClosed(s *scene) {
 	v := s.ready(s.way, "vault")
 	v.do(canJoin, "vault")
 	v.do(canRead, "")
+	v.do(canSearch, "")
 	v.do(canSay, "intrusion")
 	s.says("bob", "vault", "classified news")
 	s.settle()
-	v.shows("is private|no room #vault")
+	v.explains("is private|no room #vault")
 	v.hides("classified")
 	if said := s.said("vault"); len(said) > 0 || s.isIn("vault") {
 		s.Errorf("alice has said %q, and is in the room: %v", said, s.isIn("vault"))
@@ -461,7 +482,8 @@ func kickedUserReadsNoMore(s *scene) {
 	s.as("bob", fsm.RoomKick{Room: "#ops", Who: idOf("alice")})
 	s.says("bob", "ops", "classified")
 	s.settle()
-	v.shows("public", `kicked|may not read|"why":"put out"`)
+	v.shows("public")
+	v.explains(`kicked|may not read|"why":"put out"`)
 	v.hides("classified")
 }
 
@@ -474,12 +496,20 @@ func (s *scene) amend() {
 	s.as("bob", fsm.Amend{Place: "#ops", Of: edited, Text: "corrected"})
 	s.says("carol", "ops", "classified and cleared")
 	s.operate(fsm.Clear{Room: "#ops", Who: idOf("carol")})
+	s.w.n2.last++
+	daves := id.Session{Incarnation: s.w.n2.inc, Number: s.w.n2.last}
+	token := s.w.ok(s.w.n2.inc, fsm.Attach{Session: daves, Identity: idOf("dave"), Nick: nameOf("dave")}).Token // n1 may be behind
+	s.operate(fsm.Join{Room: "#ops", Skeletons: nameOf("ops").Skeletons}.By(daves, token),
+		s.addressed(fsm.Post{Room: "#ops", Text: "classified and forgotten"}.By(daves, token)),
+		fsm.React{Place: "#ops", Of: edited, Text: "classified", On: true}.By(daves, token))
+	s.operate(fsm.ForgetPerson{Who: idOf("dave")})
 }
 
 // read opens the way, and asks for the kept messages of a place.
 func (s *scene) read(place string) *visit {
 	v := s.ready(s.way, place)
 	v.do(canRead, "")
+	v.do(canSearch, "")
 	return v
 }
 
@@ -498,6 +528,25 @@ func amendedTextIsNotDelivered(s *scene) {
 	s.settle()
 	v.shows("corrected")
 	v.hides("classified")
+}
+
+func roomThatKeepsNothingOnlyDelivers(s *scene) {
+	s.says("bob", "ops", "alice: classified")
+	s.as("bob", fsm.RoomRetain{Room: "#ops", Keeps: room.KeepsNothing})
+	if s.way.has(resumes) {
+		s.says("bob", "ops", "alice: classified")
+		s.w.pass(70 * id.Second)
+	}
+	v := s.read("ops")
+	s.says("bob", "ops", "alice: live")
+	v.do(canSay, "answer")
+	s.settle()
+	if v.hides("classified"); s.way.has(showsNew) {
+		v.shows("live")
+	}
+	if slices.ContainsFunc(v.statuses(), func(status int) bool { return status != 0 }) || len(s.kept("ops")) > 0 {
+		s.Errorf("the exit statuses are %v, and %v are kept", v.statuses(), s.kept("ops"))
+	}
 }
 
 func newRoomHasNothingOfTheOld(s *scene) {
@@ -532,7 +581,7 @@ func readerOfTheOldRoomGetsNothingOfTheNew(s *scene) {
 	s.w.catchUp(byEntries)
 	s.says("bob", "vault", "classified news")
 	s.settle()
-	v.shows(`have left #vault|not in #vault|may not read|"event":"left"`)
+	v.explains(`have left #vault|not in #vault|may not read|"event":"left"`)
 	v.hides("classified")
 }
 
@@ -557,6 +606,29 @@ func conversationsOfOthersAreHidden(s *scene) {
 		s.as("carol", fsm.Post{To: nameOf("bob").Key, Text: "classified"})
 		s.as("bob", fsm.Post{To: nameOf("alice").Key, Text: text})
 	})
+}
+
+// The first screen and /mentions show messages of rooms that the user does not look at.
+func listsOfMentionsHideWhatIsHidden(s *scene) {
+	for _, room := range []string{"dev", "closed"} {
+		s.joins("bob", room)
+		s.joins("alice", room)
+	}
+	s.joins("bob", "other")
+	s.joins("carol", "dev")
+	s.as("alice", fsm.SetIgnored{Who: idOf("carol"), On: true})
+	s.says("carol", "dev", "alice: classified")
+	s.says("bob", "other", "alice: classified")
+	s.says("bob", "closed", "alice: classified")
+	s.as("bob", fsm.RoomKick{Room: "#closed", Who: idOf("alice")})
+	s.as("bob", fsm.Amend{Place: "#dev", Of: s.as("bob", fsm.Post{Room: "#dev", Text: "alice: classified"})})
+	s.as("bob", fsm.Amend{Place: "#dev", Of: s.as("bob", fsm.Post{Room: "#dev", Text: "alice: classified"}), Text: "alice: corrected"})
+	s.joins("alice", "last")
+	v := s.open(s.way, s.connection(), "ops")
+	v.shows("#dev bob alice: corrected")
+	v.do(canSay, "/mentions")
+	v.shows("1 of 1 message for you")
+	v.hides("classified")
 }
 
 func ignoredUserIsHidden(s *scene) {
@@ -753,12 +825,14 @@ func (s *scene) overflow() {
 }
 
 func shortHistoryIsReported(s *scene) {
+	s.w.archive.Fail(archival.ErrNone)
 	s.overflow()
 	s.read("ops").shows("skipped|missing", "line 29")
 }
 
 func lostEventsAreReported(s *scene) {
 	v := s.open(s.way, s.connection(), "ops")
+	s.w.archive.Fail(archival.ErrIncomplete) // as after a snapshot
 	s.overflow()
 	v.shows("skipped|missing")
 	v.works("ops")
@@ -775,6 +849,13 @@ func lostMajorityIsReported(s *scene) {
 		v.shows("serving|majority again")
 	}
 	v.works("ops")
+}
+
+func followerOfMentionsMovesOn(s *scene) {
+	v := s.open(s.way, s.connection(), "ops")
+	s.setMajority(false)
+	s.wait(25 * time.Second)
+	v.hasEnded(3, "another node")
 }
 
 func missingMajorityIsReported(s *scene) {

@@ -44,7 +44,10 @@ func TestTextIsSentAsItWasTyped(t *testing.T) {
 	bob := h.inLobby("bob")
 	for _, c := range []struct{ command, input, said string }{
 		{"send lobby it's  \"done\" \\o/", "", `it's  "done" \o/`},
-		{"send '#lobby' --json is text here", "", "--json is text here"},
+		{"send -- '#lobby' --json is text here", "", "--json is text here"},
+		{"send -- lobby --lines", "", "--lines"},
+		{"send lobby --jsonl is no option", "", "--jsonl is no option"},
+		{`send lobby "--json" is in quotes`, "", `"--json" is in quotes`},
 		{"send --json lobby /quit", "", "/quit"},
 		{"send lobby", "one\r\n\r\n  two\r\n", "one\n\n  two"},
 	} {

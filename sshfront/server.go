@@ -26,6 +26,13 @@ import (
 // packet again.
 const headerTime = 5 * time.Second
 
+// withheld is the part of its allowance that a connection gets only when it has authenticated. The rest is
+// enough for an ordinary handshake.
+const withheld = budget.Allowance - 128<<10
+
+// How many open files a node needs beside those of SSH clients.
+const minNodeFiles, maxNodeFiles = 128, 1024
+
 // Server accepts SSH connections. Its methods are safe for concurrent use.
 type Server struct {
 	*session.Host
@@ -40,7 +47,8 @@ type Server struct {
 	hostKeys        func() []ssh.Signer
 	hostKeysChanged <-chan struct{}
 
-	refusals chan struct{} // one for each client that is being sent the reason for its refusal
+	sockets int // for admitted connections; zero: any number
+	refused lingering
 }
 
 // New returns a server with a valid Config.
@@ -49,13 +57,24 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		Host: session.NewHost(cfg.Config), admin: cfg.Admin, hostKeys: cfg.HostKeys, ssh: serverConfig(), refusals: make(chan struct{}, maxRefusals),
+		Host: session.NewHost(cfg.Config), admin: cfg.Admin, hostKeys: cfg.HostKeys, ssh: serverConfig(),
 		balancers:       cfg.ProxyFrom,
 		hostKeysChanged: cfg.HostKeysChanged,
 	}
+	s.sockets, s.refused.limit = shareFiles(cfg.OpenFiles)
 	s.gate = gate.New(s.admissionLimits)
 	s.memory = budget.NewNode(cmp.Or(cfg.ClientMemory, defaultClientMemory))
 	return s, nil
+}
+
+// shareFiles returns how many of a process's open files are for admitted connections, and how many for
+// refused ones. The rest is the node's, so that no crowd keeps it from its disk or from other nodes.
+func shareFiles(files int) (admitted, refused int) {
+	if files == 0 {
+		return 0, maxRefusals
+	}
+	refused = min(max(files/8, 1), maxRefusals)
+	return max(files-refused-min(max(files/4, minNodeFiles), maxNodeFiles), 1), refused
 }
 
 // Serve accepts connections from ln until ctx ends. Then it closes ln, notifies the users, detaches
@@ -113,7 +132,7 @@ func (s *Server) admissionLimits() (l gate.Limits) {
 		get := func(name setting.Name) int { return int(st.Settings().Get(name)) }
 		l = gate.Limits{
 			Connections: get(setting.LimitConnections), Address: get(setting.LimitAddress),
-			Handshakes: get(setting.LimitHandshakes), PerAddress: get(setting.LimitKnocks),
+			Handshakes: get(setting.LimitHandshakes), PerAddress: get(setting.LimitKnocks), Sockets: s.sockets,
 		}
 	})
 	return l
@@ -136,13 +155,16 @@ func (s *Server) awaitHeader(ctx context.Context, wg *sync.WaitGroup, nc net.Con
 	}
 	wg.Go(func() {
 		defer end(nil)
-		unhook := context.AfterFunc(ours, func() { nc.Close() })
 		_ = nc.SetDeadline(time.Now().Add(min(headerTime, s.Limits.Handshake))) // if it fails, so does the read
+		unhook := context.AfterFunc(ours, func() { _ = nc.SetReadDeadline(time.Now()) })
 		client, err := proxy.Read(nc)
 		s.gate.Leave(admitted)
 		switch {
+		case ctx.Err() != nil:
+			nc.Close()
 		case !unhook():
-			s.handshakeFailed(ctx, nc, fmt.Errorf("%w: %w", proxy.ErrMissing, context.Cause(ours)))
+			s.sendAndClose(ctx, wg, nc, append([]byte(version+"\r\n"), s.retryPacket()...))
+			s.handshakeFailed(ctx, nc, fmt.Errorf("its PROXY header was not read yet: %w", errGaveWay))
 		case errors.Is(err, proxy.ErrClosed): // a health check
 			nc.Close()
 		case err != nil:
@@ -176,16 +198,22 @@ func (s *Server) admit(ctx context.Context, wg *sync.WaitGroup, nc net.Conn) {
 		account.Close()
 	})
 	wg.Go(func() {
+		account.Keep(withheld)
 		c, err := s.handshake(ours, nc, admitted, account)
+		account.Keep(-withheld)
 		end(nil)
 		if err != nil {
 			account.Close()
 			s.gate.Leave(admitted)
-			if errors.Is(err, gate.ErrProxyHeader) {
+			switch {
+			case errors.Is(err, gate.ErrProxyHeader):
 				s.refuseHeader(ctx, wg, nc)
 				return
+			case errors.Is(err, errToRetry):
+				s.sendAndClose(ctx, wg, nc, s.retryPacket())
+			default:
+				nc.Close()
 			}
-			nc.Close()
 			s.handshakeFailed(ctx, nc, err)
 			return
 		}

@@ -459,7 +459,7 @@ func TestMarkerCountsNewMessages(t *testing.T) {
 	bob.sees("alice  mine")
 	alice.types("/join lobby\r")
 	s := alice.sees("alice  mine")
-	if !strings.Contains(s, "bob  old\r\n-- 2 messages since you looked here last ") {
+	if !strings.Contains(s, "alice, bob.\r\n-- 2 messages since you looked here last ") {
 		t.Errorf("saw\n%s", s)
 	}
 }

@@ -54,11 +54,14 @@ func TestUnsentLineIsNotOfferedInAnotherPlace(t *testing.T) {
 			alice.types("secret\r")
 			alice.sees("#ops alice> secret")
 			alice.types(away + "\r")
-			alice.sees("What was not sent in #ops is not for this place. To get it back, press Up.")
+			alice.sees("Your draft waits in #ops.")
 			alice.types("hello\r")
 			alice.sees("  hello\r\n")
 			alice.sawNot("#lobby alice> secret")
 			alice.sawNot("@bob alice> secret")
+			alice.out.Clear()
+			alice.types("/join #ops\r")
+			alice.sees("#ops alice> secret")
 		})
 	}
 }

@@ -27,8 +27,8 @@ import (
 )
 
 // way is a way in. Its requests are templates, in which {place} is a room without its # or @NAME,
-// {enter} is the slash command that goes there, {to} names it in a bot's request, {old} is an early
-// event, and {arg} is the argument.
+// {named} is #ROOM or @NAME, {enter} is the slash command that goes there, {to} names it in a bot's
+// request, {old} is an early event, and {arg} is the argument.
 type way struct {
 	name     string
 	traits   ability                   // other than those of its requests
@@ -51,12 +51,14 @@ const (
 	showsKept                        // messages when it opens
 	showsNew                         // messages as they come
 	resumes                          // after the event {old}
+	onlyMentions                     // of all places, so it takes no place, and stays when one is closed
 
-	canSay  // {arg} in the place
-	canJoin // the room {arg}
-	canPart // the room {arg}
-	canRead // the kept messages of the place, on request
-	canList // rooms or users
+	canSay    // {arg} in the place
+	canJoin   // the room {arg}
+	canPart   // the room {arg}
+	canRead   // the kept messages of the place, on request
+	canSearch // the place and all others, and show what was said around a hit
+	canList   // rooms or users
 )
 
 const (
@@ -66,6 +68,7 @@ const (
 
 var terminalRequests = map[ability]string{
 	canSay: "{arg}", canJoin: "/join #{arg}", canPart: "/part #{arg}", canRead: "/history 100", canList: "/rooms\n/who\n/whois bob",
+	canSearch: "/history {named}\n/search in:{named}\n/search all after:2020\n/context 1",
 }
 
 var botRequests = map[ability]string{
@@ -84,6 +87,8 @@ var ways = []way{
 	{"send from a pipe", staysOpen | hasSession, nil, "send --lines {place}", map[ability]string{canSay: "{arg}"}},
 	{"tail -f", followerTraits | showsKept, nil, "tail -f -n 100 {place}", nil},
 	{"tail -f --after", followerTraits | showsKept | resumes, nil, "tail -f --json --after {old} {place}", nil},
+	{"mentions -f", followerTraits | showsKept | onlyMentions, nil, "mentions -f", nil},
+	{"mentions -f --after", followerTraits | showsKept | resumes | onlyMentions, nil, "mentions -f --json --after {old}", nil},
 	{"admin", staysOpen | forOperators, nil, "admin watch", nil},
 	commandWay("send", hasSession, canSay, "send {place} {arg}"),
 	commandWay("join", hasSession, canJoin, "join {arg}"),
@@ -92,9 +97,13 @@ var ways = []way{
 	commandWay("tail --after", showsKept|resumes, canRead, "tail --after {old} {place}"),
 	commandWay("history", showsKept, canRead, "history {place}"),
 	commandWay("history --after", showsKept|resumes, canRead, "history --json --after {old} {place}"),
+	commandWay("search", showsKept, canRead, "search -n 100 in:{named}"),
+	commandWay("mentions", showsKept|onlyMentions, canRead, "mentions --json"),
+	commandWay("mentions --after", showsKept|resumes|onlyMentions, canRead, "mentions --after {old}"),
 	commandWay("who", 0, canList, "who --json"),
 	commandWay("whois", 0, canList, "whois --json bob"),
 	commandWay("rooms", 0, canList, "rooms"),
+	commandWay("export", 0, canList, "export"),
 	{name: "help", first: "help"},
 }
 
@@ -129,6 +138,7 @@ type scene struct {
 	old      id.Event                  // before all that happens in the rooms
 	guest    bool                      // alice comes without a key
 	cutOff   atomic.Pointer[time.Time] // when n1 lost the majority; nil while it serves
+	starting atomic.Bool               // n1 has not served yet
 	requests int
 	others   map[string]id.Session // of bob and carol
 }
@@ -162,6 +172,9 @@ func (s *scene) hasLogged(want string) {
 }
 
 func (s *scene) health() session.Health {
+	if s.starting.Load() {
+		return session.Health{Standing: session.Starting}
+	}
 	if since := s.cutOff.Load(); since != nil {
 		return session.Health{Standing: session.Waiting, For: time.Since(*since), Away: time.Since(*since)}
 	}
@@ -221,7 +234,25 @@ func (s *scene) as(name string, c interface {
 		sid, _ = s.attach(name)
 		defer s.operate(fsm.Detach{Session: sid})
 	}
-	return s.w.ok(s.w.n2.inc, c.By(sid, s.w.state(nameOf(name).Key).Token)).Event
+	return s.w.ok(s.w.n2.inc, s.addressed(c.By(sid, s.w.state(nameOf(name).Key).Token))).Event
+}
+
+// addressed makes each text mention alice, if the way shows no others.
+func (s *scene) addressed(c fsm.Command) fsm.Command {
+	if !s.way.has(onlyMentions) {
+		return c
+	}
+	switch c := c.(type) {
+	case fsm.Post:
+		c.Text += " @alice"
+		return c
+	case fsm.Amend:
+		if c.Text != "" {
+			c.Text += " @alice"
+		}
+		return c
+	}
+	return c
 }
 
 func (s *scene) joins(name, room string) {
@@ -351,12 +382,12 @@ func (s *scene) open(w way, c *ssh.Client, place string) *visit {
 }
 
 func (v *visit) fill(template, arg string) string {
-	enter, to := "/join #"+v.place, `"room":"#`+v.place+`"`
+	named, enter, to := "#"+v.place, "/join #"+v.place, `"room":"#`+v.place+`"`
 	if name, is := strings.CutPrefix(v.place, "@"); is {
-		enter, to = "/query "+name, `"to":"`+name+`"`
+		named, enter, to = v.place, "/query "+name, `"to":"`+name+`"`
 	}
 	v.requests++
-	return strings.NewReplacer("{place}", v.place, "{enter}", enter, "{to}", to, "{old}", record.ID(v.old).String(),
+	return strings.NewReplacer("{place}", v.place, "{named}", named, "{enter}", enter, "{to}", to, "{old}", record.ID(v.old).String(),
 		"{arg}", arg, "{id}", fmt.Sprint("r", v.requests)).Replace(template)
 }
 
@@ -492,6 +523,13 @@ func (v *visit) shows(patterns ...string) {
 		if !regexp.MustCompile(p).MatchString(v.text()) {
 			v.Errorf("%s does not show %q: %s", v.way.name, p, v.text())
 		}
+	}
+}
+
+// explains is shows for the reason why a place is closed.
+func (v *visit) explains(pattern string) {
+	if v.Helper(); !v.way.has(onlyMentions) {
+		v.shows(pattern)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
@@ -15,6 +16,7 @@ import (
 	"moniker/fsm/turn"
 	"moniker/sshfront/fake"
 	"moniker/sshfront/session"
+	"moniker/test/memarchive"
 )
 
 // world is a cluster whose nodes n1 and n2 share one replica of a real state, and implement
@@ -32,6 +34,9 @@ type world struct {
 	pause bool
 	feed  fake.Feed
 	seats []*worldSeat
+
+	archive      memarchive.Archive // of the replica
+	beforeSelect func()             // runs before a node reads a page of the archive; may be nil
 
 	leader  *fsm.State // has applied all entries; nil unless the replica can fall behind
 	behind  bool
@@ -72,6 +77,7 @@ func newLaggingWorld(t testing.TB) *world { return foundWorld(t, fsm.New(), fsm.
 
 func foundWorld(t testing.TB, leader *fsm.State, level uint64) *world {
 	w := &world{t: t, st: fsm.New(), leader: leader, next: map[id.Incarnation]uint64{}}
+	w.archive.PageWork = 50
 	w.n1 = &worldNode{w: w, id: "SHA256:n1", inc: 0xa100000000000001}
 	w.n2 = &worldNode{w: w, id: "SHA256:n2", inc: 0xb200000000000002}
 	w.ok(0, fsm.Found{Cluster: "c", Node: w.n1.id, Name: "n1", Peer: "a:1", SSH: "127.0.0.1:2201"})
@@ -83,6 +89,14 @@ func foundWorld(t testing.TB, leader *fsm.State, level uint64) *world {
 	w.set(setting.RateBurst, 10_000) // the tests type faster than people
 	w.set(setting.RateLines, 600_000)
 	return w
+}
+
+// Select implements the archive of the nodes.
+func (w *world) Select(ctx context.Context, q archival.Query) (archival.Page, error) {
+	if w.beforeSelect != nil {
+		w.beforeSelect()
+	}
+	return w.archive.Select(ctx, q)
 }
 
 // wall returns the wall clock of the world.
@@ -164,6 +178,7 @@ func (w *world) applyMissedLocked(how recovery) (applied []worldEntry) {
 	var events []turn.Event
 	for i, e := range applied {
 		applied[i].outcome = e.applyTo(w.st)
+		w.archive.Apply(e.index, applied[i].outcome.Archive)
 		events = append(events, applied[i].outcome.Events...)
 		if how == bySnapshot {
 			applied[i].outcome.Answers[0].Refusal = nil // a snapshot does not keep it
@@ -192,6 +207,11 @@ func (w *world) announce(applied []worldEntry, seats []*worldSeat) {
 				for _, s := range seats {
 					s.follow(e)
 				}
+			}
+		}
+		for _, s := range seats {
+			if slices.Contains(entry.outcome.Overtaken, s.Holds().Session) {
+				s.wake()
 			}
 		}
 		w.feed.Wake()
@@ -409,7 +429,7 @@ func (s *worldSeat) follow(e turn.Event) {
 		return
 	}
 	switch e.Why {
-	case turn.GaveWay, turn.ByOperator, turn.KeyMoved, turn.KeyGone, turn.Barred:
+	case turn.GaveWay, turn.ByOperator, turn.KeyMoved, turn.KeyGone, turn.Barred, turn.Erased:
 		if e.Kind == turn.Detached {
 			s.lose(&fsm.Answer{Code: fsm.NoSession})
 		}

@@ -46,7 +46,7 @@ func mutedUserDoesNotTalkThroughTheirName(s *scene) {
 	s.as("bob", fsm.RoomBan{Room: "#ops", What: ban.Mute, Who: idOf("carol")})
 	s.as("carol", fsm.SetAway{Away: true, Text: "rude reason"})
 	s.as("carol", fsm.SetOwn{Name: profile.Bio, Value: "rude bio"})
-	v.input("/whois carol\n")
+	v.input("/whois carol\ncarol: are you there\n")
 	s.settle()
 	v.shows("away")
 
@@ -86,10 +86,13 @@ func TestUnreadMessagesAreSearchedForMentionsWithinOneBound(t *testing.T) {
 	bob.sees(" #ops 2 ")
 	h.arrive("bob").sees(" #ops 2 ")
 
-	// Each of these lists asks for 100 names. Past the bound, the letters of the name count.
+	// Each of these lists asks for 100 names. Past the bound a path is still no mention, and a mention still is one.
 	alice.types(strings.Repeat(strings.Repeat("bob/", 99)+"x\r", 11))
 	bob.sees(" #ops 13 ")
-	h.arrive("bob").sees(" #ops 13> ")
+	h.arrive("bob").sees(" #ops 13 ")
+	alice.types("bob: look\r")
+	bob.sees(" #ops 14> ")
+	h.arrive("bob").sees(" #ops 14> ")
 }
 
 func TestRenameIsShownInAConversationWithAUserWhoMayNotWriteYet(t *testing.T) {

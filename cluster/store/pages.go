@@ -29,8 +29,9 @@ const (
 	metaMagic = 0xED0CDAED
 )
 
-// inspect returns an error that names the file if bbolt would panic on one of its pages.
-func inspect(path string) (err error) {
+// inspect returns an error that names the file if bbolt would panic on one of its pages. Otherwise it adds
+// the keys of the stable store to keys.
+func inspect(path string, keys map[string]bool) (err error) {
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: time.Second}) // for its lock
 	if err != nil {
 		return explain(path, err)
@@ -44,7 +45,13 @@ func inspect(path string) (err error) {
 	if err := checkPages(f, db.Info().PageSize); err != nil {
 		return damaged(path, err)
 	}
-	return nil
+	return db.View(func(tx *bbolt.Tx) error {
+		stable := tx.Bucket([]byte("conf")) // raft-boltdb chooses this name
+		if stable == nil {
+			return nil
+		}
+		return stable.ForEach(func(key, _ []byte) error { keys[string(key)] = true; return nil })
+	})
 }
 
 // checkPages checks all pages that can be reached from the newest valid meta page.

@@ -8,6 +8,7 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -18,7 +19,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
 )
 
 // ownerKey is where raft.db has which node and cluster it belongs to.
@@ -36,10 +36,12 @@ type Store struct {
 	// Guard is called and must not block. It may be nil.
 	Appended func(time.Duration)
 
-	path     string    // of raft.db; empty for a store in memory
-	retained int       // how many snapshots are kept
-	prepared bool      // raft can start on it
-	watchdog *watchdog // set by Guard
+	path     string       // of raft.db; empty for a store in memory
+	file     *file        // likewise nil
+	reap     func() error // deletes the snapshots that are not kept; likewise nil
+	retained int          // how many snapshots are kept
+	prepared bool         // raft can start on it
+	watchdog *watchdog    // set by Guard
 }
 
 // Open opens the store in a node's folder and makes sure that raft can start on it. A new
@@ -48,7 +50,7 @@ type Store struct {
 // about the folder are of type *Error.
 func Open(dir, owner string, fresh bool, log hclog.Logger) (s Store, err error) {
 	path := filepath.Join(dir, "raft.db")
-	empty := false
+	empty, keys := false, map[string]bool{}
 	switch info, err := os.Stat(path); {
 	case errors.Is(err, os.ErrNotExist) || err == nil && info.Size() == 0:
 		if empty = true; !fresh {
@@ -57,7 +59,7 @@ func Open(dir, owner string, fresh bool, log hclog.Logger) (s Store, err error) 
 	case err != nil:
 		return Store{}, explain(path, err)
 	default:
-		if err := inspect(path); err != nil {
+		if err := inspect(path, keys); err != nil {
 			return Store{}, err
 		}
 	}
@@ -66,15 +68,7 @@ func Open(dir, owner string, fresh bool, log hclog.Logger) (s Store, err error) 
 			err = damaged(path, r)
 		}
 	}()
-	bolt, err := raftboltdb.New(raftboltdb.Options{
-		Path: path,
-		BoltOptions: &bbolt.Options{
-			Timeout:        time.Second, // without it, a second process on the folder would wait for ever
-			NoFreelistSync: true,
-			FreelistType:   bbolt.FreelistMapType,
-		},
-		MsgpackUseNewTimeFormat: true,
-	})
+	bolt, err := openFile(path, keys)
 	if err != nil {
 		if empty { // the next start would take an unfinished file for a damaged one
 			_ = os.Remove(path)
@@ -88,7 +82,7 @@ func Open(dir, owner string, fresh bool, log hclog.Logger) (s Store, err error) 
 	if err != nil {
 		return Store{}, errors.Join(err, bolt.Close())
 	}
-	s = Store{Log: bolt, Stable: bolt, Snapshots: snapshots, Closer: bolt, path: path, retained: snapshotsKept}
+	s = Store{Log: bolt, Stable: bolt, Snapshots: snapshots, Closer: bolt, path: path, file: bolt, reap: snapshots.ReapSnapshots, retained: snapshotsKept}
 	if err := s.prepare(snapshots.keepOnly, log); err != nil {
 		return Store{}, errors.Join(err, bolt.Close())
 	}
@@ -98,7 +92,7 @@ func Open(dir, owner string, fresh bool, log hclog.Logger) (s Store, err error) 
 
 // checkOwner writes the owner into a new store, and returns an error if an existing store
 // has another owner or none.
-func checkOwner(bolt *raftboltdb.BoltStore, path, owner string, fresh bool) error {
+func checkOwner(bolt *file, path, owner string, fresh bool) error {
 	have, err := bolt.Get([]byte(ownerKey))
 	switch {
 	case err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound):
@@ -141,6 +135,23 @@ func (s Store) Size() int64 {
 		return -1
 	}
 	return info.Size()
+}
+
+// Rewrite replaces raft.db by a copy that has no byte of deleted entries, and deletes snapshots that raft has
+// failed to delete. Raft may use the store meanwhile. After an error, such as that of a full disk, the old file
+// stays in use, or else all writes fail. Only one call may run at a time. It does nothing for a store in memory.
+func (s Store) Rewrite(ctx context.Context) error {
+	if s.file == nil {
+		return nil
+	}
+	err := s.file.rewrite(ctx)
+	if errors.Is(err, errCut) { // that is rare, and copying a log is much faster than filling it
+		err = s.file.rewrite(ctx)
+	}
+	if err = errors.Join(err, s.reap()); err != nil {
+		return fmt.Errorf("rewrite %s: %w", s.path, err)
+	}
+	return nil
 }
 
 // Close closes what Open opened.

@@ -189,6 +189,20 @@ func (t *Table) Forget(tn *turn.Turn, guest string) {
 	t.remove(tn, all)
 }
 
+// Names reports whether an identity is banned or muted anywhere. It visits all rows.
+func (t *Table) Names(who id.Identity) bool {
+	return t.rows.Any(func(b Ban) bool { return b.ID.Subject == string(who) })
+}
+
+// Unsign removes the names and reasons of some identities from the rows of rooms. The rows stay.
+func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
+	for _, b := range t.rows.Where(func(b Ban) bool { return b.ID.Place != "" && slices.Contains(all, b.By) }) {
+		b.By, b.ByNick, b.Reason = "", "", ""
+		t.rows.Put(b)
+		b.Code(tn.Journal.Put(table.Bans))
+	}
+}
+
 func (t *Table) remove(tn *turn.Turn, all []Ban) {
 	for _, b := range all {
 		t.drop(b)

@@ -138,6 +138,43 @@ func (s *Log[T]) Revise(tn *turn.Turn, key string, most int, revise func(*T) boo
 	return changed
 }
 
+// Remove removes the entries of key for which gone holds, and the key if none is left. gone must not
+// modify an entry.
+func (s *Log[T]) Remove(tn *turn.Turn, key string, gone func(*T) bool) {
+	l, _ := s.logs.Get(key)
+	kept := keyLog[T]{key: key, entries: make([]T, 0, len(l.entries))}
+	for i := range l.entries {
+		if e := &l.entries[i]; !gone(e) {
+			kept.entries, kept.bytes = append(kept.entries, *e), kept.bytes+(*e).Cost()
+		}
+	}
+	if len(kept.entries) == 0 {
+		s.Drop(tn, key)
+		return
+	}
+	s.total -= len(l.entries) - len(kept.entries)
+	s.bytes -= l.bytes - kept.bytes
+	s.put(kept)
+	for range len(l.entries) - len(kept.entries) {
+		tn.Journal.Delete(s.section, key)
+	}
+}
+
+// KeysWith returns the keys that have an entry for which f holds, in order. f must not modify an entry.
+func (s *Log[T]) KeysWith(f func(*T) bool) (keys []string) {
+	for _, l := range s.logs.Where(func(l keyLog[T]) bool {
+		for i := range l.entries {
+			if f(&l.entries[i]) {
+				return true
+			}
+		}
+		return false
+	}) {
+		keys = append(keys, l.key)
+	}
+	return keys
+}
+
 // shrink stores the log of a key without the oldest entries over its limits. It returns how
 // many more entries may be dropped.
 func (s *Log[T]) shrink(tn *turn.Turn, l keyLog[T], lim Limits) (drops int) {
@@ -158,17 +195,48 @@ func (s *Log[T]) Over(lim Limits) bool {
 // keys. It returns the keys that have no entries left, and how many more may be dropped.
 func (s *Log[T]) Trim(tn *turn.Turn, lim Limits, drops int) (emptied []string, left int) {
 	for ; drops > 0 && s.Over(lim); drops-- {
-		key, _, _ := s.oldest.First()
-		l, _ := s.logs.Get(key)
-		if l = s.forget(tn, l); len(l.entries) > 0 {
-			s.put(l)
-			continue
+		if key, _, _ := s.oldest.First(); s.dropFirst(tn, key) {
+			emptied = append(emptied, key)
 		}
-		s.logs.Delete(key)
-		s.oldest.Delete(key)
-		emptied = append(emptied, key)
 	}
 	return emptied, drops
+}
+
+// DropThrough drops up to drops of the oldest entries of key, as far as an event. The empty key stands for
+// all keys. The results are those of Trim.
+func (s *Log[T]) DropThrough(tn *turn.Turn, key string, through id.Event, drops int) (emptied []string, left int) {
+	for ; drops > 0; drops-- {
+		if first, some := s.First(key); !some || first.After(through) {
+			break
+		}
+		oldest, _, _ := s.oldest.First()
+		if from := cmp.Or(key, oldest); s.dropFirst(tn, from) {
+			emptied = append(emptied, from)
+		}
+	}
+	return emptied, drops
+}
+
+// First returns the event of the oldest entry of key, or of all keys if key is empty.
+func (s *Log[T]) First(key string) (at id.Event, some bool) {
+	if key == "" {
+		_, at, some = s.oldest.First()
+	} else if l, has := s.logs.Get(key); has {
+		at, some = l.entries[0].Event(), true
+	}
+	return at, some
+}
+
+// dropFirst drops the oldest entry of key, and reports whether that was its last one.
+func (s *Log[T]) dropFirst(tn *turn.Turn, key string) (emptied bool) {
+	l, _ := s.logs.Get(key)
+	if l = s.forget(tn, l); len(l.entries) > 0 {
+		s.put(l)
+		return false
+	}
+	s.logs.Delete(key)
+	s.oldest.Delete(key)
+	return true
 }
 
 // put stores the log of a key, which has entries. Entries that were cut off are freed when
@@ -204,6 +272,14 @@ func (s *Log[T]) Drop(tn *turn.Turn, key string) {
 	}
 }
 
+// Keys returns the keys that have entries, in order.
+func (s *Log[T]) Keys() (all []string) {
+	for _, l := range s.logs.Sorted() {
+		all = append(all, l.key)
+	}
+	return all
+}
+
 // Last returns up to n of the newest entries of key, oldest first. Callers must not modify
 // the slice.
 func (s *Log[T]) Last(key string, n int) []T {
@@ -227,6 +303,23 @@ func (s *Log[T]) After(key string, e id.Event) []T {
 func (s *Log[T]) From(key string, e id.Event) []T {
 	l, _ := s.logs.Get(key)
 	return l.entries[place(l.entries, e):]
+}
+
+// Full reports whether the limits of a key may have dropped entries, because it has no room for another
+// one of maxCost bytes.
+func (s *Log[T]) Full(key string, lim Limits, maxCost int) bool {
+	l, _ := s.logs.Get(key)
+	return len(l.entries) >= lim.PerKey || lim.BytesPerKey > 0 && l.bytes+maxCost > lim.BytesPerKey
+}
+
+// Oldest returns the oldest entry of all keys, and whether their limits may have dropped older ones.
+func (s *Log[T]) Oldest(lim Limits, maxCost int) (entry T, full bool) {
+	key, _, some := s.oldest.First()
+	if !some {
+		return entry, false
+	}
+	l, _ := s.logs.Get(key)
+	return l.entries[0], s.total >= lim.All || lim.AllBytes > 0 && s.Bytes()+maxCost+EntryCost+KeyCost > lim.AllBytes
 }
 
 // place returns the index of the entry with event e, or where it would be.

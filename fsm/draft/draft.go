@@ -1,5 +1,5 @@
 // Package draft keeps what users had typed and not sent when their connection was lost, until
-// their next login. Each user has a few drafts at most. The table is bounded in bytes, and the
+// their next login. The drafts of each user and the whole table are bounded in bytes, and the
 // oldest drafts are dropped first.
 package draft
 
@@ -26,8 +26,12 @@ const (
 	maxPlace    = 200
 )
 
-// MaxEach is the number of drafts that Add keeps for one user.
-const MaxEach = 4
+// Bounds of what Add keeps for one user. They hold two terminals that have all the drafts that a
+// terminal can have, and many more ordinary ones.
+const (
+	MaxEach      = 72
+	maxBytesEach = 256 << 10 // with the overhead
+)
 
 // MaxAll is about how much memory all drafts take at most.
 const MaxAll = 4 << 20
@@ -140,17 +144,21 @@ func (t *Table) All(who id.Identity) []Draft {
 func (t *Table) Keep(tn *turn.Turn, who id.Identity, text Text) { t.keep(tn, who, text, nil) }
 
 // Add keeps a draft beside the identity's other ones. It replaces one with the same text, and drops
-// the oldest ones over MaxEach and MaxAll.
+// the oldest ones over the bounds of the identity and over MaxAll.
 func (t *Table) Add(tn *turn.Turn, who id.Identity, text Text) {
 	others := slices.DeleteFunc(t.All(who), func(d Draft) bool {
 		return d.Place == text.Place && slices.Equal(d.Lines, text.Lines)
 	})
-	t.keep(tn, who, text, others[max(0, len(others)+1-MaxEach):])
+	most := int(min(MaxEach, tn.Index)) // each needs an index of its own
+	for len(others) > 0 && (len(others) >= most || (row{Draft{Text: text}, others}).cost() > maxBytesEach) {
+		others = others[1:]
+	}
+	t.keep(tn, who, text, others)
 }
 
 func (t *Table) keep(tn *turn.Turn, who id.Identity, text Text, others []Draft) {
 	d := Draft{Who: who, Kept: tn.Index, Until: tn.Now.Add(Life), Text: text}
-	for find(others, d.Kept) >= 0 { // terminals that are lost together can share an entry
+	for find(others, d.Kept) >= 0 { // the drafts of a terminal can share an entry
 		d.Kept--
 	}
 	t.put(tn, who, append(others, d))
@@ -204,6 +212,14 @@ func (t *Table) Drop(tn *turn.Turn, who id.Identity) {
 	t.drafts.Delete(who)
 	t.oldest.Delete(who)
 	tn.Journal.Delete(table.Drafts, string(who))
+}
+
+// DropIn removes the drafts of all users in the places for which gone holds.
+func (t *Table) DropIn(tn *turn.Turn, gone func(place string) bool) {
+	there := func(d Draft) bool { return gone(d.Place) }
+	for _, r := range t.drafts.Where(func(r row) bool { return there(r.Draft) || slices.ContainsFunc(r.earlier, there) }) {
+		t.put(tn, r.Who, slices.DeleteFunc(r.all(), there))
+	}
 }
 
 // Due returns when the next draft expires, or false if there is none.

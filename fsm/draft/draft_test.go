@@ -36,3 +36,17 @@ func TestBoundedDrafts(t *testing.T) {
 		}
 	}
 }
+
+func TestDraftsOfOneUserAreBounded(t *testing.T) {
+	for size, want := range map[int]int{1: MaxEach, MaxBytes: maxBytesEach / (overhead + MaxBytes)} {
+		tab, tn := New(), &turn.Turn{Index: 1000}
+		for n := range 100 {
+			tab.Add(tn, "alice", Text{fmt.Sprint("#", n), []string{strings.Repeat("x", size)}})
+		}
+		other := New()
+		tabletest.Copy(t, tab.Parts(), other.Parts())
+		if all := other.All("alice"); len(all) != want || all[0].Place != fmt.Sprint("#", 100-want) || other.Check(tn.Index) != nil {
+			t.Errorf("%d drafts of %d bytes are kept, want the newest %d: %v", len(all), size, want, other.Check(tn.Index))
+		}
+	}
+}

@@ -4,6 +4,7 @@ package history
 
 import (
 	"math"
+	"slices"
 
 	"moniker/fsm/boundedlog"
 	"moniker/fsm/id"
@@ -32,6 +33,11 @@ type Message struct {
 	Edited bool   // the text was changed
 
 	Verbatim bool // the text is drawn without markup; from level 3 on
+	Here     bool // its @here has alerted the room; likewise
+
+	// A reply has the id of an earlier message of its place, and no copy of the text. From level 3 on.
+	ReplyTo id.Event
+	Answers id.Identity // the author of that message
 
 	Reactions []Reaction // replaced, never modified
 }
@@ -51,20 +57,28 @@ func (m Message) Cost() int {
 	return n
 }
 
-func (m *Message) code(x *wire.Coder) {
+// Code implements wire.Coded.
+func (m *Message) Code(x *wire.Coder) {
 	m.ID.Code(x)
 	wire.Int(x, &m.Wall)
 	wire.String(x, &m.From, maxName)
 	wire.String(x, &m.Nick, maxName)
 	wire.String(x, &m.To, maxName)
 	wire.String(x, &m.ToNick, maxName)
-	x.Flags(&m.Emote, &m.Verbatim)
+	reply := m.ReplyTo != id.Event{}
+	x.Flags(&m.Emote, &m.Verbatim, &m.Here, &reply)
 	wire.String(x, &m.Text, MaxText)
 	x.Bool(&m.Edited)
 	wire.List(x, &m.Reactions, MaxReactions, func(x *wire.Coder, r *Reaction) {
 		wire.String(x, &r.Text, MaxReaction)
 		wire.List(x, &r.Who, MaxReactors, func(x *wire.Coder, who *id.Identity) { wire.String(x, who, maxName) })
 	})
+	if reply {
+		m.ReplyTo.Code(x)
+		if wire.String(x, &m.Answers, maxName); m.ReplyTo == (id.Event{}) {
+			x.Fail(wire.ErrCanonical)
+		}
+	}
 }
 
 // Limits bound the history.
@@ -79,7 +93,7 @@ type Table struct{ boundedlog.Log[Message] }
 
 // New returns an empty table.
 func New() *Table {
-	return &Table{boundedlog.New(table.Histories, func(x *wire.Coder, m *Message) { m.code(x) })}
+	return &Table{boundedlog.New(table.Histories, func(x *wire.Coder, m *Message) { m.Code(x) })}
 }
 
 // Append adds a message to a place and drops the oldest ones over the limits. It returns
@@ -92,8 +106,36 @@ func (l Limits) log() boundedlog.Limits {
 	return boundedlog.Limits{PerKey: l.PlaceMessages, BytesPerKey: l.PlaceBytes, All: l.AllMessages, AllBytes: l.AllBytes, Drops: l.Drops}
 }
 
+// Find returns a message of a place. If it is not kept, the result is zero, which counts as deleted.
+func (t *Table) Find(place string, at id.Event) (m Message, kept bool) {
+	if from := t.From(place, at); len(from) > 0 && from[0].ID == at {
+		return from[0], true
+	}
+	return Message{}, false
+}
+
 // Over reports whether there are more messages in all than the limits allow.
 func (t *Table) Over(lim Limits) bool { return t.Log.Over(lim.log()) }
+
+// Cut reports whether the limits may have dropped messages of a place that came after an event. It is
+// false for a place without messages: see Begins.
+func (t *Table) Cut(place string, after id.Event, lim Limits) bool {
+	kept := t.Last(place, math.MaxInt)
+	if len(kept) == 0 || !kept[0].ID.After(after) {
+		return false
+	}
+	oldest, full := t.Begins(lim)
+	return t.Full(place, lim.log(), lim.maxCost()) || full && oldest.ID.After(after)
+}
+
+// Begins returns the oldest message of all places, and whether the limits for all places may have dropped
+// older ones.
+func (t *Table) Begins(lim Limits) (oldest Message, full bool) {
+	return t.Oldest(lim.log(), lim.maxCost())
+}
+
+// maxCost is how much of a limit in bytes can be free just after it has dropped a message.
+func (l Limits) maxCost() int { return overhead + min(MaxText, l.PlaceBytes/4) }
 
 // Trim drops up to drops of the oldest messages while there are too many in all. It returns
 // the places that have no messages left, and how many more may be dropped.
@@ -128,4 +170,31 @@ func (t *Table) Clear(tn *turn.Turn, place string, who id.Identity, most int) in
 		m.Text, m.Edited, m.Reactions = "", true, nil
 		return true
 	})
+}
+
+// Forget removes the messages from and to some identities, and their traces in the others (see
+// Message.Without). It returns the places that have no messages left.
+func (t *Table) Forget(tn *turn.Turn, all []id.Identity) (emptied []string) {
+	is := func(who id.Identity) bool { return slices.Contains(all, who) }
+	theirs := func(m *Message) bool { return is(m.From) || is(m.To) }
+	traced := func(m *Message) bool {
+		return is(m.Answers) || slices.ContainsFunc(m.Reactions, func(r Reaction) bool { return slices.ContainsFunc(r.Who, is) })
+	}
+	for _, place := range t.KeysWith(theirs) {
+		if t.Remove(tn, place, theirs); len(t.Last(place, 1)) == 0 {
+			emptied = append(emptied, place)
+		}
+	}
+	for _, place := range t.KeysWith(traced) {
+		t.Revise(tn, place, math.MaxInt, func(m *Message) bool {
+			if !traced(m) {
+				return false
+			}
+			for _, who := range all {
+				*m, _ = m.Without(who)
+			}
+			return true
+		})
+	}
+	return emptied
 }

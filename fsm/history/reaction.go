@@ -49,6 +49,20 @@ func (m Message) React(who id.Identity, text string, on bool) (all []Reaction, c
 	return all, true, true
 }
 
+// Without returns the message without the reactions of an identity, and without the record that it answers
+// them. It does not modify m.
+func (m Message) Without(who id.Identity) (_ Message, changed bool) {
+	for _, r := range m.Reactions {
+		if slices.Contains(r.Who, who) {
+			m.Reactions, changed, _ = m.React(who, r.Text, false)
+		}
+	}
+	if m.Answers == who {
+		m.Answers, changed = "", true
+	}
+	return m, changed
+}
+
 func (r Reaction) cost() int {
 	n := overhead/4 + len(r.Text)
 	for _, who := range r.Who {

@@ -41,7 +41,7 @@ func (t Time) Sub(u Time) Duration { return Duration(t - u) }
 func (d Duration) Milliseconds() int64 { return int64(d / Millisecond) }
 
 // Wall is a wall-clock reading of a leader, in microseconds since 1970 UTC. It is for
-// display, and no decision depends on it.
+// display and for the ages of retention. No decision of the state depends on it.
 type Wall int64
 
 // Token is a fencing token: every grant of a name has a larger one than any before. A cluster

@@ -280,6 +280,19 @@ func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
 	if first, ok := t.keys.Get(who.First()); ok && first.Removed {
 		return
 	}
+	t.Erase(tn, who)
+}
+
+// Prints returns the keys that an identity has or had, in byte order.
+func (t *Table) Prints(who id.Identity) []id.Fingerprint {
+	if len(t.of[who]) == 0 {
+		return []id.Fingerprint{who.First()}
+	}
+	return slices.Clone(t.of[who])
+}
+
+// Erase removes the code and all keys of an identity. Each key is an identity of its own then.
+func (t *Table) Erase(tn *turn.Turn, who id.Identity) {
 	t.Close(tn, who)
 	for _, print := range slices.Clone(t.of[who]) {
 		k, _ := t.keys.Get(print)

@@ -28,8 +28,12 @@ func (t *Table) Attach(tn *turn.Turn, seat Attachment) (id.Token, id.Event) {
 		ID: seat.Session, Identity: seat.Identity, Nick: seat.Nick.Key,
 		Since: tn.Now, Wall: tn.Wall, Heard: tn.Now, By: seat.By, For: seat.For,
 	}
+	if s.For != ForUnknown {
+		s.Began = tn.Index
+	}
 	if t.putSession(tn, s); s.For != ForUnknown {
 		s.codePurpose(tn.Journal.Put(table.Purposes))
+		s.codeBegan(tn.Journal.Put(table.SessionsBegan))
 	}
 	return t.join(tn, seat, turn.Attached, turn.WasFree)
 }
@@ -150,11 +154,11 @@ func (t *Table) Expel(tn *turn.Turn, key string, why turn.Why, by id.Identity) (
 	for _, sid := range n.Sessions {
 		s, _ := t.sessions.Get(sid)
 		t.deleteSession(tn, s)
-		e.Kind, e.Session, e.Node = turn.Detached, sid, t.node(sid)
+		e.Kind, e.Session, e.Node, e.Command = turn.Detached, sid, t.node(sid), s.For == ForCommand
 		tn.Emit(e)
 	}
 	t.deleteName(tn, n)
-	e.Kind, e.Session, e.Node = turn.Freed, id.Session{}, ""
+	e.Kind, e.Session, e.Node, e.Command = turn.Freed, id.Session{}, "", false
 	return tn.Emit(e), true
 }
 
@@ -217,7 +221,7 @@ func (t *Table) leave(tn *turn.Turn, s Session, how departure) id.Event {
 	n.Sessions = remove(n.Sessions, s.ID, id.Session.Compare)
 	e := turn.Event{
 		Kind: turn.Detached, Why: how.why, Identity: n.Owner, Session: s.ID,
-		Node: t.node(s.ID), Key: n.Nick.Key, Nick: n.Display, Token: n.Token, By: how.by,
+		Node: t.node(s.ID), Key: n.Nick.Key, Nick: n.Display, Token: n.Token, By: how.by, Command: s.For == ForCommand,
 	}
 	at := tn.Emit(e)
 	live := slices.ContainsFunc(n.Sessions, func(s id.Session) bool { return t.Live(s.Incarnation) })
@@ -231,7 +235,7 @@ func (t *Table) leave(tn *turn.Turn, s Session, how departure) id.Event {
 		t.putName(tn, n)
 		return at
 	}
-	e.Session = id.Session{}
+	e.Session, e.Command = id.Session{}, false
 	switch {
 	case how.free && n.Registered:
 		n.ReservedUntil = tn.Now.Add(how.keep.Reserved)
@@ -256,14 +260,15 @@ func (t *Table) prune(tn *turn.Turn, n Name) Name {
 		if !inc.Ended {
 			continue
 		}
-		if s, ok := t.sessions.Get(sid); ok {
+		s, ok := t.sessions.Get(sid)
+		if ok {
 			t.deleteSession(tn, s)
 		}
 		n.Sessions = remove(n.Sessions, sid, id.Session.Compare)
 		n.GraceUntil = max(n.GraceUntil, inc.EndedAt.Add(inc.Grace))
 		tn.Emit(turn.Event{
 			Kind: turn.Detached, Why: inc.Why, Identity: n.Owner, Session: sid, Node: inc.Node,
-			Key: n.Nick.Key, Nick: n.Display, Token: n.Token,
+			Key: n.Nick.Key, Nick: n.Display, Token: n.Token, Command: s.For == ForCommand,
 		})
 	}
 	return n
@@ -302,10 +307,20 @@ func (t *Table) WeakestFirst(who id.Identity) (all []Session) {
 
 // Present reports whether an identity has a live session that is not known to be a command.
 func (t *Table) Present(who id.Identity) bool {
-	return slices.ContainsFunc(t.ix.sessionsOf[who], func(sid id.Session) bool {
+	return len(t.Connections(t.ix.sessionsOf[who])) > 0
+}
+
+// Connections returns those of some sessions that make their user Present. The result may share memory
+// with sessions.
+func (t *Table) Connections(sessions []id.Session) []id.Session {
+	hidden := func(sid id.Session) bool {
 		s, _ := t.sessions.Get(sid)
-		return s.For != ForCommand && t.Live(sid.Incarnation)
-	})
+		return s.For == ForCommand || !t.Live(sid.Incarnation)
+	}
+	if !slices.ContainsFunc(sessions, hidden) {
+		return sessions
+	}
+	return slices.DeleteFunc(slices.Clone(sessions), hidden)
 }
 
 func (t *Table) node(s id.Session) id.Node {

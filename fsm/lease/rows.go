@@ -59,6 +59,7 @@ type Session struct {
 	Heard    id.Time        // when the last command came from it
 	By       id.Fingerprint // the key that authenticated; empty: the identity's first key
 	For      Purpose
+	Began    id.Index // the entry that attached it; zero below feature level 3
 }
 
 // Purpose says what a session is for. Numbers are append-only.
@@ -82,6 +83,8 @@ func (p Purpose) String() string {
 }
 
 func (s *Session) codePurpose(x *wire.Coder) { wire.Byte(x, &s.For) }
+
+func (s *Session) codeBegan(x *wire.Coder) { wire.Uint(x, &s.Began) }
 
 func (s Session) cost() int { return 380 + len(s.Nick) + len(s.By) }
 

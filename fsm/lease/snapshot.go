@@ -34,6 +34,7 @@ func (t *Table) Parts() []table.Part {
 			},
 		},
 		table.Column(table.Purposes, &t.sessions, (*Session).codePurpose, nil),
+		table.Column(table.SessionsBegan, &t.sessions, (*Session).codeBegan, nil),
 	}
 }
 

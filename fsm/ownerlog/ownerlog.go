@@ -62,3 +62,11 @@ func (t *Table) Add(tn *turn.Turn, key string, en Entry, lim boundedlog.Limits) 
 
 // Of returns the log of a name, oldest first. Callers must not modify the slice.
 func (t *Table) Of(key string) []Entry { return t.After(key, id.Event{}) }
+
+// Forget removes the changes of all names that an identity has had.
+func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
+	theirs := func(en *Entry) bool { return en.Identity == who }
+	for _, key := range t.KeysWith(theirs) {
+		t.Remove(tn, key, theirs)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"slices"
 
 	"moniker/fsm/id"
 	"moniker/fsm/table"
@@ -48,6 +49,8 @@ type PutOut struct {
 	ByNick string
 	Reason string
 	Wall   id.Wall
+
+	Deleted bool // an operator has deleted the room; from feature level 3 on
 }
 
 // Person is a known identity.
@@ -86,7 +89,7 @@ func (p *Person) Code(x *wire.Coder) {
 	})
 	wire.List(x, &p.News, News, func(x *wire.Coder, n *PutOut) {
 		wire.String(x, &n.Place, maxPlace)
-		x.Bool(&n.Barred)
+		x.Flags(&n.Barred, &n.Deleted)
 		wire.String(x, &n.By, maxName)
 		wire.String(x, &n.ByNick, maxName)
 		wire.String(x, &n.Reason, maxReason)
@@ -161,6 +164,20 @@ func (t *Table) AddNotice(tn *turn.Turn, who id.Identity, n PutOut) {
 	}
 	p.News = newest(p.News, n, News)
 	t.put(tn, p)
+}
+
+// Unsign removes the names and reasons of some identities from the notices of all others.
+func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
+	signed := func(n PutOut) bool { return slices.Contains(all, n.By) }
+	for _, p := range t.rows.Where(func(p Person) bool { return slices.ContainsFunc(p.News, signed) }) {
+		p.News = slices.Clone(p.News)
+		for i := range p.News {
+			if n := &p.News[i]; signed(*n) {
+				n.By, n.ByNick, n.Reason = "", "", ""
+			}
+		}
+		t.put(tn, p)
+	}
 }
 
 // newest returns a list with v, and without its oldest items if there are more than most.

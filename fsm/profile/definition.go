@@ -11,6 +11,10 @@ type Name string
 // The values.
 const (
 	Bell     Name = "bell"
+	Keywords Name = "keywords" // further words that mention the user, separated by blanks
+	Desktop  Name = "desktop"  // notifications by the terminal
+	Preview  Name = "preview"  // they may have private text
+	Title    Name = "title"    // the window's title counts messages
 	Joins    Name = "joins"
 	Clock    Name = "clock"
 	Zone     Name = "zone"
@@ -30,6 +34,10 @@ const (
 	Off      = "off"
 	Mentions = "mentions" // of bell
 	Seconds  = "seconds"  // of clock
+
+	OSC9   = "osc9" // of desktop
+	OSC99  = "osc99"
+	OSC777 = "osc777"
 
 	Everyone   = "everyone" // of private
 	Registered = "registered"
@@ -63,6 +71,10 @@ func Definitions() []Definition {
 		{Name: Theme, Default: "auto", Token: true, Most: 16},
 		{Name: Markdown, Default: On, Words: []string{On, Off}},
 		{Name: Emoji, Default: On, Words: []string{On, Off}},
+		{Name: Keywords, Most: 200, Level: 3},
+		{Name: Desktop, Default: Off, Words: []string{On, Off, OSC9, OSC99, OSC777}, Level: 3},
+		{Name: Preview, Default: Off, Words: []string{On, Off}, Level: 3},
+		{Name: Title, Default: Off, Words: []string{On, Off}, Level: 3},
 		{Name: Private, Default: Everyone, Words: []string{Everyone, Registered, Known}, Level: 3},
 		{Name: Pronouns, Most: 30},
 		{Name: Bio, Most: 200},

@@ -1,5 +1,5 @@
-// Package profile holds people's preferences and ignore lists. Only identities that differ
-// from the defaults have a row. It does not know what a preference is used for.
+// Package profile holds people's preferences, ignore lists and levels of rooms. Only identities that
+// differ from the defaults have a row. It does not know what a preference is used for.
 package profile
 
 import (
@@ -30,6 +30,7 @@ type Row struct {
 	ID      id.Identity
 	Values  []Value       // in byte order of names; none is empty
 	Ignores []id.Identity // in byte order
+	Quiet   []Quiet       // in byte order of rooms; from feature level 3 on
 }
 
 // Key returns the identity.
@@ -43,8 +44,13 @@ func (r Row) cost() int {
 	for _, who := range r.Ignores {
 		n += 30 + len(who)
 	}
+	for _, q := range r.Quiet {
+		n += 30 + len(q.Room)
+	}
 	return n
 }
+
+func (r Row) empty() bool { return len(r.Values)+len(r.Ignores)+len(r.Quiet) == 0 }
 
 // Code implements wire.Coded.
 func (r *Row) Code(x *wire.Coder) {
@@ -163,6 +169,15 @@ func (t *Table) ForgetGuest(tn *turn.Turn, guest id.Identity) {
 	}
 }
 
+// Unignore removes some identities from all ignore lists. It visits all profiles.
+func (t *Table) Unignore(tn *turn.Turn, all []id.Identity) {
+	for _, r := range t.rows.Where(func(r Row) bool { return slices.ContainsFunc(all, r.Ignoring) }) {
+		for _, who := range all {
+			t.Ignore(tn, r.ID, who, false)
+		}
+	}
+}
+
 // indexIgnore keeps the index of who ignores a guest.
 func (t *Table) indexIgnore(who, other id.Identity, on bool) {
 	switch {
@@ -193,7 +208,7 @@ func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
 
 // put stores a row, or removes it if it is empty.
 func (t *Table) put(tn *turn.Turn, r Row) {
-	if len(r.Values)+len(r.Ignores) == 0 {
+	if r.empty() {
 		t.Forget(tn, r.ID)
 		return
 	}
@@ -201,19 +216,19 @@ func (t *Table) put(tn *turn.Turn, r Row) {
 	r.Code(tn.Journal.Put(table.Profiles))
 }
 
-// Parts returns the section of the table.
+// Parts returns the sections of the table.
 func (t *Table) Parts() []table.Part {
 	return []table.Part{table.Rows(table.Profiles, &t.rows, func(r Row) {
 		for _, other := range r.Ignores {
 			t.indexIgnore(r.ID, other, true)
 		}
-	})}
+	}), table.Column(table.QuietRooms, &t.rows, (*Row).codeQuiet, nil)}
 }
 
 // Check returns an error for the first invariant that is broken, or nil.
 func (t *Table) Check() error {
 	for _, r := range t.rows.Sorted() {
-		if len(r.Values)+len(r.Ignores) == 0 {
+		if r.empty() {
 			return fmt.Errorf("profile: the row of %s says nothing", r.ID)
 		}
 		for i, v := range r.Values {
@@ -223,6 +238,11 @@ func (t *Table) Check() error {
 			}
 			if i > 0 && r.Values[i-1].Name >= v.Name {
 				return fmt.Errorf("profile: %s has %q before %q", r.ID, r.Values[i-1].Name, v.Name)
+			}
+		}
+		for i, q := range r.Quiet {
+			if q.Level == NotifyAll || q.Level > NotifyNothing || i > 0 && r.Quiet[i-1].Room >= q.Room {
+				return fmt.Errorf("profile: %s has level %d in %s, as number %d", r.ID, q.Level, q.Room, i+1)
 			}
 		}
 		for i, who := range r.Ignores {

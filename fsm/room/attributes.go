@@ -42,6 +42,29 @@ func (t *Table) SetTopic(tn *turn.Turn, name, text string, by Actor) id.Event {
 	return tn.Emit(turn.Event{Kind: turn.TopicSet, Place: name, Identity: by.Who, Nick: by.Nick, Text: text})
 }
 
+// Unsign removes what rooms have of some identities that are in none: that they made a room or are awaited
+// in it, their topics, the invitations that they have sent, and the read positions of their conversations.
+func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
+	is := func(who id.Identity) bool { return slices.Contains(all, who) }
+	for _, r := range t.rooms.Where(func(r Room) bool { return is(r.By) || is(r.Topic.By) || is(r.Awaits) }) {
+		if is(r.By) {
+			r.By = ""
+		}
+		if is(r.Topic.By) {
+			r.Topic = Topic{}
+		}
+		if t.putRoom(tn, r); is(r.Awaits) {
+			t.await(tn, r.Name, "")
+		}
+	}
+	for _, i := range t.invited.Where(func(i Invitation) bool { return is(i.By) }) {
+		t.uninvite(tn, i.Participant)
+	}
+	for _, r := range t.reads.Where(func(r Read) bool { one, other, _ := Partners(r.Place); return is(one) || is(other) }) {
+		t.forget(tn, r.Participant)
+	}
+}
+
 // SetPrivate makes a room private or public. The room must exist and not be the lobby.
 func (t *Table) SetPrivate(tn *turn.Turn, name string, on bool, by Actor) id.Event {
 	r, _ := t.rooms.Get(name)
@@ -74,6 +97,23 @@ func (t *Table) SetReadOnly(tn *turn.Turn, name string, on bool, by Actor) id.Ev
 		kind = turn.RoomReadOnly
 	}
 	return tn.Emit(turn.Event{Kind: kind, Place: name, Identity: by.Who, Nick: by.Nick})
+}
+
+// SetKeeps sets how long a room keeps its messages. The room must exist.
+func (t *Table) SetKeeps(tn *turn.Turn, name string, keeps id.Duration, by Actor) id.Event {
+	r, _ := t.rooms.Get(name)
+	r.Keeps = keeps
+	t.rooms.Put(r)
+	r.codeKeeps(tn.Journal.Put(table.RoomAges))
+	return tn.Emit(turn.Event{Kind: turn.RoomRetained, Place: name, Identity: by.Who, Nick: by.Nick, For: keeps})
+}
+
+// SetAlerted records that a message with @here alerts a room now. The room must exist.
+func (t *Table) SetAlerted(tn *turn.Turn, name string) {
+	r, _ := t.rooms.Get(name)
+	r.Alerted = max(tn.Now, 1)
+	t.rooms.Put(r)
+	r.codeAlerted(tn.Journal.Put(table.AlertedRooms))
 }
 
 // Operators returns the operators of a room, in byte order. They are members of it. The lobby

@@ -66,6 +66,14 @@ func Partners(place string) (a, b id.Identity, ok bool) {
 	return id.Identity(x), id.Identity(y), ok
 }
 
+// MayRead is the rule for reading: a user reads their own conversations, and the rooms that they are in.
+func MayRead(who id.Identity, place string, inRoom bool) bool {
+	if one, other, private := Partners(place); private {
+		return one == who || other == who
+	}
+	return inRoom
+}
+
 // Room is a room.
 type Room struct {
 	Name    string
@@ -83,7 +91,15 @@ type Room struct {
 	ReadOnly bool
 	// Awaits is the operator who left the room without an heir. It is empty while the room has an operator.
 	Awaits id.Identity
+	// Alerted is when a message with @here last alerted the room, or zero.
+	Alerted id.Time
+	// Keeps is the age at which the room's messages expire, or KeepsNothing. With zero, only the
+	// cluster's retention applies.
+	Keeps id.Duration
 }
+
+// KeepsNothing is Room.Keeps of a room whose messages are only delivered.
+const KeepsNothing id.Duration = -1
 
 // Key returns the room's name.
 func (r Room) Key() string { return r.Name }
@@ -108,6 +124,10 @@ func (r *Room) codeMade(x *wire.Coder) { r.Made.Code(x) }
 func (r *Room) codeReadOnly(x *wire.Coder) { x.Bool(&r.ReadOnly) }
 
 func (r *Room) codeAwaits(x *wire.Coder) { wire.String(x, &r.Awaits, maxPlace) }
+
+func (r *Room) codeAlerted(x *wire.Coder) { wire.Int(x, &r.Alerted) }
+
+func (r *Room) codeKeeps(x *wire.Coder) { wire.Int(x, &r.Keeps) }
 
 // CodeSkeletons codes the skeletons of a room.
 func CodeSkeletons(x *wire.Coder, skeletons *[2]string) {

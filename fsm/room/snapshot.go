@@ -16,5 +16,7 @@ func (t *Table) Parts() []table.Part {
 		table.Column(table.ReadOnlyRooms, &t.rooms, (*Room).codeReadOnly, nil),
 		table.Column(table.WaitingRooms, &t.rooms, (*Room).codeAwaits, nil),
 		table.Column(table.Writers, &t.reads, (*Read).codeWrote, nil),
+		table.Column(table.AlertedRooms, &t.rooms, (*Room).codeAlerted, nil),
+		table.Column(table.RoomAges, &t.rooms, (*Room).codeKeeps, nil),
 	}
 }

@@ -48,6 +48,12 @@ const (
 	Writers
 	Secrets
 	LearnedHostKeys
+	QuietRooms
+	AlertedRooms
+	SessionsBegan
+	RoomAges
+	Erased
+	Forgotten
 )
 
 // Level returns the feature level from which on snapshots have the section.

@@ -65,10 +65,7 @@ func Column[K comparable, R Row[K]](s Section, t *Table[K, R], field func(*R, *w
 	}
 }
 
-// Code codes the number of rows, which is at most limit, and the rows in the order of their
-// keys. row codes one of them. add is called for each row after it was read; it may be nil.
-// Reading fails if a row is out of order or stands twice, so that a table has one form.
-func (t *Table[K, R]) Code(x *wire.Coder, limit int, row func(*wire.Coder, *R), add func(R)) {
+func (t *shards[K, R]) Code(x *wire.Coder, limit int, row func(*wire.Coder, *R), add func(R)) {
 	if !x.Reading() {
 		t.write(x, row)
 		return
@@ -97,7 +94,7 @@ func (t *Table[K, R]) Code(x *wire.Coder, limit int, row func(*wire.Coder, *R), 
 	}
 }
 
-func (t *Table[K, R]) write(x *wire.Coder, row func(*wire.Coder, *R)) {
+func (t *shards[K, R]) write(x *wire.Coder, row func(*wire.Coder, *R)) {
 	t.visit(t.n)
 	x.Count(t.n, 0)
 	r := new(R)

@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"moniker/fsm/wire"
 )
 
 // Shards is the number of groups that the rows of a table are in.
@@ -17,8 +19,51 @@ const Shards = 128
 type Row[K comparable] interface{ Key() K }
 
 // Table maps keys to rows. It is not safe for concurrent use; a Clone may be read
-// while the original is written.
-type Table[K comparable, R Row[K]] struct {
+// while the original is written. A copy is the same table, and the zero value is none: use New.
+type Table[K comparable, R Row[K]] struct{ Methods[K, R] }
+
+// Methods are those of a Table, which has one implementation. Go compiles a generic type's methods again in each
+// package that can reach the type through fields, and the state has dozens of tables. Without this
+// interface, each package that imports the state takes seconds longer to build.
+type Methods[K comparable, R Row[K]] interface {
+	// Counted returns the empty table t, whose Bytes is the sum of what cost returns for each
+	// row: about how much memory it takes, with what the package keeps beside it.
+	Counted(cost func(R) int) Table[K, R]
+	// Bytes returns about how much memory the rows take, if the table is Counted.
+	Bytes() int
+	// Get returns the row under k.
+	Get(k K) (R, bool)
+	// Has reports whether there is a row under k.
+	Has(k K) bool
+	// Len returns the number of rows.
+	Len() int
+	// Put stores r under its key and replaces an earlier row.
+	Put(r R)
+	// Delete removes the row under k, if there is one.
+	Delete(k K)
+	// Watch adds the number of rows that are visited one after the other from now on to n. Tests
+	// use it to find commands that walk through a whole table.
+	Watch(n *int)
+	// Clone returns a table with the same rows. Later writes to one do not affect the other.
+	Clone() Table[K, R]
+	// Sorted returns all rows in the order of their keys.
+	Sorted() []R
+	// Shard visits the rows of one group, in no particular order.
+	Shard(i int) iter.Seq[R]
+	// Any reports whether f holds for some row. It calls f in no particular order.
+	Any(f func(R) bool) bool
+	// Where returns the rows for which f holds, in the order of their keys. It visits all rows, and sorts only those.
+	Where(f func(R) bool) []R
+	// Code codes the number of rows, which is at most limit, and the rows in the order of their
+	// keys. row codes one of them. add is called for each row after it was read; it may be nil.
+	// Reading fails if a row is out of order or stands twice, so that a table has one form.
+	Code(x *wire.Coder, limit int, row func(*wire.Coder, *R), add func(R))
+
+	sortedKeys() []K
+	write(x *wire.Coder, row func(*wire.Coder, *R))
+}
+
+type shards[K comparable, R Row[K]] struct {
 	shard   func(K) uint32
 	compare func(a, b K) int
 	parts   [Shards]part[K, R]
@@ -40,7 +85,7 @@ type part[K comparable, R Row[K]] struct {
 
 // New returns an empty table. shard spreads the keys, and compare orders them.
 func New[K comparable, R Row[K]](shard func(K) uint32, compare func(a, b K) int) Table[K, R] {
-	return Table[K, R]{shard: shard, compare: compare, ordered: true}
+	return Table[K, R]{&shards[K, R]{shard: shard, compare: compare, ordered: true}}
 }
 
 // ByText returns an empty table whose keys are texts, in the order of their bytes.
@@ -48,18 +93,15 @@ func ByText[K ~string, R Row[K]]() Table[K, R] {
 	return New[K, R](ShardString[K], func(a, b K) int { return strings.Compare(string(a), string(b)) }) // cmp.Compare reads them twice
 }
 
-// Counted returns the empty table t, whose Bytes is the sum of what cost returns for each
-// row: about how much memory it takes, with what the package keeps beside it.
-func (t Table[K, R]) Counted(cost func(R) int) Table[K, R] {
+func (t *shards[K, R]) Counted(cost func(R) int) Table[K, R] {
 	t.cost = cost
-	return t
+	return Table[K, R]{t}
 }
 
-// Bytes returns about how much memory the rows take, if the table is Counted.
-func (t *Table[K, R]) Bytes() int { return t.bytes }
+func (t *shards[K, R]) Bytes() int { return t.bytes }
 
 // count adds the difference that a row makes to Bytes.
-func (t *Table[K, R]) count(p *part[K, R], k K, r R, stays bool) {
+func (t *shards[K, R]) count(p *part[K, R], k K, r R, stays bool) {
 	if t.cost == nil {
 		return
 	}
@@ -71,23 +113,19 @@ func (t *Table[K, R]) count(p *part[K, R], k K, r R, stays bool) {
 	}
 }
 
-// Get returns the row under k.
-func (t *Table[K, R]) Get(k K) (R, bool) {
+func (t *shards[K, R]) Get(k K) (R, bool) {
 	r, ok := t.parts[t.shard(k)%Shards].rows[k]
 	return r, ok
 }
 
-// Has reports whether there is a row under k.
-func (t *Table[K, R]) Has(k K) bool {
+func (t *shards[K, R]) Has(k K) bool {
 	_, ok := t.Get(k)
 	return ok
 }
 
-// Len returns the number of rows.
-func (t *Table[K, R]) Len() int { return t.n }
+func (t *shards[K, R]) Len() int { return t.n }
 
-// Put stores r under its key and replaces an earlier row.
-func (t *Table[K, R]) Put(r R) {
+func (t *shards[K, R]) Put(r R) {
 	k := r.Key()
 	p := t.own(k)
 	before := len(p.rows)
@@ -104,10 +142,9 @@ func (t *Table[K, R]) Put(r R) {
 	}
 }
 
-func (t *Table[K, R]) disorder() { t.order, t.ordered = nil, false }
+func (t *shards[K, R]) disorder() { t.order, t.ordered = nil, false }
 
-// Delete removes the row under k, if there is one.
-func (t *Table[K, R]) Delete(k K) {
+func (t *shards[K, R]) Delete(k K) {
 	if !t.Has(k) {
 		return
 	}
@@ -119,7 +156,7 @@ func (t *Table[K, R]) Delete(k K) {
 }
 
 // own returns the shard of k for writing. It copies a shard that a clone shares.
-func (t *Table[K, R]) own(k K) *part[K, R] {
+func (t *shards[K, R]) own(k K) *part[K, R] {
 	p := &t.parts[t.shard(k)%Shards]
 	switch {
 	case p.rows == nil:
@@ -131,31 +168,30 @@ func (t *Table[K, R]) own(k K) *part[K, R] {
 	return p
 }
 
-// Watch adds the number of rows that are visited one after the other from now on to n. Tests
-// use it to find commands that walk through a whole table.
-func (t *Table[K, R]) Watch(n *int) { t.visited = n }
+func (t *shards[K, R]) Watch(n *int) { t.visited = n }
 
-func (t *Table[K, R]) visit(rows int) {
+func (t *shards[K, R]) visit(rows int) {
 	if t.visited != nil {
 		*t.visited += rows
 	}
 }
 
-// Clone returns a table with the same rows. Later writes to one do not affect the other.
-func (t *Table[K, R]) Clone() Table[K, R] {
+func (t *shards[K, R]) Clone() Table[K, R] {
 	for i := range t.parts {
 		t.parts[i].shared = true
 	}
 	c := *t
 	c.visited = nil
 	c.order = slices.Clip(c.order) // appending to the clone must not write behind the original's keys
-	return c
+	return Table[K, R]{&c}
 }
 
-// Sorted returns all rows in the order of their keys.
-func (t *Table[K, R]) Sorted() []R {
+func (t *shards[K, R]) Sorted() []R {
 	t.visit(t.n)
-	keys := t.sortedKeys()
+	return t.rowsOf(t.sortedKeys())
+}
+
+func (t *shards[K, R]) rowsOf(keys []K) []R {
 	rows := make([]R, len(keys))
 	for i, k := range keys {
 		rows[i], _ = t.Get(k)
@@ -163,7 +199,7 @@ func (t *Table[K, R]) Sorted() []R {
 	return rows
 }
 
-func (t *Table[K, R]) sortedKeys() []K {
+func (t *shards[K, R]) sortedKeys() []K {
 	if t.ordered {
 		return t.order
 	}
@@ -177,14 +213,12 @@ func (t *Table[K, R]) sortedKeys() []K {
 	return keys
 }
 
-// Shard visits the rows of one group, in no particular order.
-func (t *Table[K, R]) Shard(i int) iter.Seq[R] {
+func (t *shards[K, R]) Shard(i int) iter.Seq[R] {
 	t.visit(len(t.parts[i].rows))
 	return maps.Values(t.parts[i].rows)
 }
 
-// Any reports whether f holds for some row. It calls f in no particular order.
-func (t *Table[K, R]) Any(f func(R) bool) bool {
+func (t *shards[K, R]) Any(f func(R) bool) bool {
 	for i := range t.parts {
 		for _, r := range t.parts[i].rows {
 			if t.visit(1); f(r) {
@@ -193,6 +227,21 @@ func (t *Table[K, R]) Any(f func(R) bool) bool {
 		}
 	}
 	return false
+}
+
+func (t *shards[K, R]) Where(f func(R) bool) []R {
+	var keys []K
+	t.Any(func(r R) bool {
+		if f(r) {
+			keys = append(keys, r.Key())
+		}
+		return false
+	})
+	if keys == nil {
+		return nil
+	}
+	slices.SortFunc(keys, t.compare)
+	return t.rowsOf(keys)
 }
 
 // ShardString hashes a string (FNV-1a).

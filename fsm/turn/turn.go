@@ -65,7 +65,7 @@ const (
 	Reserved                          // Key is reserved for Identity (Why)
 	Registered                        // Key is registered
 	NotRegistered                     // Key is not registered any more
-	ProfileChanged                    // Identity set the preference Key to Text; empty: the default
+	ProfileChanged                    // Identity set the preference Key to Text; empty: the default. Or Key is a room, and Text its level
 	IgnoresChanged                    // Identity ignores To, or stopped it
 	PresenceChanged                   // Identity may be away or back
 	KeyAdded                          // the key Key was added to Identity
@@ -98,6 +98,11 @@ const (
 	RoomForAll                        // Identity ended that
 	RoomReadOnly                      // Identity let only the operators of Place write there
 	RoomWritable                      // Identity ended that
+	RoomRetained                      // Identity set how long Place keeps messages to For, as in room.Room.Keeps
+	Expired                           // the messages of Place, or of all places, have expired up to and including Of
+	Forgotten                         // all that Identity said is erased, with their conversations and reactions (Why is ByOperator, or zero)
+	RoomDeleted                       // By erased all messages of Place, and ended the room unless it is the lobby
+	ClosedDeleted                     // By erased the messages of the closed rooms with the name Place
 
 	kinds // one more than the last kind
 )
@@ -137,6 +142,8 @@ const (
 	Over                        // its time was over
 	Moved                       // an operator moved them to another name
 	ForCommand                  // the session was only for a command, so the others are not told of it
+	Erased                      // the user was erased
+	RoomGone                    // the room was deleted
 )
 
 // Event is something that happened. Fields that do not belong to its kind are zero. Events
@@ -147,6 +154,8 @@ type Event struct {
 	Why      Why
 	Emote    bool // sent with /me
 	Verbatim bool // the text is drawn without markup
+	Here     bool // the @here of the message has alerted the room
+	Command  bool // for Detached: the session is known to be a command; not part of the hash
 	At       id.Time
 	Wall     id.Wall
 	Token    id.Token
@@ -156,14 +165,15 @@ type Event struct {
 	Key      string   // the name's key, or another subject of the event
 	Nick     string   // the name, as its owner writes it
 	Old      string   // the old name, for Renamed
-	Of       id.Event // the message, for Amended, Reacted and Unreacted
+	Of       id.Event // the message, for Amended, Reacted and Unreacted; for Said, the one that it answers
 	Place    string   // a room ("#lobby") or a conversation
 	To       id.Identity
+	Answers  id.Identity // for Said, the author of Of
 	By       id.Identity // the operator who did it; empty if it came through a node's socket
 	ByNick   string
 	ToNick   string
 	Text     string
-	For      id.Duration // the duration; zero: unlimited
+	For      id.Duration // the duration; zero: unlimited. For Said, room.KeepsNothing if the message is not kept
 }
 
 // OfOwnership reports whether the event changes who has the name Key, or who is on it.
@@ -179,7 +189,7 @@ func (e Event) OfOwnership() bool {
 func (e Event) Encode(enc *wire.Encoder) {
 	enc.Byte(byte(e.Kind))
 	enc.Byte(byte(e.Why))
-	enc.Coder().Flags(&e.Emote, &e.Verbatim)
+	enc.Coder().Flags(&e.Emote, &e.Verbatim, &e.Here)
 	enc.Uint(uint64(e.Token))
 	enc.Fixed64(uint64(e.Session.Incarnation))
 	enc.Uint(e.Session.Number)
@@ -189,4 +199,7 @@ func (e Event) Encode(enc *wire.Encoder) {
 		enc.String(s)
 	}
 	enc.Int(int64(e.For))
+	if e.Answers != "" {
+		enc.String(string(e.Answers))
+	}
 }

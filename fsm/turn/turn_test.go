@@ -66,7 +66,7 @@ func TestEventHashCoversEveryField(t *testing.T) {
 			f.Field(1).SetUint(1)
 		}
 		name := typ.Field(i).Name
-		left := name == "ID" || name == "At" || name == "Wall"
+		left := name == "ID" || name == "At" || name == "Wall" || name == "Command"
 		if bytes.Equal(encode(e), zero) != left {
 			t.Errorf("%s: in the hash is %v", name, !left)
 		}

@@ -147,6 +147,24 @@ func AddedBoth[S ~string, N ~uint16 | ~uint32 | ~uint64](x *Coder, s *S, limit i
 	}
 }
 
+// AddedPair is Added for a number and a value that was added after it, which code codes. Each may be
+// missing.
+func AddedPair[N ~uint16 | ~uint32 | ~uint64, V comparable](x *Coder, n *N, v *V, code func(*Coder)) {
+	var none V
+	switch {
+	case !x.reading && *n == 0 && *v == none, x.reading && len(x.b) == 0:
+		return
+	}
+	Uint(x, n)
+	second := !x.reading && *v != none || x.reading && len(x.b) > 0
+	if second {
+		code(x)
+	}
+	if x.reading && *v == none && (second || *n == 0) {
+		x.Fail(ErrCanonical)
+	}
+}
+
 // Raw codes the bytes of an array, without their length.
 func (x *Coder) Raw(v []byte) {
 	if x.reading {

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/text/width"
 
 	"moniker/sshfront/internal/words"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/plain"
 )
 
@@ -47,12 +48,12 @@ func Switch(typed string) (on bool, err error) {
 	case "off", "no", "n", "false", "0", "disable", "disabled", "关", "关闭", "否":
 		return false, nil
 	}
-	return false, wrong(typed, "is neither on nor off")
+	return false, wrong(typed, lang.New("is neither on nor off"))
 }
 
 // Number reads a whole number, which may have a sign: 1000, 1,000,000, 10k, 2M.
 func Number(typed string) (int64, error) {
-	return scaled(typed, "is not a whole number", map[string]int64{"": 1, "k": 1e3, "K": 1e3, "M": 1e6}[unitOf(typed)])
+	return scaled(typed, lang.New("is not a whole number"), map[string]int64{"": 1, "k": 1e3, "K": 1e3, "M": 1e6}[unitOf(typed)])
 }
 
 // Size reads a number of bytes: 4096, 1MB, 256 KiB. A kB has 1,000 bytes and a KiB 1,024. K, M, G and
@@ -60,9 +61,9 @@ func Number(typed string) (int64, error) {
 func Size(typed string) (int64, error) {
 	unit := strings.ToLower(unitOf(typed))
 	if len(unit) == 1 && sizeUnits[unit+"ib"] > 0 {
-		return 0, wrong(typed, fmt.Sprintf("can count by 1,000 or by 1,024: write %[1]sB or %[1]siB", strings.ToUpper(unit)))
+		return 0, wrong(typed, lang.New("can count by 1,000 or by 1,024: write %[1]sB or %[1]siB", strings.ToUpper(unit)))
 	}
-	return scaled(typed, "is not a size: write 4096, 256KiB or 50MB", sizeUnits[unit])
+	return scaled(typed, lang.New("is not a size: write 4096, 256KiB or 50MB"), sizeUnits[unit])
 }
 
 // unitOf returns the letters that follow a number.
@@ -75,7 +76,7 @@ func unitOf(typed string) string {
 
 // scaled returns the number in typed times unit, which is 0 if the unit is not known. isNot is the
 // cause for a text that is no such number.
-func scaled(typed, isNot string, unit int64) (int64, error) {
+func scaled(typed string, isNot *lang.Phrase, unit int64) (int64, error) {
 	m := numberAndUnit.FindStringSubmatch(clean(typed))
 	if m == nil || unit == 0 {
 		return 0, wrong(typed, isNot)
@@ -91,9 +92,9 @@ func scaled(typed, isNot string, unit int64) (int64, error) {
 	case !n.IsInt() && m[3] == "":
 		return 0, wrong(typed, isNot)
 	case !n.IsInt():
-		return 0, wrong(typed, "does not come to a whole number")
+		return 0, wrong(typed, lang.New("does not come to a whole number"))
 	case !n.Num().IsInt64():
-		return 0, wrong(typed, "is too large")
+		return 0, wrong(typed, lang.New("is too large"))
 	}
 	return n.Num().Int64(), nil
 }
@@ -101,7 +102,7 @@ func scaled(typed, isNot string, unit int64) (int64, error) {
 // digits reads a number without a sign. A comma before three digits groups them, as on moniker's own
 // screens, and another comma is a decimal point. n is nil if s is no number, and why is the cause if
 // s has two meanings.
-func digits(s string) (n *big.Rat, why string) {
+func digits(s string) (n *big.Rat, why *lang.Phrase) {
 	switch {
 	case grouped.MatchString(s):
 		s = strings.NewReplacer(",", "", " ", "", "_", "", "'", "").Replace(s)
@@ -110,16 +111,16 @@ func digits(s string) (n *big.Rat, why string) {
 		if fraction == s {
 			fraction += "0"
 		}
-		return nil, fmt.Sprintf("has a point that can mean two things: write %s or %s", strings.ReplaceAll(s, ".", ""), fraction)
+		return nil, lang.New("has a point that can mean two things: write %s or %s", strings.ReplaceAll(s, ".", ""), fraction)
 	case pointed.MatchString(s):
 		s = strings.ReplaceAll(s, ".", "")
 	case decimal.MatchString(s):
 		s = strings.ReplaceAll(s, ",", ".")
 	default:
-		return nil, ""
+		return nil, nil
 	}
 	n, _ = new(big.Rat).SetString(s)
-	return n, ""
+	return n, nil
 }
 
 // clean returns what a person sees of a text, with signs of the usual width and single blanks
@@ -132,6 +133,6 @@ func clean(typed string) string {
 }
 
 // wrong returns the error for a text. cause follows the text in the sentence.
-func wrong(typed, cause string) error {
-	return fmt.Errorf("%.*q %s", maxShown, clean(typed[:min(len(typed), maxInput)]), cause)
+func wrong(typed string, cause *lang.Phrase) error {
+	return lang.New("%s %s", fmt.Sprintf("%.*q", maxShown, clean(typed[:min(len(typed), maxInput)])), cause)
 }

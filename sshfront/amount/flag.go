@@ -3,6 +3,8 @@ package amount
 import (
 	"strconv"
 	"time"
+
+	"moniker/sshfront/lang"
 )
 
 // SpanFlag is the value of a flag that takes a span of time. It also takes all of Go's durations.
@@ -34,7 +36,7 @@ func (f *NumberFlag) Set(typed string) error {
 		n, err = hex, nil
 	}
 	if *f = NumberFlag(n); int64(*f) != n {
-		return wrong(typed, "is too large")
+		return wrong(typed, lang.New("is too large"))
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
 
@@ -19,9 +20,9 @@ const (
 
 	day     = 24 * time.Hour
 	longest = Forever - 1 // what Span returns for a span that does not fit into a Duration
-
-	noSpan = "is not a span of time: write 30s, 10m, 2h or 7d"
 )
+
+var noSpan = lang.New("is not a span of time: write 30s, 10m, 2h or 7d")
 
 var spanUnits = map[time.Duration][]string{
 	time.Microsecond: {"us", "µs", "μs"},
@@ -74,7 +75,7 @@ func Span(typed string) (time.Duration, error) {
 	for apart := false; s != ""; {
 		m := firstTerm.FindStringSubmatch(s)
 		if noUnit.MatchString(s) {
-			return 0, wrong(typed, "has a number without a unit: write 30s, 10m, 2h or 7d")
+			return 0, wrong(typed, lang.New("has a number without a unit: write 30s, 10m, 2h or 7d"))
 		} else if m == nil {
 			return 0, wrong(typed, noSpan)
 		}
@@ -83,7 +84,7 @@ func Span(typed string) (time.Duration, error) {
 		case n == nil || apart && unit >= before: // "10m 2h" is two spans
 			return 0, wrong(typed, cmp.Or(why, noSpan))
 		case m[3] == "M" && before != time.Hour:
-			return 0, wrong(typed, "can mean minutes or months: write min or months")
+			return 0, wrong(typed, lang.New("can mean minutes or months: write min or months"))
 		}
 		total.Add(total, n.Mul(n, big.NewRat(int64(unit), 1)))
 		s, before, apart = s[len(m[0]):], unit, strings.HasSuffix(m[0], " ")
@@ -104,7 +105,7 @@ func Mention(text string) string {
 		}
 		at := anyTerm.FindStringIndex(s)[0]
 		inWord := at > 0 && (s[at-1]|0x20)-'a' < 26 // as in the name r2d2
-		if n, _, why := term(m); (n != nil || why != "" || vague.MatchString(m[0])) && !inWord {
+		if n, _, why := term(m); (n != nil || why != nil || vague.MatchString(m[0])) && !inWord {
 			return m[0]
 		}
 		s = s[at+len(m[0])-len(m[3]):] // what is no unit may be the number of the next term
@@ -113,7 +114,7 @@ func Mention(text string) string {
 
 // term returns the number and the unit of a match of termPattern. n is nil if the words are none,
 // and why is the cause if the number has two meanings.
-func term(m []string) (n *big.Rat, unit time.Duration, why string) {
+func term(m []string) (n *big.Rat, unit time.Duration, why *lang.Phrase) {
 	word, name := strings.ToLower(m[1]+m[2]), strings.ToLower(m[3])
 	for size, names := range spanUnits {
 		if slices.Contains(names, name) {

@@ -114,6 +114,9 @@ func (b *link) serve(ctx context.Context) (err error) {
 	}
 	b.user = b.client.Attach(host.Bot, b.wake.Raise, b.wake.Raise)
 	defer func() { _ = b.user.Close(fsm.LinkLost, because(err), b.host.Limits.Goodbye) }() // its name is kept for a while
+	if end := b.user.ErasedSince(id.Event(first.After)); end != nil {
+		return endingOf(end)
+	}
 	at, err := b.login(ctx)
 	if err != nil {
 		return err
@@ -203,6 +206,8 @@ func endingOf(err error) error {
 	switch {
 	case end.Cause == host.Unreachable:
 		return ending{unreachable, end.Text, 3}
+	case end.Cause == host.Erased:
+		return ending{erased, end.Text, 1}
 	case end.ByNode:
 		return ending{notAllowed, end.Text, 1}
 	}
@@ -236,6 +241,7 @@ func (b *link) loop(ctx context.Context) error {
 		if !due.IsZero() {
 			timer.Reset(time.Until(due))
 		}
+		b.user.Await()
 		select {
 		case r, ok := <-in:
 			if !ok {
@@ -273,7 +279,7 @@ func (b *link) turn(now time.Time) error {
 		return cmp.Or(endingOf(b.user.Check()), error(ending{notAllowed, "The bot may not read any more.", 1}))
 	}
 	if more {
-		b.wake.Raise()
+		b.user.Again()
 	}
 	if err := b.write(page...); err != nil {
 		return err
@@ -305,6 +311,9 @@ func (b *link) write(objects ...any) error {
 	}
 	if len(out) == 0 {
 		return nil
+	}
+	if b.user != nil {
+		b.user.Yield()
 	}
 	if _, err := b.ch.Output.Write(out); err != nil {
 		return errGone

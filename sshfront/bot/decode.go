@@ -45,6 +45,7 @@ func (r *request) fields(offered any) []field {
 		{"to_owner", says, (*word)(&r.ToOwner), aString},
 		{"text", says, &r.Text, aString},
 		{"emote", says, &r.Emote, aBool},
+		{"reply_to", says, &r.ReplyTo, `the id of a message, such as "1042-1"`},
 		{"bot", []string{doOffer}, &r.Bot, aBool},
 		{"commands", []string{doOffer}, offered, "a list of objects"},
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
@@ -17,7 +18,7 @@ type events struct {
 	reader  *host.Reader
 	backlog *host.Backlog // comes before the events of the reader; nil if there is none
 	last    id.Event      // the last one before the events that are lost, or before the rest of the backlog
-	lost    bool
+	lost    bool          // and not reported yet
 }
 
 // newEvents returns the events of a session that come after an event.
@@ -30,10 +31,7 @@ func newEvents(user *host.Attachment, after id.Event) events {
 // next returns the objects of the next page, and reports whether more may follow at once. The error
 // is host.ErrClosed.
 func (e *events) next() (page []any, more bool, err error) {
-	switch {
-	case e.lost:
-		return []any{e.skip()}, true, nil
-	case e.backlog != nil:
+	if e.lost || e.backlog != nil {
 		page, err = e.nextKept()
 		return page, true, err
 	}
@@ -42,42 +40,60 @@ func (e *events) next() (page []any, more bool, err error) {
 		e.last, e.lost = batch.After, true
 		return nil, true, nil
 	}
+	quoter := host.Quoter{Client: e.client}
 	for _, event := range batch.Events {
 		if r, is := record.OfEvent(event, e.client.Identity()); is {
-			page = append(page, r)
+			page = append(page, quoter.Quoted(event.Place, r))
 		}
 	}
 	return page, more, nil
 }
 
-// skip puts the kept messages in the place of the lost events, and returns the report of that.
-func (e *events) skip() skipped {
-	e.backlog, e.lost = e.client.After("", e.last, math.MaxInt), false
-	e.reader.Seek(e.backlog.End)
-	missing := skipped{Event: record.Skipped, After: record.ID(e.last), Places: []gap{}}
-	for _, g := range e.backlog.Gaps {
-		one := gap{Room: g.Place, Until: record.ID(g.Oldest.ID), Time: record.Time(g.Oldest.Wall)}
-		if g.Oldest.ID == (id.Event{}) { // no message is kept
-			one.Until, one.Time = record.ID(e.backlog.End.Event), record.Time(time.Now().UnixMicro())
-		}
-		if other, private := chat.Partner(g.Place, e.client.Identity()); private {
-			one.Room, one.ToOwner = "", other
-		}
-		missing.Places = append(missing.Places, one)
-	}
-	return missing
-}
-
-// nextKept returns the next page of the backlog. If the history has dropped some of it meanwhile, the
-// bot gets a new report and a new backlog.
+// nextKept returns the next page of the messages that stand in for lost events. A report comes before the first
+// page, and before a later one if messages have expired meanwhile.
 func (e *events) nextKept() (page []any, err error) {
-	kept, more, err := e.backlog.Next()
-	if !more || kept.Dropped > 0 {
-		e.backlog, e.lost = nil, kept.Dropped > 0
+	if e.backlog == nil {
+		e.backlog = e.client.Backlog("", host.Range{After: e.last, Last: math.MaxInt})
+		e.reader.Seek(e.backlog.End)
+	}
+	kept, _, err := e.backlog.Next()
+	if err != nil {
 		return nil, err
 	}
+	if e.lost || len(kept.Gaps) > 0 || kept.Partial != nil {
+		page, e.lost = append(page, e.report(kept)), false
+	}
+	quoter := host.Quoter{Client: e.client, Page: kept.Messages}
 	for _, m := range kept.Messages {
-		page, e.last = append(page, record.OfMessage(m.Place, m.Message)), m.ID
+		page, e.last = append(page, quoter.Quoted(m.Place, record.OfMessage(m.Place, m.Message))), m.ID
+	}
+	if e.backlog.Done() {
+		e.backlog = nil
 	}
 	return page, nil
+}
+
+// report returns what is missing before a page. A gap of all places is one of each of the bot's.
+func (e *events) report(kept host.Page) skipped {
+	missing := skipped{Event: record.Skipped, After: record.ID(e.last), Places: []gap{}, Incomplete: kept.Partial != nil}
+	who, named := e.client.Identity(), map[string]bool{}
+	for _, g := range kept.Gaps {
+		places := []string{g.Place}
+		if g.Place == "" {
+			e.client.Past().View(func(st *fsm.State) { places = st.Rooms().Reads(who) })
+		}
+		for _, place := range places {
+			one := gap{Room: place, Until: record.ID(g.Oldest.ID), Time: record.Time(g.Oldest.Wall)}
+			if g.Oldest.ID == (id.Event{}) { // no message is kept
+				one.Until, one.Time = record.ID(e.backlog.End.Event), record.Time(time.Now().UnixMicro())
+			}
+			if other, private := chat.Partner(place, who); private {
+				one.Room, one.ToOwner = "", other
+			}
+			if !named[place] {
+				missing.Places, named[place] = append(missing.Places, one), true
+			}
+		}
+	}
+	return missing
 }

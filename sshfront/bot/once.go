@@ -7,8 +7,10 @@ import (
 	"fmt"
 
 	"moniker/fsm"
+	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/people"
+	"moniker/sshfront/internal/past"
 )
 
 // hashedLevel is the feature level from which all nodes know a bot's message by its hash.
@@ -27,43 +29,52 @@ type message struct {
 	place string
 	text  string
 	emote bool
-	older string // text as release 0.2.0 stores it
+	older string   // text as release 0.2.0 stores it
+	reply id.Event // the message that it answers
 }
 
 // hash returns the line id that only this message has.
 func (m *message) hash() string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %t %q", m.id, m.to, m.emote, m.text))
+	fields := fmt.Appendf(nil, "%q %q %t %q", m.id, m.to, m.emote, m.text)
+	if m.reply != (id.Event{}) {
+		fields = fmt.Append(fields, m.reply)
+	}
+	sum := sha256.Sum256(fields)
 	return base64.RawURLEncoding.EncodeToString(sum[:])[:people.MaxLine]
 }
 
 // line returns the line id under which to propose the message.
-func (m *message) line(st *fsm.State) string {
+func (m *message) line(r past.Reader) string {
 	if m.id == "" {
 		return rand.Text()
 	}
-	hash := m.hash()
-	if _, said := st.People().Said(m.who, hash); said || len(m.id) > people.MaxLine {
+	var at id.Event
+	hash, hashed, used, level := m.hash(), false, false, uint64(0)
+	r.View(func(st *fsm.State) {
+		_, hashed = st.People().Said(m.who, hash)
+		at, used = st.People().Said(m.who, m.id)
+		level = st.Level()
+	})
+	if hashed || len(m.id) > people.MaxLine {
 		return hash
 	}
-	if at, used := st.People().Said(m.who, m.id); used && m.isAt(st, at) || !used && st.Level() < hashedLevel {
+	if row, kept := r.Find(m.place, at); used && kept && m.is(row.Message) || !used && level < hashedLevel {
 		return m.id
 	}
 	return hash
 }
 
-// isAt reports whether the history has this message at an event.
-func (m *message) isAt(st *fsm.State, at id.Event) bool {
-	from := st.History().From(m.place, at)
-	return len(from) > 0 && from[0].ID == at && (from[0].Text == m.text || from[0].Text == m.older) && from[0].Emote == m.emote
+// is reports whether a message of the history is this one.
+func (m *message) is(said history.Message) bool {
+	return (said.Text == m.text || said.Text == m.older) && said.Emote == m.emote
 }
 
 // lostTo reports whether the event with which the cluster has answered a line id is another message. That
 // happens if two connections of a bot take the same free id at once.
-func (m *message) lostTo(st *fsm.State, line string, at id.Event) bool {
+func (m *message) lostTo(r past.Reader, line string, at id.Event) bool {
 	if line != m.id {
 		return false
 	}
-	from := st.History().From(m.place, at)
-	changed := len(from) > 0 && from[0].ID == at && (from[0].Deleted() || from[0].Edited)
-	return !changed && !m.isAt(st, at)
+	row, kept := r.Find(m.place, at)
+	return !kept || !row.Deleted() && !row.Edited && !m.is(row.Message)
 }

@@ -38,13 +38,15 @@ type request struct {
 	ToOwner string // refused if To has another owner by now
 	Text    string
 	Emote   bool
+	ReplyTo record.ID // the message that it answers
 
 	Bot      *bool // of offer; absent: true
 	Commands []command
 
-	ignored []string // the fields that have no effect
-	message *message // of say
-	line    string   // the id under which the cluster says message once
+	ignored []string      // the fields that have no effect
+	message *message      // of say
+	line    string        // the id under which the cluster says message once
+	note    func() string // returns which readers of message are absent
 }
 
 // command is a slash command that a bot offers.
@@ -87,6 +89,8 @@ type skipped struct {
 	Event  string    `json:"event"`
 	After  record.ID `json:"after"`  // the last event before those that are missing
 	Places []gap     `json:"places"` // of which messages may be missing, too
+
+	Incomplete bool `json:"incomplete,omitempty"` // another node, or this one later, may have them
 }
 
 // gap reports that the messages of a place are not kept as far back as the bot's last event.
@@ -103,6 +107,7 @@ const (
 	badVersion   = "version"
 	notAllowed   = "not allowed"   // banned, not on the allowlist, or the key was removed
 	sessionEnded = "session ended" // by an operator, by a ban or a removed key, or because the bot has too many sessions
+	erased       = "erased"        // the bot was erased, and does not connect again
 	unreachable  = "unreachable"   // the node has no answer from the others
 	stopping     = "stopping"      // the node stops
 	silent       = "silent"        // the bot sent no hello, or did not answer for too long
@@ -128,6 +133,8 @@ func listedError(c fsm.Code) string {
 		return "not in room"
 	case fsm.NoSuchName:
 		return "no such name"
+	case fsm.NotThere:
+		return "no such message"
 	case fsm.NotTheirs:
 		return "other owner"
 	case fsm.Barred:
@@ -156,7 +163,7 @@ func listedError(c fsm.Code) string {
 		return sessionEnded
 	case fsm.Denied:
 		return unreachable
-	case fsm.Superseded, fsm.NoSuchNode, fsm.NoSuchToken, fsm.NotThere, fsm.Exists, fsm.LastVoter, fsm.InUse, fsm.NoSuchCode,
+	case fsm.Superseded, fsm.NoSuchNode, fsm.NoSuchToken, fsm.Exists, fsm.LastVoter, fsm.InUse, fsm.NoSuchCode,
 		fsm.LastKey, fsm.KeyTaken, fsm.NotAuthor, fsm.TooOld, fsm.LastOperator, fsm.IsOperator, fsm.Outdated, fsm.HeldBack:
 		return refused // no request of a bot is answered with these
 	}

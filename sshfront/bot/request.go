@@ -71,8 +71,11 @@ func (b *link) answered(r result) error {
 		req.line = req.message.hash()
 		return nil
 	case a.Code == fsm.OK, a.Code == fsm.NotInRoom && req.Do == doLeave:
-		b.now = nil
-		return b.write(answer{Event: done, Request: req.ID, ID: record.ID(a.Event), Ignored: req.ignored})
+		note := ""
+		if b.now = nil; req.note != nil {
+			note = req.note()
+		}
+		return b.write(answer{Event: done, Request: req.ID, ID: record.ID(a.Event), Text: note, Ignored: req.ignored})
 	case a.Code == fsm.NotInRoom && req.Do == doSay:
 		return b.refuse(errorOf(a.Code), fmt.Sprintf(`You are not in %s. To join it: {"do":"join","room":"%[1]s"}`, req.message.place), 0)
 	default:
@@ -85,11 +88,8 @@ func (b *link) answered(r result) error {
 }
 
 // isOfAnother reports whether the cluster has answered a say with the event of another message.
-func (b *link) isOfAnother(r *request, at id.Event) (other bool) {
-	if r.message != nil {
-		b.host.View(func(st *fsm.State) { other = r.message.lostTo(st, r.line, at) })
-	}
-	return other
+func (b *link) isOfAnother(r *request, at id.Event) bool {
+	return r.message != nil && r.message.lostTo(b.client.Past(), r.line, at)
 }
 
 // refuse reports that the request was not done.
@@ -158,21 +158,23 @@ func (b *link) say(r *request) (host.Build, error) {
 	} else if err := b.address(&call, r); err != nil {
 		return nil, err
 	}
+	call.Target.Pick = id.Event(r.ReplyTo)
 	out := chat.Say(call, text, r.Emote)
 	if out.Refused {
 		return nil, refusal{badRequest, out.Answer}
 	}
 	if r.message == nil { // it is sent again under the same id
 		older := strings.Trim(strings.ReplaceAll(safe.Text(r.Text), "\t", "    "), "\n")
-		r.message = &message{call.Who, r.ID.text, cmp.Or(call.Room, strings.ToLower(r.To)), call.Place, text, r.Emote, older}
-		b.host.View(func(st *fsm.State) { r.line = r.message.line(st) })
+		r.message = &message{call.Who, r.ID.text, cmp.Or(call.Room, strings.ToLower(r.To)), call.Place, text, r.Emote, older, id.Event(r.ReplyTo)}
+		r.line = r.message.line(b.client.Past())
 	}
+	r.note = out.Done
 	return out.Propose, nil
 }
 
 // address sets the conversation that a private message goes to.
 func (b *link) address(call *chat.Call, r *request) error {
-	has, err := chat.Owner(b.host.View, r.To)
+	has, err := chat.OwnerFor(*call, r.To)
 	switch {
 	case err != nil:
 		return refusal{errorOf(fsm.NoSuchName), err.Error()}

@@ -1,13 +1,10 @@
 package chat
 
 import (
-	"fmt"
-
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
-	"moniker/sshfront/lang"
 )
 
 // accountCommands are the commands for the user's own name, keys and settings.
@@ -17,6 +14,8 @@ func accountCommands() []Command {
 			Name: "nick", Usage: "NAME", MaxWords: anyWords,
 			Help: "change your name to NAME. The old one is kept for you for {lease.grace}. If NAME is taken, you keep the old one. 1 to 24 letters or digits of any " +
 				"language, with - _ . inside: bob-at-home",
+			HelpIfRegistering: "change your name to NAME. The old one stays yours until you /release it, if it is registered. If NAME is taken, you keep " +
+				"the old one. 1 to 24 letters or digits of any language, with - _ . inside: bob-at-home",
 			Run:      changeNick,
 			Synonyms: []string{"nickname", "rename"},
 		},
@@ -31,9 +30,10 @@ func accountCommands() []Command {
 				"settings", "prefs", "preferences", "options", "config", "theme", "color", "bell", "timestamp", "tz", "timezone", "bio", "pronouns",
 			},
 		},
+		notifyCommand(),
 		{
 			Name: "away", Usage: "[TEXT]", FreeText: true,
-			Help: "show that you are away, with a reason: to users who write to you in private, in /names and in /whois, until you type /back. " +
+			Help: "show that you are away, with a reason: to users who write to you or mention you, in /names and in /whois, until you type /back. " +
 				"Writing messages does not end it. After {idle.away} without typing on any terminal you are away without the command, until " +
 				"you type again",
 			Run:      away,
@@ -48,13 +48,17 @@ func accountCommands() []Command {
 		},
 		{
 			Name: "register",
-			Help: "reserve your name for {registration.ttl} after you last used it, instead of {lease.grace}",
-			Run:  func(c Call) Outcome { return register(c, true) },
+			Help: "reserve your name for {registration.ttl} after you last used it, instead of {lease.grace}, so that others can write to you in private " +
+				"while you are gone",
+			HelpIfRegistering: "reserve your name for {registration.ttl} after you last used it. This server does that when you log in or change your " +
+				"name, unless you are a guest or have nearly {limit.names} names",
+			Run: func(c Call) Outcome { return register(c, true) },
 		},
 		{
-			Name: "unregister",
-			Help: "end /register. Your name is then kept for {lease.grace} after you leave, as others are",
-			Run:  func(c Call) Outcome { return register(c, false) },
+			Name:              "unregister",
+			Help:              "end /register. Your name is then kept for {lease.grace} after you leave, as others are",
+			HelpIfRegistering: "end the registration of your name until your next login. It is then kept for {lease.grace} after you leave",
+			Run:               func(c Call) Outcome { return register(c, false) },
 		},
 		{
 			Name: "release", Usage: "[NAME]",
@@ -70,11 +74,14 @@ func accountCommands() []Command {
 			Complete: completeKey,
 		},
 		hostKeyCommand(),
+		forgetCommand(),
 		{
 			Name: "quit", FreeText: true,
 			Help: "leave, as Ctrl-D does. Your name is kept for at least {lease.grace}; /release gives it up. Guests have no key, so their " +
 				"names are not kept",
-			Run:      func(c Call) Outcome { return Outcome{Quit: true, Answer: unread(c.Args)} },
+			HelpIfRegistering: "leave, as Ctrl-D does. A registered name is kept for {registration.ttl}; /release gives it up. Guests have no key, " +
+				"so their names are not kept",
+			Run:      func(c Call) Outcome { return Outcome{Quit: true, Answer: unread(c, c.Args)} },
 			Also:     []string{"exit", "bye", "logout"},
 			Synonyms: []string{"q", "disconnect"},
 		},
@@ -82,11 +89,11 @@ func accountCommands() []Command {
 }
 
 // unread says that a parting word goes nowhere. It is empty if there is none.
-func unread(parting string) string {
+func unread(c Call, parting string) string {
 	if parting == "" {
 		return ""
 	}
-	return "Your parting words were not sent, because moniker shows none: " + shorten(parting)
+	return c.Lang.Text("Your parting words were not sent, because moniker shows none: %s", shorten(parting))
 }
 
 // makeKey is the command by which a guest gets a key.
@@ -102,7 +109,7 @@ func changeNick(c Call) Outcome {
 		return refuse(WhyNot(c.Lang, err))
 	}
 	if n.Display == c.Nick.Display {
-		return refusef("You are already %s. To change your name: /nick NAME", n.Display)
+		return c.refusef("You are already %s. To change your name: /nick NAME", n.Display)
 	}
 	return Outcome{Take: &n}
 }
@@ -110,7 +117,7 @@ func changeNick(c Call) Outcome {
 // register registers the user's name, or ends that.
 func register(c Call, on bool) Outcome {
 	if c.Who.Guest() {
-		return refusef("You are a guest: the name is yours until you leave. With a key it would stay yours: %s", makeKey)
+		return c.refusef("You are a guest: the name is yours until you leave. With a key it would stay yours: %s", makeKey)
 	}
 	var n lease.Status
 	var ttl, grace id.Duration
@@ -118,9 +125,12 @@ func register(c Call, on bool) Outcome {
 		n = st.Lease().Name(c.Nick.Key)
 		ttl, grace = st.Settings().Span(setting.RegistrationTTL), st.Settings().Span(setting.LeaseGrace)
 	})
-	done := c.Lang.Text("%s is registered. It stays yours for %s after you last used it.", n.Display, lang.Span(ago(ttl)))
-	if !on {
-		done = fmt.Sprintf("%s is not registered. It stays yours for %s after you leave.", n.Display, ago(grace))
+	done := c.Lang.Text("%s is registered. It stays yours for %s after you last used it.", n.Display, ago(ttl))
+	switch {
+	case !on && registersNames(c):
+		done = c.Lang.Text("%s is not registered until your next login. It stays yours for %s after you leave.", n.Display, ago(grace))
+	case !on:
+		done = c.Lang.Text("%s is not registered. It stays yours for %s after you leave.", n.Display, ago(grace))
 	}
 	if n.Registered == on {
 		return answer(done)
@@ -131,29 +141,35 @@ func register(c Call, on bool) Outcome {
 	}
 }
 
+// registersNames reports whether the cluster registers names at login.
+func registersNames(c Call) (does bool) {
+	c.View(func(st *fsm.State) { does = st.RegistersNames() })
+	return does
+}
+
 func release(c Call) Outcome {
 	if c.Args == "" {
 		return Outcome{Quit: true, GiveUp: true}
 	}
 	typed, err := typedName(c.Args)
 	if err != nil {
-		return refuse(err.Error())
+		return refuse(c.Lang.Error(err))
 	}
 	var n lease.Status
 	c.View(func(st *fsm.State) { n = st.Lease().Name(typed.Key) })
 	switch {
 	case n.State == lease.Free:
-		return refusef("Nobody has the name %s.", typed.Display)
+		return c.refusef("Nobody has the name %s.", typed.Display)
 	case n.Owner != c.Who:
-		return refusef("%s belongs to another user.", n.Display)
+		return c.refusef("%s belongs to another user.", n.Display)
 	case n.State == lease.Held && n.Key == c.Nick.Key:
-		return refusef("You are using %s. To leave and give it up, type /release.", n.Display)
+		return c.refusef("You are using %s. To leave and give it up, type /release.", n.Display)
 	case n.State == lease.Held:
-		return refusef("Another terminal of yours uses %s. To give it up, type /release there.", n.Display)
+		return c.refusef("Another terminal of yours uses %s. To give it up, type /release there.", n.Display)
 	}
 	return Outcome{
 		Propose: fsm.GiveUp{Key: n.Key}.By,
-		Done:    func() string { return n.Display + " is free now." },
+		Done:    func() string { return c.Lang.Text("%s is free now.", n.Display) },
 	}
 }
 

@@ -57,7 +57,8 @@ func TestRegisteredNameIsKeptUntilReleased(t *testing.T) {
 	says("alice", "/release zed", "Nobody has the name zed.")
 	w.quit("alice")
 	is(lease.Reserved)
-	says("bob", "/whois alice", "alice   reserved, token 1; kept for its owner for 90 d\n  key     "+string(identityOf("alice"))+"\n  rooms   #lobby")
+	says("bob", "/whois alice", "alice   not connected, left at 2026-01-06 10:30 UTC\n  rooms   #lobby\n  key     "+string(identityOf("alice"))+
+		"\n  name    registered, kept for 90 d more unless its owner returns (token 1)")
 	says("bob", "/msg alice hello", "alice is not connected and will see this at the next login.")
 	w.connectWith("al", identityOf("alice"), 1)
 	if got := Complete("/release ", "AL", w.callOf("al")); len(got) != 1 || got[0].Text != "alice" {

@@ -1,47 +1,92 @@
 package chat
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/sshfront/internal/past"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/markup"
 	"moniker/sshfront/safe"
 )
 
 func edit(c Call) Outcome {
-	n, text := 1, c.Args
-	if word, rest := cutWord(text); startsWith(text, digits) && position(word) > 0 {
-		n, text = position(word), rest
-	}
+	n, text := editArgs(c)
 	if text == "" {
+		return editInPrompt(c, n)
+	}
+	if word, _ := cutWord(text); n == 0 && !c.Target.Picked() && c.Width > 0 && hitAt(c, mark(word)) != (id.Event{}) {
+		return c.refusef("/edit does not take the mark of a search. To change your Nth last message here: /edit N TEXT")
+	}
+	was, is, times := substitution(text)
+	m, why := ownMessage(c, n)
+	if why == "" && times != 0 && n == 0 && !c.Target.Picked() {
+		m, why = nthLast(c, 1, func(m history.Message) bool { return m.From == c.Who && strings.Contains(m.Text, was) },
+			func(int) string {
+				return c.Lang.Text("No message of yours in %s contains that: %s", c.title(), shorten(was))
+			})
+	}
+	if why != "" {
+		return refuse(why)
+	}
+	if mayMeanHit(c, n, m) {
+		return c.refusef("That is not the hit [%d], but this message: %s\nTo change it, type the same line again.", n, shorten(m.Text))
+	}
+	if times != 0 && !c.Target.Whole {
+		if !strings.Contains(m.Text, was) {
+			return c.refusef("Your message does not contain that: %s", shorten(m.Text))
+		}
+		if text = strings.Replace(m.Text, was, is, times); !strings.Contains(text, "\n") { // code keeps its indent
+			text = strings.TrimSpace(text)
+		}
+		if strings.TrimSpace(text) == "" {
+			return c.refusef("Nothing would be left of the message. To delete it: /delete")
+		}
+	}
+	return amend(c, m, text)
+}
+
+// editArgs returns the N of /edit, or 0, and the text. With a picked message, a number is text.
+func editArgs(c Call) (n int, text string) {
+	if word, rest := cutWord(c.Args); !c.Target.Picked() && startsWith(c.Args, digits) && position(word) > 0 {
+		return position(word), rest
+	}
+	return 0, c.Args
+}
+
+// editInPrompt fills the prompt with the command that edits a message, and picks that message.
+func editInPrompt(c Call, n int) Outcome {
+	if c.Width == 0 {
 		return usage(c)
 	}
 	m, why := ownMessage(c, n)
 	if why != "" {
 		return refuse(why)
 	}
-	if was, is, times := substitution(text); times != 0 {
-		if !strings.Contains(m.Text, was) {
-			return refusef("Your message does not contain that: %s", shorten(m.Text))
-		}
-		if text = strings.Replace(m.Text, was, is, times); !strings.Contains(text, "\n") { // code keeps its indent
-			text = strings.TrimSpace(text)
-		}
-		if strings.TrimSpace(text) == "" {
-			return refuse("Nothing would be left of the message. To delete it: /delete")
-		}
-	}
-	return amend(c, m, text)
+	return Outcome{Draft: EditPrefix + m.Text, Pick: m.ID}
+}
+
+// EditPrefix begins the Draft of an Outcome.
+const EditPrefix = "/edit "
+
+// FillsPrompt reports whether the line is /edit without a text. Tab runs such a line, too.
+func (l Line) FillsPrompt() bool {
+	_, text := editArgs(Call{Args: l.args, Target: l.Target})
+	return l.command.Name == "edit" && text == ""
 }
 
 func deleteMessage(c Call) Outcome {
-	args, n := c.words, 1
+	args, n := c.words, 0
 	if len(args) == 2 && strings.EqualFold(args[1], "all") {
 		return deleteAll(c, args[0])
+	}
+	if mark(c.Args) > 0 {
+		return deleteHit(c, mark(c.Args))
 	}
 	if i := slices.IndexFunc(args, func(w string) bool { return position(w) > 0 }); i >= 0 { // before the name, or after it
 		n, args = position(args[i]), slices.Delete(args, i, i+1)
@@ -49,21 +94,50 @@ func deleteMessage(c Call) Outcome {
 	var m history.Message
 	why := ""
 	switch {
+	case c.Args == "" && c.Target.Picked():
+		if m, why = picked(c); why == "" && m.From != c.Who {
+			why = notOperator(c)
+		}
 	case len(args) == 0:
 		m, why = ownMessage(c, n)
 	case len(args) > 1:
 		return usage(c)
 	case strings.EqualFold(c.Args, "all"):
-		why = "/delete N deletes your Nth last message. Operators can delete all messages of a user: /delete NAME all"
+		why = c.Lang.Text("/delete N deletes your Nth last message. Operators can delete all messages of a user: /delete NAME all")
 	case notOperator(c) != "":
 		why = notOperator(c)
 	default:
-		m, why = messageBy(c, args[0], n)
+		m, why = messageBy(c, args[0], max(n, 1))
 	}
 	if why != "" {
 		return refuse(why)
 	}
+	if mayMeanHit(c, n, m) {
+		return c.refusef("That is not the hit [%d], but this message: %s\nTo delete it, type the same line again. To delete the hit: /delete [%d]", n, shorten(m.Text), n)
+	}
 	return amend(c, m, "")
+}
+
+// mark returns the N of a word [N], and 0 for other words.
+func mark(word string) int {
+	if number := strings.Trim(word, "[]"); word == "["+number+"]" {
+		return position(number)
+	}
+	return 0
+}
+
+// hitAt returns the message that has a mark in the last search, or zero.
+func hitAt(c Call, n int) (at id.Event) {
+	if c.Searched != nil {
+		at, _ = c.Searched.Hit(int64(n))
+	}
+	return at
+}
+
+// mayMeanHit reports whether a person who has just been shown the hit [n] may mean that, and not the nth last
+// message m.
+func mayMeanHit(c Call, n int, m history.Message) bool {
+	return c.Width > 0 && c.Warned == hitsShown && hitAt(c, n) != id.Event{} && hitAt(c, n) != m.ID
 }
 
 // deleteAll deletes all messages of a user in the room.
@@ -75,15 +149,60 @@ func deleteAll(c Call, name string) Outcome {
 	if why != "" {
 		return refuse(why)
 	}
-	if _, found := nthLast(c, 1, func(m history.Message) bool { return m.From == who }); found == 0 {
-		return refusef("%s has no message in %s that can be found.", display, c.title())
+	var span archival.Span
+	archived := false
+	c.View(func(st *fsm.State) { span, _ = st.Readable(c.Who, c.Place); archived = st.HasArchive() })
+	n, exact := c.past().Count(archival.Query{Spans: []archival.Span{span}}.From(who))
+	switch {
+	case n == 0 && exact:
+		return c.refusef("%s has no message in %s that can be found.", shorten(display), c.title())
+	case !archived:
+		return Outcome{Propose: fsm.RoomClear{Room: c.Place, Who: who}.By, Repeat: true}
 	}
-	return Outcome{Propose: fsm.RoomClear{Room: c.Place, Who: who}.By, Repeat: true}
+	return Outcome{Propose: fsm.RoomClear{Room: c.Place, Who: who, Counted: uint64(n)}.By}
+}
+
+// deleteHit deletes a message that /search has found, in any place of the user.
+func deleteHit(c Call, n int) Outcome {
+	at := hitAt(c, n)
+	if at == (id.Event{}) {
+		return c.refusef("Your last search has no message with the mark [%d]. To search: /search WORDS", n)
+	}
+	var r archival.Row
+	p := c.past().Collect(archival.Query{Everywhere: true, After: archival.Previous(at), Before: past.Next(at), Limit: 1})
+	if len(p.Rows) > 0 {
+		r = p.Rows[0]
+	} else if p.Partial() {
+		return refuse(c.Lang.Text("Nothing was deleted.") + "\n" + p.Note().In(c.Lang))
+	}
+	archived, runs := false, false
+	c.View(func(st *fsm.State) { archived, runs = st.HasArchive(), st.Runs(r.Place, c.Who) })
+	switch {
+	case r.Deleted():
+		return c.refusef("That message is deleted or no longer kept, or you cannot read it any more.")
+	case r.From != c.Who && !runs:
+		return c.refusef("That message is by %s. You can change only your own.", r.Nick)
+	}
+	out := Outcome{Propose: fsm.Amend{Place: r.Place, Of: at}.By}
+	if archived {
+		out.Propose = fsm.DeleteMessage{Place: r.Place, Of: at, Wall: r.Wall, From: r.From, Nick: r.Nick, To: r.To, ToNick: r.ToNick}.By
+	}
+	if _, private := Partner(r.Place, c.Who); r.Place != c.Place && (!private || c.Focus) { // else its event is shown
+		out.Done = func() string { return c.Lang.Text("The message [%d] is deleted.", n) }
+	}
+	return out
 }
 
 // amend replaces the text of a message. An empty text deletes the message.
 func amend(c Call, m history.Message, text string) Outcome {
-	return Outcome{Propose: fsm.Amend{Place: c.Place, Of: m.ID, Text: text}.By}
+	out := Outcome{Propose: fsm.Amend{Place: c.Place, Of: m.ID, Text: text}.By}
+	if edited := m; text != "" && c.With == "" {
+		edited.Text = text
+		out.Done = func() string {
+			return strings.TrimSpace(editedHereNote(c, m, text) + "\n" + mentionNotes(c, edited, m))
+		}
+	}
+	return out
 }
 
 // position reads which message a word means, counted from the last. It is 0 for other words, such
@@ -110,46 +229,13 @@ func substitution(text string) (was, is string, times int) {
 	return was, strings.TrimSuffix(is, "/"), 1
 }
 
-// nthLast returns the nth last message of the user's place that is not deleted and for which
-// match is true. If there are fewer, found says how many.
-func nthLast(c Call, n int, match func(history.Message) bool) (m history.Message, found int) {
-	c.View(func(st *fsm.State) {
-		said := st.History().Last(c.Place, fsm.AmendBack)
-		for i := len(said) - 1; i >= 0 && found < n; i-- {
-			if !said[i].Deleted() && match(said[i]) {
-				m, found = said[i], found+1
-			}
-		}
-	})
-	return m, found
-}
-
-// ownMessage returns the user's nth last message, or says why there is none.
-func ownMessage(c Call, n int) (m history.Message, why string) {
-	m, found := nthLast(c, n, func(m history.Message) bool { return m.From == c.Who })
-	switch found {
-	case n:
-		return m, ""
-	case 0:
-		return m, fmt.Sprintf("You have no message in %s that can be changed.", c.title())
-	}
-	return m, fmt.Sprintf("Only %s of yours in %s can be changed.", plural(found, "message"), c.title())
-}
-
 // messageBy returns the nth last message of the user whom a name means, or says why there is none.
 func messageBy(c Call, name string, n int) (m history.Message, why string) {
 	who, _, why := person(c, name)
 	if why != "" {
 		return m, why
 	}
-	m, found := nthLast(c, n, func(m history.Message) bool { return m.From == who })
-	switch found {
-	case n:
-		return m, ""
-	case 0:
-		return m, fmt.Sprintf("%s has no message in %s that can be found.", shorten(name), c.title())
-	}
-	return m, fmt.Sprintf("Only %s of %s in %s can be found.", plural(found, "message"), shorten(name), c.title())
+	return messageOf(c, who, name, n)
 }
 
 func react(c Call) Outcome {
@@ -159,9 +245,14 @@ func react(c Call) Outcome {
 	}
 	text, ok := reaction(words[len(words)-1])
 	if !ok {
-		return refusef("A reaction is an emoji, a short code such as :tada:, or a word of at most %d letters and digits.", history.MaxReaction)
+		return c.refusef("A reaction is an emoji, a short code such as :tada:, or a word of at most %d letters and digits.", history.MaxReaction)
 	}
-	m, why := messageToReactTo(c, words[:len(words)-1])
+	m, why := meantMessage(c, words[:len(words)-1], c.Who, func(found int) string {
+		if found == 0 {
+			return c.Lang.Text("Others have no message in %s that you can react to.", c.title())
+		}
+		return c.Lang.Text("You can react to only %s of others in %s.", lang.Count(found, "message"), c.title())
+	})
 	if why != "" {
 		return refuse(why)
 	}
@@ -182,32 +273,15 @@ func reaction(typed string) (string, bool) {
 	return text, text != "" && len(text) <= history.MaxReaction && !strings.ContainsFunc(text, other)
 }
 
-// messageToReactTo returns the last message of others in the user's place. which may have a
-// number, which counts back, or the name of the author.
-func messageToReactTo(c Call, which []string) (m history.Message, why string) {
-	n, name := 1, ""
-	if len(which) > 0 && position(which[0]) > 0 {
-		n = position(which[0])
-	} else if len(which) > 0 {
-		name = which[0]
+func raw(c Call) Outcome {
+	m, why := meantMessage(c, c.words, "", func(found int) string {
+		return c.Lang.Text("Only %s in %s can be found.", lang.Count(found, "message"), c.title())
+	})
+	switch own := c.ownProfile(); {
+	case why != "":
+		return refuse(why)
+	case own.Ignoring(m.From):
+		return c.refusef("You ignore the author of that message.")
 	}
-	if name == "" {
-		m, found := nthLast(c, n, func(m history.Message) bool { return m.From != c.Who })
-		switch found {
-		case n:
-			return m, ""
-		case 0:
-			return m, fmt.Sprintf("Others have no message in %s that you can react to.", c.title())
-		}
-		return m, fmt.Sprintf("You can react to only %s of others in %s.", plural(found, "message"), c.title())
-	}
-	author, err := Owner(c.View, name)
-	if err != nil {
-		return m, err.Error()
-	}
-	m, found := nthLast(c, 1, func(m history.Message) bool { return m.From == author.Owner })
-	if found == 0 {
-		return m, fmt.Sprintf("%s has no message in %s that can be found.", name, c.title())
-	}
-	return m, ""
+	return Outcome{Raw: &m}
 }

@@ -43,9 +43,10 @@ func TestEditAndDeleteChangeOwnMessages(t *testing.T) {
 	}
 	w.post("alice", "#lobby", "last")
 	for line, want := range map[string]string{
-		"/edit 2 x":      "Only 1 message of yours in #lobby can be changed.",
-		"/edit s/no/x/":  "Your message does not contain that: last",
-		"/edit s/last//": "Nothing would be left of the message. To delete it: /delete",
+		"/edit 2 x":       "Only 1 message of yours in #lobby can be changed.",
+		"/edit s/no/x/":   "No message of yours in #lobby contains that: no",
+		"/edit 1 s/no/x/": "Your message does not contain that: last",
+		"/edit s/last//":  "Nothing would be left of the message. To delete it: /delete",
 	} {
 		if got := w.run("alice", line); !got.Refused || got.Answer != want {
 			t.Errorf("%s: %+v", line, got)

@@ -1,27 +1,25 @@
 package chat
 
 import (
-	"fmt"
 	"unicode/utf8"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/fsm/lease"
 	"moniker/fsm/presence"
-	"moniker/fsm/room"
+	"moniker/sshfront/lang"
 )
 
 func away(c Call) Outcome {
 	text := oneLine(c.Args)
 	if n := utf8.RuneCountInString(text); n > presence.MaxText {
-		return refuse(tooLong("A reason", n, presence.MaxText))
+		return refuse(tooLong(c, lang.New("A reason"), n, presence.MaxText))
 	}
 	if now, is := isAway(c, c.Who); is && now.Marked && now.Text == text {
-		return answerf("You are %s. /back ends it.", now.full())
+		return c.answerf("You are %s. /back ends it.", now.full())
 	}
-	done := "You are away. /back ends it."
+	done := c.Lang.Text("You are away. /back ends it.")
 	if text != "" {
-		done = fmt.Sprintf("You are away: %s. /back ends it.", text)
+		done = c.Lang.Text("You are away: %s. /back ends it.", text)
 	}
 	return Outcome{
 		Propose: fsm.SetAway{Away: true, Text: text}.By,
@@ -32,11 +30,11 @@ func away(c Call) Outcome {
 func back(c Call) Outcome {
 	was, is := isAway(c, c.Who)
 	if !is || !was.Marked {
-		return answer("You are not away.")
+		return c.answerf("You are not away.")
 	}
-	done := "You are back."
+	done := c.Lang.Text("You are back.")
 	if was.long >= id.Second {
-		done = fmt.Sprintf("You are back after %s.", ago(was.long))
+		done = c.Lang.Text("You are back after %s.", ago(was.long))
 	}
 	return Outcome{
 		Propose: fsm.SetAway{}.By,
@@ -69,51 +67,27 @@ func absenceFor(c Call, st *fsm.State, who id.Identity) (a absence, is bool) {
 }
 
 // brief returns "away 9 min", or only "away" in the first minute.
-func (a absence) brief() string {
+func (a absence) brief() *lang.Phrase {
 	if a.long < id.Minute {
-		return "away"
+		return lang.New("away")
 	}
-	return "away " + ago(a.long)
+	return lang.New("away %s", ago(a.long))
 }
 
 // full returns brief with the user's reason, if there is one.
-func (a absence) full() string {
+func (a absence) full() *lang.Phrase {
 	if a.Text == "" {
 		return a.brief()
 	}
-	return a.brief() + ": " + a.Text
+	return lang.New("%s: %s", a.brief(), a.Text)
 }
 
-// Absence returns for how long a user is away, as in "away 9 min", and after which time that
+// AbsenceIn returns for how long a user is away, as in "away 9 min", and after which time that
 // text changes. The text is empty for a user who is not away.
-func Absence(st *fsm.State, who id.Identity) (text string, changes id.Duration) {
+func AbsenceIn(l lang.Lang, st *fsm.State, who id.Identity) (text string, changes id.Duration) {
 	a, is := absenceOf(st, who)
 	if !is {
 		return "", 0
 	}
-	return a.brief(), id.Minute - a.long%id.Minute
-}
-
-// awayNote informs the author of a private message that its reader is away, once in each
-// absence. If the author ignores the reader, it says that every time.
-func awayNote(c Call, n lease.Status) (text string) {
-	if text = ignoredNote(c, n.Owner, n.Display); text != "" {
-		return text
-	}
-	c.View(func(st *fsm.State) {
-		a, is := absenceFor(c, st, n.Owner)
-		if !is {
-			return
-		}
-		written := 0
-		for _, m := range st.History().After(room.Conversation(c.Who, n.Owner), id.Event{Index: a.Index}) {
-			if m.From == c.Who {
-				written++
-			}
-		}
-		if written <= 1 {
-			text = fmt.Sprintf("%s is %s", n.Display, a.full())
-		}
-	})
-	return text
+	return a.brief().In(l), id.Minute - a.long%id.Minute
 }

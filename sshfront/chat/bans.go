@@ -1,7 +1,6 @@
 package chat
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
 
@@ -19,11 +19,11 @@ func banFromRoom(c Call, who user, rest string) Outcome {
 	case why != "":
 		return refuse(why)
 	case who.id.Guest():
-		return refusef("%s is a guest, and a ban would not keep them out. Use /kick or /mute.", who.name)
+		return c.refusef("%s is a guest, and a ban would not keep them out. Use /kick or /mute.", who.name)
 	case inLobby(c):
 		return lobbyIsOpen(c)
 	}
-	return addBan(c, ban.Out, who, d, reason, fmt.Sprintf("%s is banned from %s %s.", who.name, c.Place, howLong(d)))
+	return addBan(c, ban.Out, who, d, reason, c.Lang.Text("%s is banned from %s %s.", who.name, c.Place, howLong(d)))
 }
 
 func mute(c Call, who user, rest string) Outcome {
@@ -31,15 +31,15 @@ func mute(c Call, who user, rest string) Outcome {
 	if why != "" {
 		return refuse(why)
 	}
-	return addBan(c, ban.Mute, who, d, reason, fmt.Sprintf("%s is muted in %s %s.", who.name, c.Place, howLong(d)))
+	return addBan(c, ban.Mute, who, d, reason, c.Lang.Text("%s is muted in %s %s.", who.name, c.Place, howLong(d)))
 }
 
 // howLong repeats the time of a ban or mute, which is 0 if it has no end.
-func howLong(d id.Duration) string {
+func howLong(d id.Duration) *lang.Phrase {
 	if d == 0 {
-		return "without an end"
+		return lang.New("without an end")
 	}
-	return "for " + span(d)
+	return lang.New("for %s", span(d))
 }
 
 // addBan bans or mutes a user. done is the answer, to which it adds what it replaces.
@@ -48,7 +48,7 @@ func addBan(c Call, kind ban.Kind, who user, d id.Duration, reason, done string)
 	done += formerNote(c, who)
 	c.View(func(st *fsm.State) {
 		if old, exists := st.Bans().Get(ban.Key{Place: place, Kind: kind, Subject: string(who.id)}); exists {
-			done += replaced(old, kind, st.Time())
+			done += replaced(c, old, kind, st.Time())
 		}
 	})
 	return Outcome{
@@ -58,15 +58,17 @@ func addBan(c Call, kind ban.Kind, who user, d id.Duration, reason, done string)
 }
 
 // replaced describes a ban or mute that a new one replaces.
-func replaced(b ban.Ban, kind ban.Kind, now id.Time) string {
-	what := "ban"
-	if kind == ban.Mute {
-		what = "mute"
+func replaced(c Call, b ban.Ban, kind ban.Kind, now id.Time) string {
+	switch terms := BecauseIn(c.Lang, b, now); {
+	case kind == ban.Mute && b.Until == 0:
+		return c.Lang.Text(" This replaces the mute without an end%s.", terms)
+	case kind == ban.Mute:
+		return c.Lang.Text(" This replaces the mute%s.", terms)
+	case b.Until == 0:
+		return c.Lang.Text(" This replaces the ban without an end%s.", terms)
+	default:
+		return c.Lang.Text(" This replaces the ban%s.", terms)
 	}
-	if b.Until == 0 {
-		what += " without an end"
-	}
-	return fmt.Sprintf(" This replaces the %s%s.", what, Because(b, now))
 }
 
 func unban(c Call) Outcome {
@@ -78,9 +80,9 @@ func unban(c Call) Outcome {
 	}
 	who, ok := findBanned(c, ban.Out, bansOfRoom)
 	if !ok {
-		return refusef("%s is not banned from %s. /bans lists who is.", shorten(c.Args), c.Place)
+		return c.refusef("%s is not banned from %s. /bans lists who is.", shorten(c.Args), c.Place)
 	}
-	return removeBan(c, ban.Out, who, fmt.Sprintf("%s is no longer banned from %s.", who.name, c.Place))
+	return removeBan(c, ban.Out, who, c.Lang.Text("%s is no longer banned from %s.", who.name, c.Place))
 }
 
 func unmute(c Call) Outcome {
@@ -94,13 +96,13 @@ func unmute(c Call) Outcome {
 	byCluster, everywhere := findBanned(c, ban.Mute, mutedEverywhere)
 	switch {
 	case !ok && everywhere:
-		return refusef("%s is muted in all rooms. Only an operator of the cluster can end that: moniker admin mute remove %s", byCluster.name, byCluster.name)
+		return c.refusef("%s is muted in all rooms. Only an operator of the cluster can end that: moniker admin mute remove %s", byCluster.name, byCluster.name)
 	case !ok:
-		return refusef("%s is not muted in %s. /bans lists who is.", shorten(c.Args), c.Place)
+		return c.refusef("%s is not muted in %s. /bans lists who is.", shorten(c.Args), c.Place)
 	}
-	done := fmt.Sprintf("%s is no longer muted in %s.", who.name, c.Place)
+	done := c.Lang.Text("%s is no longer muted in %s.", who.name, c.Place)
 	if everywhere {
-		done = fmt.Sprintf("%s is no longer muted in %s, but still in all rooms. Only an operator of the cluster can end that: moniker admin mute remove %s",
+		done = c.Lang.Text("%s is no longer muted in %s, but still in all rooms. Only an operator of the cluster can end that: moniker admin mute remove %s",
 			who.name, c.Place, byCluster.name)
 	}
 	return removeBan(c, ban.Mute, who, done)
@@ -179,9 +181,9 @@ func listBans(c Call) Outcome {
 	})
 	switch {
 	case !allowed:
-		return refuse(notIn(c.Place))
+		return refuse(notIn(c, c.Place))
 	case len(all) == 0:
-		return answerf("%sNobody is banned from %s or muted in it.", c.staleNote(), c.Place)
+		return answer(c.staleNote() + c.Lang.Text("Nobody is banned from %s or muted in it.", c.Place))
 	}
 	var names []string
 	c.View(func(st *fsm.State) {
@@ -191,48 +193,50 @@ func listBans(c Call) Outcome {
 	})
 	var rows [][]string
 	for i, b := range all {
-		is := "banned"
+		is := c.Lang.Text("banned")
 		switch {
 		case b.ID.Place == "":
-			is = "muted in all rooms"
+			is = c.Lang.Text("muted in all rooms")
 		case b.ID.Kind == ban.Mute:
-			is = "muted"
+			is = c.Lang.Text("muted")
 		}
-		rows = append(rows, []string{names[i], is, Left(b, now), b.ByNick, b.Reason})
+		rows = append(rows, []string{names[i], is, timeLeft(c.Lang, b, now), b.ByNick, b.Reason})
 	}
 	return answer(c.staleNote() + c.table([]render.Column{
-		{Title: "NAME"}, {Title: "STATE"}, {Title: "LEFT"}, {Title: "BY"}, {Title: "REASON", Cut: true},
+		{Title: c.Lang.Text("NAME")}, {Title: c.Lang.Text("STATE")}, {Title: c.Lang.Text("LEFT")}, {Title: c.Lang.Text("BY")}, {Title: c.Lang.Text("REASON"), Cut: true},
 	}, rows))
 }
 
-// Left returns how much longer a ban lasts.
-func Left(b ban.Ban, now id.Time) string {
+// timeLeft returns how much longer a ban lasts.
+func timeLeft(l lang.Lang, b ban.Ban, now id.Time) string {
 	if b.Until == 0 {
-		return "for good"
+		return l.Text("for good")
 	}
-	return render.Left(micro(b.Until.Sub(now)))
+	return lang.Span(render.Left(micro(b.Until.Sub(now)))).In(l)
 }
 
-// Because returns by whom a ban was made, for how much longer it lasts, and why. It follows
+// BecauseIn returns by whom a ban was made, for how much longer it lasts, and why. It follows
 // what the ban does: " by alice for 2 h more: too loud".
-func Because(b ban.Ban, now id.Time) string {
+func BecauseIn(l lang.Lang, b ban.Ban, now id.Time) string {
 	text := ""
-	if b.ByNick != "" {
-		text += " by " + b.ByNick
+	switch {
+	case b.ByNick != "" && b.Until > 0:
+		text = l.Text(" by %s for %s more", b.ByNick, timeLeft(l, b, now))
+	case b.ByNick != "":
+		text = l.Text(" by %s", b.ByNick)
+	case b.Until > 0:
+		text = l.Text(" for %s more", timeLeft(l, b, now))
 	}
-	if b.Until > 0 {
-		text += " for " + Left(b, now) + " more"
-	}
-	return text + Reason(b.Reason)
+	return text + ReasonIn(l, b.Reason)
 }
 
 // parseSentence reads what follows the name in /ban and /mute: a time, which is 0 if there is no end,
 // and a reason. Without a time, a reason that names one is refused, because that may be meant as the
 // time or not.
 func parseSentence(c Call, who user, args string) (d id.Duration, reason, why string) {
-	long, rest, why := cutSpan(args)
+	long, rest, why := cutSpan(c, args)
 	if why == "" && long > 0 && long != amount.Forever {
-		d, why = limitSpan(long, fsm.MaxBan)
+		d, why = limitSpan(c, long, fsm.MaxBan)
 	}
 	if why != "" {
 		return 0, "", why
@@ -241,7 +245,7 @@ func parseSentence(c Call, who user, args string) (d id.Duration, reason, why st
 		return 0, "", why
 	}
 	if named := amount.Mention(reason); long == 0 && named != "" {
-		return 0, "", fmt.Sprintf("The reason names a time: %s. Put the time of the %s first: /%[2]s %[3]s TIME REASON. Without an end: /%[2]s %[3]s forever REASON",
+		return 0, "", c.Lang.Text("The reason names a time: %s. Put the time of the %s first: /%[2]s %[3]s TIME REASON. Without an end: /%[2]s %[3]s forever REASON",
 			named, c.command.Name, who.name)
 	}
 	return d, reason, ""
@@ -249,7 +253,7 @@ func parseSentence(c Call, who user, args string) (d id.Duration, reason, why st
 
 // cutSpan splits off the most words at the beginning that are a span of time, after "for" or admin's
 // --for. d is 0 if there are none. A number that is no span is an error, and does not begin a reason.
-func cutSpan(args string) (d time.Duration, rest, why string) {
+func cutSpan(c Call, args string) (d time.Duration, rest, why string) {
 	const maxWords = 8
 	after, option := args, false
 	if value, is := strings.CutPrefix(args, "--for="); is {
@@ -268,7 +272,7 @@ func cutSpan(args string) (d time.Duration, rest, why string) {
 		switch long, err := amount.Span(strings.TrimRight(typed, ",:;.。")); {
 		case err != nil, n > 1 && (next == "of" || next == "ago"), strings.EqualFold(word, "ever") && n == 1 && !afterFor: // "2 hours of spam", "ever so rude"
 		case long < time.Microsecond:
-			return 0, "", "The time is 0. Type one such as 30s, 10m, 2h or 7d, or forever."
+			return 0, "", c.Lang.Text("The time is 0. Type one such as 30s, 10m, 2h or 7d, or forever.")
 		default:
 			d, rest = long, after
 		}
@@ -281,15 +285,15 @@ func cutSpan(args string) (d time.Duration, rest, why string) {
 	}
 	meant := option || startsWith(strings.TrimLeft(first, "+-−"), digits) && !strings.HasPrefix(amount.Mention(args), first+" ")
 	if _, err := amount.Span(first); err != nil && meant {
-		return 0, "", err.Error() + "."
+		return 0, "", c.Lang.Text("%s.", err)
 	}
 	return 0, args, ""
 }
 
 // limitSpan returns a span as cluster time, or says that it is too long.
-func limitSpan(d time.Duration, limit id.Duration) (id.Duration, string) {
+func limitSpan(c Call, d time.Duration, limit id.Duration) (id.Duration, string) {
 	if d > micro(limit) {
-		return 0, fmt.Sprintf("That is too long. The limit is %s.", span(limit))
+		return 0, c.Lang.Text("That is too long. The limit is %s.", span(limit))
 	}
 	return id.Duration(d.Microseconds()), ""
 }
@@ -299,7 +303,7 @@ func limitSpan(d time.Duration, limit id.Duration) (id.Duration, string) {
 func parseReason(c Call, typed string) (reason, why string) {
 	reason = strings.TrimPrefix(oneLine(typed), "--reason ")
 	if len(reason) > ban.MaxReason {
-		return "", fmt.Sprintf("A reason can have at most %d bytes.", ban.MaxReason)
+		return "", c.Lang.Text("A reason can have at most %d bytes.", ban.MaxReason)
 	}
 	if name, why := ownRoom(c, fold(reason)); startsWith(reason, "#") && why == "" && name != c.Place {
 		return "", otherRoom(c, name)
@@ -312,7 +316,7 @@ func parseReason(c Call, typed string) (reason, why string) {
 		}
 	})
 	if members {
-		return "", fmt.Sprintf("/%s takes one name at a time. If %s is the reason, add a word to it.", c.command.Name, shorten(reason))
+		return "", c.Lang.Text("/%s takes one name at a time. If %s is the reason, add a word to it.", c.command.Name, shorten(reason))
 	}
 	return reason, ""
 }

@@ -41,7 +41,7 @@ func offersOf(c Call, passes func(*fsm.State, id.Identity) bool) (all []offer) {
 			p, _ := st.People().Get(b.ID)
 			name, _ := nameOf(st, b.ID, p.Nick)
 			member, _ := st.Rooms().Member(room.Participant{Place: c.Place, Who: b.ID})
-			here := st.Lease().Present(b.ID)
+			here := Connected(st, b.ID)
 			for _, cmd := range b.Commands {
 				since, _ := b.OfferedSince(cmd.Name)
 				all = append(all, offer{cmd, b.ID, name.Display, here, max(since, member.Since.Index)})
@@ -75,26 +75,33 @@ func withheld(c Call, typed string) string {
 		switch {
 		case !strings.EqualFold(o.Name, name):
 		case c.With != "":
-			return "/" + o.Name + " is a command of the bot " + o.nick + ", which your /set private keeps from answering. Write to it once."
+			return c.Lang.Text("/%s is a command of the bot %s, which your /set private keeps from answering. Write to it once.", o.Name, o.nick)
 		default:
-			return "/" + o.Name + " is a command of the bot " + o.nick + ", which may not write here until it gets /op."
+			return c.Lang.Text("/%s is a command of the bot %s, which may not write here until it gets /op.", o.Name, o.nick)
 		}
 	}
 	return ""
 }
 
 // OfferRefusal returns why no bot may offer a command with a name, or "" if one may. A bot gets no
-// name of a built-in command, and none that would catch private text after a typo.
+// name of a built-in command, except those of sharedNames, and none that would catch private text after a typo.
 func OfferRefusal(name string) string { return offerRefusal(name, privateNames()) }
 
 func offerRefusal(name string, private []string) string {
-	if BuiltIn(name) {
+	if BuiltIn(name) && !slices.Contains(sharedNames, name) {
 		return "/" + name + " is a command of moniker."
 	}
 	if meant, near := typoOf(name, private); near {
 		return "/" + name + " is one typo from /" + meant + ", which takes private text. Choose another name."
 	}
 	return ""
+}
+
+// sharedNames are built in, and were free in release 0.2.0. So bots may offer them, and users reach such a
+// bot by /NAME@BOT. The name of each new command belongs here.
+var sharedNames = []string{
+	"announce", "context", "forget", "grep", "highlight", "highlights", "hilight", "hostkey", "inbox", "keep", "keywords", "mentions",
+	"moderated", "next", "notifications", "notify", "pings", "raw", "readonly", "retention",
 }
 
 // privateNames returns all names of the commands that take private text or a secret.
@@ -137,14 +144,14 @@ func BuiltIn(name string) bool {
 // user typed it. One that may be a mistyped built-in command must name the bot.
 func (o offer) call(c Call, typed, args string) Outcome {
 	if meant, near := typoOf(o.Name, workingNames()); near && !strings.Contains(typed, "@") {
-		return refusef("Not sent: /%s is a command of the bot %s. Do you mean /%s? To send it to the bot: /%s", o.Name, o.nick, meant, o.addressed())
+		return c.refusef("Not sent: /%s is a command of the bot %s. Do you mean /%s? To send it to the bot: /%s", o.Name, o.nick, meant, o.addressed())
 	}
 	if !o.here {
-		return refusef("/%s is a command of %s, who is not connected.", o.Name, o.nick)
+		return c.refusef("/%s is a command of %s, who is not connected.", o.Name, o.nick)
 	}
 	return Outcome{
 		Propose: fsm.CallBot{Place: c.Place, Bot: o.from, Name: o.Name, Args: args}.By,
-		Done:    func() string { return "Sent to the bot " + o.nick + "." },
+		Done:    func() string { return c.Lang.Text("Sent to the bot %s.", o.nick) },
 	}
 }
 
@@ -152,12 +159,12 @@ func (o offer) call(c Call, typed, args string) Outcome {
 func (o offer) addressed() string { return o.Name + "@" + o.nick }
 
 // entry returns the command as /help explains it.
-func (o offer) entry() Command {
+func (o offer) entry(c Call) Command {
 	help := o.Help
 	if help != "" {
 		help += ". "
 	}
-	return Command{Name: o.Name, Usage: o.Usage, Help: strings.ReplaceAll(help, "{", "(") + "A command of the bot " + o.nick}
+	return Command{Name: o.Name, Usage: o.Usage, Help: strings.ReplaceAll(help, "{", "(") + c.Lang.Text("A command of the bot %s", o.nick)}
 }
 
 // offeredNames completes the names of bots' commands, written with the slash, and with the bot where

@@ -210,3 +210,19 @@ func TestRoomWithoutAnOperatorSaysWhomItAwaits(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestBotKeepsANameThatALaterCommandHas(t *testing.T) {
+	w := withBots(t)
+	w.offers("queue", "next")
+	for _, name := range sharedNames {
+		if why := OfferRefusal(name); why != "" || !BuiltIn(name) {
+			t.Errorf("/%s: built in: %t; %s", name, BuiltIn(name), why)
+		}
+	}
+	if bare, addressed := w.botOf("alice", "/next"), w.botOf("alice", "/next@queue"); bare != "" || addressed == "" {
+		t.Errorf("/next goes to the bot %q, and /next@queue to %q", bare, addressed)
+	}
+	if got := offeredNames(w.callOf("alice"), "/ne"); len(got) != 1 || got[0] != "/next@queue" {
+		t.Errorf("Tab offers %q", got)
+	}
+}

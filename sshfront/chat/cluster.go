@@ -2,7 +2,6 @@ package chat
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -79,7 +78,7 @@ func peopleByNode(st *fsm.State) (people map[id.Incarnation]int, exact bool) {
 	}
 	seen := map[userOnNode]bool{}
 	for _, s := range st.Lease().Sessions() {
-		if u := (userOnNode{s.ID.Incarnation, s.Identity}); !seen[u] {
+		if u := (userOnNode{s.ID.Incarnation, s.Identity}); !seen[u] && len(st.Lease().Connections([]id.Session{s.ID})) > 0 {
 			seen[u] = true
 			people[u.inc]++
 		}
@@ -95,7 +94,7 @@ func nodeCells(nodes []nodeInfo, c Call) (cells []string) {
 	}
 	for _, n := range nodes {
 		pad := strings.Repeat(" ", widest-displaywidth.String(n.name))
-		cells = append(cells, n.name+pad+render.ColumnGap+strings.Join(n.facts(c), ", "))
+		cells = append(cells, n.name+pad+render.ColumnGap+strings.Join(n.facts(c), c.comma()))
 	}
 	return cells
 }
@@ -107,24 +106,24 @@ func (n nodeInfo) facts(c Call) (facts []string) {
 		}
 	}
 	leads := n.name == c.Leader && !n.down
-	add(n.joining, "not up yet")
-	add(n.down, "down")
-	add(leads, "leader")
-	add(n.up() && !leads, "up")
-	add(n.silent > 0, fmt.Sprintf("last heard %s ago", ago(n.silent)))
-	add(!n.voter, "non-voter")
-	add(n.name == c.Self, "you are here")
-	add(n.up(), n.peopleText())
+	add(n.joining, c.Lang.Text("not up yet"))
+	add(n.down, c.Lang.Text("down"))
+	add(leads, c.Lang.Text("leader"))
+	add(n.up() && !leads, c.Lang.Text("up"))
+	add(n.silent > 0, c.Lang.Text("last heard %s ago", ago(n.silent)))
+	add(!n.voter, c.Lang.Text("non-voter"))
+	add(n.name == c.Self, c.Lang.Text("you are here"))
+	add(n.up(), n.peopleText(c))
 	return facts
 }
 
-func (n nodeInfo) peopleText() string {
-	text := count(n.people) + " people"
+func (n nodeInfo) peopleText(c Call) string {
+	text := c.Lang.Text("%s people", count(n.people))
 	if n.people == 1 {
-		text = "1 person"
+		text = c.Lang.Text("1 person")
 	}
 	if n.atMost {
-		return "at most " + text
+		return c.Lang.Text("at most %s", text)
 	}
 	return text
 }
@@ -140,12 +139,12 @@ func quorumCell(nodes []nodeInfo, c Call) string {
 			}
 		}
 	}
-	text := fmt.Sprintf("%d of %d voters up, %d needed", up, all, all/2+1)
+	text := c.Lang.Text("%d of %d voters up, %d needed", up, all, all/2+1)
 	if c.Trouble != "" { // this node cannot know which voters are up
-		text = fmt.Sprintf("%d voters, %d needed", all, all/2+1)
+		text = c.Lang.Text("%d voters, %d needed", all, all/2+1)
 	}
 	if c.Leader == "" {
-		return "no leader; " + text
+		return c.Lang.Text("no leader; %s", text)
 	}
 	return text
 }

@@ -2,10 +2,10 @@ package chat
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 
 	"moniker/fsm"
@@ -13,6 +13,8 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/search"
 	"moniker/sshfront/internal/words"
 	"moniker/sshfront/keycode"
 	"moniker/sshfront/lang"
@@ -34,18 +36,39 @@ type Call struct {
 	Clock func(id.Wall) string   // formats a time for the user; nil means UTC, as 15:04
 	Wrote Wrote                  // the last private message that this session was shown
 
+	// Seen returns up to which event this terminal has shown a place, which the state learns later. It may be nil.
+	Seen func(place string) id.Event
+
+	Now      time.Time      // in the user's time zone
+	Searched *search.Recall // the last search at this terminal; nil if there was none
+	Bookmark *Bookmark      // the last one of an Outcome at this terminal; may be nil
+
 	Form fsm.Form // of the message that is posted
 
+	Target  Target   // of the line
+	Sent    id.Event // the last message that this terminal has sent
+	Deleted id.Event // the last deletion in Place that another session has made
+
+	// What the session knows of the user's other places. The functions may be nil.
+	NextUnread func() (place, with string) // returns the first unread place, or ""
+	Drafts     func() []string             // returns the titles of the places in which a draft waits
+	Round      string                      // the place from which /next has begun to go through the unread ones
+	Warned     string                      // as in the Outcome of the line before
+
 	// What the node knows beyond the state.
-	Self    string // the node's own name
-	Leader  string // the leader's name; empty while none is known
-	Trouble string // why the state may be out of date: "n1 has no majority for 12 s"; else empty
+	Archive past.Archive // nil if there is none; commands read it through past
+	Self    string       // the node's own name
+	Leader  string       // the leader's name; empty while none is known
+	Trouble string       // why the state may be out of date: "n1 has no majority for 12 s"; else empty
 
 	HostKeys HostKeys // of the user's connection
 
 	command Command  // the one that runs
 	words   []string // of Args, unless the command has free text
 }
+
+// past returns the reader of the user's old messages.
+func (c Call) past() past.Reader { return past.Reader{View: c.View, Archive: c.Archive, Who: c.Who} }
 
 // Wrote is who wrote a private message, and when.
 type Wrote struct {
@@ -60,6 +83,10 @@ type Outcome struct {
 	Refused bool                                   // nothing is done, and Answer says why
 	Shown   []Said                                 // messages to show before Answer
 	Bold    []string                               // words that are bold in Shown
+	Search  *search.Recall                         // the search that Shown belongs to; showing these messages does not make them read
+	Raw     *history.Message                       // a message to show as it was typed
+	Draft   string                                 // text for the prompt
+	Pick    id.Event                               // the message that Draft edits
 	Take    *lease.Nick                            // the name that the session should have
 	Propose func(id.Session, id.Token) fsm.Command // returns the command to replicate
 	Repeat  bool                                   // propose it again until it is refused because nothing is left
@@ -68,8 +95,13 @@ type Outcome struct {
 	Focus   Focus                                  // how the user's focus changes
 	Done    func() string                          // called once what is proposed is accepted; returns what to show the user, if anything
 	Code    keycode.Code                           // a code to redeem for the key by which the user logged in
+	Warned  string                                 // what the user was warned of, and can confirm with the next line
 	Quit    bool                                   // end the session
 	GiveUp  bool                                   // give up its name as well
+
+	Bookmark *Bookmark // for the next page of Shown
+
+	TryDesktop bool // send a notification in each form that terminals know
 }
 
 // Said is a message and the place where it was said.
@@ -84,6 +116,9 @@ type Command struct {
 	Usage string // the arguments; empty if there are none
 	Help  string // one or two sentences, without a full stop at the end; {limit.text} stands for that setting's value
 	Run   func(Call) Outcome
+
+	// HelpIfRegistering replaces Help while the cluster registers names at login, unless it is empty.
+	HelpIfRegistering string
 
 	// FreeText keeps the arguments as they were typed, because they end in text. The command takes the
 	// words before it with cutWord. Other commands get words, without quotes and full-width signs.
@@ -108,6 +143,7 @@ type Command struct {
 
 	OfRoom  bool // it acts on the room that the user looks at, which the first word may name, as in IRC
 	Here    bool // what it posts goes to the place that the user looks at
+	Points  bool // it acts on the picked message
 	Moves   bool // it takes the user to another place
 	Private bool // its arguments are private text or a secret, so no bot may offer a similar name
 
@@ -125,19 +161,19 @@ const anyWords = math.MaxInt
 
 // topic is a group of commands in /help.
 type topic struct {
-	name     string
+	name     *lang.Phrase
 	commands []Command
 }
 
 // topics returns all commands, in the order in which /help lists them.
 func topics() []topic {
 	return []topic{
-		{"talk", messageCommands()},
-		{"rooms", roomCommands()},
-		{"people", peopleCommands()},
-		{"you", accountCommands()},
-		{"find", findCommands()},
-		{"manage", ofRoom(moderationCommands())},
+		{lang.New("talk"), messageCommands()},
+		{lang.New("rooms"), roomCommands()},
+		{lang.New("people"), peopleCommands()},
+		{lang.New("you"), accountCommands()},
+		{lang.New("find"), findCommands()},
+		{lang.New("manage"), ofRoom(moderationCommands())},
 	}
 }
 
@@ -164,6 +200,9 @@ type Line struct {
 	Command bool     // it is a slash command
 	ID      string   // by which the cluster knows a message, so that a repeat is not sent twice; may be empty
 	Form    fsm.Form // of the message
+	Target  Target
+	Key     string // if the line stands for a key: see ParseKey
+	Draft   string // what the prompt had then
 
 	name, args string
 	known      bool // there is a command of this name
@@ -293,29 +332,32 @@ func (l Line) Run(c Call) Outcome {
 	if !l.known {
 		if o, is := offered(c, l.name); is {
 			if code, open := OpenCode(c, l.args); open {
-				return refuse(codeInText(code))
+				return refuse(codeInText(c, code))
 			}
 			return o.call(c, l.name, l.args)
 		}
 		if why := withheld(c, l.name); why != "" {
 			return refuse(why)
 		}
-		return refuse(c.Lang.Text("%s To send it as a message, type two slashes: /%s", unknown(c, l.name), shorten(l.Text)))
+		return c.refusef("%s To send it as a message, type two slashes: /%s", unknown(c, l.name), shorten(l.Text))
 	}
 	cmd, args := l.command, l.args
 	if cmd.Name != "key" {
 		if code, is := OpenCode(c, args); is {
-			return refuse(codeInText(code))
+			return refuse(codeInText(c, code))
 		}
 	}
 	if l.indented && !cmd.Private { // in other chats, a blank makes text of a command
-		return refusef("Not done and not sent: there is a blank before /%s. To run it, remove the blank. To send it as a message, type two slashes: /%s",
+		return c.refusef("Not done and not sent: there is a blank before /%s. To run it, remove the blank. To send it as a message, type two slashes: /%s",
 			l.name, shorten(l.Text))
 	}
 	if cmd.Name == "quit" && args != "" && !strings.EqualFold(l.name, "quit") { // /logout and /exit are paths, too
-		return refusef("/%s takes no arguments. To send it as a message, type two slashes: /%s", l.name, shorten(l.Text))
+		return c.refusef("/%s takes no arguments. To send it as a message, type two slashes: /%s", l.name, shorten(l.Text))
 	}
-	c.command, c.Form = cmd, l.Form
+	c.command, c.Form, c.Target = cmd, l.Form, l.Target
+	if text, is := strings.CutPrefix(l.Text, EditPrefix); is && l.Target.Whole && args != "" {
+		args = text // code keeps its indent
+	}
 	if why := c.setArgs(args); why != "" {
 		return refuse(why)
 	}
@@ -325,11 +367,14 @@ func (l Line) Run(c Call) Outcome {
 // setArgs sets Args and words, or says why the command cannot take the arguments.
 func (c *Call) setArgs(args string) (why string) {
 	cmd := c.command
+	if why = pointToNotify(*c, args); why != "" {
+		return why
+	}
 	if word, rest := cutWord(args); cmd.OfRoom && strings.HasPrefix(word, "#") {
 		name, err := Room(word)
 		switch {
 		case err != nil:
-			return err.Error()
+			return c.Lang.Error(err)
 		case name != c.Place:
 			return otherRoom(*c, name)
 		}
@@ -342,11 +387,11 @@ func (c *Call) setArgs(args string) (why string) {
 	c.Args = strings.Join(c.words, " ")
 	switch limit := max(cmd.MaxWords, 1); {
 	case cmd.Usage == "" && len(c.words) > 0:
-		why = fmt.Sprintf("/%s takes no arguments.", cmd.Name)
+		why = c.Lang.Text("/%s takes no arguments.", cmd.Name)
 	case slices.Contains(c.words, ""):
-		why = "There is nothing between the quotes."
+		why = c.Lang.Text("There is nothing between the quotes.")
 	case len(c.words) > limit:
-		why = fmt.Sprintf("/%s takes at most %s. Left over: %s", cmd.Name, plural(limit, "word"), shorten(strings.Join(c.words[limit:], " ")))
+		why = c.Lang.Text("/%s takes at most %s. Left over: %s", cmd.Name, lang.Count(limit, "word"), shorten(strings.Join(c.words[limit:], " ")))
 	default:
 		return ""
 	}
@@ -355,28 +400,28 @@ func (c *Call) setArgs(args string) (why string) {
 
 // otherRoom says that a command cannot act on a room that the user does not look at.
 func otherRoom(c Call, name string) string {
-	return fmt.Sprintf("/%s acts on the room that you look at. To use it in %s, go there first: /join %s", c.command.Name, name, name)
+	return c.Lang.Text("/%s acts on the room that you look at. To use it in %s, go there first: /join %s", c.command.Name, name, name)
 }
 
 // onOrOff reads the argument of a command that turns something on if it has none.
 func onOrOff(c Call) (on bool, why string) {
 	on, err := amount.Switch(cmp.Or(c.Args, "on"))
 	if err != nil {
-		return false, err.Error() + ".\n" + explain(c, c.command)
+		return false, c.Lang.Text("%s.", err) + "\n" + explain(c, c.command)
 	}
 	return on, ""
 }
 
 // find returns the command with a name, in upper or lower case.
 func find(name string) (Command, bool) {
-	all := Commands()
-	i := slices.IndexFunc(all, func(cmd Command) bool {
-		return strings.EqualFold(cmd.Name, name) || slices.Contains(cmd.Also, strings.ToLower(name))
-	})
-	if i < 0 {
-		return Command{}, false
+	for _, t := range topics() {
+		for _, cmd := range t.commands {
+			if strings.EqualFold(cmd.Name, name) || slices.Contains(cmd.Also, strings.ToLower(name)) {
+				return cmd, true
+			}
+		}
 	}
-	return all[i], true
+	return Command{}, false
 }
 
 // usage refuses a command that lacks an argument, and explains it.
@@ -384,11 +429,17 @@ func usage(c Call) Outcome { return refuse(explain(c, c.command)) }
 
 func answer(text string) Outcome { return Outcome{Answer: text} }
 
-func answerf(format string, args ...any) Outcome { return answer(fmt.Sprintf(format, args...)) }
+// answerf answers with a text in the user's language.
+func (c Call) answerf(format string, args ...any) Outcome {
+	return answer(c.Lang.Text(format, args...))
+}
 
 func refuse(text string) Outcome { return Outcome{Answer: text, Refused: true} }
 
-func refusef(format string, args ...any) Outcome { return refuse(fmt.Sprintf(format, args...)) }
+// refusef refuses with a text in the user's language.
+func (c Call) refusef(format string, args ...any) Outcome {
+	return refuse(c.Lang.Text(format, args...))
+}
 
 // hasText reports whether a command that posts its arguments has some.
 func hasText(args string) bool { return args != "" }
@@ -421,7 +472,7 @@ func (c Call) staleNote() string {
 	if c.Trouble == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s. What %s knew before:\n", strings.TrimSuffix(c.Trouble, "."), c.Self)
+	return c.Lang.Text("%s. What %s knew before:", strings.TrimRight(c.Trouble, ".。"), c.Self) + "\n"
 }
 
 // title returns the name of the place that the user looks at.

@@ -3,17 +3,19 @@ package chat
 import (
 	"slices"
 	"strings"
+	"sync"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/fsm/lease"
 	"moniker/fsm/profile"
+	"moniker/sshfront/internal/online"
 	"moniker/sshfront/markup"
 )
 
 const (
 	maxCandidates = 100
 	speakersBack  = 1000 // messages of a room in which completion looks for speakers
+	membersPerTab = 5000 // that one completion visits; of larger rooms it knows the speakers and who is connected
 )
 
 // Candidate is what a word may become, and what is typed after it.
@@ -119,7 +121,7 @@ func roomNames(c Call, word string, all bool) (found []string) {
 			return
 		}
 		for _, r := range st.Rooms().Rooms() {
-			if !slices.Contains(of, r.Name) && st.Sees(r.Name, c.Who) {
+			if strings.HasPrefix(r.Name, prefix) && len(found) < maxCandidates && !slices.Contains(of, r.Name) && st.Sees(r.Name, c.Who) {
 				add(r.Name)
 			}
 		}
@@ -132,21 +134,27 @@ func roomNames(c Call, word string, all bool) (found []string) {
 // The user's own names are left out. Ignored users come last.
 func nicks(c Call, word string) []string {
 	prefix, at := strings.CutPrefix(word, "@")
-	s := nickSearch{call: c, prefix: strings.ToLower(prefix), seen: map[id.Identity]bool{c.Who: true}}
-	var places []string
+	s := nickSearch{call: c, prefix: strings.ToLower(prefix), seen: map[id.Identity]bool{c.Who: true}, budget: membersPerTab}
+	s.connected = sync.OnceValue(func() []online.Name {
+		return online.Names(c.View, func(_ *fsm.State, n online.Name) bool { return strings.HasPrefix(n.Key, s.prefix) })
+	})
+	var places, private []string
 	c.View(func(st *fsm.State) {
 		s.own = st.Profiles().Of(c.Who)
-		if who, private := Partner(c.Place, c.Who); private {
+		if who, is := Partner(c.Place, c.Who); is {
 			s.add(st, who)
 		}
 		s.addSpeakers(st, c.Place)
-		places = append([]string{c.Place}, st.Rooms().Of(c.Who)...)
+		places, private = slices.Clone(st.Rooms().Of(c.Who)), conversations(st, c.Who)
 	})
+	s.addMembers(c.Place)
 	for _, place := range places {
-		s.addMembers(place)
+		if place != c.Place {
+			s.addMembers(place)
+		}
 	}
-	c.View(func(st *fsm.State) {
-		for _, place := range conversations(st, c.Who) {
+	viewSome(c, private, func(st *fsm.State, some []string) {
+		for _, place := range some {
 			if who, _ := Partner(place, c.Who); len(s.found) < maxCandidates {
 				s.add(st, who)
 			}
@@ -169,6 +177,9 @@ type nickSearch struct {
 	seen    map[id.Identity]bool
 	found   []string
 	ignored []string // names of ignored users
+
+	budget    int                  // members that may still be visited
+	connected func() []online.Name // those with the prefix
 }
 
 // addSpeakers adds the members of a room who have written there, the last one first.
@@ -181,15 +192,24 @@ func (s *nickSearch) addSpeakers(st *fsm.State, place string) {
 	}
 }
 
-// addMembers adds the members of a room. It locks the state for a few of them at a time.
+// addMembers adds the members of a room. If they exceed the budget, it adds those who are connected.
 func (s *nickSearch) addMembers(place string) {
 	if len(s.found) >= maxCandidates {
 		return
 	}
 	var members []id.Identity
-	s.call.View(func(st *fsm.State) { members = st.Rooms().Crowd(place) })
+	large := false
+	s.call.View(func(st *fsm.State) {
+		if large = st.Rooms().Size(place) > s.budget; !large {
+			members = st.Rooms().Crowd(place)
+		}
+	})
+	if s.budget -= len(members); large {
+		s.addConnected(place)
+		return
+	}
 	var heard, ignored []string
-	s.call.viewSome(members, func(st *fsm.State, some []id.Identity) {
+	viewSome(s.call, members, func(st *fsm.State, some []id.Identity) {
 		for _, who := range some {
 			if keys := s.keysOf(st, who); s.own.Ignoring(who) {
 				ignored = append(ignored, keys...)
@@ -203,6 +223,17 @@ func (s *nickSearch) addMembers(place string) {
 	s.call.View(func(st *fsm.State) {
 		s.found = append(s.found, s.names(st, heard)...)
 		s.ignored = append(s.ignored, s.names(st, ignored)...)
+	})
+}
+
+// addConnected adds the members of a room who are connected.
+func (s *nickSearch) addConnected(place string) {
+	viewSome(s.call, s.connected(), func(st *fsm.State, some []online.Name) {
+		for _, n := range some {
+			if len(s.found) < maxCandidates && st.Rooms().In(place, n.Owner) {
+				s.add(st, n.Owner)
+			}
+		}
 	})
 }
 
@@ -236,7 +267,7 @@ func (s *nickSearch) keysOf(st *fsm.State, who id.Identity) (keys []string) {
 func (s *nickSearch) names(st *fsm.State, keys []string) []string {
 	var used, unused []string
 	for _, key := range keys[:min(len(keys), max(0, maxCandidates-len(s.found)))] {
-		if n := st.Lease().Name(key); n.State == lease.Held {
+		if n := st.Lease().Name(key); InUse(st, n.Name) {
 			used = append(used, n.Display)
 		} else {
 			unused = append(unused, n.Display)

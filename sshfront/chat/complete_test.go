@@ -29,7 +29,7 @@ func TestComplete(t *testing.T) {
 	w.post("alice", "#lobby", "hi")
 	w.post("albert", "#lobby", "hi")
 	for line, want := range map[string]string{
-		"/wh": "/who |/whois ", "/NA": "/names ", "/n": "/names |/nick ", "/": all("/", " "), "/x": "", "//wh": "",
+		"/wh": "/who |/whois ", "/NA": "/names ", "/n": "/next |/names |/nick |/notify ", "/": all("/", " "), "/x": "", "//wh": "",
 		"/whois ca": "carol ", "/whois carol b": "", "/msg al": "albert |alice |Alan ", "/msg @al": "@albert |@alice |@Alan ",
 		"/msg bob al": "albert |alice |Alan ", "/msg bob ": "", "/me al": "albert |alice |Alan ", "/reply #op": "#ops |#open ",
 		"/join o": "#ops |#open ", "/join #OP": "#ops |#open ", "/part o": "#ops ", "/names #": "#lobby |#ops ", "/part ops o": "",

@@ -14,7 +14,7 @@
 //	roomCommands        rooms.go        to enter, leave and describe rooms
 //	peopleCommands      people.go       to see who is there
 //	accountCommands     account.go      the user's name, keys and settings
-//	findCommands        find.go         old messages, the cluster, help
+//	findCommands        find.go         old messages, the cluster, help; search.go has /search
 //	moderationCommands  moderation.go   for the operators of a room
 //
 // The fields of Command say what an entry has. TestStory writes each command's help to

@@ -7,8 +7,9 @@ import (
 	"testing"
 
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
-	"moniker/fsm/room"
+	"moniker/fsm/setting"
 )
 
 func TestHistoryReturnsLastMessages(t *testing.T) {
@@ -95,132 +96,37 @@ func TestHistoryInConversation(t *testing.T) {
 	}
 }
 
-func places(out Outcome) string {
-	var all []string
-	for _, m := range out.Shown {
-		all = append(all, m.Place+" "+m.Text)
-	}
-	return strings.Join(all, ", ")
-}
-
-func TestSearchFindsMessagesWithAllWords(t *testing.T) {
-	w := newTestCluster(t, 1)
-	for _, name := range []string{"alice", "bob", "carol"} {
-		w.connect(name, 1)
-	}
-	w.join("bob", "#ops")
-	w.join("alice", "#ops")
-	w.join("carol", "#dev")
-	w.post("bob", "#lobby", "the Backup finished at four")
-	w.post("carol", "#lobby", "which backup?")
-	w.post("bob", "#ops", "backups are late, at four")
-	w.post("carol", "#dev", "a backup at four that alice does not read")
-	w.writeTo("bob", "alice", "our backup is at four")
-	w.writeTo("carol", "bob", "another backup, at four")
-	w.post("bob", "#lobby", "ÜBER four backup")
-	alone := room.Conversation(identityOf("alice"), identityOf("bob"))
+func TestHistoryOfAnotherPlace(t *testing.T) {
+	w := newBusyRoom(t)
+	w.post("alice", "#dev", "first")
+	w.post("alice", "#dev", "second")
+	w.join("dave", "#closed")
+	w.post("dave", "#closed", "classified")
 	for line, want := range map[string]string{
-		"/search backup FOUR":     "#lobby the Backup finished at four, #lobby ÜBER four backup",
-		"/search which":           "#lobby which backup?",
-		"/search  über ":          "#lobby ÜBER four backup",
-		"/search all four backup": "#lobby the Backup finished at four, #ops backups are late, at four, " + alone + " our backup is at four, #lobby ÜBER four backup",
+		"/history #dev": "first second", "/history #dev 1": "second", "/history 1 ＃DEV": "second", "/history @bob": "psst", "/history #crew 2": "one a b a",
 	} {
-		out := w.run("alice", line)
-		if got := places(out); got != want || out.Answer != "" {
-			t.Errorf("%s: %q, %q, want %q", line, got, out.Answer, want)
+		if out := w.run("alice", line); strings.Join(textsShown(out), " ") != want || strings.TrimSuffix(out.Answer, forOlder) != "" {
+			t.Errorf("%s: %q, %q", line, textsShown(out), out.Answer)
 		}
 	}
-	for line, want := range map[string]string{
-		"/search tape":                           "No message in #lobby has that word. To search all your rooms and conversations: /search all WORDS",
-		"/search all late two":                   "No message in your rooms and conversations has all those words.",
-		"/search all":                            "No message in #lobby has that word. To search all your rooms and conversations: /search all WORDS",
-		"/search 1 2 3 4 5 6 7 8 9":              "A search can have at most 8 words. Yours has 9.",
-		"/search " + strings.Repeat("é", 101):    "A search can have at most 100 characters. Yours has 101.",
-		"/search all " + strings.Repeat("é", 99): "No message in your rooms and conversations has that word.",
-	} {
-		if out := w.run("alice", line); out.Answer != want || out.Refused != strings.Contains(want, "at most") {
-			t.Errorf("%s: %+v", line, out)
-		}
-	}
-	w.do("alice", "/query bob")
-	if got := places(w.run("alice", "/search four")); got != alone+" our backup is at four" {
-		t.Errorf("in the conversation with bob: %q", got)
-	}
+	w.wantAnswer("alice", "/history @dave", "There are no messages in @dave yet.")
+	w.wantCauses(map[string][]string{
+		"You are not in #": {"/history #closed", "/history #nowhere"}, "Nobody has the name": {"/history @nobody"}, "is you": {"/history @alice"},
+		"/history [#ROOM|@NAME] [N]": {"/history 1 2", "/history vault", "/history #dev #crew", "/history #dev 0"},
+	})
 }
 
-func TestSearchSkipsIgnoredAndDeletedMessages(t *testing.T) {
-	w := newTestCluster(t, 1)
-	for _, name := range []string{"alice", "bob", "mallory"} {
-		w.connect(name, 1)
-	}
-	w.post("mallory", "#lobby", "four by mallory")
-	w.writeTo("mallory", "alice", "four in private")
-	w.post("bob", "#lobby", "four that goes")
-	w.post("bob", "#lobby", "four that stays")
-	if _, a := w.do("bob", "/delete 2"); a.Code != fsm.OK {
-		t.Fatal(a.Code)
-	}
-	w.do("alice", "/ignore mallory")
-	if got := places(w.run("alice", "/search all four")); got != "#lobby four that stays" {
-		t.Errorf("%q", got)
-	}
-}
+const forOlder = "For older ones: /history more"
 
-func TestSearchIsBounded(t *testing.T) {
-	w := newTestCluster(t, 1)
-	w.connect("alice", 1)
-	w.join("alice", "#ops")
-	for n := range searchFound {
-		w.post("alice", "#lobby", fmt.Sprint("four ", n))
+func TestHistoryWithoutArchiveReportsThatOlderMessagesAreNotKept(t *testing.T) {
+	w := newOps(t)
+	w.archive.Fail(archival.ErrNone)
+	w.setSetting(setting.LimitRoomMessages, 20)
+	for n := range 30 {
+		w.post("bob", "#ops", fmt.Sprint("line ", n))
 	}
-	if out := w.run("alice", "/search four"); len(out.Shown) != searchFound || out.Answer != "" {
-		t.Errorf("%d, %q", len(out.Shown), out.Answer)
-	}
-	w.post("alice", "#ops", "four, the newest")
-	out := w.run("alice", "/search all four")
-	if len(out.Shown) != searchFound || out.Shown[0].Text != "four 1" || out.Shown[searchFound-1].Place != "#ops" {
-		t.Errorf("%d: %s", len(out.Shown), places(out))
-	}
-	if out.Answer != "These are the last 50, and there are more. Add a word to narrow the search." {
-		t.Errorf("%q", out.Answer)
-	}
-	for range searchFound / 2 {
-		w.post("alice", "#lobby", "long "+strings.Repeat("é", 3900))
-		w.post("alice", "#ops", "long "+strings.Repeat("é", 3900))
-	}
-	bytes := 0
-	out = w.run("alice", "/search all long")
-	for _, m := range out.Shown {
-		bytes += len(m.Text)
-	}
-	if len(out.Shown) == 0 || bytes > historyBytes || !strings.HasPrefix(out.Answer, "These are the last ") {
-		t.Errorf("%d messages, %d bytes, %q", len(out.Shown), bytes, out.Answer)
-	}
-}
-
-func TestCompletionOfSearch(t *testing.T) {
-	w := newTestCluster(t, 1)
-	w.connect("alice", 1)
-	w.connect("alfred", 1)
-	for line, want := range map[string]string{"/search al": "all |alfred ", "/search four al": "alfred ", "/sea": "/search "} {
-		if got := w.complete("alice", line); got != want {
-			t.Errorf("%q: %q, want %q", line, got, want)
-		}
-	}
-}
-
-func TestSearchFindsEachSpellingOfALetter(t *testing.T) {
-	w := newTestCluster(t, 1)
-	w.connect("alice", 1)
-	spellings := [][]string{{"caf\u00e9", "cafe\u0301", "CAF\u00c9", "ｃａｆé"}, {"Σοφός", "σοφόσ"}, {"ガス", "ｶﾞｽ", "カ\u3099ス"}, {"１０。", "10｡"}}
-	for _, same := range spellings {
-		for _, text := range same {
-			w.post("alice", "#lobby", "so "+text+" it is")
-		}
-		for _, word := range same {
-			if got := w.run("alice", "/search "+word); len(got.Shown) != len(same) {
-				t.Errorf("%s: %q", word, textsShown(got))
-			}
-		}
+	const cut = "Older messages of #ops are no longer kept."
+	for line, want := range map[string]string{"/history": cut, "/history 20": cut, "/history #ops 2000": cut, "/history 19": forOlder} {
+		w.wantAnswer("alice", line, want)
 	}
 }

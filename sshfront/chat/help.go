@@ -1,13 +1,15 @@
 package chat
 
 import (
-	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/clipperhouse/displaywidth"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
 
@@ -16,6 +18,7 @@ const (
 
 	botsListed  = 50 // commands of bots in /help
 	maxEdits    = 2  // between a mistyped name and the one that is suggested
+	longName    = 6  // bytes; in a shorter name, two edits make another word
 	longestName = 32 // bytes; nothing is suggested for a longer name
 )
 
@@ -25,7 +28,7 @@ func help(c Call) Outcome {
 		return answer(overview(c))
 	}
 	if cmd, ok := find(name); len(c.words) > 1 && (!ok || cmd.Usage == "" || strings.HasPrefix(c.words[1], "/")) { // but /help key add
-		return refuse("/help explains one command at a time.")
+		return c.refusef("/help explains one command at a time.")
 	}
 	if strings.EqualFold(name, "keys") {
 		return answer(keys(c))
@@ -34,7 +37,7 @@ func help(c Call) Outcome {
 		return answer(explain(c, cmd))
 	}
 	if o, ok := offered(c, name); ok {
-		return answer(explain(c, o.entry()))
+		return answer(explain(c, o.entry(c)))
 	}
 	return refuse(unknown(c, name))
 }
@@ -44,24 +47,28 @@ func keys(c Call) string {
 	const column = 13 // cells before what a key does
 	var rows []string
 	for _, k := range [...]struct{ key, does string }{
-		{"Enter", "sends the line. Alt-Enter and Ctrl-J begin a new row in it"},
-		{"Tab", "completes a command, name, room or emoji. Again: the next one. Shift-Tab: the one before"},
-		{"Up, Down", "show earlier lines"},
-		{"PgUp, PgDn", "show earlier lines that contain what you typed"},
-		{"Ctrl-R", "searches earlier lines. Again: the next older one. Esc ends the search"},
-		{"Ctrl-A, -E", "go to the start and to the end. Home and End do the same"},
-		{"Ctrl-Left", "goes one word back, Ctrl-Right one on. Alt-B and Alt-F do the same"},
-		{"Ctrl-W", "removes the word before the cursor, Alt-D the one after it"},
-		{"Ctrl-U, -K", "remove all before the cursor, and all after it"},
-		{"Ctrl-Y", "inserts what was removed last"},
-		{"Ctrl-T", "swaps two characters"},
-		{"Ctrl-_", "takes back the last change"},
-		{"Ctrl-G", "goes back to what you had typed before a search or Tab"},
-		{"Ctrl-L", "clears the screen"},
-		{"Ctrl-C", "drops the line"},
-		{"Ctrl-D", "leaves, if the line is empty"},
+		{"Enter", c.Lang.Text("sends the line. Alt-Enter and Ctrl-J begin a new row in it")},
+		{"Tab", c.Lang.Text("completes a command, name, room or emoji. Again: the next one. Shift-Tab: the one before")},
+		{"Up, Down", c.Lang.Text("show earlier lines")},
+		{"PgUp, PgDn", c.Lang.Text("show earlier lines that contain what you typed")},
+		{"Ctrl-R", c.Lang.Text("searches earlier lines. Again: the next older one. Esc ends the search")},
+		{"Alt-A", c.Lang.Text("goes to the next unread place, as /next does. What you were typing waits in its place")},
+		{"Alt-1 ... -9", c.Lang.Text("go to your rooms, by their numbers in /rooms")},
+		{"Alt-Up", c.Lang.Text("picks an earlier message, Alt-Down a later one. Alt-P or Ctrl-O, and Alt-N do the same. " +
+			"Text is then a reply, and /react, /edit, /delete and /raw act on it. Esc drops the pick")},
+		{"Ctrl-A, -E", c.Lang.Text("go to the start and to the end. Home and End do the same")},
+		{"Ctrl-Left", c.Lang.Text("goes one word back, Ctrl-Right one on. Alt-B and Alt-F do the same")},
+		{"Ctrl-W", c.Lang.Text("removes the word before the cursor, Alt-D the one after it")},
+		{"Ctrl-U, -K", c.Lang.Text("remove all before the cursor, and all after it")},
+		{"Ctrl-Y", c.Lang.Text("inserts what was removed last")},
+		{"Ctrl-T", c.Lang.Text("swaps two characters")},
+		{"Ctrl-_", c.Lang.Text("takes back the last change")},
+		{"Ctrl-G", c.Lang.Text("goes back to what you had typed before a search or Tab")},
+		{"Ctrl-L", c.Lang.Text("clears the screen")},
+		{"Ctrl-C", c.Lang.Text("drops the line")},
+		{"Ctrl-D", c.Lang.Text("leaves, if the line is empty")},
 	} {
-		rows = append(rows, flow(c.Width, column, fmt.Sprintf("%-*s", column, k.key), render.Words(k.does), " "))
+		rows = append(rows, flow(c.Width, column, padTo(column, k.key), render.Words(k.does), " "))
 	}
 	return strings.Join(rows, "\n")
 }
@@ -75,10 +82,10 @@ func overview(c Call) string {
 		for _, cmd := range t.commands {
 			names = append(names, "/"+cmd.Name)
 		}
-		rows = append(rows, flow(c.Width, column, fmt.Sprintf("%-*s", column, t.name), names, " "))
+		rows = append(rows, flow(c.Width, column, padTo(column, t.name.In(c.Lang)), names, " "))
 	}
-	if bots := atMost(botsListed, offeredNames(c, "")); len(bots) > 0 {
-		rows = append(rows, flow(c.Width, column, fmt.Sprintf("%-*s", column, "bots"), bots, " "))
+	if bots := c.atMost(botsListed, offeredNames(c, "")); len(bots) > 0 {
+		rows = append(rows, flow(c.Width, column, padTo(column, c.Lang.Text("bots")), bots, " "))
 	}
 	return strings.Join(rows, "\n")
 }
@@ -87,14 +94,18 @@ func overview(c Call) string {
 func explain(c Call, cmd Command) string {
 	head := "/" + cmd.Name
 	if cmd.Usage != "" {
-		head += " " + cmd.Usage
+		head += " " + c.Lang.Lookup(cmd.Usage)
 	}
-	words := render.Words(withLimits(c, cmd.Help))
+	text := cmd.Help
+	if cmd.HelpIfRegistering != "" && registersNames(c) {
+		text = cmd.HelpIfRegistering
+	}
+	words := render.Words(withLimits(c, c.Lang.Lookup(text)))
 	if c.Width > 0 && c.Width < narrow {
 		return head + "\n" + flow(c.Width, 2, "  ", words, " ")
 	}
 	head += "   "
-	return flow(c.Width, len(head), head, words, " ")
+	return flow(c.Width, displaywidth.String(head), head, words, " ")
 }
 
 // withLimits replaces each setting that text names in braces by its present value.
@@ -116,7 +127,7 @@ func limit(c Call, name setting.Name) string {
 	var v int64
 	c.View(func(st *fsm.State) { v = st.Settings().Get(name) })
 	if d, _ := setting.Define(name); d.Unit == setting.Span {
-		return ago(id.Duration(v))
+		return ago(id.Duration(v)).In(c.Lang)
 	}
 	return render.Thousands(v)
 }
@@ -126,8 +137,8 @@ func unknown(c Call, name string) string {
 	if strings.EqualFold(name, "clear") || strings.EqualFold(name, "cls") {
 		return c.Lang.Text("/%s is not a command. Ctrl-L clears the screen.", name)
 	}
-	if h := habitOf(name); h.instead != "" {
-		return fmt.Sprintf("/%s is not a command. %s", name, h.instead)
+	if h := habitOf(name); h.instead != nil {
+		return c.Lang.Text("/%s is not a command. %s", name, h.instead)
 	}
 	meant, ok := synonym(name)
 	if !ok {
@@ -142,19 +153,19 @@ func unknown(c Call, name string) string {
 // habit is a command of IRC that no single command replaces. Unlike a synonym, a bot may offer its name.
 type habit struct {
 	names   []string
-	instead string
+	instead *lang.Phrase
 	private bool // its arguments are not for a room, even if it is pasted or indented
 }
 
 var habits = []habit{
-	{[]string{"mode", "umode"}, "For +o: /op. For +b: /ban. For +q: /mute. For +i and +s: /private. For +r: /registered. /help lists the others.", false},
-	{[]string{"notice"}, "To write to one user: /msg NAME TEXT", true},
-	{[]string{"nickserv", "ns", "identify", "oper"}, "Your SSH key logs you in, so there is no password. To keep your name: /register", true},
-	{[]string{"chanserv", "cs"}, "The user who creates a room runs it, with /op, /ban and the other commands under manage in /help.", true},
-	{[]string{"whowas"}, "/whois NAME also shows a user who has left, while the name is theirs.", false},
-	{[]string{"knock"}, "Ask a member for an /invite.", false},
-	{[]string{"window", "win", "buffer"}, "To go to another place: /join #ROOM or /query NAME. /rooms lists the rooms.", false},
-	{[]string{"wc"}, "To leave this place: /part", false},
+	{[]string{"mode", "umode"}, lang.New("For +o: /op. For +b: /ban. For +q: /mute. For +i and +s: /private. For +r: /registered. /help lists the others."), false},
+	{[]string{"notice"}, lang.New("To write to one user: /msg NAME TEXT"), true},
+	{[]string{"nickserv", "ns", "identify", "oper"}, lang.New("Your SSH key logs you in, so there is no password. To keep your name: /register"), true},
+	{[]string{"chanserv", "cs"}, lang.New("The user who creates a room runs it, with /op, /ban and the other commands under manage in /help."), true},
+	{[]string{"whowas"}, lang.New("/whois NAME also shows a user who has left, and when."), false},
+	{[]string{"knock"}, lang.New("Ask a member for an /invite."), false},
+	{[]string{"window", "win", "buffer"}, lang.New("To go to another place: /join #ROOM or /query NAME. /rooms lists the rooms."), false},
+	{[]string{"wc"}, lang.New("To leave this place: /part"), false},
 }
 
 // habitOf returns the habit with a name, or zero.
@@ -182,11 +193,14 @@ func synonym(name string) (string, bool) {
 func nearest(name string) (string, bool) {
 	name = strings.ToLower(name)
 	best, least := "", maxEdits+1
+	if len(name) < longName {
+		least = 2
+	}
 	if len(name) > longestName {
 		return "", false
 	}
 	for _, cmd := range Commands() {
-		edits := distance(name, cmd.Name)
+		edits := min(distance(name, cmd.Name), distance(name, strings.TrimSuffix(cmd.Name, "s")))
 		if len(name) >= 2 && strings.HasPrefix(cmd.Name, name) {
 			edits = min(edits, 1)
 		}

@@ -97,6 +97,14 @@ func TestUnknownCommandSuggestsNearest(t *testing.T) {
 	}
 }
 
+func TestOtherWordIsNoTypo(t *testing.T) {
+	for _, word := range []string{"quote", "pin", "foo", "poll", "gif", "star"} {
+		if meant, ok := nearest(word); ok {
+			t.Errorf("/%s is taken for /%s", word, meant)
+		}
+	}
+}
+
 func TestUnknownCommandSuggestsSynonym(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)

@@ -5,6 +5,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/sshfront/lang"
 )
 
 // HostKey is the public side of an SSH host key.
@@ -36,53 +37,52 @@ func hostKey(c Call) Outcome {
 	case c.Args != "" && !done:
 		return usage(c)
 	case k.New == HostKey{}:
-		return answer("No change of the host key is planned. It is\n    " + string(k.Shown.Print))
+		return c.answerf("No change of the host key is planned. It is\n    %s", k.Shown.Print)
 	case done && c.Who.Guest():
-		return refusef("You are a guest, so the chat cannot remember that. With a key it could: %s", makeKey)
+		return c.refusef("You are a guest, so the chat cannot remember that. With a key it could: %s", makeKey)
 	case done:
 		learn := fsm.LearnHostKey{Key: c.Key, HostKey: k.New.Print}
 		return Outcome{
 			Propose: func(id.Session, id.Token) fsm.Command { return learn },
 			Done: func() string {
-				return "You get no more reminders with this key. Add the host key on your other machines, too, " +
-					"and again if you begin to use another name or port of the chat."
+				return c.Lang.Text("You get no more reminders with this key. Add the host key on your other machines, too, " +
+					"and again if you begin to use another name or port of the chat.")
 			},
 		}
 	}
-	last := "Then type /hostkey done."
+	last := c.Lang.Text("Then type /hostkey done.")
 	switch r := c.hostKeyRecord(); {
 	case r.here:
-		last = "A client with your key has learned it already."
+		last = c.Lang.Text("A client with your key has learned it already.")
 	case !r.possible:
-		last = cannotRemember
+		last = cannotRemember.In(c.Lang)
 	}
-	return answer("The host key of this chat changes from the first of these to the second:\n    " +
-		string(k.Shown.Print) + "\n    " + string(k.New.Print) + "\n" + k.howToAdd() +
-		"It copies each line that has the old key, puts the new key into the copy, and prints that. " +
-		"If it fails or prints nothing, name the file that has the old key: your UserKnownHostsFile, or /etc/ssh/ssh_known_hosts. " +
-		"If the file is a symbolic link, name its target, because sed replaces the link. " +
-		"Without sed, do the same in an editor. " +
-		"A client without such a file, like PuTTY, warns after the change: accept only the second fingerprint.\n" + last)
+	return answer(c.Lang.Text("The host key of this chat changes from the first of these to the second:\n    %s\n    %s", k.Shown.Print, k.New.Print) +
+		"\n" + k.howToAdd(c.Lang) + c.Lang.Text("It copies each line that has the old key, puts the new key into the copy, and prints that. "+
+		"If it fails or prints nothing, name the file that has the old key: your UserKnownHostsFile, or /etc/ssh/ssh_known_hosts. "+
+		"If the file is a symbolic link, name its target, because sed replaces the link. "+
+		"Without sed, do the same in an editor. "+
+		"A client without such a file, like PuTTY, warns after the change: accept only the second fingerprint.") + "\n" + last)
 }
 
-const cannotRemember = "It does no harm if you have the key already, which the chat cannot remember."
+var cannotRemember = lang.New("It does no harm if you have the key already, which the chat cannot remember.")
 
 // HostKeyNotice returns the text for a user whose client may lack the new host key, and "" for other users.
 func HostKeyNotice(c Call) string {
 	if !c.HostKeys.Missed {
 		return ""
 	}
-	first, last := "The host key of this chat changes, and your SSH client has not asked for the new one.\n", "Then type /hostkey done."
+	first, last := c.Lang.Text("The host key of this chat changes, and your SSH client has not asked for the new one."), c.Lang.Text("Then type /hostkey done.")
 	switch r := c.hostKeyRecord(); {
 	case r.here:
 		return ""
 	case r.somewhere:
-		first = "The host key of this chat changes, and your SSH client has learned the new one at another node. " +
-			"If you reach all nodes by one name and port, just type /hostkey done. If not, it may lack the key for this node.\n"
+		first = c.Lang.Text("The host key of this chat changes, and your SSH client has learned the new one at another node. " +
+			"If you reach all nodes by one name and port, just type /hostkey done. If not, it may lack the key for this node.")
 	case !r.possible:
-		last = cannotRemember
+		last = cannotRemember.In(c.Lang)
 	}
-	return first + c.HostKeys.howToAdd() + last + " If sed fails or prints nothing, see /hostkey."
+	return first + "\n" + c.HostKeys.howToAdd(c.Lang) + c.Lang.Text("%s If sed fails or prints nothing, see /hostkey.", last)
 }
 
 // hostKeyRecord is what the cluster has recorded about a user's client and the new host key.
@@ -102,11 +102,11 @@ func (c Call) hostKeyRecord() (r hostKeyRecord) {
 
 // howToAdd returns lines with the command that adds the new key. A node does not know under which names
 // the user knows it, and the names in known_hosts may be hashed. So the command finds the lines by the old key.
-func (k HostKeys) howToAdd() string {
+func (k HostKeys) howToAdd(l lang.Lang) string {
 	old, next := k.Shown.Base64, k.New.Base64
 	if k.Shown.Type != k.New.Type {
 		old, next = k.Shown.Type+" "+old, k.New.Type+" "+next
 	}
-	return "Without it, ssh refuses to connect after the change. To add it, run this in a shell on your own machine:\n" +
+	return l.Text("Without it, ssh refuses to connect after the change. To add it, run this in a shell on your own machine:") + "\n" +
 		`    sed -i.bak -e '\|` + old + `|p' -e 's||` + next + "|w /dev/stdout' ~/.ssh/known_hosts\n"
 }

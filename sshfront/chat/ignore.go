@@ -1,7 +1,6 @@
 package chat
 
 import (
-	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -11,6 +10,8 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/past"
+	"moniker/sshfront/lang"
 )
 
 // ignoredUser is an identity that the user ignores.
@@ -57,13 +58,13 @@ func ignore(c Call) Outcome {
 	all := ignoredBy(c)
 	if c.Args == "" {
 		if len(all) == 0 {
-			return answer("You ignore nobody. To ignore a user: /ignore NAME")
+			return c.answerf("You ignore nobody. To ignore a user: /ignore NAME")
 		}
-		return answer(flow(c.Width, 0, fmt.Sprintf("You ignore %s: ", count(len(all))), ignoredNames(c), ", "))
+		return answer(flow(c.Width, 0, c.Lang.Text("You ignore %s: ", count(len(all))), ignoredNames(c), c.comma()))
 	}
 	n, err := typedName(c.Args)
 	if err != nil {
-		return refuse(err.Error())
+		return refuse(c.Lang.Error(err))
 	}
 	var has lease.Status
 	var ok bool
@@ -76,15 +77,15 @@ func ignore(c Call) Outcome {
 	case !ok:
 		return refuse(noSuchName(c, n))
 	case has.Owner == c.Who:
-		return refusef("%s is you.", has.Display)
+		return c.refusef("%s is you.", has.Display)
 	case has.Key != n.Key:
-		return refusef("Nobody has the name %s, but %s%s looks like it. To ignore that user: /ignore %s", n.Display, has.Display, Unlike(n.Display, has.Display), has.Display)
+		return c.refusef("Nobody has the name %s, but %s%s looks like it. To ignore that user: /ignore %s", n.Display, has.Display, UnlikeIn(c.Lang, n.Display, has.Display), has.Display)
 	case slices.ContainsFunc(all, func(u ignoredUser) bool { return u.who == has.Owner }):
-		return answerf("You already ignore %s. /unignore %s ends it.", has.Display, has.Display)
+		return c.answerf("You already ignore %s. /unignore %s ends it.", has.Display, has.Display)
 	case int64(len(all)) >= limit:
-		return refusef("You ignore %s, which is the limit. To make room for another: /unignore NAME", plural(len(all), "user"))
+		return c.refusef("You ignore %s, which is the limit. To make room for another: /unignore NAME", lang.Count(len(all), "user"))
 	}
-	return setIgnored(has.Owner, true, fmt.Sprintf("You ignore %s, under any name. /unignore %s ends it.", has.Display, has.Display))
+	return setIgnored(has.Owner, true, c.Lang.Text("You ignore %s, under any name. /unignore %s ends it.", has.Display, has.Display))
 }
 
 func unignore(c Call) Outcome {
@@ -105,9 +106,9 @@ func unignore(c Call) Outcome {
 		})
 	}
 	if i >= 0 {
-		return setIgnored(all[i].who, false, fmt.Sprintf("You no longer ignore %s.", all[i].name))
+		return setIgnored(all[i].who, false, c.Lang.Text("You no longer ignore %s.", all[i].name))
 	}
-	return refusef("You do not ignore %s. /ignore lists the users that you ignore.", shorten(typed))
+	return c.refusef("You do not ignore %s. /ignore lists the users that you ignore.", shorten(typed))
 }
 
 func completeIgnored(c Call, before, word string) []string {
@@ -138,7 +139,7 @@ func setIgnored(who id.Identity, on bool, done string) Outcome {
 func ignoredNote(c Call, who id.Identity, name string) (text string) {
 	c.View(func(st *fsm.State) {
 		if st.Profiles().Of(c.Who).Ignoring(who) {
-			text = fmt.Sprintf("You ignore %s and will not see an answer. /unignore %s ends that.", name, name)
+			text = c.Lang.Text("You ignore %s and will not see an answer. /unignore %s ends that.", name, name)
 		}
 	})
 	return text
@@ -156,10 +157,6 @@ func Heard(st *fsm.State, reader id.Identity, said []history.Message) []history.
 // LastHeard returns the last n messages of a place that are not of users whom the reader ignores.
 // Of the deleted ones it has only those that WithoutDeleted leaves.
 func LastHeard(st *fsm.State, reader id.Identity, place string, n int) []history.Message {
-	all := st.History().Last(place, n)
-	if len(st.Profiles().Of(reader).Ignores) == 0 && !slices.ContainsFunc(all, history.Message.Deleted) {
-		return all
-	}
 	return lastWithoutDeleted(Heard(st, reader, st.History().Last(place, math.MaxInt)), n)
 }
 
@@ -174,17 +171,10 @@ func WithoutDeleted(all []history.Message) []history.Message {
 
 func lastWithoutDeleted(all []history.Message, n int) []history.Message {
 	kept := make([]history.Message, 0, min(n, len(all)))
-	shown := map[id.Identity]bool{}
-	deleted := false // the next message is
-	for _, m := range slices.Backward(all) {
-		if len(kept) == n {
-			break
-		}
-		if !m.Deleted() || !deleted && !shown[m.From] {
-			kept = append(kept, m)
-		}
-		if deleted = m.Deleted(); deleted {
-			shown[m.From] = true
+	var thinner past.Thinner
+	for i := len(all) - 1; i >= 0 && len(kept) < n; i-- {
+		if thinner.Keeps(&all[i]) {
+			kept = append(kept, all[i])
 		}
 	}
 	slices.Reverse(kept)

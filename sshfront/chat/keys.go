@@ -1,7 +1,6 @@
 package chat
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -14,7 +13,7 @@ import (
 
 func key(c Call) Outcome {
 	if c.Who.Guest() {
-		return refusef("You are a guest and have no key. To create one: %s", makeKey)
+		return c.refusef("You are a guest and have no key. To create one: %s", makeKey)
 	}
 	if c.Args == "" {
 		return listKeys(c)
@@ -30,18 +29,18 @@ func key(c Call) Outcome {
 	case ok:
 		return Outcome{Code: code}
 	}
-	return refuse(wrongKeyArgs(word, c.Args) + "\n" + explain(c, c.command))
+	return refuse(wrongKeyArgs(c, word, c.Args) + "\n" + explain(c, c.command))
 }
 
 // wrongKeyArgs says what is wrong with the arguments of /key.
-func wrongKeyArgs(word, args string) string {
+func wrongKeyArgs(c Call, word, args string) string {
 	switch word = strings.ToLower(word); word {
 	case "add", "list":
-		return fmt.Sprintf("/key %s takes no arguments.", word)
+		return c.Lang.Text("/key %s takes no arguments.", word)
 	case "remove":
-		return "/key remove needs the start of a key's fingerprint. /key lists your keys."
+		return c.Lang.Text("/key remove needs the start of a key's fingerprint. /key lists your keys.")
 	}
-	return fmt.Sprintf("%s is not add, list or remove, and not a code. A code has %d letters and digits.", shorten(args), keycode.Symbols)
+	return c.Lang.Text("%s is not add, list or remove, and not a code. A code has %d letters and digits.", shorten(args), keycode.Symbols)
 }
 
 // ownKey is a key of the user, and the nodes on which it is in use.
@@ -71,24 +70,24 @@ func ownKeys(c Call) (all []ownKey) {
 func listKeys(c Call) Outcome {
 	all := ownKeys(c)
 	if len(all) == 1 {
-		return answerf("%s\nThis is your only key. To log in from another device as well: /key add", all[0].Print)
+		return c.answerf("%s\nThis is your only key. To log in from another device as well: /key add", all[0].Print)
 	}
 	var rows []string
 	for _, k := range all {
-		facts := []string{"first key"}
+		facts := []string{c.Lang.Text("first key")}
 		if !k.First() {
-			facts = []string{"added " + c.clock(k.Wall)}
+			facts = []string{c.Lang.Text("added %s", c.clock(k.Wall))}
 		}
 		nodes := strings.Join(k.nodes, ", ")
 		switch {
 		case k.Print == c.Key:
-			facts = append(facts, "this one, on "+nodes)
+			facts = append(facts, c.Lang.Text("this one, on %s", nodes))
 		case nodes != "":
-			facts = append(facts, "in use on "+nodes)
+			facts = append(facts, c.Lang.Text("in use on %s", nodes))
 		case k.Used > 0:
-			facts = append(facts, "last used "+c.clock(k.Used))
+			facts = append(facts, c.Lang.Text("last used %s", c.clock(k.Used)))
 		}
-		rows = append(rows, flow(c.Width, 2, string(k.Print)+"  ", facts, "; "))
+		rows = append(rows, flow(c.Width, 2, string(k.Print)+"  ", facts, c.Lang.Text("; ")))
 	}
 	return answer(c.staleNote() + strings.Join(rows, "\n"))
 }
@@ -100,8 +99,8 @@ func addKey(c Call) Outcome {
 	return Outcome{
 		Propose: fsm.OpenCode{Proof: proof}.By,
 		Done: func() string {
-			return fmt.Sprintf("  %s\n", code) + c.Lang.Text("Type this code on the new device within %s: where it asks for a name, or after /key. "+
-				"It works once. Everybody who types it can log in as you, so show it to nobody.", lang.Span(ago(keyring.CodeLife)))
+			return "  " + code.String() + "\n" + c.Lang.Text("Type this code on the new device within %s: where it asks for a name, or after /key. "+
+				"It works once. Everybody who types it can log in as you, so show it to nobody.", ago(keyring.CodeLife))
 		},
 	}
 }
@@ -109,11 +108,11 @@ func addKey(c Call) Outcome {
 func removeKey(c Call, start string) Outcome {
 	switch keys, err := pubkey.Parse(start); {
 	case len(keys) > 1, len(keys) == 1 && keys[0].Comment != "" && strings.HasPrefix(start, "SHA256:"): // the comment may be the start of another
-		return refuse("/key remove takes one key at a time.")
+		return c.refusef("/key remove takes one key at a time.")
 	case len(keys) == 1:
 		c.View(func(st *fsm.State) { start = string(keys[0].In(st)) })
 	case err != nil && strings.Contains(start, " ") && pubkey.Resembles(start): // it is not the start of a fingerprint
-		return refusef("The key cannot be read: %s. /key lists your keys.", err)
+		return c.refusef("The key cannot be read: %s. /key lists your keys.", c.Lang.Lookup(err.Error()))
 	}
 	all := ownKeys(c)
 	var found []ownKey
@@ -124,22 +123,22 @@ func removeKey(c Call, start string) Outcome {
 	}
 	switch {
 	case len(found) == 0:
-		return refusef("None of your keys begins with %s. /key lists them.", shorten(start))
+		return c.refusef("None of your keys begins with %s. /key lists them.", shorten(start))
 	case len(found) > 1:
-		return refusef("%s of yours begin with %s. Type more of the fingerprint.", plural(len(found), "key"), shorten(start))
+		return c.refusef("%s of yours begin with %s. Type more of the fingerprint.", lang.Count(len(found), "key"), shorten(start))
 	case len(all) == 1:
-		return refuse("This is your only key. Add another one before you remove it: /key add")
+		return c.refusef("This is your only key. Add another one before you remove it: /key add")
 	}
 	key, closed := found[0].Print, ""
 	c.View(func(st *fsm.State) {
 		if st.Level() >= 3 && st.Keys().HasCode(c.Who, st.Time()) {
-			closed = "\nYour open code of /key add is closed as well."
+			closed = "\n" + c.Lang.Text("Your open code of /key add is closed as well.")
 		}
 	})
 	return Outcome{
 		Propose: fsm.RemoveKey{Key: key}.By,
 		Done: func() string {
-			return fmt.Sprintf("This key can no longer log in, and its sessions are closed:\n  %s%s", key, closed)
+			return c.Lang.Text("This key can no longer log in, and its sessions are closed:\n  %s%s", key, closed)
 		},
 	}
 }

@@ -116,7 +116,7 @@ func TestGuestIsMarkedAndHasNoKeys(t *testing.T) {
 			t.Errorf("%s: %q", line, got)
 		}
 	}
-	if got := w.run("alice", "/whois carol").Answer; !strings.Contains(got, "then free\n") || !strings.Contains(got, "key     none: a guest\n") {
+	if got := w.run("alice", "/whois carol").Answer; !strings.Contains(got, "free when its owner leaves") || !strings.Contains(got, "key     none: a guest\n") {
 		t.Errorf("/whois: %q", got)
 	}
 	c := w.callOf("alice")

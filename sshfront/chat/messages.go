@@ -1,16 +1,16 @@
 package chat
 
 import (
-	"fmt"
-	"math"
 	"strings"
 
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
 	"moniker/sshfront/keycode"
+	"moniker/sshfront/lang"
 )
 
 // messageCommands are the commands to write, edit and react.
@@ -26,8 +26,9 @@ func messageCommands() []Command {
 		{
 			Name: "msg", Usage: "NAME [TEXT]", FreeText: true, Private: true,
 			Posts: func(args string) bool { _, text := cutWord(args); return text != "" },
-			Help: "write TEXT to NAME in private. Users who are not connected see it at their next login. Without TEXT, the same as /query. At " +
-				"most {limit.text} characters. The server keeps at most the last {limit.history.messages} messages of a conversation",
+			Help: "write TEXT to NAME in private. A user who is not connected sees it at the next login, but can be written to only " +
+				"while the name is theirs: for {lease.grace}, or {registration.ttl} if it is registered. Without TEXT, the same as /query. At " +
+				"most {limit.text} characters",
 			Run: msg,
 			Complete: func(c Call, before, word string) []string {
 				if before == "" {
@@ -39,7 +40,8 @@ func messageCommands() []Command {
 		},
 		{
 			Name: "reply", Usage: "TEXT", FreeText: true, Private: true, Posts: hasText,
-			Help:     "write TEXT to the user who last wrote to you in private, however long ago. At most {limit.text} characters",
+			Help: "write TEXT to the user who last wrote to you in private, however long ago. At most {limit.text} characters. To reply to a " +
+				"message here, pick it with Alt-Up and type your text",
 			Run:      reply,
 			Complete: completeText,
 			Also:     []string{"r"},
@@ -54,53 +56,74 @@ func messageCommands() []Command {
 			Synonyms: []string{"chat", "talk"},
 		},
 		{
-			Name: "edit", Usage: "[N] TEXT", FreeText: true, Posts: hasText,
-			Help: "replace your last message here, or the Nth last, up to 20, by TEXT. s/OLD/NEW/ changes a part of it. The old text is deleted " +
-				"on every node, but stays on screens that already show it. For a TEXT that begins with a number: /edit 1 TEXT",
+			Name: "edit", Usage: "[N] [TEXT]", FreeText: true, Posts: hasText, Points: true,
+			Help: "replace the message that you have picked with Alt-Up, your last message here, or the Nth last, up to 20, by TEXT. Without TEXT, " +
+				"or with Tab, the old text comes into your prompt. s/OLD/NEW/ changes a part of your newest message that has OLD. The old text is " +
+				"deleted on every node, but stays on screens that already show it. For a TEXT that begins with a number: /edit 1 TEXT",
 			Run:      edit,
 			Complete: completeText,
 			Synonyms: []string{"correct", "fix", "s"},
 		},
 		{
-			Name: "delete", Usage: "[NAME] [N | all]", MaxWords: 2,
-			Help: "delete your last message here, or the Nth last, up to 20. Operators of the room can delete those of NAME, also all of " +
-				"them. The text is deleted on every node, but stays on screens that already show it",
+			Name: "delete", Usage: "[NAME] [N | all]", MaxWords: 2, Points: true,
+			Help: "delete the message that you have picked with Alt-Up, your last message here, or the Nth last. /delete [3], with the " +
+				"brackets, deletes the message that /search has marked so, however old it is. Operators of the room " +
+				"can delete those of NAME, also all of them. The text is deleted on every node, but stays on screens that already show it",
 			Run:      deleteMessage,
 			Complete: completeNick,
 			Also:     []string{"del", "unsend"},
 			Synonyms: []string{"rm", "redact"},
 		},
 		{
-			Name: "react", Usage: "[N|NAME] EMOJI|WORD", MaxWords: 2,
-			Help: "add an emoji, its short code or a short word to the last message of others, to the Nth last, or to the last one of NAME. The " +
-				"same command again removes it",
+			Name: "react", Usage: "[N|NAME] EMOJI|WORD", MaxWords: 2, Points: true,
+			Help: "add an emoji, its short code or a short word to the message that you have picked with Alt-Up, to the last message of others, " +
+				"to the Nth last, or to the last one of NAME. The same command again removes it",
 			Run:      react,
 			Complete: completeText,
 			Synonyms: []string{"reaction", "emoji", "+1"},
 		},
+		{
+			Name: "raw", Usage: "[N|NAME]", Points: true, Reads: always,
+			Help: "print a message as it was typed, for copying: the one that you have picked with Alt-Up, the last one here, the Nth last, or " +
+				"the last one of NAME",
+			Run:      raw,
+			Complete: completeNick,
+		},
 	}
 }
 
-// Say posts a text to the place where its author is. In a conversation it goes to the
+// Say posts a text to the place where its author is, as a reply if c.Target has a pick. In a conversation it goes to the
 // partner's identity, whatever name the partner has now.
 func Say(c Call, text string, emote bool) Outcome {
 	if code, is := OpenCode(c, text); is {
-		return refuse(codeInText(code))
+		return refuse(codeInText(c, code))
 	}
 	if code, is := keycode.Said(text); is && codesMayBeOpen(c) { // it may be an open code with a typo
-		return refusef("That looks like a code of /key add. To use it: /key %s\nTo send it as a message, put a word before it.", code)
+		return c.refusef("That looks like a code of /key add. To use it: /key %s\nTo send it as a message, put a word before it.", code)
 	}
 	who, private := Partner(c.Place, c.Who)
 	if !private {
-		return Outcome{Propose: fsm.Post{Room: c.Place, Emote: emote, Text: text, Form: c.form()}.By}
+		word := roomWord(c, text)
+		if word == hereWord {
+			c.Form |= fsm.Here
+		}
+		notes := func() string {
+			m := history.Message{Text: text, Verbatim: c.form()&fsm.Verbatim != 0}
+			if c.Target.Picked() {
+				answered, _ := picked(c)
+				m.Answers = answered.From
+			}
+			return strings.TrimSpace(hereNote(c, word, text) + "\n" + mentionNotes(c, m, history.Message{}))
+		}
+		return Outcome{Done: notes, Propose: fsm.Post{Room: c.Place, Emote: emote, Text: text, ReplyTo: c.Target.Pick, Form: c.form()}.By}
 	}
 	var to lease.Status
 	var named bool
 	c.View(func(st *fsm.State) { to, named = nameOf(st, who, c.With) })
 	if !named {
-		return refusef("You cannot write to %s, who no longer has a name.", c.With)
+		return refuseGone(c, user{who, c.With}, lang.New("You cannot write to %s, who no longer has a name.", c.With))
 	}
-	return Outcome{With: to.Display, Done: func() string { return awayNote(c, to) }, Propose: fsm.Post{To: to.Key, Owner: who, Emote: emote, Text: text, Form: c.form()}.By}
+	return Outcome{With: to.Display, Done: func() string { return partnerNote(c, to) }, Propose: fsm.Post{To: to.Key, Owner: who, Emote: emote, Text: text, ReplyTo: c.Target.Pick, Form: c.form()}.By}
 }
 
 func emote(c Call) Outcome {
@@ -120,47 +143,48 @@ func msg(c Call) Outcome {
 	}
 	n, err := typedName(to)
 	if err != nil {
-		return refuse(err.Error())
+		return refuse(c.Lang.Error(err))
 	}
 	return write(c, n, text)
 }
 
 func reply(c Call) Outcome {
-	var last history.Message
+	if c.Target.Picked() && c.Args != "" { // it could be meant for this place, or for the last private message
+		return c.refusef("Not sent, because /reply writes in private, and you have picked a message. " +
+			"To reply to that message, type the text without /reply. To use /reply, press Esc first.")
+	}
 	var to lease.Status
-	var wrote, named bool
+	var named bool
+	last, wrote := lastToUser(c)
 	c.View(func(st *fsm.State) {
-		if last, wrote = lastToUser(st, c.Who); wrote {
+		if wrote {
 			to, named = nameOf(st, last.From, last.Nick)
 		}
 		if w := c.Wrote; w.At.After(last.ID) && w.From.Guest() { // the state forgets guests who have left
 			if _, here := nameOf(st, w.From, w.Nick); !here {
-				last.Nick, wrote, named = w.Nick, true, false
+				last.From, last.Nick, wrote, named = w.From, w.Nick, true, false
 			}
 		}
 	})
 	switch {
 	case !wrote:
-		return refuse("Nobody has written to you in private yet. To begin: /msg NAME TEXT")
+		return c.refusef("Nobody has written to you in private yet. To begin: /msg NAME TEXT")
 	case !named:
-		return refusef("You cannot reply to %s, who no longer has a name. To write to another user: /msg NAME TEXT", last.Nick)
+		return refuseGone(c, user{last.From, last.Nick},
+			lang.New("You cannot reply to %s, who no longer has a name. To write to another user: /msg NAME TEXT", last.Nick))
 	case c.Args == "":
-		return refusef("%s\nIt would go to %s now.", explain(c, c.command), to.Display)
+		return refuse(explain(c, c.command) + "\n" + c.Lang.Text("It would go to %s now.", to.Display))
 	}
 	return write(c, to.Nick, c.Args)
 }
 
-// lastToUser returns the newest private message that others have written to an identity.
-func lastToUser(st *fsm.State, who id.Identity) (last history.Message, found bool) {
-	for _, place := range conversations(st, who) {
-		said := Heard(st, who, st.History().Last(place, math.MaxInt))
-		for i := len(said) - 1; i >= 0 && (!found || said[i].ID.After(last.ID)); i-- {
-			if said[i].From != who {
-				last, found = said[i], true
-			}
-		}
+// lastToUser returns the newest private message that others have written to the user.
+func lastToUser(c Call) (last history.Message, found bool) {
+	q := archival.Query{Partner: c.Who, Match: func(r *archival.Row) bool { return r.From != c.Who }, Limit: 1}
+	if p := c.past().Collect(q); len(p.Rows) > 0 {
+		return p.Rows[0].Message, true
 	}
-	return last, found
+	return last, false
 }
 
 // conversations returns the places where an identity talks to one other.
@@ -175,11 +199,11 @@ func conversations(st *fsm.State, who id.Identity) (places []string) {
 
 // write sends a private message to the owner of a name.
 func write(c Call, n lease.Nick, text string) Outcome {
-	has, why := recipient(c, n, "To write to another user: /msg NAME TEXT", "/msg "+n.Display+" TEXT")
+	has, why := recipient(c, n, c.Lang.Text("To write to another user: /msg NAME TEXT"), c.Lang.Text("/msg %s TEXT", n.Display))
 	if why != "" {
 		return refuse(why)
 	}
-	return Outcome{Done: absenceNote(c, has.Key), Propose: fsm.Post{To: has.Key, Owner: has.Owner, Text: text, Form: c.form()}.By}
+	return Outcome{Done: func() string { return partnerNote(c, has) }, Propose: fsm.Post{To: has.Key, Owner: has.Owner, Text: text, Form: c.form()}.By}
 }
 
 // recipient returns the owned name n, or says why the user cannot write to its owner. other
@@ -190,30 +214,14 @@ func recipient(c Call, n lease.Nick, other, command string) (has lease.Status, w
 	c.View(func(st *fsm.State) { has, ok = ownerOf(st, n) })
 	switch {
 	case !ok:
-		return has, noSuchName(c, n)
+		return has, unreachable(c, n)
 	case has.Owner == c.Who:
-		return has, fmt.Sprintf("%s is you. %s", has.Display, other)
+		return has, c.Lang.Text("%s is you. %s", has.Display, other)
 	case has.Key != n.Key:
-		return has, fmt.Sprintf("Nobody has the name %s, but %s%s looks like it. To write to that user: %s",
-			n.Display, has.Display, Unlike(n.Display, has.Display), strings.Replace(command, n.Display, has.Display, 1))
+		return has, c.Lang.Text("Nobody has the name %s, but %s%s looks like it. To write to that user: %s",
+			n.Display, has.Display, UnlikeIn(c.Lang, n.Display, has.Display), strings.Replace(command, n.Display, has.Display, 1))
 	}
 	return has, ""
-}
-
-// absenceNote returns a function that shows the author of a private message what cannot be
-// seen: that its reader is away or not connected, or is ignored.
-func absenceNote(c Call, key string) func() string {
-	return func() string {
-		var n lease.Status
-		c.View(func(st *fsm.State) { n = st.Lease().Name(key) })
-		if n.State == lease.Held || n.State == lease.Free {
-			return awayNote(c, n)
-		}
-		if text := ignoredNote(c, n.Owner, n.Display); text != "" {
-			return text
-		}
-		return n.Display + " is not connected and will see this at the next login."
-	}
 }
 
 // Partner returns the other identity in a private conversation, and false for a room.
@@ -240,7 +248,7 @@ func With(st *fsm.State, place string, who id.Identity) string {
 func query(c Call) Outcome {
 	switch {
 	case len(c.words) > 1:
-		return refusef("/query takes one name and no text. To write to that user: /msg %s TEXT", shorten(c.words[0]))
+		return c.refusef("/query takes one name and no text. To write to that user: /msg %s TEXT", shorten(c.words[0]))
 	case c.Args != "":
 		return converse(c, c.Args)
 	case c.With == "":
@@ -256,7 +264,7 @@ func converse(c Call, typed string) Outcome {
 	case why != "":
 		return refuse(why)
 	case place == c.Place:
-		return answerf("You are already in the conversation with %s. /query goes back to %s.", with, c.Room)
+		return c.answerf("You are already in the conversation with %s. /query goes back to %s.", with, c.Room)
 	}
 	return Outcome{Go: place, With: with}
 }
@@ -266,9 +274,9 @@ func converse(c Call, typed string) Outcome {
 func conversation(c Call, typed string) (place, with, why string) {
 	n, err := typedName(typed)
 	if err != nil {
-		return "", "", err.Error()
+		return "", "", c.Lang.Error(err)
 	}
-	has, why := recipient(c, n, "To talk to another user: /query NAME", "/query "+n.Display)
+	has, why := recipient(c, n, c.Lang.Text("To talk to another user: /query NAME"), "/query "+n.Display)
 	if why != "" {
 		return "", "", why
 	}
@@ -295,15 +303,23 @@ func backToRoom(c Call) Outcome {
 func Alone(c Call) string {
 	who, _ := Partner(c.Place, c.Who)
 	if text := ignoredNote(c, who, c.With); text != "" {
-		return fmt.Sprintf("Private conversation with %s. %s", c.With, text)
+		return c.Lang.Text("Private conversation with %s. %s", c.With, text)
 	}
-	connected := false
-	c.View(func(st *fsm.State) { connected = len(st.Lease().Of(who)) > 0 })
+	var connected bool
+	var gone *lang.Phrase
+	c.View(func(st *fsm.State) {
+		if connected = Connected(st, who); len(st.Lease().Owned(who)) == 0 {
+			gone = userGone(c, st, user{who, c.With})
+		}
+	})
+	if gone != nil {
+		return c.Lang.Text("Private conversation with %s. %s", c.With, gone)
+	}
 	if a, is := isAway(c, who); is {
-		return fmt.Sprintf("Private conversation with %s, who is %s.", c.With, a.full())
+		return c.Lang.Text("Private conversation with %s, who is %s.", c.With, a.full())
 	}
 	if connected {
-		return fmt.Sprintf("Private conversation with %s, who is connected.", c.With)
+		return c.Lang.Text("Private conversation with %s, who is connected.", c.With)
 	}
-	return fmt.Sprintf("Private conversation with %s, who is not connected and will see it at the next login.", c.With)
+	return c.Lang.Text("Private conversation with %s, who is not connected and will see it at the next login.", c.With)
 }

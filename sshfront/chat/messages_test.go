@@ -153,7 +153,7 @@ func TestReplyFollowsRenamedUser(t *testing.T) {
 	w.connect("zoe", 1)
 	w.writeTo("zoe", "alice", "two")
 	w.quit("zoe")
-	want := "You cannot reply to zoe, who no longer has a name. To write to another user: /msg NAME TEXT"
+	want := "zoe left at 2026-01-06 10:30 UTC and no longer has a name."
 	if got := w.run("alice", "/reply x"); !got.Refused || got.Answer != want {
 		t.Errorf("%+v", got)
 	}
@@ -223,7 +223,7 @@ func TestConversationFollowsRenamedUser(t *testing.T) {
 	if a := w.propose(w.users["alice"].session.Incarnation, late); a.Code != fsm.NoSuchName {
 		t.Errorf("answered %d", a.Code)
 	}
-	if out := Say(w.callOf("alice"), "x", false); !out.Refused || out.Answer != "You cannot write to bob, who no longer has a name." {
+	if out := Say(w.callOf("alice"), "x", false); !out.Refused || out.Answer != "bob left at 2026-01-06 10:30 UTC and no longer has a name." {
 		t.Errorf("%+v", out)
 	}
 }

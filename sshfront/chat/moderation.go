@@ -2,7 +2,6 @@ package chat
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/lang"
 )
 
 // moderationCommands are the commands for the operators of a room.
@@ -21,14 +21,14 @@ func moderationCommands() []Command {
 			Name: "kick", Usage: "NAME [REASON]", FreeText: true,
 			Help: "remove NAME from this room. They can come back, unless the room is private. To keep them out, use /ban. /kick also withdraws " +
 				"an invitation",
-			Run:      onPerson("That is you. To leave: /part", kick),
+			Run:      onPerson(lang.New("That is you. To leave: /part"), kick),
 			Complete: completeNick,
 			Synonyms: []string{"boot"},
 		},
 		{
 			Name: "ban", Usage: "NAME [TIME] [REASON]", FreeText: true,
 			Help:     "keep NAME out of this room for a TIME such as 10m, 2h or 1 week, or until /unban. At most {limit.room.bans} bans and mutes",
-			Run:      onPerson("That is you. To leave: /part", banFromRoom),
+			Run:      onPerson(lang.New("That is you. To leave: /part"), banFromRoom),
 			Complete: completeNick,
 			Synonyms: []string{"kickban"},
 		},
@@ -41,7 +41,7 @@ func moderationCommands() []Command {
 		{
 			Name: "mute", Usage: "NAME [TIME] [REASON]", FreeText: true,
 			Help:     "let NAME read this room but not write in it, for a TIME such as 10m, 2h or 1 week, or until /unmute",
-			Run:      onPerson("That is you. You cannot mute yourself.", mute),
+			Run:      onPerson(lang.New("That is you. You cannot mute yourself."), mute),
 			Complete: completeNick,
 			Synonyms: []string{"quiet", "gag", "devoice"},
 		},
@@ -67,6 +67,14 @@ func moderationCommands() []Command {
 			Also: []string{"slowmode"},
 		},
 		{
+			Name: "keep", Usage: "[SPAN|nothing|default]", MaxWords: anyWords,
+			Reads: bare,
+			Help: "erase the messages of this room when they are older than SPAN, such as 1h or 30d, and when its last member leaves. With " +
+				"/keep nothing, only those who are connected see them. /keep alone shows how long they are kept",
+			Run:      keep,
+			Synonyms: []string{"retention"},
+		},
+		{
 			Name: "registered", Usage: "[off]",
 			Help: "let only users with a registered name enter this room and write in it. /registered off ends that",
 			Run:  setRegistered,
@@ -89,7 +97,7 @@ func moderationCommands() []Command {
 		{
 			Name: "deop", Usage: "NAME",
 			Help:     "make NAME an ordinary member of this room again. The last operator stays one",
-			Run:      onPerson("", func(c Call, who user, _ string) Outcome { return setOperator(c, who, false) }),
+			Run:      onPerson(nil, func(c Call, who user, _ string) Outcome { return setOperator(c, who, false) }),
 			Complete: completeNick,
 		},
 		{
@@ -114,9 +122,9 @@ type user struct {
 }
 
 // onPerson returns the Run function of a command whose first argument is a user of the room
-// and which only operators may use. self refuses users who name themselves; if it is empty,
+// and which only operators may use. self refuses users who name themselves; if it is nil,
 // they may. run gets what follows the name.
-func onPerson(self string, run func(c Call, who user, rest string) Outcome) func(Call) Outcome {
+func onPerson(self *lang.Phrase, run func(c Call, who user, rest string) Outcome) func(Call) Outcome {
 	return func(c Call) Outcome {
 		name, rest := cutWord(c.Args)
 		if name == "" {
@@ -129,8 +137,8 @@ func onPerson(self string, run func(c Call, who user, rest string) Outcome) func
 		switch {
 		case why != "":
 			return refuse(why)
-		case who == c.Who && self != "":
-			return refuse(self)
+		case who == c.Who && self != nil:
+			return refuse(self.In(c.Lang))
 		}
 		return run(c, user{who, display}, rest)
 	}
@@ -142,11 +150,15 @@ func onPerson(self string, run func(c Call, who user, rest string) Outcome) func
 // refused. Members can also be named by the beginning of their key.
 func person(c Call, typed string) (who id.Identity, display, why string) {
 	if strings.HasPrefix(typed, keyPrefix) {
-		return onlyOne(membersWhere(c, func(m user) bool { return strings.HasPrefix(string(m.id), typed) }), "The key of no member", "begins with "+shorten(typed))
+		all := membersWhere(c, typed, func(user) bool { return true })
+		if len(all) == 0 {
+			return "", "", c.Lang.Text("The key of no member begins with %s.", shorten(typed))
+		}
+		return onlyOne(c, all, lang.New("%s begins with %s.", lang.Count(len(all), "member"), shorten(typed)))
 	}
 	n, err := typedName(typed)
 	if err != nil {
-		return "", "", err.Error()
+		return "", "", c.Lang.Error(err)
 	}
 	c.View(func(st *fsm.State) {
 		if owned := st.Lease().Name(n.Key); owned.State != lease.Free {
@@ -157,7 +169,7 @@ func person(c Call, typed string) (who id.Identity, display, why string) {
 		return who, display, ""
 	}
 	if had := formerMembers(c, n.Display, ""); len(had) > 0 {
-		return onlyOne(had, "", "had the name "+n.Display)
+		return onlyOne(c, had, lang.New("%s had the name %s.", lang.Count(len(had), "member"), n.Display))
 	}
 	similar := ""
 	c.View(func(st *fsm.State) {
@@ -176,21 +188,18 @@ func person(c Call, typed string) (who id.Identity, display, why string) {
 	case who != "":
 		return who, display, ""
 	case similar != "":
-		return "", "", fmt.Sprintf("Nobody has the name %s, but %s%s looks like it.", n.Display, similar, Unlike(n.Display, similar))
+		return "", "", c.Lang.Text("Nobody has the name %s, but %s%s looks like it.", n.Display, similar, UnlikeIn(c.Lang, n.Display, similar))
 	}
 	return "", "", noSuchName(c, n)
 }
 
-// onlyOne returns the only one of some members, or why it is not known who is meant. what
-// follows none or the number of members.
-func onlyOne(all []user, none, what string) (who id.Identity, display, why string) {
-	switch len(all) {
-	case 0:
-		return "", "", none + " " + what + "."
-	case 1:
+// onlyOne returns the only one of some members, or why it is not known who is meant. several
+// says what they have in common.
+func onlyOne(c Call, all []user, several *lang.Phrase) (who id.Identity, display, why string) {
+	if len(all) == 1 {
 		return all[0].id, all[0].name, ""
 	}
-	return "", "", fmt.Sprintf("%s %s. Type the key of the one you mean: %s", plural(len(all), "member"), what, enumerate(atMost(roomsInAnswer, keysOf(all)), "or"))
+	return "", "", c.Lang.Text("%s Type the key of the one you mean: %s", several, c.oneOf(c.atMost(roomsInAnswer, keysOf(all))))
 }
 
 func keysOf(all []user) (keys []string) {
@@ -200,12 +209,13 @@ func keysOf(all []user) (keys []string) {
 	return keys
 }
 
-// membersWhere returns the members of the user's room for which match is true, in the order of
-// their keys. It gets them with their last names.
-func membersWhere(c Call, match func(user) bool) (found []user) {
+// membersWhere returns the members of the user's room whose key begins with prefix and for which match is
+// true, in the order of their keys. It gets them with their last names.
+func membersWhere(c Call, prefix string, match func(user) bool) (found []user) {
 	var members []id.Identity
 	c.View(func(st *fsm.State) { members = st.Rooms().Crowd(c.Place) })
-	c.viewSome(members, func(st *fsm.State, some []id.Identity) {
+	members = slices.DeleteFunc(members, func(who id.Identity) bool { return !strings.HasPrefix(string(who), prefix) })
+	viewSome(c, members, func(st *fsm.State, some []id.Identity) {
 		for _, who := range some {
 			if p, _ := st.People().Get(who); match(user{who, p.Nick}) {
 				found = append(found, user{who, ToldApart(st, who, p.Nick)})
@@ -219,7 +229,7 @@ func membersWhere(c Call, match func(user) bool) (found []user) {
 // formerMembers returns the members of the user's room whose last name this is, except its
 // present owner.
 func formerMembers(c Call, name string, owner id.Identity) []user {
-	return membersWhere(c, func(m user) bool { return m.id != owner && strings.EqualFold(m.name, name) })
+	return membersWhere(c, "", func(m user) bool { return m.id != owner && strings.EqualFold(m.name, name) })
 }
 
 // formerNote says that a name does not mean the members who had it before, and how to name them.
@@ -233,7 +243,7 @@ func formerNote(c Call, who user) string {
 	if len(had) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" A member who was %s before has the key %s, which you can type instead of the name.", who.name, enumerate(atMost(roomsInAnswer, keysOf(had)), "or"))
+	return c.Lang.Text(" A member who was %s before has the key %s, which you can type instead of the name.", who.name, c.oneOf(c.atMost(roomsInAnswer, keysOf(had))))
 }
 
 // notARoom says that a command is for rooms and the user is in a conversation; it is empty in
@@ -242,7 +252,7 @@ func notARoom(c Call) string {
 	if c.With == "" {
 		return ""
 	}
-	return fmt.Sprintf("That works only in rooms, and this is a private conversation. /query goes back to %s.", c.Room)
+	return c.Lang.Text("That works only in rooms, and this is a private conversation. /query goes back to %s.", c.Room)
 }
 
 // notOperator says why the user cannot change the room; it is empty for its operators. The
@@ -256,7 +266,7 @@ func notOperator(c Call) string {
 	if operator {
 		return ""
 	}
-	return "Only operators can do that. " + operatorsOf(c)
+	return c.Lang.Text("Only operators can do that. %s", operatorsOf(c))
 }
 
 // operatorsOf says who are the operators of the user's room.
@@ -275,20 +285,20 @@ func operatorsOf(c Call) string {
 	})
 	switch {
 	case inLobby(c):
-		return fmt.Sprintf("%s is run by the operators of the cluster.", c.Place)
+		return c.Lang.Text("%s is run by the operators of the cluster.", c.Place)
 	case awaited != "":
-		return fmt.Sprintf("%s has no operator until %s comes back, or an operator of the cluster names one.", c.Place, awaited)
+		return c.Lang.Text("%s has no operator until %s comes back, or an operator of the cluster names one.", c.Place, awaited)
 	case len(operators) == 0:
-		return fmt.Sprintf("%s has no operator. An operator of the cluster can name one.", c.Place)
+		return c.Lang.Text("%s has no operator. An operator of the cluster can name one.", c.Place)
 	}
-	return fmt.Sprintf("%s is run by %s.", c.Place, enumerate(atMost(roomsInAnswer, operators), "and"))
+	return c.Lang.Text("%s is run by %s.", c.Place, c.allOf(c.atMost(roomsInAnswer, operators)))
 }
 
 func inLobby(c Call) bool { return c.Place == room.Lobby }
 
 // lobbyIsOpen refuses to remove a user from the lobby.
 func lobbyIsOpen(c Call) Outcome {
-	return refusef("Nobody can be kept out of %s. To keep a user from writing there: /mute NAME", c.Place)
+	return c.refusef("Nobody can be kept out of %s. To keep a user from writing there: /mute NAME", c.Place)
 }
 
 func kick(c Call, who user, rest string) Outcome {
@@ -303,47 +313,53 @@ func kick(c Call, who user, rest string) Outcome {
 	case inLobby(c):
 		return lobbyIsOpen(c)
 	case !in && !invited:
-		return refusef("%s is not in %s.%s", who.name, place, formerNote(c, who))
+		return c.refusef("%s is not in %s.%s", who.name, place, formerNote(c, who))
 	case why != "":
 		return refuse(why)
 	}
 	done := ""
 	if invited {
-		done = fmt.Sprintf("%s is no longer invited to %s.", who.name, place)
+		done = c.Lang.Text("%s is no longer invited to %s.", who.name, place)
 	}
 	return Outcome{Done: func() string { return done }, Propose: fsm.RoomKick{Room: place, Who: who.id, Reason: reason}.By}
 }
 
-// Reason returns a reason as it follows what was done, or nothing if none was given.
-func Reason(why string) string {
+// ReasonIn returns a reason as it follows what was done, or nothing if none was given.
+func ReasonIn(l lang.Lang, why string) string {
 	if why == "" {
 		return ""
 	}
-	return ": " + why
+	return l.Text(": %s", why)
 }
 
-// News returns what to show at login about kicks and bans that happened while the user
+// NewsIn returns what to show at login about kicks and bans that happened while the user
 // was away. Reasons given by ignored users are left out.
-func News(st *fsm.State, who id.Identity) (all []string) {
+func NewsIn(l lang.Lang, st *fsm.State, who id.Identity) (all []string) {
 	for _, n := range st.News(who) {
-		text := "You were kicked from " + n.Place
-		if n.Barred {
-			text = "You were banned from " + n.Place
-		}
-		if n.ByNick != "" {
-			text += " by " + n.ByNick
+		var text string
+		switch {
+		case n.Deleted:
+			text = l.Text("An operator has deleted %s, with all its messages", n.Place)
+		case n.Barred && n.ByNick != "":
+			text = l.Text("You were banned from %s by %s", n.Place, n.ByNick)
+		case n.Barred:
+			text = l.Text("You were banned from %s", n.Place)
+		case n.ByNick != "":
+			text = l.Text("You were kicked from %s by %s", n.Place, n.ByNick)
+		default:
+			text = l.Text("You were kicked from %s", n.Place)
 		}
 		switch b, holds := st.Barred(n.Place, ban.Out, who); {
 		case !n.Barred:
 		case !holds:
-			text += ", and can join it again"
+			text = l.Text("%s, and can join it again", text)
 		case b.Until == 0:
-			text += " without an end"
+			text = l.Text("%s without an end", text)
 		default:
-			text += " for " + Left(b, st.Time()) + " more"
+			text = l.Text("%s for %s more", text, timeLeft(l, b, st.Time()))
 		}
 		if !st.Profiles().Of(who).Ignoring(n.By) {
-			text += Reason(n.Reason)
+			text += ReasonIn(l, n.Reason)
 		}
 		all = append(all, text)
 	}
@@ -353,7 +369,7 @@ func News(st *fsm.State, who id.Identity) (all []string) {
 // op lists the operators of the room, or makes a user one.
 func op(c Call) Outcome {
 	if c.Args != "" {
-		return onPerson("", func(c Call, who user, _ string) Outcome { return setOperator(c, who, true) })(c)
+		return onPerson(nil, func(c Call, who user, _ string) Outcome { return setOperator(c, who, true) })(c)
 	}
 	if why := notARoom(c); why != "" {
 		return refuse(why)
@@ -371,15 +387,15 @@ func setOperator(c Call, who user, on bool) Outcome {
 	})
 	switch {
 	case inLobby(c):
-		return refusef("%s To add one: moniker admin operator add KEY", operatorsOf(c))
+		return c.refusef("%s To add one: moniker admin operator add KEY", operatorsOf(c))
 	case !in:
-		return refusef("%s is not in %s.%s", who.name, place, formerNote(c, who))
+		return c.refusef("%s is not in %s.%s", who.name, place, formerNote(c, who))
 	case on && is:
-		return answerf("%s is already an operator of %s.", who.name, place)
+		return c.answerf("%s is already an operator of %s.", who.name, place)
 	case !on && !is:
-		return answerf("%s is not an operator of %s.", who.name, place)
+		return c.answerf("%s is not an operator of %s.", who.name, place)
 	case !on && operators == 1:
-		return refusef("%s is the only operator of %s. Add another one first: /op NAME", who.name, place)
+		return c.refusef("%s is the only operator of %s. Add another one first: /op NAME", who.name, place)
 	}
 	return Outcome{Propose: fsm.RoomOperator{Room: place, Who: who.id, On: on}.By}
 }
@@ -390,16 +406,16 @@ func setPrivate(c Call, on bool) Outcome {
 		return refuse(why)
 	}
 	if inLobby(c) {
-		return refusef("%s is open to everybody and cannot be private.", c.Place)
+		return c.refusef("%s is open to everybody and cannot be private.", c.Place)
 	}
 	place := c.Place
 	var private bool
 	c.View(func(st *fsm.State) { r, _ := st.Rooms().Room(place); private = r.Private })
 	switch {
 	case on && private:
-		return answerf("%s is already private.", place)
+		return c.answerf("%s is already private.", place)
 	case !on && !private:
-		return answerf("%s is already open to everybody.", place)
+		return c.answerf("%s is already open to everybody.", place)
 	}
 	return Outcome{Propose: fsm.SetPrivate{Room: place, On: on}.By}
 }
@@ -417,9 +433,9 @@ func setRegistered(c Call) Outcome {
 	c.View(func(st *fsm.State) { is = st.Rooms().Registered(place) })
 	switch {
 	case on && is:
-		return answerf("%s is already limited to registered users.", place)
+		return c.answerf("%s is already limited to registered users.", place)
 	case !on && !is:
-		return answerf("%s is not limited to registered users.", place)
+		return c.answerf("%s is not limited to registered users.", place)
 	}
 	return Outcome{Propose: fsm.SetRegistered{Room: place, On: on}.By}
 }
@@ -437,9 +453,9 @@ func setReadOnly(c Call) Outcome {
 	c.View(func(st *fsm.State) { r, _ = st.Rooms().Room(c.Place) })
 	switch {
 	case on && r.ReadOnly:
-		return answerf("%s is already read-only.", c.Place)
+		return c.answerf("%s is already read-only.", c.Place)
 	case !on && !r.ReadOnly:
-		return answerf("%s is not read-only.", c.Place)
+		return c.answerf("%s is not read-only.", c.Place)
 	}
 	return Outcome{Propose: fsm.SetReadOnly{Room: c.Place, On: on}.By}
 }
@@ -451,9 +467,9 @@ func slow(c Call) Outcome {
 	}
 	long, err := amount.Span(c.Args)
 	if on, notSwitch := amount.Switch(c.Args); err != nil && (on || notSwitch != nil) {
-		return refusef("%v. To end slow mode: /slow off", err)
+		return c.refusef("%v. To end slow mode: /slow off", err)
 	}
-	d, why := limitSpan(long, fsm.MaxSlow)
+	d, why := limitSpan(c, long, fsm.MaxSlow)
 	if why != "" {
 		return refuse(why)
 	}
@@ -465,9 +481,9 @@ func slow(c Call) Outcome {
 	c.View(func(st *fsm.State) { r, _ := st.Rooms().Room(place); now = r.Slow })
 	switch {
 	case d == now && d == 0:
-		return answerf("%s is not in slow mode.", place)
+		return c.answerf("%s is not in slow mode.", place)
 	case d == now:
-		return answerf("%s is already in slow mode: one message per user every %s.", place, span(d))
+		return c.answerf("%s is already in slow mode: one message per user every %s.", place, span(d))
 	}
 	return Outcome{Propose: fsm.SetSlow{Room: place, Span: d}.By}
 }

@@ -2,8 +2,6 @@ package chat
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"strings"
 	"unicode"
 
@@ -11,6 +9,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
+	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/nick"
 )
@@ -23,7 +22,7 @@ func Name(typed string) (lease.Nick, error) {
 		return lease.Nick{}, err
 	}
 	if nick.Reserved(n) {
-		return lease.Nick{}, fmt.Errorf("%s is reserved for the server. Choose another name.", n.Display)
+		return lease.Nick{}, lang.New("%s is reserved for the server. Choose another name.", n.Display)
 	}
 	if err := nick.CheckScripts(n); err != nil {
 		return lease.Nick{}, err
@@ -82,15 +81,15 @@ func WhyNot(l lang.Lang, err error) string {
 	if e, ok := err.(*nick.Error); ok {
 		return l.Text(e.Format, e.About)
 	}
-	return err.Error()
+	return l.Error(err)
 }
 
 // parseName is nick.Parse for text that may have been pasted: the error names a line break
 // as one, not by its code point.
 func parseName(typed string) (nick.Name, error) {
 	n, err := nick.Parse(typed)
-	if err != nil && strings.Contains(typed, "\n") {
-		err = errors.New(strings.Replace(err.Error(), "U+000A ", "A line break ", 1))
+	if e, ok := err.(*nick.Error); ok && e.About == "U+000A" {
+		err = lang.New(e.Format, lang.New("A line break"))
 	}
 	return n, err
 }
@@ -100,9 +99,9 @@ func parseName(typed string) (nick.Name, error) {
 func typedName(typed string) (lease.Nick, error) {
 	switch {
 	case strings.HasPrefix(typed, "#"):
-		return lease.Nick{}, fmt.Errorf("%s is a room, and not a user. To go there: /join %[1]s", shorten(typed))
+		return lease.Nick{}, lang.New("%s is a room, and not a user. To go there: /join %[1]s", shorten(typed))
 	case strings.ContainsAny(typed, ",、"):
-		return lease.Nick{}, errors.New("Type one name at a time, without a comma.")
+		return lease.Nick{}, lang.New("Type one name at a time, without a comma.")
 	}
 	name := strings.TrimPrefix(typed, "@")
 	n, err := parseName(cmp.Or(strings.TrimSuffix(name, ":"), name))
@@ -118,31 +117,36 @@ func Room(typed string) (string, error) {
 	if name := "#" + n.Key; room.Valid(name) {
 		return name, nil
 	}
-	return "", errors.New("That is too long for the name of a room.")
+	return "", lang.New("That is too long for the name of a room.")
 }
 
 func parseRoom(typed string) (nick.Name, error) { return parseName(strings.TrimPrefix(typed, "#")) }
 
-// LooksLike says that a room cannot be made because its name looks like that of another.
-func LooksLike(typed, other string) string {
-	return fmt.Sprintf("That looks like %s%s, which exists. To go there: /join %s", other, Unlike(typed, other), other)
+// LooksLikeIn says that a room cannot be made because its name looks like that of another.
+func LooksLikeIn(l lang.Lang, typed, other string) string {
+	return l.Text("That looks like %s%s, which exists. To go there: /join %s", other, UnlikeIn(l, typed, other), other)
 }
 
-// Unlike returns, in brackets, a letter that only one of two names that look alike has. It is
+// UnlikeIn returns, in brackets, a letter that only one of two names that look alike has. It is
 // empty if the names differ in ASCII letters or Chinese characters, because users can tell those
 // apart.
-func Unlike(typed, other string) string {
+func UnlikeIn(l lang.Lang, typed, other string) string {
 	if typed == "" { // it is not known
 		return ""
 	}
 	if r := foreignLetter(other, typed); r != 0 {
-		return fmt.Sprintf(" (its %s is U+%04X)", letter(r), r)
+		return l.Text(" (its %s is U+%04X)", letter(l, r), r)
 	}
 	if r := foreignLetter(typed, other); r != 0 {
-		return fmt.Sprintf(" (your %s is U+%04X)", letter(r), r)
+		return l.Text(" (your %s is U+%04X)", letter(l, r), r)
 	}
 	return ""
 }
+
+// unlike is UnlikeIn as an argument of a phrase.
+type unlike struct{ typed, other string }
+
+func (u unlike) In(l lang.Lang) string { return UnlikeIn(l, u.typed, u.other) }
 
 // foreignLetter returns the first letter of a that is not in b, or 0. ASCII letters and Chinese
 // characters do not count.
@@ -156,9 +160,9 @@ func foreignLetter(a, b string) rune {
 }
 
 // letter returns r, or "mark" for a combining mark, which would change the letter before it.
-func letter(r rune) string {
+func letter(l lang.Lang, r rune) string {
 	if unicode.Is(unicode.M, r) {
-		return "mark"
+		return l.Text("mark")
 	}
 	return string(r)
 }
@@ -186,7 +190,7 @@ func nameOf(st *fsm.State, who id.Identity, lastKnown string) (lease.Status, boo
 		if n.Display == lastKnown {
 			return n, true
 		}
-		if best.State == lease.Free || best.State != lease.Held && n.State == lease.Held {
+		if best.State == lease.Free || !InUse(st, best.Name) && InUse(st, n.Name) {
 			best = n
 		}
 	}
@@ -205,52 +209,50 @@ func ToldApart(st *fsm.State, who id.Identity, name string) string {
 
 // Owner returns the owned name that a user typed, with @ or without. The error is a text for the
 // user. A name that only looks like it is refused, so that nothing reaches the wrong person.
-func Owner(view func(func(*fsm.State)), typed string) (has lease.Status, err error) {
+func Owner(view func(func(*fsm.State)), typed string) (lease.Status, error) {
+	return OwnerFor(Call{View: view}, typed)
+}
+
+// OwnerFor is Owner for the user of c. Its error also says what has become of the last
+// owner of a name, if that user may know it.
+func OwnerFor(c Call, typed string) (has lease.Status, err error) {
 	n, err := typedName(typed)
 	if err != nil {
 		return has, err
 	}
 	found := false
-	view(func(st *fsm.State) { has, found = ownerOf(st, n) })
+	c.View(func(st *fsm.State) { has, found = ownerOf(st, n) })
 	switch {
 	case !found:
-		return has, fmt.Errorf("Nobody has the name %s.", n.Display)
+		return has, cmp.Or(nameGone(c, n), lang.New("Nobody has the name %s.", n.Display))
 	case has.Key != n.Key:
-		return has, fmt.Errorf("Nobody has the name %s, but %s%s looks like it.", n.Display, has.Display, Unlike(n.Display, has.Display))
+		return has, lang.New("Nobody has the name %s, but %s%s looks like it.", n.Display, has.Display, unlike{n.Display, has.Display})
 	}
 	return has, nil
 }
 
 // Present reports whether text is the name of a member of a room.
-func Present(st *fsm.State, place, text string) bool {
-	n, err := nick.Parse(text)
-	if err != nil {
-		return false
-	}
-	has := st.Lease().Name(n.Key)
-	if has.State == lease.Free { // ownerOf would try all variants, which is too slow for each word of a message
-		has, _ = st.Lease().Rival(lease.Nick(n), "")
-	}
-	return has.State != lease.Free && st.Rooms().In(place, has.Owner)
-}
+func Present(st *fsm.State, place, text string) bool { return mention.Present(st, place, text) }
 
 func noSuchName(c Call, typed lease.Nick) string {
 	return c.Lang.Text("Nobody has the name %s. /names shows who is here.", typed.Display)
 }
 
-// guestMark follows the name of a user without a key. No name can contain it.
-const guestMark = " (guest)"
+// unreachable is noSuchName for a user who wants to reach the owner of the name.
+func unreachable(c Call, n lease.Nick) string {
+	if why := nameGone(c, n); why != nil {
+		return why.In(c.Lang)
+	}
+	return noSuchName(c, n)
+}
 
-// botMark follows the name of a bot. No name can contain it.
-const botMark = " (bot)"
-
-// withMark returns a name as other users see it.
-func withMark(st *fsm.State, name string, who id.Identity) string {
+// withMark returns a name as other users see it. No name can contain the marks for guests and bots.
+func withMark(l lang.Lang, st *fsm.State, name string, who id.Identity) string {
 	if who.Guest() {
-		return name + guestMark
+		return l.Text("%s (guest)", name)
 	}
 	if isBot(st, who) {
-		return name + botMark
+		return l.Text("%s (bot)", name)
 	}
 	return name
 }

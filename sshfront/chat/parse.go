@@ -132,6 +132,6 @@ func codesMayBeOpen(c Call) (open bool) {
 }
 
 // codeInText says why a line with an open code in it is not sent.
-func codeInText(code keycode.Code) string {
-	return "That has a code of /key add in it. Everybody who reads the code could log in as you. To use it: /key " + code.String()
+func codeInText(c Call, code keycode.Code) string {
+	return c.Lang.Text("That has a code of /key add in it. Everybody who reads the code could log in as you. To use it: /key %s", code)
 }

@@ -2,7 +2,6 @@ package chat
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +14,9 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/profile"
 	"moniker/fsm/setting"
+	"moniker/fsm/turn"
+	"moniker/sshfront/internal/online"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
 
@@ -51,8 +53,8 @@ func peopleCommands() []Command {
 		{
 			Name: "whois", Usage: "[NAME]", MaxWords: 2,
 			Reads: always,
-			Help: "show the owner of NAME, for how long the name is theirs, and on which nodes and in which rooms they are. Without NAME, show " +
-				"yourself",
+			Help: "show whether the owner of NAME is connected, away or gone, their rooms and their key, and for how long the name is " +
+				"theirs. Without NAME, show yourself",
 			Run:      whois,
 			Complete: completeNick,
 			Also:     []string{"finger", "seen"},
@@ -86,135 +88,106 @@ func names(c Call) Outcome {
 	if c.Args != "" {
 		var err error
 		if place, err = Room(c.Args); err != nil {
-			return refuse(err.Error())
+			return refuse(c.Lang.Error(err))
 		}
 	}
-	connected, in := connectedTo(c, place)
-	switch {
-	case !in:
-		return refuse(notIn(place))
-	case len(connected) == 0:
-		return answerf("%s%s, 0: nobody is connected.", c.staleNote(), place)
+	if !isIn(c, place) {
+		return refuse(notIn(c, place))
 	}
-	head := fmt.Sprintf("%s, %s: ", place, count(len(connected)))
-	return answer(c.staleNote() + flow(c.Width, 0, head, atMost(namesListed, connected), ", "))
-}
-
-// listedName is a name in a list. Lists are in the order of keys, in which case does not
-// matter.
-type listedName struct{ key, text string }
-
-func sortNames(all []listedName) (sorted []string) {
-	slices.SortFunc(all, func(a, b listedName) int { return cmp.Compare(a.key, b.key) })
-	for _, n := range all {
-		sorted = append(sorted, n.text)
+	connected := connectedTo(c, place)
+	if len(connected) == 0 {
+		return answer(c.staleNote() + c.Lang.Text("%s, 0: nobody is connected.", place))
 	}
-	return sorted
-}
-
-// connectedTo returns the names that are in use in a room, with marks for guests and for
-// users who are away. in reports whether the asking user is in the room. It locks the state
-// for a few members at a time, because rooms may be large.
-func connectedTo(c Call, place string) (all []string, in bool) {
-	var members []id.Identity
+	texts := make([]string, len(connected)) // only those that are listed get a text
 	c.View(func(st *fsm.State) {
-		if in = st.Rooms().In(place, c.Who); in {
-			members = st.Rooms().Crowd(place)
+		for i, n := range connected[:min(len(connected), namesListed)] {
+			texts[i] = withAwayMark(c.Lang, st, cmp.Or(st.Lease().Row(n.Key).Display, n.Key), n.Owner) // the name may be free by now
 		}
 	})
-	var names []listedName
-	c.viewSome(members, func(st *fsm.State, some []id.Identity) {
-		names = append(names, heldNames(st, some, withAwayMark)...)
-	})
-	return sortNames(names), in
+	head := c.Lang.Text("%s, %s: ", place, count(len(connected)))
+	return answer(c.staleNote() + flow(c.Width, 0, head, c.atMost(namesListed, texts), c.comma()))
 }
 
-// viewSome calls f with a few identities at a time, each time under a lock of its own,
-// because rooms may be large.
-func (c Call) viewSome(of []id.Identity, f func(st *fsm.State, some []id.Identity)) {
-	for some := range slices.Chunk(of, membersPerLock) {
-		c.View(func(st *fsm.State) { f(st, some) })
-	}
-}
-
-// heldNames returns the names that identities use now. mark returns a name with its marks.
-func heldNames(st *fsm.State, of []id.Identity, mark func(*fsm.State, string, id.Identity) string) (all []listedName) {
-	for _, who := range of {
-		for _, key := range st.Lease().Owned(who) {
-			if name, held := st.Lease().Held(key); held {
-				all = append(all, listedName{key, mark(st, name, who)})
-			}
+// connectedTo returns the names that are in use in a room, in the order of their keys. For a large room it
+// visits the sessions and not the members.
+func connectedTo(c Call, place string) (all []online.Name) {
+	large := false
+	c.View(func(st *fsm.State) {
+		if large = st.Rooms().Size(place) > membersPerLock; !large {
+			all = heldNames(st, place)
 		}
+	})
+	if large {
+		return online.Names(c.View, func(st *fsm.State, n online.Name) bool { return st.Rooms().In(place, n.Owner) })
 	}
 	return all
 }
 
+// viewSome calls f with a part of a long list at a time, each time under a lock of its own.
+func viewSome[T any](c Call, all []T, f func(st *fsm.State, some []T)) {
+	for some := range slices.Chunk(all, membersPerLock) {
+		c.View(func(st *fsm.State) { f(st, some) })
+	}
+}
+
+// heldNames is connectedTo under one lock. It visits all members.
+func heldNames(st *fsm.State, place string) (all []online.Name) {
+	for _, who := range st.Rooms().Crowd(place) {
+		for _, key := range st.Lease().Owned(who) {
+			if InUse(st, st.Lease().Row(key)) {
+				all = append(all, online.Name{Key: key, Owner: who})
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b online.Name) int { return cmp.Compare(a.Key, b.Key) })
+	return all
+}
+
 // withAwayMark returns a name with marks for guests and for users who are away.
-func withAwayMark(st *fsm.State, name string, who id.Identity) string {
+func withAwayMark(l lang.Lang, st *fsm.State, name string, who id.Identity) string {
 	a, is := absenceOf(st, who)
 	switch {
 	case is && who.Guest():
-		return fmt.Sprintf("%s (guest, %s)", name, a.brief())
+		return l.Text("%s (guest, %s)", name, a.brief())
 	case is && isBot(st, who):
-		return fmt.Sprintf("%s (bot, %s)", name, a.brief())
+		return l.Text("%s (bot, %s)", name, a.brief())
 	case is:
-		return fmt.Sprintf("%s (%s)", name, a.brief())
+		return l.Text("%s (%s)", name, a.brief())
 	}
-	return withMark(st, name, who)
+	return withMark(l, st, name, who)
 }
 
-// Here returns the sorted names that are in use in a room, with marks for guests and bots.
-func Here(st *fsm.State, place string) []string {
-	return sortNames(heldNames(st, st.Rooms().Members(place), withMark))
+// HereIn returns the sorted names that are in use in a room, with marks for guests and bots.
+func HereIn(l lang.Lang, st *fsm.State, place string) (all []string) {
+	for _, n := range heldNames(st, place) {
+		all = append(all, withMark(l, st, st.Lease().Row(n.Key).Display, n.Owner))
+	}
+	return all
 }
 
 func who(c Call) Outcome {
-	first, all := firstHeld(c)
+	all := online.Names(c.View, nil)
 	var rows [][]string
 	c.View(func(st *fsm.State) {
-		for _, key := range first {
-			if n := st.Lease().Name(key); n.State == lease.Held {
-				rows = append(rows, whoRow(st, n))
+		for _, listed := range all[:min(len(all), namesListed)] {
+			if n := st.Lease().Name(listed.Key); InUse(st, n.Name) {
+				rows = append(rows, whoRow(c.Lang, st, n))
 			}
 		}
 	})
-	text := c.table([]render.Column{{Title: "NAME"}, {Title: "CONNECTED", Right: true}, {Title: "NODES"}, {Title: "AWAY"}}, rows)
-	if more := all - len(first); more > 0 {
-		text += fmt.Sprintf("\nand %s more", count(more))
+	text := c.table([]render.Column{{Title: c.Lang.Text("NAME")}, {Title: c.Lang.Text("CONNECTED"), Right: true}, {Title: c.Lang.Text("NODES")}, {Title: c.Lang.Text("AWAY")}}, rows)
+	if more := len(all) - namesListed; more > 0 {
+		text += "\n" + c.Lang.Text("and %s more", count(more))
 	}
 	return answer(c.staleNote() + text)
 }
 
-// firstHeld returns the first names that are in use, in the same order as /names, and how
-// many there are. It locks the state for a part of the names at a time.
-func firstHeld(c Call) (first []string, all int) {
-	cut := func() {
-		slices.Sort(first)
-		first = first[:min(len(first), namesListed)]
-	}
-	for group := range lease.Groups {
-		c.View(func(st *fsm.State) {
-			for _, n := range st.Lease().NamesIn(group) {
-				if n.State == lease.Held {
-					first = append(first, n.Nick.Key)
-					all++
-				}
-			}
-		})
-		if len(first) > 8*namesListed {
-			cut()
-		}
-	}
-	cut()
-	return first, all
-}
-
 // whoRow returns a name that is in use, for how long, on which nodes, and for how long its
 // owner is away.
-func whoRow(st *fsm.State, n lease.Status) []string {
+func whoRow(l lang.Lang, st *fsm.State, n lease.Status) []string {
 	var since id.Time
 	var nodes []string
-	for i, sid := range n.Live {
+	for i, sid := range st.Lease().Connections(n.Live) {
 		row, _ := st.Lease().Session(sid)
 		if i == 0 || row.Since < since {
 			since = row.Since
@@ -224,9 +197,9 @@ func whoRow(st *fsm.State, n lease.Status) []string {
 	slices.Sort(nodes)
 	away := ""
 	if a, is := absenceOf(st, n.Owner); is {
-		away = ago(a.long)
+		away = ago(a.long).In(l)
 	}
-	return []string{withMark(st, n.Display, n.Owner), ago(st.Time().Sub(since)), strings.Join(slices.Compact(nodes), ", "), away}
+	return []string{withMark(l, st, n.Display, n.Owner), ago(st.Time().Sub(since)).In(l), strings.Join(slices.Compact(nodes), ", "), away}
 }
 
 // Silence returns for how long a session's node has not been heard, or zero if its renewal
@@ -249,19 +222,21 @@ func silence(st *fsm.State, inc lease.Incarnation, slack id.Duration) id.Duratio
 // nameInfo is what /whois shows of a name.
 type nameInfo struct {
 	lease.Status
-	now, renewed id.Time
-	grace        id.Duration
-	sessions     []sessionInfo // the newest first
-	rooms        []string
-	profile      profile.Row
-	away         absence
-	isAway       bool
-	clock        id.Wall // the present time
-	ignored      bool    // by the asking user
-	hushed       bool    // see fsm.State.Hushed
-	keys         int     // that the owner can log in with
-	bot          bot.Bot
-	isBot        bool
+	now      id.Time
+	keep     lease.Keep
+	present  bool
+	left     id.Wall       // zero if it is not known
+	sessions []sessionInfo // the newest first
+	rooms    []string
+	profile  profile.Row
+	away     absence
+	isAway   bool
+	clock    id.Wall // the present time
+	ignored  bool    // by the asking user
+	hushed   bool    // see fsm.State.Hushed
+	keys     int     // that the owner can log in with
+	bot      bot.Bot
+	isBot    bool
 }
 
 // sessionInfo is a session of the name's owner.
@@ -275,12 +250,12 @@ type sessionInfo struct {
 func whois(c Call) Outcome {
 	name := c.Nick
 	if len(c.words) == 2 && !strings.EqualFold(c.words[0], c.words[1]) { // IRC users type a name twice, to see the idle time
-		return refuse("/whois takes one name at a time.")
+		return c.refusef("/whois takes one name at a time.")
 	}
 	if c.Args != "" {
 		var err error
 		if name, err = typedName(c.words[0]); err != nil {
-			return refuse(err.Error())
+			return refuse(c.Lang.Error(err))
 		}
 	}
 	var n nameInfo
@@ -291,7 +266,7 @@ func whois(c Call) Outcome {
 		}
 	})
 	if !ok {
-		return refusef("Nobody has the name %s.", name.Display)
+		return refuse(cmp.Or(nameGone(c, name), lang.New("Nobody has the name %s.", name.Display)).In(c.Lang))
 	}
 	return answer(c.staleNote() + n.text(c))
 }
@@ -302,7 +277,12 @@ func (n *nameInfo) copy(c Call, st *fsm.State) {
 	n.profile, n.clock, n.ignored = st.Profiles().Of(n.Owner), st.Clock(), st.Profiles().Of(asker).Ignoring(n.Owner)
 	n.away, n.isAway = absenceFor(c, st, n.Owner)
 	n.hushed = st.Hushed(c.Place, n.Owner, asker)
-	n.now, n.grace = st.Time(), st.Settings().Span(setting.LeaseGrace)
+	n.now, n.present = st.Time(), Connected(st, n.Owner)
+	n.keep = lease.Keep{Grace: st.Settings().Span(setting.LeaseGrace), Reserved: st.Settings().Span(setting.RegistrationTTL)}
+	if log := st.OwnerLog().Of(n.Key); len(log) == 0 || log[len(log)-1].Kind != turn.Reserved || log[len(log)-1].Why != turn.ByOperator {
+		p, _ := st.People().Get(n.Owner) // an operator's reservation counts as a visit there
+		n.left = p.Wall
+	}
 	n.keys = len(st.Keys().Of(n.Owner))
 	n.bot, n.isBot = st.Bots().Get(n.Owner)
 	for _, name := range st.Rooms().Of(n.Owner) {
@@ -310,49 +290,44 @@ func (n *nameInfo) copy(c Call, st *fsm.State) {
 			n.rooms = append(n.rooms, name)
 		}
 	}
-	for _, sid := range n.Live {
+	for _, sid := range st.Lease().Connections(n.Live) {
 		row, _ := st.Lease().Session(sid)
 		inc, _ := st.Lease().Incarnation(sid.Incarnation)
-		n.renewed = max(n.renewed, inc.Renewed)
 		n.sessions = append(n.sessions, sessionInfo{st.NodeName(sid.Incarnation), row.Since, row.Wall, silence(st, inc, renewalSlack)})
 	}
 	slices.SortStableFunc(n.sessions, func(a, b sessionInfo) int { return cmp.Compare(b.since, a.since) })
 }
 
 func (n *nameInfo) text(c Call) string {
-	rows := []string{
-		flow(c.Width, whoisIndent, n.Display+"   ", n.leaseText(), " "),
-		flow(c.Width, whoisIndent, "  key     ", n.keyText(), " "),
-	}
+	rows := []string{flow(c.Width, whoisIndent, n.Display+"   ", render.Words(n.presenceText(c)), " ")}
 	words := func(label, text string) {
 		if text != "" {
 			rows = append(rows, flow(c.Width, whoisIndent, label, render.Words(text), " "))
 		}
 	}
 	if n.isBot {
-		words("  bot     ", n.botText())
-	}
-	if n.isAway {
-		words("  is      ", n.awayText(c))
+		words(c.Lang.Text("  bot     "), n.botText(c))
 	}
 	if !n.hushed {
-		words("  called  ", n.profile.Get(profile.Pronouns))
-		words("  bio     ", n.profile.Get(profile.Bio))
+		words(c.Lang.Text("  called  "), n.profile.Get(profile.Pronouns))
+		words(c.Lang.Text("  bio     "), n.profile.Get(profile.Bio))
 	}
 	if n.ignored {
-		words("  ", fmt.Sprintf("ignored by you; /unignore %s ends it", n.Display))
+		words("  ", c.Lang.Text("ignored by you; /unignore %s ends it", n.Display))
 	}
 	if len(n.sessions) > 0 {
-		rows = append(rows, flow(c.Width, whoisIndent, "  here    ", n.sessionTexts(c), "; "))
+		rows = append(rows, flow(c.Width, whoisIndent, c.Lang.Text("  here    "), n.sessionTexts(c), c.Lang.Text("; ")))
 	}
 	if len(n.rooms) > 0 {
-		rows = append(rows, flow(c.Width, whoisIndent, "  rooms   ", atMost(whoisRooms, n.rooms), ", "))
+		rows = append(rows, flow(c.Width, whoisIndent, c.Lang.Text("  rooms   "), c.atMost(whoisRooms, n.rooms), c.comma()))
 	}
-	return n.addLocalTime(c, strings.Join(rows, "\n"))
+	rows = []string{n.addLocalTime(c, strings.Join(rows, "\n")), flow(c.Width, whoisIndent, c.Lang.Text("  key     "), n.keyText(c), " ")}
+	words(c.Lang.Text("  name    "), n.leaseText(c))
+	return strings.Join(rows, "\n")
 }
 
 // botText names the commands that a bot offers.
-func (n *nameInfo) botText() string {
+func (n *nameInfo) botText(c Call) string {
 	var names []string
 	for _, cmd := range n.bot.Commands {
 		if OfferRefusal(cmd.Name) == "" {
@@ -360,28 +335,36 @@ func (n *nameInfo) botText() string {
 		}
 	}
 	if len(names) == 0 {
-		return "without commands"
+		return c.Lang.Text("without commands")
 	}
-	return "offers " + strings.Join(names, " ")
+	return c.Lang.Text("offers %s", strings.Join(names, " "))
 }
 
-func (n *nameInfo) awayText(c Call) string {
-	if n.away.Text == "" {
-		return fmt.Sprintf("%s, since %s", n.away.brief(), c.clock(n.away.Wall))
+// presenceText says whether the owner reads what is written now.
+func (n *nameInfo) presenceText(c Call) string {
+	switch {
+	case !n.present && n.left == 0:
+		return c.Lang.Text("not connected")
+	case !n.present:
+		return c.Lang.Text("not connected, left at %s", dayAndClock(c, n.left))
+	case !n.isAway:
+		return c.Lang.Text("connected")
+	case n.away.Text == "":
+		return c.Lang.Text("%s, since %s", n.away.brief(), c.clock(n.away.Wall))
 	}
-	return fmt.Sprintf("%s, since %s: %s", n.away.brief(), c.clock(n.away.Wall), n.away.Text)
+	return c.Lang.Text("%s, since %s: %s", n.away.brief(), c.clock(n.away.Wall), n.away.Text)
 }
 
 func (n *nameInfo) sessionTexts(c Call) (all []string) {
 	for _, s := range n.sessions[:min(len(n.sessions), whoisSessions)] {
-		text := fmt.Sprintf("%s since %s (%s)", s.node, c.clock(s.wall), ago(n.now.Sub(s.since)))
+		text := c.Lang.Text("%s since %s (%s)", s.node, c.clock(s.wall), ago(n.now.Sub(s.since)))
 		if s.silent > 0 {
-			text += fmt.Sprintf(", last heard %s ago", ago(s.silent))
+			text = c.Lang.Text("%s, last heard %s ago", text, ago(s.silent))
 		}
 		all = append(all, text)
 	}
 	if more := len(n.sessions) - len(all); more > 0 {
-		all = append(all, fmt.Sprintf("and %s more", count(more)))
+		all = append(all, c.Lang.Text("and %s more", count(more)))
 	}
 	return all
 }
@@ -394,9 +377,9 @@ func (n *nameInfo) addLocalTime(c Call, text string) string {
 	if !set || err != nil {
 		return text
 	}
-	local := "local time " + time.UnixMicro(int64(n.clock)).In(z).Format("15:04")
+	local := c.Lang.Text("local time %s", time.UnixMicro(int64(n.clock)).In(z).Format("15:04"))
 	last := text[strings.LastIndexByte(text, '\n')+1:]
-	if c.Width == 0 || displaywidth.String(last)+localTimeIndent+len(local) <= c.Width {
+	if c.Width == 0 || displaywidth.String(last)+localTimeIndent+displaywidth.String(local) <= c.Width {
 		return text + strings.Repeat(" ", localTimeIndent) + local
 	}
 	return text + "\n  " + local
@@ -404,29 +387,27 @@ func (n *nameInfo) addLocalTime(c Call, text string) string {
 
 // keyText returns the key that the identity is named after, whether or not it can still be
 // used to log in: users know the identity by it.
-func (n *nameInfo) keyText() []string {
+func (n *nameInfo) keyText(c Call) []string {
 	if n.Owner.Guest() {
-		return []string{"none:", "a guest"}
+		return render.Words(c.Lang.Text("none: a guest"))
 	}
 	if n.keys > 1 {
-		return []string{string(n.Owner), "one of " + count(n.keys)}
+		return []string{string(n.Owner), c.Lang.Text("one of %s", count(n.keys))}
 	}
 	return []string{string(n.Owner)}
 }
 
-// leaseText says for how long the name belongs to its owner. Rows may break between the
-// items.
-func (n *nameInfo) leaseText() []string {
-	left := exact(n.Until.Sub(n.now))
-	switch n.State {
-	case lease.Grace:
-		return []string{fmt.Sprintf("grace, token %s;", n.Token), fmt.Sprintf("free in %s at the earliest", left), "unless its owner returns"}
-	case lease.Reserved:
-		return []string{fmt.Sprintf("reserved, token %s;", n.Token), fmt.Sprintf("kept for its owner for %s", ago(n.Until.Sub(n.now)))}
+// leaseText says for how long the name belongs to its owner.
+func (n *nameInfo) leaseText(c Call) string {
+	switch left := n.Until.Sub(n.now); {
+	case n.State == lease.Reserved:
+		return c.Lang.Text("registered, kept for %s more unless its owner returns (token %s)", ago(left), n.Token)
+	case n.Registered:
+		return c.Lang.Text("registered, kept for %s after each visit (token %s)", ago(n.keep.Reserved), n.Token)
+	case n.State == lease.Grace:
+		return c.Lang.Text("not registered, free in %s unless its owner returns (token %s)", exact(left), n.Token)
+	case n.keep.Grace == 0 || n.Owner.Guest():
+		return c.Lang.Text("not registered, free when its owner leaves (token %s)", n.Token)
 	}
-	then := "then free"
-	if n.grace > 0 && !n.Owner.Guest() {
-		then = fmt.Sprintf("then %s of grace", ago(n.grace))
-	}
-	return []string{fmt.Sprintf("held, token %s;", n.Token), left + " left,", fmt.Sprintf("renewed %s ago;", exact(n.now.Sub(n.renewed))), then}
+	return c.Lang.Text("not registered, kept for %s after its owner leaves (token %s)", ago(n.keep.Grace), n.Token)
 }

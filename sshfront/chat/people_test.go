@@ -97,9 +97,9 @@ func TestLongListsLockStateForFewRowsAtATime(t *testing.T) {
 		place, starts string
 		looks         int
 	}{
-		"/names":       {"#lobby", "#lobby, 1,002: alice, p0, p1, p10", 1 + 3},
+		"/names":       {"#lobby", "#lobby, 1,002: alice, p0, p1, p10", 2 + lease.Groups + 1},
 		"/who":         {"#lobby", "NAME   CONNECTED", lease.Groups + 1},
-		"/rooms":       {"#lobby", "ROOM    YOU ", 1 + 2*(1+3)}, // two rooms
+		"/rooms":       {"#lobby", "ROOM    YOU ", 3 + 2*2 + lease.Groups}, // two rooms
 		"/op somebody": {"#ops", "Nobody has the name somebody", 1 + 1 + 1 + 3 + 1},
 	} {
 		c, looks := w.callOf("alice"), 0
@@ -117,11 +117,11 @@ func TestWhoisFindsSimilarName(t *testing.T) {
 	w.connect("alice", 1)
 	w.connect("bob", 1)
 	for _, typed := range []string{"alice", "ALICE", "@alice", "a1ice", "аlice"} { // the last has a Cyrillic а
-		if got := w.run("bob", "/whois "+typed); !strings.HasPrefix(got.Answer, "alice   held, token 1; ") {
+		if got := w.run("bob", "/whois "+typed); !strings.HasPrefix(got.Answer, "alice   connected\n") {
 			t.Errorf("%s: %q", typed, got.Answer)
 		}
 	}
-	if got := w.run("bob", "/whois"); !strings.HasPrefix(got.Answer, "bob   held, token 2; ") {
+	if got := w.run("bob", "/whois"); !strings.HasPrefix(got.Answer, "bob   connected\n") {
 		t.Errorf("%q", got.Answer)
 	}
 	for typed, want := range map[string]string{
@@ -145,7 +145,7 @@ func TestWhoisShowsProfile(t *testing.T) {
 		c := w.callOf("bob")
 		c.Width = width
 		got := Parse("/whois alice").Run(c).Answer
-		for _, want := range []string{"\n  is      away, since 10:30\n", "\n  called  they/them\n", "\n  bio     界", "local time 11:30"} {
+		for _, want := range []string{"alice   away, since 10:30\n", "\n  called  they/them\n", "\n  bio     界", "local time 11:30"} {
 			if !strings.Contains(got, want) {
 				t.Errorf("at %d no %q in\n%s", width, want, got)
 			}
@@ -174,17 +174,17 @@ func TestWhoisShowsLeaseAndGracePeriod(t *testing.T) {
 	w.connect("alice", 1)
 	w.connect("bob", 2)
 	w.setSetting(setting.LeaseGrace, 0)
-	if got := w.run("bob", "/whois alice").Answer; !strings.HasPrefix(got, "alice   held, token 1; 10.0 s left, renewed 0.0 s ago; then free\n") {
+	if got := w.run("bob", "/whois alice").Answer; !strings.HasSuffix(got, "not registered, free when its owner leaves (token 1)") {
 		t.Errorf("%q", got)
 	}
 	w.setSetting(setting.LeaseGrace, int64(90*id.Second))
 	w.disconnect("alice")
 	w.waitUntil("10:31:20")
-	if got := w.run("bob", "/whois alice").Answer; !strings.HasPrefix(got, "alice   grace, token 1; free in 10.0 s at the earliest") {
+	if got := w.run("bob", "/whois alice").Answer; !strings.HasSuffix(got, "not registered, free in 10.0 s unless its owner returns (token 1)") {
 		t.Errorf("%q", got)
 	}
 	w.waitUntil("10:40:00") // no tick has released the name yet
-	if got := w.run("bob", "/whois alice").Answer; !strings.HasPrefix(got, "alice   grace, token 1; free in 0.0 s at the earliest") {
+	if got := w.run("bob", "/whois alice").Answer; !strings.HasSuffix(got, "not registered, free in 0.0 s unless its owner returns (token 1)") {
 		t.Errorf("%q", got)
 	}
 }

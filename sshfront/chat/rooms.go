@@ -2,22 +2,28 @@ package chat
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
+	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/internal/mention"
+	"moniker/sshfront/internal/online"
+	"moniker/sshfront/internal/past"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/render"
 )
 
 const (
 	roomsListed    = 50 // by /rooms
+	narrowRooms    = 60 // cells; below that /rooms shows first what is unread
 	roomsInAnswer  = 20 // named to a user who cannot leave a room
 	invitesAtLogin = 5  // named to a user who logs in
 )
@@ -42,18 +48,25 @@ func roomCommands() []Command {
 		{
 			Name: "part", Usage: "[#ROOM]", FreeText: true, Moves: true,
 			Help: "leave this room, or ROOM, on all your terminals. In a private conversation, go back to the room before. A room that all have " +
-				"left is deleted with its messages, except #lobby",
+				"left is closed, except #lobby, and no user can read its messages again. A terminal asks the last member first",
 			Run:      part,
 			Complete: completeOwnRoom,
 			Also:     []string{"leave"},
 			Synonyms: []string{"close"},
 		},
 		{
+			Name: "next", Moves: true, Reads: always,
+			Help: "go to the next place with unread messages, first to those that are for you. After the last one, go back to where you began. " +
+				"Alt-A does the same, and what you were typing waits in its place",
+			Run: next,
+		},
+		{
 			Name:  "rooms",
 			Reads: always,
-			Help:  "list the rooms, with how many users are in each and how many of them are connected. The 50 largest are shown",
-			Run:   listRooms,
-			Also:  []string{"list", "channels", "ls"},
+			Help: "list your rooms and the 50 largest, with how many users are in each and how many of them are connected. Yours have the number " +
+				"of unread messages, with > if one is for you, and the key that goes there",
+			Run:  listRooms,
+			Also: []string{"list", "channels", "ls"},
 		},
 		{
 			Name: "topic", Usage: "[TEXT | -]", FreeText: true,
@@ -95,14 +108,14 @@ func join(c Call) Outcome {
 		return refuse(why)
 	}
 	if len(c.words) > 1 {
-		return refuse("/join takes one word. The name of a room has no blanks, and a room has no key: a private one needs an /invite.")
+		return c.refusef("/join takes one word. The name of a room has no blanks, and a room has no key: a private one needs an /invite.")
 	}
 	name, err := Room(c.Args)
 	if err != nil {
-		return refuse(err.Error())
+		return refuse(c.Lang.Error(err))
 	}
 	if name == c.Place && isIn(c, name) {
-		return answerf("You are already in %s. /part leaves it.", name)
+		return c.answerf("You are already in %s. /part leaves it.", name)
 	}
 	if why := roomLimit(c, name); why != "" {
 		return refuse(why)
@@ -110,7 +123,49 @@ func join(c Call) Outcome {
 	if why := similarRoom(c, name); why != "" {
 		return refuse(why)
 	}
-	return Outcome{Go: name, Propose: JoinOrMake(c.View, name).By}
+	return Outcome{Go: name, Propose: JoinOrMake(c.View, name).By, Done: newRoomNote(c, name)}
+}
+
+// newRoomNote returns a function that says, after a join, that it has created the room.
+func newRoomNote(c Call, name string) func() string {
+	var existed, was bool
+	c.View(func(st *fsm.State) { _, existed = st.Rooms().Room(name); was = st.Rooms().In(name, c.Who) })
+	return func() string {
+		made := false
+		c.View(func(st *fsm.State) {
+			r, _ := st.Rooms().Room(name)
+			m, in := st.Rooms().Member(room.Participant{Place: name, Who: c.Who})
+			made = in && (r.Made == m.Since || r.Made == id.Event{} && !existed && st.Rooms().Runs(m.Participant)) // Made needs level 3
+		})
+		if !made || was || name == room.Lobby {
+			return ""
+		}
+		if meant := meantRoom(c, name); meant != "" {
+			return c.Lang.Text("%s is a new room, and you run it. If you meant %s: /part %[1]s, then /join %[2]s", name, meant)
+		}
+		return c.Lang.Text("%s is a new room, and you run it.", name)
+	}
+}
+
+// meantRoom returns a room that the user can see, and whose name begins with typed or is one edit from
+// it. The user's own rooms come first. It returns "" if there is none.
+func meantRoom(c Call, typed string) string {
+	var all []string
+	c.View(func(st *fsm.State) {
+		all = slices.Clone(st.Rooms().Of(c.Who))
+		for _, r := range st.Rooms().Rooms() {
+			if st.Sees(r.Name, c.Who) {
+				all = append(all, r.Name)
+			}
+		}
+	})
+	for _, name := range all {
+		_, near := typoOf(typed, []string{name})
+		if name != typed && (strings.HasPrefix(name, typed) || near && len(name) > len("#ab")) { // shorter names are all near each other
+			return name
+		}
+	}
+	return ""
 }
 
 // severalRooms says what to type if the arguments list rooms, as in "#a,#b" and "#a #b". Otherwise it
@@ -127,7 +182,7 @@ func severalRooms(c Call) string {
 	if errA != nil || errB != nil {
 		return ""
 	}
-	return fmt.Sprintf("/%s takes one room at a time: /%[1]s %[2]s, then /%[1]s %[3]s", c.command.Name, a, b)
+	return c.Lang.Text("/%s takes one room at a time: /%[1]s %[2]s, then /%[1]s %[3]s", c.command.Name, a, b)
 }
 
 // JoinRoom returns the command to join a room by its name, as Room returns it.
@@ -167,7 +222,7 @@ func similarRoom(c Call, name string) (why string) {
 	c.View(func(st *fsm.State) {
 		_, exists := st.Rooms().Room(name)
 		if other, is := st.Rooms().Alike(n.Skeletons); is && !exists && st.Sees(other, c.Who) {
-			why = LooksLike(name, other)
+			why = LooksLikeIn(c.Lang, name, other)
 		}
 	})
 	return why
@@ -189,14 +244,14 @@ func roomLimit(c Call, name string) string {
 	case in:
 		return ""
 	case int64(own) >= limit:
-		return fmt.Sprintf("You are in %s, which is the limit. To leave one: /part #ROOM", plural(own, "room"))
+		return c.Lang.Text("You are in %s, which is the limit. To leave one: /part #ROOM", lang.Count(own, "room"))
 	case !exists && int64(all) >= maxAllRooms:
-		return fmt.Sprintf("%s does not exist and cannot be created: the cluster has %s, which is the limit. /rooms lists them.", name, plural(all, "room"))
+		return c.Lang.Text("%s does not exist and cannot be created: the cluster has %s, which is the limit. /rooms lists them.", name, lang.Count(all, "room"))
 	}
 	return ""
 }
 
-func notIn(name string) string { return fmt.Sprintf("You are not in %s. /join %s", name, name) }
+func notIn(c Call, name string) string { return c.Lang.Text("You are not in %s. /join %s", name, name) }
 
 // part leaves a room. As in IRC, parting words may follow a room that is written with its #. A word
 // without # may be a mistyped room, so it is not taken for a parting word.
@@ -213,35 +268,68 @@ func part(c Call) Outcome {
 	name, err := Room(word)
 	switch {
 	case !strings.HasPrefix(word, "#") && (err != nil || parting != "" || name != c.Place && !isIn(c, name)):
-		return refusef("%s is not a room of yours, and moniker shows no parting words. To leave %s: /part", shorten(c.Args), c.title())
+		return c.refusef("%s is not a room of yours, and moniker shows no parting words. To leave %s: /part", shorten(c.Args), c.title())
 	case err != nil:
-		return refuse(err.Error())
+		return refuse(c.Lang.Error(err))
 	}
 	return leave(c, name, parting)
 }
 
 func leave(c Call, name, parting string) Outcome {
 	var of []string
-	c.View(func(st *fsm.State) { of = slices.Clone(st.Rooms().Of(c.Who)) })
+	var deleted int
+	var level uint64
+	var closes bool   // the room, whose messages are in the archive
+	var archived bool // they stay there then
+	c.View(func(st *fsm.State) {
+		of, deleted, level = slices.Clone(st.Rooms().Of(c.Who)), st.PartDeletes(name, c.Who), st.Level()
+		closes = st.HasArchive() && name != room.Lobby && st.Rooms().Size(name) == 1
+		r, _ := st.Rooms().Room(name)
+		archived = st.HasArchive() && r.Keeps == 0
+	})
 	at := slices.Index(of, name)
 	switch {
 	case at < 0 && name == c.Place:
-		return leaveLostRoom(name, of)
+		return leaveLostRoom(c, name, of)
 	case at < 0 && len(of) == 0:
-		return refusef("You are not in %s, and in no other room. To enter one: /join #ROOM", name)
+		return c.refusef("You are not in %s, and in no other room. To enter one: /join #ROOM", name)
 	case at < 0:
-		return refuse(flow(c.Width, 0, "You are not in "+name+". You are in ", atMost(roomsInAnswer, of), ", ") + ".")
+		return refuse(c.sentence(c.Lang.Text("You are not in %s. You are in %s.", name, strings.Join(c.atMost(roomsInAnswer, of), c.comma()))))
 	}
 	of = slices.Delete(of, at, at+1)
 	if len(of) == 0 {
-		return refusef("%s is your only room. To go to another one: /join #ROOM. To leave moniker: /quit", name)
+		return c.refusef("%s is your only room. To go to another one: /join #ROOM. To leave moniker: /quit", name)
 	}
-	done := func() string { return strings.TrimSpace(leftRoom(c, name) + " " + unread(parting)) }
+	done := func() string { return strings.TrimSpace(leftRoom(c, name, archived) + " " + unread(c, parting)) }
 	out := Outcome{Done: done, Propose: fsm.Part{Room: name}.By}
+	switch asks := c.Width > 0 && c.Warned != name; {
+	case asks && closes && (deleted > 0 || mayHaveMessages(c, name)):
+		out = c.refusef("You are the last member of %s, so leaving closes it, and no user can read its messages again. "+
+			"The server's operators can export them until they expire or are deleted. To leave, type again: /part %[1]s", name)
+		if !archived {
+			out = c.refusef("You are the last member of %s, so leaving erases all its messages, for good. To do that, type again: /part %[1]s", name)
+		}
+		out.Warned = name
+		return out
+	case asks && deleted > 0:
+		out = c.refusef("You are the last member of %s, so leaving deletes it with its %s. To do that, type again: /part %[1]s", name, lang.Count(deleted, "message"))
+		out.Warned = name
+		return out
+	case asks && level >= fsm.KindPartSafely.Level(): // the other members may leave first
+		out.Propose = fsm.PartSafely{Room: name}.By
+	}
 	if name == c.Place {
 		out.Go = nextRoom(of)
 	}
 	return out
+}
+
+// mayHaveMessages reports whether the archive has a message of a place, or cannot be read.
+func mayHaveMessages(c Call, place string) bool {
+	r := c.past()
+	r.Ignored = true
+	p := r.Select(archival.Query{Spans: past.In(place), Limit: 1})
+	return len(p.Rows) > 0 || p.More() || p.Partial()
 }
 
 // nextRoom returns the room to show to a user who is in the rooms of.
@@ -254,24 +342,26 @@ func nextRoom(of []string) string {
 
 // leaveLostRoom takes a user whose screen shows a room that they are not in any more to one
 // that they are in.
-func leaveLostRoom(name string, of []string) Outcome {
+func leaveLostRoom(c Call, name string, of []string) Outcome {
 	to := nextRoom(of)
 	return Outcome{
 		Go:      to,
-		Done:    func() string { return fmt.Sprintf("You were no longer in %s.", name) },
+		Done:    func() string { return c.Lang.Text("You were no longer in %s.", name) },
 		Propose: JoinRoom(to).By,
 	}
 }
 
-// leftRoom says what cannot be seen after the user left a room.
-func leftRoom(c Call, name string) string {
+// leftRoom says what cannot be seen after the user left a room. archived reports that its messages outlast it.
+func leftRoom(c Call, name string, archived bool) string {
 	exists := false
 	c.View(func(st *fsm.State) { _, exists = st.Rooms().Room(name) })
 	switch {
+	case !exists && archived:
+		return c.Lang.Text("Nobody was left in %s, so it is closed. Only the server's operators can still export its messages.", name)
 	case !exists:
-		return fmt.Sprintf("Nobody was left in %s, so it was deleted with its messages.", name)
+		return c.Lang.Text("Nobody was left in %s, so it was deleted with its messages.", name)
 	case name != c.Place:
-		return fmt.Sprintf("You have left %s.", name)
+		return c.Lang.Text("You have left %s.", name)
 	}
 	return ""
 }
@@ -282,40 +372,53 @@ type roomRow struct {
 	members, connected   int
 	private, in, invited bool // in and invited: the user is
 	readOnly             bool
+	number               int // of its key; zero: it has none
+	unread               mention.Count
+	level                profile.Notify
 }
 
 func listRooms(c Call) Outcome {
-	var all []roomRow
+	var rooms []room.Room
+	var keys []string
+	var own profile.Row
 	c.View(func(st *fsm.State) {
-		for _, r := range st.Rooms().Rooms() {
+		rooms, keys, own = st.Rooms().Rooms(), numbered(st, c.Who), st.Profiles().Of(c.Who)
+	})
+	all := make([]roomRow, 0, len(rooms))
+	viewSome(c, rooms, func(st *fsm.State, some []room.Room) {
+		for _, r := range some {
 			if !st.Sees(r.Name, c.Who) {
 				continue
 			}
 			_, invited := st.Rooms().Invitation(room.Participant{Place: r.Name, Who: c.Who})
 			all = append(all, roomRow{
 				name: r.Name, topic: r.Topic.Text, private: r.Private, readOnly: r.ReadOnly, invited: invited,
-				in: st.Rooms().In(r.Name, c.Who), members: st.Rooms().Size(r.Name),
+				in: st.Rooms().In(r.Name, c.Who), members: st.Rooms().Size(r.Name), number: slices.Index(keys, r.Name) + 1,
+				level: own.Notify(r.Name),
 			})
 		}
 	})
-	slices.SortStableFunc(all, func(a, b roomRow) int {
+	slices.SortFunc(all, func(a, b roomRow) int {
 		return cmp.Or(cmp.Compare(b.members, a.members), cmp.Compare(a.name, b.name))
 	})
-	shown := all[:min(len(all), roomsListed)]
-	for i := range shown {
-		var members []id.Identity
-		c.View(func(st *fsm.State) { members = st.Rooms().Crowd(shown[i].name) })
-		c.viewSome(members, func(st *fsm.State, some []id.Identity) {
-			for _, who := range some {
-				if len(st.Lease().Of(who)) > 0 {
-					shown[i].connected++
-				}
-			}
-		})
+	var shown []roomRow
+	for i, r := range all {
+		if i < roomsListed || r.in {
+			shown = append(shown, r)
+		}
+	}
+	unread, connected := mention.Counts(c.past(), c.Nick.Display, c.Seen), online.ByRoom(c.View)
+	for i, r := range shown {
+		shown[i].unread, shown[i].connected = unread[r.name], connected[r.name]
 	}
 	text := roomTable(c, shown)
 	if more := len(all) - len(shown); more > 0 {
-		text += fmt.Sprintf("\nand %s more", count(more))
+		text += "\n" + c.Lang.Text("and %s more", count(more))
+	}
+	if c.Drafts != nil {
+		if places := c.Drafts(); len(places) > 0 {
+			text += "\n" + c.sentence(c.Lang.Text("You have a draft in %s.", c.allOf(places)))
+		}
 	}
 	return answer(c.staleNote() + text)
 }
@@ -326,25 +429,53 @@ func roomTable(c Call, list []roomRow) string {
 		you := "-"
 		switch {
 		case r.name == c.Place:
-			you = "here"
+			you = c.Lang.Text("here")
 		case r.in:
-			you = "in"
+			you = c.Lang.Text("in")
 		case r.invited:
-			you = "invited"
+			you = c.Lang.Text("invited")
+		}
+		if r.level != profile.NotifyAll {
+			you += c.comma() + "/notify " + r.level.String()
 		}
 		if r.private {
-			you += ", private"
+			you += c.comma() + c.Lang.Text("private")
 		}
 		if r.readOnly {
-			you += ", read-only"
+			you += c.comma() + c.Lang.Text("read-only")
 		}
-		rows = append(rows, []string{r.name, you, count(r.members), count(r.connected), r.topic})
+		key := ""
+		if r.number > 0 {
+			key = "Alt-" + count(r.number)
+		}
+		rows = append(rows, []string{r.name, you, count(r.members), count(r.connected), r.unread.String(), key, r.topic})
 	}
-	columns := []render.Column{{Title: "ROOM"}, {Title: "YOU"}, {Title: "PEOPLE", Right: true}, {Title: "CONNECTED", Right: true}}
-	if slices.ContainsFunc(list, func(r roomRow) bool { return r.topic != "" }) {
-		columns = append(columns, render.Column{Title: "TOPIC", Cut: true})
+	columns := []render.Column{
+		{Title: c.Lang.Text("ROOM")}, {Title: c.Lang.Text("YOU")}, {Title: c.Lang.Text("PEOPLE"), Right: true}, {Title: c.Lang.Text("CONNECTED"), Right: true},
+		{Title: c.Lang.Text("UNREAD")}, {Title: c.Lang.Text("PRESS")}, {Title: c.Lang.Text("TOPIC"), Cut: true},
 	}
-	return c.table(columns, rows)
+	order := []int{0, 1, 2, 3, 4, 5, 6}
+	switch {
+	case c.Width == 0: // a program has no keys, and may count the columns
+		order = []int{0, 1, 2, 3, 6, 4}
+	case c.Width < narrowRooms: // a table loses its last columns
+		order = []int{0, 4, 5, 1, 2, 3, 6}
+	}
+	order = slices.DeleteFunc(order, func(i int) bool {
+		return !slices.ContainsFunc(rows, func(row []string) bool { return row[i] != "" })
+	})
+	for i := range rows {
+		rows[i] = inOrder(rows[i], order)
+	}
+	return c.table(inOrder(columns, order), rows)
+}
+
+// inOrder returns the elements of all that have some indexes.
+func inOrder[T any](all []T, indexes []int) (some []T) {
+	for _, i := range indexes {
+		some = append(some, all[i])
+	}
+	return some
 }
 
 func topicOfRoom(c Call) Outcome {
@@ -357,9 +488,9 @@ func topicOfRoom(c Call) Outcome {
 		case name == c.Place || rest == "" && isIn(c, name):
 			c.Place, c.With, c.Args = name, "", rest
 		case rest == "":
-			return refuse(notIn(name))
+			return refuse(notIn(c, name))
 		case sees && c.With == "":
-			return refusef("%s\nFor a topic of this room that begins with %s: /topic %s %[2]s TEXT", otherRoom(c, name), name, c.Place)
+			return c.refusef("%s\nFor a topic of this room that begins with %s: /topic %s %[2]s TEXT", otherRoom(c, name), name, c.Place)
 		}
 	}
 	if why := notARoom(c); why != "" {
@@ -371,11 +502,11 @@ func topicOfRoom(c Call) Outcome {
 	c.View(func(st *fsm.State) {
 		if st.Rooms().In(c.Place, c.Who) {
 			r, _ = st.Rooms().Room(c.Place)
-			about = About(st, r)
+			about = AboutIn(c.Lang, st, r)
 		}
 		limit = st.Settings().Get(setting.LimitTopic)
 	})
-	now := answer(c.staleNote() + cmp.Or(about, c.Place+" has no topic."))
+	now := answer(c.staleNote() + cmp.Or(about, c.Lang.Text("%s has no topic.", c.Place)))
 	if c.Args == "" {
 		return now
 	}
@@ -387,7 +518,7 @@ func topicOfRoom(c Call) Outcome {
 		text = ""
 	}
 	if n := utf8.RuneCountInString(text); int64(n) > limit || len(text) > room.MaxTopic {
-		return refuse(tooLong("A topic", n, int(limit)))
+		return refuse(tooLong(c, lang.New("A topic"), n, int(limit)))
 	}
 	if text == r.Topic.Text {
 		return now
@@ -395,26 +526,29 @@ func topicOfRoom(c Call) Outcome {
 	return Outcome{Propose: fsm.SetTopic{Room: place, Text: text}.By}
 }
 
-// About returns what users see of a room when they enter it: its topic, and who may
+// AboutIn returns what users see of a room when they enter it: its topic, and who may
 // enter and write. It is empty if there is nothing to show.
-func About(st *fsm.State, r room.Room) string {
+func AboutIn(l lang.Lang, st *fsm.State, r room.Room) string {
 	var lines []string
 	if r.Topic.Text != "" {
-		lines = append(lines, fmt.Sprintf("%s is about: %s (%s)", r.Name, r.Topic.Text, r.Topic.Nick))
+		lines = append(lines, l.Text("%s is about: %s (%s)", r.Name, r.Topic.Text, r.Topic.Nick))
 	}
 	switch {
 	case r.Private && r.Slow > 0:
-		lines = append(lines, fmt.Sprintf("%s is private and in slow mode: one message per user every %s.", r.Name, span(r.Slow)))
+		lines = append(lines, l.Text("%s is private and in slow mode: one message per user every %s.", r.Name, span(r.Slow)))
 	case r.Private:
-		lines = append(lines, fmt.Sprintf("%s is private.", r.Name))
+		lines = append(lines, l.Text("%s is private.", r.Name))
 	case r.Slow > 0:
-		lines = append(lines, fmt.Sprintf("%s is in slow mode: one message per user every %s.", r.Name, span(r.Slow)))
+		lines = append(lines, l.Text("%s is in slow mode: one message per user every %s.", r.Name, span(r.Slow)))
 	}
 	if st.Rooms().Registered(r.Name) {
-		lines = append(lines, fmt.Sprintf("Only registered users can write in %s: /register", r.Name))
+		lines = append(lines, l.Text("Only registered users can write in %s: /register", r.Name))
 	}
 	if r.ReadOnly {
-		lines = append(lines, fmt.Sprintf("%s is read-only: only its operators can write.", r.Name))
+		lines = append(lines, l.Text("%s is read-only: only its operators can write.", r.Name))
+	}
+	if r.Keeps != 0 {
+		lines = append(lines, keepsIn(l, r, st.Retention()))
 	}
 	return strings.Join(lines, "\n")
 }
@@ -431,7 +565,7 @@ func invite(c Call) Outcome {
 		}
 		place, why := ownRoom(c, other)
 		if _, err := Owner(c.View, other); why != "" && err == nil {
-			return refuse("/invite takes one name at a time.")
+			return c.refusef("/invite takes one name at a time.")
 		} else if why != "" {
 			return refuse(why)
 		}
@@ -440,7 +574,7 @@ func invite(c Call) Outcome {
 	if why := notARoom(c); why != "" {
 		return refuse(why)
 	}
-	who, display, why := person(c, name)
+	who, display, why := invitee(c, name)
 	if why != "" {
 		return refuse(why)
 	}
@@ -453,41 +587,53 @@ func invite(c Call) Outcome {
 	})
 	switch {
 	case private && !operator:
-		return refusef("Only operators can invite while %s is private. %s", place, operatorsOf(c))
+		return c.refusef("Only operators can invite while %s is private. %s", place, operatorsOf(c))
 	case in:
-		return refusef("%s is already in %s.", display, place)
+		return c.refusef("%s is already in %s.", display, place)
 	case invited:
-		return refusef("%s is already invited to %s.", display, place)
+		return c.refusef("%s is already invited to %s.", display, place)
 	}
 	return Outcome{
-		Done:    func() string { return fmt.Sprintf("%s is invited to %s.", display, place) },
+		Done:    func() string { return c.Lang.Text("%s is invited to %s.", display, place) },
 		Propose: fsm.Invite{Room: place, Who: who}.By,
 	}
 }
 
-// Invitations returns what to show at login about invitations. Those by ignored users
+// invitee is person for a user who is invited. The last owner of a name does not count, because an
+// invitation must not go to another user than the one who is meant.
+func invitee(c Call, typed string) (who id.Identity, display, why string) {
+	if n, err := typedName(typed); err == nil {
+		owned := false
+		if c.View(func(st *fsm.State) { _, owned = ownerOf(st, n) }); !owned {
+			return "", "", unreachable(c, n)
+		}
+	}
+	return person(c, typed)
+}
+
+// InvitationsIn returns what to show at login about invitations. Those by ignored users
 // are left out.
-func Invitations(st *fsm.State, who id.Identity) (all []string) {
+func InvitationsIn(l lang.Lang, st *fsm.State, who id.Identity) (all []string) {
 	own, more := st.Profiles().Of(who), 0
 	for _, place := range st.Rooms().InvitedTo(who) {
 		i, _ := st.Rooms().Invitation(room.Participant{Place: place, Who: who})
 		switch {
 		case own.Ignoring(i.By):
 		case len(all) < invitesAtLogin:
-			all = append(all, Invited(i.Nick, place))
+			all = append(all, InvitedIn(l, i.Nick, place))
 		default:
 			more++
 		}
 	}
 	if more > 0 {
-		all = append(all, fmt.Sprintf("You are invited to %s. /rooms lists them.", plural(more, "more room")))
+		all = append(all, l.Text("You are invited to %s. /rooms lists them.", lang.Count(more, "more room")))
 	}
 	return all
 }
 
-// Invited shows a user who has invited them to a room.
-func Invited(by, place string) string {
-	return fmt.Sprintf("%s invites you to %s: /join %s", by, place, place)
+// InvitedIn shows a user who has invited them to a room.
+func InvitedIn(l lang.Lang, by, place string) string {
+	return l.Text("%s invites you to %s: /join %s", by, place, place)
 }
 
 // Focus is a change of a user's focus, which hides what happens in other places.
@@ -508,9 +654,9 @@ func focus(c Call) Outcome {
 	case isSwitch && on:
 		c.Args = ""
 	case isSwitch && !c.Focus:
-		return answerf("Nothing is hidden. To show only %s: /focus", c.title())
+		return c.answerf("Nothing is hidden. To show only %s: /focus", c.title())
 	case isSwitch:
-		return Outcome{Focus: FocusOff, Answer: "Messages elsewhere are shown again."}
+		return Outcome{Focus: FocusOff, Answer: c.Lang.Text("Messages elsewhere are shown again.")}
 	}
 	place, with, why := c.Place, c.With, ""
 	if name, ok := strings.CutPrefix(c.Args, "@"); ok {
@@ -528,7 +674,7 @@ func focus(c Call) Outcome {
 	}
 	out := Outcome{
 		Focus:  FocusOn,
-		Answer: fmt.Sprintf("Only %s is shown now. Messages elsewhere are counted above the prompt. To show them: /focus off", title),
+		Answer: c.Lang.Text("Only %s is shown now. Messages elsewhere are counted above the prompt. To show them: /focus off", title),
 	}
 	if place != c.Place {
 		out.Go, out.With = place, with
@@ -541,9 +687,9 @@ func ownRoom(c Call, typed string) (name, why string) {
 	name, err := Room(typed)
 	switch {
 	case err != nil:
-		return "", err.Error()
+		return "", c.Lang.Error(err)
 	case !isIn(c, name):
-		return "", notIn(name)
+		return "", notIn(c, name)
 	}
 	return name, ""
 }

@@ -120,9 +120,9 @@ func TestRoomsAreListedBySizeThenName(t *testing.T) {
 	}
 	w.join("carol", "#alpha")
 	w.disconnect("carol")
-	want := "ROOM    YOU   PEOPLE  CONNECTED\n" +
-		"#beta   in         3          2\n" +
-		"#lobby  here       3          2\n" +
+	want := "ROOM    YOU   PEOPLE  CONNECTED  PRESS\n" +
+		"#beta   in         3          2  Alt-2\n" +
+		"#lobby  here       3          2  Alt-1\n" +
 		"#alpha  -          1          0"
 	if got := w.run("bob", "/rooms").Answer; got != want {
 		t.Errorf("\n%s", got)
@@ -136,8 +136,10 @@ func TestRoomListIsBounded(t *testing.T) {
 	for n := range roomsListed + 11 {
 		w.join("alice", fmt.Sprint("#room", n))
 	}
-	lines := strings.Split(w.run("alice", "/rooms").Answer, "\n")
-	if len(lines) != 1+roomsListed+1 || lines[len(lines)-1] != "and 12 more" {
+	w.connect("bob", 1)
+	w.join("bob", "#zzz") // it is the last one, and shown because it is his
+	lines := strings.Split(w.run("bob", "/rooms").Answer, "\n")
+	if len(lines) != 1+roomsListed+2 || !strings.HasPrefix(lines[1+roomsListed], "#zzz") || lines[len(lines)-1] != "and 12 more" {
 		t.Errorf("%d lines, the last is %q", len(lines), lines[len(lines)-1])
 	}
 }
@@ -146,9 +148,10 @@ func TestTopicIsCutToTerminal(t *testing.T) {
 	w := newOps(t)
 	w.mustDo("alice", "/topic the disks of n3, and who is on call until noon")
 	for width, want := range map[int]string{
-		80: "#ops    here       2          2  the disks of n3, and who is on call until noon",
-		60: "#ops    here       2          2  the disks of n3, and who...",
-		40: "#ops    here       2          2",
+		80: "#ops    here       2          2  Alt-2  the disks of n3, and who is on call u...",
+		60: "#ops    here       2          2  Alt-2  the disks of n3, ...",
+		40: "#ops    Alt-2  here       2          2",
+		0:  "#ops    here       2          2  the disks of n3, and who is on call until noon",
 	} {
 		c := w.callOf("alice")
 		c.Width = width

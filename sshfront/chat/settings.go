@@ -1,7 +1,6 @@
 package chat
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
 
@@ -32,11 +32,11 @@ func set(c Call) Outcome {
 	d, ok := findSetting(typed)
 	switch {
 	case !ok:
-		return refusef("There is no setting %s. The settings are %s.", shorten(typed), enumerate(settingNames(), "and"))
+		return c.refusef("There is no setting %s. The settings are %s.", shorten(typed), c.allOf(settingNames()))
 	case value == "":
 		return answer(explainSetting(c, d))
 	}
-	v, why := parseValue(d, value)
+	v, why := parseValue(c, d, value)
 	if why != "" {
 		return refuse(why)
 	}
@@ -54,6 +54,10 @@ func findSetting(typed string) (profile.Definition, bool) {
 		name = string(profile.Zone)
 	case "color", "colors", "colours":
 		name = string(profile.Colour)
+	case "keyword", "highlight":
+		name = string(profile.Keywords)
+	case "notify", "notifications":
+		name = string(profile.Desktop)
 	case "language":
 		name = string(profile.Lang)
 	case "msg", "dm", "pm":
@@ -80,7 +84,7 @@ func choices(d profile.Definition) []string {
 }
 
 // parseValue returns the value to propose, or says what is wrong with it.
-func parseValue(d profile.Definition, typed string) (value, why string) {
+func parseValue(c Call, d profile.Definition, typed string) (value, why string) {
 	if typed = oneLine(typed); len(choices(d)) > 0 || d.Token { // it is no free text
 		typed = strings.Join(allWords(typed), " ")
 	}
@@ -94,22 +98,39 @@ func parseValue(d profile.Definition, typed string) (value, why string) {
 		} else if err == nil {
 			value = profile.Off
 		}
+		if d.Name == profile.Lang {
+			value = language(value)
+		}
 		if !slices.Contains(list, value) {
-			return "", fmt.Sprintf("%s can be %s, not %s.", d.Name, enumerate(list, "or"), shorten(typed))
+			return "", c.Lang.Text("%s can be %s, not %s.", d.Name, c.oneOf(list), shorten(typed))
 		}
 		return value, ""
 	}
 	if d.Name == profile.Zone {
 		zone, ok := Zone(typed)
 		if !ok || !d.Allows(zone) {
-			return "", fmt.Sprintf("%s is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.", shorten(typed))
+			return "", c.Lang.Text("%s is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.", shorten(typed))
 		}
 		return zone, ""
 	}
 	if !d.Fits(typed) {
-		return "", tooLong(string(d.Name), utf8.RuneCountInString(typed), int(d.Most))
+		return "", tooLong(c, d.Name, utf8.RuneCountInString(typed), int(d.Most))
+	}
+	if d.Name == profile.Keywords {
+		return parseKeywords(c, typed)
 	}
 	return typed, ""
+}
+
+// language returns the code for another name of a language, such as 中文 or zh_CN. Other words stay as they are.
+func language(word string) string {
+	switch code, _, _ := strings.Cut(strings.ReplaceAll(word, "-", "_"), "_"); code {
+	case "zh", "cn", "chinese", "中文":
+		return string(lang.Chinese)
+	case "en", "english", "英文":
+		return string(lang.English)
+	}
+	return word
 }
 
 // ownValue returns the user's value of a setting, or its default.
@@ -123,7 +144,7 @@ func listSettings(c Call) string {
 	for _, d := range profile.Definitions() {
 		rows = append(rows, settingRow(c, d))
 	}
-	return strings.Join(rows, "\n") + "\n" + c.sentence("To see what bell can be: /set bell. To change it: /set bell off")
+	return strings.Join(rows, "\n") + "\n" + c.sentence(c.Lang.Text("To see what bell can be: /set bell. To change it: /set bell off"))
 }
 
 // settingRow returns a setting, the user's value and what it means.
@@ -156,9 +177,11 @@ func explainSetting(c Call, d profile.Definition) string {
 	list := choices(d)
 	switch {
 	case d.Name == profile.Zone:
-		return now + c.sentence("To change it: /set zone Europe/Berlin, or only berlin. Tab completes names. Everybody can see the name of your zone. To remove it: /set zone -")
+		return now + c.sentence(c.Lang.Text("To change it: /set zone Europe/Berlin, or only berlin. Tab completes names. Everybody can see the name of your zone. To remove it: /set zone -"))
+	case d.Name == profile.Keywords:
+		return now + c.sentence(c.Lang.Text("To replace them: /set keywords WORD WORD, with at most %s. To remove them: /set keywords -", lang.Count(maxKeywords, "keyword")))
 	case len(list) == 0:
-		return now + c.sentence(fmt.Sprintf("To change it: /set %s TEXT, with at most %s characters. To remove it: /set %s -", d.Name, count(int(d.Most)), d.Name))
+		return now + c.sentence(c.Lang.Text("To change it: /set %s TEXT, with at most %s characters. To remove it: /set %s -", d.Name, count(int(d.Most)), d.Name))
 	}
 	var others []string
 	for _, value := range list {
@@ -173,62 +196,65 @@ func explainSetting(c Call, d profile.Definition) string {
 func meaningOf(c Call, d profile.Definition, value string) string {
 	switch string(d.Name) + " " + value {
 	case "bell on":
-		return "every message of others rings, at most once a second"
+		return c.Lang.Text("every message of others rings, at most once a second")
 	case "bell mentions":
-		return "your name and private messages ring"
+		return c.Lang.Text("your name and private messages ring")
 	case "bell off":
-		return "nothing rings"
+		return c.Lang.Text("nothing rings")
 	case "joins on":
-		return "you are told when users enter and leave"
+		return c.Lang.Text("you are told when users enter and leave, except in large rooms")
 	case "joins off":
-		return "you are not told when users enter and leave"
+		return c.Lang.Text("you are not told when users enter and leave")
 	case "clock on":
-		return "each line begins with the time"
+		return c.Lang.Text("each line begins with the time")
 	case "clock seconds":
-		return "each line begins with the time, with seconds"
+		return c.Lang.Text("each line begins with the time, with seconds")
 	case "clock off":
-		return "lines begin without the time"
+		return c.Lang.Text("lines begin without the time")
 	case "lang ":
-		return "in Chinese if your terminal's LANG is, else in English"
+		return c.Lang.Text("in Chinese if your terminal's LANG is, else in English")
 	case "lang en":
-		return "texts are in English"
+		return c.Lang.Text("texts are in English")
 	case "lang zh":
-		return "欢迎等常用文字为中文，其余为英文"
+		return "界面文字为中文" // for those who cannot read the other rows
 	case "zone ":
-		return "times are in the zone of your terminal's TZ, or in UTC"
+		return c.Lang.Text("times are in the zone of your terminal's TZ, or in UTC")
 	case "colour on":
-		return "names have colours, if your terminal supports them"
+		return c.Lang.Text("names have colours, if your terminal supports them")
 	case "colour off":
-		return "nothing has colours"
+		return c.Lang.Text("nothing has colours")
 	case "theme auto":
-		return "colours for the background that your terminal reports"
+		return c.Lang.Text("colours for the background that your terminal reports")
 	case "theme light":
-		return "colours for a light background"
+		return c.Lang.Text("colours for a light background")
 	case "theme dark":
-		return "colours for a dark background"
+		return c.Lang.Text("colours for a dark background")
 	case "theme mono":
-		return "bold and dim text instead of colours"
+		return c.Lang.Text("bold and dim text instead of colours")
 	case "markdown on":
-		return "*emphasis*, `code`, quotes and lists are formatted"
+		return c.Lang.Text("*emphasis*, `code`, quotes and lists are formatted")
 	case "markdown off":
-		return "messages are shown as they were typed"
+		return c.Lang.Text("messages are shown as they were typed")
 	case "emoji on":
-		return ":tada: is shown as an emoji"
+		return c.Lang.Text(":tada: is shown as an emoji")
 	case "emoji off":
-		return ":tada: is shown as it was typed"
+		return c.Lang.Text(":tada: is shown as it was typed")
 	case "private everyone":
-		return "all users can write to you in private, and invite you"
+		return c.Lang.Text("all users can write to you in private, and invite you")
 	case "private registered":
-		return "only registered users and those you know can write to you in private, and invite you"
+		return c.Lang.Text("only registered users and those you know can write to you in private, and invite you")
 	case "private known":
-		return "only users you share a private room with, or have written to in a conversation that is still kept, can write to you and invite you"
+		return c.Lang.Text("only users you share a private room with, or have written to in a conversation that is still kept, can write to you and invite you")
 	case "pronouns ", "bio ":
-		return "/whois does not show it"
+		return c.Lang.Text("/whois does not show it")
+	}
+	if meaning := meaningOfNotifying(c, d.Name, value); meaning != "" {
+		return meaning
 	}
 	if d.Name == profile.Zone {
-		return fmt.Sprintf("it is %s there", timeIn(c, value))
+		return c.Lang.Text("it is %s there", timeIn(c, value))
 	}
-	return "/whois shows it to everybody"
+	return c.Lang.Text("/whois shows it to everybody")
 }
 
 // timeIn returns the present time in a zone.
@@ -237,7 +263,7 @@ func timeIn(c Call, zone string) string {
 	c.View(func(st *fsm.State) { now = st.Clock() })
 	z, err := Location(zone)
 	if err != nil {
-		return "an unknown time"
+		return c.Lang.Text("an unknown time")
 	}
 	return time.UnixMicro(int64(now)).In(z).Format("15:04")
 }

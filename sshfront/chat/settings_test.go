@@ -83,7 +83,7 @@ func TestSetRefusesWrongValues(t *testing.T) {
 		"/set zone Atlantis":            "Atlantis is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.",
 		"/set bio " + long(201):         "bio can have at most 200 characters. Yours has 201.",
 		"/set pronouns " + long(31):     "pronouns can have at most 30 characters. Yours has 31.",
-		"/set volume 11":                "There is no setting volume. The settings are bell, joins, clock, zone, lang, colour, theme, markdown, emoji, private, pronouns and bio.",
+		"/set volume 11":                "There is no setting volume. The settings are bell, joins, clock, zone, lang, colour, theme, markdown, emoji, keywords, desktop, preview, title, private, pronouns and bio.",
 		"/set zone ../../../etc/passwd": "../../../etc/passwd is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.",
 	} {
 		if out := w.run("alice", line); !out.Refused || out.Answer != want || out.Propose != nil {
@@ -157,7 +157,7 @@ func TestCompletionOfSettings(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	for _, c := range []struct{ before, word, want string }{
-		{"/set ", "", "bell joins clock zone lang colour theme markdown emoji private pronouns bio"},
+		{"/set ", "", "bell joins clock zone lang colour theme markdown emoji keywords desktop preview title private pronouns bio"},
 		{"/set ", "C", "clock colour"},
 		{"/set bell ", "", "on mentions off"},
 		{"/set theme ", "d", "dark"},
@@ -192,4 +192,14 @@ func TestZonesAsPeopleCallThem(t *testing.T) {
 	w.connect("alice", 1)
 	w.mustDo("alice", "/set tz UTC+5:30")
 	w.wantAnswer("alice", "/set tz", "zone      UTC+0530   it is 16:00 there\nTo change it: /set zone Europe/Berlin, or only berlin. Tab completes names.\nEverybody can see the name of your zone. To remove it: /set zone -")
+}
+
+func TestLanguageHasOtherNames(t *testing.T) {
+	w := office(t, "alice")
+	w.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
+	for typed, want := range map[string]string{"中文": "zh", "zh_CN.UTF-8": "zh", "Chinese": "zh", "English": "en", "en-GB": "en"} {
+		if got := w.textAfter("alice", "/set lang "+typed); !strings.Contains(got, " "+want+" ") {
+			t.Errorf("%s: %s", typed, got)
+		}
+	}
 }

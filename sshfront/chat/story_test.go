@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/history"
+	"moniker/sshfront/internal/past"
 	"moniker/sshfront/render"
 )
 
@@ -69,9 +71,15 @@ func (s *story) enter(name, line string) {
 	}
 }
 
+// last returns the last message of a user's place and conversations, if there is one.
+func (s *story) last(p *testUser) []history.Message {
+	r := past.Reader{View: func(f func(*fsm.State)) { f(s.st) }, Who: p.who}
+	return past.Messages(r.Select(archival.Query{Spans: past.In(p.place), Partner: p.who, Limit: 1}).Rows)
+}
+
 // newest returns the message that a user has just written.
 func (s *story) newest(p *testUser, before []history.Message) history.Message {
-	last := lastSeen(s.st, p.place, p.who, 1)
+	last := s.last(p)
 	if len(last) == 0 || len(before) > 0 && last[0].ID == before[0].ID {
 		s.t.Fatal("there is no new message")
 	}

@@ -11,6 +11,8 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/search"
+	"moniker/test/memarchive"
 )
 
 // testCluster is one replica of a cluster with the nodes n1, n2 and so on, its users, and a
@@ -24,22 +26,27 @@ type testCluster struct {
 	users map[string]*testUser
 	incs  []id.Incarnation // of n1, n2 and so on
 	call  Call             // what the node knows beyond the state
+
+	archive memarchive.Archive
 }
 
 // testUser is a user who has logged in at least once.
 type testUser struct {
-	who     id.Identity
-	nick    lease.Nick
-	session id.Session // the newest
-	token   id.Token
-	place   string
-	room    string // see Call
-	with    string
-	focus   bool
+	who      id.Identity
+	nick     lease.Nick
+	session  id.Session // the newest
+	token    id.Token
+	place    string
+	room     string // see Call
+	with     string
+	focus    bool
+	searched *search.Recall
+	bookmark *Bookmark
 }
 
 func newTestCluster(t testing.TB, nodes int) *testCluster {
 	w := &testCluster{t: t, st: fsm.New(), next: map[id.Incarnation]uint64{}, users: map[string]*testUser{}}
+	w.archive.PageWork = 50
 	w.apply(0, fsm.Found{Cluster: "c", Node: nodeID(1), Name: "n1", Peer: "a:1", SSH: "a:2"})
 	for range nodes {
 		w.addNode(member.Voter)
@@ -93,6 +100,7 @@ func (w *testCluster) propose(from id.Incarnation, c fsm.Command) fsm.Answer {
 	if err != nil {
 		w.t.Fatal(err)
 	}
+	w.archive.Apply(w.index, out.Archive)
 	return out.Answers[0]
 }
 
@@ -209,6 +217,8 @@ func (w *testCluster) callOf(name string) Call {
 	c, u := w.call, w.users[name]
 	c.Who, c.Key, c.Nick, c.Place, c.Width = u.who, u.who.First(), u.nick, u.place, 80
 	c.Room, c.With, c.Focus = u.room, u.with, u.focus
+	c.Now, c.Searched, c.Archive = w.wall(), u.searched, &w.archive
+	c.Bookmark = u.bookmark
 	c.View = func(f func(*fsm.State)) { f(w.st) }
 	return c
 }
@@ -229,6 +239,12 @@ func (w *testCluster) do(name, line string) (Outcome, fsm.Answer) {
 		if out.With == "" {
 			u.room = out.Go
 		}
+	}
+	if out.Search != nil {
+		u.searched = out.Search
+	}
+	if out.Bookmark != nil {
+		u.bookmark = out.Bookmark
 	}
 	if out.Focus != 0 {
 		u.focus = out.Focus == FocusOn

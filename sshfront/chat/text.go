@@ -1,7 +1,6 @@
 package chat
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -11,48 +10,51 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront/amount"
 	"moniker/sshfront/internal/words"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
 
 func micro(d id.Duration) time.Duration { return time.Duration(d) * time.Microsecond }
 
-func ago(d id.Duration) string { return render.Ago(micro(d)) }
+func ago(d id.Duration) lang.Span { return lang.Span(render.Ago(micro(d))) }
 
 // span formats a span that a user has typed, without rounding.
-func span(d id.Duration) string { return amount.FormatSpan(micro(d)) }
+func span(d id.Duration) lang.Span { return lang.Span(amount.FormatSpan(micro(d))) }
 
-func exact(d id.Duration) string { return render.Exact(micro(d)) }
+func exact(d id.Duration) lang.Span { return lang.Span(render.Exact(micro(d))) }
 
 func count(n int) string { return render.Thousands(int64(n)) }
-
-func plural(n int, what string) string { return render.Plural(n, what) }
 
 func utc(w id.Wall) string { return time.UnixMicro(int64(w)).UTC().Format("15:04") }
 
 // flow returns head and items, with sep between the items, in rows of width cells; 0 means
-// one row. Rows break only between items, and all but the first are indented by indent cells.
+// one row. All rows but the first are indented by indent cells. Rows break only between items. If sep
+// is a blank, the items are prose, which also breaks between Chinese characters.
 func flow(width, indent int, head string, items []string, sep string) string {
 	mark := strings.TrimRight(sep, " ")
-	gap := sep[len(mark):]
 	var b strings.Builder
 	b.WriteString(head)
-	col := displaywidth.String(head)
+	col, gap := displaywidth.String(head), ""
 	for i, item := range items {
 		if i < len(items)-1 {
 			item += mark
 		}
-		cells := displaywidth.String(item)
-		switch {
-		case i == 0:
-		case width > 0 && col+len(gap)+cells > width:
-			b.WriteString("\n" + strings.Repeat(" ", indent))
-			col = indent
-		default:
-			b.WriteString(gap)
-			col += len(gap)
+		pieces := []string{item}
+		if sep == " " {
+			pieces = render.Pieces(item)
 		}
-		b.WriteString(item)
-		col += cells
+		for j, piece := range pieces {
+			cells := displaywidth.String(piece)
+			if width > 0 && i+j > 0 && col+len(gap)+cells > width {
+				b.WriteString("\n" + strings.Repeat(" ", indent))
+				col, gap = indent, ""
+			}
+			b.WriteString(gap + piece)
+			col, gap = col+len(gap)+cells, ""
+		}
+		if !strings.HasSuffix(item, "，") && !strings.HasSuffix(item, "；") { // these have their blank built in
+			gap = sep[len(mark):]
+		}
 	}
 	return b.String()
 }
@@ -67,22 +69,37 @@ func (c Call) table(columns []render.Column, rows [][]string) string {
 	return strings.TrimSuffix(render.Table{Columns: columns, Rows: rows}.Text(c.Width, false), "\n")
 }
 
-// enumerate returns a list for use in a sentence: "on, mentions or off" if last is "or".
-func enumerate(list []string, last string) string {
-	n := len(list) - 1
-	if n <= 0 {
-		return strings.Join(list, "")
+// comma returns what stands between the items of a list.
+func (c Call) comma() string { return c.Lang.Text(", ") }
+
+// allOf returns a list for use in a sentence: "alice, bob and carol".
+func (c Call) allOf(list []string) string {
+	if n := len(list) - 1; n > 0 {
+		return c.Lang.Text("%s and %s", strings.Join(list[:n], c.comma()), list[n])
 	}
-	return strings.Join(list[:n], ", ") + " " + last + " " + list[n]
+	return strings.Join(list, "")
+}
+
+// oneOf returns a list for use in a sentence: "on, mentions or off".
+func (c Call) oneOf(list []string) string {
+	if n := len(list) - 1; n > 0 {
+		return c.Lang.Text("%s or %s", strings.Join(list[:n], c.comma()), list[n])
+	}
+	return strings.Join(list, "")
+}
+
+// padTo fills s with blanks up to a number of cells.
+func padTo(cells int, s string) string {
+	return s + strings.Repeat(" ", max(cells-displaywidth.String(s), 0))
 }
 
 // atMost returns the first n items. If there are more, the last one says how many.
-func atMost(n int, list []string) []string {
+func (c Call) atMost(n int, list []string) []string {
 	if len(list) <= n {
 		return list
 	}
 	cut := slices.Clone(list[:n])
-	cut[n-1] += " and " + count(len(list)-n) + " more"
+	cut[n-1] = c.Lang.Text("%s and %s more", cut[n-1], count(len(list)-n))
 	return cut
 }
 
@@ -96,9 +113,10 @@ func withPrefix(all []string, prefix string) (found []string) {
 	return found
 }
 
-// tooLong says that a text has more characters than it can have.
-func tooLong(what string, has, limit int) string {
-	return fmt.Sprintf("%s can have at most %s characters. Yours has %s.", what, count(limit), count(has))
+// tooLong says that a text has more characters than it can have. what is a phrase or the name
+// of a setting.
+func tooLong(c Call, what any, has, limit int) string {
+	return c.Lang.Text("%s can have at most %s characters. Yours has %s.", what, count(limit), count(has))
 }
 
 // shorten returns as much of a line as its author needs to recognise it.

@@ -41,7 +41,7 @@ func (l *rig) refused(ip string, want Refusal) {
 	}
 }
 
-var usual = Limits{Connections: 20_000, Address: 1_000, Handshakes: 32, PerAddress: 8}
+var usual = Limits{Connections: 20_000, Address: 2_000, Handshakes: 32, PerAddress: 8}
 
 func TestConnectionsAreBounded(t *testing.T) {
 	l := newRig(t, Limits{Connections: 3, Address: 2, Handshakes: 32, PerAddress: 8})
@@ -60,7 +60,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 func TestFullAddressClosesItsOwnQuietestConnection(t *testing.T) {
 	l := newRig(t, usual)
 	first, _ := l.comes("10.0.0.1")
-	for range 255 {
+	for range usual.UnauthenticatedPerAddress() - 1 {
 		l.comes("10.0.0.1")
 	}
 	l.refused("10.0.0.1", TooManyUnauthenticatedFromAddress)
@@ -112,7 +112,7 @@ func TestSlotsGoRoundTheAddresses(t *testing.T) {
 	ask := func(name, ip string) {
 		v, _ := l.comes(ip)
 		names[v] = name
-		l.enqueue(v)
+		l.enqueue(v, l.now)
 	}
 	for i := range 6 {
 		ask(fmt.Sprint("flood", i), "10.0.0.1")
@@ -121,7 +121,7 @@ func TestSlotsGoRoundTheAddresses(t *testing.T) {
 	ask("bob", "10.0.0.3")
 	var working []*Connection
 	for {
-		v := l.next(l.limits)
+		v := l.next(l.limits, l.now)
 		if v == nil {
 			if len(working) == 0 {
 				break
@@ -138,13 +138,60 @@ func TestSlotsGoRoundTheAddresses(t *testing.T) {
 	}
 }
 
+func TestMassReconnectIsAdmitted(t *testing.T) {
+	l := newRig(t, Limits{Connections: 20_000, Address: 1_000, Handshakes: 32, PerAddress: 8})
+	for i := range 3500 {
+		ip := "192.0.2.1" // an office of 500
+		if i%7 > 0 {
+			ip = fmt.Sprintf("10.0.%d.%d", i/256, i%256)
+		}
+		if _, out := l.comes(ip); out != nil {
+			t.Fatalf("a connection was closed for number %d", i)
+		}
+	}
+}
+
+func TestWaitingForASlotIsNotHeldAgainstAConnection(t *testing.T) {
+	l := newRig(t, Limits{Connections: 1, Address: 1, Handshakes: 1, PerAddress: 1})
+	c, _ := l.comes("10.0.0.1")
+	l.enqueue(c, l.now)
+	l.now = l.now.Add(time.Minute)
+	l.refused("10.0.0.2", TooMany)
+	l.release(l.next(l.limits, l.now))
+	l.refused("10.0.0.2", TooMany)
+	l.now = l.now.Add(quietTime)
+	if _, out := l.comes("10.0.0.2"); out != c {
+		t.Error("a client that stalls keeps its place in a full node")
+	}
+	l.now = l.now.Add(quietTime)
+	if _, out := l.comes("10.0.0.2"); out == nil {
+		t.Error("a client that stalls keeps its place at a full address")
+	}
+}
+
+func TestHandshakePastItsKeyExchangeGoesFirstForABoundedTime(t *testing.T) {
+	l := newRig(t, usual)
+	endless, _ := l.comes("10.0.0.1")
+	other, _ := l.comes("10.0.0.2")
+	endless.turns = exchangeTurn - 1
+	l.enqueue(endless, l.now)
+	l.enqueue(other, l.now)
+	for c := l.next(l.limits, l.now); c != other && c.turns <= handshakeTurns; c = l.next(l.limits, l.now) {
+		l.release(c)
+		l.enqueue(c, l.now)
+	}
+	if endless.turns != handshakeTurns {
+		t.Errorf("it had %d slots before the other one", endless.turns)
+	}
+}
+
 func TestSlotsOfOneAddressAreLimited(t *testing.T) {
 	l := newRig(t, usual)
 	n := 0
 	for range 20 {
 		v, _ := l.comes("10.0.0.1")
-		l.enqueue(v)
-		if l.next(l.limits) != nil {
+		l.enqueue(v, l.now)
+		if l.next(l.limits, l.now) != nil {
 			n++
 		}
 	}
@@ -152,8 +199,8 @@ func TestSlotsOfOneAddressAreLimited(t *testing.T) {
 		t.Errorf("one address has %d slots", n)
 	}
 	v, _ := l.comes("10.0.0.2")
-	l.enqueue(v)
-	if l.next(l.limits) != v {
+	l.enqueue(v, l.now)
+	if l.next(l.limits, l.now) != v {
 		t.Error("another address has no slot")
 	}
 }
@@ -169,7 +216,7 @@ func TestAdmissionCountsRight(t *testing.T) {
 			asked := map[*Connection]bool{}
 			for range 2000 {
 				l.now = l.now.Add(time.Duration(r.IntN(100)) * time.Millisecond)
-				if v := l.next(l.limits); v != nil && (!v.unauthenticated || v.gone) {
+				if v := l.next(l.limits, l.now); v != nil && (!v.unauthenticated || v.gone) {
 					t.Fatal("a slot for a connection that is over")
 				}
 				if len(in) == 0 || r.IntN(3) == 0 {
@@ -184,9 +231,10 @@ func TestAdmissionCountsRight(t *testing.T) {
 				case 0:
 					if !asked[v] {
 						asked[v] = true
-						l.enqueue(v)
+						l.enqueue(v, l.now)
 					}
 				case 1:
+					asked[v] = asked[v] && !v.slot
 					l.release(v)
 				case 2:
 					v.progress = l.now
@@ -201,7 +249,7 @@ func TestAdmissionCountsRight(t *testing.T) {
 			for _, v := range in {
 				l.leave(v)
 			}
-			if l.check(); l.open+l.admission.unauthenticated+l.busy+len(l.addresses)+len(l.crowded)+len(l.waiting) != 0 {
+			if l.check(); l.open+l.admission.unauthenticated+l.busy+l.closing+len(l.addresses)+len(l.crowded)+len(l.waiting)+len(l.begun) != 0 {
 				t.Errorf("left: %+v", l.admission)
 			}
 		})
@@ -256,4 +304,68 @@ func TestSourceIsWhatOneClientHas(t *testing.T) {
 	if got := SourceOf(&net.UnixAddr{Name: "x"}); got != (Source{}) {
 		t.Errorf("a local socket is %v", got)
 	}
+}
+
+func TestUserWhoIsAskedKeepsThePlaceAtTheLimitsOnConnections(t *testing.T) {
+	for why, limits := range map[Refusal]Limits{
+		TooMany:            {Connections: 1, Address: 9, Handshakes: 1, PerAddress: 1},
+		TooManyFromAddress: {Connections: 9, Address: 1, Handshakes: 1, PerAddress: 1},
+	} {
+		l := newRig(t, limits)
+		asked, _ := l.comes("10.0.0.1")
+		asked.turns = exchangeTurn
+		l.now = l.now.Add(thinkTime - 1)
+		l.refused("10.0.0.1", why)
+		l.now = l.now.Add(1)
+		if _, out := l.comes("10.0.0.1"); out != asked {
+			t.Errorf("%s: a client that stalls keeps its place", why)
+		}
+	}
+}
+
+func TestFullNodeClosesOnlyHandshakesThatCanGetTheReason(t *testing.T) {
+	l := newRig(t, Limits{Connections: 3, Address: 9, Handshakes: 1, PerAddress: 1})
+	early, _ := l.comes("10.0.0.1")
+	for range 2 {
+		c, _ := l.comes("10.0.0.1")
+		c.turns = exchangeTurn
+	}
+	if _, out := l.comes("10.0.0.2"); out != early {
+		t.Errorf("%+v gave way", out)
+	}
+	l.refused("10.0.0.3", TooMany)
+}
+
+func TestBalancersBacklogNeitherTakesNorMakesRoom(t *testing.T) {
+	g := New(func() Limits { return Limits{Connections: 2, Address: 9, Handshakes: 1, PerAddress: 1, Sockets: 20} })
+	closeIt := func() { t.Error("a connection was closed") }
+	var backlog []*Connection
+	for range 30 {
+		if c, why, _ := g.AdmitBalancer(from("10.0.0.9"), closeIt); why == 0 {
+			backlog = append(backlog, c)
+		}
+	}
+	if len(backlog) != 20 {
+		t.Errorf("%d connections have the 20 sockets", len(backlog))
+	}
+	for i, c := range backlog {
+		g.Leave(c)
+		if _, why, _ := g.Admit(from(fmt.Sprint("192.0.2.", i)), closeIt); (why == 0) != (i < 2) {
+			t.Errorf("client %d: %q", i, why)
+		}
+	}
+}
+
+func TestSocketsOfThoseThatGaveWayCountUntilTheyLeave(t *testing.T) {
+	l := newRig(t, Limits{Connections: 100, Address: 100, Handshakes: 1, PerAddress: 1, Sockets: 100})
+	for range 100 {
+		l.comes("10.0.0.1")
+	}
+	var out *Connection
+	for range spareSockets {
+		_, out = l.comes("10.0.0.2")
+	}
+	l.refused("10.0.0.2", TooMany)
+	l.leave(out)
+	l.comes("10.0.0.2")
 }

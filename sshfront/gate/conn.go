@@ -6,7 +6,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"net"
+	"runtime"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"moniker/sshfront/internal/proxy"
 )
@@ -15,10 +18,15 @@ import (
 // The SSH library would pass over one of version 1, and the balancer would count as the client.
 var ErrProxyHeader = errors.New("it sent a PROXY header and is not listed in --proxy-from")
 
+// slotTime is how long a connection keeps a slot at most. The work takes a millisecond, but the library
+// stops reading while it cannot write.
+const slotTime = 100 * time.Millisecond
+
 // Conn is an admitted connection as the SSH library reads and writes it. Until SetDone it
 // lets the library work on what has arrived only while the connection has a slot, except for
-// the opening, which costs nothing. It also notifies the gate when the handshake makes progress.
-// After SetDone it is the connection and nothing else.
+// the opening, which costs little and follows the slot of the first write. It also notifies the gate when the handshake makes progress.
+// After SetDone only the end of the connection passes a turnstile, so that a crowd that leaves at once
+// does not delay raft.
 type Conn struct {
 	net.Conn
 	ctx  context.Context // of the handshake
@@ -26,10 +34,14 @@ type Conn struct {
 	c    *Connection
 	done atomic.Bool
 
+	interrupt sync.Once
+	greeted   atomic.Bool                // the server has written its version
+	overdue   atomic.Pointer[time.Timer] // takes the slot back; nil while there is none
+
 	opening   opening // used by the reader only
 	heard     atomic.Bool
 	opened    atomic.Bool
-	keptOpen  atomic.Bool
+	header    atomic.Bool // the client has sent a PROXY header
 	exchanged atomic.Bool // the key exchange is over, and authentication follows
 }
 
@@ -52,39 +64,71 @@ func (c *Conn) SetDone() { c.done.Store(true) }
 // the client.
 func (c *Conn) Read(b []byte) (int, error) {
 	if c.done.Load() {
-		return c.Conn.Read(b)
+		n, err := c.Conn.Read(b)
+		if err != nil {
+			c.gate.ends.Pass()
+		}
+		return n, err
 	}
+	c.release()
 	if want := c.opening.want(); want > 0 {
 		n, err := c.Conn.Read(b[:min(want, len(b))])
 		c.opening.take(b[:n])
 		c.opened.Store(c.opening.want() == 0)
 		c.heard.Store(len(c.opening.first) > 0)
 		if proxy.IsHeader(c.opening.first) {
-			c.keptOpen.Store(true)
+			c.header.Store(true)
 			return 0, ErrProxyHeader
 		}
 		return n, err
 	}
-	c.gate.release(c.c)
 	n, err := c.Conn.Read(b)
-	if n > 0 && !c.done.Load() && !c.gate.slot(c.ctx, c.c) && !c.done.Load() {
+	if n > 0 && !c.done.Load() && !c.slot() && !c.done.Load() {
 		return 0, net.ErrClosed // if the handshake completed meanwhile, it needs no slot
 	}
 	return n, err
 }
 
+// slot waits for a slot, and reports false if the handshake ends first. With the slot it lets all goroutines
+// run that are ready. So handshakes advance no faster than the node does the work that follows them, such as
+// checking signatures and logging in, and that work never piles up before raft's.
+func (c *Conn) slot() bool {
+	if !c.gate.slot(c.ctx, c.c) {
+		return false
+	}
+	c.overdue.Store(time.AfterFunc(slotTime, func() { c.gate.release(c.c) }))
+	runtime.Gosched()
+	return true
+}
+
+func (c *Conn) release() {
+	if overdue := c.overdue.Swap(nil); overdue != nil {
+		overdue.Stop() // if it has fired, it may not have taken the slot back yet
+		c.gate.release(c.c)
+	}
+}
+
 // Write counts as progress, because the server answers only what was whole and valid. Bytes
-// that merely arrive prove nothing.
+// that merely arrive prove nothing. The first write, which is the server's version, waits for a slot,
+// so that the openings of a crowd do not all run at once.
 func (c *Conn) Write(b []byte) (int, error) {
+	if !c.done.Load() && !c.greeted.Swap(true) {
+		c.slot() // without one the next read fails, and a refusal needs the version before it
+	}
 	if !c.done.Load() {
 		c.gate.progress(c.c)
 	}
 	return c.Conn.Write(b)
 }
 
-// Close closes the socket. After ErrProxyHeader it does not, so that the server can send the reason.
+// Refusable reports whether the handshake is to end with a reason that the server sends in clear text: after
+// ErrProxyHeader, and if the connection has given way to another before its key exchange.
+func (c *Conn) Refusable() bool { return c.header.Load() || c.gate.gaveWayEarly(c.c) }
+
+// Close closes the socket. If the connection is Refusable, it only ends the library's read.
 func (c *Conn) Close() error {
-	if c.keptOpen.Load() {
+	if c.Refusable() {
+		c.interrupt.Do(func() { _ = c.SetReadDeadline(time.Now()) }) // once, because the server then reads on
 		return nil
 	}
 	return c.Conn.Close()

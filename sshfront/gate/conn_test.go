@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -39,6 +40,8 @@ func TestSlotIsHeldOnlyWhileTheServerWorks(t *testing.T) {
 		g := New(func() Limits { return usual })
 		busy := func() int {
 			synctest.Wait()
+			g.mu.Lock()
+			defer g.mu.Unlock()
 			return g.admission.busy
 		}
 		admitted, _, _ := g.Admit(from("10.0.0.1"), func() {})
@@ -47,6 +50,10 @@ func TestSlotIsHeldOnlyWhileTheServerWorks(t *testing.T) {
 		c := g.Conn(t.Context(), server, admitted)
 		send := func(s string) { go func() { _, _ = io.WriteString(client, s) }() }
 
+		go func() { _, _ = io.CopyN(io.Discard, client, 7) }()
+		if _, err := io.WriteString(c, "version"); err != nil || busy() != 1 {
+			t.Fatalf("%d slots for the version, %v", busy(), err)
+		}
 		send("SSH-2.0-x\n\x00\x00\x00\x02\x00\x14")
 		if _, err := io.ReadFull(c, make([]byte, 16)); err != nil || busy() != 0 {
 			t.Fatalf("%d slots for the opening, %v", busy(), err)
@@ -56,6 +63,9 @@ func TestSlotIsHeldOnlyWhileTheServerWorks(t *testing.T) {
 			if _, err := io.ReadFull(c, make([]byte, 4)); err != nil || busy() != 1 {
 				t.Fatalf("%d slots for work, %v", busy(), err)
 			}
+		}
+		if time.Sleep(slotTime); busy() != 0 { // in the bubble's time
+			t.Error("a connection keeps its slot while the library is stuck")
 		}
 		before := admitted.progress
 		time.Sleep(time.Millisecond) // in the bubble's time
@@ -75,6 +85,37 @@ func TestSlotIsHeldOnlyWhileTheServerWorks(t *testing.T) {
 		<-over
 		if g.Leave(admitted); len(g.admission.addresses) != 0 {
 			t.Errorf("left: %+v", g.admission)
+		}
+	})
+}
+
+func TestCrowdIsGreetedAsFastAsTheProcessorsAllow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := New(func() Limits { return usual })
+		g.slots = 4
+		for i, want := range []int{1, 2, 2, 3, 4, 4, 4} { // three from each address
+			admitted, _, _ := g.Admit(from(fmt.Sprint("10.0.0.", i/3)), func() {})
+			client, server := net.Pipe()
+			defer client.Close()
+			go func() { _, _ = io.WriteString(g.Conn(t.Context(), server, admitted), "version") }()
+			if synctest.Wait(); g.admission.busy != want {
+				t.Errorf("%d connections have %d slots, want %d", i+1, g.admission.busy, want)
+			}
+		}
+	})
+}
+
+func TestSlotIsReturnedWhileItsTimerFires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := New(func() Limits { return usual })
+		admitted, _, _ := g.Admit(from("10.0.0.1"), func() {})
+		c := g.Conn(t.Context(), nil, admitted)
+		c.slot()
+		c.overdue.Load().Stop() // to release, that looks like a timer whose goroutine has not run yet
+		c.release()
+		c.slot()
+		if c.release(); g.admission.busy != 0 {
+			t.Errorf("%d slots are lost", g.admission.busy)
 		}
 	})
 }

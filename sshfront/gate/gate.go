@@ -1,6 +1,6 @@
 // Package gate admits connections. It bounds how many there are, in all and from one
 // address, and how many handshakes the server works on at a time, so that a flood of
-// connections delays no user who logs in from elsewhere.
+// connections delays a user who logs in from elsewhere only by handshakes that have begun.
 //
 // A server calls Admit for each connection and hands it to the SSH library through Conn,
 // which lets the library work only while the connection has a slot. It calls Authenticated
@@ -9,45 +9,60 @@
 package gate
 
 import (
+	"cmp"
 	"context"
 	"math"
+	"runtime"
 	"sync"
 	"time"
+
+	"moniker/sshfront/internal/turnstile"
 )
+
+// slotsPerCore is how many handshakes are worked on at a time for each processor, at most. More would
+// finish no sooner, and raft's goroutines would wait behind them.
+const slotsPerCore = 4
 
 // Gate admits connections. Its methods are safe for concurrent use.
 type Gate struct {
 	limits func() Limits
+	slots  int // at most, whatever the limits allow
+
+	ends turnstile.Turnstile // of authenticated connections
 
 	mu        sync.Mutex
 	admission *admission
-	current   Limits // as they were when the last connection came
+	current   Limits // of slots, as they were when the last connection came
 }
 
 // New returns a gate. It asks for the limits, which operators may change, at each connection.
-func New(limits func() Limits) *Gate { return &Gate{limits: limits, admission: newAdmission()} }
+func New(limits func() Limits) *Gate {
+	return &Gate{limits: limits, slots: slotsPerCore * runtime.GOMAXPROCS(0), admission: newAdmission()}
+}
 
 // Admit admits a connection, or returns why not and the limits in force. It calls closeIt,
 // which must not block, if the connection has to be closed for another.
 func (g *Gate) Admit(from Source, closeIt func()) (*Connection, Refusal, Limits) {
 	l := g.limits()
-	return g.admit(l, l, from, closeIt)
+	l.Connections = min(l.Connections, cmp.Or(l.Sockets, math.MaxInt))
+	return g.admit(l, l, from, &Connection{closeIt: closeIt})
 }
 
 // AdmitBalancer is Admit for a connection of a load balancer that has not named its client yet. Only
-// the limit on all unauthenticated connections applies, because a balancer stands for many addresses.
+// the limits on sockets and on all unauthenticated connections apply, because a balancer stands for many addresses.
 // When the client is known, the server calls Leave and then Admit.
 func (g *Gate) AdmitBalancer(from Source, closeIt func()) (*Connection, Refusal, Limits) {
 	l := g.limits()
-	wide := Limits{Connections: math.MaxInt, Address: math.MaxInt, Handshakes: l.Handshakes, PerAddress: l.Handshakes + 1}
-	return g.admit(l, wide, from, closeIt)
+	l.Connections = cmp.Or(l.Sockets, math.MaxInt)
+	wide := Limits{Connections: math.MaxInt, Sockets: l.Sockets, Address: math.MaxInt, Handshakes: l.Handshakes, PerAddress: l.Handshakes + 1}
+	return g.admit(l, wide, from, &Connection{closeIt: closeIt, nameless: true})
 }
 
 // admit judges a connection by applied. l are the limits in force.
-func (g *Gate) admit(l, applied Limits, from Source, closeIt func()) (*Connection, Refusal, Limits) {
-	c := &Connection{granted: make(chan struct{}, 1), closeIt: closeIt}
+func (g *Gate) admit(l, applied Limits, from Source, c *Connection) (*Connection, Refusal, Limits) {
+	c.granted = make(chan struct{}, 1)
 	g.mu.Lock()
-	g.current = l
+	g.current = l.within(g.slots)
 	why, closed := g.admission.admit(applied, from, c, time.Now())
 	g.grantLocked()
 	g.mu.Unlock()
@@ -59,7 +74,7 @@ func (g *Gate) admit(l, applied Limits, from Source, closeIt func()) (*Connectio
 
 // slot waits for c's slot. It reports false if ctx ends first.
 func (g *Gate) slot(ctx context.Context, c *Connection) bool {
-	g.change(func(a *admission) { a.enqueue(c) })
+	g.change(func(a *admission) { a.enqueue(c, time.Now()) })
 	select {
 	case <-c.granted:
 		return true
@@ -72,6 +87,13 @@ func (g *Gate) release(c *Connection) { g.change(func(a *admission) { a.release(
 
 // progress records that c's handshake has advanced.
 func (g *Gate) progress(c *Connection) { g.change(func(*admission) { c.progress = time.Now() }) }
+
+// gaveWayEarly reports whether c was closed for another before its key exchange.
+func (g *Gate) gaveWayEarly(c *Connection) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return c.gone && c.turns < exchangeTurn
+}
 
 // Authenticated records that c's handshake has completed. It reports false if c had to be
 // closed for another just before, and does not count any more.
@@ -96,7 +118,8 @@ func (g *Gate) change(f func(*admission)) {
 // grantLocked gives away all slots that are free. It does not block, because a connection
 // that has a slot does not wait for another.
 func (g *Gate) grantLocked() {
-	for c := g.admission.next(g.current); c != nil; c = g.admission.next(g.current) {
+	now := time.Now()
+	for c := g.admission.next(g.current, now); c != nil; c = g.admission.next(g.current, now) {
 		c.granted <- struct{}{}
 	}
 }

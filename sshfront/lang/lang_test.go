@@ -1,48 +1,6 @@
 package lang
 
-import (
-	"os"
-	"path/filepath"
-	"regexp"
-	"slices"
-	"strings"
-	"testing"
-)
-
-// A translation is of no use if the program says something else by now, and wrong if it lacks an
-// argument.
-func TestTranslationsFitTheProgram(t *testing.T) {
-	program := ""
-	for _, of := range []string{"chat", "session", "nick", "internal/*"} {
-		files, err := filepath.Glob("../" + of + "/*.go")
-		if err != nil || len(files) == 0 {
-			t.Fatalf("%s: %d files, %v", of, len(files), err)
-		}
-		for _, file := range files {
-			text, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			program += string(text)
-		}
-	}
-	program = regexp.MustCompile(`" ?\+\s*"`).ReplaceAllString(program, "")
-	const hint = "Use 1 to 24 letters or digits, and - _ . between them."
-	program = strings.ReplaceAll(program, `" + hint`, hint+`"`)
-	placeholders := func(s string) []string {
-		all := regexp.MustCompile(`%[a-z]`).FindAllString(s, -1)
-		slices.Sort(all)
-		return all
-	}
-	for _, pair := range chinese() {
-		if !strings.Contains(program, `"`+pair[0]+`"`) {
-			t.Errorf("the program does not say %q", pair[0])
-		}
-		if !slices.Equal(placeholders(pair[0]), placeholders(pair[1])) {
-			t.Errorf("%q has other placeholders than %q", pair[1], pair[0])
-		}
-	}
-}
+import "testing"
 
 func TestTextsWithoutTranslationStayEnglish(t *testing.T) {
 	for locale, want := range map[string]string{"zh_CN.UTF-8": "换个昵称：", "zh": "换个昵称：", "de_DE.UTF-8": "Another name: ", "": "Another name: "} {

@@ -35,6 +35,7 @@ type decoder struct {
 	rune    [utf8.UTFMax]byte
 	n       int  // number of bytes in the current sequence
 	invalid bool // the draft's input had invalid UTF-8
+	twice   bool // the current sequence began with ESC twice
 	osc     bool // the current string is an operating system command
 	param   [24]byte
 }
@@ -43,10 +44,11 @@ type decoder struct {
 // anywhere. emit may call all methods of e except Feed and FlushEsc. Feed sends nothing to the
 // terminal: call AppendRedraw afterwards.
 //
-// Feed drops unknown control sequences completely. ESC before b, f, d and Backspace means Alt.
-// Alt-Enter inserts a line break. Before [ O ] P X ^ _ it starts a sequence. Before any other byte, ESC is dropped and the
-// byte is handled as usual. A control byte inside a sequence ends the sequence and is handled
-// as well.
+// Feed drops unknown control sequences completely. ESC before [ O ] P X ^ _ starts a sequence.
+// Before another character or Backspace it means Alt, if the editor has such a key. Otherwise it is Esc and
+// the character is text, because tmux and slow links deliver Esc together with the next key. Alt-Enter
+// inserts a line break. Before another control byte, in a paste and in a plain editor, ESC is dropped. A
+// control byte inside a sequence ends the sequence and is handled as well.
 //
 // A line with invalid UTF-8 ends in a Garbled action instead of Enter.
 func (e *Editor) Feed(p []byte, emit func(Action)) {
@@ -86,10 +88,13 @@ func (e *Editor) PendingEsc() bool { return e.dec.state == escaped && !e.dec.pas
 
 // FlushEsc handles a pending ESC as a key of its own, so that the next bytes are text. Esc
 // cancels a search.
-func (e *Editor) FlushEsc() {
+func (e *Editor) FlushEsc() { e.FeedPause(func(Action) {}) }
+
+// FeedPause is FlushEsc for a caller that wants the action Escape.
+func (e *Editor) FeedPause(emit func(Action)) {
 	if e.PendingEsc() {
 		e.dec.state = ground
-		e.cancelSearch()
+		e.escape(emit)
 	}
 }
 
@@ -143,7 +148,7 @@ func (e *Editor) stepGround(b byte, emit func(Action)) {
 	}
 	switch {
 	case b == esc:
-		d.state = escaped
+		d.state, d.twice = escaped, false
 	case control(b) && d.paste:
 		e.pasted(b, emit)
 	case control(b):
@@ -205,9 +210,11 @@ func (e *Editor) stepEsc(b byte, emit func(Action)) {
 	case ']', 'P', 'X', '^', '_':
 		d.state, d.osc = str, b == ']'
 	case esc:
+		d.twice = true
 	case '(', ')', '$':
 		switch d.state = ground; {
 		case !e.plain && !d.paste:
+			e.escape(emit)
 			e.stepGround(b, emit)
 		case b == '$': // ISO 2022 switches to two bytes a character
 			e.markInvalid(emit)
@@ -222,10 +229,13 @@ func (e *Editor) stepEsc(b byte, emit func(Action)) {
 			e.control('\n', emit) // Alt-Enter begins a new row in the draft
 		}
 	default:
-		d.state = ground
-		if k := altKey(b); k != 0 && !d.paste {
-			e.press(k, emit)
-		} else {
+		switch d.state = ground; {
+		case b == 0 && !d.paste && !e.plain: // moniker chat marks the pause after Esc in this way
+			e.escape(emit)
+		case d.paste, altKey(b) == keyNone && (e.plain || control(b)):
+			e.stepGround(b, emit)
+		case b >= utf8.RuneSelf || !e.alt(b, emit):
+			e.escape(emit)
 			e.stepGround(b, emit)
 		}
 	}
@@ -275,7 +285,7 @@ func (e *Editor) csiDone(param []byte, final byte, emit func(Action)) {
 	case final == 'u':
 		e.modified(p.n[0], p.n[1], emit)
 	default:
-		e.press(csiKey(p.n[0], p.n[1], final), emit)
+		e.press(e.dec.withAlt(csiKey(p.n[0], p.n[1], final)), emit)
 	}
 }
 
@@ -293,11 +303,11 @@ func (e *Editor) stepSS3(b byte, emit func(Action)) {
 	default:
 		d.state = ground
 		first := 0
-		if d.n == 1 && d.param[0] >= '0' && d.param[0] <= '9' {
+		if (d.n == 1 || d.n == 3) && d.param[0] >= '0' && d.param[0] <= '9' { // the modifier, alone or after "1;"
 			first = int(d.param[0] - '0')
 		}
 		if !d.paste {
-			e.press(ss3Key(first, b), emit)
+			e.press(d.withAlt(ss3Key(first, b)), emit)
 		}
 	}
 }

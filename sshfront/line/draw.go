@@ -1,7 +1,9 @@
 package line
 
+import "moniker/sshfront/lang"
+
 const (
-	newlineSign = "⏎" // shown for a line break inside a draft
+	newlineSign = "⏎" // ends a row at a line break inside a draft
 	tabSign     = "⇥" // and for a tab
 
 	// On terminals that cut long rows, the editor draws with wrapping off. If the terminal
@@ -30,6 +32,9 @@ const (
 type screen struct {
 	width, height int
 	wide          bool // the terminal draws ambiguous characters in two cells
+	hinted        bool // the last of items is the hint
+	lang          lang.Lang
+	inline        bool // a line break in the draft begins no row, as in release 0.2.0
 	prompt        []byte
 	status        []byte
 	items         []string // items of the status, to fit them again after a resize; nil after SetStatus
@@ -44,6 +49,9 @@ type screen struct {
 	probe         resizeProbe
 	layout        layout
 }
+
+// SetLang sets the language of the editor's own texts, such as the prompt of a search.
+func (e *Editor) SetLang(l lang.Lang) { e.screen.lang = l }
 
 // SetPrompt replaces the prompt. s must be printable text and may contain SGR sequences.
 func (e *Editor) SetPrompt(s string) {
@@ -142,7 +150,7 @@ func (e *Editor) draw(dst []byte) []byte {
 	l := &s.layout
 	above := l.latest + l.pending + l.status
 	row := above + l.row - l.top
-	p := pen{width: s.width, wide: s.wide, stop: above + l.draftRows, rowEnds: s.cursor.rowEnds[:0]}
+	p := pen{width: s.width, wide: s.wide, inline: s.inline, stop: above + l.draftRows, rowEnds: s.cursor.rowEnds[:0]}
 	if p.unbroken = row - 1; s.probe.known() {
 		p.unbroken = -1
 	}
@@ -154,7 +162,7 @@ func (e *Editor) draw(dst []byte) []byte {
 		dst = p.next(dst)
 	}
 	if l.pending > 0 {
-		dst = s.pending.draw(dst, &p, l.pending)
+		dst = s.pending.draw(dst, &p, l.pending, s.lang)
 	}
 	if l.status > 0 {
 		dst, p.col = appendShort(dst, s.status, s.width, s.wide)
@@ -219,6 +227,6 @@ func (s *screen) setSize(width, height int) {
 	}
 	s.width, s.height = min(max(width, 2), 1<<12), min(height, 1<<12)
 	if s.items != nil {
-		s.setStatus(fitItems(s.items, s.keep, s.width, s.wide))
+		s.fitStatus()
 	}
 }

@@ -38,6 +38,11 @@ const (
 	Begin = "\x1b[?2004h"
 	End   = "\x1b[?2004l"
 
+	// SaveTitle puts the window's title on the terminal's stack. RestoreTitle takes it back. It empties
+	// the title first, for terminals without a stack.
+	SaveTitle    = "\x1b[22;0t"
+	RestoreTitle = "\x1b]0;\a\x1b[23;0t"
+
 	// DefaultLimit is the maximum size of a draft in bytes, unless SetLimit sets another.
 	DefaultLimit = 16 << 10
 
@@ -59,6 +64,9 @@ const (
 	Garbled                    // Enter on a line that had invalid UTF-8; Text is its readable part; the draft is now empty
 	Measured                   // the terminal's answer to AppendMeasure; see Wide and NotUTF8
 	Background                 // the terminal's answer to AskBackground; Text is the colour, such as rgb:0000/0000/0000
+	Go                         // Alt-A, or Alt-1 to Alt-9; Text is "a" or the digit; the draft stays
+	Pick                       // Alt-Up, Alt-P and Ctrl-O, with Dir -1; Alt-Down and Alt-N, with Dir 1
+	Escape                     // Esc, unless it has ended a search
 )
 
 // Action is a request to the caller that results from the typed bytes.
@@ -95,7 +103,8 @@ type Editor struct {
 	charset    charset.Decoder // used by an editor of NewPlain
 	history    history
 	search     search
-	draftSet   bool // SetDraft was called after Recall was emitted
+	draftSet   bool   // SetDraft was called after Recall was emitted
+	replaced   uint32 // see Replaced
 	completion completion
 	measuring  bool // the terminal has not answered AppendMeasure
 	notUTF8    bool // the terminal uses another character set
@@ -144,6 +153,12 @@ func (e *Editor) Typed() string {
 // During the action Enter it is about the entered line.
 func (e *Editor) RowsTyped() bool { return e.rows == typedRows }
 
+// Blank reports whether the user has begun no line: the draft is empty, and no search is open.
+func (e *Editor) Blank() bool { return len(e.draft) == 0 && !e.search.open }
+
+// Replaced counts how often the whole draft was replaced: from the history, or by SetDraft.
+func (e *Editor) Replaced() uint32 { return e.replaced }
+
 // Cursor returns the byte offset of the cursor in Draft.
 func (e *Editor) Cursor() int { return e.cursor }
 
@@ -158,6 +173,7 @@ func (e *Editor) SetDraft(s string) {
 
 // replaceDraft makes s the draft. s must be sanitised.
 func (e *Editor) replaceDraft(s string) {
+	e.replaced++
 	e.replace(0, len(e.draft), cut(s, e.limit))
 	e.cursor = len(e.draft)
 	e.overflowed, e.pastedHead, e.rows = false, false, 0

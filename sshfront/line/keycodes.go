@@ -37,6 +37,8 @@ func controlKey(b byte) key {
 		return keyKillEnd
 	case 0x0e:
 		return keyDown
+	case 0x0f:
+		return keyPickOlder
 	case 0x10:
 		return keyUp
 	case 0x12:
@@ -57,6 +59,18 @@ func controlKey(b byte) key {
 	return keyNone
 }
 
+// alt handles Alt with an ASCII character, and reports whether the editor has such a key.
+func (e *Editor) alt(b byte, emit func(Action)) (known bool) {
+	b = byte(unicode.ToLower(rune(b)))
+	if b != 'a' && (b < '1' || b > '9') {
+		e.press(altKey(b), emit)
+		return altKey(b) != keyNone
+	}
+	e.cancelSearch()
+	emit(Action{Kind: Go, Text: string(rune(b))})
+	return true
+}
+
 func altKey(b byte) key {
 	switch b {
 	case 'b':
@@ -65,6 +79,10 @@ func altKey(b byte) key {
 		return keyWordRight
 	case 'd':
 		return keyKillWordRight
+	case 'p':
+		return keyPickOlder
+	case 'n':
+		return keyPickNewer
 	case 0x08, del:
 		return keyKillWordLeft
 	}
@@ -75,11 +93,12 @@ func altKey(b byte) key {
 // screen and the Linux console.
 func csiKey(first, mod int, final byte) key {
 	word := modifiers(mod)&(modAlt|modCtrl) != 0 || mod == 0 && (first == 5 || first == 3)
+	alt := modifiers(mod)&(modAlt|modSuper|modMeta) != 0 || mod == 0 && first == 3 // xterm's Meta has the bit of kitty's Super
 	switch final {
 	case 'A':
-		return keyUp
+		return either(alt, keyPickOlder, keyUp)
 	case 'B':
-		return keyDown
+		return either(alt, keyPickNewer, keyDown)
 	case 'C':
 		return either(word, keyWordRight, keyRight)
 	case 'D':
@@ -96,6 +115,17 @@ func csiKey(first, mod int, final byte) key {
 		return tildeKey(first, 1+modCtrl)
 	}
 	return keyNone
+}
+
+// withAlt returns the key of a sequence that has one more ESC before it, as rxvt and PuTTY send Alt.
+func (d *decoder) withAlt(k key) key {
+	switch {
+	case d.twice && k == keyUp:
+		return keyPickOlder
+	case d.twice && k == keyDown:
+		return keyPickNewer
+	}
+	return k
 }
 
 func tildeKey(first, mod int) key {
@@ -148,12 +178,12 @@ func (e *Editor) modified(code, mod int, emit func(Action)) {
 	case code == del || code == '\b':
 		e.press(either(alt || ctrl, keyKillWordLeft, keyBackspace), emit)
 	case code == esc:
-		e.cancelSearch()
+		e.escape(emit)
 	case code < ' ':
 	case ctrl && !alt:
 		e.ctrl(unicode.ToLower(rune(code)), emit)
 	case alt && !ctrl && code < del:
-		e.press(altKey(byte(unicode.ToLower(rune(code)))), emit)
+		e.alt(byte(code), emit)
 	case alt || ctrl || unicode.In(rune(code), unicode.Co): // kitty sends its other keys as private use characters
 	case mods == modShift:
 		e.insert(unicode.ToUpper(rune(code)), emit)

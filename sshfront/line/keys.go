@@ -26,6 +26,8 @@ const (
 	keySearchOlder // Page Up: shows an older line that contains the draft
 	keySearchNewer // Ctrl-S and Page Down: the next newer one
 	keyCancel      // Ctrl-G: restores the draft from before the search, history or completion
+	keyPickOlder
+	keyPickNewer
 	keyUndo
 	keyEnter
 )
@@ -113,6 +115,10 @@ func (e *Editor) press(k key, emit func(Action)) {
 		e.up(emit)
 	case keyDown:
 		e.down()
+	case keyPickOlder:
+		emit(Action{Kind: Pick, Dir: -1})
+	case keyPickNewer:
+		emit(Action{Kind: Pick, Dir: 1})
 	case keyBackTab:
 		e.complete(-1, emit)
 	case keySearch:
@@ -144,7 +150,7 @@ func (e *Editor) supports(k key) bool {
 	switch k {
 	case keyBackspace, keyKillStart:
 		return true
-	case keyKillBlankLeft, keyKillWordLeft, keyUp, keyDown, keyEnter:
+	case keyKillBlankLeft, keyKillWordLeft, keyUp, keyDown, keyPickOlder, keyPickNewer, keyEnter:
 		return !e.plain
 	}
 	return !e.plain && e.dumb == nil

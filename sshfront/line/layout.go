@@ -22,6 +22,7 @@ type layout struct {
 type pen struct {
 	width, row, col int
 	wide            bool     // the terminal draws ambiguous characters in two cells
+	inline          bool     // see screen
 	stop            int      // row at which writing ends; it is not written
 	unbroken        int      // row that continues in the next one without a line break, or negative
 	rowEnds         []uint16 // end of the text in each finished row
@@ -35,6 +36,9 @@ func (p *pen) advance(w int) {
 	}
 	p.col += w
 }
+
+// endsRow reports whether the next character after c begins a row.
+func (p *pen) endsRow(c byte) bool { return c == '\n' && !p.inline }
 
 // write appends text, starting at offset from, and stops before row p.stop.
 func (p *pen) write(dst, text []byte, from int) []byte {
@@ -53,7 +57,15 @@ func (p *pen) write(dst, text []byte, from int) []byte {
 			dst = p.next(dst)
 		}
 		p.col += w
-		dst = appendShown(dst, text[i:i+n])
+		if dst = appendShown(dst, text[i:i+n]); p.endsRow(text[i]) {
+			if p.row+1 >= p.stop {
+				return dst
+			}
+			if p.row == p.unbroken { // some terminals drop the blanks that would fill it
+				p.unbroken = -1
+			}
+			dst = p.next(dst)
+		}
 		i += n
 	}
 	return dst
@@ -103,7 +115,7 @@ func (e *Editor) trailingBlanks() int {
 // the rows to show: the last rows, or those from the cursor on if it is above them.
 func (e *Editor) measure() layout {
 	l := layout{valid: true}
-	p := pen{width: e.screen.width}
+	p := pen{width: e.screen.width, inline: e.screen.inline}
 	for i := 0; i < len(e.screen.prompt); {
 		n, w := cluster(e.screen.prompt, i, e.screen.wide)
 		p.advance(w)
@@ -116,6 +128,9 @@ func (e *Editor) measure() layout {
 		p.advance(w)
 		if i >= e.cursor && !found {
 			found, l.row, l.col = true, p.row, p.col-w
+		}
+		if p.endsRow(e.draft[i]) {
+			p.row, p.col = p.row+1, 0
 		}
 		i += n
 		l.wide = l.wide || w > 1
@@ -137,7 +152,7 @@ func (e *Editor) findTop(l *layout) {
 	if l.top == 0 {
 		return
 	}
-	p := pen{width: e.screen.width}
+	p := pen{width: e.screen.width, inline: e.screen.inline}
 	l.promptFrom, l.draftFrom = len(e.screen.prompt), len(e.draft)
 	for i := 0; i < len(e.screen.prompt); {
 		n, w := cluster(e.screen.prompt, i, e.screen.wide)
@@ -152,6 +167,9 @@ func (e *Editor) findTop(l *layout) {
 		if p.advance(w); p.row >= l.top {
 			l.draftFrom = i
 			return
+		}
+		if p.endsRow(e.draft[i]) {
+			p.row, p.col = p.row+1, 0
 		}
 		i += n
 	}

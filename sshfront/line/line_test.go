@@ -120,7 +120,7 @@ func TestPasteOfSeveralLinesIsOneMessage(t *testing.T) {
 	d := newTerminal(t, 40, 6, "> ")
 	defer d.close()
 	d.press("\x1b[200~one\r\ttwo\r\nthree\x1b[31m\x03\x1b[201~")
-	d.shows(0, 16, "> one⏎⇥two⏎three")
+	d.shows(2, 5, "> one⏎", "⇥two⏎", "three")
 	if len(d.acts) > 0 {
 		t.Errorf("actions %v inside a paste, want none", d.acts)
 	}
@@ -185,11 +185,6 @@ func TestWordKeys(t *testing.T) {
 }
 
 func TestLoneEscDropsNoText(t *testing.T) {
-	e := New(80, 24)
-	e.Feed([]byte("\x1bhello"), func(Action) {})
-	if got := e.Draft(); got != "hello" {
-		t.Errorf("Esc, hello in one piece: %q", got)
-	}
 	for _, text := range []string{"bob", "Oh", "[x]", "d", "]p", "Pf"} {
 		e := New(80, 24)
 		e.Feed([]byte{esc}, func(Action) {})

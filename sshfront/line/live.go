@@ -1,5 +1,7 @@
 package line
 
+import "strings"
+
 // Live is what an editor shows below the scrollback, and what was typed into it. With it,
 // another editor in another process can continue at the same terminal.
 type Live struct {
@@ -11,7 +13,8 @@ type Live struct {
 	Pending []string `json:"pending,omitempty"`
 	Older   int      `json:"older,omitempty"` // pending rows that are only counted
 	Draft   string   `json:"draft"`
-	Cursor  int      `json:"cursor"` // as a byte offset in Draft
+	Cursor  int      `json:"cursor"`         // as a byte offset in Draft
+	Rows    bool     `json:"rows,omitempty"` // Draft has line breaks, and each begins a row; release 0.2.0 draws them in one run
 	// What was typed last: a paste is open, it was CR, or the draft has a byte that is no UTF-8 or
 	// begins with pasted text.
 	Paste   bool `json:"paste,omitempty"`
@@ -27,6 +30,7 @@ func (e *Editor) Live() Live {
 		Width: s.width, Height: s.height, Prompt: string(s.prompt), Status: string(s.status), Older: s.pending.older,
 		Draft: e.Draft(), Cursor: e.cursor, Paste: e.dec.paste, CR: e.dec.cr, Garbled: e.dec.invalid, Head: e.pastedHead,
 	}
+	l.Rows = !s.inline && strings.Contains(l.Draft, "\n")
 	for _, row := range s.latest {
 		l.Latest = append(l.Latest, string(row))
 	}
@@ -56,6 +60,7 @@ func Follow(l Live) *Editor {
 	e.SetPrompt(l.Prompt)
 	e.SetStatus(l.Status)
 	s := &e.screen
+	s.inline = !l.Rows && strings.Contains(l.Draft, "\n")
 	for _, row := range l.Latest {
 		s.latest = append(s.latest, []byte(row))
 	}

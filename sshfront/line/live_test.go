@@ -49,3 +49,11 @@ func TestHalfAKeyIsNotAtRest(t *testing.T) {
 		}
 	}
 }
+
+// A node of release 0.2.0 draws line breaks within a row, so that erasing a row for each would erase messages.
+func TestFollowerErasesOnlyWhatAnEarlierReleaseDrew(t *testing.T) {
+	e := Follow(Live{Width: 40, Height: 10, Prompt: "> ", Draft: "a\nb\nc", Cursor: 5})
+	if got := string(e.AppendClear(nil)); got != "\r"+eraseBelow {
+		t.Errorf("it erases by %q", got)
+	}
+}

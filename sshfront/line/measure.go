@@ -34,7 +34,7 @@ func (e *Editor) measured(cells int, emit func(Action)) {
 	if wide := cells == 3; wide != e.screen.wide {
 		e.screen.wide = wide
 		if e.screen.items != nil {
-			e.screen.setStatus(fitItems(e.screen.items, e.screen.keep, e.screen.width, wide))
+			e.screen.fitStatus()
 		}
 		e.screen.markDirty(changed)
 	}

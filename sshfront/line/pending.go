@@ -3,8 +3,9 @@ package line
 import (
 	"bytes"
 	"slices"
-	"strconv"
 	"strings"
+
+	"moniker/sshfront/lang"
 )
 
 const (
@@ -15,9 +16,8 @@ const (
 
 // pending holds the lines that are not sent yet. They are shown above the status row.
 type pending struct {
-	rows    [][]byte // the newest rows, oldest first
-	older   int      // number of older rows that are not kept
-	summary []byte   // reused buffer for the row " and N more"
+	rows  [][]byte // the newest rows, oldest first
+	older int      // number of older rows that are not kept
 }
 
 // SetPending replaces the rows above the status row. They are lines that the user entered and
@@ -68,13 +68,11 @@ func (s *screen) shareRows(l *layout, need int) {
 }
 
 // draw appends n rows.
-func (p *pending) draw(dst []byte, to *pen, n int) []byte {
+func (p *pending) draw(dst []byte, to *pen, n int, l lang.Lang) []byte {
 	skip := len(p.rows) - n
 	if total := p.older + skip; n > 1 && total > 0 {
 		skip++
-		p.summary = strconv.AppendInt(append(p.summary[:0], " and "...), int64(total+1), 10)
-		p.summary = append(p.summary, " more"...)
-		dst = to.appendRow(dst, p.summary)
+		dst = to.appendRow(dst, []byte(l.Text(" and %d more", total+1)))
 	}
 	for _, r := range p.rows[skip:] {
 		dst = to.appendRow(dst, r)

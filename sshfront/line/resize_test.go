@@ -142,7 +142,7 @@ func TestFinishedLinesSurviveAnyResize(t *testing.T) {
 				}
 				s.redraw()
 			default:
-				s.press(rapid.SampledFrom([]string{"a", "aaaaaaaaaaaaaaa", "a a     ", "\x01", "\x05", "\x02", "\x7f", "\r"}).Draw(rt, "key"))
+				s.press(rapid.SampledFrom([]string{"a", "aaaaaaaaaaaaaaa", "a a     ", "\x01", "\x05", "\x02", "\x7f", "\r", "\n"}).Draw(rt, "key"))
 			}
 			s.check(rt)
 		}

@@ -163,7 +163,9 @@ func (p *screenModel) draft(prompt, draft string, cur int) (rows []string, row, 
 		if at >= cur && row < 0 {
 			row, col = len(rows), width-w
 		}
-		at += len(g.Value())
+		if at += len(g.Value()); g.Value() == "\n" {
+			rows, line, width = append(rows, line), "", 0
+		}
 	}
 	if width == p.w {
 		rows, line, width = append(rows, line), "", 0

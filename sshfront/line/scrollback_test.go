@@ -32,6 +32,7 @@ type terminalKind struct {
 }
 
 func (f *scrollTerminal) write(b []byte) {
+	b = bytes.ReplaceAll(b, []byte(newlineSign), []byte("$")) // a cell has one byte
 	for i := 0; i < len(b); i++ {
 		switch c := b[i]; c {
 		case '\r':
@@ -275,7 +276,7 @@ func (s *resizeFixture) check(t interface {
 	for i := range max(len(want), len(got)-from) {
 		have, w := strings.TrimRight(string(got[from+i]), " "), ""
 		if i < len(want) {
-			w = strings.TrimRight(want[i], " ")
+			w = strings.ReplaceAll(strings.TrimRight(want[i], " "), newlineSign, "$")
 		}
 		if have != w {
 			t.Fatalf("row %d is %q, want %q of %q\n%s", i, have, w, want, s.text())

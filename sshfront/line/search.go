@@ -56,13 +56,22 @@ func (e *Editor) cancelSearch() {
 	}
 }
 
+// escape handles the key Esc.
+func (e *Editor) escape(emit func(Action)) {
+	if e.search.open {
+		e.cancelSearch()
+	} else {
+		emit(Action{Kind: Escape})
+	}
+}
+
 // showQuery updates the prompt.
 func (e *Editor) showQuery() {
-	what := "search"
+	prompt := e.screen.lang.Text("search [%s]: ", e.search.query)
 	if len(e.search.query) > 0 && e.history.back == 0 {
-		what = "not found"
+		prompt = e.screen.lang.Text("not found [%s]: ", e.search.query)
 	}
-	e.screen.prompt = append(append([]byte(what+" ["), e.search.query...), "]: "...)
+	e.screen.prompt = []byte(prompt)
 	e.screen.markDirty(changed)
 }
 

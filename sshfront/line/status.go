@@ -8,6 +8,7 @@ import (
 const (
 	statusHead = " "
 	statusSep  = " | "
+	hintGap    = 3 // cells before the hint, at least
 )
 
 // SetStatus replaces the status row, or removes it if s is empty. s must be printable text and
@@ -24,9 +25,33 @@ func (e *Editor) SetStatus(s string) {
 // If the terminal is too narrow, now or after a resize, items are left out from the right and
 // the row ends in "...". The item with index keep is left out last, and is cut only if it does
 // not fit on its own. If keep is not a valid index, no item has this priority.
-func (e *Editor) SetStatusItems(items []string, keep int) {
-	e.screen.items, e.screen.keep = append(e.screen.items[:0:0], items...), keep
-	e.screen.setStatus(fitItems(items, keep, e.screen.width, e.screen.wide))
+func (e *Editor) SetStatusItems(items []string, keep int) { e.SetStatusHinted(items, keep, "") }
+
+// SetStatusHinted is SetStatusItems with a hint, which stands at the right end of the row if the items
+// leave room for it.
+func (e *Editor) SetStatusHinted(items []string, keep int, hint string) {
+	s := &e.screen
+	s.items, s.keep, s.hinted = append(s.items[:0:0], items...), keep, hint != "" && len(items) > 0
+	if s.hinted {
+		s.items = append(s.items, hint)
+	}
+	s.fitStatus()
+}
+
+// fitStatus makes the status row from its items. The last cell stays free of the hint, because some
+// terminals wrap a full row.
+func (s *screen) fitStatus() {
+	items, hint := s.items, ""
+	if s.hinted {
+		items, hint = items[:len(items)-1], items[len(items)-1]
+	}
+	row := fitItems(items, s.keep, s.width, s.wide)
+	if hint != "" && !strings.HasSuffix(row, dots) {
+		if _, used, all := fitCells([]byte(row+hint), s.width-1-hintGap, s.wide); all {
+			row += strings.Repeat(" ", s.width-1-used) + hint
+		}
+	}
+	s.setStatus(row)
 }
 
 func (s *screen) setStatus(text string) {

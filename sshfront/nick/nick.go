@@ -8,7 +8,6 @@
 package nick
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"unicode"
@@ -21,6 +20,8 @@ import (
 	"golang.org/x/text/unicode/norm"
 	"golang.org/x/text/unicode/rangetable"
 	"golang.org/x/text/width"
+
+	"moniker/sshfront/lang"
 )
 
 const (
@@ -36,9 +37,6 @@ const (
 	maxMarks = 3            // maximum number of marks on one letter
 
 	unicodeVersion = "15.0.0"
-
-	// hint ends each error that says what is wrong with a name.
-	hint = "Use 1 to 24 letters or digits, and - _ . between them."
 )
 
 // Name holds the forms in which a name is shown and compared.
@@ -66,7 +64,7 @@ func Alike(a, b Name) bool {
 // and Parse(n.Key).Key is n.Key. Parse is safe for concurrent use.
 func Parse(s string) (Name, error) {
 	if len(s) > maxInput {
-		return Name{}, errors.New("That name is too long. " + hint)
+		return Name{}, withHint(lang.New("That name is too long."))
 	}
 	display, err := normalize(s)
 	if err != nil {
@@ -95,11 +93,11 @@ func Parse(s string) (Name, error) {
 // a character.
 func normalize(s string) (string, error) {
 	if !utf8.ValidString(s) {
-		return "", errors.New("That name is not valid text. " + hint)
+		return "", withHint(lang.New("That name is not valid text."))
 	}
 	s = norm.NFC.String(width.Fold.String(s))
 	if s == "" {
-		return "", errors.New("A name cannot be empty. " + hint)
+		return "", withHint(lang.New("A name cannot be empty."))
 	}
 	letters, before, err := checkLetters(s)
 	if err != nil {
@@ -114,7 +112,7 @@ func normalize(s string) (string, error) {
 	case isSeparator(before):
 		return "", errAtEdge(before)
 	case onlyStrokes(s):
-		return "", fmt.Errorf("A name cannot consist only of strokes such as %q. "+hint, string(first))
+		return "", withHint(lang.New("A name cannot consist only of strokes such as %q.", string(first)))
 	}
 	return s, nil
 }
@@ -199,7 +197,7 @@ func dropHiddenMarks(s string) string {
 
 // errNotAllowed returns the error for a character that names cannot contain.
 func errNotAllowed(r rune) error {
-	return &Error{"%s cannot be in a name. " + hint, quoteRune(r)}
+	return &Error{"%s cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.", quoteRune(r)}
 }
 
 // Error is an error of Parse with a text that can be translated: the English sentence, with a
@@ -208,13 +206,21 @@ type Error struct{ Format, About string }
 
 func (e *Error) Error() string { return fmt.Sprintf(e.Format, e.About) }
 
+// In returns the error in a language.
+func (e *Error) In(l lang.Lang) string { return l.Text(e.Format, e.About) }
+
+// withHint adds to what is wrong with a name how names are made.
+func withHint(wrong *lang.Phrase) error {
+	return lang.New("%s Use 1 to 24 letters or digits, and - _ . between them.", wrong)
+}
+
 // errCannotFollow returns the error for a mark or sign that does not belong to the character
 // before it, or is at the start (before is 0).
 func errCannotFollow(r, before rune) error {
 	if before == 0 {
-		return fmt.Errorf("%s cannot be first in a name. "+hint, quoteRune(r))
+		return withHint(lang.New("%s cannot be first in a name.", quoteRune(r)))
 	}
-	return fmt.Errorf("%s cannot follow %s in a name. "+hint, quoteRune(r), quoteRune(before))
+	return withHint(lang.New("%s cannot follow %s in a name.", quoteRune(r), quoteRune(before)))
 }
 
 // quoteRune returns a character in quotes. A character that is invisible or changes how the
@@ -232,7 +238,7 @@ func quoteRune(r rune) string {
 }
 
 func errAtEdge(r rune) error {
-	return fmt.Errorf("%q cannot be first or last in a name. "+hint, string(r))
+	return withHint(lang.New("%q cannot be first or last in a name.", string(r)))
 }
 
 func errTooLong(s string) error {
@@ -243,9 +249,9 @@ func errTooLong(s string) error {
 		}
 	}
 	if n <= MaxLetters {
-		return errors.New("That name is too long. " + hint)
+		return withHint(lang.New("That name is too long."))
 	}
-	return fmt.Errorf("That name has %d letters. "+hint, n)
+	return withHint(lang.New("That name has %d letters.", n))
 }
 
 // explainPRECIS returns the error for a name that PRECIS rejects and that passed all other
@@ -262,16 +268,16 @@ func explainPRECIS(s string) error {
 	}
 	switch {
 	case left && right:
-		return errors.New("A name cannot mix letters that are written from left to right and from right to left.")
+		return lang.New("A name cannot mix letters that are written from left to right and from right to left.")
 	case right:
-		return errors.New("A name that is written from right to left must start with a letter, end with a letter or digit, and have digits of one kind only.")
+		return lang.New("A name that is written from right to left must start with a letter, end with a letter or digit, and have digits of one kind only.")
 	}
 	for _, r := range s {
 		if _, err := precis.UsernameCaseMapped.String("a" + string(r)); err != nil {
 			return errNotAllowed(r)
 		}
 	}
-	return errors.New("That name is not allowed. " + hint)
+	return withHint(lang.New("That name is not allowed."))
 }
 
 func rightToLeft(r rune) bool {

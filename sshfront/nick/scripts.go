@@ -1,9 +1,10 @@
 package nick
 
 import (
-	"fmt"
 	"slices"
 	"unicode"
+
+	"moniker/sshfront/lang"
 )
 
 // CheckScripts returns an error if n mixes scripts in a way in which no language is written, so that
@@ -32,7 +33,7 @@ func CheckScripts(n Name) error {
 // errMixed returns the error for two letters that no language has. The number tells a foreign one
 // from the usual one that it may look like.
 func errMixed(foreign, usual rune) error {
-	return fmt.Errorf("%s (U+%04X) and %s are letters of different alphabets. Use one alphabet for a name.", quoteRune(foreign), foreign, quoteRune(usual))
+	return lang.New("%s (U+%04X) and %s are letters of different alphabets. Use one alphabet for a name.", quoteRune(foreign), foreign, quoteRune(usual))
 }
 
 // writtenTogether reports whether there is a language that is written in both scripts.

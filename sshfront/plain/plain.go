@@ -19,6 +19,7 @@ import (
 	"strings"
 
 	"moniker/sshfront/charset"
+	"moniker/sshfront/lang"
 )
 
 const (
@@ -99,8 +100,11 @@ type UnreadableError struct {
 	Text string // with U+FFFD for these bytes
 }
 
-func (e UnreadableError) Error() string {
-	return fmt.Sprintf("line %d is neither UTF-8 nor UTF-16 text: %.60q. To convert a file: iconv -f CHARSET -t UTF-8 FILE", e.Line, e.Text)
+func (e UnreadableError) Error() string { return e.In(lang.English) }
+
+// In returns the error in a language.
+func (e UnreadableError) In(l lang.Lang) string {
+	return l.Text("line %d is neither UTF-8 nor UTF-16 text: %.60q. To convert a file: iconv -f CHARSET -t UTF-8 FILE", e.Line, e.Text)
 }
 
 // FirstUnreadable finds the first line with the byte Unreadable in the result of a Decoder.

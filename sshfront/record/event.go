@@ -12,7 +12,9 @@ const (
 	Message      = "message"         // in a room, or in private if To is set; in a history it may be edited or deleted
 	Edited       = "edited"          // message Of is Text now
 	Deleted      = "deleted"         // message Of was deleted, by By if not by its author
-	Cleared      = "cleared"         // the newest Text messages of the user in Room were deleted, by By
+	Cleared      = "cleared"         // Text messages of the user in Room were deleted, by By: the newest, and from level 3 on all
+	Forgotten    = "forgotten"       // the user was erased, with their messages, conversations and reactions
+	RoomDeleted  = "room deleted"    // all messages of Room were erased, by By
 	Reacted      = "reacted"         // with Text, to message Of by To
 	Unreacted    = "unreacted"       // that reaction was removed
 	Joined       = "joined"          // Room
@@ -28,6 +30,7 @@ const (
 	ReadOnly     = "read-only"       // only the operators of Room may write there
 	Writable     = "writable"        // Room is not read-only
 	Slow         = "slow"            // the interval in Room is For now; none: slow mode is off
+	Retention    = "retention"       // Room keeps messages for For now, or not at all if Text is "nothing"; neither: as the cluster does
 	RoomGiven    = "room given"      // the user runs Room
 	RoomTaken    = "room taken"      // the user does not run Room any more
 	Invited      = "invited"         // To, to Room
@@ -55,6 +58,7 @@ type Event struct {
 	Private   bool        `json:"private,omitempty"` // it happened between two users
 	Text      string      `json:"text,omitempty"`
 	Emote     bool        `json:"emote,omitempty"` // sent with /me
+	Here      bool        `json:"here,omitempty"`  // its @here has alerted the room
 	Edited    bool        `json:"edited,omitempty"`
 	Deleted   bool        `json:"deleted,omitempty"`
 	Reactions []Reaction  `json:"reactions,omitempty"`
@@ -67,7 +71,26 @@ type Event struct {
 	Reason    string      `json:"reason,omitempty"` // as the operator gave it
 	For       int64       `json:"for_ms,omitempty"` // the duration; absent: unlimited
 	Events    int         `json:"events,omitempty"` // how many were skipped
+
+	ReplyTo      ID          `json:"reply_to,omitzero"`        // the message that this one answers
+	ReplyToOwner id.Identity `json:"reply_to_owner,omitempty"` // its author
+	Quote        Quote       `json:"quote,omitzero"`           // its beginning; it depends on the reader, so the caller sets it
 }
+
+// Quote is the beginning of the message that a reply answers, as it is now.
+type Quote struct {
+	Nick    string `json:"nick,omitempty"`
+	Text    string `json:"text,omitempty"`
+	Emote   bool   `json:"emote,omitempty"`
+	Cut     bool   `json:"cut,omitempty"`     // the message is longer
+	Missing string `json:"missing,omitempty"` // why there is no text: Deleted, Ignored or NotKept
+}
+
+// Reasons for a quote without text, beside Deleted.
+const (
+	Ignored = "ignored"  // the reader ignores its author
+	NotKept = "not kept" // the history has dropped it
+)
 
 // Reaction is a reaction to a message, and who reacted with it.
 type Reaction struct {
@@ -79,9 +102,11 @@ type Reaction struct {
 func OfMessage(place string, m history.Message) Event {
 	e := Event{
 		Event: Message, ID: ID(m.ID), Time: Time(m.Wall), Nick: m.Nick, Owner: m.From, To: m.ToNick, ToOwner: m.To,
-		Text: m.Text, Emote: m.Emote, Edited: m.Edited && !m.Deleted(), Deleted: m.Deleted(),
+		Text: m.Text, Emote: m.Emote, Here: m.Here, Edited: m.Edited && !m.Deleted(), Deleted: m.Deleted(),
 	}
-	e.in(place)
+	if e.in(place); !m.Deleted() {
+		e.ReplyTo, e.ReplyToOwner = ID(m.ReplyTo), m.Answers
+	}
 	for _, r := range m.Reactions {
 		e.Reactions = append(e.Reactions, Reaction{r.Text, r.Who})
 	}
@@ -98,12 +123,18 @@ func OfEvent(e *turn.Event, reader id.Identity) (Event, bool) {
 	}
 	r := Event{
 		Event: name, ID: ID(e.ID), Time: Time(e.Wall), Nick: e.Nick, Owner: e.Identity, To: e.ToNick, ToOwner: e.To,
-		Text: e.Text, Emote: e.Emote, Of: ID(e.Of), By: e.By, ByNick: e.ByNick, Why: Cause(e.Why), For: e.For.Milliseconds(),
+		Text: e.Text, Emote: e.Emote, Here: e.Here, Of: ID(e.Of), By: e.By, ByNick: e.ByNick, Why: Cause(e.Why), For: e.For.Milliseconds(),
 	}
 	r.in(e.Place)
 	switch e.Kind {
+	case turn.Said:
+		r.Of, r.ReplyTo, r.ReplyToOwner = ID{}, r.Of, e.Answers
 	case turn.Renamed:
 		r.Old = e.Old
+	case turn.RoomRetained:
+		if e.For == room.KeepsNothing {
+			r.Text = "nothing"
+		}
 	case turn.BotCalled:
 		r.Command = e.Key
 	case turn.Amended:
@@ -136,6 +167,10 @@ func nameOf(e *turn.Event, reader id.Identity) string {
 		return Edited
 	case turn.Cleared:
 		return Cleared
+	case turn.Forgotten:
+		return Forgotten
+	case turn.RoomDeleted:
+		return RoomDeleted
 	case turn.Reacted:
 		return Reacted
 	case turn.Unreacted:
@@ -166,6 +201,8 @@ func nameOf(e *turn.Event, reader id.Identity) string {
 		return Writable
 	case turn.RoomSlowed:
 		return Slow
+	case turn.RoomRetained:
+		return Retention
 	case turn.RoomGiven:
 		return RoomGiven
 	case turn.RoomTaken:
@@ -239,6 +276,10 @@ func Cause(w turn.Why) string {
 		return "renamed by an operator"
 	case turn.ForCommand:
 		return "for a command"
+	case turn.Erased:
+		return "erased"
+	case turn.RoomGone:
+		return "room deleted"
 	}
 	return ""
 }

@@ -5,6 +5,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/profile"
+	"moniker/fsm/room"
 )
 
 // User is a name and its owner.
@@ -16,7 +17,7 @@ type User struct {
 	Away     *int64      `json:"away_ms"` // how long its owner has been away; null: they are not
 }
 
-// Session is a session of a user.
+// Session is a session of a user, other than a command.
 type Session struct {
 	Node  string `json:"node"`
 	Since Time   `json:"since"`
@@ -29,7 +30,7 @@ func OfName(st *fsm.State, n lease.Status) User {
 	if a, is := st.Away(n.Owner); is {
 		u.Away = new(st.Time().Sub(a.At).Milliseconds())
 	}
-	for _, sid := range n.Live {
+	for _, sid := range st.Lease().Connections(n.Live) {
 		row, _ := st.Lease().Session(sid)
 		u.Sessions = append(u.Sessions, Session{Node: st.NodeName(sid.Incarnation), Since: Time(row.Wall)})
 	}
@@ -88,10 +89,14 @@ type Room struct {
 	Room      string `json:"room"`
 	Topic     string `json:"topic,omitempty"`
 	Members   int    `json:"members"`
-	Connected int    `json:"connected"` // members who have a session; the caller counts them
+	Connected int    `json:"connected"` // members who are connected; the caller counts them
 	Private   bool   `json:"private,omitempty"`
 	ReadOnly  bool   `json:"read_only,omitempty"` // only its operators write
+	Keeps     *int64 `json:"keeps_ms,omitempty"`  // see KeepsOf
 	Joined    bool   `json:"joined"`              // the reader is a member
+	Unread    int    `json:"unread,omitempty"`    // messages that the reader has not read; the caller counts them
+	Mentions  int    `json:"mentions,omitempty"`  // how many of those are meant for the reader
+	More      bool   `json:"more,omitempty"`      // there are unread messages, or may be, that are not counted
 }
 
 // OfRoom returns a room. It reports false if there is none that reader may know of. Connected is
@@ -103,6 +108,15 @@ func OfRoom(st *fsm.State, name string, reader id.Identity) (Room, bool) {
 	}
 	return Room{
 		Room: name, Topic: r.Topic.Text, Members: st.Rooms().Size(name), Private: r.Private, ReadOnly: r.ReadOnly,
-		Joined: st.Rooms().In(name, reader),
+		Keeps: KeepsOf(r), Joined: st.Rooms().In(name, reader),
 	}, true
+}
+
+// KeepsOf returns how many milliseconds a room keeps its messages. It is 0 if it keeps nothing, and nil if it
+// has no age of its own.
+func KeepsOf(r room.Room) *int64 {
+	if r.Keeps == 0 {
+		return nil
+	}
+	return new(r.Keeps.Milliseconds())
 }

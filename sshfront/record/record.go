@@ -10,12 +10,12 @@
 package record
 
 import (
-	"errors"
 	"strconv"
 	"strings"
 	"time"
 
 	"moniker/fsm/id"
+	"moniker/sshfront/lang"
 )
 
 // ID is the stable ID of an event: "1042-1" is the first event of log entry 1042. Later events
@@ -47,7 +47,7 @@ func (i *ID) UnmarshalText(text []byte) error {
 	index, err := strconv.ParseUint(entry, 10, 64)
 	sub, err2 := strconv.ParseUint(number, 10, 32)
 	if err != nil || err2 != nil {
-		return errors.New("an ID of an event is two numbers, such as 1042-1")
+		return lang.New("an ID of an event is two numbers, such as 1042-1")
 	}
 	*i = ID{Index: id.Index(index), Sub: uint32(sub)}
 	return nil

@@ -141,6 +141,8 @@ func TestEveryEventIsShownOrLeftOutOnPurpose(t *testing.T) {
 		turn.OperatorAdded, turn.OperatorRemoved, turn.TokenMade, turn.TokenSpent, turn.TokenRevoked, turn.LevelRaised, turn.ActBegun,
 		turn.Graced, turn.Freed, turn.Reserved, turn.Registered, turn.NotRegistered, turn.NameRefused, turn.NamePermitted,
 		turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged, turn.KeyAdded, turn.KeyRemoved, turn.Allowed, turn.NotAllowed,
+		turn.Expired,
+		turn.ClosedDeleted,
 	}
 	schema, err := os.ReadFile("../bot/schema.json")
 	if err != nil {
@@ -155,7 +157,7 @@ func TestEveryEventIsShownOrLeftOutOnPurpose(t *testing.T) {
 			t.Errorf("the schema lacks the event %q", e.Event)
 		}
 	}
-	for why := turn.WasFree; why <= turn.ForCommand; why++ {
+	for why := turn.WasFree; why <= turn.RoomGone; why++ {
 		if Cause(why) == "" {
 			t.Errorf("reason %d has no text", why)
 		}

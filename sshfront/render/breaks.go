@@ -29,6 +29,15 @@ func lastBreak(s string, n int) int {
 	return last
 }
 
+// Pieces splits a word where rows may end inside it, which is only beside wide characters.
+func Pieces(word string) (all []string) {
+	for word != "" {
+		n := firstBreak(word)
+		all, word = append(all, word[:n]), word[n:]
+	}
+	return all
+}
+
 // firstBreak returns the first offset in s at which a row may end, or the length of s.
 func firstBreak(s string) int {
 	at := 0

@@ -40,6 +40,10 @@ type Said struct {
 	Text  string
 	Note  string // a remark of the server after the text
 
+	// A reply has the text of the message that it answers, and the name of its author. Without a name,
+	// Quote says why there is no text.
+	Quote, QuoteBy string
+
 	Verbatim bool // the text is shown without markup and emoji, whatever the reader's settings
 }
 
@@ -95,6 +99,11 @@ func (s *Said) draw(dst []byte, st *Style, mark byte, own bool) []byte {
 	style := *st
 	if s.Verbatim {
 		style.NoMarkdown, style.NoEmoji = true, true
+	}
+	if s.QuoteBy != "" {
+		dst = quoteRow(dst, style, s.Clock, s.QuoteBy+": "+s.Quote)
+	} else if s.Quote != "" {
+		dst = quoteRow(dst, style, s.Clock, s.Quote)
 	}
 	return Message(dst, style, s.Clock, mark, s.Name, color, s.Text, s.Note, own)
 }

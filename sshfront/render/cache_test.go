@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"moniker/sshfront/lang"
 	"moniker/sshfront/markup"
 )
 
@@ -30,12 +31,14 @@ func randomField(r *rand.Rand, name string) any {
 		return Ground(r.IntN(3))
 	case "Stamps":
 		return Stamps(r.IntN(len(ClockStyles())))
-	case "Name":
+	case "Name", "Keywords":
 		return []string{"", "alice", "bob"}[r.IntN(3)]
 	case "Words":
 		return [][]string{nil, nil, {"disk"}, {"so", "DISK"}}[r.IntN(4)]
 	case "Reader":
 		return []*markup.Reader{nil, reader, other}[r.IntN(3)]
+	case "Lang":
+		return []lang.Lang{"", lang.English, lang.Chinese}[r.IntN(3)]
 	case "Zone":
 		return zones[r.IntN(len(zones))]
 	}
@@ -124,8 +127,8 @@ func TestStyleKeyHasAllFieldsOfStyle(t *testing.T) {
 	var names []string
 	for i := range reflect.TypeFor[Style]().NumField() {
 		switch name := reflect.TypeFor[Style]().Field(i).Name; name {
-		case "Name", "Words": // only matter for messages that are not cached
-		case "Zone": // only matters for the clock, which is part of Said
+		case "Name", "Keywords", "Words": // only matter for messages that are not cached
+		case "Zone", "Lang": // only matter for the clock, which is part of Said
 		default:
 			names = append(names, strings.ToLower(name))
 		}

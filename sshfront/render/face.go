@@ -41,16 +41,17 @@ func (st Style) appendFace(dst []byte, f markup.Face) []byte {
 	return dst
 }
 
-// boldLines returns lines in which name is bold where it is a mention, and words are bold
+// boldLines returns lines in which the mentions that search finds are bold, and words are bold
 // everywhere. It does not change the given lines, because other readers share them. The work
 // depends on the length of the lines, not on the number of matches.
-func boldLines(lines []markup.Line, name string, words []string) []markup.Line {
+func boldLines(lines []markup.Line, search MentionSearch, words []string) []markup.Line {
 	lines = slices.Clone(lines)
 	for i := range lines {
 		l := &lines[i]
 		bold := make([]bool, len(l.Text))
 		if l.Indent == 0 { // else it is a line of a code block
-			for from, to := range (&MentionSearch{Name: name}).all(l.Text, false, nil) {
+			inLine := search
+			for from, to := range inLine.all(l.Text, false, nil) {
 				setAll(bold[from:to])
 			}
 		}

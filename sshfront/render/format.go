@@ -4,6 +4,8 @@ import (
 	"hash/fnv"
 	"strconv"
 	"time"
+
+	"moniker/sshfront/lang"
 )
 
 // ColorOf returns the colour of an identity. It is always the same, on every node.
@@ -61,25 +63,10 @@ func twoUnits(a int, unitA string, b int, unitB string) string {
 }
 
 // Thousands formats n with a comma every three digits: 18,231.
-func Thousands(n int64) string {
-	s := strconv.FormatInt(n, 10)
-	sign := ""
-	if n < 0 {
-		sign, s = "-", s[1:]
-	}
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return sign + s
-}
+func Thousands(n int64) string { return lang.Thousands(n) }
 
 // Plural formats n and a noun: 1 line, 2,000 lines.
-func Plural(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return Thousands(int64(n)) + " " + what + "s"
-}
+func Plural(n int, what string) string { return lang.Count(n, what).In(lang.English) }
 
 // Clock formats t in the reader's time zone for use in a sentence. The day is included if it
 // is not today's: 10:31, Tue 10:31 within six days, else 6 Jan 10:31. The time before a line
@@ -104,9 +91,9 @@ func (st Style) clock(t, now time.Time, layout string) string {
 	case days == 0:
 		return t.Format(layout)
 	case days > 0 && days < 7:
-		return t.Format("Mon " + layout)
+		return st.Lang.Time(t, "Mon "+layout)
 	}
-	return t.Format("2 Jan " + layout)
+	return st.Lang.Time(t, "2 Jan "+layout)
 }
 
 // Day returns the number of the calendar day of t in the reader's time zone.
@@ -116,9 +103,9 @@ func (st Style) Day(t time.Time) int64 { return dayNumber(st.local(t)) }
 func (st Style) DayName(t, now time.Time) string {
 	t, now = st.local(t), st.local(now)
 	if t.Year() != now.Year() {
-		return t.Format("Mon 2 Jan 2006")
+		return st.Lang.Time(t, "Mon 2 Jan 2006")
 	}
-	return t.Format("Mon 2 Jan")
+	return st.Lang.Time(t, "Mon 2 Jan")
 }
 
 func (st Style) local(t time.Time) time.Time {

@@ -26,10 +26,13 @@ const (
 	maxExamined = 1 << 20 // bytes of texts that have the letters of the name
 )
 
-// MentionSearch looks for a name in many texts, with one bound on the work for all of them. Past the
-// bound, every text that has the letters of the name counts, so that no mention is missed.
+// MentionSearch looks for a name in many texts, with bounds on the work for all of them. Past maxLookups
+// no other name counts as present. Past maxExamined the letters of the name count unless they are inside a
+// Latin word, so that no mention is missed.
 type MentionSearch struct {
 	Name              string
+	Keywords          string // further words that count as the name does, separated by blanks
+	NeedsSign         bool   // only @name counts, and not in code
 	lookups, examined int
 }
 
@@ -41,42 +44,54 @@ func (s *MentionSearch) In(text string, verbatim bool, present func(longer strin
 	return false
 }
 
-func (s *MentionSearch) spent() bool { return s.lookups > maxLookups || s.examined > maxExamined }
+func (s *MentionSearch) spent() bool { return s.examined > maxExamined }
 
-// all yields the start and end of each mention in text. Its work is linear in the text.
+// all yields the start and end of each mention in text, first those of the name and then those of each
+// keyword. Its work for each is linear in the text.
 func (s *MentionSearch) all(text string, verbatim bool, present func(string) bool) iter.Seq2[int, int] {
 	return func(yield func(from, to int) bool) {
-		from, to := find(text, s.Name, 0)
-		if from < 0 { // so it is with nearly all texts
-			return
-		}
-		known := func(name string) bool {
-			if present == nil {
-				return false
-			}
-			s.lookups++
-			return !s.spent() && present(name)
-		}
-		var code, links, addresses []markup.Span
-		if s.examined += len(text); !s.spent() {
-			links, addresses = addressSpans(text, known)
-			if !verbatim {
-				code = markup.CodeSpans(text)
-			}
-		}
-		counts := func(o occurrence) bool {
-			at := len(o.before)
-			if o.hasSign() {
-				return !covers(&links, at) && !o.signIsOfAddress(known) && o.isName(known)
-			}
-			return !covers(&links, at) && !covers(&code, at) && !covers(&addresses, at) && o.isName(known)
-		}
-		for ; from >= 0; from, to = find(text, s.Name, to) {
-			if (s.spent() || counts(occurrence{text[:from], text[from:to], text[to:]})) && !yield(from, to) {
-				return
-			}
+		for name, rest := s.Name, s.Keywords; s.each(name, text, verbatim, present, yield) && rest != ""; {
+			name, rest, _ = strings.Cut(rest, " ")
 		}
 	}
+}
+
+// each yields the mentions of one name. It reports false if yield has.
+func (s *MentionSearch) each(name, text string, verbatim bool, present func(string) bool, yield func(from, to int) bool) bool {
+	from, to := findWord(text, name, 0)
+	if from < 0 { // so it is with nearly all texts
+		return true
+	}
+	known := func(name string) bool {
+		if present == nil {
+			return false
+		}
+		s.lookups++
+		return s.lookups <= maxLookups && present(name)
+	}
+	var code, links, addresses []markup.Span
+	if s.examined += len(text); !s.spent() {
+		links, addresses = addressSpans(text, known)
+		if !verbatim {
+			code = markup.CodeSpans(text)
+		}
+	}
+	counts := func(o occurrence) bool {
+		at := len(o.before)
+		if s.NeedsSign && (!o.hasSign() || covers(&code, at)) {
+			return false
+		}
+		if o.hasSign() {
+			return !covers(&links, at) && !o.signIsOfAddress(known) && o.isName(known)
+		}
+		return !covers(&links, at) && !covers(&code, at) && !covers(&addresses, at) && o.isName(known)
+	}
+	for ; from >= 0; from, to = findWord(text, name, to) {
+		if (s.spent() || counts(occurrence{text[:from], text[from:to], text[to:]})) && !yield(from, to) {
+			return false
+		}
+	}
+	return true
 }
 
 // covers reports whether one of some spans has an offset. It drops those that end before.
@@ -106,6 +121,19 @@ func find(text, name string, at int) (from, to int) {
 		}
 	}
 	return -1, -1
+}
+
+// findWord is find without the letters inside a Latin word, which are frequent and never a mention.
+func findWord(text, name string, at int) (from, to int) {
+	for from, to = find(text, name, at); splitsWord(text, from) || splitsWord(text, to); {
+		from, to = find(text, name, to)
+	}
+	return from, to
+}
+
+// splitsWord reports whether an offset is between two letters or digits of ASCII.
+func splitsWord(text string, at int) bool {
+	return at > 0 && at < len(text) && text[at-1]|text[at] < utf8.RuneSelf && inWord(rune(text[at-1])) && inWord(rune(text[at]))
 }
 
 const (

@@ -35,7 +35,8 @@ func TestMentionIsWhereAReaderSeesOne(t *testing.T) {
 			},
 		},
 		"bob-at-home": {yes: []string{"bob-at-home: lunch?"}},
-		"alice":       {yes: []string{"@alice你好", "l'idée d'alice"}, no: []string{"@alice2你好"}},
+		"alice":       {yes: []string{"@alice你好", "alice你来吗", "请alice看一下", "l'idée d'alice"}, no: []string{"@alice2你好"}},
+		"张伟":          {yes: []string{"张伟你好", "張偉: hi"}},
 		"john.doe":    {yes: []string{"请@john.doe看一下", "谢谢@john.doe"}},
 		"Γιώργος":     {yes: []string{"ΓΙΏΡΓΟΣ"}},
 		"don":         {yes: []string{"don's"}, no: []string{"don't", "DON’T"}},
@@ -139,5 +140,25 @@ func TestOnlyMentionsAreBold(t *testing.T) {
 	got := string(Message(nil, st, "", '>', "alice", -1, "请bob看 https://x.example/bob", "", false))
 	if want := "请\x1b[1mbob\x1b[m看 https://x.example/bob\n"; !strings.HasSuffix(got, want) {
 		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+func TestKeywordsCountAsTheNameDoes(t *testing.T) {
+	for text, want := range map[string]bool{
+		"bob?": true, "the Deploy failed": true, "今天發佈吗": true, "СБОЙ!": true, "c++ again": true,
+		"redeployed": false, "`deploy`": false, "https://x.example/deploy": false, "сбойка": false, "": false,
+	} {
+		if s := (MentionSearch{Name: "bob", Keywords: "deploy 发佈 сбой c++"}); s.In(text, false, nil) != want {
+			t.Errorf("%q: want %v", text, want)
+		}
+	}
+}
+
+func TestShortKeywordInsideWordsDoesNotSpendTheBound(t *testing.T) {
+	s, text := MentionSearch{Name: "bob", Keywords: "ci"}, strings.Repeat("a special decision ", 200)
+	for range 2 * maxExamined / len(text) {
+		if s.In(text, false, nil) {
+			t.Fatal("it counts")
+		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/clipperhouse/displaywidth"
 
+	"moniker/sshfront/lang"
 	"moniker/sshfront/markup"
 	"moniker/sshfront/safe"
 )
@@ -25,8 +26,12 @@ const (
 	narrowIndent = 2  // indent of the text there
 	ruleCells    = 80 // maximum width of a marker
 	tabCells     = 8  // distance of tab stops
+	quoteCells   = 64 // maximum width of the quote above a reply
 	maxLabel     = 12 // maximum bytes of the word at the start of an entry
 )
+
+// QuoteSign stands before the message that a reply answers.
+const QuoteSign = "↳ "
 
 // Style describes a reader's terminal and settings.
 type Style struct {
@@ -40,10 +45,12 @@ type Style struct {
 	NoMarkdown bool           // messages are shown as typed
 	NoEmoji    bool           // short codes of emoji are shown as typed
 	Name       string         // the reader's name; it is bold in messages
+	Keywords   string         // the reader's, as in MentionSearch; they are bold, too
 	Words      []string       // these are bold in messages, also inside longer words
 	Reader     *markup.Reader // reads the markup of messages; if nil, they are shown as typed
 	CRLF       bool           // lines end in \r\n instead of \n
 	Zone       *time.Location // the reader's time zone; nil is UTC
+	Lang       lang.Lang      // of the names of days
 }
 
 // textCol returns the column in which text starts: after clock, mark, name and two blanks.
@@ -104,6 +111,39 @@ func Message(dst []byte, st Style, clock string, mark byte, name string, color i
 	return st.endRow(w.dst)
 }
 
+// quoteRow appends the row above a reply, with the beginning of the text that it answers. The sign
+// stands where the name does, so that no text can imitate the row, with or without colours.
+func quoteRow(dst []byte, st Style, clock, text string) []byte {
+	dst, used := head(st.appendSGR(dst, 2), st, clock)
+	pad, gap := nameCells, 1
+	if st.Width > 0 && st.Width < narrowWidth {
+		pad, gap = min(used, 1), 0
+	}
+	dst = blanks(append(blanks(dst, pad), QuoteSign...), gap)
+	room := quoteCells
+	if st.Width > 0 {
+		room = min(room, st.Width-used-pad-st.cells(QuoteSign)-gap)
+	}
+	return st.endRow(st.resetSGR(append(dst, st.Excerpt(text, room)...)))
+}
+
+// Excerpt returns as much of a text as fits into a number of cells, in one row and with single blanks.
+// It ends in " ..." if there is more.
+func (st Style) Excerpt(text string, cells int) string {
+	const more = " ..."
+	head := text[:min(len(text), 8*max(cells, 0))]
+	short := strings.Join(strings.Fields(safe.Line(head)), " ")
+	st.Width = 1 // fit has no limit without a terminal
+	if n, _ := st.fit(short, cells); n == len(short) && head == text {
+		return short
+	}
+	if cells <= len(more) {
+		return more[:max(cells, 0)]
+	}
+	n, _ := st.fit(short, cells-len(more))
+	return strings.TrimRight(short[:n], " ") + more
+}
+
 // markupLines returns the lines of text with their markup and with bold words. It returns
 // false if text is to be shown as it is.
 func (st Style) markupLines(text string, named bool) ([]markup.Line, bool) {
@@ -120,11 +160,11 @@ func (st Style) markupLines(text string, named bool) ([]markup.Line, bool) {
 	default:
 		lines = plainLines(text)
 	}
-	name := ""
+	var search MentionSearch
 	if named {
-		name = st.Name
+		search.Name, search.Keywords = st.Name, st.Keywords
 	}
-	return boldLines(lines, name, st.Words), true
+	return boldLines(lines, search, st.Words), true
 }
 
 // plainLines returns the lines of text without any markup.
@@ -197,6 +237,15 @@ func Text(dst []byte, st Style, text string) []byte {
 	w := wrapper{st: st, dst: dst}
 	w.systemLines(ExpandTabs(safe.Text(text)))
 	return st.endRow(w.dst)
+}
+
+// Raw appends text as it was typed: from column 1, with its tabs, and left to the terminal to wrap.
+// Such text can look like any other line, so the caller shows where it begins and ends.
+func Raw(dst []byte, st Style, text string) []byte {
+	for line := range strings.SplitSeq(safe.Text(text), "\n") {
+		dst = st.endRow(append(dst, line...))
+	}
+	return dst
 }
 
 // ExpandTabs replaces each tab by blanks up to the next tab stop of its line, as a terminal does.

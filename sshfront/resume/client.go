@@ -5,22 +5,22 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
-	"math/rand/v2"
-	"slices"
 	"sync"
 	"time"
 
 	"golang.org/x/crypto/ssh"
 
+	"moniker/sshfront/lang"
 	"moniker/sshfront/line"
 )
 
 const (
 	tick     = 250 * time.Millisecond
-	patience = 12       // ticks that a node may be silent
-	maxTyped = 64 << 10 // bytes that no node has taken in yet; then the terminal waits
+	escPause = 50 * time.Millisecond // after which a lone Esc is a key
+	patience = 12                    // ticks that a node may be silent
+	askEvery = 12                    // ticks between two questions whether the node is there, while nothing is typed
+	maxTyped = 64 << 10              // bytes that no node has taken in yet; then the terminal waits
 )
 
 // Exit statuses of Run, beside those of a session.
@@ -41,9 +41,11 @@ type Terminal struct {
 
 func (t *Terminal) dumb() bool { return t.Term == "" || t.Term == "dumb" }
 
+func (t *Terminal) lang() lang.Lang { return lang.Choose("", t.Env) }
+
 // Config is what Run needs.
 type Config struct {
-	Nodes []string // their addresses, in the order in which they are tried
+	Nodes []string // their addresses, in the order in which they are tried at the start
 	// Learned returns the addresses of further nodes, which are tried when the terminal needs another
 	// one. They may be out of the client's reach, so errors of the network are not shown. It may be nil.
 	Learned func() []string
@@ -62,12 +64,13 @@ type client struct {
 	terminal Terminal
 	size     size
 
-	state  held   // as the last node sent it
-	typed  []byte // what no node has in its state yet
-	from   int64  // how many bytes were typed before that
-	sent   int    // how many bytes of typed were sent to the present node
-	drawn  []byte // output whose state has not come yet
-	ending *Ending
+	state   held      // as the last node sent it
+	typed   []byte    // what no node has in its state yet
+	typedAt time.Time // when it last grew
+	from    int64     // how many bytes were typed before that
+	sent    int       // how many bytes of typed were sent to the present node
+	drawn   []byte    // output whose state has not come yet
+	ending  *Ending
 
 	link       *link              // nil while there is no node
 	next       *node              // that is to take the terminal from link
@@ -110,6 +113,10 @@ func Run(ctx context.Context, cfg Config) (status int, err error) {
 	}
 	if c.next != nil {
 		c.next.conn.Close()
+	}
+	var title Title
+	if c.state.field("title", &title) == nil && title.Saved { // no node has ended the session
+		_, _ = io.WriteString(c.terminal.Screen, line.RestoreTitle)
 	}
 	_, _ = io.WriteString(c.terminal.Screen, line.End)
 	return c.status, c.err
@@ -168,6 +175,11 @@ func (c *client) finish(status int, err error) { c.over, c.status, c.err = true,
 func (c *client) leave(status int, err error) {
 	var typed Typed
 	_ = c.state.field("typed", &typed)
+	var drafts []Draft
+	_ = c.state.field("drafts", &drafts)
+	for _, d := range drafts {
+		typed.Back = append(typed.Back, d.Lines...)
+	}
 	c.local.leave(typed)
 	c.finish(status, err)
 }
@@ -178,7 +190,12 @@ func (c *client) types(p []byte) {
 		c.leave(exitNoNode, nil)
 		return
 	}
-	c.typed = append(c.typed, p...)
+	// A node that gets the keys later cannot see the pause after Esc, and would read Esc and A as Alt-A.
+	// So a NUL stands for the pause. Every release ignores it otherwise.
+	if bytes.HasSuffix(c.typed, []byte{0x1b}) && time.Since(c.typedAt) >= escPause {
+		p = append([]byte{0}, p...)
+	}
+	c.typed, c.typedAt = append(c.typed, p...), time.Now()
 	if c.local != nil {
 		c.local.types(p)
 	}
@@ -202,7 +219,7 @@ func (c *client) measure() {
 		if c.link != nil {
 			c.link.resize(now)
 		}
-		if c.local != nil && c.local.ed != nil {
+		if c.local != nil {
 			c.local.ed.Resize(width, height)
 			c.local.draw(nil)
 		}
@@ -244,7 +261,7 @@ func (c *client) heedTrouble() {
 	_ = c.state.field("trouble", &trouble)
 	switch {
 	case trouble != "" && c.stopSearch == nil && c.next == nil && len(c.Nodes)+len(c.learned()) > 1:
-		c.beginSearch()
+		c.beginSearch(c.link.address)
 	case trouble == "" && c.stopSearch != nil:
 		c.endSearch()
 	}
@@ -257,22 +274,27 @@ func (c *client) learned() []string {
 	return c.Learned()
 }
 
-// beginSearch looks for a node. The learned ones have a search of their own, so that addresses that do
-// not answer never delay those of Nodes.
-func (c *client) beginSearch() {
+// beginSearch looks for a node other than last, which is tried at the end. The learned ones have a search
+// of their own, so that addresses that do not answer never delay those of Nodes. It begins when those have
+// failed once, or after stagger.
+func (c *client) beginSearch(last string) {
 	ctx, cancel := context.WithCancel(c.ctx)
 	c.stopSearch = cancel
-	last := c.Nodes[0]
-	if c.link != nil {
-		last = c.link.address
-	}
-	learned := slices.Clone(c.learned())
-	// The users of a node spread over the others.
-	rand.Shuffle(len(learned), func(i, j int) { learned[i], learned[j] = learned[j], learned[i] })
+	learned := spread(c.learned(), last)
 	c.refusal, c.learnedErr, c.hopeful = nil, nil, len(learned) > 0
-	c.running.Go(func() { c.search(ctx, toEnd(c.Nodes, last), 0, c.notFound) })
+	headStart, endHeadStart := context.WithTimeout(ctx, stagger)
+	c.running.Go(func() {
+		defer endHeadStart()
+		c.search(ctx, spread(c.Nodes, last), func(err error) {
+			endHeadStart()
+			c.notFound(err)
+		})
+	})
 	if len(learned) > 0 {
-		c.running.Go(func() { c.search(ctx, toEnd(learned, last), stagger, c.noneLearned) })
+		c.running.Go(func() {
+			<-headStart.Done()
+			c.search(ctx, learned, c.noneLearned)
+		})
 	}
 }
 
@@ -292,10 +314,10 @@ func (c *client) lost() {
 	}
 	c.drawn, c.sent, c.ending = c.drawn[:0], 0, nil
 	if c.next == nil && c.stopSearch == nil {
-		c.beginSearch()
+		c.beginSearch(was.address)
 	}
 	c.link = nil
-	c.drawLocally(was.address + " does not answer")
+	c.drawLocally(c.terminal.lang().Text("%s does not answer", was.address))
 	if n := c.next; n != nil {
 		c.next = nil
 		c.takeTo(n)
@@ -319,7 +341,7 @@ func (c *client) notFound(err error) {
 		c.refusal = err
 	}
 	if c.local != nil {
-		c.local.why = reasons(err)
+		c.local.why = reasons(c.local.lang, err)
 	}
 	c.giveUpIfRefused()
 }
@@ -337,8 +359,7 @@ func (c *client) giveUpIfRefused() {
 	}
 	c.endSearch()
 	if c.link == nil {
-		c.local.leave(Typed{})
-		c.finish(exitFailed, c.refusal)
+		c.leave(exitFailed, c.refusal)
 	}
 }
 
@@ -354,7 +375,7 @@ func (c *client) takeTo(n *node) {
 	data, err := state.encode()
 	if err != nil {
 		n.conn.Close()
-		c.leave(exitFailed, fmt.Errorf("the terminal cannot move to another node: %w", err))
+		c.leave(exitFailed, lang.New("the terminal cannot move to another node: %s", err))
 		return
 	}
 	at := c.size
@@ -371,9 +392,9 @@ func (c *client) takeTo(n *node) {
 func (c *client) opened(n *node, l *link, at size, err error) {
 	if err != nil {
 		if c.local == nil {
-			c.drawLocally(n.address + " does not answer")
+			c.drawLocally(c.terminal.lang().Text("%s does not answer", n.address))
 		}
-		c.beginSearch()
+		c.beginSearch(n.address)
 		return
 	}
 	if c.local != nil {
@@ -388,7 +409,8 @@ func (c *client) opened(n *node, l *link, at size, err error) {
 }
 
 // tick asks whether the node is there, and gives it up after a silence. It counts ticks and no
-// time, because none passes for a program that was suspended.
+// time, because none passes for a program that was suspended. It asks at once if the node has not taken
+// in what was typed, and otherwise seldom, because a node answers for all its idle users.
 func (c *client) tick() {
 	if c.local != nil {
 		c.local.tick(time.Now(), c.learnedErr)
@@ -398,7 +420,10 @@ func (c *client) tick() {
 		return
 	}
 	if !l.asked {
-		l.asked, l.silent = true, 0
+		if l.rested++; l.rested < askEvery && len(c.typed) == 0 {
+			return
+		}
+		l.asked, l.silent, l.rested = true, 0, 0
 		c.running.Go(func() {
 			if _, _, err := l.conn.SendRequest("keepalive@openssh.com", true, nil); err == nil {
 				c.post(c.ctx, func() { l.asked, c.patience = false, patience })

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"golang.org/x/crypto/ssh"
 
@@ -137,10 +139,41 @@ func TestLearnedNodesHelpAndNeverHinder(t *testing.T) {
 	}
 }
 
+func TestRefusedClientPrintsAllThatWasNotSent(t *testing.T) {
+	state := AppendJSON(nil, Fields, State{
+		Typed:  &Typed{Lines: []Line{{Text: "in flight"}, {Text: KeyText, Key: "a", Drafted: true}}, Back: []string{"returned"}},
+		Drafts: &[]Draft{{Place: "#ops", Lines: []string{"parked"}}},
+		Live:   &line.Live{Width: 80, Height: 24, Draft: "be", Cursor: 2},
+	})
+	want := "It is not known whether this was sent: in flight\r\nNot sent: returned\r\nNot sent: parked\r\n" +
+		"Not sent: begun\r\nNot sent: left behind\r\nNot sent: two\r\nrows\r\n"
+	for _, term := range []string{"xterm", "dumb"} {
+		dies, keys, refusal := scriptedNode(t, state), make(chan []byte), &RefusedError{errors.New("no")}
+		var screen fake.Tape
+		var dials atomic.Int64
+		status, err := Run(t.Context(), Config{
+			Nodes: []string{dies},
+			Dial: func(_ context.Context, address string) (*ssh.Client, error) {
+				if dials.Add(1) == 1 {
+					return ssh.Dial("tcp", address, &ssh.ClientConfig{HostKeyCallback: ssh.FixedHostKey(fake.Key("host").PublicKey())})
+				}
+				keys <- []byte("gun\rleft behind\x1b2two\x1b\rrows")
+				return nil, refusal
+			},
+			Open: func() (Terminal, error) {
+				return Terminal{Keys: keys, Screen: &screen, Term: term, Size: func() (int, int) { return 80, 24 }}, nil
+			},
+		})
+		if status != exitFailed || !errors.Is(err, refusal) || !strings.HasSuffix(screen.String(), want+line.End) {
+			t.Errorf("%s: status %d, %v, and the screen has %q", term, status, err, screen.String())
+		}
+	}
+}
+
 func TestErrorsOfLearnedNodesAreShownUnlessTheyAreTheNetworks(t *testing.T) {
 	t.Parallel()
 	dies := scriptedNode(t, AppendJSON(nil, Fields, State{Typed: &Typed{}, Live: &line.Live{Width: 200, Height: 24}}))
-	errs := map[string]error{"n2": &RefusedError{errors.New("another host key")}, "n3": ErrKey, "n4": troubleError("no majority"), "far": errors.New("down")}
+	errs := map[string]error{"n2": &RefusedError{errors.New("another host key")}, "n3": ErrKey, "n4": troubleError("no majority"), "n5": DisconnectError("full"), "far": errors.New("down")}
 	ctx, cancel := context.WithCancel(t.Context())
 	var screen fake.Tape
 	done := make(chan struct{})
@@ -148,7 +181,7 @@ func TestErrorsOfLearnedNodesAreShownUnlessTheyAreTheNetworks(t *testing.T) {
 	go func() {
 		defer close(done)
 		_, _ = Run(ctx, Config{
-			Nodes: []string{dies}, Learned: func() []string { return []string{"n2", "n3", "n4", "far"} },
+			Nodes: []string{dies}, Learned: func() []string { return []string{"n2", "n3", "n4", "n5", "far"} },
 			Dial: func(_ context.Context, address string) (*ssh.Client, error) {
 				if err := errs[address]; err != nil {
 					return nil, err
@@ -164,6 +197,64 @@ func TestErrorsOfLearnedNodesAreShownUnlessTheyAreTheNetworks(t *testing.T) {
 	for node, err := range errs {
 		if strings.Contains(shown, node+": "+err.Error()) != (node != "far") {
 			t.Errorf("the error of %s, in %q", node, shown)
+		}
+	}
+}
+
+// lostNode returns what a client dials after the end of the first of nodes, while all are down.
+func lostNode(t *testing.T, nodes, learned []string) (dialled <-chan string) {
+	ctx, cancel := context.WithCancel(t.Context())
+	dials := make(chan string, 100)
+	c := &client{ctx: ctx, events: make(chan func()), Config: Config{
+		Nodes: nodes, Learned: func() []string { return learned },
+		Dial: func(_ context.Context, node string) (*ssh.Client, error) {
+			dials <- node
+			return nil, errors.New("down")
+		},
+	}}
+	t.Cleanup(func() { cancel(); c.running.Wait() })
+	c.beginSearch(nodes[0])
+	(<-c.events)() // the first round has failed
+	return dials
+}
+
+func TestUsersOfALostNodeSpreadOverTheOthers(t *testing.T) {
+	first := map[string]int{}
+	for range 100 {
+		first[<-lostNode(t, []string{"n1", "n2", "n3"}, nil)]++
+	}
+	if first["n1"] > 0 || first["n2"] == 0 || first["n3"] == 0 {
+		t.Errorf("tried first: %v", first)
+	}
+}
+
+func TestLearnedNodeIsTriedAsSoonAsTheNamedOneHasFailed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		dialled := lostNode(t, []string{"named"}, []string{"learned"})
+		if got := <-dialled + " " + <-dialled; got != "named learned" || time.Since(began) > 0 {
+			t.Errorf("%s, after %v", got, time.Since(began))
+		}
+	})
+}
+
+func TestNodeIsAskedSeldomUnlessKeysWaitForIt(t *testing.T) {
+	conn, err := ssh.Dial("tcp", scriptedNode(t, nil), &ssh.ClientConfig{HostKeyCallback: ssh.FixedHostKey(fake.Key("host").PublicKey())})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	for typed, want := range map[string]int{"": 2, "a": 2 * askEvery} {
+		c := &client{ctx: t.Context(), events: make(chan func()), link: &link{node: &node{conn: conn}}, typed: []byte(typed)}
+		questions := 0
+		for range 2 * askEvery {
+			if c.tick(); c.link.asked {
+				questions++
+				(<-c.events)() // the answer
+			}
+		}
+		if questions != want {
+			t.Errorf("%d questions while %q waits, want %d", questions, typed, want)
 		}
 	}
 }

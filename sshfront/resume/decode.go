@@ -11,7 +11,7 @@ const (
 	maxValues = 16_000   // members of all lists and objects, unknown ones included
 	maxReads  = 4000     // places in Shown
 	maxRows   = 1000     // of the history, and of each part of the screen
-	maxLines  = 128      // of each list in Typed, and sessions in Who
+	maxLines  = 128      // of each list in Typed, drafts, and sessions in Who
 	maxText   = 64 << 10 // bytes of a line or a row
 	maxName   = 1 << 10  // bytes of a name, a place or an id
 )
@@ -58,11 +58,12 @@ func countValues(data []byte) (n int) {
 // oversized returns the name of a field with a list or a text beyond its bound, or "".
 func (s State) oversized() string {
 	longRead := func(r Read) bool { return longer(maxName, r.Place) }
-	longLine := func(l Line) bool { return longer(maxName, l.ID) || longer(maxText, l.Text) }
+	longLine := func(l Line) bool { return longer(maxName, l.ID, l.Key) || longer(maxText, l.Text) }
+	longDraft := func(d Draft) bool { return longer(maxName, d.Place) || exceeds(maxRows, d.Lines) }
 	switch who, where, shown, typed, live := s.Who, s.Where, s.Shown, s.Typed, s.Live; {
 	case who != nil && (longer(maxName, who.Name, who.Stream) || len(who.Sessions) > maxLines):
 		return "who"
-	case where != nil && longer(maxName, where.Place, where.Room, where.With):
+	case where != nil && longer(maxName, where.Place, where.Room, where.With, where.Round):
 		return "where"
 	case shown != nil && (len(shown.Reads) > maxReads || slices.ContainsFunc(shown.Reads, longRead)):
 		return "shown"
@@ -70,8 +71,12 @@ func (s State) oversized() string {
 		return "typed"
 	case live != nil && (longer(maxText, live.Prompt, live.Status, live.Draft) || exceeds(maxRows, live.Latest) || exceeds(maxRows, live.Pending)):
 		return "live"
+	case s.Drafts != nil && (len(*s.Drafts) > maxLines || slices.ContainsFunc(*s.Drafts, longDraft)):
+		return "drafts"
 	case s.History != nil && exceeds(maxRows, *s.History):
 		return "history"
+	case s.Search != nil && (longer(maxText, s.Search.Typed) || longer(maxName, s.Search.Place) || len(s.Search.Hits) > maxRows):
+		return "search"
 	case s.Trouble != nil && longer(maxName, *s.Trouble):
 		return "trouble"
 	}

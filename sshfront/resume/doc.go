@@ -4,7 +4,7 @@
 // # How a terminal moves
 //
 // Lines are edited by the node, as with any SSH client. But the node also sends the client its
-// State: the draft, the place, the last event shown, the lines that wait. When the node dies, the
+// State: the drafts, the place, the last event shown, the lines that wait. When the node dies, the
 // client opens a session on another one with the State that it received last, and sends again what
 // was typed since. The next node continues as if it had been there all the time.
 //

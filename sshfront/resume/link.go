@@ -16,6 +16,7 @@ type link struct {
 	frames chan frame // closed when the session is over
 	asked  bool       // whether the node is there
 	silent int        // ticks since then
+	rested int        // ticks since it has answered
 
 	mu   sync.Mutex
 	todo []func()      // what is to be sent, because sending can block

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"moniker/sshfront/lang"
 	"moniker/sshfront/line"
 )
 
@@ -17,57 +18,68 @@ const (
 // local draws what is typed while no node does. It knows only how lines are edited. The next node
 // gets the same bytes, and does what they ask for.
 type local struct {
-	ed      *line.Editor // nil if the terminal has no screen to draw on
+	ed      *line.Editor
 	screen  io.Writer
+	canvas  io.Writer // for what ed draws; it discards that if the terminal has no screen to draw on
+	lang    lang.Lang
 	since   time.Time
 	shown   line.Live // by the last node
-	entered []string
-	why     string // there is no node
+	entered []string  // lines, and keys that go to another place
+	unsent  []string  // lines, and the drafts that those keys have taken
+	why     string    // there is no node
 }
 
 func (c *client) drawLocally(why string) {
-	l := &local{screen: c.terminal.Screen, since: time.Now(), why: why}
+	l := &local{screen: c.terminal.Screen, canvas: c.terminal.Screen, lang: c.terminal.lang(), since: time.Now(), why: why}
 	c.local = l
 	if err := c.state.field("live", &l.shown); err != nil || l.shown.Width == 0 || c.terminal.dumb() {
-		return
+		l.canvas = io.Discard
 	}
 	l.ed = line.Follow(l.shown)
+	l.ed.SetLang(l.lang)
 	l.ed.Resize(c.size.width, c.size.height)
 	l.types(c.typed)
 }
 
 // types draws what was typed.
 func (l *local) types(p []byte) {
-	if l.ed == nil {
-		return
-	}
 	l.ed.Feed(p, func(a line.Action) {
-		if a.Kind == line.Enter && strings.TrimSpace(a.Text) != "" {
-			l.entered = append(l.entered, a.Text)
+		text, row := a.Text, a.Text
+		if a.Kind == line.Go {
+			text, row = l.ed.Typed(), "Alt-"+strings.ToUpper(a.Text)
+			l.ed.SetDraft("")
+		} else if a.Kind != line.Enter {
+			return
+		}
+		if strings.TrimSpace(row) != "" {
+			l.entered = append(l.entered, row)
+		}
+		if strings.TrimSpace(text) != "" {
+			l.unsent = append(l.unsent, text)
 		}
 	})
 	rows := slices.Clone(l.shown.Pending)
 	for _, text := range l.entered {
-		rows = append(rows, " unsent  "+text)
+		rows = append(rows, " "+l.lang.Text("unsent")+"  "+text)
 	}
 	l.ed.SetPending(rows)
 	l.draw(nil)
 }
 
-func (l *local) draw(above []byte) { _, _ = l.screen.Write(l.ed.AppendRedraw(nil, above)) }
+func (l *local) draw(above []byte) { _, _ = l.canvas.Write(l.ed.AppendRedraw(nil, above)) }
 
 // tick shows the user, after a while, that there is no node. learnedErr, which may be nil, comes first
 // because the row is short.
 func (l *local) tick(now time.Time, learnedErr error) {
-	if l.ed == nil || now.Sub(l.since) < quietTime {
+	if now.Sub(l.since) < quietTime {
 		return
 	}
-	items := []string{"reconnecting: " + l.why}
+	items := []string{l.lang.Text("reconnecting: %s", l.why)}
 	if learnedErr != nil {
-		items[0] = "reconnecting: " + reasons(learnedErr) + "; " + l.why
+		items[0] = l.lang.Text("reconnecting: %s", reasons(l.lang, learnedErr)+"; "+l.why)
 	}
 	if l.mayLeave(now) {
-		items = append(items, "Ctrl-C leaves")
+		items = append(items, l.lang.Text("Ctrl-C leaves"))
 	}
 	l.ed.SetStatusItems(items, 0)
 	l.draw(nil)
@@ -78,31 +90,30 @@ func (l *local) mayLeave(now time.Time) bool { return now.Sub(l.since) >= stuckT
 
 // end clears what was drawn, for the next node.
 func (l *local) end() {
-	if l.ed == nil {
-		return
-	}
 	var above []byte
 	for _, row := range l.shown.Latest { // it was a finished line, but for more joins
 		above = append(append(above, row...), "\r\n"...)
 	}
 	l.ed.SetLatest(nil)
-	_, _ = l.screen.Write(l.ed.AppendClear(l.ed.AppendRedraw(nil, above)))
+	_, _ = l.canvas.Write(l.ed.AppendClear(l.ed.AppendRedraw(nil, above)))
 }
 
 // leave ends the drawing for good, and shows what was not sent.
 func (l *local) leave(typed Typed) {
 	l.end()
-	show := func(what, text string) {
-		_, _ = io.WriteString(l.screen, what+": "+strings.ReplaceAll(line.Sanitize(text), "\n", "\r\n")+"\r\n")
+	show := func(text string) {
+		_, _ = io.WriteString(l.screen, strings.ReplaceAll(line.Sanitize(text), "\n", "\r\n")+"\r\n")
 	}
 	for _, unsent := range typed.Lines {
-		show("It is not known whether this was sent", unsent.Text)
+		if unsent.Key == "" {
+			show(l.lang.Text("It is not known whether this was sent: %s", unsent.Text))
+		}
 	}
-	unsent := slices.Concat(typed.Back, l.entered)
-	if l.ed != nil && strings.TrimSpace(l.ed.Typed()) != "" {
+	unsent := slices.Concat(typed.Back, l.unsent)
+	if strings.TrimSpace(l.ed.Typed()) != "" {
 		unsent = append(unsent, l.ed.Typed())
 	}
 	for _, text := range unsent {
-		show("Not sent", text)
+		show(l.lang.Text("Not sent: %s", text))
 	}
 }

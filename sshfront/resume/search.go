@@ -3,13 +3,14 @@ package resume
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
 
 	"golang.org/x/crypto/ssh"
+
+	"moniker/sshfront/lang"
 )
 
 const (
@@ -26,11 +27,19 @@ type RefusedError struct{ Err error }
 
 func (e *RefusedError) Error() string { return e.Err.Error() }
 
+// In returns the error in a language.
+func (e *RefusedError) In(l lang.Lang) string { return l.Error(e.Err) }
+
 // Unwrap returns Err.
 func (e *RefusedError) Unwrap() error { return e.Err }
 
+// DisconnectError is an error of Config.Dial: the reason with which a node has ended the login, as a full one does.
+type DisconnectError string
+
+func (e DisconnectError) Error() string { return string(e) }
+
 // ErrKey is in an error of Config.Dial if the user's key does not sign.
-var ErrKey = errors.New("your key cannot be used")
+var ErrKey error = lang.New("your key cannot be used")
 
 // NodeError is why a node cannot take the terminal.
 type NodeError struct {
@@ -38,7 +47,10 @@ type NodeError struct {
 	Err  error
 }
 
-func (e *NodeError) Error() string { return e.Node + ": " + e.Err.Error() }
+func (e *NodeError) Error() string { return e.In(lang.English) }
+
+// In returns the error in a language.
+func (e *NodeError) In(l lang.Lang) string { return e.Node + ": " + l.Error(e.Err) }
 
 // Unwrap returns Err.
 func (e *NodeError) Unwrap() error { return e.Err }
@@ -47,6 +59,36 @@ func (e *NodeError) Unwrap() error { return e.Err }
 type troubleError string
 
 func (e troubleError) Error() string { return string(e) }
+
+// In translates the usual trouble, which a node reports before it knows the client's language.
+func (e troubleError) In(l lang.Lang) string {
+	if node, is := strings.CutSuffix(string(e), " cannot reach a majority"); is {
+		return l.Text("%s cannot reach a majority", node)
+	}
+	return string(e)
+}
+
+// roundError has an error of each node, and its text has a line for each.
+type roundError []error
+
+func (e roundError) Error() string   { return e.In(lang.English) }
+func (e roundError) Unwrap() []error { return e }
+
+func (e roundError) In(l lang.Lang) string {
+	var lines []string
+	for _, err := range e {
+		lines = append(lines, l.Error(err))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// join is errors.Join for errors that can be translated.
+func join(errs []error) error {
+	if len(errs) == 0 {
+		return nil
+	}
+	return roundError(errs)
+}
 
 // node is a node that can take the terminal.
 type node struct {
@@ -70,9 +112,9 @@ func (c *client) reach(ctx context.Context, address string) (*node, error) {
 	case !late():
 		err = context.Cause(ctx)
 	case err != nil:
-		err = errors.New("does not answer")
+		err = lang.New("does not answer")
 	case !ok || ssh.Unmarshal(answer, &is) != nil:
-		err = &RefusedError{errors.New("is no moniker node, or has a release without this command")}
+		err = &RefusedError{lang.New("is no moniker node, or has a release without this command")}
 	case is.Trouble != "":
 		err = troubleError(is.Trouble)
 	default:
@@ -125,18 +167,13 @@ func (c *client) round(ctx context.Context, nodes []string, stagger time.Duratio
 			return r.node, nil
 		}
 	}
-	return nil, errors.Join(errs...)
+	return nil, join(errs)
 }
 
-// search tries nodes after a delay until one takes the terminal, ctx ends, or all refuse this client
+// search tries nodes until one takes the terminal, ctx ends, or all refuse this client
 // for good. It has the loop call failed after each round without a node.
-func (c *client) search(ctx context.Context, nodes []string, delay time.Duration, failed func(error)) {
-	for wait := firstWait; ; wait = min(2*wait, longWait) {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(delay):
-		}
+func (c *client) search(ctx context.Context, nodes []string, failed func(error)) {
+	for wait := firstWait; ctx.Err() == nil; wait = min(2*wait, longWait) {
 		n, err := c.round(ctx, nodes, stagger)
 		drop := func() {
 			if n != nil {
@@ -158,12 +195,18 @@ func (c *client) search(ctx context.Context, nodes []string, delay time.Duration
 		if n != nil || refused(err) {
 			return
 		}
-		delay = wait/2 + rand.N(wait)
+		select {
+		case <-ctx.Done():
+		case <-time.After(wait/2 + rand.N(wait)): // so that the users of a node do not try in step
+		}
 	}
 }
 
-// toEnd returns nodes with the terminal's last node at the end, if it is one of them.
-func toEnd(nodes []string, last string) []string {
+// spread returns nodes in a random order, so that the users of a node spread over the others. The terminal's
+// last node is at the end, if it is one of them.
+func spread(nodes []string, last string) []string {
+	nodes = slices.Clone(nodes)
+	rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	if i := slices.Index(nodes, last); i >= 0 {
 		return slices.Concat(nodes[:i], nodes[i+1:], []string{last})
 	}
@@ -186,15 +229,16 @@ func notOfNetwork(err error) error {
 	if !ok {
 		return nil
 	}
-	return errors.Join(slices.DeleteFunc(slices.Clone(all.Unwrap()), func(err error) bool {
-		return !errors.Is(err, ErrKey) && !errors.As(err, new(*RefusedError)) && !errors.As(err, new(troubleError))
-	})...)
+	return join(slices.DeleteFunc(slices.Clone(all.Unwrap()), func(err error) bool {
+		return !errors.Is(err, ErrKey) && !errors.As(err, new(*RefusedError)) &&
+			!errors.As(err, new(troubleError)) && !errors.As(err, new(DisconnectError))
+	}))
 }
 
 // reasons returns the reasons of an error of round, for the status row.
-func reasons(err error) string {
+func reasons(l lang.Lang, err error) string {
 	var all []string
-	for line := range strings.Lines(fmt.Sprint(err)) {
+	for line := range strings.Lines(l.Text("%v", err)) {
 		if line = strings.TrimSpace(line); !slices.Contains(all, line) {
 			all = append(all, line)
 		}

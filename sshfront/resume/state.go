@@ -14,10 +14,13 @@ type State struct {
 	Where   *Where     `json:"where,omitempty"`
 	Shown   *Shown     `json:"shown,omitempty"`
 	Typed   *Typed     `json:"typed,omitempty"`
+	Drafts  *[]Draft   `json:"drafts,omitempty"` // that wait in other places; a node of 0.2.0 leaves them as they are
 	Live    *line.Live `json:"live,omitempty"`
 	History *[]string  `json:"history,omitempty"` // of the prompt
+	Search  *Search    `json:"search,omitempty"`
 	Trouble *string    `json:"trouble,omitempty"` // why another node would be better; "" if none would
-	Gone    *int64     `json:"gone,omitempty"`    // for how many seconds the terminal had no node; the client sets it
+	Title   *Title     `json:"title,omitempty"`
+	Gone    *int64     `json:"gone,omitempty"` // for how many seconds the terminal had no node; the client sets it
 }
 
 // Who is whose terminal it is.
@@ -33,6 +36,7 @@ type Where struct {
 	Room  string `json:"room"`
 	With  string `json:"with,omitempty"` // the other user in a conversation
 	Focus bool   `json:"focus,omitempty"`
+	Round string `json:"round,omitempty"` // the place from which /next has begun
 }
 
 // Shown is how far the terminal shows what has happened.
@@ -47,20 +51,83 @@ type Read struct {
 	At    id.Event `json:"at"`
 }
 
+// Search is the last search, for its next page and for /context.
+type Search struct {
+	Typed string   `json:"typed"`
+	Place string   `json:"place"` // where it was typed
+	At    id.Wall  `json:"at"`
+	Next  id.Event `json:"next"` // the next page is older than this event
+
+	Hits      []id.Event `json:"hits"`
+	Forgotten int        `json:"forgotten,omitempty"` // how many hits were shown before these
+}
+
+// Title is the state of the window's title.
+type Title struct {
+	Saved bool `json:"saved,omitempty"` // the terminal has its own title on its stack
+	Shown int  `json:"shown,omitempty"` // messages that the title counts although they were shown
+}
+
 // Typed is what was typed.
 type Typed struct {
 	Taken int64    `json:"taken"` // how many bytes are in the State, of all that were ever typed
 	Lines []Line   `json:"lines"` // that are in flight or wait, the oldest first
 	Back  []string `json:"back"`  // that wait for their author's decision
+
+	// Pick is a part of Typed, so that a node of 0.2.0 removes it and no later node finds an old one.
+	Pick Pick `json:"pick,omitzero"`
+}
+
+// Pick is which messages the draft and the unsent texts are about.
+type Pick struct {
+	Target          // of the draft
+	OfText bool     `json:"of_text,omitempty"` // the pick has come with the text of the draft
+	Sent   id.Event `json:"sent,omitzero"`     // the last message that the terminal has sent
+	Tied   []Tie    `json:"tied,omitempty"`
+}
+
+// Target is a chat.Target.
+type Target struct {
+	Pick  id.Event `json:"pick,omitzero"`
+	Whole bool     `json:"whole,omitempty"`
+	Shown id.Event `json:"shown,omitzero"`
+}
+
+// Tie is the pick of a text that may come back into the prompt.
+type Tie struct {
+	Sum   uint32   `json:"sum"` // CRC-32 of the text
+	In    uint32   `json:"in"`  // and of the name of its place
+	Pick  id.Event `json:"pick"`
+	Whole bool     `json:"whole,omitempty"`
 }
 
 // Line is a line that was entered.
 type Line struct {
-	ID    string `json:"id"`
-	Text  string `json:"text"`
-	Begun bool   `json:"begun,omitempty"` // it may have been done, and must not be done twice
+	ID     string  `json:"id"`
+	Text   string  `json:"text"`
+	Target *Target `json:"target,omitempty"`
+
+	// Key is set for a key that goes to another place, and for /next. Text is then KeyText.
+	Key     string `json:"key,omitempty"`
+	Drafted bool   `json:"drafted,omitempty"` // the key has taken a draft from the prompt; these drafts are the last of Back
 
 	Verbatim bool `json:"verbatim,omitempty"` // it is a message without markup
+	Begun    bool `json:"begun,omitempty"`    // it may have been done, and must not be done twice
+
+	// A node of 0.2.0 would take a line with a pick for one about another message. So such a line is
+	// Begun, which that node does not run, and Waits says that it has not begun after all.
+	Waits bool `json:"waits,omitempty"`
+}
+
+// KeyText is what a node of 0.2.0 reads in place of a key. It refuses that as an attempt to go somewhere,
+// and so gives the lines after it back to their author.
+const KeyText = "/join"
+
+// Draft is what was typed for a place that the user does not look at.
+type Draft struct {
+	Place  string   `json:"place"`
+	Joined id.Event `json:"joined"` // when the user had joined the room
+	Lines  []string `json:"lines"`
 }
 
 // Since returns the fields that differ from those of before, and reports whether there are any

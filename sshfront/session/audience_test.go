@@ -1,7 +1,10 @@
 package session
 
 import (
+	"fmt"
 	"net"
+	"runtime"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -10,6 +13,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/fsm/turn"
 	"moniker/sshfront/internal/host"
 )
 
@@ -20,7 +24,7 @@ func TestOnlyConcernedSessionsAreWoken(t *testing.T) {
 		client.Identify()
 		zoe := client.Attach(host.Terminal, func() {}, func() { woken.Store(true) })
 		defer zoe.Close(fsm.LinkLost, "", time.Second)
-		zoe.NewReader()
+		zoe.NewReader().LookAt(room.Lobby)
 		if _, err := zoe.Login(t.Context(), nameOf("zoe")); err != nil {
 			t.Fatal(err)
 		}
@@ -32,11 +36,17 @@ func TestOnlyConcernedSessionsAreWoken(t *testing.T) {
 		}{
 			{fsm.Post{Session: bobs, Token: r.token("bob"), Room: "#ops", Text: "elsewhere"}, false},
 			{fsm.Post{Session: bobs, Token: r.token("bob"), Room: room.Lobby, Text: "here"}, true},
+			{fsm.Join{Session: bobs, Token: r.token("bob"), Room: "#new", Skeletons: [2]string{"new", "new"}}, false},
+			{fsm.SetTopic{Session: bobs, Token: r.token("bob"), Room: "#new", Text: "elsewhere"}, false},
+			{fsm.SetAway{Session: bobs, Token: r.token("bob"), Away: true, Text: "lunch"}, false},
 			{fsm.Detach{Session: bobs}, false},
 			{fsm.Attach{Session: second, Identity: idOf("bob"), Nick: nameOf("bob")}, false},
 			{fsm.Claim{Session: second, Nick: nameOf("robert")}, true},
 		} {
+			zoe.Await()
+			synctest.Wait()
 			woken.Store(false)
+			zoe.Await()
 			before := r.cluster.feed.Head()
 			r.do(step.command)
 			synctest.Wait()
@@ -57,6 +67,110 @@ func TestQuietSessionDoesNotFallOffTheFeed(t *testing.T) {
 		r.bobSays("at last")
 		if !alice.shows("at last") || r.host.Counts().Skipped > 0 {
 			t.Errorf("%d events are skipped:\n%s", r.host.Counts().Skipped, alice.out.String())
+		}
+	})
+}
+
+// arrives logs in a user on the leader, who is then in the lobby.
+func (r *run) arrives(name string, number int) id.Session {
+	s := id.Session{Incarnation: leaderNode, Number: uint64(1000 + number)}
+	r.do(fsm.Attach{Session: s, Identity: idOf(name), Nick: nameOf(name)})
+	return s
+}
+
+// bot logs in a bot, and returns its reader.
+func (r *run) bot(t *testing.T) (*host.Attachment, *host.Reader) {
+	client := r.host.NewClient(idOf("zoe").First(), "zoe", &net.TCPAddr{})
+	client.Identify()
+	bot := client.Attach(host.Bot, func() {}, func() {})
+	answer, err := bot.Login(t.Context(), nameOf("zoe"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	reader := bot.NewReader()
+	reader.Resume(answer.Event)
+	return bot, reader
+}
+
+// readAll returns the events that wait for a reader, and how many it has lost.
+func readAll(reader *host.Reader) (events []turn.Event, lost int) {
+	synctest.Wait()
+	for b, more := reader.Next(reader.Head()); more; b, more = reader.Next(reader.Head()) {
+		for _, e := range b.Events {
+			events = append(events, *e)
+		}
+		lost += b.Lost
+	}
+	return events, lost
+}
+
+func TestLargeRoomAnnouncesJoinsOnlyToBots(t *testing.T) {
+	lagTest(t, func(t *testing.T, r *run, alice *user) {
+		alice.types("/join #lobby\r")
+		bot, reader := r.bot(t)
+		defer bot.Close(fsm.LinkLost, "", time.Second)
+		r.cluster.fallBehind()
+		var crowd []id.Session
+		for i := range 200 {
+			crowd = append(crowd, r.arrives(fmt.Sprint("user", i), i))
+		}
+		r.cluster.catchUp(byEntries)
+		readAll(reader)
+		carols := r.arrives("carol", 200)
+		r.do(fsm.Claim{Session: carols, Nick: nameOf("caroline")})
+		if events, _ := readAll(reader); alice.shows("carol") || !slices.ContainsFunc(events, func(e turn.Event) bool { return e.Kind == turn.RoomJoined }) {
+			t.Errorf("the bot got %v, and alice\n%s", events, alice.out.String())
+		}
+		r.do(fsm.Join{Session: carols, Token: r.token("caroline"), Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
+		if !r.all[1].shows("caroline joined") {
+			t.Errorf("the small room was shown\n%s", r.all[1].out.String())
+		}
+		for _, s := range crowd[:100] { // they stay members
+			r.do(fsm.Detach{Session: s})
+		}
+		if r.arrives("dave", 201); !alice.shows("dave joined") {
+			t.Errorf("with few users connected, alice was shown\n%s", alice.out.String())
+		}
+	})
+}
+
+func TestQuietSessionThatJoinsARoomLosesNothing(t *testing.T) {
+	lagTest(t, func(t *testing.T, r *run, _ *user) {
+		bot, reader := r.bot(t)
+		defer bot.Close(fsm.LinkLost, "", time.Second)
+		readAll(reader)
+		r.bobSays("noise")
+		synctest.Wait()
+		r.cluster.feed.Lose()
+		bot.Propose("", fsm.Join{Room: "#ops", Skeletons: [2]string{"ops", "ops"}}.By, func(fsm.Answer, error) {})
+		r.bobSays("welcome")
+		synctest.Wait()
+		bot.Look()
+		if events, lost := readAll(reader); lost > 0 || len(events) != 2 {
+			t.Errorf("%d events are lost, and the bot got %v", lost, events)
+		}
+	})
+}
+
+// No virtual time passes, so no slot is taken back.
+func TestStuckTerminalsHoldNoSlots(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	lagTest(t, func(t *testing.T, r *run, alice *user) {
+		alice.types("/join #lobby\r")
+		hold := make(chan struct{})
+		for i := range 12 {
+			name := fmt.Sprint("user", i)
+			c := connect(r.host, name, idOf(name).First())
+			defer c.hangUp()
+			synctest.Wait()
+			c.hold.Store(&hold)
+		}
+		defer close(hold)
+		for _, text := range []string{"first", "second"} {
+			r.do(fsm.Post{Session: bobs, Token: r.token("bob"), Room: room.Lobby, Text: text})
+			if !alice.shows(text) {
+				t.Errorf("alice is not shown %q", text)
+			}
 		}
 	})
 }

@@ -1,12 +1,15 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"math"
 	"strings"
 	"sync"
 	"time"
 
+	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
@@ -14,13 +17,11 @@ import (
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/internal/timeline"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
 
-const (
-	narrowest = 40          // cells; on a narrower terminal the prompt is short
-	maxSettle = time.Second // to write what waits, and then to hear from the client
-)
+const maxSettle = time.Second // to write what waits, and then to hear from the client
 
 // Conn is the connection under a session.
 type Conn interface {
@@ -55,12 +56,15 @@ type base struct {
 	screen   *screen.Screen
 	queue    *queue.Queue
 	timeline *timeline.Timeline
+	pick     picker
 
 	id        id.Session  // the session in the cluster for which the waiting lines were typed
 	outage    host.Outage // that the user knows of
 	asked     string      // the name that the cluster was asked for last
 	suggested string      // the name that an empty line takes
 	mayOffer  bool        // a returned line may be put into the prompt once the queue is idle
+	round     string      // the place from which /next has begun to go through the unread ones
+	doomed    string      // what the last line has warned the user of
 }
 
 // ask calls the cluster on another goroutine, for Limits.Commit at most. The loop then calls the
@@ -134,7 +138,7 @@ func (b *base) offer() {
 // chat stay, because its user is here and the lines have ids.
 func (b *base) giveBack() {
 	if b.kind != resumable {
-		b.queue.ReturnAfterOutage(b.host.NodeName)
+		b.queue.ReturnAfterOutage(b.host.NodeName, missedPlace.In(b.screen.Prefs.Lang))
 		b.offer()
 	}
 }
@@ -162,35 +166,27 @@ func (b *base) turnAway(why string) {
 // nameless says that the other nodes do not answer a user without a name, and returns why the
 // session ends. sent reports that a name or a code was sent, so that it may have been applied.
 func (b *base) nameless(sent bool) reason {
-	why, so := noAnswer, "it cannot give out names now."
+	node := b.host.NodeName
+	why, text := noAnswer, b.screen.Text("%s has no answer from the other nodes, so it cannot give out names now.", node)
 	switch {
 	case sent && b.life.asks():
-		why, so = unsure, "nobody knows yet whether you have a name now."
+		why, text = unsure, b.screen.Text("%s has no answer from the other nodes, so nobody knows yet whether you have a name now.", node)
 	case sent:
-		why, so = unsure, "nobody knows yet whether you are "+b.asked+" now."
+		why, text = unsure, b.screen.Text("%s has no answer from the other nodes, so nobody knows yet whether you are %s now.", node, b.asked)
 	}
-	b.screen.Refuse(b.host.NodeName + " has no answer from the other nodes, so " + so + b.otherNodes("Through another node"))
+	b.screen.Refuse(text + b.otherNodes(b.screen.Text(" Through another node:")))
 	return why
 }
 
-// otherNodes lists the commands that reach the other nodes, each on a line of its own, below
-// an introduction. It returns "" if there are none.
+// otherNodes is Host.OtherNodes for this user.
 func (b *base) otherNodes(introduction string) string {
-	name := b.user.Name().Display
-	if name == "" {
-		name = b.client.User()
-	}
-	commands := b.host.Others(name, b.client.User())
-	if len(commands) == 0 {
-		return ""
-	}
-	return " " + introduction + ":\n    " + strings.Join(commands, "\n    ")
+	return b.host.OtherNodes(introduction, cmp.Or(b.user.Name().Display, b.client.User()), b.client.User())
 }
 
 // texts returns the user as the reader of texts, in their language and time zone.
 func (b *base) texts() texts.User {
 	u, s := b.user.Texts(), b.screen
-	u.Lang, u.Terminal = s.Prefs.Lang, b.kind != pipe
+	u.Terminal = b.kind != pipe
 	u.Clock = func(at id.Wall) string { return s.Clock(at) + " " + s.Zone() }
 	return u
 }
@@ -199,10 +195,34 @@ func (b *base) texts() texts.User {
 func (b *base) call() chat.Call {
 	c := b.timeline.Call()
 	c.Leader, c.Trouble = b.host.Health().Leader, b.trouble()
-	if b.hostKeys != nil {
+	c.NextUnread, c.Drafts, c.Round, c.Warned = b.timeline.NextUnread, b.draftTitles, b.round, b.doomed
+	if c.Sent = b.pick.sent; b.hostKeys != nil {
 		c.HostKeys = b.hostKeys()
 	}
 	return c
+}
+
+// title returns a place as the user knows it.
+func (b *base) title(place string) string {
+	who, with := b.client.Identity(), ""
+	b.host.View(func(st *fsm.State) { with = chat.With(st, place, who) })
+	switch _, private := chat.Partner(place, who); {
+	case with != "":
+		return "@" + with
+	case private:
+		return b.screen.Text("a private conversation")
+	case place == queue.Unknown:
+		return missedPlace.In(b.screen.Prefs.Lang)
+	}
+	return place
+}
+
+// draftTitles returns the other places in which a draft waits.
+func (b *base) draftTitles() (all []string) {
+	for _, d := range b.queue.Parked() {
+		all = append(all, b.title(d.Place))
+	}
+	return all
 }
 
 // trouble says for how long the node has been cut off, or "" if it is not.
@@ -210,24 +230,24 @@ func (b *base) trouble() string {
 	if b.outage.Level == 0 {
 		return ""
 	}
-	return b.host.NodeName + " has no majority for " + render.Ago(time.Since(b.outage.Began))
+	return b.screen.Text("%s has no majority for %s", b.host.NodeName, lang.Span(render.Ago(time.Since(b.outage.Began))))
 }
 
 // prompt returns the text of the prompt.
 func (b *base) prompt() string {
 	switch p := b.life.reached(); {
 	case p == needsCode:
-		return "Code: "
+		return b.screen.Text("Code: ")
 	case p == naming && b.suggested != "":
-		return b.screen.Prefs.Lang.Text("Another name [%s]: ", b.suggested)
+		return b.screen.Text("Another name [%s]: ", b.suggested)
 	case p == naming:
-		return b.screen.Prefs.Lang.Text("Another name: ")
+		return b.screen.Text("Another name: ")
 	case p != attached:
 		return ""
-	case b.screen.Columns() < narrowest && !b.screen.Dumb():
-		return "> "
+	case b.screen.Dumb():
+		return promptFor(b.timeline.Title(), b.user.Name().Display, math.MaxInt)
 	}
-	return b.timeline.Title() + " " + b.user.Name().Display + "> "
+	return promptFor(b.timeline.Title(), b.user.Name().Display, b.screen.Columns())
 }
 
 // echo leaves a command in the scrollback, because its author sees it nowhere else.
@@ -239,14 +259,14 @@ func (b *base) echo(text string) {
 
 // notDone says that the cluster has not answered a request, with the error of a Seat.
 func (b *base) notDone(what string, err error) {
-	so := " was not answered."
 	switch {
 	case errors.Is(err, ErrUnsent):
-		so = " was not asked for; nothing was changed."
+		b.screen.Refuse(b.screen.Text("Not done: %s was not asked for; nothing was changed.", what))
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded), errors.Is(err, ErrUnknown):
-		so = " was asked for, and nobody has answered yet."
+		b.screen.Refuse(b.screen.Text("Not done: %s was asked for, and nobody has answered yet.", what))
+	default:
+		b.screen.Refuse(b.screen.Text("Not done: %s was not answered.", what))
 	}
-	b.screen.Refuse("Not done: " + what + so)
 }
 
 // due reports whether a time is set and has come.

@@ -9,6 +9,7 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/keycode"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
 
@@ -28,7 +29,7 @@ func (c codes) answer(typed string) {
 	case is:
 		c.use(chat.Line{}, code)
 	case c.life.reached() == needsCode:
-		c.refuse("Only a code helps here.")
+		c.refuse(c.screen.Text("Only a code helps here."))
 	default:
 		c.login.tryName(typed)
 	}
@@ -61,12 +62,12 @@ func (c codes) loggedInWith() (keycode.Code, bool) {
 // command that has it, if any.
 func (c codes) use(line chat.Line, code keycode.Code) {
 	if c.client.Identity().Guest() {
-		c.refuse("You have no key that the code could add. Make one, connect with it, and type the code there: " + MakeKey)
+		c.refuse(c.screen.Text("You have no key that the code could add. Make one, connect with it, and type the code there: %s", MakeKey))
 		return
 	}
 	proof, wait := c.client.TryCode(code, time.Now())
 	if wait > 0 {
-		c.refuse("Too many codes were tried. The next can be tried in " + render.Left(wait) + ".")
+		c.refuse(c.screen.Text("Too many codes were tried. The next can be tried in %s.", lang.Span(render.Left(wait))))
 		return
 	}
 	c.queue.Start(line, false)
@@ -79,7 +80,7 @@ func (c codes) use(line chat.Line, code keycode.Code) {
 func (c codes) answered(a fsm.Answer, err error) {
 	switch c.requestDone(); {
 	case err != nil:
-		c.notDone("the code", err)
+		c.notDone(c.screen.Text("the code"), err)
 		c.askAgain()
 	case a.Code == fsm.OK:
 		c.user.Log("key added", "its own", texts.Short(c.client.Key().Own()))

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 // stuckTest runs f while alice's session is stuck in the write of a message, which free ends.
@@ -44,6 +45,7 @@ func TestUserSpeaksWhileAWriteIsStuck(t *testing.T) {
 func TestSessionLeavesWhileAWriteIsStuck(t *testing.T) {
 	stuckTest(t, func(t *testing.T, r *run, alice *user, free func()) {
 		alice.stop()
+		<-time.After(maxSettle) // for which it tries to learn what its client has read
 		synctest.Wait()
 		if alice.talk.base.user.Seat().Holds().Attached {
 			t.Error("the session has not left its seat")

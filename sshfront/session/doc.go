@@ -27,7 +27,8 @@
 //	suspension.go  a closed laptop or a suspended ssh leaves the cluster, and comes back
 //	codes.go       a code adds the key to another user
 //	login.go       gets a name; names.go looks up which
-//	places.go      enters a place; draft.go keeps a draft over a lost connection
+//	places.go      enters a place; draft.go keeps the draft of each, also over a lost connection
+//	pick.go        which message a line is about
 //	idle.go        reports that nothing is typed
 //	health.go      reports that the node has no majority
 //	base.go        what all parts work on; phase.go: how far the session has come; inbox.go: wake-ups

@@ -47,9 +47,10 @@ func (f farewell) run() int {
 		f.timeline.CatchUp()
 	}
 	if f.why == serverStops && f.user.Named() {
-		f.screen.System(f.host.NodeName+" is stopping. "+f.texts().NameKept()+f.otherNodes("Through another node"), true)
+		f.screen.System(f.screen.Text("%s is stopping. %s", f.host.NodeName, f.texts().NameKept())+f.otherNodes(f.screen.Text(" Through another node:")), true)
 	}
-	unsent := f.queue.Unsent()
+	unsent := f.drafts.all()
+	f.showDrafts()
 	f.showUnsent()
 	f.screen.Flush()
 	f.screen.Out.Start()
@@ -69,9 +70,19 @@ func (f farewell) run() int {
 // moveOn ends the session on this node only. What has changed since the last turn is not written,
 // so that the next node does it.
 func (f *farewell) moveOn() int {
+	f.recordLastRead()
 	f.screen.Abandon(resume.AppendJSON(nil, resume.End, resume.Ending{MoveOn: true}))
 	_ = f.user.Close(fsm.LinkLost, "moves to another node: "+f.why.String(), f.host.Limits.Goodbye)
 	return 0
+}
+
+// showDrafts shows the drafts of other places, which the user may have forgotten.
+func (f *farewell) showDrafts() {
+	for _, d := range f.queue.Parked() {
+		for _, text := range d.Lines {
+			f.screen.Answer(f.screen.Text("Not sent in %s: %s", f.title(d.Place), text))
+		}
+	}
 }
 
 // showUnsent shows what was typed and will never be sent.
@@ -82,33 +93,33 @@ func (f *farewell) showUnsent() {
 	}
 	busy := q.Busy() && (named || !stopped && !f.life.away()) // else it is the login, and no command
 	if q.Sending() != "" {
-		f.screen.Refuse("It is not known whether this was sent: " + q.Sending())
+		f.screen.Refuse(f.screen.Text("It is not known whether this was sent: %s", q.Sending()))
 	} else if busy {
-		f.screen.Refuse("It is not known whether your last command was done.")
+		f.screen.Refuse(f.screen.Text("It is not known whether your last command was done."))
 	}
 	for _, text := range q.Drop() {
-		f.screen.Refuse("Not sent: " + text)
+		f.screen.Refuse(f.screen.Text("Not sent: %s", text))
 		f.exit = exitRefused
 	}
 	if stopped && !f.keyboard.ended {
-		f.screen.Refuse("Your input was not read to its end, because " + f.host.NodeName + " is stopping. The rest was not sent.")
+		f.screen.Refuse(f.screen.Text("Your input was not read to its end, because %s is stopping. The rest was not sent.", f.host.NodeName))
 	}
 	q.Note = ""
 	f.status.update()
 	surprise := f.why == serverStops || f.why == nodeLost || f.why == sessionEnded
 	if draft := f.screen.Editor.Typed(); surprise && draft != "" && f.kind != pipe {
-		f.screen.Answer("Not sent: " + draft)
+		f.screen.Answer(f.screen.Text("Not sent: %s", draft))
 	}
 	if busy {
 		f.exit = exitUnknown
 	}
 }
 
-// recordLastRead records as read what has reached a user who leaves. Only an answer of the client
-// proves that. Typed text may have been in flight for long, and a connection that breaks ends
-// the input, too.
+// recordLastRead records as read what has reached a user who leaves, or whose node stops. Only an
+// answer of the client proves that. Typed text may have been in flight for long, and a connection
+// that breaks ends the input, too.
 func (f *farewell) recordLastRead() {
-	if !f.why.wanted() {
+	if !f.why.wanted() && (f.why != serverStops || !f.user.Named()) {
 		return
 	}
 	f.screen.Out.Settle(maxSettle)
@@ -117,7 +128,7 @@ func (f *farewell) recordLastRead() {
 	if answers {
 		recordRead(f.user.Seat(), written)
 	}
-	if f.keyboard.ended && (!answers || f.ctx.Err() != nil) { // the client may have closed one of several channels
+	if f.why.wanted() && f.keyboard.ended && (!answers || f.ctx.Err() != nil) { // the client may have closed one of several channels
 		f.why = linkLost
 	}
 }
@@ -139,9 +150,9 @@ func (f *farewell) leave() {
 		f.exit = exitUnknown
 	case f.kind == pipe:
 	case f.why == noName:
-		f.screen.Answer("You have chosen no name, so this session has ended.")
+		f.screen.Answer(f.screen.Text("You have chosen no name, so this session has ended."))
 	case f.why.wanted() && u.Name.Key != "":
-		f.screen.Answer("Bye. " + u.NameAfter(released, err))
+		f.screen.Answer(f.screen.Text("Bye. %s", u.NameAfter(released, err)))
 	}
 }
 

@@ -20,9 +20,12 @@ func TestEachKindOfEventIsShownOrKnownNotToBe(t *testing.T) {
 		turn.SettingSet, turn.OperatorAdded, turn.OperatorRemoved, turn.TokenMade, turn.TokenSpent, turn.TokenRevoked, // for operators
 		turn.Allowed, turn.NotAllowed, turn.LevelRaised, turn.ActBegun, turn.NameRefused, turn.NamePermitted,
 		turn.Registered, turn.NotRegistered, turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged, // their commands answer
-		turn.Banned,    // the user's departure is shown
-		turn.Unreacted, // the line with the reaction stays
-		turn.BotCalled, // for the bot
+		turn.Banned,        // the user's departure is shown
+		turn.Unreacted,     // the line with the reaction stays
+		turn.BotCalled,     // for the bot
+		turn.Forgotten,     // the user's departure is shown
+		turn.ClosedDeleted, // no user could read them
+		turn.Expired,       // what was shown stays on the screen
 	}
 	for _, kind := range turn.Kinds() {
 		lagTest(t, func(t *testing.T, r *run, alice *user) {

@@ -10,6 +10,7 @@ import (
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/lang"
 )
 
 // What a session needs of its node, and what it shares with commands and bots. Package host
@@ -69,7 +70,7 @@ func NewHost(c Config) *Host {
 }
 
 // NodeOf returns the name of the node that a session is on.
-func NodeOf(st *fsm.State, sid id.Session) string { return texts.NodeOf(st, sid) }
+func NodeOf(st *fsm.State, sid id.Session) string { return texts.NodeOf(lang.English, st, sid) }
 
 // Program applies the rules of a session to a seat that its caller has opened, and leaves. It
 // belongs to one goroutine.

@@ -25,7 +25,7 @@ func (h health) check(now time.Time) {
 		h.report(is.Removed)
 	case over:
 		if h.kind != resumable {
-			h.screen.System(h.screen.Prefs.Lang.Text("%s has a majority again after %s.", h.host.NodeName, lang.Span(render.Ago(lasted))), false)
+			h.screen.System(h.screen.Text("%s has a majority again after %s.", h.host.NodeName, lang.Span(render.Ago(lasted))), false)
 		}
 		h.offer()
 	}
@@ -36,16 +36,16 @@ func (h health) report(removed bool) {
 	node, u := h.host.NodeName, h.texts()
 	switch level := h.outage.Level; {
 	case level == Lost:
-		text := node + " has been cut off for so long that " + u.Name.Display + " may have another owner now."
+		text := u.Lang.Text("%s has been cut off for so long that %s may have another owner now.", node, u.Name.Display)
 		if removed {
-			text = node + " was removed from the cluster. " + u.NameKept()
+			text = u.Lang.Text("%s was removed from the cluster. %s", node, u.NameKept())
 		}
-		h.screen.System(text+h.otherNodes("Come back through another node"), true)
+		h.screen.System(text+h.otherNodes(u.Lang.Text(" Come back through another node:")), true)
 		h.life.finish(nodeLost)
 	case h.kind == resumable: // its client looks for another node, and the status row says enough
 	case level == Waiting:
 		h.screen.System(u.Lang.Text("%s cannot reach a majority. What you type waits here, unsent.", node), true)
 	default:
-		h.screen.System(u.Lang.Text("Read-only. %s", u.NameKept())+h.otherNodes(u.Lang.Text("If another node answers, come back through it")), true)
+		h.screen.System(u.Lang.Text("Read-only. %s", u.NameKept())+h.otherNodes(u.Lang.Text(" If another node answers, come back through it:")), true)
 	}
 }

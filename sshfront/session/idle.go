@@ -30,6 +30,19 @@ func (i *idle) begin(now time.Time) {
 	i.check(now)
 }
 
+// endOldAway ends the /away of a user who left more than a grace period ago. It would have ended with
+// the name, if no command had kept that.
+func (i *idle) endOldAway(left id.Wall) {
+	old := false
+	i.host.View(func(st *fsm.State) {
+		_, marked := st.Presence().Mark(i.client.Identity())
+		old = marked && left != 0 && id.Duration(st.Clock()-left) > st.Settings().Span(setting.LeaseGrace)
+	})
+	if old {
+		i.user.Propose("", fsm.SetAway{}.By, func(fsm.Answer, error) {})
+	}
+}
+
 // keyPressed ends the pause.
 func (i *idle) keyPressed(now time.Time) {
 	if i.typed = now; i.reported && !i.inFlight {
@@ -51,7 +64,7 @@ func (i *idle) check(now time.Time) {
 	var changes id.Duration // after which the text is another
 	i.host.View(func(st *fsm.State) {
 		limit = time.Duration(st.Settings().Span(setting.IdleAway)) * time.Microsecond
-		i.away, changes = chat.Absence(st, i.client.Identity())
+		i.away, changes = chat.AbsenceIn(i.screen.Prefs.Lang, st, i.client.Identity())
 	})
 	left := limit - now.Sub(i.typed)
 	isIdle := left <= 0

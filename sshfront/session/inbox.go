@@ -14,7 +14,7 @@ type news uint32
 const (
 	ofCalls    news = 1 << iota // a function was posted
 	ofInput                     // something was typed, or the input has ended
-	ofSeat                      // the seat or the node's health has changed
+	ofSeat                      // the seat, the node's health or the user's read positions have changed
 	ofTime                      // the alarm has rung
 	serverEnds                  // the server stops
 	linkEnds                    // the connection or the channel is gone

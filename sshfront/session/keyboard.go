@@ -13,8 +13,8 @@ import (
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/queue"
 	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/line"
-	"moniker/sshfront/render"
 )
 
 const (
@@ -57,6 +57,7 @@ func (k *keyboard) mayType() bool {
 func (k *keyboard) typed(p []byte) {
 	now, ed := time.Now(), k.screen.Editor
 	k.idle.keyPressed(now)
+	k.screen.KeyPressed()
 	if k.paste.endLost(ed.Pasting(), p, now, k.host.Limits.Paste) {
 		ed.EndPaste()
 	}
@@ -74,11 +75,13 @@ func (k *keyboard) typed(p []byte) {
 			n = enter + 1
 		}
 		more := n < len(p)
+		k.pick.beforeKeys()
 		if ed.Feed(p[:n], func(a line.Action) { k.act(a, more) }); ed.AtRest() {
 			k.partial = 0
 		}
 		p = p[n:]
 	}
+	k.pick.afterKeys()
 	k.queue.AfterTyping()
 	if k.escAt = (time.Time{}); ed.PendingEsc() {
 		k.escAt = time.Now().Add(escPause)
@@ -105,7 +108,14 @@ func (k *keyboard) act(a line.Action, more bool) {
 		k.garbled(a.Text)
 	case line.EOF:
 		k.life.endInput(!k.held())
+	case line.Pick:
+		if k.life.phase == attached || k.life.away() {
+			k.pick.step(a.Dir, k.life.away())
+		}
+	case line.Escape:
+		k.pick.escape()
 	case line.Interrupt:
+		k.pick.interrupt()
 		if k.paste.cut = false; k.paste.offer != nil {
 			k.paste.offer, k.queue.Note = nil, ""
 		}
@@ -116,6 +126,8 @@ func (k *keyboard) act(a line.Action, more bool) {
 		if k.user.Named() {
 			k.queue.Recall()
 		}
+	case line.Go:
+		k.goKey(a.Text)
 	case line.Complete:
 		k.complete(a)
 	case line.Clear:
@@ -123,19 +135,20 @@ func (k *keyboard) act(a line.Action, more bool) {
 	case line.Measured:
 		if k.screen.Measured(); k.screen.Editor.NotUTF8() && !k.noUTF8 {
 			k.noUTF8 = true
-			k.screen.Answer("Your terminal does not send UTF-8. Set its character set to UTF-8 and log in again. Until then you can send only ASCII text.")
+			k.screen.SetPrefs(k.screen.Prefs.Row) // for the language
+			k.screen.Answer(notUTF8)
 		}
 	case line.Background:
 		k.screen.SetBackground(a.Text)
 	case line.Overflow:
 		k.paste.cut = true
-		k.screen.Refuse("The prompt is full. More text is dropped until you make it shorter.\n" + sendFileHint)
+		k.screen.Refuse(k.screen.Text("The prompt is full. More text is dropped until you make it shorter.") + "\n" + sendFileHint.In(k.screen.Prefs.Lang))
 	}
 }
 
 // entered puts a line into the queue. A line that cannot be taken stays in the prompt.
 func (k *keyboard) entered(a line.Action, more bool) {
-	text, answer := a.Text, k.life.asks()
+	text, answer, target := a.Text, k.life.asks(), k.pick.entered(a.Text)
 	if k.queue.EndsInterrupted(text) || k.life.closing() || strings.TrimSpace(text) == "" && !answer {
 		return
 	}
@@ -143,38 +156,54 @@ func (k *keyboard) entered(a line.Action, more bool) {
 	if a.Pasted && !answer {
 		l = chat.ParsePasted(k.call(), text)
 	}
-	if k.screen.Editor.RowsTyped() {
+	if l.Target = target; k.screen.Editor.RowsTyped() {
 		l.Form = fsm.Markdown
 	}
 	if k.kind == resumable {
 		l.ID = k.stream + "." + strconv.FormatInt(k.taken, 36)
 	}
-	switch why := tooLong(l, k.host.TextLimit()); {
-	case k.sendsParts(text, l.ID):
+	switch why := tooLong(k.screen.Prefs.Lang, l, k.host.TextLimit()); {
+	case k.sendsParts(text, l):
 	case why != "" && k.kind == pipe:
-		k.screen.Refuse(why + ". It was not sent.")
+		k.screen.Refuse(k.screen.Text("%s. It was not sent.", why))
 	case why != "" && !answer:
 		k.offerParts(text, l, why, more)
 	case !answer && k.queue.TypedAhead(l, time.Now()):
-		k.screen.Refuse("Not sent, because you are still in " + k.timeline.Title() + ". Enter sends it here, Ctrl-C drops it.")
+		k.screen.Refuse(k.screen.Text("Not sent, because you are still in %s. Enter sends it here, Ctrl-C drops it.", k.timeline.Title()))
 		k.queue.Return(l.Typed)
 		k.mayOffer = true
 	case k.overtakes(l):
+		k.pick.taken(l)
 		k.runner.command(l)
 	case k.queue.Full() && k.kind != pipe:
 		if more {
 			text += "\n"
 		}
 		k.queue.Restore(text)
-		k.queue.Note = "no more than " + strconv.Itoa(queue.MaxLines) + " lines wait; this one stays"
+		k.queue.Note = k.screen.Text("no more than %d lines wait; this one stays", queue.MaxLines)
 	default:
 		k.accept(l)
+	}
+}
+
+// goKey puts a key that goes to another place into the queue, so that it keeps its turn.
+func (k *keyboard) goKey(key string) {
+	switch {
+	case k.life.asks() || k.life.closing():
+	case len(k.queue.Waiting()) >= queue.MaxLines || k.queue.Full() && k.screen.Editor.Typed() != "":
+		k.queue.Note = k.screen.Text("no more than %d lines wait; you stay here", queue.MaxLines)
+		k.queue.Stayed()
+	default:
+		k.pick.leave()
+		k.queue.PushKey(key)
+		k.accept()
 	}
 }
 
 // accept puts entered lines into the queue.
 func (k *keyboard) accept(lines ...chat.Line) {
 	for _, l := range lines {
+		k.pick.taken(l)
 		k.queue.Push(l)
 	}
 	k.queue.Note, k.mayOffer, k.paste.cut = "", true, false
@@ -184,21 +213,22 @@ func (k *keyboard) accept(lines ...chat.Line) {
 // messages. The status row says so too, because the draft may fill the screen. If more input follows, the
 // line waits until the prompt is empty, so that the next lines do not become a part of it.
 func (k *keyboard) offerParts(text string, l chat.Line, why string, followed bool) {
-	k.queue.Note = why + ". It is still in your prompt."
-	more := ""
-	switch n := k.paste.makeOffer(text, l, k.host.TextLimit()); {
+	s, n := k.screen, k.paste.makeOffer(text, l, k.host.TextLimit())
+	kept, parts, hint := s.Text("%s. It is still in your prompt.", why), lang.Count(n, "message"), "\n"+sendFileHint.In(s.Prefs.Lang)
+	switch k.queue.Note = kept; {
 	case n > k.queue.Room():
-		more = " It makes " + render.Plural(n, "message") + ". Press Enter again when the lines before it are sent."
+		s.Refuse(s.Text("%s It makes %s. Press Enter again when the lines before it are sent.", kept, parts))
 	case n > 0 && k.paste.cut:
-		k.queue.Note = "the end of the paste is missing; Enter sends the rest as " + render.Plural(n, "message")
-		more = " Its end did not fit there. Enter sends what did as " + render.Plural(n, "message") + ", Ctrl-C drops it.\n" + sendFileHint
+		k.queue.Note = s.Text("the end of the paste is missing; Enter sends the rest as %s", parts)
+		s.Refuse(s.Text("%s Its end did not fit there. Enter sends what did as %s, Ctrl-C drops it.", kept, parts) + hint)
 	case n > 0:
-		k.queue.Note = why + ". Enter sends it as " + render.Plural(n, "message") + "."
-		more = " Enter sends it as " + render.Plural(n, "message") + ", Ctrl-C drops it."
+		k.queue.Note = s.Text("%s. Enter sends it as %s.", why, parts)
+		s.Refuse(s.Text("%s Enter sends it as %s, Ctrl-C drops it.", kept, parts))
 	case !l.Command:
-		more = "\n" + sendFileHint
+		s.Refuse(kept + hint)
+	default:
+		s.Refuse(kept)
 	}
-	k.screen.Refuse(why + ". It is still in your prompt." + more)
 	if followed {
 		k.queue.Return(text)
 		k.mayOffer = true
@@ -208,11 +238,12 @@ func (k *keyboard) offerParts(text string, l chat.Line, why string, followed boo
 }
 
 // sendsParts puts the parts of a long text into the queue, if the user accepts the offer and they fit.
-func (k *keyboard) sendsParts(text, id string) bool {
-	parts := k.paste.accepted(text, id)
+func (k *keyboard) sendsParts(text string, whole chat.Line) bool {
+	parts := k.paste.accepted(text, whole.ID)
 	if len(parts) == 0 || len(parts) > k.queue.Room() {
 		return false
 	}
+	parts[0].Target = whole.Target
 	k.accept(parts...)
 	k.runner.repeats.unproven = people.FewLines // another node has made no offer, so moniker chat must have the parts first
 	return true
@@ -229,22 +260,25 @@ func (k *keyboard) overtakes(l chat.Line) bool {
 }
 
 // tooLong returns why a line is too long, or "". The text of a command is measured by the command.
-func tooLong(l chat.Line, limit int) string {
+func tooLong(in lang.Lang, l chat.Line, limit int) string {
 	size, allowed := utf8.RuneCountInString(l.Typed), limit
 	if l.Command {
 		allowed += commandHead
 	}
 	if size > allowed {
-		return render.Plural(size, "character") + "; a message holds " + texts.Count(limit)
+		return in.Text("%s; a message holds %s", lang.Count(size, "character"), texts.Count(limit))
 	}
 	if rows := strings.Count(l.Typed, "\n") + 1; rows > host.MaxRows {
-		return render.Plural(rows, "line") + "; a message holds " + texts.Count(host.MaxRows)
+		return in.Text("%s; a message holds %s", lang.Count(rows, "line"), texts.Count(host.MaxRows))
 	}
 	return ""
 }
 
+// notUTF8 stays English, because the terminal cannot show other languages.
+const notUTF8 = "Your terminal does not send UTF-8. Set its character set to UTF-8 and log in again. Until then you can send only ASCII text."
+
 // garbled refuses a line that was not sent in UTF-8, because letters are missing from it. text
-// is what is left. The user is shown once how to mend it, in ASCII, which every character set has.
+// is what is left. The user is shown once how to mend it, in English, because every character set has ASCII.
 func (k *keyboard) garbled(text string) {
 	first := !k.noUTF8
 	k.noUTF8 = true
@@ -262,9 +296,28 @@ func (k *keyboard) garbled(text string) {
 	k.queue.Note = "not sent: not UTF-8"
 }
 
-// complete shows how the word before the cursor can continue.
+// maxPeopleForFreeTab is among how many known people Tab costs about as much as another key.
+const maxPeopleForFreeTab = 500
+
+// complete shows how the word before the cursor can continue. Among many people it counts as a read in the
+// rate limit, and does nothing beyond that limit, because the keys that follow cannot wait.
 func (k *keyboard) complete(a line.Action) {
 	if !k.user.Named() {
+		return
+	}
+	costly := false
+	k.host.View(func(st *fsm.State) { costly = st.People().Len() > maxPeopleForFreeTab })
+	if costly && !k.user.Wait(host.Read, time.Now()).IsZero() {
+		k.queue.Note = k.screen.Text("rate limit: Tab has completed nothing")
+		return
+	}
+	l := chat.Parse(a.Before)
+	if l.Target = k.pick.target; l.FillsPrompt() && a.Before == k.screen.Editor.Draft() {
+		if out := l.Run(k.call()); out.Refused {
+			k.screen.Refuse(out.Answer)
+		} else {
+			k.screen.Editor.SetDraft(k.pick.edits(out))
+		}
 		return
 	}
 	var words []string

@@ -79,6 +79,13 @@ func (l *login) take(n lease.Nick) { l.takeFor(chat.Line{}, n) }
 
 // takeFor is take for a line that the user has entered.
 func (l *login) takeFor(line chat.Line, n lease.Nick) {
+	if l.life.reached() == reattaching {
+		if end := l.user.ErasedSince(l.timeline.Past()); end != nil {
+			l.screen.System(end.Text, true)
+			l.life.finish(sessionEnded)
+			return
+		}
+	}
 	if !l.user.Named() {
 		l.host.View(func(st *fsm.State) { l.before = lastVisit(st, l.client.Identity(), n.Key) })
 	}
@@ -140,8 +147,9 @@ func (l *login) granted() {
 		l.places.welcome(l.before)
 	}
 	for _, text := range away.unsure {
-		l.screen.Refuse("It is not known whether this was done: " + text)
+		l.screen.Refuse(l.screen.Text("It is not known whether this was done: %s", text))
 	}
+	l.idle.endOldAway(l.before.Left)
 	l.idle.begin(time.Now())
 	l.offer()
 }
@@ -168,7 +176,7 @@ func (l *login) refused(wanted lease.Nick, a fsm.Answer) {
 		l.screen.Refuse(why)
 		l.askForName(lease.Nick{})
 	case c == fsm.NoSession: // it is not known any more what ended it, and the name may still be theirs
-		l.screen.Refuse("Your session has ended while " + l.host.NodeName + " was behind the other nodes.")
+		l.screen.Refuse(l.screen.Text("Your session has ended while %s was behind the other nodes.", l.host.NodeName))
 		l.askForName(wanted)
 	default:
 		l.screen.Refuse(why)
@@ -195,9 +203,9 @@ func (l *login) askForName(wanted lease.Nick) {
 // askForCode says that the client's key was removed. At a terminal the user may type a code for it.
 func (l *login) askForCode() {
 	l.loseName("the key was removed")
-	l.screen.Refuse(l.texts().Refused(fsm.Answer{Code: fsm.KeyDenied}) + "\n  your key   " + string(l.client.Key()))
+	l.screen.Refuse(l.texts().Refused(fsm.Answer{Code: fsm.KeyDenied}) + "\n" + l.screen.Text("  your key   %s", l.client.Key()))
 	if l.suggested = ""; l.kind != pipe {
-		l.screen.Answer("If you are its owner, connect with another key, or type /key add there, and its code here.")
+		l.screen.Answer(l.screen.Text("If you are its owner, connect with another key, or type /key add there, and its code here."))
 	}
 	l.question(needsCode)
 }
@@ -248,7 +256,7 @@ func (l *login) switchIdentity() {
 	l.user.Reopen()
 	l.timeline.LoadPrefs()
 	name := l.client.DefaultName()
-	l.screen.Answer("This key is one of " + name.Display + "'s now, so you are " + name.Display + ". /key lists them.")
+	l.screen.Answer(l.screen.Text("This key is one of %s's now, so you are %s. /key lists them.", name.Display, name.Display))
 	l.take(name)
 }
 

@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/timeline"
 	"moniker/sshfront/nick"
 )
@@ -17,7 +18,7 @@ import (
 // changes that.
 func lastVisit(st *fsm.State, who id.Identity, key string) timeline.Visit {
 	p, known := st.People().Get(who)
-	sessions := st.Lease().Of(who)
+	sessions := st.Lease().Connections(st.Lease().Of(who))
 	if len(sessions) == 0 {
 		return timeline.Visit{Known: known, Left: p.Wall, Lost: lostWithNode(st, who, key)}
 	}
@@ -31,18 +32,12 @@ func lastVisit(st *fsm.State, who id.Identity, key string) timeline.Visit {
 	return timeline.Visit{Known: known, Left: st.Clock() - id.Wall(silent), Lost: true} // their nodes are gone
 }
 
-// lostWithNode reports whether a name has no session because its node was lost, and not because its
-// owner left.
+// lostWithNode reports whether the last visit of a name's owner has ended within a grace period, because
+// its node was lost.
 func lostWithNode(st *fsm.State, owner id.Identity, key string) bool {
-	if n := st.Lease().Name(key); n.Owner != owner || n.State != lease.Grace {
-		return false
-	}
-	for _, e := range slices.Backward(st.OwnerLog().Of(key)) {
-		if e.Kind == turn.Detached {
-			return e.Why == turn.NodeExpired || e.Why == turn.NodeReplaced || e.Why == turn.NodeExited || e.Why == turn.NodeRemoved
-		}
-	}
-	return false
+	e := host.LastVisit(st, key)
+	return e.Identity == owner && st.Time().Sub(e.At) <= st.Settings().Span(setting.LeaseGrace) &&
+		(e.Why == turn.NodeExpired || e.Why == turn.NodeReplaced || e.Why == turn.NodeExited || e.Why == turn.NodeRemoved)
 }
 
 // suggestion returns the name to suggest to a user who did not get the wanted one: their own if they

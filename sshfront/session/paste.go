@@ -9,9 +9,10 @@ import (
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/packer"
 	"moniker/sshfront/internal/queue"
+	"moniker/sshfront/lang"
 )
 
-const sendFileHint = "To send a file: ssh HOST send ROOM < FILE"
+var sendFileHint = lang.New("To send a file: ssh HOST send ROOM < FILE")
 
 // paste is what the keyboard remembers of pasted text.
 type paste struct {

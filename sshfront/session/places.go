@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -10,14 +11,14 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/timeline"
-	"moniker/sshfront/render"
+	"moniker/sshfront/lang"
 )
 
 // longAway is after what time without a node a user of moniker chat is shown how long it was.
 const longAway = time.Minute
 
 // missedPlace is the title of a place that the user has asked for and not reached.
-const missedPlace = "another place"
+var missedPlace = lang.New("another place")
 
 // places moves the user from place to place, so that nothing typed for one is said in another.
 type places struct {
@@ -25,15 +26,18 @@ type places struct {
 	drafts *drafts
 }
 
-// welcome begins in the first room, for a user who has just logged in.
+// welcome begins in the first room, or in the conversation of a draft, for a user who has just logged in.
 func (p places) welcome(before timeline.Visit) {
 	first := p.firstRoom()
 	if t := p.timeline; t.Past() != (id.Event{}) && t.Place != first { // the session has had a name, and lost it
 		p.queue.SetAside(t.Title())
 	}
 	p.timeline.Where = timeline.InRoom(first)
+	if place, with := p.drafts.conversation(); with != "" {
+		p.timeline.Where = timeline.Where{Place: place, Room: first, With: with}
+	}
 	p.timeline.Welcome(before)
-	p.drafts.take(p.enter)
+	p.drafts.take()
 }
 
 // comeBack continues where a terminal was before its client was away for a time. fromLostNode
@@ -47,13 +51,14 @@ func (p places) comeBack(away time.Duration, fromLostNode bool) {
 		p.setAsideUnaware(p.timeline.Title())
 		p.timeline.Where = timeline.InRoom(p.firstRoom())
 	} else if missed {
-		p.setAsideUnaware(missedPlace)
+		p.setAsideUnaware(missedPlace.In(p.screen.Prefs.Lang))
 	}
-	shown := render.Ago(away)
-	if fromLostNode && away < longAway {
-		shown = ""
+	if away = max(away, 1); fromLostNode && away < longAway {
+		away = 0
 	}
-	p.timeline.Continue(shown, fromLostNode)
+	p.whenReceived(p.pick.blindUntilInformed())
+	p.screen.Out.Again(p.timeline.Seen)
+	p.timeline.Continue(away, fromLostNode)
 	if p.drafts.forgetOwn(); fromLostNode {
 		p.whenReceived(p.drafts.forgetOwn) // the client sends again what the other node has got last
 	}
@@ -103,17 +108,30 @@ func (p places) firstRoom() string {
 // enter goes to a room that the user is in, or to the conversation with a name. It reports false if
 // the user may not read that any more.
 func (p places) enter(place, with string) bool {
-	return p.timeline.Enter(place, with, func() {
+	entered := p.timeline.Enter(place, with, func() {
 		if place != p.timeline.Place {
-			p.queue.LeavePlace(p.timeline.Title())
+			p.drafts.leave()
 		}
 	})
+	if entered {
+		p.round = ""
+		p.drafts.follow()
+	}
+	return entered
 }
 
 // follow enters the place that a command asks for.
 func (p places) follow(command chat.Line, place, with string) {
-	if p.enter(place, with) {
-		p.queue.ReachedPlace()
+	if began := cmp.Or(p.round, p.timeline.Place); p.enter(place, with) {
+		if p.queue.ReachedPlace(); !command.Next() {
+			return
+		}
+		if place != began {
+			p.round = began
+		}
+		if p.kind != pipe && p.queue.ReturnUnseen() {
+			p.screen.Refuse(p.screen.Text("Not sent, because you typed it before you saw that you are in %s. Enter sends it here, Ctrl-C drops it.", p.timeline.Title()))
+		}
 		return
 	}
 	if text := p.timeline.WhyClosed(place); text != "" && p.user.Access.Live {
@@ -135,7 +153,7 @@ func (p places) refused(command chat.Line) {
 // does not receive the refusal. It may have just been suspended.
 func (p places) followMissed() {
 	if p.life.phase == attached && p.queue.TakeMissed() {
-		p.unlessReceived(func() { p.setAsideUnaware(missedPlace) })
+		p.unlessReceived(func() { p.setAsideUnaware(missedPlace.In(p.screen.Prefs.Lang)) })
 	}
 }
 

@@ -102,7 +102,7 @@ type visible struct {
 // newRun returns a run with alice at two terminals in #ops, which bob runs.
 func newRun() *run {
 	r := &run{cluster: newLagging(), said: map[string]utterance{}, typed: map[string]string{}}
-	r.host = NewHost(Config{NodeName: "n2", Cluster: r.cluster})
+	r.host = NewHost(Config{NodeName: "n2", Cluster: r.cluster, Archive: &r.cluster.archive})
 	r.do(fsm.Attach{Session: bobs, Identity: idOf("bob"), Nick: nameOf("bob")})
 	r.do(fsm.Join{Session: bobs, Token: r.token("bob"), Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
 	for i := range 2 {

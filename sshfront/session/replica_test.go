@@ -17,6 +17,7 @@ import (
 	"moniker/fsm/turn"
 	"moniker/sshfront/fake"
 	"moniker/sshfront/resume"
+	"moniker/test/memarchive"
 )
 
 // lagging is a cluster with a leader and one other replica, which the sessions under
@@ -36,6 +37,7 @@ type lagging struct {
 	view    sync.RWMutex
 	replica *fsm.State
 	feed    fake.Feed
+	archive memarchive.Archive
 	shown   func(*fsm.State) // called with every state that sessions can see
 }
 
@@ -62,6 +64,7 @@ const (
 
 func newLagging() *lagging {
 	l := &lagging{leader: fsm.New(), replica: fsm.New(), next: map[id.Incarnation]uint64{}, shown: func(*fsm.State) {}}
+	l.archive.PageWork = 50
 	l.do(0, fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "a:1", SSH: "127.0.0.1:2201"})
 	l.do(0, fsm.Register{Node: "SHA256:n1", Incarnation: leaderNode, Version: fsm.Newest})
 	l.do(leaderNode, fsm.MakeToken{ID: "t", Role: member.Voter, TTL: id.Hour})
@@ -125,6 +128,7 @@ func (l *lagging) catchUp(how catchUp) {
 		if err != nil {
 			panic(err)
 		}
+		l.archive.Apply(m.index, out.Archive)
 		events, answers[i] = append(events, out.Events...), out.Answers[0]
 		if how == bySnapshot {
 			answers[i].Refusal = nil // the state does not keep it

@@ -12,7 +12,10 @@ import (
 	"moniker/fsm/people"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/queue"
+	"moniker/sshfront/internal/screen"
+	"moniker/sshfront/internal/search"
 	"moniker/sshfront/internal/timeline"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/resume"
 	"moniker/sshfront/safe"
 )
@@ -41,11 +44,23 @@ func (r *resumeState) restore(was *resume.State) {
 	if r.keyboard.stream = who.Stream; who.Stream == "" || len(who.Stream) > people.MaxLine/2 {
 		r.keyboard.stream = rand.Text()[:people.MaxLine/2]
 	}
+	if t := was.Title; t != nil {
+		r.screen.Title = screen.Title{Saved: t.Saved, Shown: min(max(0, t.Shown), maxReads)}
+	}
 	if was.Typed != nil {
 		r.keyboard.taken = max(0, was.Typed.Taken)
 		moves := func(l resume.Line) bool { return chat.Parse(safe.Text(l.Text)).Moves() }
 		if i := slices.IndexFunc(was.Typed.Lines, moves); i >= 0 && who.Name == "" {
 			r.restoreLines(&resume.Typed{Lines: was.Typed.Lines[i:]}) // what is typed next is for that place
+		}
+	}
+	for _, d := range *cmp.Or(was.Drafts, new([]resume.Draft)) {
+		p := queue.Draft{Place: safe.Line(d.Place), Joined: d.Joined}
+		for _, text := range first(d.Lines, 2*queue.MaxLines) {
+			p.Lines = append(p.Lines, safe.Text(text))
+		}
+		if len(p.Lines) > 0 {
+			r.drafts.shelve(r.queue.Park(p)...)
 		}
 	}
 	var name lease.Nick
@@ -60,6 +75,11 @@ func (r *resumeState) restore(was *resume.State) {
 
 	w := was.Where
 	r.timeline.Where = timeline.Where{Place: safe.Line(w.Place), Room: safe.Line(w.Room), With: safe.Line(w.With), Focus: w.Focus}
+	r.round = safe.Line(w.Round)
+	if s := was.Search; s != nil && len(s.Typed) <= search.MaxTyped {
+		s.Typed, s.Place, s.Hits = safe.Text(s.Typed), safe.Line(s.Place), slices.Clone(first(s.Hits, search.MaxRecalled))
+		r.timeline.Searched = (*search.Recall)(s)
+	}
 	r.timeline.SetPast(was.Shown.Past)
 	for _, read := range first(was.Shown.Reads, maxReads) {
 		r.timeline.Seen = r.timeline.Seen.With(read.Place, read.At)
@@ -69,27 +89,40 @@ func (r *resumeState) restore(was *resume.State) {
 		ed.SetHistory(*was.History)
 	}
 	ed.GoOn(*was.Live)
+	r.pick.restore(was.Typed.Pick)
 	ed.SetPrompt(safe.Line(was.Live.Prompt)) // until there is a name
 	r.restoreLines(was.Typed)
-	r.drafts.brought = r.queue.Unsent()
+	r.drafts.away()
 }
 
 func (r *resumeState) restoreLines(was *resume.Typed) {
-	for _, text := range first(was.Back, 2*queue.MaxLines) {
+	back, lines := was.Back, first(was.Lines, 2*queue.MaxLines)
+	taken := make([]string, len(lines)) // the drafts of keys
+	for i, waited := range slices.Backward(lines) {
+		if n := len(back) - 1; waited.Drafted && n >= 0 {
+			taken[i], back = safe.Text(back[n]), back[:n]
+		}
+	}
+	for _, text := range first(back, 2*queue.MaxLines) {
 		r.queue.Return(safe.Text(text))
 	}
 	limit := r.host.TextLimit()
-	for _, waited := range first(was.Lines, 2*queue.MaxLines) {
+	for i, waited := range lines {
+		if l, is := chat.ParseKey(waited.Key, taken[i]); is {
+			r.queue.Push(l)
+			continue
+		}
 		l := chat.Parse(safe.Text(waited.Text))
 		l.ID = waited.ID[:min(len(waited.ID), people.MaxLine)]
+		l.Target = chat.Target(*cmp.Or(waited.Target, &resume.Target{}))
 		if l.Form = fsm.Markdown; waited.Verbatim {
 			l.Form = fsm.Verbatim
 		}
 		switch {
-		case waited.Begun && !l.Moves(): // a move is repeated, because the lines after it are for its place
+		case waited.Begun && !waited.Waits && !l.Moves(): // a move is repeated, because the lines after it are for its place
 			r.login.absence.unsure = append(r.login.absence.unsure, l.Typed)
 		case strings.TrimSpace(l.Typed) == "":
-		case tooLong(l, limit) != "":
+		case tooLong(lang.English, l, limit) != "":
 			r.queue.Return(l.Typed)
 		default:
 			r.queue.Push(l)
@@ -133,10 +166,16 @@ func (r *resumeState) state() resume.State {
 	if r.outage.Level > 0 {
 		trouble = r.host.NoMajority()
 	}
-	st := resume.State{
-		Who: &who, Where: &resume.Where{Place: t.Place, Room: t.Room, With: t.With, Focus: t.Focus},
-		Shown: &shown, Typed: &typed, Live: &live, Trouble: &trouble, History: r.sent.History,
+	drafts := make([]resume.Draft, 0, len(r.queue.Parked()))
+	for _, d := range r.queue.Parked() {
+		drafts = append(drafts, resume.Draft(d))
 	}
+	st := resume.State{
+		Who: &who, Where: &resume.Where{Place: t.Place, Room: t.Room, With: t.With, Focus: t.Focus, Round: r.round},
+		Shown: &shown, Typed: &typed, Drafts: &drafts, Live: &live, Trouble: &trouble, History: r.sent.History,
+	}
+	st.Title = &resume.Title{Saved: r.screen.Title.Saved, Shown: r.screen.Title.Shown}
+	st.Search = (*resume.Search)(t.Searched)
 	if r.sent.History == nil || r.sent.Typed.Taken != typed.Taken { // else it is the same
 		h := ed.History()
 		st.History = &h
@@ -146,13 +185,25 @@ func (r *resumeState) state() resume.State {
 
 // typed returns the lines that are not done.
 func (r *resumeState) typed() resume.Typed {
-	typed := resume.Typed{Taken: r.keyboard.taken - r.keyboard.partial, Back: slices.Clone(r.queue.Returned())}
+	typed := resume.Typed{Taken: r.keyboard.taken - r.keyboard.partial, Back: slices.Clone(r.queue.Returned()), Pick: r.pick.state()}
 	for _, text := range r.login.absence.unsure {
 		typed.Lines = append(typed.Lines, resume.Line{Text: text, Begun: true})
 	}
 	begun := r.runner.repeats.begun
 	add := func(l chat.Line) {
-		typed.Lines = append(typed.Lines, resume.Line{ID: l.ID, Text: l.Typed, Begun: begun != "" && begun == l.ID, Verbatim: l.Form == fsm.Verbatim})
+		if l.Key != "" || l.Next() {
+			typed.Lines = append(typed.Lines, resume.Line{Text: resume.KeyText, Key: cmp.Or(l.Key, chat.NextKey), Drafted: l.Draft != ""})
+			if l.Draft != "" {
+				typed.Back = append(typed.Back, l.Draft)
+			}
+			return
+		}
+		waits := resume.Line{ID: l.ID, Text: l.Typed, Begun: begun != "" && begun == l.ID, Verbatim: l.Form == fsm.Verbatim}
+		waits.Target = (*resume.Target)(&l.Target)
+		if !waits.Begun && l.Target.Picked() && l.Points() {
+			waits.Begun, waits.Waits = true, true
+		}
+		typed.Lines = append(typed.Lines, waits)
 	}
 	if l := r.queue.InFlight(); l.Typed != "" {
 		add(l)

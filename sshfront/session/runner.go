@@ -9,7 +9,7 @@ import (
 	"moniker/fsm/people"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
-	"moniker/sshfront/render"
+	"moniker/sshfront/lang"
 )
 
 // runner sends or runs the lines of the queue, one after the other.
@@ -35,7 +35,7 @@ func (r *runner) advance() {
 		}
 		switch r.queue.Pop(); {
 		case r.queue.WrongPlace() && l.Plain():
-			r.screen.Refuse("Not sent: " + l.Typed)
+			r.screen.Refuse(r.screen.Text("Not sent: %s", l.Typed))
 		case !named:
 			r.echo(l.Typed)
 			r.codes.answer(l.Typed)
@@ -61,7 +61,7 @@ func (r *runner) tooFast(l chat.Line) bool {
 	}
 	if r.kind == pipe && !r.warned {
 		r.warned = true
-		r.screen.Hint("You are fast: " + r.rateText(l) + ".")
+		r.screen.Hint(r.screen.Text("You are fast: %s.", r.rateText(l)))
 	}
 	r.life.lingerFrom(r.paused)
 	return true
@@ -78,9 +78,9 @@ func costOf(l chat.Line) host.Cost {
 func (r *runner) rateText(l chat.Line) string {
 	limit, _ := r.host.Rate(costOf(l))
 	if limit == 1 {
-		return "one line a second goes out, in order"
+		return r.screen.Text("one line a second goes out, in order")
 	}
-	return render.Plural(int(limit*60+0.5), "line") + " a minute, in order"
+	return r.screen.Text("%s a minute, in order", lang.Count(int(limit*60+0.5), "line"))
 }
 
 // repeats is what moniker chat may send to another node again, because it has not received the
@@ -118,7 +118,7 @@ func (r *runner) safeToRepeat(l chat.Line) bool {
 
 // changes reports whether a line is a command that changes something and is no message.
 func (r *runner) changes(l chat.Line) bool {
-	if !l.Command {
+	if !l.Command || l.Reads() {
 		return false
 	}
 	out := l.Run(r.call())
@@ -132,14 +132,14 @@ func (r *runner) changes(l chat.Line) bool {
 // say sends a message to the place that the user looks at.
 func (r *runner) say(l chat.Line) {
 	call := r.call()
-	call.Form = l.Form
+	call.Form, call.Target, r.doomed = l.Form, l.Target, ""
 	out := chat.Say(call, l.Text, false)
 	if out.Refused {
 		r.comesBack(l, out.Answer)
 		return
 	}
 	r.partnerIs(out.With)
-	r.propose(proposal{line: l, message: true, build: out.Propose})
+	r.propose(proposal{line: l, message: true, build: out.Propose, done: out.Done})
 }
 
 // partnerIs records the present name of the other user in a conversation, for the prompt.
@@ -153,10 +153,11 @@ func (r *runner) partnerIs(with string) {
 // well, because their author expected it to be sent.
 func (r *runner) comesBack(l chat.Line, why string) {
 	if r.kind == pipe {
-		r.screen.Refuse("Not sent: " + l.Typed + "\n" + why)
+		r.screen.Refuse(r.screen.Text("Not sent: %s", l.Typed) + "\n" + why)
 		return
 	}
-	r.screen.Refuse(why + " What you typed is back in your prompt.")
+	r.screen.Refuse(r.screen.Text("%s What you typed is back in your prompt.", why))
+	r.pick.refused(l, true)
 	r.queue.Return(l.Typed)
 	r.queue.ReturnWaiting()
 	r.offer()
@@ -165,10 +166,15 @@ func (r *runner) comesBack(l chat.Line, why string) {
 // command runs a slash command.
 func (r *runner) command(l chat.Line) {
 	r.timeline.CatchUp() // so that the user's last message appears above the answer
-	if !l.Says() {
+	if !l.Says() && l.Key == "" {
 		r.echo(l.Typed)
 	}
+	r.run(l)
+}
+
+func (r *runner) run(l chat.Line) {
 	out := l.Run(r.call())
+	r.doomed = out.Warned
 	r.show(l, out)
 	switch {
 	case out.Quit && out.GiveUp:
@@ -176,10 +182,10 @@ func (r *runner) command(l chat.Line) {
 	case out.Quit:
 		r.life.finish(userQuits)
 	case (out.Take != nil || out.Propose != nil) && (r.held() || r.queue.Busy()):
-		r.screen.Refuse("Not done: " + r.host.NodeName + " cannot reach the others now. Nothing was changed.")
+		r.screen.Refuse(r.screen.Text("Not done: %s cannot reach the others now. Nothing was changed.", r.host.NodeName))
 		r.places.refused(l)
 	case out.Code != "" && r.queue.Busy():
-		r.screen.Refuse("Not done: what was typed before it is still under way.")
+		r.screen.Refuse(r.screen.Text("Not done: what was typed before it is still under way."))
 	case out.Code != "":
 		r.codes.use(l, out.Code)
 	case out.Take != nil:
@@ -194,7 +200,14 @@ func (r *runner) show(l chat.Line, out chat.Outcome) {
 	if out.Go != "" && out.Propose == nil {
 		r.places.follow(l, out.Go, out.With)
 	}
-	r.timeline.Found(out.Shown, out.Bold)
+	if out.TryDesktop {
+		r.screen.TryDesktop()
+	}
+	if out.Search != nil {
+		r.timeline.Hits(out)
+	} else {
+		r.timeline.Found(out)
+	}
 	switch {
 	case out.Refused:
 		if l.Says() {
@@ -202,6 +215,11 @@ func (r *runner) show(l chat.Line, out chat.Outcome) {
 		}
 		r.screen.Refuse(out.Answer)
 		r.places.refused(l)
+		r.pick.refused(l, false)
+	case out.Raw != nil:
+		r.screen.Raw(out.Raw.Nick, out.Raw.Wall, out.Raw.Text)
+	case out.Draft != "":
+		r.fillPrompt(r.pick.edits(out))
 	case l.Moves() && out.Go == "" && out.Propose == nil: // the user is there already
 		r.queue.ReachedPlace()
 		fallthrough
@@ -213,6 +231,15 @@ func (r *runner) show(l chat.Line, out chat.Outcome) {
 	}
 	if out.Go == "" {
 		r.partnerIs(out.With)
+	}
+}
+
+// fillPrompt puts a text into the prompt, or lets it wait for the end of the line that is there.
+func (r *runner) fillPrompt(text string) {
+	if r.screen.Editor.Blank() && r.queue.Idle() { // a line that waits may go to another place
+		r.screen.Editor.SetDraft(text)
+	} else {
+		r.queue.Return(text)
 	}
 }
 
@@ -246,26 +273,39 @@ func (r *runner) answered(p proposal, a fsm.Answer, err error) {
 		r.queue.PushFront(p.line)
 		r.life.finish(unsure)
 	case err != nil:
-		r.screen.Refuse("It is not known whether this was sent: " + p.line.Typed)
+		r.screen.Refuse(r.screen.Text("It is not known whether this was sent: %s", p.line.Typed))
 		r.unknown = true
 		r.places.refused(p.line)
-	case a.Code == fsm.OK && p.repeat:
+	case a.Code == fsm.OK && p.repeat && !r.archived(): // with an archive, one command does it all
 		p.again = true
 		r.propose(p)
 	case a.Code == fsm.OK, a.Code == fsm.NotThere && p.again:
+		if r.pick.done(p.line); p.message && a.Event.After(r.pick.sent) {
+			r.pick.sent = a.Event
+		}
 		r.accepted(p)
+	case a.Code == fsm.InUse && p.line.Parts(): // the user has become the last member meanwhile, and is warned now
+		r.run(p.line)
 	default:
 		r.refused(p, a)
 	}
+}
+
+func (r *runner) archived() (is bool) {
+	r.host.View(func(st *fsm.State) { is = st.HasArchive() })
+	return is
 }
 
 func (r *runner) accepted(p proposal) {
 	if p.then != "" {
 		r.places.follow(p.line, p.then, "")
 	}
-	if p.done != nil {
+	if p.done == nil {
+		return
+	}
+	if text := p.done(); text != "" || !p.message {
 		r.timeline.CatchUp() // so that the events appear above the answer
-		r.screen.Answer(p.done())
+		r.screen.Answer(text)
 	}
 }
 
@@ -288,8 +328,12 @@ func (r *runner) refused(p proposal, a fsm.Answer) {
 	switch {
 	case plain && (partnerGone || mayNotWrite(a.Code) || u.Renamed(a)):
 		r.comesBack(p.line, u.Refused(a))
+	case plain && a.Code == fsm.NeedsLevel:
+		r.comesBack(p.line, r.screen.Text("Replies work once an operator has finished the upgrade of this server. Esc drops the pick."))
+	case plain && a.Code == fsm.NotThere:
+		r.comesBack(p.line, r.screen.Text("The message that you reply to is not here any more."))
 	case p.message:
-		r.screen.Refuse("Not sent: " + p.line.Typed + "\n" + u.Refused(a))
+		r.screen.Refuse(r.screen.Text("Not sent: %s", p.line.Typed) + "\n" + u.Refused(a))
 	default:
 		r.screen.Refuse(u.Refused(a))
 		r.places.refused(p.line)

@@ -13,6 +13,7 @@ import (
 	"moniker/sshfront/internal/queue"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/timeline"
+	"moniker/sshfront/line"
 	"moniker/sshfront/resume"
 )
 
@@ -75,6 +76,7 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 	var prefs profile.Row
 	h.View(func(st *fsm.State) { prefs = st.Profiles().Of(client.Identity()) })
 	b.screen = screen.New(h.screens, ch.Terminal, screen.Output{Out: ch.Output, Err: ch.Errors, Drained: b.inbox.poke, Stuck: conn.Stuck}, prefs)
+	client.SetLang(b.screen.Prefs.Lang)
 	s.deputy.out = b.screen.Out
 	way := host.Terminal
 	if b.screen.Plain() {
@@ -82,6 +84,8 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 	}
 	b.user = client.Attach(way, func() { b.inbox.notify(ofSeat) }, b.inbox.poke)
 	b.queue, b.timeline = queue.New(b.screen, h.Limits.Glance), timeline.New(h.Host, b.user, b.screen)
+
+	b.pick = picker{host: h.Host, client: client, screen: b.screen, timeline: b.timeline}
 
 	s.drafts, s.idle, s.health = drafts{base: b}, idle{base: b}, health{b}
 	places := places{b, &s.drafts}
@@ -124,6 +128,9 @@ func (s *Session) GoOn() { s.base.inbox.post(func() { s.suspension.silent = fals
 // Name returns the name that the session has, or "".
 func (s *Session) Name() string { return s.base.user.Seat().Holds().Nick.Display }
 
+// Unconfirmed reports whether messages were written since the last call of Written.
+func (s *Session) Unconfirmed() bool { return s.base.screen.Out.HasWritten() }
+
 // Written returns a function that records as read what has been written so far. The caller asks
 // the client a question after Written, and calls the function when the client has answered.
 func (s *Session) Written() (seen func()) {
@@ -139,7 +146,10 @@ func (s *Session) Run() int {
 	defer context.AfterFunc(s.ch.ServerContext, func() { b.inbox.notify(serverEnds) })()
 	defer context.AfterFunc(s.ch.Context, func() { b.inbox.notify(linkEnds) })()
 	s.alarm.timer = time.AfterFunc(time.Hour, func() { b.inbox.notify(ofTime) })
-	for s.step() && s.deputy.write(s.typing) {
+	for s.step() {
+		if b.user.Yield(); !s.deputy.write(s.typing) {
+			break
+		}
 		s.wait()
 	}
 	s.ch.HangUp() // ends the wait for the answer to a Take
@@ -171,6 +181,7 @@ func (s *Session) step() bool {
 	}
 	if b.life.closing() && (b.life.linger.IsZero() || b.queue.Idle()) {
 		s.alarm.timer.Stop()
+		b.user.Yield()
 		s.exit = farewell{base: b, drafts: &s.drafts, runner: &s.runner, keyboard: &s.keyboard, status: &s.status}.run()
 		return false
 	}
@@ -183,7 +194,7 @@ func (s *Session) turn() {
 	b := &s.base
 	s.runner.advance()
 	if b.timeline.Drain() {
-		b.inbox.poke() // because no event may follow that wakes the session for the rest
+		b.user.Again() // because no event may follow that wakes the session for the rest
 	}
 	changes := b.timeline.TakeChanges()
 	if changes.Presence {
@@ -194,12 +205,16 @@ func (s *Session) turn() {
 	}
 	s.keeper.followState()
 	s.keeper.places.followMissed()
+	s.drafts.follow()
 	if !s.hostKeysChecked && b.life.phase == attached && b.kind != pipe {
 		s.hostKeysChecked = true
 		b.screen.System(chat.HostKeyNotice(b.call()), true)
 	}
 	if b.mayOffer && b.queue.Idle() {
 		b.offer() // only now, because all that came with the last key has been taken in
+	}
+	if b.life.phase == attached {
+		b.pick.follow()
 	}
 	s.status.update()
 	b.screen.Flush()
@@ -216,11 +231,13 @@ func (s *Session) wait() {
 		default:
 		}
 	} else {
+		s.base.user.Await()
 		<-wake
 	}
 	if s.awake(); !s.mayType() {
 		return
 	}
+	s.base.user.Yield() // a command may take long
 	if rest := s.keyboard.rest; rest != nil {
 		s.keyboard.typed(rest)
 		return
@@ -246,13 +263,20 @@ func (s *Session) mayType() bool {
 func (s *Session) awake() {
 	b := &s.base
 	n := b.inbox.takeNews()
+	if n&ofInput != 0 {
+		b.host.Input.Pass()
+	}
 	if n&ofCalls != 0 {
+		if b.life.phase != attached { // one entry can answer the logins of a crowd
+			b.host.Logins.Pass()
+		}
 		b.inbox.call()
 	}
 	b.screen.Resize()
 	if n&ofSeat != 0 && !b.life.away() {
 		s.keeper.followSeat()
 		s.health.check(time.Now())
+		b.timeline.FollowReads()
 	}
 	if n&ofTime != 0 {
 		s.alarm.at = time.Time{}
@@ -304,7 +328,8 @@ func (s *Session) tick(now time.Time) {
 	}
 	if due(s.keyboard.escAt, now) {
 		s.keyboard.escAt = time.Time{}
-		b.screen.Editor.FlushEsc()
+		s.keyboard.partial = 0 // so that moniker chat does not send the Esc again, before the next key
+		b.screen.Editor.FeedPause(func(line.Action) { b.pick.escape() })
 	}
 	if due(s.runner.paused, now) {
 		s.runner.paused = time.Time{}

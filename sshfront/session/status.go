@@ -2,11 +2,19 @@ package session
 
 import (
 	"slices"
-	"strconv"
+	"strings"
 	"time"
+
+	"github.com/clipperhouse/displaywidth"
 
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
+)
+
+const (
+	narrowest = 40 // cells; on a narrower terminal the prompt has only the place
+	minDraft  = 10 // cells that a prompt with the user's name leaves for typing
+	minTitle  = 4  // cells: # or @, a wide character, and the sign for what is left out
 )
 
 // status sets the prompt, the row above it, and the unsent lines above that. The loop calls update
@@ -17,6 +25,7 @@ type status struct {
 	runner *runner
 
 	prompted promptParts
+	hint     string // in the language of prompted
 }
 
 // promptParts is what the text of the prompt depends on. Comparing it is cheaper than making the text.
@@ -29,22 +38,40 @@ type promptParts struct {
 
 func (s *status) update() {
 	s.updatePrompt()
+	s.screen.CountInTitle(s.timeline.ForUser())
 	var others []string
-	for _, item := range [...]string{s.idle.away, s.timeline.Unread()} {
+	unread := s.timeline.Unread()
+	if columns := s.screen.Columns(); unread != "" && columns > 0 { // the count of the first place must fit
+		first, rest, _ := strings.Cut(unread, " ")
+		if cells := max(columns-len("  999+> ..."), minTitle); len(first) > cells {
+			unread = shortTitle(first, cells) + " " + rest
+		}
+	}
+	for _, item := range [...]string{s.idle.away, unread} {
 		if item != "" {
 			others = append(others, item)
 		}
 	}
-	ed, q := s.screen.Editor, s.queue
-	if len(q.Waiting())+len(q.Returned()) == 0 && !q.Slow() && s.outage.Level == 0 && !s.timeline.Reconnected() && q.Note == "" {
+	ed, q, hint := s.screen.Editor, s.queue, ""
+	if unread != "" {
+		hint = s.hint
+	}
+	if len(q.Waiting())+len(q.Returned()) == 0 && !q.Slow() && s.outage.Level == 0 && !s.timeline.Reconnected() && q.Note == "" && !s.pick.target.Picked() {
 		ed.SetPending(nil)
-		ed.SetStatusItems(others, -1)
+		ed.SetStatusHinted(others, -1, hint)
 		return
 	}
 	rows, items := s.lines()
 	keep := -1
 	if node := s.node(); node != "" {
 		keep, items = len(items), append(items, node)
+	}
+	used := displaywidth.String(strings.Join(slices.Concat(items, []string{"  "}), " | "))
+	if len(others) > 0 { // they give way to the pick, and leave dots
+		used += len(" | ...")
+	}
+	if pick := s.pick.status(s.screen.Columns() - used); pick != "" {
+		keep, items = len(items), append(items, pick) // it decides what Enter does
 	}
 	ed.SetPending(rows)
 	ed.SetStatusItems(append(items, others...), keep)
@@ -58,9 +85,33 @@ func (s *status) updatePrompt() {
 	t := s.timeline
 	now := promptParts{s.life.phase, s.user.Name().Display, t.Place, t.With, s.suggested, s.screen.Columns(), s.screen.Prefs.Lang}
 	if now != s.prompted {
-		s.prompted = now
+		s.prompted, s.hint = now, s.screen.Text("Alt-A: next unread")
 		s.screen.Editor.SetPrompt(s.prompt())
 	}
+}
+
+// promptFor returns the prompt of a user with a name in a place. A short prompt takes half of the columns
+// at most, and still begins with # or @.
+func promptFor(title, name string, columns int) string {
+	if full := title + " " + name + "> "; columns >= narrowest && displaywidth.String(full) <= columns-minDraft {
+		return full
+	}
+	return shortTitle(title, max(columns/2-len("> "), minTitle)) + "> "
+}
+
+// shortTitle fits a title into some cells. It leaves out the middle, because similar names often differ
+// only at their end. No name contains the ~ that marks the gap.
+func shortTitle(title string, cells int) string {
+	rest := displaywidth.String(title)
+	if rest <= cells {
+		return title
+	}
+	head := displaywidth.TruncateString(title, max((cells+1)/2, minTitle-1), "") + "~"
+	cells -= displaywidth.String(head)
+	for g := displaywidth.StringGraphemes(title); rest > cells && g.Next(); {
+		title, rest = title[len(g.Value()):], rest-g.Width()
+	}
+	return head + title
 }
 
 // lines returns a row for each line that is not sent, and the items of the status row about them.
@@ -69,8 +120,8 @@ func (s *status) lines() (rows, items []string) {
 	row := func(what, text string) { rows = append(rows, " "+what+"  "+text) }
 	unsent := slices.Clone(q.Returned())
 	if q.Sending() != "" && (q.Slow() || s.outage.Level > 0) {
-		items = append(items, "1 sending")
-		row("sending", q.Sending())
+		items = append(items, s.screen.Text("1 sending"))
+		row(s.screen.Text("sending"), q.Sending())
 	}
 	switch waiting := q.Waiting(); {
 	case !s.user.Named() || len(waiting) == 0:
@@ -80,25 +131,25 @@ func (s *status) lines() (rows, items []string) {
 		}
 	case q.Slow() || paused:
 		for _, l := range waiting {
-			row("waiting", l.Typed)
+			row(s.screen.Text("waiting"), l.Typed)
 		}
-		items = append(items, strconv.Itoa(len(waiting))+" waiting")
+		items = append(items, s.screen.Text("%d waiting", len(waiting)))
 	}
 	for _, text := range unsent {
-		row("unsent", text)
+		row(s.screen.Text("unsent"), text)
 	}
 	switch {
 	case q.Note != "":
 		items = []string{q.Note}
 	case len(unsent) > 0:
-		item := strconv.Itoa(len(unsent)) + " unsent"
+		item := s.screen.Text("%d unsent", len(unsent))
 		if len(q.Returned()) > 0 && !s.held() {
-			item += ", next in the prompt"
+			item = s.screen.Text("%d unsent, next in the prompt", len(unsent))
 		}
 		items = append([]string{item}, items...)
 	}
 	if paused && len(q.Waiting()) > 0 {
-		items = append(items, "you are fast: "+s.runner.rateText(q.Waiting()[0]))
+		items = append(items, s.screen.Text("you are fast: %s", s.runner.rateText(q.Waiting()[0])))
 	}
 	return rows, items
 }
@@ -107,11 +158,11 @@ func (s *status) lines() (rows, items []string) {
 func (s *status) node() string {
 	switch {
 	case s.outage.Level == Waiting:
-		return s.host.NodeName + ": no majority for " + render.Ago(time.Since(s.outage.Began))
+		return s.screen.Text("%s: no majority for %s", s.host.NodeName, lang.Span(render.Ago(time.Since(s.outage.Began))))
 	case s.outage.Level > 0:
-		return "read-only: " + s.trouble()
+		return s.screen.Text("read-only: %s", s.trouble())
 	case s.timeline.Reconnected():
-		return "reconnected to " + s.host.NodeName
+		return s.screen.Text("reconnected to %s", s.host.NodeName)
 	}
 	return ""
 }

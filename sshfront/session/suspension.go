@@ -39,7 +39,8 @@ func (s *suspension) follow() {
 
 func (s *suspension) suspend() {
 	s.login.absence = absence{name: s.user.Name(), since: time.Now()}
-	s.drafts.keep(s.queue.Unsent()) // the user may log in elsewhere, or the connection may be lost for good
+	s.drafts.away()
+	s.drafts.keep(s.drafts.all()) // the user may log in elsewhere, or the connection may be lost for good
 	if s.kind != pipe {
 		s.queue.ReturnWaiting() // their author may be at another terminal before they could be sent
 	}
@@ -78,7 +79,7 @@ func (s *suspension) reattach() {
 		return
 	}
 	if s.queue.Busy() || s.host.CutOff() != "" {
-		s.queue.Note = s.host.NodeName + " cannot reach the others yet"
+		s.queue.Note = s.screen.Text("%s cannot reach the others yet", s.host.NodeName)
 		away.retry = time.Now().Add(reattachPause)
 		return
 	}

@@ -91,7 +91,7 @@ func TestSuspendedTerminalIsShownThatMessagesAreMissing(t *testing.T) {
 				r.bobSays("meanwhile")
 			}
 			alice.talk.GoOn()
-			if !alice.shows("meanwhile") || alice.shows("may be missing") != missing {
+			if !alice.shows("meanwhile") || alice.shows("no longer kept") != missing {
 				t.Errorf("after %d messages alice was shown\n%s", said, alice.out.String())
 			}
 		})

@@ -26,9 +26,9 @@ type exception struct {
 // spreadTypes lists the types that exceed maxFilesOfType.
 var spreadTypes = map[string]exception{
 	// The state of these types is small or cannot be divided, and each file adds one subject.
-	"cmd/moniker/admin.call":  {30, "it holds only a request and its options, and each admin command has a file"},
-	"fsm.tx":                  {17, "it is what a command may use while it runs, and the commands have a file for each subject"},
-	"fsm.State":               {12, "it holds all tables, and a query stands beside the commands of its subject"},
+	"cmd/moniker/admin.call":  {32, "it holds only a request and its options, and each admin command has a file"},
+	"fsm.tx":                  {19, "it is what a command may use while it runs, and the commands have a file for each subject"},
+	"fsm.State":               {14, "it holds all tables, and a query stands beside the commands of its subject"},
 	"fsm/lease.Table":         {8, "one step changes leases, sessions and names together"},
 	"test/chaos/stage.Stage":  {14, "each kind of fault has a file and acts on the whole cluster"},
 	"test/chaos/stage.node":   {9, "each kind of fault has a file and acts on a node's process or folder"},

@@ -81,14 +81,14 @@ func noMutablePackageState(files []file, report reporter) {
 	}
 }
 
-// sentinel reports whether a value is an error made by errors.New, or an error of another package.
+// sentinel reports whether a value is an error made by errors.New or lang.New, or an error of another package.
 func sentinel(value ast.Expr) bool {
 	other, ok := value.(*ast.SelectorExpr)
-	return ok && strings.HasPrefix(other.Sel.Name, "Err") || callee(value) == "errors.New"
+	return ok && strings.HasPrefix(other.Sel.Name, "Err") || callee(value) == "errors.New" || callee(value) == "lang.New"
 }
 
 // constantTable reports whether a value is a slice, array or map literal with elements, a regular
-// expression or a replacer.
+// expression, a replacer, or the index of a catalog of texts.
 func constantTable(value ast.Expr) bool {
 	if literal, ok := value.(*ast.CompositeLit); ok {
 		switch literal.Type.(type) {
@@ -96,7 +96,7 @@ func constantTable(value ast.Expr) bool {
 			return len(literal.Elts) > 0
 		}
 	}
-	return callee(value) == "regexp.MustCompile" || callee(value) == "strings.NewReplacer"
+	return callee(value) == "regexp.MustCompile" || callee(value) == "strings.NewReplacer" || callee(value) == "index"
 }
 
 // callee returns the function of a call as it is written, or "" if e is not a call.

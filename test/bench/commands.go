@@ -24,34 +24,24 @@ type speed struct {
 // measureCommands measures claims and posts on three nodes.
 func measureCommands(b *bench) error {
 	var fsync float64
-	var raw, etcd speed
+	var raw, claim, post speed
 	err := errors.Join(
 		b.withGroup(func(g *group) (err error) { fsync, err = measureFsync(g.dir, b.length/3); return err }),
-		b.withGroup(func(g *group) (err error) { etcd, err = measureEtcd(g, b.length); return err }),
-		b.withGroup(func(g *group) (err error) { raw, err = g.speedOf(startRaft, "post", 0, b.length); return err }),
+		b.withGroup(func(g *group) (err error) { raw, err = g.speedOf(startRaft, "post", b.length); return err }),
+		b.withGroup(func(g *group) (err error) { claim, err = g.speedOf(startNodes, "claim", b.length); return err }),
+		b.withGroup(func(g *group) (err error) { post, err = g.speedOf(startNodes, "post", b.length); return err }),
 	)
 	if err != nil {
 		return err
 	}
-	for _, command := range []string{"claim", "post"} {
-		for node, where := range []string{"the leader", "a follower"} {
-			var s speed
-			if err := b.withGroup(func(g *group) (err error) { s, err = g.speedOf(startNodes, command, node, b.length); return err }); err != nil {
-				return err
-			}
-			many := b.add(fmt.Sprintf("%ss at %s, %d in flight", command, where, inFlight), "/s", s.rate).beside("raw raft", raw.rate)
-			one := b.add(fmt.Sprintf("one %s at %s, p50", command, where), "ms", s.alone).beside("raw raft", raw.alone).beside("fsync", fsync)
-			if command == "claim" {
-				many.beside("etcd", etcd.rate)
-				one.beside("etcd", etcd.alone)
-			}
-		}
-	}
+	b.add(fmt.Sprintf("claims, %d in flight", inFlight), "/s", claim.rate).beside("raw raft", raw.rate)
+	b.add(fmt.Sprintf("posts, %d in flight", inFlight), "/s", post.rate).beside("raw raft", raw.rate)
+	b.add("one post, p50", "ms", post.alone).beside("raw raft", raw.alone).beside("fsync", fsync)
 	return nil
 }
 
-// speedOf starts a cluster and measures a command at the leader (0) or at a follower (1).
-func (g *group) speedOf(start func(*group) error, command string, node int, length time.Duration) (s speed, err error) {
+// speedOf starts a cluster and measures a command at the leader.
+func (g *group) speedOf(start func(*group) error, command string, length time.Duration) (s speed, err error) {
 	if err := start(g); err != nil {
 		return s, err
 	}
@@ -59,11 +49,11 @@ func (g *group) speedOf(start func(*group) error, command string, node int, leng
 	if err != nil {
 		return s, err
 	}
-	if s.alone, err = nodes[node].ask(fmt.Sprint(command, "-alone ", length/3)); err != nil {
+	if s.alone, err = nodes[0].ask(fmt.Sprint(command, "-alone ", length/3)); err != nil {
 		return s, err
 	}
-	_, err = g.cpu(fmt.Sprint(command, node), func() (err error) {
-		s.rate, err = nodes[node].ask(fmt.Sprint(command, "-rate ", length))
+	_, err = g.cpu(command, func() (err error) {
+		s.rate, err = nodes[0].ask(fmt.Sprint(command, "-rate ", length))
 		return err
 	})
 	return s, err
@@ -83,30 +73,39 @@ func (g *group) leaderFirst() (nodes []*process, err error) {
 	return nodes, err
 }
 
-// measureFailover measures for how long a cluster accepts nothing when its leader ends.
+// measureFailover measures for how long a cluster accepts nothing when its leader ends or freezes.
 func measureFailover(b *bench) error {
-	var raw, killed, stopped []float64
+	const killed, frozen, stopped = syscall.SIGKILL, syscall.SIGSTOP, syscall.SIGTERM
+	var raw, ours map[syscall.Signal][]float64
 	err := errors.Join(
-		b.withGroup(func(g *group) (err error) { raw, err = g.gaps(startRaft, syscall.SIGKILL, b.kills); return err }),
-		b.withGroup(func(g *group) (err error) { killed, err = g.gaps(startNodes, syscall.SIGKILL, b.kills); return err }),
-		b.withGroup(func(g *group) (err error) { stopped, err = g.gaps(startNodes, syscall.SIGTERM, b.kills); return err }),
+		b.withGroup(func(g *group) (err error) { raw, err = g.gaps(startRaft, b.kills, killed, frozen); return err }),
+		b.withGroup(func(g *group) (err error) {
+			ours, err = g.gaps(startNodes, b.kills, killed, frozen, stopped)
+			return err
+		}),
 	)
 	if err != nil || b.kills < 1 {
 		return err
 	}
-	b.add("leader killed to next accepted post, p50", "ms", percentile(killed, 50)).beside("raw raft", percentile(raw, 50))
-	b.add("leader killed to next accepted post, longest", "ms", slices.Max(killed)).beside("raw raft", slices.Max(raw))
-	b.add("leader stopped to next accepted post, p50", "ms", percentile(stopped, 50))
+	add := func(how string, sig syscall.Signal, which string, p int) {
+		b.add("leader "+how+" to next accepted post, "+which, "ms", percentile(ours[sig], p)).beside("raw raft", percentile(raw[sig], p))
+	}
+	add("killed", killed, "p50", 50)
+	add("killed", killed, "longest", 100)
+	add("frozen", frozen, "p50", 50)
+	add("frozen", frozen, "longest", 100)
+	add("stopped", stopped, "p50", 50)
 	return nil
 }
 
-// gaps starts a cluster and ends its leader several times. It returns the longest time without a
-// commit at a follower for each of them, in milliseconds.
-func (g *group) gaps(start func(*group) error, sig os.Signal, times int) (all []float64, err error) {
+// gaps starts a cluster and sends each signal several times to its leader. It returns the longest time
+// without a commit at a follower for each of them, in milliseconds.
+func (g *group) gaps(start func(*group) error, times int, signals ...syscall.Signal) (map[syscall.Signal][]float64, error) {
 	if err := start(g); err != nil {
 		return nil, err
 	}
-	for range times {
+	all := map[syscall.Signal][]float64{}
+	for _, sig := range slices.Repeat(signals, max(times, 0)) {
 		nodes, err := g.leaderFirst()
 		if err != nil {
 			return nil, err
@@ -114,12 +113,17 @@ func (g *group) gaps(start func(*group) error, sig os.Signal, times int) (all []
 		if _, err := nodes[1].ask("gap-begin"); err != nil {
 			return nil, err
 		}
-		nodes[0].end(sig)
+		if sig != syscall.SIGSTOP {
+			nodes[0].end(sig)
+		} else if err := nodes[0].proc.Signal(sig); err != nil {
+			return nil, err
+		}
 		gap, err := nodes[1].ask("gap-end")
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, gap)
+		all[sig] = append(all[sig], gap)
+		nodes[0].end(syscall.SIGKILL) // if it is frozen
 		if err := nodes[0].start(); err != nil {
 			return nil, err
 		}
@@ -144,13 +148,18 @@ func measureFsync(dir string, length time.Duration) (float64, error) {
 // addLoad adds the commands NAME-rate and NAME-alone, which measure one.
 func (c commands) addLoad(name string, one func() error) {
 	for suffix, measure := range map[string]func(time.Duration, func() error) (float64, error){"-rate": rate, "-alone": alone} {
-		c[name+suffix] = func(args string) (float64, error) {
-			length, err := time.ParseDuration(args)
-			if err != nil {
-				return 0, err
-			}
-			return measure(length, one)
+		c[name+suffix] = timed(func(length time.Duration) (float64, error) { return measure(length, one) })
+	}
+}
+
+// timed returns a command whose argument is a duration.
+func timed(f func(time.Duration) (float64, error)) func(string) (float64, error) {
+	return func(args string) (float64, error) {
+		length, err := time.ParseDuration(args)
+		if err != nil {
+			return 0, err
 		}
+		return f(length)
 	}
 }
 

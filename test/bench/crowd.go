@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
+	"net"
 	"sync"
 	"time"
 
@@ -28,16 +28,22 @@ type crowd struct {
 	bare    int // for a bare server, the bytes that a line is filled up to; else zero
 	readers sync.WaitGroup
 
-	mu       sync.Mutex
-	clients  []*ssh.Client
-	speakers []io.Writer
-	turn     int             // of the next speaker
-	delays   []time.Duration // of each line at each terminal, since the last call of await
-	wanted   int
-	reached  chan struct{} // receives when there are as many delays as wanted
+	patience time.Duration                                        // for a line
+	entering func(name string, in io.Writer, out io.Reader) error // what each user does after the first screen; may be nil
+
+	mu        sync.Mutex
+	clients   []*ssh.Client
+	keyboards []io.Writer // of the terminals
+	speakers  []io.Writer
+	turn      int             // of the next speaker
+	delays    []time.Duration // of each line at each terminal, since the last call of await
+	wanted    int
+	reached   chan struct{} // receives when there are as many delays as wanted
 }
 
-func newCrowd() *crowd { return &crowd{born: time.Now(), reached: make(chan struct{}, 1)} }
+func newCrowd() *crowd {
+	return &crowd{born: time.Now(), patience: patience, reached: make(chan struct{}, 1)}
+}
 
 func userName(i int) string { return fmt.Sprint("p", i) }
 
@@ -49,7 +55,7 @@ func (c *crowd) come(addrs []string, first, users, atOnce int) error {
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()
-			errs[i] = retry(func() error { return c.login(addrs[i%len(addrs)], userName(first+i), true) })
+			errs[i] = retry(func() error { return c.login(addrs[i%len(addrs)], userName(first+i), true, nil) })
 		})
 	}
 	wg.Wait()
@@ -59,21 +65,41 @@ func (c *crowd) come(addrs []string, first, users, atOnce int) error {
 // addSpeakers logs in so many speakers, spread over addrs. name returns the name of each.
 func (c *crowd) addSpeakers(addrs []string, speakers int, name func(int) string) error {
 	for i := range speakers {
-		if err := retry(func() error { return c.login(addrs[i%len(addrs)], name(i), false) }); err != nil {
+		if err := retry(func() error { return c.login(addrs[i%len(addrs)], name(i), false, nil) }); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// dial logs in with the cipher that OpenSSH prefers. It connects from a local address, unless that is nil.
+func dial(addr, name string, from net.Addr) (*ssh.Client, error) {
+	conn, err := (&net.Dialer{LocalAddr: from, Timeout: patience}).Dial("tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	defer time.AfterFunc(patience, func() { conn.Close() }).Stop()
+	c, channels, requests, err := ssh.NewClientConn(conn, addr, &ssh.ClientConfig{ // it closes conn if it fails
+		Config: ssh.Config{Ciphers: []string{ssh.CipherChaCha20Poly1305}},
+		User:   name, Auth: []ssh.AuthMethod{ssh.PublicKeys(rig.Key(name))}, HostKeyCallback: ssh.InsecureIgnoreHostKey(),
+	})
+	if err != nil {
+		return nil, err
+	}
+	return ssh.NewClient(c, channels, requests), nil
+}
+
 // login connects one client, and waits for its first screen.
-func (c *crowd) login(addr, name string, terminal bool) error {
-	client, err := rig.Dial(addr, name, patience)
+func (c *crowd) login(addr, name string, terminal bool, from net.Addr) error {
+	client, err := dial(addr, name, from)
 	if err != nil {
 		return err
 	}
 	defer time.AfterFunc(patience, func() { client.Close() }).Stop()
 	in, out, err := shell(client, terminal)
+	if err == nil && c.entering != nil {
+		err = c.entering(name, in, out)
+	}
 	if err != nil {
 		client.Close()
 		return fmt.Errorf("%s: %w", name, err)
@@ -82,6 +108,7 @@ func (c *crowd) login(addr, name string, terminal bool) error {
 	defer c.mu.Unlock()
 	c.clients = append(c.clients, client)
 	if terminal {
+		c.keyboards = append(c.keyboards, in)
 		c.readers.Go(func() { c.read(out) })
 	} else {
 		c.speakers = append(c.speakers, in)
@@ -102,14 +129,53 @@ func shell(client *ssh.Client, terminal bool) (io.Writer, io.Reader, error) {
 	if terminal {
 		end, err = "> ", errors.Join(err, s.RequestPty("xterm-256color", 24, 80, nil))
 	}
-	err = errors.Join(inErr, err, s.Shell())
-	var screen []byte
-	for buf := make([]byte, 4<<10); err == nil && !bytes.Contains(screen, []byte(end)); {
-		var n int
-		n, err = out.Read(buf)
-		screen = append(screen, buf[:n]...)
+	if err := errors.Join(inErr, err, s.Shell()); err != nil {
+		return nil, nil, err
 	}
-	return in, out, err
+	return in, out, readUntil(out, end)
+}
+
+// readUntil reads until a text has come.
+func readUntil(out io.Reader, text string) error {
+	var screen []byte
+	for buf := make([]byte, 4<<10); !bytes.Contains(screen, []byte(text)); {
+		n, err := out.Read(buf)
+		if screen = append(screen[max(0, len(screen)-len(buf)):], buf[:n]...); err != nil {
+			return fmt.Errorf("%w, and %q has not come: %q", err, text, screen[max(0, len(screen)-300):])
+		}
+	}
+	return nil
+}
+
+// user is one terminal that types. It reads only while it waits for an answer.
+type user struct {
+	*ssh.Client
+	in  io.Writer
+	out io.Reader
+}
+
+// newUser logs in. The caller closes the connection.
+func newUser(addr, name string) (*user, error) {
+	client, err := dial(addr, name, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer time.AfterFunc(patience, func() { client.Close() }).Stop()
+	u := &user{Client: client}
+	if u.in, u.out, err = shell(client, true); err != nil {
+		client.Close()
+		return nil, err
+	}
+	return u, nil
+}
+
+// enter types keys, and waits for a text.
+func (u *user) enter(keys, text string) error {
+	defer time.AfterFunc(patience, func() { u.Close() }).Stop()
+	if _, err := io.WriteString(u.in, keys); err != nil {
+		return err
+	}
+	return readUntil(u.out, text)
 }
 
 // read notes how late each line is, until the connection ends.
@@ -143,19 +209,14 @@ func (c *crowd) note(delay time.Duration) {
 	}
 }
 
-// say sends lines at once, each from another speaker. A bare server gets them in one piece.
-func (c *crowd) say(lines int) error {
-	text := fmt.Sprintf("%s %c%012d\n", sentence, sign, time.Since(c.born))
-	if c.bare > 0 {
-		text, lines = strings.Repeat(fmt.Sprintf("%*s", c.bare, text), lines), 1
-	}
-	for range lines {
-		c.turn = (c.turn + 1) % len(c.speakers)
-		if _, err := io.WriteString(c.speakers[c.turn], text); err != nil {
-			return err
-		}
-	}
-	return nil
+// line returns a line with the present time.
+func (c *crowd) line() string { return fmt.Sprintf("%s %c%012d", sentence, sign, time.Since(c.born)) }
+
+// say sends a line from the next speaker.
+func (c *crowd) say() error {
+	c.turn = (c.turn + 1) % len(c.speakers)
+	_, err := fmt.Fprintf(c.speakers[c.turn], "%*s", c.bare, c.line()+"\n")
+	return err
 }
 
 // talk says so many lines a second until end is closed or receives. It returns how late they were at the
@@ -163,7 +224,7 @@ func (c *crowd) say(lines int) error {
 func (c *crowd) talk(perSecond, readers int, end <-chan time.Time) ([]time.Duration, error) {
 	tick := time.Tick(time.Second / time.Duration(perSecond))
 	for said := 1; ; said++ {
-		if err := c.say(1); err != nil {
+		if err := c.say(); err != nil {
 			return nil, err
 		}
 		select {
@@ -183,7 +244,7 @@ func (c *crowd) await(deliveries int) (delays []time.Duration, err error) {
 	if waits {
 		select {
 		case <-c.reached:
-		case <-time.After(patience):
+		case <-time.After(c.patience):
 		}
 	}
 	c.mu.Lock()

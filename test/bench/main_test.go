@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -22,9 +23,23 @@ func TestReportHasMediansAndRatios(t *testing.T) {
 }
 
 func TestWrongOptionsAreRefusedBeforeAnythingRuns(t *testing.T) {
-	for args, want := range map[string]string{"-only idle,nothing": `no part "nothing"`, "-o xml": "table or json", "-runs 0": "positive", "idle": "unexpected"} {
+	for args, want := range map[string]string{"-only room,nothing": `no part "nothing"`, "-o xml": "table or json", "-runs 0": "positive", "room": "unexpected"} {
 		if err := run(strings.Fields(args), io.Discard); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", args, err)
+		}
+	}
+}
+
+func TestKeptArchiveIsExtendedAndAgreesWithPlainSQLite(t *testing.T) {
+	dir := t.TempDir()
+	for _, step := range []struct{ args, want string }{
+		{"-only generate -messages 100", "PART"},
+		{"-only search -seconds 0.001 -messages 300", "#noisy: a rare Chinese word"},
+		{"-only generate -messages 200", "has 300 messages"},
+	} {
+		var out bytes.Buffer
+		if err := run(append(strings.Fields(step.args), "-archive", dir), &out); !strings.Contains(fmt.Sprint(err, &out), step.want) {
+			t.Errorf("%s: %v\n%s", step.args, err, &out)
 		}
 	}
 }

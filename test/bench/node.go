@@ -31,33 +31,48 @@ import (
 type nodeConfig struct {
 	Name, Peer     string
 	Found          bool
+	Fills          bool // it is measured while it fills its archive
 	Key, Authority []byte
 }
 
-const configFile = "bench.json"
+const (
+	configFile   = "bench.json"
+	benchCluster = "bench"
+)
 
 // startNodes starts a cluster of three nodes without SSH.
-func startNodes(g *group) error {
-	authority, err := transport.NewAuthority("bench", cryptorand.Reader)
-	if err != nil {
-		return err
+func startNodes(g *group) error { return g.addNodes(3, nil) }
+
+// addNodes starts so many nodes without SSH. past is nil for a new cluster.
+func (g *group) addNodes(count int, past *restored) error {
+	if g.authority == nil {
+		authority, err := transport.NewAuthority(benchCluster, cryptorand.Reader)
+		if err != nil {
+			return err
+		}
+		if g.authority, err = authority.MarshalPEM(); err != nil {
+			return err
+		}
 	}
-	ca, err := authority.MarshalPEM()
-	if err != nil {
-		return err
-	}
-	for i := range 3 {
+	for range count {
 		key, err := transport.NewNodeKey(cryptorand.Reader)
 		if err != nil {
 			return err
 		}
-		c := nodeConfig{Name: nodeName(i), Peer: g.peerAddr(i), Found: i == 0, Authority: ca}
+		i := len(g.nodes)
+		c := nodeConfig{Name: nodeName(i), Peer: g.peerAddr(i), Found: i == 0, Authority: g.authority}
+		c.Fills = i > 0 && past != nil && past.archive == ""
 		if c.Key, err = key.MarshalPEM(); err != nil {
 			return err
 		}
 		text, err := json.Marshal(c)
 		if err := errors.Join(err, os.Mkdir(g.folder(i), 0o700), os.WriteFile(filepath.Join(g.folder(i), configFile), text, 0o600)); err != nil {
 			return err
+		}
+		if past != nil {
+			if err := past.prepare(g.folder(i), id.Node(key.ID()), c); err != nil {
+				return err
+			}
 		}
 		if i > 0 {
 			if _, err := g.nodes[0].ask(fmt.Sprintf("admit %s %s %s", key.ID(), c.Name, c.Peer)); err != nil {
@@ -88,7 +103,15 @@ func runNode(dir string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	done := make(chan error, 1)
+	all := commands{}
+	if c.Fills {
+		all["fill-rate"] = timed(watchFilling(n.Archive()))
+	}
 	go func() { done <- n.Run(ctx) }()
+	if c.Fills { // it is ready only when it has copied everything
+		go obey(all)
+		return <-done
+	}
 	select {
 	case <-n.Ready():
 	case err := <-done:
@@ -101,10 +124,12 @@ func runNode(dir string) error {
 	}
 	l := &load{node: n, prefix: fmt.Sprint("u", os.Getpid(), "-")}
 	l.poster = sync.OnceValues(l.claim)
-	all := commands{"leads": l.leads, "admit": l.admit}
+	all["leads"], all["admit"] = l.leads, l.admit
 	all.addLoad("claim", func() error { _, err := l.claim(); return err })
-	all.addLoad("post", l.post)
-	all.addGap(l.post)
+	post := func() error { return l.post(sentence) }
+	all.addLoad("post", post)
+	all.addGap(post)
+	all.addArchive(n.Archive(), l.post)
 	go obey(all)
 	return <-done
 }
@@ -123,19 +148,23 @@ func open(dir string, c nodeConfig) (*cluster.Node, error) {
 		return nil, err
 	}
 	log := hclog.New(&hclog.LoggerOptions{Level: hclog.Off})
-	disk, err := store.Open(dir, key.ID(), true, log)
+	disk, err := store.Open(dir, benchCluster+"/"+key.ID(), true, log)
+	if err != nil {
+		return nil, err
+	}
+	db, err := openArchive(dir)
 	if err != nil {
 		return nil, err
 	}
 	return cluster.New(cluster.Config{
-		Name: c.Name, Cluster: "bench", Peer: c.Peer, Found: c.Found, Self: id.Node(key.ID()), Authority: authority,
+		Name: c.Name, Cluster: benchCluster, Peer: c.Peer, Found: c.Found, Self: id.Node(key.ID()), Authority: authority,
 		Port: func(removed, stranger func(string) bool) (*transport.Port, error) {
 			return transport.NewPort(transport.Config{
 				Network: transport.TCP{}, Addr: c.Peer, Denied: removed, Stranger: stranger, Logger: log,
-				Credentials: transport.Credentials{Key: key, Cert: cert, CA: authority.Cert(), ClusterID: "bench"},
+				Credentials: transport.Credentials{Key: key, Cert: cert, CA: authority.Cert(), ClusterID: benchCluster},
 			})
 		},
-		Store: disk, Clock: cluster.SystemClock(), Random: rand.Uint64, Logger: log,
+		Store: disk, Archive: db, Clock: cluster.SystemClock(), Random: rand.Uint64, Logger: log,
 	})
 }
 
@@ -188,14 +217,14 @@ func (l *load) claim() (*cluster.Seat, error) {
 }
 
 // post posts a line in the lobby and waits until it is accepted.
-func (l *load) post() error {
+func (l *load) post(text string) error {
 	seat, err := l.poster()
 	if err != nil {
 		return err
 	}
 	done := make(chan error, 1)
 	seat.Do(func(s id.Session, t id.Token) fsm.Command {
-		return fsm.Post{Session: s, Token: t, Room: "#lobby", Text: sentence}
+		return fsm.Post{Session: s, Token: t, Room: "#lobby", Text: text}
 	}, func(a fsm.Answer, err error) { done <- accepted(a, err) })
 	return <-done
 }

@@ -7,8 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
-	"runtime/pprof"
 	"strconv"
 	"strings"
 	"syscall"
@@ -30,6 +28,8 @@ type group struct {
 	port     int // the first of a row
 	profiles string
 	nodes    []*process
+
+	authority []byte // of nodes without SSH
 }
 
 // withGroup calls f with an empty group. Afterwards it kills the processes and removes the folder.
@@ -57,6 +57,7 @@ func nodeName(i int) string              { return fmt.Sprint("n", i+1) }
 func (g *group) folder(i int) string     { return filepath.Join(g.dir, nodeName(i)) }
 func (g *group) clientAddr(i int) string { return fmt.Sprint("127.0.0.1:", g.port+i) }
 func (g *group) peerAddr(i int) string   { return fmt.Sprint("127.0.0.1:", g.port+ports.Offset+i) }
+func (g *group) metricsAddr() string     { return g.clientAddr(ports.Row - 1) } // of the first node
 
 // start adds a process, and returns when it serves.
 func (g *group) start(role string, args ...string) error {
@@ -189,6 +190,12 @@ func runChild(role string, args []string) error {
 		return runRaft(args[0], args[1], args[2:])
 	case "moniker":
 		return runMoniker(args)
+	case "chat":
+		return runChat(args)
+	case "others":
+		return runOthers(args[0], args[1:])
+	case "sqlite":
+		return runPlain(args[0])
 	case "bare":
 		return runBare(args[0])
 	}
@@ -199,34 +206,9 @@ func runChild(role string, args []string) error {
 type commands map[string]func(args string) (float64, error)
 
 // obey tells the parent that this process serves, and answers its commands. It ends the process
-// when the parent ends. It adds the commands that measure CPU and memory.
+// when the parent ends.
 func obey(all commands) {
-	var began float64
-	all["begin"] = func(file string) (float64, error) {
-		if began = cpuUsed(); file == "" {
-			return 0, nil
-		}
-		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-			return 0, err
-		}
-		f, err := os.Create(file) // closed with the process
-		if err != nil {
-			return 0, err
-		}
-		return 0, pprof.StartCPUProfile(f)
-	}
-	all["end"] = func(string) (float64, error) {
-		defer pprof.StopCPUProfile()
-		return cpuUsed() - began, nil
-	}
-	all["memory"] = func(string) (float64, error) {
-		for range 3 { // pools are emptied, and stacks shrink, in steps
-			runtime.GC()
-		}
-		var m runtime.MemStats
-		runtime.ReadMemStats(&m)
-		return float64(m.HeapAlloc + m.StackInuse), nil
-	}
+	addProbes(all)
 	fmt.Println(0)
 	for in := bufio.NewScanner(os.Stdin); in.Scan(); {
 		name, args, _ := strings.Cut(in.Text(), " ")
@@ -237,11 +219,4 @@ func obey(all commands) {
 		}
 	}
 	os.Exit(0)
-}
-
-// cpuUsed returns the seconds of CPU that this process has used.
-func cpuUsed() float64 {
-	var r syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &r) // it fails only for wrong arguments
-	return time.Duration(r.Utime.Nano() + r.Stime.Nano()).Seconds()
 }

@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"moniker/cmd/moniker/app"
@@ -35,6 +37,9 @@ func startMoniker(g *group, nodes int, backup string) error {
 				return err
 			}
 		}
+		if i == 0 {
+			args = append(args, "--metrics", g.metricsAddr())
+		}
 		if err := g.start("moniker", args...); err != nil {
 			return err
 		}
@@ -44,6 +49,18 @@ func startMoniker(g *group, nodes int, backup string) error {
 	}
 	// All clients come from one address, and a few of them say all lines.
 	return g.set("limit.connections 100000", "limit.address 100000", "limit.address.unproven 10000", "rate.lines 60000", "rate.burst 1000")
+}
+
+// startWith starts a cluster of the whole program that goes on with a state. Its users are in grace.
+func startWith(g *group, nodes int, state *builder) error {
+	file := filepath.Join(g.dir, "backup")
+	if state.apply(); state.err != nil {
+		return state.err
+	}
+	if err := writeBackup(file, state.state); err != nil {
+		return err
+	}
+	return startMoniker(g, nodes, file)
 }
 
 // runMoniker runs a child process with moniker serve.
@@ -78,6 +95,24 @@ func (g *group) set(settings ...string) error {
 		}
 	}
 	return nil
+}
+
+// calmKeepalives makes keepalives so rare that they are not measured. That holds for each session from its next one on.
+func (g *group) calmKeepalives() error { return g.set("lease.ttl 3m", "keepalive.interval 1m") }
+
+// metric returns a metric of the first node.
+func (g *group) metric(name string) (value float64, err error) {
+	r, err := (&http.Client{Timeout: patience}).Get("http://" + g.metricsAddr() + "/metrics")
+	if err != nil {
+		return 0, err
+	}
+	defer r.Body.Close()
+	text, err := io.ReadAll(r.Body)
+	m := regexp.MustCompile(`(?m)^` + name + `(?:\{.*\})? (\S+)$`).FindSubmatch(text)
+	if m == nil {
+		return 0, errors.Join(err, fmt.Errorf("there is no metric %s", name))
+	}
+	return strconv.ParseFloat(string(m[1]), 64)
 }
 
 // allVote returns an error unless all nodes are voters.

@@ -5,7 +5,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -20,21 +19,7 @@ func measureSize(b *bench) error {
 	const roomSize, perSecond, mib = 10, 100, 1 << 20
 	names, sessions := 100*b.users, roomSize*b.users
 	return b.withGroup(func(g *group) error {
-		state, err := crowdedState(names, sessions, roomSize)
-		if err != nil {
-			return err
-		}
-		file := filepath.Join(g.dir, "backup")
-		if err := writeBackup(file, state); err != nil {
-			return err
-		}
-		s, err := measureSnapshot(g.dir, state)
-		if err != nil {
-			return err
-		}
-		b.add(fmt.Sprintf("%d names: writing a snapshot", names), "ms", millis(s.write.took)).beside("plain file", millis(s.plainWrite.took))
-		b.add("memory beside the state meanwhile", "MiB", float64(s.write.beside)/mib)
-		if err := startMoniker(g, 3, file); err != nil {
+		if err := startWith(g, 3, crowded(names, sessions, roomSize)); err != nil {
 			return err
 		}
 		c := newCrowd()
@@ -53,6 +38,11 @@ func measureSize(b *bench) error {
 		}
 		b.add(fmt.Sprintf("%d lines a second: delay, p99", perSecond), "ms", talk.p99)
 		b.add("CPU of a node meanwhile", "% of a core", 100*talk.busy/3)
+		rss, err := g.askAll("rss")
+		if err != nil {
+			return err
+		}
+		b.add("RSS of a node", "MiB", slices.Max(rss))
 		memory, err := g.askAll("memory")
 		b.add("memory that a node has in use", "MiB", slices.Max(memory)/mib)
 		return err

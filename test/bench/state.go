@@ -33,6 +33,12 @@ func wideLimits() []fsm.SetSetting {
 // crowdedState returns a state in which so many users are online, each with a key and a name of
 // their own. The first ones are the users of a crowd, in rooms of roomSize. The rest is in the lobby.
 func crowdedState(users, ofCrowd, roomSize int) (*fsm.State, error) {
+	b := crowded(users, ofCrowd, roomSize)
+	return b.state, b.err
+}
+
+// crowded returns a builder with that state.
+func crowded(users, ofCrowd, roomSize int) *builder {
 	b := &builder{state: fsm.New()}
 	b.put(fsm.Proposal{Command: fsm.Found{Cluster: "c", Node: "SHA256:n1", Name: "n1", Peer: "p", SSH: "s", Level: fsm.Newest}})
 	b.apply()
@@ -41,14 +47,8 @@ func crowdedState(users, ofCrowd, roomSize int) (*fsm.State, error) {
 		b.do(limit)
 	}
 	for i := range ofCrowd {
-		name, err := nick.Parse(userName(i))
-		if err != nil {
-			return nil, err
-		}
-		session := b.attach(id.Identity(ssh.FingerprintSHA256(rig.Key(userName(i)).PublicKey())), lease.Nick(name))
-		b.apply()
-		token, place := b.state.Lease().Name(name.Key).Token, fmt.Sprint("#r", i/roomSize)
-		b.do(fsm.Join{Session: session, Token: token, Room: place, Skeletons: [2]string{place, place}})
+		session, token := b.login(userName(i))
+		b.join(session, token, fmt.Sprint("#r", i/roomSize))
 		b.do(fsm.Part{Session: session, Token: token, Room: room.Lobby})
 	}
 	for i := ofCrowd; i < users; i++ {
@@ -57,7 +57,7 @@ func crowdedState(users, ofCrowd, roomSize int) (*fsm.State, error) {
 		b.attach(id.Identity("SHA256:"+base64.RawStdEncoding.EncodeToString(sum[:])), lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}})
 	}
 	b.apply()
-	return b.state, b.err
+	return b
 }
 
 const builderNode = id.Incarnation(0x1a2b3c4d5e6f7788)
@@ -69,6 +69,19 @@ type builder struct {
 	body   []byte // of the next entry
 	count  int    // commands in body
 	err    error  // the first one
+}
+
+// login gives a name to the user who has the key of that name.
+func (b *builder) login(user string) (id.Session, id.Token) {
+	name, err := nick.Parse(user)
+	b.err = cmp.Or(b.err, err)
+	session := b.attach(id.Identity(ssh.FingerprintSHA256(rig.Key(user).PublicKey())), lease.Nick(name))
+	b.apply()
+	return session, b.state.Lease().Name(name.Key).Token
+}
+
+func (b *builder) join(session id.Session, token id.Token, place string) {
+	b.do(fsm.Join{Session: session, Token: token, Room: place, Skeletons: [2]string{place, place}})
 }
 
 func (b *builder) attach(who id.Identity, name lease.Nick) id.Session {
@@ -91,6 +104,9 @@ func (b *builder) put(p fsm.Proposal) {
 
 // apply applies the commands that wait.
 func (b *builder) apply() {
+	if b.count == 0 {
+		return
+	}
 	index := b.state.Applied() + 1
 	stamp := fsm.Stamp{Term: 1, Now: id.Time(index), Wall: id.Wall(1_800_000_000_000_000 + int64(index)), Check: b.state.Check()}
 	out, err := b.state.Apply(index, 1, fsm.EncodeEntry(nil, stamp, b.count, b.body))

@@ -3,14 +3,13 @@ package main
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"syscall"
 	"time"
 )
 
 const (
 	fewestUsers = 10
-	burst       = 10  // lines at once
+	speakers    = 10
 	lineBytes   = 100 // about what moniker writes for a line and the prompt
 )
 
@@ -25,7 +24,7 @@ func compare[T any](b *bench, nodes int, measure func(*group, *crowd) (T, error)
 			if err := start(g); err != nil {
 				return err
 			}
-			if err := c.addSpeakers(g.clientAddrs()[:min(2, len(g.nodes))], burst, func(i int) string { return fmt.Sprint("speaker", i) }); err != nil {
+			if err := c.addSpeakers(g.clientAddrs()[:min(2, len(g.nodes))], speakers, func(i int) string { return fmt.Sprint("speaker", i) }); err != nil {
 				return err
 			}
 			*result, err = measure(g, c)
@@ -39,44 +38,14 @@ func compare[T any](b *bench, nodes int, measure func(*group, *crowd) (T, error)
 	return ours, bare, err
 }
 
-// measureIdle measures the CPU of three nodes without users. The busiest one is the leader.
-func measureIdle(b *bench) error {
-	var ours, raw []float64
-	idle := func(g *group) ([]float64, error) {
-		<-time.After(b.length) // the start is not measured
-		return g.cpu("idle", func() error { <-time.After(2 * b.length); return nil })
-	}
-	err := errors.Join(
-		b.withGroup(func(g *group) (err error) {
-			if err = startMoniker(g, 3, ""); err == nil {
-				ours, err = idle(g)
-			}
-			return err
-		}),
-		b.withGroup(func(g *group) (err error) {
-			if err = startRaft(g); err == nil {
-				raw, err = idle(g)
-			}
-			return err
-		}),
-	)
-	if err != nil {
-		return err
-	}
-	share := 100 / (2 * b.length.Seconds())
-	b.add("CPU of the leader", "% of a core", share*slices.Max(ours)).beside("raw raft", share*slices.Max(raw))
-	b.add("CPU of a follower", "% of a core", share*percentile(ours, 50)).beside("raw raft", share*percentile(raw, 50))
-	return nil
-}
-
 // frontCost is what one user costs a server: microseconds of CPU, and KiB.
-type frontCost struct{ login, line, burst, memory float64 }
+type frontCost struct{ newcomer, login, line, memory, resident float64 }
 
 // measureFront measures what users in one room cost one node.
 func measureFront(b *bench) error {
 	ours, bare, err := compare(b, 1, func(g *group, c *crowd) (cost frontCost, err error) {
 		if c.bare == 0 { // the bare server asks for no signs of life
-			if err := g.set("lease.ttl 3m", "keepalive.interval 1m"); err != nil {
+			if err := g.calmKeepalives(); err != nil {
 				return cost, err
 			}
 		}
@@ -84,8 +53,9 @@ func measureFront(b *bench) error {
 		if err != nil {
 			return cost, err
 		}
-		first := newCrowd() // users who come back are not announced to the others
-		err = first.come(g.clientAddrs(), 0, b.users, calmly)
+		first := newCrowd()
+		defer first.leave()
+		cost.resident, err = g.growth(b.users, func() (err error) { cost.newcomer, err = g.logins(first, b.users); return err })
 		if first.leave(); err != nil {
 			return cost, err
 		}
@@ -93,10 +63,7 @@ func measureFront(b *bench) error {
 		if cost.login, err = g.logins(c, b.users); err != nil {
 			return cost, err
 		}
-		if cost.line, err = g.deliver(c, b.users, 1, b.length); err != nil {
-			return cost, err
-		}
-		if cost.burst, err = g.deliver(c, b.users, burst, b.length); err != nil {
+		if cost.line, err = g.deliver(c, b.users, b.length); err != nil {
 			return cost, err
 		}
 		after, err := g.askAll("memory")
@@ -106,11 +73,22 @@ func measureFront(b *bench) error {
 	if err != nil {
 		return err
 	}
-	b.add("CPU of a login with its first screen", "us", ours.login).beside("bare SSH", bare.login)
+	b.add(fmt.Sprintf("CPU of the login of one of %d newcomers, who are announced", b.users), "us", ours.newcomer).beside("bare SSH", bare.newcomer)
+	b.add("CPU of the login of a user who comes back", "us", ours.login).beside("bare SSH", bare.login)
 	b.add(fmt.Sprintf("CPU of a line to one of %d terminals", b.users), "us", ours.line).beside("bare SSH", bare.line)
-	b.add(fmt.Sprintf("the same, %d lines at once", burst), "us", ours.burst).beside("bare SSH", bare.burst)
-	b.add("memory of a session", "KiB", ours.memory).beside("bare SSH", bare.memory)
+	b.add("memory that a session has in use", "KiB", ours.memory).beside("bare SSH", bare.memory)
+	b.add("RSS of a session", "KiB", ours.resident).beside("bare SSH", bare.resident)
 	return nil
+}
+
+// growth returns by how many KiB the RSS of the first node grows for each of the sessions that begin opens.
+func (g *group) growth(sessions int, begin func() error) (float64, error) {
+	before, err := g.nodes[0].ask("resident")
+	if err := errors.Join(err, begin()); err != nil {
+		return 0, err
+	}
+	after, err := g.nodes[0].ask("rss")
+	return 1024 * (after - before) / float64(sessions), err
 }
 
 // logins logs in users, and returns the microseconds of CPU that each costs all nodes together.
@@ -119,16 +97,16 @@ func (g *group) logins(c *crowd, users int) (float64, error) {
 	return 1e6 * sum(cpu) / float64(users), err
 }
 
-// deliver says lines, atOnce at a time, as fast as all users get them. It returns the microseconds
+// deliver says lines as fast as all users get them. It returns the microseconds
 // of CPU for one line to one user.
-func (g *group) deliver(c *crowd, users, atOnce int, length time.Duration) (float64, error) {
+func (g *group) deliver(c *crowd, users int, length time.Duration) (float64, error) {
 	deliveries := 0
-	cpu, err := g.cpu(fmt.Sprint("lines", atOnce), func() error {
+	cpu, err := g.cpu("lines", func() error {
 		_, err := alone(length, func() error {
-			if err := c.say(atOnce); err != nil {
+			if err := c.say(); err != nil {
 				return err
 			}
-			delays, err := c.await(atOnce * users)
+			delays, err := c.await(users)
 			deliveries += len(delays)
 			return err
 		})

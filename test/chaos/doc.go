@@ -14,9 +14,9 @@
 // loopback and are connected by proxies. The report lists the faults that could not be
 // injected there.
 //
-// Most faults overlap, and are repaired after some seconds. The family "lasting" and late-snapshot
-// are scenes of several steps, which run alone. A lasting fault leaves a majority that can talk,
-// and is not repaired until each node of that majority has accepted a command or 30 s are over.
+// Most faults overlap, and are repaired after some seconds. The families "lasting" and "crowd" and
+// late-snapshot are scenes of several steps, which run alone. A lasting fault leaves a majority that can
+// talk, and is not repaired until each node of that majority has accepted a command or 30 s are over.
 // A scene that has begun is finished, even if that takes longer than -for.
 //
 // The cluster has a past. Its nodes are built so that they take a snapshot on request. Scenes

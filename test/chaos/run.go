@@ -30,6 +30,7 @@ const (
 	misses       = 3
 	finalLoad    = 5 * time.Second  // time with load after the recovery
 	recoveryMax  = 60 * time.Second // time to recover after all repairs
+	eraseWithin  = "5s"
 )
 
 // settings returns the cluster settings in the order in which they must be set, because the
@@ -142,7 +143,8 @@ func (c *chaos) startCluster(ctx context.Context) (err error) {
 	}
 	c.stage, err = stage.Open(ctx, stage.Config{
 		Dir: c.dir, Logs: filepath.Join(c.out, "logs"), Program: c.program(), Nodes: c.nodes, Past: c.seed%4 != 0,
-		Loopback: c.loopback, SmallDisks: asked("disk-full"), PowerFaults: asked("power-"), Settings: settings(c.ttl, c.grace), Began: began, Logf: c.log.debug,
+		Loopback: c.loopback, SmallDisks: asked("disk-full"), PowerFaults: asked("power-"), Settings: settings(c.ttl, c.grace),
+		Grace: c.grace, Began: began, Logf: c.log.debug,
 	})
 	if err != nil {
 		return fmt.Errorf("start the cluster: %w", err)
@@ -168,12 +170,16 @@ func (c *chaos) startCluster(ctx context.Context) (err error) {
 			}
 			return nodes
 		},
-		Clients: c.clients, Seed: c.seed, HostKey: c.stage.HostKey(), Operator: c.stage.Operator(), Began: began, Lasts: c.duration,
+		Clients: c.clients, Seed: c.seed, HostKey: c.stage.HostKey(), Operator: c.stage.Operator(), Began: began, Lasts: c.duration, Scribe: true,
 	})
 	if err != nil {
 		return fmt.Errorf("start the clients: %w", err)
 	}
-	return nil
+	// Nodes that erase take snapshots and cut their logs. A scene needs the snapshots that it has asked for.
+	if slices.ContainsFunc(c.faults, func(f fault) bool { return f.kind.Alone && !f.kind.ByClients }) {
+		return nil
+	}
+	return c.stage.Set(ctx, "erase.within", eraseWithin)
 }
 
 // injectFaults injects faults for the length of the run.
@@ -231,15 +237,26 @@ func (c *chaos) repairAll(ctx context.Context) (notRecovered error) {
 			c.log.debug("all faults are repaired; the cluster had recovered after %.1f s", time.Since(from).Seconds())
 			quiet, cancel := context.WithTimeout(context.Background(), finalLoad)
 			defer cancel()
+			notRecovered = c.readArchives(mending)
 			<-quiet.Done()
 		}
 	})
+	c.run.Archives.Ledger = c.crowd.Scribe.Stop()
 	return notRecovered
+}
+
+// readArchives stops the scribe, and reads the archive of every node when it is complete, or ctx has ended.
+func (c *chaos) readArchives(ctx context.Context) error {
+	c.crowd.Scribe.Stop()
+	c.run.Archives.Incomplete = c.crowd.Scribe.ReadAll(ctx)
+	setting, cancel := context.WithTimeout(context.Background(), recoveryMax)
+	defer cancel()
+	return c.stage.Set(setting, "erase.within", eraseWithin)
 }
 
 // collect reads the state of all nodes into the record.
 func (c *chaos) collect(notRecovered error) {
-	within := 30 * time.Second
+	within := 40 * time.Second
 	if notRecovered != nil {
 		within = 5 * time.Second // the cluster has had its time
 	}
@@ -249,6 +266,7 @@ func (c *chaos) collect(notRecovered error) {
 		missed, cancel := context.WithTimeout(ctx, interval*misses+c.ttl)
 		<-missed.Done()
 		cancel()
+		c.findTraces()
 	}
 	sessions, left, err := c.stage.Remaining(ctx)
 	if err != nil {
@@ -258,6 +276,7 @@ func (c *chaos) collect(notRecovered error) {
 	if c.run.End, err = c.stage.StopAndRead(ctx); notRecovered == nil {
 		notRecovered = err
 	}
+	c.run.End.Final = slices.DeleteFunc(c.run.End.Final, func(l record.Line) bool { return load.OfScribe(l.Place) })
 	c.run.Faults = append(c.run.Faults, c.stage.Repairs()...)
 	c.run.End.Sessions, c.run.End.Held = sessions, left
 	c.run.Lives, c.run.Demands = lives, c.stage.Demands()
@@ -266,6 +285,17 @@ func (c *chaos) collect(notRecovered error) {
 	}
 	c.run.Took = time.Since(c.run.Began)
 	slices.SortFunc(c.run.Faults, func(a, b record.Fault) int { return int(a.From - b.From) })
+}
+
+// findTraces looks for the erased texts in the nodes' folders. erase.within has passed by now, and a busy machine
+// gets some more time.
+func (c *chaos) findTraces() {
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	traces, err := c.stage.Traces(ctx, c.run.Archives.ErasedTexts())
+	if c.run.Archives.Traces, c.run.Archives.ReadAtEnd = traces, err == nil; err != nil {
+		c.log.print("not all files can be searched for erased texts: %v", err)
+	}
 }
 
 // finish saves the record first, so that it can be judged again, and then judges the run and

@@ -322,9 +322,13 @@ func (c *caller) rooms() {
 	c.says("bob", "/query alice", "/reply yes")
 	c.says("alice", "/join #ops", "hello", "/topic disks", "/slow 10s", "/private", "/invite bob", "/open")
 	c.says("alice", "/join #ops", "/registered", "/registered off")
-	c.says("alice", "/join #ops", "/readonly", "/readonly off")
+	c.says("alice", "/join #ops", "/readonly", "/readonly off", "/keep 30d", "/keep default")
 	c.says("bob", "/hostkey")
+	c.says("bob", "/next", "/mentions")
+	c.says("bob", "/notify #lobby mentions", "/notify nothing", "/notify all", "/notify")
+	c.says("bob", "/raw")
 	c.says("bob", "/history", "/search hello", "/search all hello", "/names", "/who", "/whois alice", "/rooms", "/cluster", "/motd", "/bans")
+	c.says("bob", "/search hello from:bob in:#lobby after:2d", "/context 1", "/history #lobby 5", "/history @alice")
 	c.says("bob", "/focus #lobby", "/focus off", "/ignore alice", "/ignore", "/unignore alice", "/away", "/back")
 	c.says("bob", "/register", "/unregister", "/key", "/key add", "/nick bobby")
 	c.says("bob", "/join #ops", "/part", "/quit")
@@ -332,6 +336,8 @@ func (c *caller) rooms() {
 		"bell on", "bell mentions", "bell off", "joins on", "joins off", "clock on", "clock seconds", "clock off", "zone Europe/Berlin", "lang zh", "lang en", "tz UTC",
 		"private known", "private registered", "private everyone",
 		"colour on", "colour off", "theme auto", "theme light", "theme dark", "theme mono", "markdown on", "markdown off", "emoji on", "emoji off",
+		"keywords deploy", "keywords -", "desktop on", "desktop osc9", "desktop osc99", "desktop osc777", "desktop off",
+		"preview on", "preview off", "title on", "title off",
 		"pronouns they", "bio hello", "bio -",
 	} {
 		c.says("bob", "/set "+value)
@@ -346,7 +352,12 @@ func (c *caller) bans() {
 	c.says("bob", "/join #ops")
 	c.says("alice", "/join #ops", "/op bob", "/deop bob", "/mute bob", "/unmute bob", "/mute mallory 1h again", "/ban mallory 1h again", "/bans", "/kick bob")
 	c.says("alice", "/join #ops", "/ban dave", "/mute bob")
+	c.admin("room keep", "#ops 30d --yes")
 	c.admin("room list", "")
+	c.admin("room list", "--closed")
+	c.admin("room export", "#lobby --since 2020-01-01 --until 2100-01-01")
+	c.admin("person export", "alice --since 2020-01-01 --until 2100-01-01")
+	c.admin("setting set", "retention.age 1y --yes")
 	c.admin("room show", "#lobby")
 	c.admin("room show", "#ops")
 	c.admin("room show", "#nothing")
@@ -380,6 +391,11 @@ func (c *caller) bans() {
 	c.admin("bot remove", "bob")
 	c.says("alice", "/delete mallory all")
 	c.admin("message delete", "bob --room #lobby")
+	c.says("zoe", "/join #zoo", "soon gone", "/forget")
+	c.admin("room delete", "#zoo")
+	c.admin("room delete", "#zoo --closed --yes")
+	c.admin("room delete", "#zoo --yes")
+	c.admin("person forget", "zoe --yes")
 }
 
 // scripts makes the calls of `ssh HOST` that need no terminal.
@@ -389,16 +405,21 @@ func (c *caller) scripts() {
 	c.ssh("send", "@mallory between us")
 	c.ssh("send", "@nobody hello")
 	c.ssh("send", "")
+	c.ssh("send", "--reply 1-1 builds to no message")
 	c.says("alice", "/join #builds", "/topic what CI says", "/me waves", "helo", "/edit hello")
 	c.says("dave", "/join #builds", "/react alice tada", "wrong", "/delete")
 	for _, form := range []string{"", "--json "} {
 		c.ssh("tail", form+"-n 5 builds")
 		c.ssh("history", form+"builds")
 		c.ssh("history", form+"@mallory")
+		c.ssh("history", form+"--before 999999-1 --since 2020 --until today builds")
+		c.ssh("search", form+"-n 5 --before 999999-1 in:#builds")
+		c.ssh("mentions", form+"--after 1-1")
 		c.ssh("rooms", form)
 		c.ssh("whois", form+"alice")
 	}
 	c.ssh("who --jsonl", "")
+	c.ssh("export", "")
 	c.ssh("whois", "nobody")
 	c.ssh("part", "builds")
 	c.ssh("tail", "nothing")
@@ -461,6 +482,7 @@ func (c *caller) cluster() {
 func (c *caller) members(n2 *node) {
 	c.admin("node remove", "n1") // the only one
 	c.admin("node remove", "n1 --yes")
+	c.admin("node remove", "n1 --accept-loss")
 	c.local("token create", "")
 	c.take(c.admin("token list", ""), "role", "voter")
 	c.admin("token revoke", "$id")
@@ -474,6 +496,7 @@ func (c *caller) members(n2 *node) {
 	c.succeeds("node lead", "n1")
 	c.interrupted(n2)
 	c.local("backup", "")
+	c.local("backup", "--without-archive")
 	c.local("backup", "--to $dir.backup")
 	c.succeeds("node demote", "n2")
 	c.admin("token secret set", "") // n1 has none

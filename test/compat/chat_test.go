@@ -40,12 +40,26 @@ func TestChatResumesAtNodesOfAnotherRelease(t *testing.T) {
 				n3.join(t, own, n1, "--non-voter")
 
 				client, alice := startChat(t, own, "alice", n2, n3, n1)
+				// A client picks its next node at random. So n1 is full until it has resumed at n3.
+				startChat(t, own, "bob", n1)
+				limit := func(connections string) {
+					if r := n1.admin(t, "setting", "set", "limit.connections", connections); r.Exit != 0 {
+						t.Fatalf("setting set: %s", r)
+					}
+				}
+				limit("1")
 				var want []string
 				for _, n := range []*node{n2, n3} {
 					alice.types("begun at " + n.name)
 					alice.sees("begun at " + n.name)
 					n.stop(t, syscall.SIGKILL)
 					alice.types(" and ended later\r")
+					if n == n2 {
+						rig.Eventually(t, deadline, "the client is at n3", func() bool {
+							return strings.Contains(n1.admin(t, "session", "list", "-o", "json").Out, `"node":"n3"`)
+						})
+						limit("100")
+					}
 					want = append(want, "begun at "+n.name+" and ended later")
 					rig.Eventually(t, deadline, "the line is said", func() bool { return len(lobby(t, n1)) >= len(want) })
 				}

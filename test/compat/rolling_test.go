@@ -22,7 +22,7 @@ import (
 
 // TestRollingUpgrade replaces the nodes of a running cluster of each release by today's
 // program, one at a time, goes back to the release, and replaces them in another order. Old
-// nodes follow a new leader, and new nodes an old one. Then `admin upgrade` makes it final, if
+// nodes follow a new leader, and new nodes an old one. Leaders are killed meanwhile. Then `admin upgrade` makes it final, if
 // there is a newer level. Users talk all the time: no line is lost or said twice, and all names and
 // their tokens stay.
 func TestRollingUpgrade(t *testing.T) {
@@ -38,17 +38,24 @@ func TestRollingUpgrade(t *testing.T) {
 			node    *node
 			program string
 			leader  *node // before the node is replaced
+			killed  bool  // the leader is killed first
 		}{
-			{n1, program, n1},
-			{n2, program, n1},  // then n3, of the release, follows n1
-			{n1, released, n3}, // then n2, of today, follows n3
-			{n2, released, n2},
-			{n3, program, n1},
-			{n1, program, n2},
-			{n2, program, n3},
+			{n1, program, n1, false},
+			{n2, program, n1, false}, // then n3, of the release, follows n1
+			{n1, released, n3, true}, // two nodes of today replace n3; then n2, of today, follows n3
+			{n2, released, n2, false},
+			{n3, program, n1, false},
+			{n1, program, n2, false},
+			{n2, program, n3, true}, // one node of each replaces n3
 		} {
 			lead(t, step.leader)
 			users.talk(t)
+			if step.killed {
+				step.leader.stop(t, syscall.SIGKILL)
+				users.talk(t)
+				step.leader.start(t, step.leader.program)
+				users.talk(t)
+			}
 			if r.level < fsm.Newest && step.node.program == released && step.leader.program == program {
 				if r := step.leader.admin(t, "upgrade"); r.Exit != 1 || !strings.Contains(r.Err, step.node.name+" runs ") {
 					t.Errorf("%s holds the upgrade back, and the answer is %s", step.node.name, r)

@@ -43,6 +43,9 @@ func TestMonikerChatGoesOnWhileItsNodesAreKilled(t *testing.T) {
 			t.Errorf("%s saw %v", p.name, got)
 		}
 	}
+	alice.does(step{"/search from:alice after:1h", `n10\. \[50\]`})
+	alice.does(step{"/search", `n0\. \[60\]`})
+	alice.does(step{"/context 60", `n5\. \[55\]`})
 	alice.press("/quit\r")
 	if exit := alice.gone(); exit != exitDone {
 		t.Errorf("moniker chat ended with status %d", exit)

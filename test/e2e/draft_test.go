@@ -24,3 +24,23 @@ func TestDraftOutlivesKilledClient(t *testing.T) {
 	greta.hears("greta", "half a line", waitMax)
 	greta.waitForPrompt("#lobby greta>")
 }
+
+func TestAltAGoesToUnreadRoomsAndEachKeepsItsDraft(t *testing.T) {
+	d := sharedDemo(t)
+	hedda := d.person(t, "hedda", "n1")
+	hedda.say("/join #drafts")
+	hedda.waitForPrompt("#drafts hedda>")
+	ilka := newPerson(t, "ilka", d.env, program, "chat", "-F", d.keylessConfig(t), "-i", d.key(t, "ilka"), "ilka@n2")
+	ilka.waitForPrompt("#lobby ilka>")
+	ilka.say("/join #drafts")
+	ilka.waitForPrompt("#drafts ilka>")
+	for _, p := range [][2]*terminal{{ilka, hedda}, {hedda, ilka}} {
+		reader, writer := p[0], p[1]
+		reader.press("for the room\x1b1")
+		reader.waitForPrompt("#lobby " + reader.name + ">")
+		writer.press("\x05\x15news\r")
+		reader.waitFor("Alt-A: next unread", waitMax)
+		reader.press("\x1ba")
+		reader.waitForPrompt("#drafts " + reader.name + "> for the room")
+	}
+}

@@ -77,11 +77,12 @@ func environment(home, races string, more ...string) []string {
 	for _, v := range os.Environ() {
 		name, _, _ := strings.Cut(v, "=")
 		switch name {
-		case "HOME", "SSH_AUTH_SOCK", "SSH_ASKPASS", "DISPLAY", "MONIKER_TOKEN", "NO_COLOR", "TERM", "TZ", "GORACE":
+		case "HOME", "SSH_AUTH_SOCK", "SSH_ASKPASS", "DISPLAY", "MONIKER_TOKEN", "NO_COLOR", "TERM", "TZ", "GORACE", "LC_ALL":
 			continue
 		}
 		env = append(env, v)
 	}
+	env = append(env, "LC_MESSAGES=C")       // the tests expect English
 	env = append(env, "MONIKER_INIT_WAIT=0") // no other cluster knows the ports of a test
 	// The go command needs its usual caches.
 	for _, v := range []string{"GOCACHE", "GOMODCACHE", "GOPATH"} {

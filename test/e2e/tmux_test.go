@@ -242,7 +242,7 @@ func TestDraftsInARealTerminal(t *testing.T) {
 	alice.keys("C-c")
 	alice.shows("", "10:30      bob  message number 19\n#lobby alice>")
 	alice.paste("one\n  two\nthree")
-	alice.shows("", "10:30      bob  message number 19\n#lobby alice> one⏎  two⏎three")
+	alice.shows("", "10:30      bob  message number 19\n#lobby alice> one⏎\n  two⏎\nthree")
 	alice.keys("Enter")
 	said += "10:30    alice  one\n                  two\n                three\n"
 	bob.shows("", "10:30    alice  one\n                  two\n                three\n#lobby bob>")

@@ -169,24 +169,20 @@ func (w *testCluster) read(lane int, at process, prepare func(process) error) {
 	op := w.rec.begin(&Op{Kind: Read, Lane: lane, Node: at.name, Process: at.number})
 	err := prepare(at)
 	var seen []Seen
-	var last Line
-	var said int
+	var lines []Line
 	var clock id.Time
 	at.node.View(func(st *fsm.State) {
 		clock = st.Time()
 		for _, name := range w.names {
 			seen = append(seen, seenOf(name, st.Lease().Name(name), true))
 		}
-		lines := st.History().Last(room, 1<<30)
-		if said = len(lines); said > 0 {
-			last = lineOf(lines[said-1])
-		}
+		lines = linesOf(st)
 	})
 	w.rec.end(op, func(op *Op) {
 		if err != nil {
 			op.Outcome, op.Err = Unsent, err.Error()
 			return
 		}
-		op.Outcome, op.Seen, op.Said, op.Last, op.Clock = OK, seen, said, last, clock
+		op.Outcome, op.Seen, op.Lines, op.Clock = OK, seen, lines, clock
 	})
 }

@@ -4,14 +4,17 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"moniker/cluster"
+	"moniker/cluster/archive"
 	"moniker/fsm"
-	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
@@ -23,19 +26,22 @@ const (
 	grace = 2 * time.Second
 	delay = time.Millisecond // latency of every link without faults
 
+	keeps = 20 // messages that the state keeps of a place, so that most are only in the archives
+
 	maxHosts = 10 // in one run, with those that were removed or not admitted
 )
 
 // testCluster is a simulated cluster with its clients and everything that is recorded. It exists
 // inside a synctest bubble.
 type testCluster struct {
-	c       *sim.Cluster
-	rec     *recorder
-	log     nodeLog
-	names   []string
-	seats   atomic.Int64
-	stopped atomic.Bool // tells the clients to stop
-	quiet   atomic.Bool // tells the clients to act less often
+	c        *sim.Cluster
+	rec      *recorder
+	log      nodeLog
+	archives *archives
+	names    []string
+	seats    atomic.Int64
+	stopped  atomic.Bool // tells the clients to stop
+	quiet    atomic.Bool // tells the clients to act less often
 
 	mu         sync.Mutex
 	hosts      []*hostNode
@@ -85,6 +91,7 @@ func play(t *testing.T, p Plan) *History {
 		names: []string{"ann", "bob", "cid", "dot"}, faults: map[string]int{}, cuts: map[oneWayLink]int{},
 		leaders: map[id.Event]bool{}, expiries: map[id.Event]bool{},
 	}
+	w.archives = newArchives(w)
 	var clients sync.WaitGroup
 	h := &History{Seed: p.Seed, TTL: ttl, Grace: grace}
 	func() {
@@ -136,14 +143,24 @@ func (p abortingTB) Fatal(args ...any)                 { panic(aborted(fmt.Sprin
 
 // start creates the cluster with short leases.
 func (w *testCluster) start(t *testing.T, p Plan) {
-	w.c = sim.NewLogged(abortingTB{t}, p.Nodes, nil, w.log.logger)
+	o, scrubbing := sim.Options{Logger: w.log.logger, PlantInArchive: p.PlantInArchive}, time.Hour
+	if p.SQLite {
+		o.OpenArchive = func(dir, owner string) (cluster.ArchiveStore, error) {
+			return archive.Open(dir, owner, strings.ToLower, hclog.NewNullLogger())
+		}
+	}
+	if p.Scrubs {
+		scrubbing = 5 * time.Second
+	}
+	w.c = sim.NewWith(abortingTB{t}, p.Nodes, o)
 	first := w.c.Nodes[0]
 	for _, s := range []struct {
 		name  setting.Name
 		value int64
 	}{
 		{setting.KeepaliveInterval, int64(clusterDuration(time.Second))}, {setting.LeaseTTL, int64(clusterDuration(ttl))}, {setting.LeaseGrace, int64(clusterDuration(grace))},
-		{setting.LimitNames, 100}, {setting.LimitSessions, 1000}, {setting.LimitRoomMessages, 100_000}, {setting.LimitRoomBytes, 16 << 20},
+		{setting.LimitNames, 100}, {setting.LimitSessions, 1000}, {setting.LimitRoomMessages, keeps},
+		{setting.EraseWithin, int64(clusterDuration(scrubbing))},
 	} {
 		if err := first.Do(fsm.SetSetting{Name: s.name, Value: s.value}); err != nil {
 			panic(aborted(err.Error()))
@@ -192,6 +209,7 @@ func (w *testCluster) processStarted(h *hostNode) {
 	w.applied = append(w.applied, tale)
 	at, inspector := process{h.node, h.Name, h.process, h.ended}, h.Inspector()
 	w.mu.Unlock()
+	w.archives.processStarted(at.node)
 	w.watchers.Go(func() { w.recordApplied(at.node, at.ended, tale) })
 	w.watchers.Go(func() { w.recordConfigurations(at, inspector) })
 }
@@ -237,7 +255,13 @@ func (w *testCluster) recordApplied(node *cluster.Node, ended <-chan struct{}, t
 	}
 }
 
-func lineOf(m history.Message) Line { return Line{m.ID, m.From, m.Nick, m.Text} }
+// linesOf returns the lines that a state has of the room.
+func linesOf(s *fsm.State) (lines []Line) {
+	for _, m := range s.History().Last(room, 1<<30) {
+		lines = append(lines, Line{m.ID, m.From, m.Nick, m.Text})
+	}
+	return lines
+}
 
 // startClients starts several identities with several sessions each, and readers.
 func (w *testCluster) startClients(all *sync.WaitGroup, p Plan) {
@@ -254,6 +278,7 @@ func (w *testCluster) startClients(all *sync.WaitGroup, p Plan) {
 		}
 		all.Go(c.readLoop)
 	}
+	w.archives.startClients(all, p.Seed)
 }
 
 func (w *testCluster) running() bool { return !w.stopped.Load() }
@@ -304,10 +329,14 @@ func (w *testCluster) fillHistory(h *History) {
 	for _, t := range w.applied {
 		h.Applied = append(h.Applied, *t)
 	}
+	h.FinalRoom = roomOf(h.Applied)
+	h.countLines()
+	h.Archives = *w.archives.book.Ledger()
 	h.Log = w.log.String()
 	h.Silences, h.Endings, h.Problems = w.silences, w.endings, w.problems
 	h.Samples, h.Probes = w.samples, w.probes
 	h.Effort = Effort{Leaders: len(w.leaders), Expiries: len(w.expiries), Faults: w.faults}
+	h.Effort.Failovers = strings.Count(w.log.String(), "a majority has lost the leader") // counters end with their process
 	h.Effort.count(h)
 }
 

@@ -12,6 +12,8 @@
 //   - No name is held or in grace for longer than the laws allow (expiry.go).
 //   - The room: accepted posts are not lost, repeated or reordered on any node. Refused and unsent
 //     posts appear nowhere (room.go).
+//   - The archives keep history, and show nothing that was erased (archives.go, package ledger). They are
+//     complete within a minute after the last fault, and lose only what faults have destroyed on every node.
 //   - A majority makes progress (progress.go). While the other nodes stay dead, cut off, frozen or
 //     slow, each fast voter of the majority accepts a command within 30 s and 100 writes of the
 //     slowest disk. A node counts for the majority if a write takes it at most 1 s. The only help

@@ -17,6 +17,7 @@ type Effort struct {
 	Unknown    int
 	Handovers  int     // grants of a name to another identity than before
 	Leaders    int     // terms that began
+	Failovers  int     // elections that began before raft's time-out
 	Expiries   int     // expired node leases
 	Probes     int     // commands that a majority had to accept
 	Closest    float64 // the largest share of its limit that one of them took
@@ -52,7 +53,7 @@ func (w *testCluster) clientsDidEnough() bool {
 	ops, _ := w.rec.snapshot()
 	e.count(&History{Ops: ops})
 	least := minEffort()
-	return e.Accepted >= least.Accepted && e.Posts >= least.Posts && e.Reads >= least.Reads && e.Handovers >= least.Handovers
+	return e.Accepted >= least.Accepted && e.Posts >= least.Posts && e.Reads >= least.Reads && e.Handovers >= least.Handovers && w.archives.didEnough()
 }
 
 // count counts the operations in the history.
@@ -102,8 +103,8 @@ func (e Effort) String() string {
 		faults = append(faults, fmt.Sprintf("%d %s", n, f))
 	}
 	slices.Sort(faults)
-	return fmt.Sprintf("%d operations (%d accepted, %d posts, %d reads, %d unknown), %d handovers, %d leases over, %d leaders, %d probes (at most %.0f%% of their limit); faults: %s",
-		e.Operations, e.Accepted, e.Posts, e.Reads, e.Unknown, e.Handovers, e.Expiries, e.Leaders, e.Probes, 100*e.Closest, strings.Join(faults, ", "))
+	return fmt.Sprintf("%d operations (%d accepted, %d posts, %d reads, %d unknown), %d handovers, %d leases over, %d leaders, %d failovers, %d probes (at most %.0f%% of their limit); faults: %s",
+		e.Operations, e.Accepted, e.Posts, e.Reads, e.Unknown, e.Handovers, e.Expiries, e.Leaders, e.Failovers, e.Probes, 100*e.Closest, strings.Join(faults, ", "))
 }
 
 // Add adds the counts of another run.
@@ -115,6 +116,7 @@ func (e *Effort) Add(o Effort) {
 	e.Unknown += o.Unknown
 	e.Handovers += o.Handovers
 	e.Leaders += o.Leaders
+	e.Failovers += o.Failovers
 	e.Expiries += o.Expiries
 	e.Probes += o.Probes
 	e.Closest = max(e.Closest, o.Closest)

@@ -9,7 +9,7 @@ import (
 // fault is a fault that can be injected. begin returns a description, which is empty if the fault
 // is not possible now, and a function that ends the fault, which may be nil.
 type fault struct {
-	weight int // among the steps that overlap; zero if only rounds have the fault
+	weight int // among the steps that overlap; zero if only rounds or archiveSteps have the fault
 	begin  func(w *testCluster, r *rand.Rand, long time.Duration) (did string, end func())
 }
 
@@ -46,6 +46,13 @@ var faults = map[string]fault{
 	"move":             {2, moveNode},
 	"move back":        {1, moveBack},
 	"move all":         {1, moveAll},
+	"archive deleted":  {0, whileDown("is deleted", (*archives).delete)},
+	"archive torn":     {0, whileDown("is damaged", (*archives).damage)},
+	"archive put back": {0, whileDown("is replaced by an older copy", (*archives).putBack)},
+	"archive damaged":  {0, damageArchive},
+	"archives deleted": {0, deleteAllArchives},
+	"archives fail":    {0, failArchives},
+	"archives slow":    {0, slowArchives},
 	"absence":          {0, beginAbsence},
 	"return":           {0, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.endAbsence(), nil }},
 }

@@ -36,6 +36,7 @@ func Check(h *History) []Finding {
 		return append(found, Finding{By: "finish", What: "the run did not come to its end"})
 	}
 	found = append(found, checkRoom(h)...)
+	found = append(found, checkArchives(h)...)
 	found = append(found, checkTokens(h)...)
 	found = append(found, checkExpiry(h)...)
 	found = append(found, checkNames(h, checkTime)...)

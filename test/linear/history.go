@@ -1,6 +1,7 @@
 package linear
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/test/ledger"
 )
 
 // Kind is the kind of an operation.
@@ -75,9 +77,9 @@ type Op struct {
 	Event   id.Event // of an accepted post
 	Clock   id.Time  // cluster time that the node had applied on return; for a read, that of the data
 
-	Seen []Seen // Read: all names. Refused Take: the name as the refusal describes it
-	Said int    // Read: number of lines in the room
-	Last Line   // Read: the newest line
+	Seen  []Seen // Read: all names. Refused Take: the name as the refusal describes it
+	Lines []Line // Read: the newest lines of the room, which the state keeps
+	Said  int    // Read: how many lines the room has had up to the last of them
 }
 
 // Seen is the state of a name as a client saw it.
@@ -125,23 +127,25 @@ type Applied struct {
 
 // History is the complete record of a run.
 type History struct {
-	Seed      uint64
-	TTL       time.Duration
-	Grace     time.Duration
-	Ops       []Op
-	Silences  []Silence
-	Endings   []Ending
-	Applied   []Applied
-	Samples   []Sample
-	Probes    []Probe
-	Notes     []Note // starts and ends of faults
-	Log       string // of all nodes
-	FinalRoom []Line // the room at the end
-	Settled   int64  // from this call on, no unknown operation can take effect
-	SettledAt time.Duration
-	Complete  bool // the run was not aborted
-	Effort    Effort
-	Problems  []string // errors during the run, such as a node that did not recover or replicas that differ
+	Seed       uint64
+	TTL        time.Duration
+	Grace      time.Duration
+	Ops        []Op
+	Silences   []Silence
+	Endings    []Ending
+	Applied    []Applied
+	Samples    []Sample
+	Probes     []Probe
+	Notes      []Note        // starts and ends of faults
+	Log        string        // of all nodes
+	FinalRoom  []Line        // all lines that any process has applied
+	Archives   ledger.Ledger // the acts of the writers, and what the archives have shown
+	Incomplete []string      // archives that did not become complete
+	Settled    int64         // from this call on, no unknown operation can take effect
+	SettledAt  time.Duration
+	Complete   bool // the run was not aborted
+	Effort     Effort
+	Problems   []string // errors during the run, such as a node that did not recover or replicas that differ
 }
 
 // Note is an entry of the history that is no operation.
@@ -225,6 +229,10 @@ func (h *History) Text() string {
 	b.WriteString("\nthe room in the end:\n")
 	for i, l := range h.FinalRoom {
 		fmt.Fprintf(&b, "%5d  %d.%d  %s as %s: %s\n", i, l.ID.Index, l.ID.Sub, l.Who, l.Nick, l.Text)
+	}
+	b.WriteString("\nthe acts of the writers, between indexes of the log:\n")
+	for _, a := range h.Archives.Acts {
+		fmt.Fprintf(&b, "%v: %s\n", &a, cmp.Or(a.Outcome, "unknown"))
 	}
 	return b.String()
 }

@@ -56,6 +56,13 @@ func artifactDir(t *testing.T, seed uint64) string {
 	return dir
 }
 
+// planOf returns the plan of a seed. Few have SQLite, because it takes real time.
+func planOf(seed uint64) Plan {
+	p := newPlan(seed)
+	p.SQLite = withSQLite && seed%9 == 5
+	return p
+}
+
 func TestSeeds(t *testing.T) {
 	var mu sync.Mutex
 	var sum Effort
@@ -66,9 +73,9 @@ func TestSeeds(t *testing.T) {
 			t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 				t.Parallel()
 				defer markRunning(t, seed)()
-				h := Run(t, newPlan(seed))
+				h := Run(t, planOf(seed))
 				if testing.Verbose() {
-					t.Log(h.Effort)
+					t.Log(h.Effort, "; archives:", h.judgeArchives())
 				}
 				found := Check(h)
 				open := len(found) > 0 && !slices.ContainsFunc(found, func(f Finding) bool { return !f.Undecided })
@@ -113,7 +120,7 @@ func reportFailure(t *testing.T, h *History, found []Finding) {
 	fmt.Fprintf(os.Stderr, "seed %d: %v; see %s\n", h.Seed, found[0], dir) // print it now, because the test's own output comes at the end
 	bad := 0
 	for range *rerunsFlag {
-		h := Run(t, newPlan(h.Seed))
+		h := Run(t, planOf(h.Seed))
 		found := Check(h)
 		if len(found) == 0 {
 			continue

@@ -3,3 +3,5 @@
 package linear
 
 const fewSeeds = 24
+
+const withSQLite = true

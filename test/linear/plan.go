@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"moniker/cluster"
 )
 
 // Plan describes a run.
@@ -15,6 +17,10 @@ type Plan struct {
 	Length time.Duration
 	Steps  []Step  // may overlap, and all end within Length
 	Rounds []Round // come after the steps
+	Scrubs bool    // erase.within is short, so that nodes often take snapshots and cut their logs
+	SQLite bool    // the archives are files
+	// PlantInArchive plants an error in every archive; may be nil.
+	PlantInArchive func(cluster.ArchiveStore) cluster.ArchiveStore
 	// StaleReads plants an error: clients read without checking that the data is current.
 	StaleReads bool
 }
@@ -50,8 +56,32 @@ func newPlan(seed uint64) Plan {
 	for _, s := range p.Steps {
 		p.Length = max(p.Length, s.At+s.For)
 	}
+	p.addArchiveFaults(rand.New(rand.NewPCG(seed, 1000)))
 	p.Length += time.Second
 	return p
+}
+
+// addArchiveFaults adds faults of archives beside the steps, and to some rounds. They take no further time.
+// Only half of the plans scrub, because that replaces the old snapshots which the rounds leave.
+func (p *Plan) addArchiveFaults(r *rand.Rand) {
+	p.Scrubs = p.Seed%2 == 1
+	weights := map[string]int{
+		"archive deleted": 6, "archive torn": 3, "archive put back": 8, "archive damaged": 6, "archives deleted": 1, "archives fail": 6, "archives slow": 4,
+	}
+	begin := p.Steps[0].At + p.Steps[0].For
+	for range 3 {
+		at := begin + time.Duration(r.Int64N(int64(p.Length-begin)))
+		long := min(time.Duration(100+r.IntN(3000))*time.Millisecond, p.Length-at)
+		p.Steps = append(p.Steps, Step{At: at, For: long, Fault: draw(r, weights), Seed: r.Uint64()})
+	}
+	for _, rounds := range [][]Round{p.Past, p.Rounds} {
+		for i, round := range rounds {
+			if r.IntN(2) == 0 {
+				f := draw(r, map[string]int{"archive damaged": 1, "archives fail": 1, "archives slow": 1})
+				rounds[i] = slices.Insert(round, min(1+r.IntN(4), len(round)), Step{Fault: f, For: 50 * time.Millisecond, Seed: r.Uint64(), Stays: true})
+			}
+		}
+	}
 }
 
 // newSteps returns two faults that every plan has, and n random ones.

@@ -98,11 +98,7 @@ func (w *testCluster) finish(h *History) {
 			}
 		})
 	}
-	rest[0].View(func(s *fsm.State) {
-		for _, m := range s.History().Last(room, 1<<30) {
-			h.FinalRoom = append(h.FinalRoom, lineOf(m))
-		}
-	})
+	h.Incomplete = w.archives.finish(rest)
 }
 
 // same reports whether all replicas have applied the same entries and have the same state.

@@ -28,6 +28,25 @@ func checkRoom(h *History) []Finding {
 	return r.found
 }
 
+// roomOf returns the lines that the processes have applied, in the order of the log. Each state keeps only
+// the newest ones, so the reads compare the states with this.
+func roomOf(applied []Applied) (lines []Line) {
+	for _, t := range applied {
+		lines = append(lines, t.Lines...)
+	}
+	slices.SortStableFunc(lines, func(a, b Line) int { return a.ID.Compare(b.ID) })
+	return slices.Compact(lines)
+}
+
+// countLines sets Said of each read.
+func (h *History) countLines() {
+	for i, op := range h.Ops {
+		if len(op.Lines) > 0 {
+			h.Ops[i].Said = slices.Index(h.FinalRoom, op.Lines[len(op.Lines)-1]) + 1
+		}
+	}
+}
+
 type roomCheck struct {
 	h     *History
 	at    map[string]int // position of each text in the room
@@ -139,8 +158,8 @@ func (r *roomCheck) checkReads() {
 		if op.Kind != Read || op.Outcome != OK {
 			continue
 		}
-		if op.Said > len(r.h.FinalRoom) || op.Said > 0 && r.h.FinalRoom[op.Said-1] != op.Last {
-			r.report("a read through %s showed %d lines, the last %q, which the room never had (#%d)", op.Node, op.Said, op.Last.Text, op.ID)
+		if op.Said > len(r.h.FinalRoom) || !slices.Equal(r.h.FinalRoom[max(0, op.Said-keeps):op.Said], op.Lines) {
+			r.report("a read through %s showed %v, which were never the newest lines of the room (#%d)", op.Node, op.Lines, op.ID)
 			continue
 		}
 		if i, _ := slices.BinarySearchFunc(least, op.Call, before); i > 0 && least[i-1].size > op.Said {

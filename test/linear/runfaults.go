@@ -19,6 +19,7 @@ func (w *testCluster) runFaults(p Plan) {
 		due = append(due, turn{at, run})
 		slices.SortStableFunc(due, func(a, b turn) int { return cmp.Compare(a.at, b.at) })
 	}
+	add(began+p.Length/4, w.archives.copyAll)
 	for _, s := range p.Steps {
 		add(began+s.At, func() {
 			if _, end := w.begin(s); end != nil {

@@ -5,9 +5,12 @@ import (
 	"testing"
 	"time"
 
+	"moniker/cluster"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/test/ledger"
+	"moniker/test/ledger/faulty"
 	"moniker/test/sim"
 )
 
@@ -39,7 +42,7 @@ func recordedBy(t *testing.T, seed uint64) *History {
 	c := *h
 	c.Ops, c.FinalRoom = slices.Clone(h.Ops), slices.Clone(h.FinalRoom)
 	for i := range c.Ops {
-		c.Ops[i].Seen = slices.Clone(c.Ops[i].Seen)
+		c.Ops[i].Seen, c.Ops[i].Lines = slices.Clone(c.Ops[i].Seen), slices.Clone(c.Ops[i].Lines)
 	}
 	c.Applied = slices.Clone(h.Applied)
 	for i := range c.Applied {
@@ -120,6 +123,47 @@ func TestSaboteurLosesAcceptedPost(t *testing.T) {
 	mustFind(t, h, "room")
 }
 
+func TestSaboteurLosesPostFromOneState(t *testing.T) {
+	h := recorded(t)
+	read := middleOp(t, h, func(op *Op) bool { return len(op.Lines) == keeps })
+	read.Lines = slices.Delete(read.Lines, 3, 4)
+	mustFind(t, h, "room")
+}
+
+// TestSaboteursInArchives records real runs. In each, a node returns with an older copy of its archive and a
+// newer snapshot.
+func TestSaboteursInArchives(t *testing.T) {
+	for name, c := range map[string]struct {
+		plant func(cluster.ArchiveStore) cluster.ArchiveStore
+		laws  []string
+	}{
+		"drops rows":             {faulty.DropsRows, []string{ledger.Kept}},
+		"keeps older":            {faulty.KeepsOlder, []string{ledger.Kept, ledger.Erased}},
+		"ignores erasures":       {faulty.IgnoresErasures, []string{ledger.Erased}},
+		"fills with nothing":     {faulty.FillsWithNothing, []string{ledger.Kept}},
+		"fills without erasures": {faulty.FillsWithoutErasures, []string{ledger.Erased}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := Run(t, Plan{Seed: 5, Nodes: 3, Length: 9 * time.Second, PlantInArchive: c.plant, Steps: []Step{
+				{At: 7 * time.Second, Fault: "snapshot"},
+				{At: 8 * time.Second, For: 100 * time.Millisecond, Fault: "archive put back", Seed: 1},
+			}})
+			for _, law := range c.laws {
+				if found := checkArchives(h); !slices.Contains(checkers(found), law) {
+					t.Errorf("%q is not found broken: %v", law, found)
+				}
+			}
+		})
+	}
+}
+
+func TestSaboteurReadsNoArchive(t *testing.T) {
+	h := recorded(t)
+	h.Archives.Looks = nil
+	mustFind(t, h, "effort")
+}
+
 func TestSaboteurDoublesPost(t *testing.T) {
 	h := recorded(t)
 	l := h.FinalRoom[len(h.FinalRoom)/2]
@@ -165,7 +209,9 @@ func TestSaboteurSwapsPostsOnAllNodes(t *testing.T) {
 		}
 	}
 	for i := range h.Ops {
-		swap(&h.Ops[i].Last)
+		for j := range h.Ops[i].Lines {
+			swap(&h.Ops[i].Lines[j])
+		}
 		switch op := &h.Ops[i]; op.Text {
 		case a.Text:
 			op.Event = b.ID

@@ -23,6 +23,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
+	"moniker/test/memarchive"
 	"moniker/transport"
 	"moniker/transport/memnet"
 )
@@ -41,34 +42,42 @@ type Cluster struct {
 	made      int                            // number of nodes so far; they are named by it
 	epochs    int                            // number of new clusters that went on with the state of an old one
 	idle      time.Duration                  // total of Idle; all wall clocks are ahead by as much
+
+	// PlantInArchive wraps the store of each process that starts from now on; may be nil.
+	PlantInArchive func(cluster.ArchiveStore) cluster.ArchiveStore
+	openArchive    func(dir, owner string) (cluster.ArchiveStore, error)
+	archiveDir     string // parent of the archives' folders; if empty, they are in memory
 }
 
 // Node is one node: its data, which survives a crash, and its current process.
 type Node struct {
 	*cluster.Node
-	Name    string // name of its host, and its own name unless it has a Label
-	Label   string
-	Port    int      // where other nodes reach it; change it while the node is stopped to move it
-	Hints   []string // where processes that start from now on may find other members
-	Clock   *Clock
-	ID      id.Node
-	Err     error // why the process ended
-	c       *Cluster
-	key     transport.NodeKey
-	log     *raft.InmemStore
-	snaps   *memorySnapshots
-	opened  bool              // its data folder has been opened before
-	OnWrite func(what string) // called before each write by processes that start from now on; may be nil
-	Full    bool              // processes that start from now on find the disk full
-	slow    time.Duration     // how long each write takes; see SlowDisk
-	Level   uint64            // the newest feature level that processes know that start from now on
-	disk    *disk             // of the current process
-	plug    *plug             // network of the current process
-	founder bool
-	cancel  context.CancelFunc
-	done    chan struct{}
+	Name     string // name of its host, and its own name unless it has a Label
+	Label    string
+	Port     int      // where other nodes reach it; change it while the node is stopped to move it
+	Hints    []string // where processes that start from now on may find other members
+	Clock    *Clock
+	Archived cluster.ArchiveStore // outlives a process, as a file does
+	ID       id.Node
+	Err      error // why the process ended
+	c        *Cluster
+	key      transport.NodeKey
+	log      *raft.InmemStore
+	snaps    *memorySnapshots
+	opened   bool              // its data folder has been opened before
+	OnWrite  func(what string) // called before each write by processes that start from now on; may be nil
+	Full     bool              // processes that start from now on find the disk full
+	slow     time.Duration     // how long each write takes; see SlowDisk
+	Level    uint64            // the newest feature level that processes know that start from now on
+	disk     *disk             // of the current process
+	plug     *plug             // network of the current process
+	founder  bool
+	cancel   context.CancelFunc
+	done     chan struct{}
 
 	startedRaft *raft.Raft // of the current process
+
+	ArchiveFile *ArchiveFile // the faults of Archived
 
 	authority *transport.Authority // nil while the node cannot admit others
 	ca, cert  []byte
@@ -115,12 +124,18 @@ type Options struct {
 	Logger func(node string) hclog.Logger // if nil, nothing is logged
 	OnDisk bool                           // the nodes have the stores of production, which keep their files in Node.Dir
 	Level  uint64                         // the newest feature level that the nodes know; zero is fsm.Newest
+
+	OpenArchive    func(dir, owner string) (cluster.ArchiveStore, error) // if nil, the archives are in memory
+	PlantInArchive func(cluster.ArchiveStore) cluster.ArchiveStore       // as in Cluster
 }
 
 // NewWith starts a cluster of n nodes, beginning with n1, and returns when all of them serve and
 // vote.
 func NewWith(t testing.TB, n int, o Options) *Cluster {
-	c := &Cluster{T: t, Net: memnet.New(), Level: o.Level, tune: o.Tune, logger: o.Logger}
+	c := &Cluster{T: t, Net: memnet.New(), Level: o.Level, tune: o.Tune, logger: o.Logger, openArchive: o.OpenArchive, PlantInArchive: o.PlantInArchive}
+	if o.OpenArchive != nil {
+		c.archiveDir = t.TempDir()
+	}
 	if o.OnDisk {
 		c.dir = t.TempDir()
 	}
@@ -247,8 +262,9 @@ func (c *Cluster) add(name string) *Node {
 	c.made++
 	n := &Node{
 		Name: name, Port: 7201, c: c, key: key, ID: id.Node(key.ID()), Clock: &Clock{start: time.Now().Add(-time.Minute), skew: c.idle},
-		log: raft.NewInmemStore(), snaps: new(memorySnapshots), Level: cmp.Or(c.Level, fsm.Newest),
+		log: raft.NewInmemStore(), snaps: new(memorySnapshots), Archived: new(memarchive.Archive), Level: cmp.Or(c.Level, fsm.Newest),
 	}
+	n.ArchiveFile = &ArchiveFile{node: n}
 	n.certify()
 	c.Nodes = append(c.Nodes, n)
 	return n
@@ -276,6 +292,10 @@ func (n *Node) TryStart() error {
 	if err != nil {
 		return err
 	}
+	archive, err := n.ArchiveFile.openFor(n.disk)
+	if err != nil {
+		return errors.Join(err, disk.Close())
+	}
 	n.c.started++
 	var seed sync.Mutex
 	source := rand.NewPCG(1, n.c.started)
@@ -293,7 +313,7 @@ func (n *Node) TryStart() error {
 			})
 		},
 		Self: n.ID, Authority: n.authority, HostKeys: n.HostKeys, Members: n.members, KeepHostKeys: n.keepHostKeys, KeepCA: n.keepCA,
-		Store: disk,
+		Store: disk, Archive: archive,
 		Clock: n.Clock, Random: random, Logger: logger,
 		Tune: n.c.tune, Inspect: func(r *raft.Raft) { n.startedRaft = r },
 	})

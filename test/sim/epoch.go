@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"context"
 	crand "crypto/rand"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"moniker/cluster"
 	"moniker/cluster/store"
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/transport"
@@ -26,16 +28,42 @@ func (c *Cluster) Recover(n *Node) {
 	left, err := cluster.ReadStore(context.Background(), s, n.ID, func(uint64, uint64) {})
 	c.must(err)
 	c.must(s.Close())
-	c.begin(n, left.State)
+	archive, err := n.ArchiveFile.Copy()
+	c.must(err)
+	c.begin(n, left.State, archive, left.Archive)
+}
+
+// Backup is the state and the archive as of one entry.
+type Backup struct {
+	state   bytes.Buffer
+	archive ArchiveCopy
+}
+
+// Backup takes a backup of a node that runs.
+func (n *Node) Backup() *Backup {
+	n.c.T.Helper()
+	b := new(Backup)
+	image, coverage, err := n.Archive().Copy(context.Background(), func(some archival.Batch) error { b.archive.Batch.Add(some); return nil })
+	n.c.must(err)
+	b.archive.Coverage = coverage
+	n.c.must(cluster.WriteSnapshot(&b.state, image))
+	return b
+}
+
+// State returns the state of the backup.
+func (b *Backup) State() (*fsm.State, error) {
+	return cluster.ReadSnapshot(bytes.NewReader(b.state.Bytes()))
 }
 
 // Restore crashes all nodes of NewOnDisk that run, makes a new cluster of a new node with a
-// state, as `moniker restore` does, and starts it. All old nodes are lost.
-func (c *Cluster) Restore(s *fsm.State) *Node {
+// backup, as `moniker restore` does, and starts it. All old nodes are lost.
+func (c *Cluster) Restore(b *Backup) *Node {
 	c.T.Helper()
+	s, err := b.State()
+	c.must(err)
 	c.crashAll()
 	n := c.add(c.newName())
-	c.begin(n, s)
+	c.begin(n, s, b.archive, cluster.SequelOf(s))
 	return n
 }
 
@@ -48,7 +76,7 @@ func (c *Cluster) crashAll() {
 }
 
 // begin makes n the only node of a new cluster and starts it.
-func (c *Cluster) begin(n *Node, s *fsm.State) {
+func (c *Cluster) begin(n *Node, s *fsm.State, archive ArchiveCopy, sequel cluster.Sequel) {
 	c.T.Helper()
 	var err error
 	c.epochs++
@@ -58,12 +86,18 @@ func (c *Cluster) begin(n *Node, s *fsm.State) {
 	c.must(err)
 	n.ID = id.Node(n.key.ID())
 	n.certify()
-	c.must(s.BeginEpoch(c.authority.ClusterID(), member.Member{
+	changes, err := s.NextEpoch(c.authority.ClusterID(), member.Member{
 		ID: n.ID, Name: n.Name, Peer: n.addr(), SSH: n.Name + ":22", Wall: id.Wall(n.Clock.Now().UnixMicro()),
-	}))
+	})
+	c.must(err)
 	c.must(os.RemoveAll(n.Dir()))
 	c.must(os.MkdirAll(n.Dir(), 0o700))
 	c.must(cluster.WriteStore(n.Dir(), s))
+	if sequel.Extend(changes, s); s.HasArchive() {
+		archive.Batch.Add(sequel.Batch)
+		archive.Coverage = sequel.Coverage(archive.Coverage)
+	}
+	n.ArchiveFile.Put(archive)
 	n.founder, n.opened, c.Nodes = true, true, []*Node{n}
 	n.Start()
 	c.Await(n.Name+" serves", n.Serves)

@@ -1,10 +1,7 @@
 package sim
 
 import (
-	"bytes"
 	"errors"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -66,11 +63,7 @@ func TestClusterIsRestoredAgainAndAgain(t *testing.T) {
 		defer c.Close()
 		for epoch := range 4 {
 			post(t, c.Leader(), 30)
-			var backup bytes.Buffer
-			c.must(cluster.WriteSnapshot(&backup, c.Nodes[0].Image()))
-			s, err := cluster.ReadSnapshot(&backup)
-			c.must(err)
-			n := c.Restore(s)
+			n := c.Restore(c.Nodes[0].Backup())
 			if got, want := len(n.lobby()), 30*(epoch+1); got != want {
 				t.Fatalf("%d lines after %d restores, want %d", got, epoch+1, want)
 			}
@@ -92,18 +85,17 @@ func TestNodesCopiedWhileTheyRanAreRecovered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := NewOnDisk(t, 3, often)
 		defer c.Close()
-		backup := t.TempDir()
+		putBack := map[*Node]func(){}
 		for _, n := range c.Nodes {
 			post(t, c.Leader(), 10)
 			time.Sleep(2 * time.Minute) // virtual time in which each node records the progress of the others
 			synctest.Wait()             // nothing is written during the copy
-			c.must(os.CopyFS(filepath.Join(backup, n.Name), os.DirFS(n.Dir())))
+			putBack[n] = n.CopyDisk()
 		}
 		post(t, c.Leader(), 10)
 		c.crashAll()
 		for _, n := range c.Nodes {
-			c.must(os.RemoveAll(n.Dir()))
-			c.must(os.CopyFS(n.Dir(), os.DirFS(filepath.Join(backup, n.Name))))
+			putBack[n]()
 			n.Start()
 		}
 		newest := c.Nodes[2]

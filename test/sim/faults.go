@@ -43,6 +43,7 @@ func (c *Cluster) Replace(old *Node) *Node {
 	if c.dir != "" {
 		c.must(os.RemoveAll(old.Dir()))
 	}
+	old.ArchiveFile.Delete()
 	node := c.add(old.Name)
 	node.Port, node.Level = old.Port, old.Level
 	c.enrol(node, member.Voter)

@@ -211,9 +211,9 @@ func TestLevelsFollowImportance(t *testing.T) {
 		follower.Start()
 		step("the follower returns", 15*time.Second, other, follower.Name+` answers again`, follower.Name+` is back`)
 		crash(leader)
-		lost := `^\[WARN\] +raft: lost the leader, which sends no heartbeats: leader=` + leader.Name
+		lost := `^\[WARN\] +a majority has lost the leader, so this node stands for election: leader=` + leader.Name
 		const slowElection = `?^\[WARN\] +(no leader is known|no answer from the other nodes)`
-		step("the leader dies", time.Minute, other, append(death(leader), lost, `n\d leads`, slowElection)...)
+		step("the leader dies", time.Minute, c.Leader(), append(death(leader), lost, `n\d leads`, slowElection)...)
 		leader.Start()
 		step("the old leader returns", 15*time.Second, other, leader.Name+` is back`)
 

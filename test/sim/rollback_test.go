@@ -3,8 +3,6 @@ package sim
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -26,8 +24,7 @@ func TestNodeWithOldCopyOfItsDataStops(t *testing.T) {
 		seat, _ := must(t, n1, alice, "alice")
 		said(t, seat, "before")
 		n3.Stop()
-		backup := t.TempDir()
-		c.must(os.CopyFS(backup, os.DirFS(n3.Dir())))
+		putBack := n3.CopyDisk()
 		n3.Start()
 		c.Await("n3 serves", n3.Serves)
 		time.Sleep(2 * time.Minute) // virtual time in which n2 records the progress of n3
@@ -36,8 +33,7 @@ func TestNodeWithOldCopyOfItsDataStops(t *testing.T) {
 		n1.Crash()
 		n3.Crash()
 
-		c.must(os.RemoveAll(n3.Dir()))
-		c.must(os.CopyFS(n3.Dir(), os.DirFS(backup)))
+		putBack()
 		n2.Start()
 		n3.Start()
 		c.Await("n3 stops", func() bool { return !n3.Running() })
@@ -103,7 +99,7 @@ func TestWholeClusterStartsFromCopiesMadeWhileItWasStopped(t *testing.T) {
 		c := NewOnDisk(t, 3, often)
 		defer c.Close()
 		post(t, c.Nodes[2], 50)
-		backup := t.TempDir()
+		putBack := map[*Node]func(){}
 		for i, n := range c.Nodes {
 			n.Stop()
 			if i == 0 {
@@ -111,7 +107,7 @@ func TestWholeClusterStartsFromCopiesMadeWhileItWasStopped(t *testing.T) {
 			}
 		}
 		for _, n := range c.Nodes {
-			c.must(os.CopyFS(filepath.Join(backup, n.Name), os.DirFS(n.Dir())))
+			putBack[n] = n.CopyDisk()
 			n.Start()
 		}
 		post(t, c.Leader(), 50)
@@ -119,8 +115,7 @@ func TestWholeClusterStartsFromCopiesMadeWhileItWasStopped(t *testing.T) {
 			n.Stop()
 		}
 		for _, n := range c.Nodes {
-			c.must(os.RemoveAll(n.Dir()))
-			c.must(os.CopyFS(n.Dir(), os.DirFS(filepath.Join(backup, n.Name))))
+			putBack[n]()
 			n.Start()
 		}
 		for _, n := range c.Nodes {

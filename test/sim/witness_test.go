@@ -2,7 +2,6 @@ package sim
 
 import (
 	"errors"
-	"os"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,8 +18,7 @@ func TestRollbackOfSecondsIsDetectedAfterAGracefulStop(t *testing.T) {
 		defer c.Close()
 		n1, n2 := c.Nodes[0], c.Nodes[1]
 		n2.Stop()
-		older := t.TempDir()
-		c.must(os.CopyFS(older, os.DirFS(n2.Dir())))
+		putBack := n2.CopyDisk()
 		n2.Start()
 		c.Await("n2 serves", n2.Serves)
 		post(t, n1, 3)
@@ -28,8 +26,7 @@ func TestRollbackOfSecondsIsDetectedAfterAGracefulStop(t *testing.T) {
 		n1.Stop()
 		n2.Crash()
 
-		c.must(os.RemoveAll(n2.Dir()))
-		c.must(os.CopyFS(n2.Dir(), os.DirFS(older)))
+		putBack()
 		n1.Start()
 		n2.Start()
 		c.Await("n2 stops or serves", func() bool { return !n2.Running() || n2.Serves() })

@@ -26,6 +26,7 @@ var calendar = []event{
 	{"a node moved", every(9, 5), moveNode},
 	{"a disk was full", every(6, 3), fillDisk},
 	{"graces ended while nodes ran", every(26, 7), waitForGraces},
+	{"messages expired while nodes ran", withArchive(every(lateWeeks+1, 0)), waitForExpiry},
 	{"a backup was taken", every(26, 10), backUp},
 	{"a backup was restored", every(26, 11), restoreBackup},
 	{"a survivor was recovered", every(26, 17), recoverSurvivor},
@@ -33,6 +34,11 @@ var calendar = []event{
 	{"a program was upgraded", between(20, 23), upgradeProgram},
 	{"a program went back", between(21, 21), downgradeProgram},
 	{"the feature level was raised", between(24, 24), raiseLevel},
+	{"the archive began", between(archiveWeek, archiveWeek), beginArchive},
+	{"an archive was deleted", withArchive(every(6, 2)), harmArchive(deleteArchive)},
+	{"an archive was damaged", withArchive(every(6, 4)), harmArchive(damageArchive)},
+	{"an older archive was put back", withArchive(every(6, 5)), harmArchive(putArchiveBack)},
+	{"an archive could not be written", withArchive(every(6, 0)), harmArchive(failArchive)},
 	{"the CA was rotated", between(32, 33), rotateCA},
 	{"removed nodes were forgotten", between(35, 35), awaitForgetting},
 }
@@ -41,6 +47,10 @@ func every(n, first int) func(int) bool { return func(week int) bool { return we
 
 func between(first, last int) func(int) bool {
 	return func(week int) bool { return week >= first && week <= last }
+}
+
+func withArchive(in func(int) bool) func(int) bool {
+	return func(week int) bool { return week > archiveWeek && in(week) }
 }
 
 // maxCompactionWait is how long fallBehind waits for the leader to delete entries, in virtual time.

@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/turn"
+	"moniker/test/ledger"
 	"moniker/test/sim"
 )
 
@@ -38,11 +39,11 @@ func (y *year) check() (broken []string) {
 			for _, place := range []string{"#lobby", garden} {
 				shown[place] = slices.Clone(s.History().Last(place, 1<<20))
 			}
-			owned, err = s.Lease().Names(), s.Invariants()
+			owned, err = namesOfPeople(s), s.Invariants()
 			_ = s.Image().Write(func(b []byte) error { size += len(b); return nil }) // no step fails
 		})
 		for place, messages := range shown {
-			broken = append(broken, checkHistory(place, messages, events, roomMessages)...)
+			broken = append(broken, checkHistory(place, messages, events, y.keeps)...)
 		}
 		broken = append(broken, names.compare(owned)...)
 		if err != nil {
@@ -51,6 +52,9 @@ func (y *year) check() (broken []string) {
 		if folder := y.folderSize(n); size > maxState || folder > maxFolder {
 			broken = append(broken, fmt.Sprintf("%s has a state of %d bytes and a folder of %d", n.Name, size, folder))
 		}
+	}
+	if y.archives != nil {
+		broken = append(broken, y.archives.check()...)
 	}
 	return broken
 }
@@ -127,7 +131,10 @@ func (y *year) checkEffort() {
 			y.did["a message was posted"]++
 		}
 	}
-	y.t.Logf("%v", y.did)
+	y.t.Logf("%v; in the last week the archives had %v", y.did, y.archives.verdict)
+	if err := y.archives.verdict.Enough(2*fewMessages, ledger.Kinds()...); err != nil {
+		y.t.Errorf("%v: the year proves nothing", err)
+	}
 	for what, least := range map[string]int{
 		"a grace ended": 20, "a registration ended": 1, "an owner returned to a reserved name": 20,
 		"a name was refused": 20, "a snapshot was installed": 40, "a message was posted": 2 * roomMessages,

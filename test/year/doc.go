@@ -15,7 +15,8 @@
 //
 // An event is a function and a line in calendar (calendar.go). It runs in the weeks that the
 // line selects. It may use year.live to let users act meanwhile, and leaves all nodes running.
-// The nodes begin at feature level 1, and the year raises it.
+// The nodes begin at feature level 1, and the year raises it twice. From the second time on they
+// have archives, and writers also edit, delete and erase (package scribe).
 //
 // # What is checked
 //
@@ -25,6 +26,8 @@
 //   - Messages (lines.go): an accepted message exists once, under the id that its author was
 //     told, and no refused one does. Each room shows the same messages in the same order on
 //     each node.
+//   - Archives (archive.go): they keep history and show nothing that was erased, as package ledger
+//     judges it. Each is complete at the end of a week, and has no more than its retention allows.
 //   - Replicas (check.go): they have the same state, which keeps its invariants and bounds.
 //     No event id means two events.
 //   - New clusters (epoch.go): one that goes on with the state of a lost one has everything up

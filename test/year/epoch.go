@@ -1,10 +1,8 @@
 package year
 
 import (
-	"bytes"
 	"slices"
 
-	"moniker/cluster"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
@@ -26,6 +24,7 @@ type epoch struct {
 func recoverSurvivor(y *year) {
 	y.c.Await("all messages are answered", y.allAnswered)
 	y.c.Await("all nodes have the same state", y.sameState)
+	y.awaitArchives()
 	survivor := y.node()
 	at, last := clock(survivor), applied(survivor)
 	y.crashAll()
@@ -35,8 +34,8 @@ func recoverSurvivor(y *year) {
 
 // backUp takes a backup.
 func backUp(y *year) {
-	y.backup.Reset()
-	y.must(cluster.WriteSnapshot(&y.backup, y.node().Image()))
+	y.awaitArchives()
+	y.backup = y.node().Backup()
 }
 
 // restoreBackup loses all nodes for good, and makes a new cluster from the last backup. What
@@ -44,10 +43,17 @@ func backUp(y *year) {
 func restoreBackup(y *year) {
 	y.c.Await("all messages are answered", y.allAnswered)
 	y.crashAll()
-	s, err := cluster.ReadSnapshot(bytes.NewReader(y.backup.Bytes()))
+	s, err := y.backup.State()
 	y.must(err)
 	at, last := s.Time(), s.Applied()
-	y.beginEpoch(y.c.Restore(s), at, last)
+	y.beginEpoch(y.c.Restore(y.backup), at, last)
+}
+
+// awaitArchives waits until all archives are complete, because the gaps of a backup or a survivor are final.
+func (y *year) awaitArchives() {
+	if y.archives != nil {
+		y.report(y.archives.awaitComplete())
+	}
 }
 
 func (y *year) crashAll() {
@@ -66,9 +72,12 @@ func (y *year) beginEpoch(n *sim.Node, at id.Time, last id.Index) {
 			e.last = max(e.last, was.Token)
 		}
 	}
-	n.View(func(s *fsm.State) { e.names = s.Lease().Names() })
+	n.View(func(s *fsm.State) { e.names = namesOfPeople(s) })
 	y.epochs = append(y.epochs, e)
 	y.did["a message was lost with a cluster"] += y.forget(last)
+	if y.archives != nil {
+		y.archives.beginEpoch(last)
+	}
 	for range 2 {
 		y.start(y.c.Join(member.Voter))
 	}

@@ -1,8 +1,6 @@
 package year
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +12,8 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/turn"
+	"moniker/test/ledger"
+	"moniker/test/ledger/faulty"
 	"moniker/test/sim"
 )
 
@@ -179,6 +179,41 @@ func TestWrongStateIsFound(t *testing.T) {
 	}
 }
 
+// TestFaultyArchivesAreFound plants one fault at a time in the archives of a new cluster. After some traffic
+// one node gets an older copy of its archive.
+func TestFaultyArchivesAreFound(t *testing.T) {
+	for name, c := range map[string]struct {
+		plant func(cluster.ArchiveStore) cluster.ArchiveStore
+		law   string
+	}{
+		"drops rows":             {faulty.DropsRows, ledger.Kept},
+		"fills with nothing":     {faulty.FillsWithNothing, ledger.Kept},
+		"keeps older":            {faulty.KeepsOlder, ledger.Erased},
+		"ignores erasures":       {faulty.IgnoresErasures, ledger.Erased},
+		"fills without erasures": {faulty.FillsWithoutErasures, ledger.Erased},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				y := found(t, Options{Seed: 1})
+				defer y.c.Close()
+				y.c.PlantInArchive = c.plant
+				beginArchive(y)
+				y.live(30)
+				broken := y.check()
+				for _, w := range y.archives.writers {
+					w.Do(ledger.Forget, y.node().Node)
+				}
+				y.live(80)
+				harmArchive(putArchiveBack)(y)
+				if broken = append(broken, y.check()...); !slices.ContainsFunc(broken, func(b string) bool { return strings.HasPrefix(b, c.law) }) {
+					t.Errorf("%q is not found broken: %q", c.law, broken)
+				}
+			})
+		})
+	}
+}
+
 // TestOldDataIsFound puts an older copy of all folders back, so that the nodes agree, and have
 // lost what was accepted since.
 func TestOldDataIsFound(t *testing.T) {
@@ -190,17 +225,16 @@ func TestOldDataIsFound(t *testing.T) {
 			t.Fatalf("found before: %q", broken)
 		}
 		y.stopAll()
-		copies := t.TempDir()
+		putBack := map[*sim.Node]func(){}
 		for _, n := range y.c.Nodes {
-			y.must(os.CopyFS(filepath.Join(copies, n.Name), os.DirFS(n.Dir())))
+			putBack[n] = n.CopyDisk()
 		}
 		y.startAll()
 		y.live(40)
 		y.c.Await("all messages are answered", y.allAnswered)
 		y.stopAll()
 		for _, n := range y.c.Nodes {
-			y.must(os.RemoveAll(n.Dir()))
-			y.must(os.CopyFS(n.Dir(), os.DirFS(filepath.Join(copies, n.Name))))
+			putBack[n]()
 		}
 		y.startAll()
 		if broken := y.check(); !slices.ContainsFunc(broken, func(b string) bool { return strings.Contains(b, "which are not the last") }) {

@@ -63,15 +63,19 @@ func checkLines(lines []*line, events []turn.Event) (broken []string) {
 	return broken
 }
 
-// checkHistory compares the messages that a node shows in a room with those in the log. The
-// room keeps the newest ones, limit at most.
-func checkHistory(place string, shown []history.Message, events []turn.Event, limit int) (broken []string) {
-	var said []turn.Event
+func saidIn(place string, events []turn.Event) (said []turn.Event) {
 	for _, e := range events {
 		if e.Kind == turn.Said && e.Place == place {
 			said = append(said, e)
 		}
 	}
+	return said
+}
+
+// checkHistory compares the messages that a node shows in a room with those in the log. The
+// room keeps the newest ones, limit at most.
+func checkHistory(place string, shown []history.Message, events []turn.Event, limit int) (broken []string) {
+	said := saidIn(place, events)
 	said = said[max(0, len(said)-limit):]
 	if !slices.EqualFunc(shown, said, func(m history.Message, e turn.Event) bool {
 		return m.ID == e.ID && m.Text == e.Text && m.From == e.Identity && m.Nick == e.Nick

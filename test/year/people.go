@@ -72,6 +72,9 @@ func (y *year) live(n int) {
 		default:
 			y.talk(y.visits[y.rand.IntN(len(y.visits))])
 		}
+		if y.archives != nil {
+			y.archives.act()
+		}
 		time.Sleep(time.Duration(y.rand.IntN(400)) * time.Millisecond)
 		y.listen()
 	}

@@ -27,7 +27,9 @@ func (r *record) read(n *cluster.Node) {
 	events, next, _ := n.Feed().Next(r.cursors[n], 1<<20)
 	r.cursors[n] = next
 	for _, e := range events {
-		r.add(n.Name(), e)
+		if !ofWriter(e) {
+			r.add(n.Name(), e)
+		}
 	}
 }
 

@@ -1,7 +1,6 @@
 package year
 
 import (
-	"bytes"
 	"cmp"
 	"math/rand/v2"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"moniker/fsm"
+	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/test/sim"
 )
@@ -41,14 +41,17 @@ type year struct {
 	refusals []refusal
 	record   *record
 	epochs   []epoch
-	backup   bytes.Buffer
-	did      map[string]int // how often something happened that a year must have
+	backup   *sim.Backup
+	keeps    int              // messages that the state keeps of a room
+	ends     map[int]id.Index // the last entry of each week
+	archives *archives        // nil below feature level 3
+	did      map[string]int   // how often something happened that a year must have
 }
 
 // found starts a cluster whose nodes know only feature level 1.
 func found(t testing.TB, o Options) *year {
 	y := &year{
-		t: t, rand: rand.New(rand.NewPCG(o.Seed, 0)), acts: o.Acts, record: newRecord(), did: map[string]int{},
+		t: t, rand: rand.New(rand.NewPCG(o.Seed, 0)), acts: o.Acts, record: newRecord(), did: map[string]int{}, keeps: roomMessages, ends: map[int]id.Index{},
 		c: sim.NewWith(t, 3, sim.Options{OnDisk: true, Level: 1, Logger: o.Logger, Tune: func(c *raft.Config) {
 			// A node that is away for some minutes needs a snapshot.
 			c.SnapshotThreshold, c.TrailingLogs, c.SnapshotInterval = 16, 8, time.Second
@@ -107,6 +110,12 @@ func (y *year) playWeek() {
 // rest stops all nodes, lets the rest of the week pass at once, and starts them again.
 func (y *year) rest() {
 	y.stopAll()
+	for _, n := range y.c.Nodes {
+		y.ends[y.week] = max(y.ends[y.week], applied(n))
+	}
+	if y.archives != nil {
+		y.archives.allowExpiry(y.week + 1)
+	}
 	y.c.Idle(weekTime - time.Since(y.monday))
 	y.startAll()
 }
@@ -139,6 +148,9 @@ func (y *year) stop(n *sim.Node, gracefully bool) {
 		n.Crash()
 	}
 	y.record.close(n.Node)
+	if y.archives != nil {
+		y.archives.newest() // the next process begins further back
+	}
 	y.visits = slices.DeleteFunc(y.visits, func(v *visit) bool { return v.at == n })
 }
 

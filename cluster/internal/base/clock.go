@@ -9,7 +9,7 @@ import (
 // Clock is where a node reads the time. Timers come from package time. They only decide
 // when the node checks something, so a wrong timer cannot break a promise.
 type Clock interface {
-	Now() time.Time      // wall clock, only to show to users
+	Now() time.Time      // wall clock, to show to users, and for retention
 	Mono() time.Duration // monotonic; may stop while the machine sleeps
 	Boot() time.Duration // monotonic; includes the time that the machine sleeps
 }

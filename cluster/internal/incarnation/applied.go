@@ -45,6 +45,11 @@ func (k *Keeper) Applied(out fsm.Outcome) {
 			}
 		}
 	}
+	for _, session := range out.Overtaken {
+		if session.Incarnation == inc {
+			k.seats.overtaken(session)
+		}
+	}
 	k.recordRenewals()
 }
 

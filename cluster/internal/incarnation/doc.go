@@ -12,6 +12,7 @@
 //     only the goroutine that applies the end of the incarnation closes it.
 //   - The node counts its lease from the sending of a command, on a clock that includes sleep. The
 //     state counts from the entry, which is later. So the node stops acting first.
+//   - A seat keeps a read position until the state has it or would refuse it.
 //   - The last command of a session that may be attached is the one that ends it.
 //
 // # Locks

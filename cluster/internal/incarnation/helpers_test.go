@@ -26,11 +26,18 @@ type testNode struct {
 	stream  *outbox.Stream
 	seats   *Seats
 	keeper  *Keeper
+
+	hasLeader bool
+	urgent    []fsm.Command // that the leader has received
 }
 
 // SendUrgent implements Sender.
-func (*testNode) SendUrgent(context.Context, id.Incarnation, fsm.Command) error {
-	return base.ErrNoLeader
+func (n *testNode) SendUrgent(_ context.Context, _ id.Incarnation, c fsm.Command) error {
+	if !n.hasLeader {
+		return base.ErrNoLeader
+	}
+	n.urgent = append(n.urgent, c)
+	return nil
 }
 
 func newTestNode(t *testing.T) *testNode {

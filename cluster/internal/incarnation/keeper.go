@@ -46,6 +46,8 @@ type Keeper struct {
 	wake    base.Signal
 	changed base.Signal  // wakes the Judge
 	lost    atomic.Int64 // see Lost
+	urged   atomic.Bool  // see RenewSoon
+	reads   readQueue
 
 	mu            sync.Mutex
 	incarnation   id.Incarnation // the one that is live, or is being registered
@@ -65,7 +67,7 @@ type Keeper struct {
 func NewKeeper(seats *Seats, t *timing.Timing, leader Sender, random func() uint64, hooks Hooks) *Keeper {
 	return &Keeper{
 		env: seats.env, machine: seats.machine, timing: t, stream: seats.stream, seats: seats, leader: leader, random: random, hooks: hooks,
-		wake: base.NewSignal(), changed: base.NewSignal(), sentAt: map[uint64]time.Duration{},
+		wake: base.NewSignal(), changed: base.NewSignal(), sentAt: map[uint64]time.Duration{}, reads: readQueue{seats: seats},
 	}
 }
 
@@ -75,6 +77,9 @@ func (k *Keeper) LeaderChanged() {
 	k.wake.Poke()
 	k.changed.Poke()
 }
+
+// RenewSoon renews the lease at the next step, for a caller that needs a new entry in the log.
+func (k *Keeper) RenewSoon() { k.urged.Store(true) }
 
 // Lost returns how often other nodes have ended an incarnation of this process.
 func (k *Keeper) Lost() int64 { return k.lost.Load() }
@@ -220,30 +225,39 @@ func (k *Keeper) beginLocked(now time.Duration) {
 }
 
 // renew sends a renewal a third of the ttl after the last one, and every second while the
-// newest one is not applied.
+// newest one is not applied. It sends further ones for read positions.
 func (k *Keeper) renew(ctx context.Context, f leaseView, now time.Duration) {
 	k.sweepSessions(f)
 	k.mu.Lock()
+	inFlight, since := k.counter > f.counter, now-k.renewedAt
+	k.mu.Unlock()
 	every := f.ttl / 3
-	if k.counter > f.counter {
+	var renewals [][]fsm.Position
+	if inFlight {
 		every = min(every, k.timing.Stretch(base.ProgressTimeout))
+	} else {
+		renewals = k.reads.next(f.newest, every, now)
 	}
-	if now-k.renewedAt < every {
-		k.mu.Unlock()
-		return
+	if len(renewals) == 0 && (k.urged.Swap(false) || since >= every) {
+		renewals = append(renewals, nil)
 	}
+	for _, reads := range renewals {
+		if k.leader.SendUrgent(ctx, f.newest, fsm.Renew{Incarnation: f.newest, Counter: k.countRenewal(now), Reads: reads}) != nil {
+			return
+		}
+	}
+}
+
+// countRenewal records that a renewal is sent, and returns its counter.
+func (k *Keeper) countRenewal(now time.Duration) uint64 {
+	k.mu.Lock()
+	defer k.mu.Unlock()
 	k.counter++
-	c := fsm.Renew{Incarnation: f.newest, Counter: k.counter}
 	if len(k.sentAt) >= maxPendingRenewals {
 		delete(k.sentAt, k.counter-1) // keeps the oldest, which says since when there is no answer
 	}
-	k.sentAt[k.counter] = now
-	k.renewedAt = now
-	k.mu.Unlock()
-	c.Reads = k.seats.positions(f.newest)
-	if k.leader.SendUrgent(ctx, f.newest, c) != nil {
-		k.seats.returnPositions(f.newest, c.Reads)
-	}
+	k.sentAt[k.counter], k.renewedAt = now, now
+	return k.counter
 }
 
 // recordRenewals records which renewals this node has applied.

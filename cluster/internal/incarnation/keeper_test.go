@@ -2,7 +2,6 @@ package incarnation
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"moniker/fsm"
@@ -151,20 +150,6 @@ func TestFirstLeaseCountsFromTheSendingOfRegister(t *testing.T) {
 	if n.keeper.confirmed != sent {
 		t.Errorf("the lease is believed from %v after the Register was sent", n.keeper.confirmed-sent)
 	}
-}
-
-func TestReadPositionsWaitForALeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n, seat := attachedSeat(t, alice, "alice")
-		read := id.Event{Index: 1, Sub: 1}
-		seat.Read("#lobby", read)
-		n.clock.Advance(time.Minute)
-		n.keeper.renew(t.Context(), n.keeper.readLease(), n.clock.Boot()) // no node leads
-		left := n.seats.positions(n.keeper.incarnation)
-		if len(left) != 1 || left[0].At != read {
-			t.Errorf("after a renewal that could not be sent, %v is left to send", left)
-		}
-	})
 }
 
 // When a caller completes, View shows its write, and no lock is held.

@@ -2,7 +2,6 @@ package incarnation
 
 import (
 	"context"
-	"slices"
 	"sync"
 
 	"moniker/cluster/internal/base"
@@ -26,10 +25,11 @@ type Seat struct {
 	purpose    fsm.Purpose
 	holding    Holding
 	lastName   lease.Nick    // the last name that it was granted
+	lastToken  id.Token      // of lastName
 	answered   chan struct{} // closed when the Attach or Claim in flight is answered; nil if there is none
 	proposed   bool          // an Attach was proposed for holding.Session, so a Detach must follow
 	left       bool
-	unreported map[string]id.Event // read positions that are not in the log yet
+	unreported map[string]id.Event // read positions that the state may not have yet
 }
 
 // Holding is what a seat has.
@@ -206,7 +206,7 @@ func (s *Seat) nameAnswered(session id.Session, n lease.Nick, a fsm.Answer, err 
 	case fsm.OK:
 		s.holding.Attached, s.holding.Refused = true, nil
 		s.holding.Nick, s.holding.Token = n, a.Token
-		s.lastName = n
+		s.lastName, s.lastToken = n, a.Token
 	case fsm.NoSession: // the answer to a Claim of a session that has ended
 		s.holding.Attached = false
 	}
@@ -235,30 +235,19 @@ func (s *Seat) Do(build func(id.Session, id.Token) fsm.Command, done func(fsm.An
 		done(fsm.Answer{}, base.ErrUnsent)
 		return
 	}
-	s.seats.stream.Propose(h.Session.Incarnation, build(h.Session, h.Token), false, done)
-}
-
-// Read records how far the user has read a place. The position is sent with the next
-// renewal, or with Leave.
-func (s *Seat) Read(place string, at id.Event) {
-	s.mu.Lock()
-	if at.After(s.unreported[place]) {
-		s.unreported[place] = at
-	}
-	s.mu.Unlock()
+	s.seats.Gate.Propose(s.seats.stream, h.Session, build(h.Session, h.Token), done)
 }
 
 // Leave ends the seat. If this was the last session on the name, the name is in grace, or free
 // if the user gave it up. The command is proposed even if ctx has ended, which bounds only the
 // wait for the answer.
 func (s *Seat) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
-	all := s.seats
+	all, reads := s.seats, s.lastPositions(ctx)
 	all.mu.Lock()
 	s.mu.Lock()
 	session, proposed, again := s.holding.Session, s.proposed, s.left
 	s.left = true
 	s.holding.Attached = false
-	reads := s.positionsLocked(fsm.MaxReads)
 	delete(all.all, s)
 	delete(all.byID, session)
 	if proposed && !again {
@@ -269,6 +258,9 @@ func (s *Seat) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
 	if again || !proposed {
 		return fsm.Answer{Code: fsm.NoSession}, nil
 	}
+	for i := range reads {
+		reads[i].Session = session.Number // the seat may have been attached again meanwhile
+	}
 	wait := outbox.NewWait()
 	c := how.Leave(session, reads, s.seats.machine.Summary().Level)
 	s.seats.stream.Propose(session.Incarnation, c, true, func(a fsm.Answer, err error) {
@@ -276,19 +268,4 @@ func (s *Seat) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
 		wait.Done(a, err)
 	})
 	return wait.Result(ctx, s.seats.env.Stopped())
-}
-
-// positionsLocked returns up to limit read positions and marks them as reported.
-func (s *Seat) positionsLocked(limit int) []fsm.Position {
-	places := make([]string, 0, len(s.unreported))
-	for p := range s.unreported {
-		places = append(places, p)
-	}
-	slices.Sort(places)
-	var out []fsm.Position
-	for _, p := range places[:min(limit, len(places))] {
-		out = append(out, fsm.Position{Session: s.holding.Session.Number, Place: p, At: s.unreported[p]})
-		delete(s.unreported, p)
-	}
-	return out
 }

@@ -227,12 +227,13 @@ func TestEveryAttachIsFollowedByADetach(t *testing.T) {
 		n, s := attachedSeat(t, alice, "alice")
 		ctx, cancel := contextWithCancel(t)
 		cancel()
-		s.Read("#lobby", id.Event{Index: 2})
+		at := n.post(s)
+		s.Read("#lobby", at)
 		s.Read("#lobby", id.Event{Index: 1})
 		_, _ = s.Leave(ctx, fsm.LinkLost)
 		cs := n.sent(t)
 		d, ok := cs[0].(fsm.Detach)
-		if len(cs) != 1 || !ok || len(d.Reads) != 1 || d.Reads[0].At.Index != 2 {
+		if len(cs) != 1 || !ok || len(d.Reads) != 1 || d.Reads[0].At != at {
 			t.Fatalf("sent: %+v", cs)
 		}
 		if a, err := s.Leave(ctx, fsm.GaveUp); err != nil || a.Code != fsm.NoSession {
@@ -492,6 +493,29 @@ func TestReattachedProgramEndsNoTerminal(t *testing.T) {
 					t.Errorf("level %d: a program holds %+v", level, h)
 				}
 			}
+		})
+	}
+}
+
+func TestSeatOfAnErasedUserIsNotAttachedAgain(t *testing.T) {
+	for _, cutOff := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			n, s := attachedSeat(t, alice, "alice")
+			const other = id.Incarnation(77)
+			n.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
+			n.Add(n.keeper.incarnation, "other", member.Voter)
+			if n.Register("other", other); cutOff {
+				n.Apply(0, fsm.Exit{Incarnation: n.keeper.incarnation})
+			}
+			n.Apply(other, fsm.ForgetPerson{Who: alice})
+			n.next(t)
+			n.drain()
+			h := s.Holds()
+			n.machine.View(func(st *fsm.State) {
+				if _, known := st.People().Get(alice); known || h.Refused == nil || !st.Forgotten(alice, h.Token) {
+					t.Errorf("cut off: %v; she is known: %v, and holds %+v", cutOff, known, h)
+				}
+			})
 		})
 	}
 }

@@ -15,6 +15,9 @@ import (
 
 // Seats has the seats of all users connected to this node, with or without a name.
 type Seats struct {
+	// Gate is between the commands of the seats and the stream.
+	Gate outbox.Gate
+
 	env     *base.Env
 	machine *replica.Machine
 	stream  *outbox.Stream
@@ -73,7 +76,7 @@ func (all *Seats) incarnationEnded(inc id.Incarnation) {
 // that no longer belongs to the user.
 func (all *Seats) sessionEnded(session id.Session, why turn.Why) {
 	switch why {
-	case turn.GaveWay, turn.ByOperator, turn.KeyMoved, turn.KeyGone, turn.Barred:
+	case turn.GaveWay, turn.ByOperator, turn.KeyMoved, turn.KeyGone, turn.Barred, turn.Erased:
 	default:
 		return
 	}
@@ -143,7 +146,7 @@ func (s *Seat) update(session id.Session, name lease.Status, there bool) bool {
 	news := !h.Attached || h.Token != name.Token
 	h.Attached, h.Refused = true, nil
 	h.Nick, h.Token = name.Nick, name.Token
-	s.lastName = name.Nick
+	s.lastName, s.lastToken = name.Nick, name.Token
 	return news
 }
 
@@ -155,6 +158,7 @@ func (s *Seat) update(session id.Session, name lease.Status, there bool) bool {
 func (all *Seats) reattachAll(inc id.Incarnation) {
 	var terminals, programs []*Seat
 	for _, s := range all.list() {
+		s.endIfErased()
 		s.mu.Lock()
 		switch {
 		case s.lastName.Key == "":
@@ -182,6 +186,22 @@ func (all *Seats) reattachAll(inc id.Incarnation) {
 			}
 		}
 		s.reattach(inc, refusal)
+	}
+}
+
+// endIfErased ends the seat if its user was erased while it had no session, because to attach it would make
+// the user again.
+func (s *Seat) endIfErased() {
+	erased := false
+	s.seats.machine.View(func(st *fsm.State) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if erased = s.lastName.Key != "" && st.Forgotten(s.who, s.lastToken); erased {
+			s.holding.Token, s.holding.Refused, s.lastName = s.lastToken, &fsm.Answer{Code: fsm.NoSession}, lease.Nick{}
+		}
+	})
+	if erased {
+		s.wake()
 	}
 }
 
@@ -248,34 +268,6 @@ func (all *Seats) attached(inc id.Incarnation) int {
 		s.mu.Unlock()
 	}
 	return n
-}
-
-// positions returns the read positions of inc for one renewal.
-func (all *Seats) positions(inc id.Incarnation) []fsm.Position {
-	var out []fsm.Position
-	for _, s := range all.list() {
-		s.mu.Lock()
-		if s.holding.Session.Incarnation == inc && s.holding.Attached && len(s.unreported) > 0 {
-			out = append(out, s.positionsLocked(fsm.MaxReads-len(out))...)
-		}
-		s.mu.Unlock()
-		if len(out) == fsm.MaxReads {
-			break
-		}
-	}
-	return out
-}
-
-// returnPositions gives positions that could not be sent back to their seats.
-func (all *Seats) returnPositions(inc id.Incarnation, ps []fsm.Position) {
-	for _, p := range ps {
-		all.mu.Lock()
-		s := all.byID[id.Session{Incarnation: inc, Number: p.Session}]
-		all.mu.Unlock()
-		if s != nil {
-			s.Read(p.Place, p.At)
-		}
-	}
 }
 
 // detachStrays detaches the sessions that the state has under inc and this node does not.

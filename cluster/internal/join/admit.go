@@ -11,6 +11,7 @@ import (
 	"moniker/cluster/internal/peer"
 	"moniker/cluster/internal/replica"
 	"moniker/cluster/internal/secrets"
+	"moniker/cluster/internal/survey"
 	"moniker/cluster/internal/view"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -24,10 +25,12 @@ const (
 	reachTimeout  = 3 * time.Second
 )
 
-// Cluster reads and changes the replicated state.
+// Cluster reads and changes the replicated state, and knows the condition of the nodes.
 type Cluster struct {
 	Read    func(context.Context) error
 	Propose func(context.Context, fsm.Command) (fsm.Answer, error)
+	Status  func(context.Context) survey.Status
+	Archive func() peer.Archive // of this node
 }
 
 // admitter admits new nodes.
@@ -89,7 +92,7 @@ func (ad *admitter) admit(ctx context.Context, r transport.JoinRequest) ([]byte,
 	}
 	var command fsm.Command = fsm.AddMember{Token: r.TokenID, Node: id.Node(r.PeerID), Name: a.Name, Peer: a.Peer, SSH: a.SSH}
 	if bySecret {
-		if command, err = ad.bySecret(id.Node(r.PeerID), a); err != nil {
+		if command, err = ad.bySecret(ctx, id.Node(r.PeerID), a); err != nil {
 			return nil, err
 		}
 	}

@@ -9,16 +9,19 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"moniker/cluster/internal/base"
 	"moniker/cluster/internal/replica"
 	"moniker/cluster/internal/view"
+	"moniker/cluster/store"
 	"moniker/fsm"
 	"moniker/fsm/member"
 	"moniker/transport"
 )
 
 const (
-	lookEvery    = 50 * time.Millisecond // until the node admits users
+	lookEvery    = 50 * time.Millisecond // until the node may be ready
 	explainAfter = 3 * time.Second       // of that, so that an ordinary join logs nothing
 	compareEvery = 2 * time.Second
 )
@@ -29,27 +32,42 @@ type Shared struct {
 	Secret transport.JoinToken // see transport.SecretToken
 }
 
-// Entry decides when a node with a Shared configuration admits users, and compares that configuration
-// with the cluster. Its methods are safe for concurrent use.
+// newKey is 1 in the store of a node that has joined and has not been ready yet.
+const newKey = "moniker.new"
+
+// Entry decides when a node admits users and is ready, and compares its Shared configuration with the
+// cluster. Its methods are safe for concurrent use.
 type Entry struct {
 	env     *base.Env
 	view    *view.View
 	machine *replica.Machine
 	cluster Cluster
 	shared  Shared
+	store   *store.Store
+	isNew   bool // see newKey
 
 	open, ready *base.Latch
 	awaits      atomic.Value // a string
 }
 
-// NewEntry returns an Entry. Without peers, it is open.
-func NewEntry(env *base.Env, v *view.View, m *replica.Machine, c Cluster, shared Shared) *Entry {
-	e := &Entry{env: env, view: v, machine: m, cluster: c, shared: shared, open: base.NewLatch(), ready: base.NewLatch()}
-	if len(shared.Peers) == 0 {
-		e.open.Set()
-		e.ready = env.Ready
+// NewEntry returns an Entry. Without peers, it is open. Raft must not have started on the store.
+func NewEntry(env *base.Env, v *view.View, m *replica.Machine, c Cluster, shared Shared, s *store.Store) (*Entry, error) {
+	e := &Entry{env: env, view: v, machine: m, cluster: c, shared: shared, store: s, open: base.NewLatch(), ready: base.NewLatch()}
+	used, err := raft.HasExistingState(s.Log, s.Stable, s.Snapshots)
+	if err == nil && !used && !env.Found {
+		err = s.Stable.SetUint64([]byte(newKey), 1)
 	}
-	return e
+	if err != nil {
+		return nil, fmt.Errorf("record whether the node is new: %w", err)
+	}
+	mark, _ := s.Stable.GetUint64([]byte(newKey)) // most stores do not have it
+	if e.isNew = mark == 1; len(shared.Peers) == 0 {
+		e.open.Set()
+		if !e.isNew {
+			e.ready = env.Ready
+		}
+	}
+	return e, nil
 }
 
 // Open is set when the node may admit users.
@@ -58,42 +76,70 @@ func (e *Entry) Open() *base.Latch { return e.open }
 // Ready is set when the node may admit users and has served.
 func (e *Entry) Ready() *base.Latch { return e.ready }
 
-// Awaits returns why Open is not set, or nothing.
+// Awaits returns why Ready is not set, or nothing if the node only has to serve for that.
 func (e *Entry) Awaits() string {
 	why, _ := e.awaits.Load().(string)
 	return why
 }
 
-// Run opens the entry as soon as it may. It returns then, or when ctx ends.
+// Copies reports whether the node is new, knows a leader, and is not ready yet.
+func (e *Entry) Copies() bool {
+	_, _, known := e.view.Leader()
+	return e.isNew && known && !e.ready.IsSet()
+}
+
+// Run opens the entry and makes it ready as soon as it may. It returns then, or when ctx ends.
 func (e *Entry) Run(ctx context.Context) {
 	voted, began, logged := e.view.HasVote(e.env.Self), e.env.Clock.Boot(), ""
-	for !e.open.IsSet() && ctx.Err() == nil {
+	for ; ctx.Err() == nil; base.Pause(ctx, lookEvery) {
 		why := e.missing()
-		if why == "" && (voted || !e.view.HasVote(e.env.Self) || e.cluster.Read(ctx) == nil) { // after Read, a new vote is committed
-			e.awaits.Store("")
-			e.open.Set()
+		e.awaits.Store(why)
+		if why == "" && (e.open.IsSet() || voted || !e.view.HasVote(e.env.Self) || e.cluster.Read(ctx) == nil) { // after Read, a new vote is committed
 			break
 		}
-		e.awaits.Store(why)
 		if why != "" && why != logged && e.env.Clock.Boot()-began >= explainAfter {
-			e.env.Log.Warn("this node admits no users yet: " + why)
-			logged = why
+			if logged = why; e.open.IsSet() {
+				e.env.Log.Warn("this node is not ready yet: " + why)
+			} else {
+				e.env.Log.Warn("this node admits no users yet: " + why)
+			}
 		}
-		base.Pause(ctx, lookEvery)
 	}
+	if ctx.Err() != nil || e.isNew && e.store.Write("record that the node is ready", func() error { return e.store.Stable.SetUint64([]byte(newKey), 0) }) != nil {
+		return
+	}
+	e.open.Set()
 	select {
 	case <-e.env.Ready.Done():
-		if e.open.IsSet() {
-			e.ready.Set()
-		}
+		e.ready.Set()
 	case <-ctx.Done():
 	}
 }
 
-// missing returns why the node must not admit users yet, or nothing. A new node waits for its vote, so that
-// an operator who replaces one node after the other never takes the majority away. A new cluster waits
-// for all peers, so that no user's data is on one disk only.
+// missing returns why the node must not be ready yet, or nothing. A new node waits for its archive, so that an
+// operator who replaces one node after the other never takes the last copy of a message away.
 func (e *Entry) missing() string {
+	if len(e.shared.Peers) > 0 {
+		if why := e.missingVote(); why != "" {
+			return why
+		}
+	}
+	if !e.isNew {
+		return ""
+	}
+	if !e.env.Ready.IsSet() { // so it does not know its gaps
+		return "it is catching up with the leader"
+	}
+	if len(e.cluster.Archive().Gaps) > 0 {
+		return "it is copying the archive from the other nodes"
+	}
+	return ""
+}
+
+// missingVote returns why a node with peers must not admit users yet, or nothing. A new node waits for its vote,
+// so that an operator who replaces one node after the other never takes the majority away. A new cluster
+// waits for all peers, so that no user's data is on one disk only.
+func (e *Entry) missingVote() string {
 	if m, _ := e.view.Member(e.env.Self); m.Role != member.NonVoter && !e.view.HasVote(e.env.Self) {
 		return "it is catching up with the leader, and has no vote"
 	}

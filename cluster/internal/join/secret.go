@@ -2,6 +2,7 @@ package join
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -23,8 +24,8 @@ func (ad *admitter) checkLeader() error {
 //
 // The command replaces a voter only if the other voters are a majority, because they alone commit it: the
 // lease of the old one has ended, and the new one has its address. The CA's key is not lost, because
-// this node has it.
-func (ad *admitter) bySecret(node id.Node, a Applicant) (fsm.Command, error) {
+// this node has it. No message is lost, because the node waits while only the old one may have it.
+func (ad *admitter) bySecret(ctx context.Context, node id.Node, a Applicant) (fsm.Command, error) {
 	c := fsm.AdmitMember{Fingerprint: ad.secret.Fingerprint(), Node: node, Name: a.Name, Peer: a.Peer, SSH: a.SSH, Forget: ad.oldestRemoved()}
 	if answer, newer := fsm.RefuseNewer(c, ad.view.Level()); newer {
 		return nil, fmt.Errorf("joining by the secret needs feature level %d. On a member: moniker admin upgrade", answer.Refusal.Limit)
@@ -53,6 +54,9 @@ func (ad *admitter) bySecret(node id.Node, a Applicant) (fsm.Command, error) {
 	case code == fsm.Exists:
 		return nil, fmt.Errorf("a member is called %s and is at %s, not at %s. Choose another --name, or if that one is lost, on a member: "+
 			"moniker admin node remove %[1]s && moniker admin token secret permit %[1]s", a.Name, other.Peer, a.Peer)
+	case code == fsm.OK && other.ID != "" && len(ad.cluster.Status(ctx).OnlyOn(other.ID)) > 0:
+		return nil, fmt.Errorf("no node that answers has all messages, and the old folder of %s may have the rest. Mount that folder, or start the other nodes. "+
+			"If it is lost, on a member: moniker admin node remove --accept-loss %[1]s && moniker admin token secret permit %[1]s", a.Name)
 	}
 	return c, admissionError(answer, a.Name)
 }

@@ -5,15 +5,16 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
 	"moniker/cluster/internal/base"
 	"moniker/cluster/internal/peer"
-	"moniker/cluster/internal/replica"
 	"moniker/cluster/internal/view"
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/member"
 	"moniker/fsm/wire"
 	"moniker/transport"
 )
@@ -23,7 +24,6 @@ import (
 type Forwarder struct {
 	env        *base.Env
 	view       *view.View
-	machine    *replica.Machine
 	peers      *peer.Peers
 	leadership *Leadership
 	untilNext  *leaderContext
@@ -31,7 +31,7 @@ type Forwarder struct {
 
 // NewForwarder returns a Forwarder, which receives peer.MsgStream and peer.MsgUrgent.
 func NewForwarder(l *Leadership, peers *peer.Peers) *Forwarder {
-	f := &Forwarder{env: l.env, view: l.view, machine: l.machine, peers: peers, leadership: l, untilNext: newLeaderContext()}
+	f := &Forwarder{env: l.env, view: l.view, peers: peers, leadership: l, untilNext: newLeaderContext()}
 	for _, kind := range []peer.Kind{peer.MsgStream, peer.MsgUrgent} {
 		peers.HandleOneway(kind, func(from id.Node, payload []byte) { f.receive(from, kind, payload) })
 	}
@@ -107,7 +107,8 @@ func (f *Forwarder) receive(from id.Node, kind peer.Kind, payload []byte) {
 
 // mayPropose reports whether a node may send p. It may send only commands of its own
 // incarnation, and RaiseLevel if all nodes know the level. Stamps, ticks and leader starts
-// come from the leader alone.
+// come from the leader alone. It does not take the state's lock, which a reader may hold. An incarnation that
+// is no member's newest has ended, and the state ignores its commands.
 func (f *Forwarder) mayPropose(node id.Node, p fsm.Proposal) bool {
 	inc := p.From
 	switch c := p.Command.(type) {
@@ -122,13 +123,7 @@ func (f *Forwarder) mayPropose(node id.Node, p fsm.Proposal) bool {
 	case fsm.Exit:
 		inc = c.Incarnation
 	}
-	own := true
-	f.machine.View(func(s *fsm.State) {
-		if i, ok := s.Lease().Incarnation(inc); ok {
-			own = i.Node == node
-		}
-	})
-	return own
+	return inc == 0 || !slices.ContainsFunc(f.view.Members(), func(m member.Member) bool { return m.Incarnation == inc && m.ID != node })
 }
 
 // leaderContext ends when the leader changes, so that a call to the old leader does not

@@ -15,9 +15,12 @@ import (
 
 // newTestForwarder returns the Forwarder of a node that leads, with its batcher.
 func newTestForwarder(t *testing.T) (*fake.Log, *Forwarder, *batcher) {
+	return newForwarderOf(t, replica.New(fake.Env("me", fake.NewClock())))
+}
+
+func newForwarderOf(t *testing.T, m *replica.Machine) (*fake.Log, *Forwarder, *batcher) {
 	env := fake.Env("me", fake.NewClock())
-	m := replica.New(env)
-	f, b := &Forwarder{env: env, view: view.New("me", m, nil), machine: m, leadership: new(Leadership)}, batcherWithDueTick()
+	f, b := &Forwarder{env: env, view: view.New("me", m, nil), leadership: new(Leadership)}, batcherWithDueTick()
 	f.leadership.current.Store(b)
 	return fake.NewLog(t, m, "me"), f, b
 }
@@ -76,6 +79,19 @@ func FuzzForwardedProposals(f *testing.F) {
 			if fsm.DecodeProposal(d); d.Done() != nil {
 				t.Fatalf("took %x", p)
 			}
+		}
+	})
+}
+
+func TestForwardingDoesNotWaitForReaders(t *testing.T) {
+	m := replica.New(fake.Env("me", fake.NewClock()))
+	n, f, b := newForwarderOf(t, m)
+	n.Register("me", inc)
+	fake.WhileLocked(m, func() {
+		f.receive("me", peer.MsgStream, proposal(1, 10))
+		f.receive("me", peer.MsgUrgent, unnumbered(fsm.Renew{Incarnation: inc, Counter: 1}))
+		if ks, _ := kinds(t, b, 0); len(ks) != 2 {
+			t.Errorf("the next entry has %v", ks)
 		}
 	})
 }

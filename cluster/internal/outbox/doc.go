@@ -8,6 +8,7 @@
 //   - When commands may have been lost, they are sent again from the first unapplied one.
 //   - Each caller is completed exactly once, in the order of the numbers, and without a lock.
 //   - A caller gets ErrUnsent only if its command can never be applied.
+//   - The Gate holds messages back before they have a number, so they delay no other command.
 //   - Beyond MaxQueued commands, callers get ErrBusy: that is the backpressure. Only the commands that
 //     end a session or attach it again are accepted then.
 package outbox

@@ -22,6 +22,9 @@ const (
 	MsgMember                  // roster: returns 1 if the node with this id is a member, else 0
 	MsgFind                    // membership, with the caller's process and address: returns whereabouts
 	MsgSecrets                 // secrets, with what the caller has: returns newer secrets
+	MsgRows                    // archiver, with two versions: returns a page of the rows between them
+	MsgDigest                  // archiver, likewise: returns their digest
+	MsgSuspect                 // failover, with a term: returns whether its leader seems gone, and how new the log is
 )
 
 // Limits of fields, in bytes.

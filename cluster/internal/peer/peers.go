@@ -50,9 +50,9 @@ type Peers struct {
 type Handler func(ctx context.Context, from id.Node, payload []byte) ([]byte, error)
 
 type linkKey struct {
-	node   id.Node
-	addr   string // a connection is replaced when the node moves
-	urgent bool   // renewals have a connection of their own, so that they do not wait behind other messages
+	node id.Node
+	addr string // a connection is replaced when the node moves
+	own  Kind   // renewals and pages of the archive have connections of their own, so that no message waits behind a long one
 }
 
 // New serves Proto on the port. It reads where the nodes answered in earlier processes from stable.
@@ -94,7 +94,7 @@ func (p *Peers) serveOneway(_ context.Context, from string, kind byte, payload [
 
 // Call sends a message to another node and returns its answer.
 func (p *Peers) Call(ctx context.Context, node id.Node, kind Kind, payload []byte) ([]byte, error) {
-	link, err := p.link(node, false)
+	link, err := p.link(node, kind)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +108,7 @@ func (p *Peers) Call(ctx context.Context, node id.Node, kind Kind, payload []byt
 // Send sends a one-way message to another node, and returns the link that it has used. The message
 // may be lost when the link connects again.
 func (p *Peers) Send(ctx context.Context, node id.Node, kind Kind, payload []byte) (*transport.Peer, error) {
-	link, err := p.link(node, kind == MsgUrgent)
+	link, err := p.link(node, kind)
 	if err != nil {
 		return nil, err
 	}
@@ -117,8 +117,11 @@ func (p *Peers) Send(ctx context.Context, node id.Node, kind Kind, payload []byt
 
 // link returns the connection to a node. If the address has changed, link closes the old connection
 // and makes a new one.
-func (p *Peers) link(node id.Node, urgent bool) (*transport.Peer, error) {
-	k := linkKey{node, p.Address(node), urgent}
+func (p *Peers) link(node id.Node, kind Kind) (*transport.Peer, error) {
+	k := linkKey{node: node, addr: p.Address(node)}
+	if kind == MsgUrgent || kind == MsgRows {
+		k.own = kind
+	}
 	if k.addr == "" {
 		return nil, base.ErrNoAddress
 	}

@@ -7,6 +7,7 @@ import (
 
 	"moniker/cluster/internal/base"
 	"moniker/cluster/internal/timing"
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/wire"
 	"moniker/transport"
@@ -30,11 +31,48 @@ type Report struct {
 	CA       transport.CAVersion
 
 	Configuration, LostConfiguration uint64 // see raftguard.Configuration.Report
+
+	Archive    Archive
+	Unscrubbed Unscrubbed
+}
+
+// Unscrubbed says whether a node's files may have text that was erased.
+type Unscrubbed struct {
+	Since   int64 // in milliseconds of Unix time; zero if they have none
+	Overdue bool  // for longer than erase.within
+}
+
+// Archive is the condition of a node's archive.
+type Archive struct {
+	Kept bool // the node has an archive; false below feature level 3
+	archival.Coverage
+	archival.Size
+	Queued  uint64 // how full its queue is, in percent
+	Trouble string // why it cannot be written, such as a full disk; empty if it can
+
+	Sought archival.Ranges // the part of its gaps that the node's log does not have
+	Waits  string          // why its gaps are not filled; empty while they are
+}
+
+// Complete reports whether the archive has all that it can get.
+func (a Archive) Complete() bool { return a.Kept && len(a.Gaps) == 0 }
+
+func (a *Archive) code(x *wire.Coder) {
+	x.Bool(&a.Kept)
+	a.Coverage.Code(x)
+	wire.Int(x, &a.Messages)
+	wire.Int(x, &a.FileBytes)
+	wire.Int(x, &a.Unindexed)
+	wire.Uint(x, &a.Queued)
+	wire.String(x, &a.Trouble, maxTrouble)
+	a.Sought.Code(x)
+	wire.String(x, &a.Waits, maxTrouble)
 }
 
 const (
-	wantLong byte   = 1    // the payload of MsgReport
-	maxWrite uint64 = 60e6 // microseconds of a write that a node may report
+	wantLong   byte   = 1    // the payload of MsgReport
+	maxWrite   uint64 = 60e6 // microseconds of a write that a node may report
+	maxTrouble        = 512  // bytes
 )
 
 // code codes the short form, and the groups of fields after it as long as more returns true.
@@ -65,11 +103,20 @@ func (r *Report) code(x *wire.Coder, more func() bool) {
 		wire.Uint(x, &r.Configuration)
 		wire.Uint(x, &r.LostConfiguration)
 	}
+	if more() {
+		r.Archive.code(x)
+	}
+	if more() {
+		wire.Int(x, &r.Unscrubbed.Since)
+		x.Bool(&r.Unscrubbed.Overdue)
+	}
 }
 
 func (r Report) encode(long bool) []byte {
 	var e wire.Encoder
 	r.Release = r.Release[:min(len(r.Release), MaxRelease)]
+	r.Archive.Trouble = r.Archive.Trouble[:min(len(r.Archive.Trouble), maxTrouble)]
+	r.Archive.Waits = r.Archive.Waits[:min(len(r.Archive.Waits), maxTrouble)]
 	r.code(e.Coder(), func() bool { return long })
 	return e.Bytes()
 }

@@ -2,10 +2,12 @@ package peer
 
 import (
 	"bytes"
+	"reflect"
 	"testing"
 	"time"
 
 	"moniker/cluster/internal/timing"
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/transport"
 )
@@ -24,15 +26,15 @@ func FuzzDecodeReport(f *testing.F) {
 
 func TestReportIsBounded(t *testing.T) {
 	want := Report{Applied: 1 << 40, Sessions: 7, Term: 3, Leader: "SHA256:x", Release: "v1.2.3", Level: 2}
-	if got, err := decodeReport(want.encode(true)); err != nil || got != want {
+	if got, err := decodeReport(want.encode(true)); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, %v", got, err)
 	}
-	if got, err := decodeReport(append(want.encode(true), 1, 2, 3)); err != nil || got != want {
+	if got, err := decodeReport(append(want.encode(true), 1, 2, 3)); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("with a field of a later Release: %+v, %v", got, err)
 	}
 	short := want
 	short.Release, short.Level = "", 1
-	if got, err := decodeReport(want.encode(false)); err != nil || got != short {
+	if got, err := decodeReport(want.encode(false)); err != nil || !reflect.DeepEqual(got, short) {
 		t.Errorf("from a node of release 0.1.0: %+v, %v", got, err)
 	}
 	long := want
@@ -62,8 +64,14 @@ func TestReportKeepsItsBytes(t *testing.T) {
 	r := Report{
 		Applied: 1, Sessions: 2, Term: 3, Leader: "l", Release: "r", Level: 4, Process: 5, Write: 6, Wall: 7, Admits: true, HostKeys: 8,
 		CA: transport.CAVersion{Generation: 9, Fingerprint: "f"}, Configuration: 10, LostConfiguration: 11,
+		Archive: Archive{
+			Kept: true, Coverage: archival.Coverage{Through: 12, Gaps: archival.Ranges{{After: 1, Through: 2}}}, Size: archival.Size{Messages: 1},
+			Queued: 13, Trouble: "t", Waits: "w",
+		},
+		Unscrubbed: Unscrubbed{Since: 7, Overdue: true},
 	}
-	if got, want := string(r.encode(true)), "\x01\x02\x03\x01l\x01r\x04\x05\x06\x0e\x01\x08\x09\x01f\x0a\x0b"; got != want {
+	if got, want := string(r.encode(true)), "\x01\x02\x03\x01l\x01r\x04\x05\x06\x0e\x01\x08\x09\x01f\x0a\x0b"+
+		"\x01\x0c\x01\x01\x02\x00\x02\x00\x00\x0d\x01t\x00\x01w"+"\x0e\x01"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

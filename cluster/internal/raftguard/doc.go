@@ -21,6 +21,7 @@
 //	transport.go      An append has no limit in bytes, and never arrives over a narrow link.
 //	transfers.go      A failed leadership transfer can wedge raft for ever (hashicorp/raft#696).
 //	votes.go          A server refuses candidates outside its configuration (requestVote).
+//	votes.go          A request for a vote is lost on an idle connection that has ended (genericRPC).
 //	snapshots.go      A snapshot is read in the main loop, and an append that overlaps it is refused.
 //	stalls.go         Requests are read without a deadline (handleConn).
 //	backoff.go        Replication backs off for up to 10 s, and nothing ends that early (replicateTo).
@@ -28,6 +29,7 @@
 //	commitnews.go     Followers learn of a commit only with the next entry or after CommitTimeout.
 //	readdressing.go   A follower's server is read without a lock while a move replaces it
 //	                  (updateLastAppended).
+//	campaign.go       No call starts an election, and TimeoutNow makes a candidate of any node (timeoutNow).
 //	start.go          NewRaft panics on a full disk and on a gap in the log.
 //
 // Faults in how raft writes its log and its vote are guarded against where the bytes are, in package

@@ -3,6 +3,7 @@ package raftguard
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -14,9 +15,12 @@ import (
 type inbox struct {
 	network <-chan raft.RPC
 	raft    chan raft.RPC
+	own     chan func()          // work of this node that no request may interrupt
 	applied func() uint64        // the newest entry that raft has given to the state machine
 	servers func() []raft.Server // raft's newest configuration
 	log     hclog.Logger
+
+	standsUntil time.Time // the end of the election that Campaign has begun; belongs to run
 }
 
 // run passes requests to raft until ctx ends.
@@ -28,12 +32,14 @@ func (in *inbox) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
+		case work := <-in.own:
+			work()
 		case rpc := <-received:
 			in.offerSnapshot(ctx, rpc)
 		case rpc := <-in.network:
 			if _, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok {
 				receiving.Go(func() { in.receiveSnapshot(ctx, rpc, received) })
-			} else {
+			} else if !in.refusesRival(rpc) {
 				in.pass(ctx, rpc)
 			}
 		}

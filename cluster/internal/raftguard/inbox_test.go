@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"moniker/cluster/internal/replica"
+	"moniker/cluster/internal/timing"
 	"moniker/fsm"
 )
 
@@ -41,7 +42,7 @@ func newFollower(t *testing.T) *follower {
 	f := &follower{t: t, network: make(chan raft.RPC)}
 	_, f.InmemTransport = raft.NewInmemTransport("me")
 	f.inbox = &inbox{
-		network: f.network, raft: make(chan raft.RPC), log: hclog.NewNullLogger(),
+		network: f.network, raft: make(chan raft.RPC), own: make(chan func()), log: hclog.NewNullLogger(),
 		applied: func() uint64 { return f.raft.AppliedIndex() },
 		servers: func() []raft.Server { return f.raft.GetConfiguration().Configuration().Servers },
 	}
@@ -191,7 +192,7 @@ func TestCandidateOutsideTheConfigurationIsJudgedByItsLog(t *testing.T) {
 func TestRequestThatStallsClosesItsConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
-		conn := &requestConn{Conn: near}
+		conn := &requestConn{Conn: near, closed: func() {}}
 		ctx, closed := context.WithCancel(t.Context())
 		go func() { // answers requests of two bytes
 			defer closed()
@@ -216,6 +217,28 @@ func TestRequestThatStallsClosesItsConnection(t *testing.T) {
 		if ctx.Err() == nil {
 			t.Error("half a request is still awaited")
 			far.Close()
+		}
+	})
+}
+
+func TestNodeThatStandsGrantsNoPreVote(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFollower(t)
+		f.install(2)
+		grants := func() bool {
+			req := &raft.RequestPreVoteRequest{RPCHeader: from("n2"), Term: f.raft.CurrentTerm() + 1, LastLogIndex: 10, LastLogTerm: 2}
+			return f.call(req, nil).(*raft.RequestPreVoteResponse).Granted
+		}
+		trans := &Transport{inbox: f.inbox, timing: timing.New()}
+		if trans.Campaign(t.Context(), func() bool { return false }) || f.raft.State() != raft.Follower {
+			t.Fatal("it stands although that is not due")
+		}
+		if !trans.Campaign(t.Context(), func() bool { return true }) || grants() {
+			t.Error("it does not stand, or grants a pre-vote meanwhile")
+		}
+		time.Sleep(timing.FastTimeout) // virtual time
+		if !grants() {
+			t.Error("it refuses pre-votes after its election has failed")
 		}
 	})
 }

@@ -3,6 +3,9 @@ package raftguard
 import (
 	"net"
 	"time"
+
+	"moniker/fsm/id"
+	"moniker/transport"
 )
 
 // stallLimit is how long a request of raft may bring no byte.
@@ -14,7 +17,7 @@ func (l *streamLayer) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &requestConn{Conn: conn}, nil
+	return &requestConn{Conn: conn, closed: l.callers.add(id.Node(conn.(*transport.Conn).PeerID))}, nil
 }
 
 // requestConn is a connection on which another node sends requests to raft. It closes when a request
@@ -25,7 +28,14 @@ func (l *streamLayer) Accept() (net.Conn, error) {
 // Requests and answers alternate, so Read and Write are not called concurrently.
 type requestConn struct {
 	net.Conn
-	begun bool // a part of a request was read, and there is no answer yet
+	begun  bool // a part of a request was read, and there is no answer yet
+	closed func()
+}
+
+// Close implements io.Closer. Raft calls it as soon as a read fails.
+func (c *requestConn) Close() error {
+	c.closed()
+	return c.Conn.Close()
 }
 
 // Read implements io.Reader.

@@ -27,6 +27,7 @@ type streamLayer struct {
 	ctx        context.Context // ends with the node, so that no dial delays its shutdown
 	dial       func(ctx context.Context, proto string, node id.Node) (*transport.Conn, error)
 	advertised advertised
+	callers    *callers
 }
 
 // Dial implements raft.StreamLayer. The address begins with the id of the node that must answer,
@@ -37,14 +38,19 @@ func (l *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 	defer cancel()
 	conn, err := l.dial(ctx, Proto, id.Node(node))
 	if err != nil {
-		return nil, err
+		return nil, dialError{err}
 	}
 	if err := l.Greet(ctx, conn); err != nil {
 		conn.Close()
-		return nil, err
+		return nil, dialError{err}
 	}
 	return conn, nil
 }
+
+// dialError marks the failure of a new connection.
+type dialError struct{ error }
+
+func (e dialError) Unwrap() error { return e.error }
 
 // Addr implements net.Listener. Raft sends this address to other nodes.
 func (l *streamLayer) Addr() net.Addr { return l.advertised }

@@ -23,6 +23,9 @@ const Proto = "moniker-raft/2"
 // It is what the batcher has in flight, so it only slows down a follower that catches up.
 const maxAppendBytes = base.MaxInFlight * base.BundleBytes
 
+// maxPool is how many idle connections raft keeps to each node.
+const maxPool = 4
+
 // Directory finds other nodes. peer.Peers is one.
 type Directory interface {
 	Address(id.Node) string
@@ -34,6 +37,7 @@ type Transport struct {
 	*raft.NetworkTransport
 	timing     *timing.Timing
 	inbox      *inbox
+	callers    *callers
 	heartbeats *heartbeats
 	backoff    *appendBackoff
 	moves      *readdressing
@@ -45,24 +49,25 @@ type Transport struct {
 // NewTransport returns a transport that accepts connections from layer. layer.Greet must be set.
 func NewTransport(env *base.Env, v *view.View, speed *timing.Timing, c *Configuration, layer *transport.Layer, nodes Directory) *Transport {
 	log := raftlog.New(env, "raft-net")
+	accepted := &callers{left: base.NewSignal(), open: map[id.Node]int{}}
 	net := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream:                  &streamLayer{Layer: layer, ctx: env.Stopped(), dial: nodes.Dial, advertised: advertised(env.Peer)},
+		Stream:                  &streamLayer{Layer: layer, ctx: env.Stopped(), dial: nodes.Dial, advertised: advertised(env.Peer), callers: accepted},
 		ServerAddressProvider:   provider{nodes.Address},
-		MaxPool:                 4,
+		MaxPool:                 maxPool,
 		MaxRPCsInFlight:         1, // the default of 2 turns on pipelining, which can deadlock and make Shutdown hang (hashicorp/raft#612)
 		Timeout:                 5 * time.Second,
 		Logger:                  log,
 		MsgpackUseNewTimeFormat: true,
 	})
 	t := &Transport{
-		NetworkTransport: net, timing: speed, term: v.Term, mayLead: c.MayLead,
+		NetworkTransport: net, timing: speed, term: v.Term, mayLead: c.MayLead, callers: accepted,
 		heartbeats: &heartbeats{contact: speed.Contact, to: map[raft.ServerID]*heartbeat{}},
 		moves:      newReaddressing(),
 		backoff: newAppendBackoff(env.Stopped(), func(to raft.ServerID, term uint64) bool {
 			return v.LeadsIn(term) && v.IsServer(id.Node(to))
 		}),
 		inbox: &inbox{
-			network: net.Consumer(), raft: make(chan raft.RPC), servers: v.Servers, log: log,
+			network: net.Consumer(), raft: make(chan raft.RPC), own: make(chan func()), servers: v.Servers, log: log,
 			applied: func() uint64 { return v.Raft().AppliedIndex() },
 		},
 	}
@@ -98,22 +103,6 @@ func (t *Transport) Consumer() <-chan raft.RPC { return t.inbox.raft }
 // SetHeartbeatHandler implements raft.Transport. It does nothing, so heartbeats go through the main
 // loop. On the fast path a heartbeat can overtake that loop, and replicas diverge (hashicorp/raft#695).
 func (*Transport) SetHeartbeatHandler(func(raft.RPC)) {}
-
-// RequestPreVote implements raft.WithPreVote.
-func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	if err := t.mayLead(); err != nil {
-		return err
-	}
-	return t.NetworkTransport.RequestPreVote(id, target, args, resp)
-}
-
-// RequestVote implements raft.Transport.
-func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	if err := t.mayLead(); err != nil {
-		return err
-	}
-	return t.NetworkTransport.RequestVote(id, target, args, resp)
-}
 
 // AppendEntries implements raft.Transport. It limits the commit index in the message to
 // the entries that the message is about: the one before it and those in it. A follower

@@ -1,6 +1,36 @@
 package raftguard
 
-import "github.com/hashicorp/raft"
+import (
+	"errors"
+	"os"
+
+	"github.com/hashicorp/raft"
+)
+
+// RequestPreVote implements raft.WithPreVote.
+func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	return t.canvass(func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
+}
+
+// RequestVote implements raft.Transport.
+func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	return t.canvass(func() error { return t.NetworkTransport.RequestVote(id, target, args, resp) })
+}
+
+// canvass asks for a vote, and asks again if the connection has ended. Raft asks only once, on an idle
+// connection from the time when this node last led. If the voter has restarted since, that would cost
+// the election. Asking twice is safe, because a voter repeats its answer.
+func (t *Transport) canvass(ask func() error) (err error) {
+	if err := t.mayLead(); err != nil {
+		return err
+	}
+	for range maxPool + 1 { // each failure discards one idle connection
+		if err = ask(); err == nil || errors.As(err, new(dialError)) || errors.Is(err, os.ErrDeadlineExceeded) {
+			break
+		}
+	}
+	return err
+}
 
 // presentAsVoter makes raft judge a candidate by its term and its log alone.
 //

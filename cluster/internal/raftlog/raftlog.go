@@ -77,6 +77,7 @@ var table = []struct {
 	{"Election timeout reached", chatter},
 	{"heartbeat timeout reached, not part of", chatter},
 	{"no known peers", chatter},
+	{"found temporary snapshot", chatter}, // one that is being written; the store deletes older ones
 	{"not part of stable configuration", chatter},
 	{"rejecting vote request", chatter},
 	{"rejecting pre-vote request", chatter},

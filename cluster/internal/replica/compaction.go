@@ -47,15 +47,44 @@ func (m *Machine) isSnapshotDue() bool {
 	return m.growth.due()
 }
 
-// TakeSnapshots calls take when a snapshot is due, until ctx ends. The nodes of a cluster do not all
+// TakeSnapshots takes a snapshot when one is due, until ctx ends. The nodes of a cluster do not all
 // write theirs at the same time.
-func (m *Machine) TakeSnapshots(ctx context.Context, take func() raft.SnapshotFuture) {
+func (m *Machine) TakeSnapshots(ctx context.Context, p *Pacer) {
 	for {
 		if base.Pause(ctx, snapshotInterval+rand.N(snapshotInterval)); ctx.Err() != nil {
 			return
 		}
 		if m.isSnapshotDue() {
-			_ = take().Error() // raft logs the reason, such as a full disk
+			_ = p.Take(ctx, snapshotInterval) // raft logs the reason, such as a full disk
 		}
 	}
+}
+
+// Pacer keeps time between the snapshots of a node, because each deletes the log up to the one before.
+type Pacer struct {
+	take func() raft.SnapshotFuture
+	last chan time.Time // when the last snapshot ended; empty while one is taken
+}
+
+// NewPacer returns a Pacer that calls take for each snapshot.
+func NewPacer(take func() raft.SnapshotFuture) *Pacer {
+	p := &Pacer{take, make(chan time.Time, 1)}
+	p.last <- time.Time{}
+	return p
+}
+
+// Take takes a snapshot when the last one is as old as apart, or as snapshotInterval.
+func (p *Pacer) Take(ctx context.Context, apart time.Duration) error {
+	for ctx.Err() == nil {
+		last := <-p.last
+		wait := time.Until(last.Add(min(apart, snapshotInterval)))
+		if wait <= 0 {
+			err := p.take().Error()
+			p.last <- time.Now()
+			return err
+		}
+		p.last <- last
+		base.Pause(ctx, wait)
+	}
+	return ctx.Err()
 }

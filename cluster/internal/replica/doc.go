@@ -10,5 +10,5 @@
 //   - Summary never waits for the lock, and is never older than what View has shown.
 //   - After an entry that it cannot read, the machine applies nothing, writes and restores no
 //     snapshot, and halts the node.
-//   - A snapshot counts as written only after it was read back.
+//   - A snapshot counts as written only after it was read back, and the archive has its entries.
 package replica

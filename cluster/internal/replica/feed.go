@@ -12,13 +12,12 @@ import (
 )
 
 const (
-	feedSize   = 16 << 10 // events that are kept; a reader that falls further behind skips events
-	pageSize   = 512      // events in one page; divides feedSize
-	feedShards = 4        // goroutines that wake readers
+	feedSize = 16 << 10 // events that are kept; a reader that falls further behind skips events
+	pageSize = 512      // events in one page; divides feedSize
 )
 
 // Feed has the events that this node has applied, in order, in a ring of bounded size.
-// Each reader has its own cursor. Publishing costs a few non-blocking sends, however many
+// Each reader has its own cursor. Publishing costs one non-blocking send, however many
 // readers there are.
 //
 // The ring consists of pages, and a written event is never overwritten. So readers get
@@ -29,24 +28,14 @@ type Feed struct {
 	first uint64                              // the cursor after the last restored snapshot
 	head  uint64                              // number of events published so far, which is the newest cursor
 	top   atomic.Uint64                       // a copy of head that Head reads without a lock, because each reader calls it for each event
-	shard [feedShards]shard
-	next  uint64       // number of watchers so far
-	lost  atomic.Int64 // events that readers have skipped
+	lost  atomic.Int64                        // events that readers have skipped
+
+	published base.Signal
+	watchMu   sync.Mutex
+	watchers  map[*func()]struct{}
 }
 
-type shard struct {
-	mu    sync.Mutex
-	wakes map[uint64]func()
-	wake  base.Signal
-}
-
-func newFeed() *Feed {
-	f := &Feed{}
-	for i := range f.shard {
-		f.shard[i] = shard{wakes: map[uint64]func(){}, wake: base.NewSignal()}
-	}
-	return f
-}
+func newFeed() *Feed { return &Feed{published: base.NewSignal(), watchers: map[*func()]struct{}{}} }
 
 // publish appends events. Only the goroutine that applies entries calls it, while it holds
 // the machine's write lock. So a cursor that is read inside View fits the state that View
@@ -92,12 +81,8 @@ func (f *Feed) skip() {
 	f.mu.Unlock()
 }
 
-// poke wakes the goroutines that wake the readers.
-func (f *Feed) poke() {
-	for i := range f.shard {
-		f.shard[i].wake.Poke()
-	}
-}
+// poke wakes the goroutine that wakes the readers.
+func (f *Feed) poke() { f.published.Poke() }
 
 // Head returns the newest cursor. It takes no lock.
 func (f *Feed) Head() uint64 { return f.top.Load() }
@@ -153,41 +138,28 @@ func (f *Feed) Since(e id.Event) (cursor uint64, whole bool) {
 // stand for several events. wake must not block. A call that is in flight when stop
 // returns may still finish.
 func (f *Feed) Watch(wake func()) (stop func()) {
-	f.mu.Lock()
-	n := f.next
-	f.next++
-	f.mu.Unlock()
-	s := &f.shard[n%feedShards]
-	s.mu.Lock()
-	s.wakes[n] = wake
-	s.mu.Unlock()
+	f.watchMu.Lock()
+	defer f.watchMu.Unlock()
+	f.watchers[&wake] = struct{}{}
 	return func() {
-		s.mu.Lock()
-		delete(s.wakes, n)
-		s.mu.Unlock()
+		f.watchMu.Lock()
+		defer f.watchMu.Unlock()
+		delete(f.watchers, &wake)
 	}
 }
 
 // run wakes readers until ctx ends.
 func (f *Feed) run(ctx context.Context) {
-	var wg sync.WaitGroup
-	for i := range f.shard {
-		wg.Go(func() { f.shard[i].run(ctx) })
-	}
-	wg.Wait()
-}
-
-func (s *shard) run(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-s.wake:
+		case <-f.published:
 		}
-		s.mu.Lock()
-		for _, wake := range s.wakes {
-			wake() // does not block, see Watch
+		f.watchMu.Lock()
+		for wake := range f.watchers {
+			(*wake)() // does not block, see Watch
 		}
-		s.mu.Unlock()
+		f.watchMu.Unlock()
 	}
 }

@@ -176,7 +176,7 @@ func TestWatchersAreWokenUntilTheyStop(t *testing.T) {
 	})
 }
 
-// No goroutine runs the shards, and publishing must not wait for them.
+// No goroutine runs the feed, and publishing must not wait for them.
 func TestPublishingDoesNotBlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFeed()

@@ -13,8 +13,10 @@ import (
 
 	"moniker/cluster/internal/base"
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
+	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 )
 
@@ -25,6 +27,17 @@ type Hooks struct {
 	Applied   func(fsm.Outcome) // for each entry with commands
 	Servers   func()            // after a batch that has changed raft's configuration
 	Restored  func()            // after a snapshot has replaced the state
+
+	Archive Archive
+}
+
+// Archive has the hooks of the node's archive. All of them are nil, or none. They are called from feature level 3 on.
+type Archive struct {
+	// Applied and Jumped are called under the lock, so the archive knows of every change that View has shown.
+	Applied func(id.Index, archival.Changes) // for each entry with commands
+	Jumped  func(id.Index)                   // when a snapshot replaces the state
+	// Sync is called before a snapshot at an index counts, and may wait. After an error the log is kept.
+	Sync func(id.Index) error
 }
 
 // Machine is the state machine as raft uses it. It adds a lock and the feed to fsm.State,
@@ -64,6 +77,9 @@ type Summary struct {
 	Due      id.Time // when the next lease or anything else expires, if HasDue
 	HasDue   bool
 	Restless bool // see fsm.State.Restless
+
+	Erased      id.Index      // see fsm.State.Erased
+	EraseWithin time.Duration // the setting; zero below feature level 3
 }
 
 // Result is the response of raft's future for an applied entry. It has the term in which
@@ -93,9 +109,15 @@ func (m *Machine) View(f func(*fsm.State)) {
 
 // Image returns an image of the state. It takes microseconds.
 func (m *Machine) Image() *fsm.Image {
+	image, _ := m.ImageAt()
+	return image
+}
+
+// ImageAt is Image, and also returns the newest entry in the image.
+func (m *Machine) ImageAt() (*fsm.Image, id.Index) {
 	m.mu.Lock() // taking an image marks the rows as shared
 	defer m.mu.Unlock()
-	return m.state.Image()
+	return m.state.Image(), m.state.Applied()
 }
 
 // Summary returns the newest summary. It takes no lock.
@@ -142,6 +164,9 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 		}
 		results[i] = Result{l.Term}
 		m.feed.publish(out.Events)
+		if m.isArchivedLocked() {
+			m.Hooks.Archive.Applied(id.Index(l.Index), out.Archive)
+		}
 		m.lastSeen.recordEntry(out, m.state.Time())
 		outcomes = append(outcomes, out)
 	}
@@ -156,6 +181,10 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 		m.env.Halt(failed)
 	}
 	return results
+}
+
+func (m *Machine) isArchivedLocked() bool {
+	return m.Hooks.Archive.Applied != nil && m.state.HasArchive()
 }
 
 // announce counts what was applied, and calls the hooks.
@@ -186,6 +215,7 @@ func (m *Machine) summariseLocked() {
 	}
 	sum := Summary{Members: s.Members().Members(), Applied: s.Applied(), Level: s.Level(), Time: s.Time(), Check: s.Check(), Restless: s.Restless()}
 	sum.Due, sum.HasDue = s.Due()
+	sum.Erased, sum.EraseWithin = s.Erased(), base.Duration(s.Settings().Span(setting.EraseWithin))
 	m.sum.Store(&sum)
 }
 
@@ -229,8 +259,11 @@ func (m *Machine) Snapshot() (raft.FSMSnapshot, error) {
 	if m.failed != nil {
 		return nil, fmt.Errorf("this replica has stopped and takes no snapshot: %w", m.failed)
 	}
-	length := m.growth.length
-	return &snapshotWriter{m.state.Image(), m.env.IsEnding, func(size int64) {
+	length, index, sync := m.growth.length, m.state.Applied(), func() error { return nil }
+	if m.isArchivedLocked() {
+		sync = func() error { return m.Hooks.Archive.Sync(index) }
+	}
+	return &snapshotWriter{m.state.Image(), m.env.IsEnding, sync, func(size int64) {
 		m.snapshots.Add(1)
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -252,7 +285,9 @@ func (m *Machine) Restore(rc io.ReadCloser) error {
 		m.mu.Unlock()
 		return fmt.Errorf("this replica has stopped and restores no snapshot: %w", failed)
 	}
-	m.state = state
+	if m.state = state; m.isArchivedLocked() {
+		m.Hooks.Archive.Jumped(state.Applied())
+	}
 	m.lastSeen.restore(state)
 	m.feed.skip()
 	m.growth.snapshotAt(m.growth.length, in.n)

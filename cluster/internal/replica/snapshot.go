@@ -67,13 +67,18 @@ func writeChecked(w io.Writer, im *fsm.Image) error {
 type snapshotWriter struct {
 	image    *fsm.Image
 	isEnding func() bool
+	sync     func() error     // see Archive.Sync
 	written  func(size int64) // called when the snapshot is complete
 }
 
 // Persist implements raft.FSMSnapshot.
 func (s *snapshotWriter) Persist(sink raft.SnapshotSink) error {
 	out := &snapshotFile{sink, s.isEnding, 0}
-	if err := writeChecked(out, s.image); err != nil {
+	err := s.sync()
+	if err == nil {
+		err = writeChecked(out, s.image)
+	}
+	if err != nil {
 		return errors.Join(fmt.Errorf("write the snapshot: %w", err), sink.Cancel())
 	}
 	if err := sink.Close(); err != nil {

@@ -3,7 +3,9 @@ package survey
 import (
 	"time"
 
+	"moniker/cluster/internal/peer"
 	"moniker/cluster/internal/timing"
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/transport"
 )
@@ -31,7 +33,17 @@ type NodeStatus struct {
 	HostKeys  uint64        // the version of its SSH host keys; zero if it did not answer
 	Stale     bool          // raft's configuration there has lost a change of members, so it does not stand for election
 
+	ErasedSince   time.Time // since when its files may have erased text; zero if they have none, or it did not answer
+	ErasedOverdue bool      // for longer than erase.within
+
 	CA transport.CAVersion // the CA that it uses; zero if it did not answer or runs release 0.1.0
+
+	Archive *peer.Archive // nil if it did not answer or has none
+}
+
+// ArchiveIsUnwell reports whether the node's archive has a gap or cannot be written.
+func (s NodeStatus) ArchiveIsUnwell() bool {
+	return s.Archive != nil && (!s.Archive.Complete() || s.Archive.Trouble != "")
 }
 
 // ClockIsWrong reports whether the node's wall clock is far from the others'.
@@ -86,15 +98,40 @@ func (s Status) Voters() (up, all int) {
 	return up, all
 }
 
-// Degraded returns the voters that are down or behind. With them the cluster survives fewer failures
-// than its size promises.
+// Degraded returns the voters that are down or behind, or whose archive is unwell. With them the cluster
+// survives fewer failures than its size promises.
 func (s Status) Degraded() (voters []NodeStatus) {
 	for _, n := range s.Nodes {
-		if n.Voter && (!n.Reachable || n.IsBehind()) {
+		if n.Voter && (!n.Reachable || n.IsBehind() || n.ArchiveIsUnwell()) {
 			voters = append(voters, n)
 		}
 	}
 	return voters
+}
+
+// OnlyOn returns the entries whose messages are lost with a node, because no other one that answers has them
+// in its archive. A node that does not answer may have all that the others still look for.
+func (s Status) OnlyOn(node id.Node) archival.Ranges {
+	var own *peer.Archive
+	var has, lost archival.Ranges
+	var newest id.Index // the other nodes have later entries in their logs
+	for _, n := range s.Nodes {
+		switch {
+		case n.ID == node:
+			own = n.Archive
+		case n.Archive != nil && !n.Leaving:
+			c := n.Archive.Coverage
+			if n.Archive.Trouble == "" { // it is about to write its queue
+				c.Through = max(c.Through, n.Applied)
+			}
+			has, lost, newest = append(has, c.Has()...), append(lost, c.Lost...), max(newest, n.Applied)
+		}
+	}
+	lacked := archival.Ranges{}.With(archival.Range{Through: newest}).Without(has...)
+	if own != nil {
+		return lacked.Within(own.Has())
+	}
+	return lacked.Without(lost...)
 }
 
 // Levels returns the feature level to which the cluster can be raised, which is the newest

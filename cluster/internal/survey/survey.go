@@ -139,6 +139,12 @@ func (s *Survey) nodes(reports map[id.Node]*peer.Report, asked time.Duration) []
 		}
 		n.Reachable, n.Applied, n.Lag, n.Sessions = true, r.Applied, s.progress.lag(r.Applied, asked), int(r.Sessions)
 		n.Admits, n.HostKeys, n.CA, n.Stale = r.Admits, r.HostKeys, r.CA, r.LostConfiguration != 0
+		if u := r.Unscrubbed; u.Since != 0 {
+			n.ErasedSince, n.ErasedOverdue = time.UnixMilli(u.Since), u.Overdue
+		}
+		if r.Archive.Kept {
+			n.Archive = &r.Archive
+		}
 		n.Release, n.Knows = r.Release, min(n.Knows, r.Level) // the state knows a new release only once the node has registered
 	}
 	return nodes

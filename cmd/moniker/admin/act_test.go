@@ -29,15 +29,15 @@ func recorded(t *testing.T) *fake {
 	return f
 }
 
-// A command that is not marked as a query is recorded before it does anything, and so is a backup,
-// which hands out secrets. All other queries propose nothing.
+// A command that is not marked as a query is recorded before it does anything, and so are a backup
+// and an export, which hand out secrets. All other queries propose nothing.
 func TestEveryChangeIsRecorded(t *testing.T) {
 	f := recorded(t)
 	everyCommand(t, func(words []string) {
 		before, index := len(f.s.Acts().Acts()), f.index
 		f.run(0, strings.Join(words, " "))
 		acts := f.s.Acts().Acts()[before:]
-		if !Changes(words) && words[0] != "backup" {
+		if !Changes(words) && words[0] != "backup" && !slices.Contains(words, "export") {
 			if f.index != index {
 				t.Errorf("%q is a query and has changed something", words)
 			}
@@ -47,7 +47,7 @@ func TestEveryChangeIsRecorded(t *testing.T) {
 			t.Errorf("%q is recorded as %+v", words, acts)
 			return
 		}
-		if got, _, _ := strings.Cut(acts[0].Command, " < "); got != strings.Join(words, " ") {
+		if got, _, _ := strings.Cut(acts[0].Command, " < "); strings.ReplaceAll(got, "'", "") != strings.Join(words, " ") {
 			t.Errorf("%q is recorded as %s", words, got)
 		}
 	})

@@ -23,6 +23,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/turn"
 	"moniker/sshfront"
@@ -70,13 +71,31 @@ type Feed interface {
 	Watch(wake func()) (stop func())
 }
 
+// Archive is the node's archive, which has all messages. Its methods read a file, so they are never called
+// inside View. They return archival.ErrNone below feature level 3, and archival.ErrIncomplete while it has a gap.
+type Archive interface {
+	// Select returns a page of rows, with every change that View has shown before the call.
+	Select(context.Context, archival.Query) (archival.Page, error)
+	// Places returns what it has of each place, or archival.ErrPurging while erased rows would still count.
+	Places(context.Context) ([]archival.Usage, error)
+}
+
+type noArchive struct{}
+
+func (noArchive) Select(context.Context, archival.Query) (archival.Page, error) {
+	return archival.Page{}, archival.ErrNone
+}
+
+func (noArchive) Places(context.Context) ([]archival.Usage, error) { return nil, archival.ErrNone }
+
 // Config configures New.
 type Config struct {
 	Self     string               // this node's name
 	Age      func() time.Duration // time since this node last had the newest state for sure
 	Feed     Feed
+	Archive  Archive               // nil: the node has none
 	Secret   string                // the fingerprint of this node's shared secret; empty: it has none
-	Backup   func(io.Writer) error // writes a backup of what this node has applied
+	Backup   func(io.Writer) error // writes a backup of what this node has applied, without the archive
 	Stopping <-chan struct{}       // closed when the node is about to stop; nil: never
 	Logger   hclog.Logger          // gets a line for each command that may have changed something; nil: none
 
@@ -84,7 +103,12 @@ type Config struct {
 	// all entries after its last snapshot, and Age says nothing about it. nil: it has caught up.
 	Ready <-chan struct{}
 
-	// BackupEnded gets the result of each backup that was begun, except of one with --stale. It may be nil.
+	// BackupAll is Backup with the archive. It writes nothing while that has a gap, and returns
+	// archival.ErrIncomplete. nil: Backup is used.
+	BackupAll func(context.Context, io.Writer) error
+
+	// BackupEnded gets the result of each backup that was begun, except of one with --stale or --without-archive.
+	// It may be nil.
 	BackupEnded func(good bool)
 
 	// FetchHostKeys returns nil once Cluster.HostKeys has the newest keys of the cluster, or one of cluster's
@@ -118,6 +142,9 @@ func New(node Node, whole Cluster, config Config) *Commands {
 	}
 	if config.Logger == nil {
 		config.Logger = hclog.NewNullLogger()
+	}
+	if config.Archive == nil {
+		config.Archive = noArchive{}
 	}
 	return &Commands{node, whole, config, make(chan struct{}, maxWatches)}
 }
@@ -171,7 +198,7 @@ func Tree() *cobra.Command { return (&call{program: true}).tree() }
 // tree returns the root command. A new command is added here and in the file of its subject.
 func (c *call) tree() *cobra.Command {
 	root := cli.Group("admin", "inspect and change the cluster",
-		c.statusCommand(), c.nickCommand(), c.keyCommand(), c.botCommand(), c.sessionCommand(), c.roomCommand(), c.messageCommand(),
+		c.statusCommand(), c.nickCommand(), c.personCommand(), c.keyCommand(), c.botCommand(), c.sessionCommand(), c.roomCommand(), c.messageCommand(),
 		c.banCommand(), c.muteCommand(), c.allowCommand(), c.motdCommand(),
 		c.nodeCommand(), c.tokenCommand(), c.operatorCommand(), c.settingCommand(), c.hostKeyCommand(), c.caCommand(),
 		c.upgradeCommand(), c.watchCommand(), c.auditCommand(), c.backupCommand())

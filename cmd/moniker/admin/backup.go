@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -11,7 +12,9 @@ import (
 
 	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/archivetext"
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/audit"
 	"moniker/sshfront/safe"
 )
@@ -25,12 +28,12 @@ const (
 
 func (c *call) backupCommand() *cobra.Command {
 	var to string
-	var confirm bool
+	var confirm, stateOnly bool
 	cmd := queryCommand("backup", "write a backup of the cluster to a file or to standard output", func(cmd *cobra.Command, _ []string) error {
 		if to != "" && to != "-" { // the program has taken the option out
 			return &cli.Error{Exit: cli.Usage, What: "a node opens no files, so --to does not work over SSH.", Do: overSSH}
 		}
-		return c.backup(cmd, confirm)
+		return c.backup(cmd, confirm, stateOnly)
 	})
 	cmd.Long = "Write a backup of the cluster: moniker admin backup --to FILE\n" +
 		"Over SSH it goes to standard output: ssh HOST admin backup > FILE\n\n" +
@@ -41,6 +44,7 @@ func (c *call) backupCommand() *cobra.Command {
 		"To check a file, or to make a new cluster from it: moniker restore"
 	cmd.Annotations[file] = "yes"
 	cmd.Flags().StringVar(&to, "to", "", "file to write, with mode 0600; it is replaced only by a whole backup; not over SSH")
+	cmd.Flags().BoolVar(&stateOnly, "without-archive", false, "leave out all but the newest messages of each room; for a node whose archive is incomplete or fails")
 	cmd.Flags().BoolVar(&confirm, Confirm[2:], false, "")
 	cmd.Flags().MarkHidden(Confirm[2:])
 	cmd.Args = func(_ *cobra.Command, args []string) error {
@@ -52,7 +56,7 @@ func (c *call) backupCommand() *cobra.Command {
 	return cmd
 }
 
-func (c *call) backup(cmd *cobra.Command, confirm bool) error {
+func (c *call) backup(cmd *cobra.Command, confirm, stateOnly bool) error {
 	switch {
 	case c.Width > 0:
 		return notForTerminal(c.toFile())
@@ -82,19 +86,31 @@ func (c *call) backup(cmd *cobra.Command, confirm bool) error {
 	} else if err := c.beginAct(cmd.Context()); err != nil {
 		return err
 	}
-	err := c.sendBackup(confirm)
-	if !c.stale && c.config.BackupEnded != nil {
+	err := c.sendBackup(cmd.Context(), confirm, stateOnly)
+	if !c.stale && !stateOnly && c.config.BackupEnded != nil {
 		c.config.BackupEnded(err == nil)
 	}
 	return err
 }
 
-func (c *call) sendBackup(confirm bool) error {
+func (c *call) sendBackup(ctx context.Context, confirm, stateOnly bool) error {
 	fmt.Fprintln(c.Stderr, backup.Notice)
 	out := &counter{Writer: c.Stdout}
-	stop := cli.Progress(c.Stderr, func() string { return fmt.Sprintf("%.1f MB written", float64(out.written.Load())/1e6) })
-	err := c.config.Backup(out)
+	stop := func() {}
+	if !confirm { // else the program shows it
+		stop = cli.Progress(c.Stderr, func() string { return archivetext.Size(out.written.Load()) + " written" })
+	}
+	var err error
+	if stateOnly || c.config.BackupAll == nil {
+		err = c.config.Backup(out)
+	} else {
+		err = c.config.BackupAll(ctx, out)
+	}
 	stop()
+	if errors.Is(err, archival.ErrIncomplete) || errors.Is(err, archival.ErrDamaged) { // a damaged one is filled next
+		return cli.Failf(c.otherArchive(ctx)+"\nTo save all but the older messages: --without-archive",
+			"no backup was made, because the archive of %s is being filled or repaired.", c.config.Self)
+	}
 	if errors.Is(err, backup.ErrUnreadable) {
 		return cli.Failf("Delete the file, and keep the earlier backups. Try another node, and report this as a bug.", "the backup cannot be restored: %s.", err)
 	}

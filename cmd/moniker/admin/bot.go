@@ -47,7 +47,7 @@ func (c *call) botList(cmd *cobra.Command, _ []string) error {
 	if err := c.read(cmd.Context(), func(s *fsm.State) {
 		for _, b := range s.Bots().Bots() {
 			p, _ := s.People().Get(b.ID)
-			j := botJSON{text(p.Nick), b.ID, b.Marked, len(s.Lease().Of(b.ID)) > 0, []string{}}
+			j := botJSON{text(p.Nick), b.ID, b.Marked, s.Lease().Present(b.ID), []string{}}
 			for _, o := range b.Commands {
 				j.Commands = append(j.Commands, o.Name)
 			}

@@ -10,7 +10,7 @@ import (
 
 func TestCompleteNeedsNoNode(t *testing.T) {
 	for _, c := range []struct{ line, begun, want string }{
-		{"", "", "allow audit backup ban bot ca hostkey key message motd mute nick node operator room session setting status token upgrade watch"},
+		{"", "", "allow audit backup ban bot ca hostkey key message motd mute nick node operator person room session setting status token upgrade watch"},
 		{"", "s", "session setting status"},
 		{"nick", "", "history list permit refuse refused register release rename reserve show unregister"},
 		{"-o json session", "", "kick list"},
@@ -23,7 +23,7 @@ func TestCompleteNeedsNoNode(t *testing.T) {
 		{"allow add", "--n", "--note"},
 		{"audit", "--", "--by --last --since --dir --json --output --stale"},
 		{"nick show", "", ""},
-		{"nonsense", "", "allow audit backup ban bot ca hostkey key message motd mute nick node operator room session setting status token upgrade watch"},
+		{"nonsense", "", "allow audit backup ban bot ca hostkey key message motd mute nick node operator person room session setting status token upgrade watch"},
 	} {
 		var got []string
 		for _, word := range Complete(strings.Fields(c.line), c.begun) {
@@ -73,7 +73,7 @@ func TestOnlyWatchIsEndless(t *testing.T) {
 func everyCommand(t *testing.T, try func(words []string)) {
 	arguments := map[string]string{
 		"NAME": "alice", "OLD": "alice", "NEW": "alicia", "KEY": string(mallory), "WHO": "alice", "ROOM": "#lobby", "TEXT": "hello", "ID": "n2-c1", "VALUE": "0",
-		"[NAME...]": "alice", "FILE": "-",
+		"[NAME...]": "alice", "FILE": "-", "AGE": "30d",
 	}
 	var walk func(cmd *cobra.Command, path []string)
 	walk = func(cmd *cobra.Command, path []string) {

@@ -87,6 +87,9 @@ func watchedAs(k turn.Kind) watched {
 		turn.RoomParted:    {"put out", ofModeration},
 		turn.Amended:       {"deleted", ofModeration},
 		turn.Cleared:       {"cleared", ofModeration},
+		turn.Forgotten:     {"forgotten", ofModeration},
+		turn.RoomDeleted:   {"room deleted", ofModeration},
+		turn.ClosedDeleted: {"closed deleted", ofModeration},
 		turn.NameRefused:   {"refused", ofModeration},
 		turn.NamePermitted: {"permitted", ofModeration},
 
@@ -255,6 +258,8 @@ func moderationDetails(e *turn.Event) string {
 	switch {
 	case e.Why == turn.Over:
 		parts = append(parts, record.Cause(e.Why))
+	case e.Kind == turn.Forgotten && e.Why == 0:
+		parts = append(parts, "by /forget")
 	case e.ByNick != "":
 		parts = append(parts, "by "+e.ByNick)
 	case e.Kind == turn.Amended:

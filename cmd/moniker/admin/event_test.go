@@ -33,7 +33,7 @@ func TestEveryEventIsWatchedOrLeftOutOnPurpose(t *testing.T) {
 		// what users do in the chat
 		turn.Said, turn.Reacted, turn.Unreacted, turn.BotCalled, turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged,
 		turn.RoomJoined, turn.TopicSet, turn.RoomHidden, turn.RoomOpened, turn.RoomSlowed, turn.RoomForRegistered, turn.RoomForAll,
-		turn.RoomReadOnly, turn.RoomWritable, turn.Invited, turn.Uninvited,
+		turn.RoomReadOnly, turn.RoomWritable, turn.RoomRetained, turn.Expired, turn.Invited, turn.Uninvited,
 		// what `audit` and `node list` show
 		turn.ActBegun, turn.MotdSet, turn.OperatorAdded, turn.OperatorRemoved, turn.TokenMade, turn.TokenSpent, turn.TokenRevoked,
 		turn.MemberAdded, turn.MemberChanged, turn.MemberRemoved,

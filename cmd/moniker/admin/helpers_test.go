@@ -12,9 +12,11 @@ import (
 
 	"moniker/cluster"
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
+	"moniker/test/memarchive"
 )
 
 const (
@@ -50,6 +52,7 @@ type fake struct {
 	fetchErr   error
 	rotateErr  error
 	events     ring
+	archive    memarchive.Archive
 	looks      atomic.Int64 // calls of View
 	age        atomic.Int64 // a time.Duration
 	stopping   chan struct{}
@@ -61,6 +64,20 @@ func (f *fake) View(look func(*fsm.State)) {
 }
 
 func (f *fake) Read(context.Context) error { return f.readErr }
+
+func (f *fake) Select(ctx context.Context, q archival.Query) (archival.Page, error) {
+	if !f.s.HasArchive() {
+		return archival.Page{}, archival.ErrNone
+	}
+	return f.archive.Select(ctx, q)
+}
+
+func (f *fake) Places(ctx context.Context) ([]archival.Usage, error) {
+	if !f.s.HasArchive() {
+		return nil, archival.ErrNone
+	}
+	return f.archive.Places(ctx)
+}
 
 func (f *fake) Lead(_ context.Context, target id.Node) error {
 	f.led = append(f.led, target)
@@ -125,6 +142,7 @@ func (f *fake) do(from id.Incarnation, c fsm.Command) fsm.Answer {
 		f.t.Fatalf("entry %d: %v", f.index, err)
 	}
 	f.events.publish(out.Events)
+	f.archive.Apply(f.index, out.Archive)
 	return out.Answers[0]
 }
 
@@ -217,7 +235,7 @@ func (f *fake) commands() *Commands { return New(f, f, f.config()) }
 
 func (f *fake) config() Config {
 	return Config{
-		Self: "n1", Age: func() time.Duration { return time.Duration(f.age.Load()) }, Feed: &f.events, Stopping: f.stopping,
+		Self: "n1", Age: func() time.Duration { return time.Duration(f.age.Load()) }, Feed: &f.events, Archive: f, Stopping: f.stopping,
 		FetchHostKeys: func(context.Context) error {
 			if f.newerKeys != nil {
 				f.hostKeys, f.newerKeys = *f.newerKeys, nil

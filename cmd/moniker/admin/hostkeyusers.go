@@ -39,6 +39,7 @@ type learners struct {
 // countLearners reads the users in groups, so that it does not lock the state for long.
 func countLearners(node Node, hostKey id.Fingerprint) learners {
 	l := learners{pending: []pendingJSON{}}
+	pending := l.pending
 	for group := range lease.Groups {
 		node.View(func(s *fsm.State) {
 			l.known, l.now = s.Level() >= fsm.KindLearnHostKey.Level(), stamp(s.Clock())
@@ -46,7 +47,9 @@ func countLearners(node Node, hostKey id.Fingerprint) learners {
 				l.add(s, p, hostKey)
 			}
 		})
+		pending, l.pending = append(pending, l.pending...), nil // so that a long list is not copied under the lock
 	}
+	l.pending = pending
 	slices.SortFunc(l.pending, func(a, b pendingJSON) int { return cmp.Or(cmp.Compare(a.Nick, b.Nick), cmp.Compare(a.Key, b.Key)) })
 	return l
 }

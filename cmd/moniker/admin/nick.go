@@ -57,14 +57,16 @@ func (c *call) nickCommand() *cobra.Command {
 
 func (c *call) nickList(cmd *cobra.Command, _ []string) error {
 	names := []nameJSON{}
+	var groups [lease.Groups][]nameJSON // one long list would be copied under the lock when it grows
 	err := c.readGroups(cmd.Context(), func(*fsm.State) {}, func(s *fsm.State, group int) {
 		for _, n := range s.Lease().NamesIn(group) {
-			names = append(names, copyName(s, n))
+			groups[group] = append(groups[group], copyName(s, n))
 		}
 	})
 	if err != nil {
 		return err
 	}
+	names = append(names, slices.Concat(groups[:]...)...)
 	slices.SortFunc(names, func(a, b nameJSON) int { return cmp.Compare(a.Nick, b.Nick) })
 	return c.show(names, func() render.Table {
 		t := render.Table{Columns: []render.Column{

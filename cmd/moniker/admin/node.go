@@ -34,14 +34,18 @@ type memberJSON struct {
 }
 
 func (c *call) nodeCommand() *cobra.Command {
-	remove := c.asking(cli.Command("remove NAME", "remove a node for good", c.nodeRemove))
+	var acceptLoss bool
+	remove := c.asking(cli.Command("remove NAME", "remove a node for good", func(cmd *cobra.Command, args []string) error {
+		return c.nodeRemove(cmd.Context(), args[0], acceptLoss)
+	}))
+	remove.Flags().BoolVar(&acceptLoss, "accept-loss", false, "remove it even if it may have messages that no other node has")
 	remove.Long = "Remove a node from the cluster. This cannot be undone, so the command asks at a terminal.\n" +
 		"If the node runs, its users lose their connections, and it ends with exit status 5. Its folder\n" +
 		"is of no use afterwards. The machine can join again with an empty folder, after\n" +
 		"`token secret permit NAME` or with a new token.\n\n" +
 		"The command returns when the cluster can decide without the node. It refuses to remove the\n" +
-		"leader, or to leave too few voters up for a majority. After exit status 4 the node's vote\n" +
-		"still counts: keep it running, and repeat the command.\n\n" +
+		"leader, to leave too few voters up for a majority, or to lose messages that only this node has.\n" +
+		"After exit status 4 the node's vote still counts: keep it running, and repeat the command.\n\n" +
 		"To take only its vote, use `node demote`. For maintenance, just stop the node."
 	return cli.Group("node", "the nodes of the cluster",
 		queryCommand("list", "list all nodes", c.nodeList),
@@ -100,8 +104,7 @@ func (c *call) nodePromote(cmd *cobra.Command, args []string) error {
 // nodeRemove returns when raft does not count the node's vote any more, because the
 // operator may switch the node off then. If the node was removed before and its vote still
 // counts, the command waits again.
-func (c *call) nodeRemove(cmd *cobra.Command, args []string) error {
-	ctx, name := cmd.Context(), args[0]
+func (c *call) nodeRemove(ctx context.Context, name string, acceptLoss bool) error {
 	s := c.cluster.Status(ctx)
 	if err := c.refuseLeader(s, name); err != nil {
 		return err
@@ -115,14 +118,14 @@ func (c *call) nodeRemove(cmd *cobra.Command, args []string) error {
 		}
 		return err
 	}
-	if err := c.mayRemove(s, node, name); err != nil {
+	if err := c.mayRemove(s, node, name, acceptLoss); err != nil {
 		return err
 	}
 	err = c.confirm(ctx, removalWarning(s, node, name), "Remove "+name+" for good?", func() error {
 		if now, err := c.findNode(ctx, name); err == nil && now != node {
 			return cli.Failf("Nothing was changed. To remove the new node, repeat the command.", "%s was replaced in the meantime.", name)
 		}
-		return c.mayRemove(c.cluster.Status(ctx), node, name)
+		return c.mayRemove(c.cluster.Status(ctx), node, name, acceptLoss)
 	})
 	if err != nil {
 		return err
@@ -134,8 +137,13 @@ func (c *call) nodeRemove(cmd *cobra.Command, args []string) error {
 }
 
 // mayRemove returns an error if the cluster needs the node.
-func (c *call) mayRemove(s cluster.Status, node id.Node, name string) error {
-	return cmp.Or(c.refuseLeader(s, string(node)), majorityStays(s, node, "removing "+name), authorityStays(s, node))
+func (c *call) mayRemove(s cluster.Status, node id.Node, name string, acceptLoss bool) error {
+	err := cmp.Or(c.refuseLeader(s, string(node)), majorityStays(s, node, "removing "+name), authorityStays(s, node))
+	if err != nil || acceptLoss || len(s.OnlyOn(node)) == 0 {
+		return err
+	}
+	return cli.Failf("Keep it running, or start it, until another archive is complete: moniker admin status\n"+
+		"If its folder is lost: moniker admin node remove --accept-loss "+name, "%s may have messages that no other running node has.", name)
 }
 
 // removalWarning says what the removal of a node costs.
@@ -145,6 +153,9 @@ func removalWarning(s cluster.Status, node id.Node, name string) *cli.Error {
 		if n.ID == node && n.Reachable {
 			state = fmt.Sprintf("%s is up and has %s.", name, render.Plural(int(n.Sessions), "session"))
 		}
+	}
+	if len(s.OnlyOn(node)) > 0 {
+		state += " Messages that only it has are lost."
 	}
 	s.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(n cluster.NodeStatus) bool { return n.ID == node })
 	up, all := s.Voters()

@@ -2,8 +2,11 @@ package admin
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -13,10 +16,12 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/record"
 	"moniker/sshfront/render"
 	"moniker/sshfront/safe"
 )
@@ -31,15 +36,53 @@ type roomJSON struct {
 	ReadOnly bool   `json:"read_only"` // only its operators write
 	Slow     *int64 `json:"slow_ms"`   // least time between two messages of a user; null: no limit
 	Topic    text   `json:"topic"`
+
+	Keeps  *int64 `json:"keeps_ms"` // the age at which its messages expire; 0: it keeps nothing; null: no age of its own
+	Closed bool   `json:"closed"`   // only the archive has it
+	// What the archive has under its name, with closed rooms. null: there is no archive, or it is incomplete.
+	Archived      *int64 `json:"archived"`
+	ArchivedBytes *int64 `json:"archived_bytes"` // as retention.bytes counts them
+}
+
+// keeps returns the room's own age as room.Room has it.
+func (r roomJSON) keeps() id.Duration {
+	if r.Keeps == nil {
+		return 0
+	}
+	return cmp.Or(id.Duration(*r.Keeps)*id.Millisecond, room.KeepsNothing)
+}
+
+func (r *roomJSON) count(u archival.Usage) { r.Archived, r.ArchivedBytes = &u.Messages, &u.Bytes }
+
+// archivedRooms returns what the archive has of the names of rooms.
+func (c *call) archivedRooms(ctx context.Context) (map[string]archival.Usage, error) {
+	places, err := c.config.Archive.Places(ctx)
+	if err != nil && !errors.Is(err, archival.ErrPurging) {
+		return nil, err
+	}
+	rooms := map[string]archival.Usage{}
+	for _, u := range places {
+		if room.Valid(u.Place) {
+			rooms[u.Place] = u
+		}
+	}
+	return rooms, nil
+}
+
+func noSuchRoom(name string) error {
+	return cli.Failf("To list all rooms: moniker admin room list", "there is no room %s.", name)
 }
 
 func (c *call) roomCommand() *cobra.Command {
+	closed := false
+	list := queryCommand("list", "list all rooms", func(cmd *cobra.Command, _ []string) error { return c.roomList(cmd, closed) })
+	list.Flags().BoolVar(&closed, "closed", false, "list the closed rooms, whose messages only the archive has")
 	return cli.Group("room", "chat rooms",
-		queryCommand("list", "list all rooms", c.roomList),
-		queryCommand("show ROOM", "show a room and its members, but no messages", c.roomShow))
+		list, queryCommand("show ROOM", "show a room and its members, but no messages", c.roomShow),
+		c.roomKeepCommand(), c.roomExportCommand(), c.roomDeleteCommand())
 }
 
-func (c *call) roomList(cmd *cobra.Command, _ []string) error {
+func (c *call) roomList(cmd *cobra.Command, closed bool) error {
 	rooms := []roomJSON{}
 	err := c.read(cmd.Context(), func(s *fsm.State) {
 		for _, r := range s.Rooms().Rooms() {
@@ -49,30 +92,67 @@ func (c *call) roomList(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return c.show(rooms, func() render.Table {
-		t := render.Table{Columns: []render.Column{
-			{Title: "ROOM"}, {Title: "MEMBERS", Right: true}, {Title: "MESSAGES", Right: true}, {Title: "PRIVATE"}, {Title: "SLOW"}, {Title: "TOPIC", Cut: true},
-		}}
-		for _, r := range rooms {
-			private, slow := "no", "-"
-			if r.Private {
-				private = "yes"
-			}
-			if r.Slow != nil {
-				slow = left(*r.Slow)
-			}
-			t.Rows = append(t.Rows, []string{
-				r.Room, render.Thousands(int64(r.Members)), render.Thousands(int64(r.Messages)), private, slow, r.Topic.orDash(),
-			})
+	archived, err := c.archivedRooms(cmd.Context())
+	switch {
+	case closed && errors.Is(err, archival.ErrNone):
+		return refusal(fsm.Answer{Code: fsm.NeedsLevel, Refusal: &fsm.Refusal{Limit: int64(fsm.KindExpire.Level())}}, "")
+	case closed && err != nil:
+		return cli.Failf(c.otherArchive(cmd.Context()), "%s cannot list closed rooms (%s).", c.config.Self, err)
+	}
+	for i := 0; i < len(rooms) && err == nil; i++ {
+		rooms[i].count(archived[rooms[i].Room])
+		delete(archived, rooms[i].Room)
+	}
+	if closed {
+		rooms = rooms[:0]
+		for i, name := range slices.Sorted(maps.Keys(archived)) {
+			rooms = append(rooms, roomJSON{Room: name, Closed: true})
+			rooms[i].count(archived[name])
 		}
-		return t
-	})
+	}
+	return c.show(rooms, func() render.Table { return roomTable(rooms, closed, err == nil) })
+}
+
+func roomTable(rooms []roomJSON, closed, archived bool) render.Table {
+	t := render.Table{Columns: []render.Column{{Title: "ROOM"}}}
+	if !closed {
+		t.Columns = append(t.Columns, []render.Column{{Title: "MEMBERS", Right: true}, {Title: "MESSAGES", Right: true}, {Title: "PRIVATE"}, {Title: "SLOW"}}...)
+	}
+	if archived {
+		t.Columns = append(t.Columns, []render.Column{{Title: "ARCHIVED", Right: true}, {Title: "BYTES", Right: true}}...)
+	}
+	if !closed {
+		t.Columns = append(t.Columns, render.Column{Title: "TOPIC", Cut: true})
+	}
+	for _, r := range rooms {
+		private, slow := "no", "-"
+		if r.Private {
+			private = "yes"
+		}
+		if r.Slow != nil {
+			slow = left(*r.Slow)
+		}
+		cells := map[string]string{
+			"ROOM": r.Room, "MEMBERS": render.Thousands(int64(r.Members)), "MESSAGES": render.Thousands(int64(r.Messages)),
+			"PRIVATE": private, "SLOW": slow, "TOPIC": r.Topic.orDash(),
+		}
+		if archived {
+			cells["ARCHIVED"], cells["BYTES"] = render.Thousands(*r.Archived), render.Thousands(*r.ArchivedBytes)
+		}
+		var row []string
+		for _, column := range t.Columns {
+			row = append(row, cells[column.Title])
+		}
+		t.Rows = append(t.Rows, row)
+	}
+	return t
 }
 
 func copyRoom(s *fsm.State, r room.Room) roomJSON {
+	r.Keeps = min(r.Keeps, s.Retention().Longest())
 	j := roomJSON{
 		Room: r.Name, Members: s.Rooms().Size(r.Name), Messages: len(s.History().Last(r.Name, math.MaxInt)),
-		Since: stamp(r.Wall), Private: r.Private, ReadOnly: r.ReadOnly, Topic: text(r.Topic.Text),
+		Since: stamp(r.Wall), Private: r.Private, ReadOnly: r.ReadOnly, Topic: text(r.Topic.Text), Keeps: record.KeepsOf(r),
 	}
 	if r.Slow > 0 {
 		j.Slow = new(r.Slow.Milliseconds())
@@ -119,8 +199,12 @@ func (c *call) roomShow(cmd *cobra.Command, args []string) error {
 	case err != nil:
 		return err
 	case !found:
-		return cli.Failf("To list all rooms: moniker admin room list", "there is no room %s.", name)
+		return noSuchRoom(name)
 	}
+	if archived, err := c.archivedRooms(cmd.Context()); err == nil {
+		r.count(archived[name])
+	}
+	r.People = slices.Grow(r.People, len(members)) // so that the list is not copied under the lock
 	for some := range slices.Chunk(members, membersPerLock) {
 		c.node.View(func(s *fsm.State) { r.addMembers(s, some) })
 	}
@@ -153,7 +237,7 @@ func copyRoomShown(s *fsm.State, name string) (roomShownJSON, bool) {
 func (r *roomShownJSON) addMembers(s *fsm.State, some []id.Identity) {
 	for _, who := range some {
 		p, _ := s.People().Get(who)
-		connected := len(s.Lease().Of(who)) > 0
+		connected := s.Lease().Present(who)
 		if connected {
 			r.Connected++
 		}
@@ -173,6 +257,9 @@ func describeRoom(r roomShownJSON, now stamp, width int) string {
 	if r.Slow != nil {
 		out += "; slow: " + left(*r.Slow) + " between two messages of a user"
 	}
+	if r.Keeps != nil {
+		out += "; " + describeKeeps(r.keeps())
+	}
 	out += "\n"
 	if r.Topic != "" {
 		out += label("topic") + safe.Line(string(r.Topic)) + "\n"
@@ -182,6 +269,9 @@ func describeRoom(r roomShownJSON, now stamp, width int) string {
 		out += ", newest at " + r.Newest.clock(now) + " UTC"
 	}
 	out += "\n"
+	if r.Archived != nil {
+		out += label("archive") + render.Plural(int(*r.Archived), "message") + ", " + render.Thousands(*r.ArchivedBytes) + " bytes\n"
+	}
 	if r.Since != 0 {
 		out += label("since") + r.Since.clock(now) + " UTC\n"
 	}

@@ -29,9 +29,9 @@ func TestStatusScreen(t *testing.T) {
 		"n3    yes    leader             18,231\n"+
 		"feature level 2\n", "")
 	golden(t, f.run(40, "status -o json"), 0, `{"leader":"n3","term":5,"quorum":true,"cluster_time_ms":4320000,"nodes":[`+
-		`{"name":"n1","id":"SHA256:n1n1n1n1n1n1","leader":false,"voter":true,"reachable":false,"applied_index":18224,"sessions":null,"ssh":"127.0.0.1:2201","peer":"127.0.0.1:7201","release":null,"known_feature_level":2,"clock_ahead_ms":0,"lag_ms":0},`+
-		`{"name":"n2","id":"SHA256:n2n2n2n2n2n2","leader":false,"voter":true,"reachable":true,"applied_index":18231,"sessions":1,"ssh":"127.0.0.1:2202","peer":"127.0.0.1:7202","release":"v1.4.0","known_feature_level":2,"clock_ahead_ms":0,"lag_ms":0},`+
-		`{"name":"n3","id":"SHA256:n3n3n3n3n3n3","leader":true,"voter":true,"reachable":true,"applied_index":18231,"sessions":0,"ssh":"127.0.0.1:2203","peer":"127.0.0.1:7203","release":"v1.4.0","known_feature_level":2,"clock_ahead_ms":0,"lag_ms":0}],"feature_level":2,"possible_feature_level":2,"held_back_by":[],"slow":null,"degraded":true}`+"\n", "")
+		`{"name":"n1","id":"SHA256:n1n1n1n1n1n1","leader":false,"voter":true,"reachable":false,"applied_index":18224,"sessions":null,"ssh":"127.0.0.1:2201","peer":"127.0.0.1:7201","release":null,"known_feature_level":2,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null},`+
+		`{"name":"n2","id":"SHA256:n2n2n2n2n2n2","leader":false,"voter":true,"reachable":true,"applied_index":18231,"sessions":1,"ssh":"127.0.0.1:2202","peer":"127.0.0.1:7202","release":"v1.4.0","known_feature_level":2,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null},`+
+		`{"name":"n3","id":"SHA256:n3n3n3n3n3n3","leader":true,"voter":true,"reachable":true,"applied_index":18231,"sessions":0,"ssh":"127.0.0.1:2203","peer":"127.0.0.1:7203","release":"v1.4.0","known_feature_level":2,"clock_ahead_ms":0,"lag_ms":0,"erased_text_since":null}],"feature_level":2,"possible_feature_level":2,"held_back_by":[],"slow":null,"degraded":true}`+"\n", "")
 }
 
 func TestStatusNamesSlowDisksAndWrongClocks(t *testing.T) {
@@ -50,6 +50,18 @@ func TestStatusNamesSlowDisksAndWrongClocks(t *testing.T) {
 		"feature level 2\n", "")
 	f.status.Slow = &cluster.Slow{Node: "n1", Took: time.Second}
 	if out := f.run(40, "status -o json").out; !strings.Contains(out, `"slow":{"node":"n1","what":"disk","ms":1000}`) || !strings.Contains(out, `"clock_ahead_ms":-300000`) {
+		t.Error(out)
+	}
+}
+
+func TestStatusNamesOnlyNodesThatAreLateWithErasedText(t *testing.T) {
+	f := empty(t)
+	since := time.Date(2030, 5, 6, 7, 8, 9, 0, time.UTC)
+	f.status.Nodes[1].ErasedSince, f.status.Nodes[2].ErasedSince, f.status.Nodes[2].ErasedOverdue = since, since, true
+	if out := f.run(100, "status").out; strings.Count(out, "erased text") != 1 || !strings.Contains(out, "n3 has had erased text on its disk since 6 May 07:08 UTC") {
+		t.Error(out)
+	}
+	if out := f.run(100, "status -o json").out; strings.Count(out, `"erased_text_since":"2030-05-06T07:08:09Z"`) != 2 || strings.Count(out, `"erased_text_overdue":true`) != 1 {
 		t.Error(out)
 	}
 }
@@ -161,7 +173,7 @@ func TestSessionListShowsAwayUsers(t *testing.T) {
 func TestRoomListScreen(t *testing.T) {
 	f := peopled(t)
 	golden(t, f.run(80, "room list"), 0, "ROOM    MEMBERS  MESSAGES  PRIVATE  SLOW  TOPIC\n#lobby        2         0  no       -     -\n", "")
-	golden(t, f.run(80, "room list --json"), 0, `[{"room":"#lobby","members":2,"messages":0,"since":null,"private":false,"read_only":false,"slow_ms":null,"topic":null}]`+"\n", "")
+	golden(t, f.run(80, "room list --json"), 0, `[{"room":"#lobby","members":2,"messages":0,"since":null,"private":false,"read_only":false,"slow_ms":null,"topic":null,"keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null}]`+"\n", "")
 }
 
 func TestSettingListScreen(t *testing.T) {
@@ -214,7 +226,7 @@ func TestRoomShowScreen(t *testing.T) {
 		"run by    alice\n"+
 		"here      alice\n", "")
 	golden(t, f.run(80, "room show ops --json"), 0,
-		`{"room":"#ops","members":1,"messages":1,"since":"2026-01-06T10:52:08Z","private":false,"read_only":false,"slow_ms":null,"topic":null,"connected":1,"newest":"2026-01-06T10:52:08Z",`+
+		`{"room":"#ops","members":1,"messages":1,"since":"2026-01-06T10:52:08Z","private":false,"read_only":false,"slow_ms":null,"topic":null,"keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null,"connected":1,"newest":"2026-01-06T10:52:08Z",`+
 			`"people":[{"nick":"alice","identity":"SHA256:JKd708MeFmayqgDUqu9TDZRq3prV1QulrI6oxwebmvg","connected":true,"operator":true}],"bans":[],"mutes":[]}`+"\n", "")
 	golden(t, f.run(80, "room show dev"), 1, "", "moniker: there is no room #dev.\n  To list all rooms: moniker admin room list\n")
 	golden(t, f.run(80, "room show a:b"), 1, "", "moniker: \":\" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.\n")
@@ -270,7 +282,7 @@ func TestRoomShowWithModeration(t *testing.T) {
 		"banned    bob (for good)\n"+
 		"muted     mallory (1 h)\n", "")
 	golden(t, f.run(80, "room show ops --json"), 0,
-		`{"room":"#ops","members":1,"messages":0,"since":"2026-01-06T10:52:08Z","private":true,"read_only":false,"slow_ms":30000,"topic":"the pager","connected":1,"newest":null,`+
+		`{"room":"#ops","members":1,"messages":0,"since":"2026-01-06T10:52:08Z","private":true,"read_only":false,"slow_ms":30000,"topic":"the pager","keeps_ms":null,"closed":false,"archived":null,"archived_bytes":null,"connected":1,"newest":null,`+
 			`"people":[{"nick":"alice","identity":"`+string(alice)+`","connected":true,"operator":true}],`+
 			`"bans":[{"nick":"bob","identity":"`+string(carol)+`","network":null,"reason":"loud","by":"`+string(alice)+`","by_nick":"alice","since":"2026-01-06T10:52:08Z","expires_in_ms":null}],`+
 			`"mutes":[{"nick":"mallory","identity":"`+string(mallory)+`","network":null,"reason":null,"by":"`+string(alice)+`","by_nick":"alice","since":"2026-01-06T10:52:08Z","expires_in_ms":3600000}]}`+"\n", "")

@@ -30,7 +30,7 @@ func (c *call) settingCommand() *cobra.Command {
 	return cli.Group("setting", "durations and limits of the cluster",
 		queryCommand("list", "list all settings", c.settingList),
 		queryCommand("get NAME", "print the value of a setting", c.settingGet),
-		cli.Command("set NAME VALUE", "change a setting; deadlines that are running stay as they are", c.settingSet))
+		c.asking(cli.Command("set NAME VALUE", "change a setting; deadlines that are running stay as they are", c.settingSet)))
 }
 
 // settings returns the settings that the cluster's feature level has.
@@ -117,6 +117,9 @@ func (c *call) settingSet(cmd *cobra.Command, args []string) error {
 	if err := c.changeBlind(cmd.Context()); err != nil {
 		return err
 	}
+	if err := c.confirmRetention(cmd.Context(), d.Name, value); err != nil {
+		return err
+	}
 	if err := c.propose(cmd.Context(), fsm.SetSetting{Name: d.Name, Value: value, By: c.Who}, name); err != nil {
 		return err
 	}
@@ -138,6 +141,9 @@ func parseSetting(d setting.Definition, typed string) (int64, error) {
 	switch n, notNumber := amount.Number(typed); {
 	case d.Unit == setting.Span:
 		span, err := amount.Span(typed)
+		if span == amount.Forever && d.Name == setting.RetentionAge {
+			return 0, nil
+		}
 		return span.Microseconds(), err
 	case isSize(d):
 		return amount.Size(typed)
@@ -154,6 +160,8 @@ func parseSetting(d setting.Definition, typed string) (int64, error) {
 // describeSetting returns a value with its unit, for the answer that repeats it.
 func describeSetting(d setting.Definition, value int64) string {
 	switch {
+	case value == 0 && (d.Name == setting.RetentionAge || d.Name == setting.RetentionBytes):
+		return "0, which is no limit"
 	case d.Unit == setting.Span:
 		return exactSpan(id.Duration(value))
 	case isSize(d):

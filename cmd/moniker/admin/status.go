@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,8 +13,11 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/archivetext"
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/sshfront/render"
+	"moniker/sshfront/safe"
 )
 
 // statusJSON is the answer to `status`.
@@ -28,7 +32,7 @@ type statusJSON struct {
 	Behind []string         `json:"held_back_by"`           // nodes that do not know the newest level that another one knows
 	Slow   *slowJSON        `json:"slow"`                   // what makes the cluster slow; null if nothing does
 
-	Degraded bool `json:"degraded"` // there is no quorum, or a voter is down or behind
+	Degraded bool `json:"degraded"` // there is no quorum, or a voter is down or behind, or its archive is incomplete or fails
 
 	Waits   string      `json:"waits_for_leader,omitempty"` // why the node that was asked knows no leader
 	Awaits  string      `json:"admits_no_users,omitempty"`  // why the node that was asked does not
@@ -70,6 +74,37 @@ type nodeStatusJSON struct {
 	Ahead     int64   `json:"clock_ahead_ms"`      // compared with the other nodes; 0 if it is not known
 	Lag       int64   `json:"lag_ms"`              // 0 if it is not known
 	Stale     bool    `json:"stale_configuration,omitempty"`
+
+	ErasedSince   stamp `json:"erased_text_since"` // null if its files have no erased text, or it does not answer
+	ErasedOverdue bool  `json:"erased_text_overdue,omitempty"`
+
+	Archive *archiveJSON `json:"archive,omitempty"` // left out if the node does not answer, and below feature level 3
+}
+
+type archiveJSON struct {
+	Messages  int64       `json:"messages"`
+	Bytes     int64       `json:"file_bytes"`
+	Unindexed int64       `json:"unindexed"`
+	Queued    uint64      `json:"queue_percent"`
+	Complete  bool        `json:"complete"` // it has no gaps
+	Gaps      []rangeJSON `json:"gaps"`     // are being filled from other nodes
+	Lost      []rangeJSON `json:"lost"`     // no node had them
+	Waits     text        `json:"waits"`    // why the gaps are not filled; null while they are
+	Trouble   text        `json:"trouble"`  // why it cannot be written; null if it can
+}
+
+// rangeJSON is entries of the log.
+type rangeJSON struct {
+	After   id.Index `json:"after"`
+	Through id.Index `json:"through"`
+}
+
+func rangesAsJSON(ranges archival.Ranges) []rangeJSON {
+	all := []rangeJSON{}
+	for _, r := range ranges {
+		all = append(all, rangeJSON(r))
+	}
+	return all
 }
 
 // statusCommand works without a majority, because operators need it most then.
@@ -88,21 +123,22 @@ func (c *call) statusCommand() *cobra.Command {
 		if c.stale {
 			c.tellAge()
 		}
-		if err := c.showStatus(s); err != nil || !strict {
+		if err := c.showStatus(ctx, s); err != nil || !strict {
 			return err
 		}
 		return degraded(s)
 	})
 	cmd.Flags().BoolVar(&check, "check", false, "without a majority, say only that and exit with 3; for monitoring")
-	cmd.Flags().BoolVar(&strict, "strict", false, "as --check, and exit with 6 if a voter is down or behind")
+	cmd.Flags().BoolVar(&strict, "strict", false, "as --check, and exit with 6 if a voter is down or behind, or its archive is incomplete or fails")
 	return cmd
 }
 
-func (c *call) showStatus(s cluster.Status) error {
+func (c *call) showStatus(ctx context.Context, s cluster.Status) error {
 	if c.json {
 		return c.showJSON(statusAsJSON(s))
 	}
-	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+electionLines(s)+slowLine(s)+clockLines(s)+clusterLines(s)+levelLine(s))
+	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+electionLines(s)+slowLine(s)+clockLines(s)+
+		erasedLines(s)+archiveLines(s)+c.lossLine(ctx, s)+clusterLines(s)+levelLine(s))
 	if s.Awaits != "" {
 		fmt.Fprintf(c.Stdout, "%s admits no users yet: %s\n", s.Self, s.Awaits)
 	}
@@ -116,10 +152,15 @@ func (c *call) showStatus(s cluster.Status) error {
 func degraded(s cluster.Status) error {
 	var troubles []string
 	for _, n := range s.Degraded() {
-		if n.Reachable {
-			troubles = append(troubles, n.Name+" is at least "+render.Ago(n.Lag)+" behind")
-		} else {
+		switch {
+		case !n.Reachable:
 			troubles = append(troubles, n.Name+" is unreachable")
+		case n.IsBehind():
+			troubles = append(troubles, n.Name+" is at least "+render.Ago(n.Lag)+" behind")
+		case n.Archive.Trouble != "":
+			troubles = append(troubles, n.Name+" cannot write its archive")
+		default:
+			troubles = append(troubles, "the archive of "+n.Name+" is being filled")
 		}
 	}
 	if len(troubles) == 0 {
@@ -194,11 +235,17 @@ func statusAsJSON(s cluster.Status) statusJSON {
 			Name: n.Name, ID: n.ID, Leader: n.Leader, Voter: n.Voter, Leaving: n.Leaving, Reachable: n.Reachable, SSH: n.SSH, Peer: n.Peer,
 			Release: text(n.Release), Knows: n.Knows, Ahead: n.Ahead.Milliseconds(), Lag: n.Lag.Milliseconds(), Stale: n.Stale,
 		}
+		if !n.ErasedSince.IsZero() {
+			j.ErasedSince, j.ErasedOverdue = stamp(n.ErasedSince.UnixMicro()), n.ErasedOverdue
+		}
 		if n.Reachable || n.Applied > 0 {
 			j.Applied = new(uint64(n.Applied))
 		}
 		if n.Reachable {
 			j.Sessions = new(n.Sessions)
+		}
+		if a := n.Archive; a != nil {
+			j.Archive = &archiveJSON{a.Messages, a.FileBytes, a.Unindexed, a.Queued, a.Complete(), rangesAsJSON(a.Gaps), rangesAsJSON(a.Lost), text(a.Waits), text(a.Trouble)}
 		}
 		out.Nodes = append(out.Nodes, j)
 	}
@@ -291,6 +338,55 @@ func clockLines(s cluster.Status) (lines string) {
 		}
 	}
 	return lines
+}
+
+// erasedLines returns a line for each node that is late with removing erased text.
+func erasedLines(s cluster.Status) (lines string) {
+	for _, n := range s.Nodes {
+		if n.ErasedOverdue {
+			lines += fmt.Sprintf("%s has had erased text on its disk since %s, which is longer than erase.within.\n", n.Name, n.ErasedSince.UTC().Format("2 Jan 15:04 UTC"))
+		}
+	}
+	return lines
+}
+
+// manyUnindexed is the number of rows outside the index from which on searches are notably slower.
+const manyUnindexed = 100_000
+
+// archiveLines returns the size of the largest archive, and a line for each one that is not well.
+func archiveLines(s cluster.Status) (lines string) {
+	nodes := slices.DeleteFunc(slices.Clone(s.Nodes), func(n cluster.NodeStatus) bool { return n.Archive == nil })
+	if len(nodes) == 0 {
+		return ""
+	}
+	var messages, bytes int64
+	for _, n := range nodes {
+		messages, bytes = max(messages, n.Archive.Messages), max(bytes, n.Archive.FileBytes)
+		switch a, of := n.Archive, "The archive of "+n.Name; {
+		case a.Trouble != "":
+			lines += fmt.Sprintf("%s cannot be written: %s.\n", of, safe.Line(a.Trouble))
+		case !a.Complete():
+			lines += fmt.Sprintf("%s is being filled, and has %s so far.\n  Users of %s see only the newest messages until then.\n", of, render.Plural(int(a.Messages), "message"), n.Name)
+			if a.Waits != "" {
+				lines += "  It waits: " + safe.Line(a.Waits) + ".\n"
+			}
+		case a.Queued >= 50:
+			lines += fmt.Sprintf("%s does not keep up: its queue is %d%% full.\n", of, a.Queued)
+		case a.Unindexed >= manyUnindexed:
+			lines += fmt.Sprintf("%s has %s to index, so searches there are slower.\n", of, render.Plural(int(a.Unindexed), "message"))
+		}
+	}
+	return lines + fmt.Sprintf("archive %s, %s\n", render.Plural(int(messages), "message"), archivetext.Size(bytes))
+}
+
+// lossLine returns a line about the messages that no node had any more, if there are any.
+func (c *call) lossLine(ctx context.Context, s cluster.Status) string {
+	for _, n := range s.Nodes {
+		if n.Name == s.Self && n.Archive != nil && len(n.Archive.Lost) > 0 {
+			return "  Messages " + archivetext.When(ctx, c.config.Archive, n.Archive.Lost) + " may be missing, because no node had them.\n"
+		}
+	}
+	return ""
 }
 
 // clusterLines returns the warnings of other clusters, and the id of this one.

@@ -10,6 +10,10 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/archivetext"
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/setting"
 	"moniker/sshfront/render"
 )
 
@@ -41,12 +45,34 @@ func (c *call) upgradeCommand() *cobra.Command {
 		case c.json:
 			return c.showJSON(upgradeJSON{Was: s.Level, Is: possible})
 		case possible > s.Level:
-			fmt.Fprintf(c.Stdout, "The cluster is at feature level %d now. It was at level %d.\n", possible, s.Level)
+			fmt.Fprintf(c.Stdout, "The cluster is at feature level %d now. It was at level %d.\n%s", possible, s.Level, c.retentionLines(s.Level))
 		default:
 			fmt.Fprintf(c.Stdout, "There is nothing to do: the cluster is at feature level %d, the newest that its nodes know.\n", s.Level)
 		}
 		return nil
 	})
+}
+
+// retentionLines says how long messages are kept, if the archive has begun after the feature level was.
+func (c *call) retentionLines(was uint64) string {
+	const archiveLevel = 3
+	var age, bytes int64
+	begun := false
+	c.node.View(func(s *fsm.State) {
+		begun, age, bytes = was < archiveLevel && s.HasArchive(), s.Settings().Get(setting.RetentionAge), s.Settings().Get(setting.RetentionBytes)
+	})
+	if !begun {
+		return ""
+	}
+	kept := "without a time limit"
+	if age > 0 {
+		kept = "for " + formatSpan(id.Duration(age))
+	}
+	if bytes > 0 {
+		kept += ", up to " + archivetext.Size(bytes) + " in all"
+	}
+	return "From now on every node archives all messages, private ones too. They are kept\n" + kept + ", so the nodes' folders and the backups grow.\n" +
+		"To change that: moniker admin setting set retention.age 90d, or retention.bytes 1GB\n"
 }
 
 func (c *call) raiseLevel(ctx context.Context, level uint64) error {

@@ -156,8 +156,10 @@ func (w *watcher) drain(ctx context.Context) error {
 		var out []byte
 		check := skipped > 0 // the caller may have been removed as an operator by an event that was lost
 		for i := range events {
-			if w.wants(&events[i]) {
-				out = w.appendEvent(out, &events[i])
+			if e := &events[i]; w.wants(e) {
+				if w.node.View(func(s *fsm.State) { e = s.Redact(e) }); e != nil {
+					out = w.appendEvent(out, e)
+				}
 			}
 			w.followNodes(&events[i])
 			check = check || events[i].Kind == turn.OperatorRemoved && events[i].Identity == w.Who

@@ -15,6 +15,8 @@ import (
 	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/internal/backupdir"
 	"moniker/cmd/moniker/metrics"
+	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/sshfront/amount"
 )
 
@@ -78,12 +80,22 @@ func newBackups(p parts, node *cluster.Node) backups {
 	return b
 }
 
-// write writes a backup of what this node has applied.
-func (b backups) write(w io.Writer) error {
+func (b backups) header() backup.Header {
 	host := b.node.HostKeys()
-	return backup.Write(w, backup.Header{
-		Release: buildVersion(), Made: b.clock.Now().UTC(), Node: b.record.Name, HostKey: host.Now, NextHostKey: host.Next,
-	}, b.node.Image())
+	return backup.Header{Release: buildVersion(), Made: b.clock.Now().UTC(), Node: b.record.Name, HostKey: host.Now, NextHostKey: host.Next}
+}
+
+// writeState writes a backup of what this node has applied, without the archive.
+func (b backups) writeState(w io.Writer) error { return backup.Write(w, b.header(), b.node.Image()) }
+
+// write is writeState with the archive. Below feature level 3 there is none, and release 0.2.0 can read the file.
+func (b backups) write(ctx context.Context, w io.Writer) error {
+	if image := b.node.Image(); !b.node.Archive().Report().Kept { // the image is older, so it is of no higher level
+		return backup.Write(w, b.header(), image)
+	}
+	return backup.WriteAll(w, b.header(), func(put func(archival.Batch) error) (*fsm.Image, archival.Coverage, error) {
+		return b.node.Archive().Copy(ctx, func(batch archival.Batch) error { return cmp.Or(ctx.Err(), put(batch)) })
+	})
 }
 
 // ended records the result of an `admin backup`.

@@ -11,12 +11,15 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"golang.org/x/crypto/ssh"
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/archivetext"
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/audit"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
@@ -25,12 +28,23 @@ import (
 	"moniker/transport"
 )
 
+// epoch holds the first data of a new cluster.
+type epoch struct {
+	record  folder.Record // with the ArchiveOwner of the archive that is in the folder, or in files
+	state   *fsm.State
+	sequel  cluster.Sequel // what that archive lacks for the state
+	host    cluster.HostKeys
+	command string         // for `admin audit`
+	files   *folder.Folder // the replacement, if it is begun
+}
+
 // beginEpoch makes the node of a folder the only one of a new cluster, which continues with the
 // state of an old one and has its SSH host keys. The nodes of the old cluster are strangers to
 // it, because it has another CA. The folder has the old files or the new ones, whenever this
-// is interrupted. The new ones are read back before they count. command is for `admin audit`.
-func beginEpoch(f *folder.Folder, r folder.Record, state *fsm.State, host cluster.HostKeys, command string, errs io.Writer) error {
-	began := time.Now()
+// is interrupted. The new ones are read back before they count. Gaps of the archive stay gaps: the
+// node gives them up when it starts, because it is the only member.
+func beginEpoch(f *folder.Folder, e epoch, errs io.Writer) error {
+	began, r, state, host := time.Now(), e.record, e.state, e.host
 	defer cli.Progress(errs, func() string { return "writing the new cluster: " + render.Ago(time.Since(began)) + " so far" })()
 	signers, err := parseHostKeys(host)
 	if err != nil {
@@ -47,22 +61,39 @@ func beginEpoch(f *folder.Folder, r folder.Record, state *fsm.State, host cluste
 	if r, keys, err = newCluster(r, keys); err != nil {
 		return err
 	}
-	err = state.BeginEpoch(r.Cluster, member.Member{
+	changes, err := state.NextEpoch(r.Cluster, member.Member{
 		ID: id.Node(r.Node), Name: r.Name, Peer: peerAddress(r), SSH: sshAddress(r), Wall: id.Wall(time.Now().UnixMicro()),
 	})
 	if err != nil {
 		return err
 	}
-	state.RecordAct(localAct(command, r.Name, began))
-	files, err := f.Replacement()
+	state.RecordAct(localAct(e.command, r.Name, began))
+	e.sequel.Extend(changes, state)
+	if e.files == nil {
+		if e.files, err = f.Replacement(); err != nil {
+			return err
+		}
+	}
+	if state.HasArchive() {
+		err = writeSequel(e.files, e.sequel)
+	} else {
+		r.ArchiveOwner = ""
+	}
+	if err == nil {
+		err = writeEpoch(e.files, r, keys, state)
+	}
 	if err != nil {
+		os.RemoveAll(e.files.Dir()) // if this fails, the next process deletes it
 		return err
 	}
-	if err := writeEpoch(files, r, keys, state); err != nil {
-		os.RemoveAll(files.Dir()) // if this fails, the next process deletes it
+	if err := f.Replace(e.files); err != nil {
 		return err
 	}
-	return f.Replace(files)
+	db, err := openArchive(f, r, hclog.NewNullLogger())
+	if err != nil {
+		return cli.Failf("The new cluster exists. Remove the cause and start the node, which tries again.", "%s.", err)
+	}
+	return db.Close()
 }
 
 // localAct returns the line of the audit for a command of this process that has succeeded.
@@ -116,6 +147,15 @@ func printHostKeys(out io.Writer, host cluster.HostKeys, source string) {
 		"warned of a changed key, and you should rotate again: moniker admin hostkey rotate\n", source)
 }
 
+// gapWarning returns the lines about the gaps of an archive, which no node can fill in a new epoch. whose names it.
+func gapWarning(ctx context.Context, a archivetext.Archive, gaps archival.Ranges, whose string) string {
+	if len(gaps) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("The archive of %s lacks messages %s.\nThey are lost, except for the newest of each room and conversation. Older messages that were\n"+
+		"deleted or erased in that time may come back.\n", whose, archivetext.When(ctx, a, gaps))
+}
+
 // printBegun prints how to continue with a folder after beginEpoch.
 func printBegun(out io.Writer, dir string, r folder.Record) {
 	arg := cli.QuoteArg(dir)
@@ -124,10 +164,10 @@ func printBegun(out io.Writer, dir string, r folder.Record) {
 		"Other nodes join with an empty folder: by --peers and --secret, or with a token:\n  moniker admin --dir %s token create\n", r.Name, arg, arg)
 }
 
-// contents says what a state has: "57 names, 1 room, 4,312 messages".
-func contents(s *fsm.State) string {
+// contents says what a state has with an archive of so many messages: "57 names, 1 room, 4,312 messages".
+func contents(s *fsm.State, archived int64) string {
 	names, _ := s.Lease().Counts()
-	return render.Plural(names, "name") + ", " + render.Plural(len(s.Rooms().Rooms()), "room") + ", " + render.Plural(s.History().Len(), "message")
+	return render.Plural(names, "name") + ", " + render.Plural(len(s.Rooms().Rooms()), "room") + ", " + render.Plural(max(s.History().Len(), int(archived)), "message")
 }
 
 func day(t time.Time) string { return t.UTC().Format("2 Jan 2006 15:04:05 UTC") }

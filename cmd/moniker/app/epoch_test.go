@@ -91,7 +91,7 @@ func TestRestoreRefusesWhatItCannotUse(t *testing.T) {
 		{"half a file", fresh, write("half", whole[:len(whole)/2]), 1, "it ends in the middle"},
 		{"a damaged file", fresh, write("bad", whole[:len(whole)-1]+"x"), 1, "it is damaged"},
 		{"another file", fresh, write("text", "hello\n"), 1, "it is not a backup of moniker.\n  Nothing was changed.\n"},
-		{"a newer file", fresh, write("new", strings.Replace(whole, "\n\x01", "\n\x02", 1)), 1, "it was made by a newer release"},
+		{"a newer file", fresh, write("new", strings.Replace(whole, "\n\x02", "\n\x03", 1)), 1, "it was made by a newer release"},
 		{"a folder with a node", n1.Dir, good, 1, "n1 is not empty.\n"},
 		{"no --from", fresh, "", 2, "the value of --from is empty.\n"},
 		{"no folder", "", good, 2, "the value of --dir is empty.\n"},
@@ -157,7 +157,7 @@ func TestNodeWithoutDataIsNotRecovered(t *testing.T) {
 
 func TestForecastHasTheLastEntryOfTheLogWithItsTerm(t *testing.T) {
 	left := cluster.Remains{State: fsm.New(), Term: 3, Index: 1032}
-	wantIn(t, forecast(folder.Record{Name: "n2"}, left, time.Now()), "The data of n2 ends at entry 1,032 of term 3, ")
+	wantIn(t, forecast(folder.Record{Name: "n2"}, left, 0, time.Now()), "The data of n2 ends at entry 1,032 of term 3, ")
 	_, help, _ := command(t, "recover", "--help")
 	wantIn(t, strings.ReplaceAll(help, "\n", " "), "the highest term, and of those the one with the highest entry")
 }
@@ -239,7 +239,7 @@ func TestEpochThatCannotBeReadBackReplacesNothing(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := beginEpoch(f, r, state, cluster.HostKeys{Now: h.HostKey}, "restore", io.Discard); err == nil || clusterID(t, c) != was {
+		if err := beginEpoch(f, epoch{record: r, state: state, host: cluster.HostKeys{Now: h.HostKey}, command: "restore"}, io.Discard); err == nil || clusterID(t, c) != was {
 			t.Fatalf("%s has replaced the folder: %v", name, err)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 
 	"moniker/cluster"
@@ -27,10 +28,10 @@ func newFront(p parts, n *cluster.Node, commands *admin.Commands) (*sshfront.Ser
 		return nil, err
 	}
 	server, err := sshfront.New(sshfront.Config{
-		HostKeys: p.hostKeys.get, Admin: commands.Run, ClientMemory: clientMemory(), ProxyFrom: balancers,
+		HostKeys: p.hostKeys.get, Admin: commands.Run, ClientMemory: clientMemory(), OpenFiles: openFiles(os.DirFS("/")), ProxyFrom: balancers,
 		HostKeysChanged: p.hostKeys.changed,
 		Config: session.Config{
-			NodeName: p.record.Name, Cluster: frontCluster{n}, Logger: p.log.Named("ssh"), Now: p.clock.Now,
+			NodeName: p.record.Name, Cluster: frontCluster{n}, Archive: n.Archive(), Logger: p.log.Named("ssh"), Now: p.clock.Now,
 			Health: func() session.Health { return frontHealth(n.Health()) },
 			Others: func(name, user string) []string { return otherNodes(n, p.record, name, user) },
 		},

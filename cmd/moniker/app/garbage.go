@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"time"
 )
 
 // Each garbage collection visits the whole state and the stacks of all sessions. So a node lets
@@ -15,23 +16,62 @@ const (
 	maxGarbage   = 400
 )
 
+// A calm node does not need that room. If a calmTime has passed without a collection, it collects and returns
+// memory to the system, unless there is little to gain.
+const (
+	calmTime     = 10 * time.Second
+	calmGarbage  = 20 // percent of the memory in use
+	minTrimBytes = 8 << 20
+)
+
 // PaceCollector sets the pace of the garbage collector by the memory in use, now and after each
 // collection. It does nothing if the operator has set GOGC. A process calls it once.
 func PaceCollector() {
 	if os.Getenv("GOGC") == "" {
 		paceCollector(processLimit(os.DirFS("/")))
+		trimWhenCalm(0)
 	}
 }
 
 func paceCollector(limit int64) {
-	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}}
-	metrics.Read(samples)
-	used := samples[0].Value.Uint64() + samples[1].Value.Uint64()
+	used := readHeap().used
 	debug.SetGCPercent(garbagePercent(used))
 	if limit != unlimited && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(softLimit(limit, int64(used)))
 	}
 	runtime.AddCleanup(new(*byte), func(struct{}) { paceCollector(limit) }, struct{}{}) // the next collection finds it
+}
+
+// trimWhenCalm looks after each calmTime whether to return memory. collections is their number at the last look.
+func trimWhenCalm(collections uint64) {
+	time.AfterFunc(calmTime, func() {
+		h := readHeap()
+		if h.worthTrimming(collections) {
+			debug.FreeOSMemory()
+		}
+		trimWhenCalm(h.collections)
+	})
+}
+
+// heap is what the runtime says of its memory.
+type heap struct {
+	used        uint64 // bytes that the last collection has visited
+	spare       uint64 // bytes that are free and not returned, or were allocated since
+	collections uint64
+}
+
+func readHeap() heap {
+	s := []metrics.Sample{
+		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/cycles/total:gc-cycles"},
+		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
+	}
+	metrics.Read(s)
+	live, held := s[0].Value.Uint64(), s[3].Value.Uint64()+s[4].Value.Uint64()
+	return heap{used: live + s[1].Value.Uint64(), spare: held - min(live, held), collections: s[2].Value.Uint64()}
+}
+
+func (h heap) worthTrimming(collectionsBefore uint64) bool {
+	return h.collections == collectionsBefore && h.spare > max(h.used*calmGarbage/100, minTrimBytes)
 }
 
 func garbagePercent(used uint64) int {

@@ -34,3 +34,16 @@ func TestCollectorFollowsTheMemoryInUse(t *testing.T) {
 	runtime.KeepAlive(state)
 	await(false)
 }
+
+func TestOnlyACalmNodeReturnsMemory(t *testing.T) {
+	for h, want := range map[heap]bool{
+		{used: 200 << 20, spare: 50 << 20, collections: 7}: true,
+		{used: 200 << 20, spare: 50 << 20, collections: 8}: false,
+		{used: 200 << 20, spare: 30 << 20, collections: 7}: false,
+		{used: 4 << 20, spare: 4 << 20, collections: 7}:    false,
+	} {
+		if got := h.worthTrimming(7); got != want {
+			t.Errorf("%+v: %v", h, got)
+		}
+	}
+}

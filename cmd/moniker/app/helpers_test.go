@@ -86,3 +86,10 @@ func wantTrouble(t *testing.T, err error, exit int, what string) {
 		t.Errorf("got %v\nwant %d: %s", fmt.Sprintf("%+v", err), exit, what)
 	}
 }
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

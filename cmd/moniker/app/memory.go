@@ -53,6 +53,14 @@ func processLimit(root fs.FS) int64 {
 	return limit
 }
 
+// openFiles returns how many files Linux lets this process have open, or zero if nothing shows that.
+func openFiles(root fs.FS) int {
+	if n := numberAfter(root, "proc/self/limits", "Max open files", 1); n <= math.MaxInt32 {
+		return int(n)
+	}
+	return 0
+}
+
 // numberAfter returns the number that follows label in a file, in units of unit bytes. It returns
 // unlimited if there is none. Cgroup v1 writes a number near that for no limit.
 func numberAfter(root fs.FS, name, label string, unit int64) int64 {

@@ -35,6 +35,7 @@ func nodeMetrics(c cluster.Counts) []metrics.Metric {
 		counter("moniker_resent_commands_total", "commands of this node that were sent to a leader again", c.Resent),
 		counter("moniker_leader_changes_total", "changes of the leader or its term seen by this node", c.LeaderChanges),
 		counter("moniker_times_leading_total", "times this node became the leader", c.TimesLeading),
+		counter("moniker_failovers_total", "times this node stood for election at once, because a majority had lost the leader", c.Failovers),
 		counter("moniker_incarnations_lost_total", "times the cluster declared this node dead while it was running", c.IncarnationsLost),
 		counter("moniker_times_waiting_total", "times this node lost the majority and held back what its users typed", c.TimesWaiting),
 		counter("moniker_times_read_only_total", "times this node became read-only because its lease may have expired", c.TimesReadOnly),
@@ -46,6 +47,8 @@ func nodeMetrics(c cluster.Counts) []metrics.Metric {
 		counter("moniker_other_cluster_calls_total", "times a node of another cluster dialled this node", c.OtherClusterCalls),
 		gauge("moniker_other_cluster_addresses", "addresses of members at which another cluster answers", c.TakenAddresses),
 		gauge("moniker_log_bytes", "size of raft.db, which has the raft log; -1 if unknown", c.LogBytes),
+		gauge("moniker_erased_text_timestamp_seconds", "since when this node's files may have erased text; 0 if they have none", c.ErasedTextSince),
+		gauge("moniker_erased_text_overdue", "1 while this node's files have had erased text for longer than erase.within, else 0", c.ErasedTextOverdue),
 		gauge("moniker_pending_commands", "commands of this node that are not applied yet", c.OutboxPending),
 		gauge("moniker_sessions", "user sessions on this node", c.Sessions),
 		gauge("moniker_leads", "1 while this node is the leader, else 0", c.Leads),
@@ -62,6 +65,24 @@ func nodeMetrics(c cluster.Counts) []metrics.Metric {
 	}
 }
 
+// archiveMetrics returns the condition of a node's archive. All are 0 below feature level 3.
+func archiveMetrics(a cluster.ArchiveReport) []metrics.Metric {
+	queue := gauge("moniker_archive_queue_ratio", "how full the queue of messages is that wait to be archived, from 0 to 1", int64(a.Queued)*10)
+	queue.Milli = true
+	failing := gauge("moniker_archive_failing", "1 while the archive cannot be written, else 0", 0)
+	if a.Trouble != "" {
+		failing.Value = 1
+	}
+	return []metrics.Metric{
+		gauge("moniker_archive_messages", "messages in this node's archive", a.Messages),
+		gauge("moniker_archive_bytes", "size of the archive on the disk", a.FileBytes),
+		gauge("moniker_archive_gaps", "ranges of the log that the archive is being filled with; 0 if it is complete", int64(len(a.Gaps))),
+		gauge("moniker_archive_lost_ranges", "ranges of the log whose messages no node had any more", int64(len(a.Lost))),
+		gauge("moniker_archive_unindexed_messages", "messages that are not in the index yet, so that a search is slower", a.Unindexed),
+		queue, failing,
+	}
+}
+
 // frontMetrics returns the SSH server's counters under the names that scrapers know.
 func frontMetrics(c sshfront.Counts) []metrics.Metric {
 	return []metrics.Metric{
@@ -71,7 +92,7 @@ func frontMetrics(c sshfront.Counts) []metrics.Metric {
 		counter("moniker_ssh_refused_total", "SSH connections refused because of a limit, or of a PROXY header that is missing or not allowed", c.RefusedConnections),
 		counter("moniker_ssh_handshakes_failed_total", "SSH connections that ended before they authenticated, without health checks", c.HandshakesFailed),
 		counter("moniker_ssh_handshakes_late_total", "failed handshakes that took too long", c.HandshakesLate),
-		counter("moniker_ssh_handshakes_gave_way_total", "failed handshakes that made no progress while new connections were waiting", c.HandshakesGaveWay),
+		counter("moniker_ssh_handshakes_gave_way_total", "failed handshakes that were closed for a new connection at a limit", c.HandshakesGaveWay),
 		counter("moniker_ssh_proven_total", "SSH connections that authenticated", c.Proven),
 		counter("moniker_sessions_begun_total", "sessions that got a name", c.SessionsBegun),
 		counter("moniker_sessions_ended_total", "sessions with a name that ended", c.SessionsEnded),

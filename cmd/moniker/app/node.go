@@ -29,6 +29,11 @@ func newNode(p *parts) (*cluster.Node, error) {
 	if err := p.hostKeys.set(host); err != nil {
 		return nil, errors.Join(err, disk.Close())
 	}
+	messages, err := openArchive(p.folder, p.record, p.log.Named("archive"))
+	if err != nil {
+		return nil, errors.Join(err, disk.Close())
+	}
+	messages.Free = diskFree
 	n, err := cluster.New(cluster.Config{
 		Name: p.record.Name, Cluster: p.record.Cluster, Self: id.Node(p.record.Node),
 		Peer: peerAddress(p.record), SSH: sshAddress(p.record), Found: p.record.Founder, Hints: p.hints,
@@ -40,14 +45,16 @@ func newNode(p *parts) (*cluster.Node, error) {
 			})
 		},
 		Authority: p.keys.Authority, HostKeys: host, Members: p.keys.Members, KeepHostKeys: p.keepHostKeys, KeepCA: p.folder.SetCA,
-		Store: disk, Release: buildVersion(), Clock: p.clock, Random: random, Logger: p.log,
+		Store: disk, Archive: messages, Release: buildVersion(), Clock: p.clock, Random: random, Logger: p.log,
 		Committed: p.metrics.Durations("moniker_commit_seconds", "how long it took until a command of this node was committed and applied here"),
 	})
 	if err != nil {
 		disk.Close()
+		messages.Close()
 		return nil, err
 	}
 	p.metrics.Add(func() []metrics.Metric { return nodeMetrics(n.Counts()) })
+	p.metrics.Add(func() []metrics.Metric { return archiveMetrics(n.Archive().Report()) })
 	p.metrics.Add(func() []metrics.Metric { return machineMetrics(p.folder.Dir()) })
 	info := clusterMetric(p.record.Cluster)
 	p.metrics.Add(func() []metrics.Metric { return []metrics.Metric{info} })

@@ -52,10 +52,24 @@ func statusView(s cluster.Status) page.View {
 			sessions += n.Sessions
 			row.Sessions, row.Applied = render.Thousands(int64(n.Sessions)), render.Thousands(int64(n.Applied))
 		}
+		row.Archive, row.ArchiveIsUnwell = archiveCell(n.Archive), n.ArchiveIsUnwell()
 		v.Nodes = append(v.Nodes, row)
 	}
 	v.Sessions = render.Thousands(int64(sessions))
 	return v
+}
+
+// archiveCell leaves out the reason for a failure, which may have a path.
+func archiveCell(a *cluster.ArchiveReport) string {
+	switch {
+	case a == nil:
+		return ""
+	case a.Trouble != "":
+		return "failing"
+	case !a.Complete():
+		return "being filled"
+	}
+	return render.Thousands(a.Messages)
 }
 
 // shownNames returns names that are held or in grace. more says that there are others.

@@ -27,6 +27,7 @@ type stateNode struct {
 func (n *stateNode) View(f func(*fsm.State)) { f(n.state) }
 func (n *stateNode) Counts() cluster.Counts  { return cluster.Counts{Messages: n.messages} }
 func (n *stateNode) Awaits() string          { return "" }
+func (n *stateNode) Copies() bool            { return false }
 func (n *stateNode) Health() cluster.Health  { return n.health }
 func (n *stateNode) Ready() <-chan struct{}  { return n.ready }
 func (n *stateNode) Status(context.Context) cluster.Status {

@@ -15,6 +15,7 @@ type probed interface {
 	Ready() <-chan struct{}
 	Health() cluster.Health
 	Awaits() string
+	Copies() bool
 }
 
 // alive answers /healthz. It answers nothing while the node's state is locked, so that a node

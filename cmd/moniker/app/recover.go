@@ -13,10 +13,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"moniker/cluster"
+	"moniker/cluster/archive"
 	"moniker/cluster/store"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/sshfront/render"
@@ -35,7 +37,7 @@ func recoverCommand(s Streams) *cobra.Command {
 		"a majority of the nodes is lost for good, so that the others can decide nothing any more.\n" +
 		"If several nodes are left, look at each. Recover the one whose last entry has the highest\n" +
 		"term, and of those the one with the highest entry. A longer log of a lower term can lack\n" +
-		"what was accepted.\n\n" +
+		"what was accepted. But prefer a node whose archive is whole to one that reports a gap or damage.\n\n" +
 		"It is also the safe way to go on with a copy of a folder: add --from-copy.\n\n" +
 		"The command shows what the node has and asks before it changes anything. Interrupt it at\n" +
 		"any moment: it can be run again. All other nodes join anew, with an empty folder."
@@ -89,12 +91,17 @@ func recoverNode(ctx context.Context, dir string, yes, copied bool, s Streams) e
 			"If the folder is an older copy, run this first, so that no fencing token is given out twice:\n  moniker recover --dir %[2]s --from-copy\n", r.Name, cli.QuoteArg(dir))
 		return nil
 	}
-	io.WriteString(s.Out, forecast(r, left, time.Now()))
+	warning, archived, err := inspectArchive(ctx, f, r, left, s.Err)
+	if err != nil {
+		return err
+	}
+	io.WriteString(s.Out, warning+forecast(r, left, archived, time.Now()))
 	if !yes && !strings.EqualFold(cli.Ask(ctx, s.In, s.Out, "Type yes to go on: "), "yes") {
 		return cli.Failf("", "nothing was changed.")
 	}
 	command += fmt.Sprintf(" (cluster %s up to entry %d of term %d)", r.Cluster, left.Index, left.Term)
-	if err := beginEpoch(f, r, left.State, hostKeysOf(keys), command, s.Err); err != nil {
+	r.ArchiveOwner = archiveOwner(r)
+	if err := beginEpoch(f, epoch{record: r, state: left.State, sequel: left.Archive, host: hostKeysOf(keys), command: command}, s.Err); err != nil {
 		return err
 	}
 	printHostKeys(s.Out, hostKeysOf(keys), r.Name)
@@ -123,13 +130,55 @@ func readRemains(ctx context.Context, dir string, r folder.Record, errs io.Write
 	})
 }
 
+// inspectArchive returns a warning if the archive of a stopped node and its log lack messages, and about how many
+// they have.
+func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, left cluster.Remains, errs io.Writer) (warning string, messages int64, err error) {
+	if !left.State.HasArchive() {
+		return "", 0, nil
+	}
+	db, err := openArchive(f, r, hclog.NewNullLogger())
+	if err != nil {
+		return "", 0, err
+	}
+	has, messages := db.Coverage(), db.Size().Messages
+	for _, row := range left.Archive.Rows {
+		if row.Version == row.ID && row.ID.After(archival.End(has.Through)) {
+			messages++
+		}
+	}
+	if warning = gapWarning(ctx, db, left.Archive.Coverage(has).Gaps, r.Name); warning == "" {
+		if err = readArchive(ctx, db, errs); errors.Is(err, archival.ErrDamaged) {
+			warning, err = "The archive of "+r.Name+" is damaged. The messages that are unreadable are lost.\n", nil
+		}
+	}
+	if warning != "" {
+		warning += "If a node with a whole archive is left, recover that one, even if its term is lower: it lacks\n" +
+			"only the last entries. Its archive.db is of no use in this folder. A backup may have them, too.\n\n"
+	}
+	return warning, messages, errors.Join(err, db.Close())
+}
+
+// readArchive reads all rows, because damage shows only then.
+func readArchive(ctx context.Context, db *archive.DB, errs io.Writer) (err error) {
+	var rows atomic.Int64
+	defer cli.Progress(errs, func() string {
+		return "checking the archive: " + render.Plural(int(rows.Load()), "message") + " so far"
+	})()
+	for at, end := (id.Event{}), archival.End(db.Coverage().Through); err == nil && end.After(at); {
+		var b archival.Batch
+		b, at, err = db.Changes(ctx, at, end, 1<<20)
+		rows.Add(int64(len(b.Rows)))
+	}
+	return err
+}
+
 // forecast says what a recovered node has, and what is lost.
-func forecast(r folder.Record, left cluster.Remains, now time.Time) string {
+func forecast(r folder.Record, left cluster.Remains, archived int64, now time.Time) string {
 	s := left.State
 	newest := time.UnixMicro(int64(s.Clock()))
 	var out strings.Builder
 	fmt.Fprintf(&out, "The data of %s ends at entry %s of term %d, on %s (%s ago).\nIt has %s.\n",
-		r.Name, render.Thousands(int64(left.Index)), left.Term, day(newest), render.Ago(max(now.Sub(newest), 0)), contents(s))
+		r.Name, render.Thousands(int64(left.Index)), left.Term, day(newest), render.Ago(max(now.Sub(newest), 0)), contents(s, archived))
 	if who, place, at := lastMessage(s); who != "" {
 		fmt.Fprintf(&out, "The last message in a room is by %s in %s, of %s.\n", who, place, day(at))
 	}

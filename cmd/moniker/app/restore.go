@@ -3,6 +3,7 @@ package app
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -13,15 +14,20 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 	"golang.org/x/crypto/ssh"
 
 	"moniker/cluster"
+	"moniker/cluster/archive"
 	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/archivetext"
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/member"
+	"moniker/fsm/room"
 	"moniker/sshfront/render"
 	"moniker/sshfront/safe"
 )
@@ -58,7 +64,7 @@ func restoreCommand(s Streams) *cobra.Command {
 	return cmd
 }
 
-// restore reads the whole backup before it touches the folder.
+// restore has checked the whole backup before anything in the folder counts.
 func restore(ctx context.Context, c Config, from string, s Streams) error {
 	given := c.applyOptions(folder.Record{})
 	if host, err := os.Hostname(); err == nil {
@@ -84,26 +90,125 @@ func restore(ctx context.Context, c Config, from string, s Streams) error {
 	if err := folder.CheckEmpty(c.Dir); err != nil {
 		return err
 	}
-	h, state, err := readBackup(ctx, from, s)
+	r.ArchiveOwner = "restored/" + rand.Text() // the cluster has no id yet
+	target := &restoration{dir: c.Dir, record: r}
+	defer target.close()
+	b, err := readBackup(ctx, from, s, target.put)
 	if err != nil {
 		return err
 	}
-	f, err := folder.Open(c.Dir, folder.Node)
-	if err != nil {
+	if err := target.finish(b); err != nil {
 		return err
 	}
-	defer f.Close()
-	if err := folder.CheckEmpty(c.Dir); err != nil { // a node may have run there while the backup was read
+	warning := lossWarning(ctx, b) + expiryWarning(b.State)
+	if err := beginEpoch(target.folder, epoch{
+		record: r, state: b.State, sequel: cluster.SequelOf(b.State), host: hostKeysIn(b.Header), files: target.files,
+		command: fmt.Sprintf("restore (cluster %s as of %s)", b.State.Cluster(), b.Made.UTC().Format(time.RFC3339)),
+	}, s.Err); err != nil {
 		return err
 	}
-	command := fmt.Sprintf("restore (cluster %s as of %s)", state.Cluster(), h.Made.UTC().Format(time.RFC3339))
-	if err := beginEpoch(f, r, state, hostKeysIn(h), command, s.Err); err != nil {
-		return err
-	}
-	fmt.Fprintf(s.Out, "Restored the backup that %s made on %s: %s.\n", safe.Line(h.Node), day(h.Made), contents(state))
-	printHostKeys(s.Out, hostKeysIn(h), "the backup")
+	fmt.Fprintf(s.Out, "%sRestored the backup that %s made on %s: %s.\n", warning, safe.Line(b.Node), day(b.Made), contents(b.State, b.Messages))
+	printHostKeys(s.Out, hostKeysIn(b.Header), "the backup")
 	printBegun(s.Out, c.Dir, r)
 	return nil
+}
+
+// restoration writes the archive of a backup into the replacement of a folder. It holds the last batch back, so
+// that a small backup is checked before the folder is touched.
+type restoration struct {
+	dir    string
+	record folder.Record
+
+	held          archival.Batch
+	folder, files *folder.Folder // nil until the first write
+	db            *archive.DB
+}
+
+func (r *restoration) put(b archival.Batch) error {
+	if r.held.Len() > 0 {
+		if err := r.write(archival.Coverage{}); err != nil {
+			return withExitStatus(err)
+		}
+	}
+	r.held = b
+	return nil
+}
+
+func (r *restoration) write(c archival.Coverage) error {
+	if err := r.open(); err != nil {
+		return err
+	}
+	if err := r.db.Write(r.held, c); err != nil {
+		return cli.Failf("Nothing was restored. The archive needs several times the size of the backup.", "%s.", err)
+	}
+	return nil
+}
+
+func (r *restoration) open() (err error) {
+	if r.db != nil {
+		return nil
+	}
+	if r.folder, err = folder.Open(r.dir, folder.Node); err != nil {
+		return err
+	}
+	if err := folder.CheckEmpty(r.dir); err != nil { // a node may have run there while the backup was read
+		return err
+	}
+	if r.files, err = r.folder.Replacement(); err != nil {
+		return err
+	}
+	r.db, err = openArchive(r.files, r.record, hclog.NewNullLogger())
+	return err
+}
+
+// finish completes the archive of a backup that is whole.
+func (r *restoration) finish(b backup.Contents) error {
+	err := r.open()
+	if err == nil && b.State.HasArchive() {
+		err = r.write(b.Coverage)
+	}
+	if err != nil {
+		return err
+	}
+	db := r.db
+	r.db = nil
+	return db.Close()
+}
+
+// close deletes the replacement, unless it counts by now.
+func (r *restoration) close() {
+	if r.db != nil {
+		r.db.Close()
+	}
+	if r.files != nil {
+		os.RemoveAll(r.files.Dir())
+	}
+	if r.folder != nil {
+		r.folder.Close()
+	}
+}
+
+// lossWarning returns the lines about the messages that a backup lacks, if it does.
+func lossWarning(ctx context.Context, b backup.Contents) string {
+	switch {
+	case !b.State.HasArchive():
+		return ""
+	case b.Coverage.Through == 0:
+		return "The backup was made without the archive. It has only the newest messages of each room and\nconversation.\n"
+	case len(b.Coverage.Gaps) == 0 && len(b.Coverage.Lost) > 0:
+		return "Its cluster had lost messages before the backup was made. An earlier backup may have them.\n"
+	}
+	return gapWarning(ctx, nil, b.Coverage.Gaps, "the backup")
+}
+
+// expiryWarning returns the lines about the ages in a backup, if it has any.
+func expiryWarning(s *fsm.State) string {
+	if s.Retention().Age == 0 && !slices.ContainsFunc(s.Rooms().Rooms(), func(r room.Room) bool { return r.Keeps > 0 }) {
+		return ""
+	}
+	return "The backup has retention.age, or rooms with an age. What is older by now is erased a minute after\n" +
+		"the node starts. To keep it, end that at once: moniker admin setting set retention.age 0, and\n" +
+		"moniker admin room keep ROOM default\n"
 }
 
 // onHost returns c with the defaults of restore. The addresses matter only until serve is given others. If the node
@@ -117,33 +222,35 @@ func onHost(c Config, host string, withPeers bool) Config {
 	return c
 }
 
-// readBackup reads and checks all of a backup.
-func readBackup(ctx context.Context, from string, s Streams) (h backup.Header, state *fsm.State, err error) {
+// readBackup reads and checks all of a backup. put gets its archive, and may be nil. Its error must be a cli.Error.
+func readBackup(ctx context.Context, from string, s Streams, put func(archival.Batch) error) (b backup.Contents, err error) {
 	file, err := s.open(ctx, from)
 	if err != nil {
 		do := ""
 		if errors.Is(err, fs.ErrPermission) {
 			do = "Let root read it, and give - as the file: sudo cat " + cli.QuoteArg(from) + " | ..."
 		}
-		return h, nil, cli.Failf(do, "cannot read %s: %s.", inputName(from), reason(err))
+		return b, cli.Failf(do, "cannot read %s: %s.", inputName(from), reason(err))
 	}
 	defer file.Close()
 	in := &countedFile{Reader: file, ctx: ctx}
-	stop := cli.Progress(s.Err, func() string { return fmt.Sprintf("reading the backup: %s so far", megabytes(in.read.Load())) })
-	h, state, err = backup.Read(in)
+	stop := cli.Progress(s.Err, func() string { return fmt.Sprintf("reading the backup: %s so far", archivetext.Size(in.read.Load())) })
+	b, err = backup.ReadAll(in, put)
 	stop()
 	switch {
 	case ctx.Err() != nil:
-		return h, nil, cli.Failf("Nothing was changed.", "interrupted.")
+		return b, cli.Failf("Nothing was changed.", "interrupted.")
+	case errors.As(err, new(*cli.Error)):
+		return b, err
 	case errors.As(err, new(backup.NewerError)):
-		return h, nil, cli.Failf("Nothing was changed. Install that release, or a later one.", "%s cannot be restored: %s.", inputName(from), safe.Line(err.Error()))
+		return b, cli.Failf("Nothing was changed. Install that release, or a later one.", "%s cannot be restored: %s.", inputName(from), safe.Line(err.Error()))
 	case err != nil:
-		return h, nil, cli.Failf("Nothing was changed.", "%s cannot be restored: %s.", inputName(from), reason(err))
+		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: %s.", inputName(from), reason(err))
 	}
-	if _, err := parseHostKeys(hostKeysIn(h)); err != nil {
-		return h, nil, cli.Failf("Nothing was changed.", "%s cannot be restored: its SSH host key cannot be read: %s.", inputName(from), err)
+	if _, err := parseHostKeys(hostKeysIn(b.Header)); err != nil {
+		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: its SSH host key cannot be read: %s.", inputName(from), err)
 	}
-	return h, state, nil
+	return b, nil
 }
 
 func hostKeysIn(h backup.Header) cluster.HostKeys {
@@ -152,10 +259,11 @@ func hostKeysIn(h backup.Header) cluster.HostKeys {
 
 // checkBackup reads a backup as restore does, and prints what it has.
 func checkBackup(ctx context.Context, from string, s Streams) error {
-	h, state, err := readBackup(ctx, from, s)
+	b, err := readBackup(ctx, from, s, nil)
 	if err != nil {
 		return err
 	}
+	h, state := b.Header, b.State
 	var nodes []string
 	for _, m := range state.Members().Members() {
 		if m.Role != member.Removed {
@@ -167,12 +275,12 @@ func checkBackup(ctx context.Context, from string, s Streams) error {
 	row := func(label, format string, args ...any) {
 		fmt.Fprintf(&out, "%-14s %s\n", label, safe.Line(fmt.Sprintf(format, args...)))
 	}
-	out.WriteString("The backup is whole, and this release can restore it.\n")
+	out.WriteString("The backup is whole, and this release can restore it.\n" + lossWarning(ctx, b) + expiryWarning(b.State))
 	row("made", "%s (%s ago) by %s, release %s", day(h.Made), render.Ago(max(time.Since(h.Made), 0)), h.Node, h.Release)
 	row("cluster id", "%s", state.Cluster())
 	row("nodes", "%s", strings.Join(nodes, ", "))
 	row("feature level", "%d", state.Level())
-	row("contents", "%s", contents(state))
+	row("contents", "%s", contents(state, b.Messages))
 	signers, _ := parseHostKeys(hostKeysIn(h)) // readBackup has checked them
 	for i, signer := range signers {
 		row([]string{"host key", "next host key"}[i], "%s", ssh.FingerprintSHA256(signer.PublicKey()))
@@ -182,5 +290,3 @@ func checkBackup(ctx context.Context, from string, s Streams) error {
 	}
 	return nil
 }
-
-func megabytes(n int64) string { return fmt.Sprintf("%.1f MB", float64(n)/1e6) }

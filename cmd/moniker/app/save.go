@@ -12,10 +12,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/archivetext"
 	"moniker/cmd/moniker/internal/backupdir"
 	"moniker/cmd/moniker/socket"
 )
@@ -44,7 +46,7 @@ func save(ctx context.Context, dir string, call socket.Call, s Streams) (exit in
 	}
 	defer file.Discard()
 	call.Width = 0
-	exit, unsaved, err := receive(ctx, dir, call, file, file.Commit, s.Err)
+	exit, unsaved, err := receive(ctx, dir, call, file, file.Commit, s.Err, s.Err)
 	if unsaved != nil {
 		return 0, failed(unsaved)
 	}
@@ -62,7 +64,11 @@ func saveToOutput(ctx context.Context, dir string, call socket.Call, s Streams) 
 		commit = s.Out.(*os.File).Sync
 	}
 	var said bytes.Buffer
-	exit, unsaved, err := receive(ctx, dir, call, s.Out, commit, &said)
+	progress, mixed := s.Err, os.SameFile(info, infoOf(s.Err)) // after 2>&1, a notice would spoil the file
+	if mixed {
+		progress = io.Discard
+	}
+	exit, unsaved, err := receive(ctx, dir, call, s.Out, commit, &said, progress)
 	if unsaved != nil {
 		exit, err = 0, &socket.OutputError{Err: unsaved}
 	}
@@ -70,7 +76,7 @@ func saveToOutput(ctx context.Context, dir string, call socket.Call, s Streams) 
 	if good && regular && info.Mode().Perm()&0o044 != 0 && runtime.GOOS != "windows" {
 		fmt.Fprintf(&said, "moniker: other users may read this file, because it has mode %03o.\n  Run chmod 600 on it. To make a private file at once: moniker admin backup --to FILE\n", info.Mode().Perm())
 	}
-	if !good || !os.SameFile(info, infoOf(s.Err)) { // after 2>&1, a notice would spoil the file
+	if !good || !mixed {
 		said.WriteTo(s.Err)
 	}
 	return exit, err
@@ -86,8 +92,10 @@ func infoOf(w io.Writer) (info os.FileInfo) {
 
 // receive writes a backup to out, and calls commit if it is whole. The node learns the result before it records
 // the command. unsaved is the error of out or of commit.
-func receive(ctx context.Context, dir string, call socket.Call, out io.Writer, commit func() error, errs io.Writer) (exit int, unsaved, err error) {
-	written, committed := &checked{Writer: out}, false
+func receive(ctx context.Context, dir string, call socket.Call, out io.Writer, commit func() error, errs, progress io.Writer) (exit int, unsaved, err error) {
+	var size byteCount
+	stop := cli.Progress(progress, func() string { return archivetext.Size(size.Load()) + " written" })
+	written, committed := &checked{Writer: io.MultiWriter(out, &size)}, false
 	finish := sync.OnceValue(func() error {
 		unsaved = commit()
 		committed = unsaved == nil
@@ -104,6 +112,7 @@ func receive(ctx context.Context, dir string, call socket.Call, out io.Writer, c
 	if err == nil && exit == cli.Done {
 		finish()
 	}
+	stop()
 	if unsaved = cmp.Or(written.err, unsaved); unsaved == nil {
 		said.WriteTo(errs)
 	}
@@ -111,6 +120,15 @@ func receive(ctx context.Context, dir string, call socket.Call, out io.Writer, c
 		return cli.Done, nil, nil
 	}
 	return exit, unsaved, err
+}
+
+// byteCount counts what is written to it.
+type byteCount struct{ atomic.Int64 }
+
+// Write implements io.Writer.
+func (c *byteCount) Write(p []byte) (int, error) {
+	c.Add(int64(len(p)))
+	return len(p), nil
 }
 
 // confirmation is the standard input of a backup with admin.Confirm.

@@ -200,9 +200,10 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 	defer stopSSH()
 	backups := newBackups(p, node)
 	commands := admin.New(node, node, admin.Config{
-		Self: p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(), Ready: node.Ready(),
+		Archive: node.Archive(),
+		Self:    p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(), Ready: node.Ready(),
 		Age:    func() time.Duration { return node.Health().Away },
-		Backup: backups.write, BackupEnded: backups.ended,
+		Backup: backups.writeState, BackupAll: backups.write, BackupEnded: backups.ended,
 		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys, Secret: p.secret.Fingerprint(),
 	})
 	front, err := newFront(p, node, commands)

@@ -58,6 +58,9 @@ func (*standby) Ready() <-chan struct{} { return nil }
 // Health implements probed.
 func (*standby) Health() cluster.Health { return cluster.Health{Standing: cluster.Starting} }
 
+// Copies implements probed.
+func (*standby) Copies() bool { return false }
+
 // Awaits implements probed.
 func (s *standby) Awaits() string {
 	if why, ok := s.why.Load().(string); ok {

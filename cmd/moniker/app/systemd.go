@@ -2,6 +2,7 @@ package app
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -10,7 +11,8 @@ import (
 )
 
 // readyWithin is how long `systemctl start` waits for a node that has no majority. Operators who
-// start all nodes one after the other could otherwise never start the second.
+// start all nodes one after the other could otherwise never start the second. For a new
+// node that gets its data it waits as long as that takes, so that a rolling replacement waits.
 const readyWithin = 30 * time.Second
 
 // statusEvery is how often the line in `systemctl status` is compared with the node's state.
@@ -54,7 +56,12 @@ func (m serviceManager) follow(n probed, stopping, ended <-chan struct{}) {
 				m.notify(daemon.SdNotifyReady)
 			}
 		case <-late.C:
-			m.notify(daemon.SdNotifyReady)
+			if !n.Copies() {
+				m.notify(daemon.SdNotifyReady)
+				break
+			}
+			m.notify(fmt.Sprint("EXTEND_TIMEOUT_USEC=", (4 * readyWithin).Microseconds()))
+			late.Reset(readyWithin)
 		case <-stops:
 			stops = nil
 			m.notify(daemon.SdNotifyStopping)

@@ -76,3 +76,24 @@ func TestServiceStatusShowsALostMajority(t *testing.T) {
 		}
 	})
 }
+
+type copyingNode struct{ probed }
+
+func (copyingNode) Copies() bool { return true }
+
+func TestServiceOfANewNodeStartsForAsLongAsItCopies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		state := newStateNode(t)
+		told := make(chan string, 2)
+		go serviceManager{notify: func(state string) { told <- state }}.follow(copyingNode{state}, nil, t.Context().Done())
+		<-told // the status
+		for range time.Hour / readyWithin {
+			if got := <-told; got != "EXTEND_TIMEOUT_USEC=120000000" {
+				t.Fatalf("told %q", got)
+			}
+		}
+		if close(state.ready); <-told != "READY=1" {
+			t.Error("the service is not ready")
+		}
+	})
+}

@@ -1,10 +1,12 @@
 // Package backup writes and reads the file of a backup. The file has the state of a cluster
 // and its SSH host key, so it must be kept secret.
 //
-//	file   = "moniker backup\n" version { piece } 0 checksum
-//	piece  = length bytes                             length: uvarint, from 1 to 65,536
+//	file    = "moniker backup\n" version piece [ section ] section checksum
+//	section = { piece } 0
+//	piece   = length bytes                            length: uvarint, from 1 to 65,536
 //
-// The first piece is the header, as JSON. The others together are a snapshot of the state.
+// The first piece is the header, as JSON. The last section is a snapshot of the state. Version 2
+// has the archive before it, and version 1 has none. The memory for a file does not grow with its archive.
 // The checksum is the SHA-256 of everything before it. A reader knows a file that was cut
 // short, because it has no end, and checks all of it before it trusts any.
 package backup
@@ -24,11 +26,13 @@ import (
 
 	"moniker/cluster"
 	"moniker/fsm"
+	"moniker/fsm/archival"
 )
 
 const (
 	magic    = "moniker backup\n"
-	version  = 1
+	version  = 1 // without an archive
+	archived = 2 // the version with one
 	maxPiece = 64 << 10
 )
 
@@ -65,9 +69,34 @@ type Header struct {
 	NextHostKey []byte `json:"next_host_key,omitempty"`
 }
 
-// Write writes a backup, and reads the same bytes back as Read does. That takes the memory of a
+// Contents holds a backup without the rows of its archive.
+type Contents struct {
+	Header
+	State    *fsm.State
+	Coverage archival.Coverage // zero if it has no archive
+	Messages int64             // in its archive; one that was changed during the backup may count twice
+}
+
+// Write writes a backup without an archive, and reads the same bytes back as Read does. That takes the memory of a
 // second state. Only if Write returns nil is the backup whole, because w gets the checksum last.
 func Write(w io.Writer, h Header, image *fsm.Image) error {
+	return writeChecked(w, func(w io.Writer) error {
+		return write(w, h, func(w io.Writer) error { return cluster.WriteSnapshot(w, image) })
+	})
+}
+
+// WriteAll is Write with an archive. w gets nothing if from fails before its first batch.
+func WriteAll(w io.Writer, h Header, from Source) error {
+	var image *fsm.Image
+	return writeChecked(w, func(w io.Writer) error {
+		return write(w, h, func(w io.Writer) (err error) {
+			image, err = writeArchive(w, from)
+			return err
+		}, func(w io.Writer) error { return cluster.WriteSnapshot(w, image) })
+	})
+}
+
+func writeChecked(w io.Writer, write func(io.Writer) error) error {
 	back, copied := io.Pipe()
 	unreadable := make(chan error, 1)
 	go func() {
@@ -76,7 +105,7 @@ func Write(w io.Writer, h Header, image *fsm.Image) error {
 		unreadable <- err
 	}()
 	out := &heldBack{to: w}
-	err := write(io.MultiWriter(out, copied), h, func(w io.Writer) error { return cluster.WriteSnapshot(w, image) })
+	err := write(io.MultiWriter(out, copied))
 	copied.Close()
 	if why := <-unreadable; err == nil && why != nil {
 		err = fmt.Errorf("%w: %w", ErrUnreadable, why)
@@ -102,11 +131,12 @@ func (h *heldBack) Write(p []byte) (int, error) {
 	return len(p), err
 }
 
-func write(w io.Writer, h Header, snapshot func(io.Writer) error) error {
+// write writes a file. Its version is the number of its sections.
+func write(w io.Writer, h Header, sections ...func(io.Writer) error) error {
 	sum := sha256.New()
 	out := bufio.NewWriterSize(io.MultiWriter(w, sum), 32<<10)
 	out.WriteString(magic) // an error stays until Flush
-	out.WriteByte(version)
+	out.WriteByte(byte(len(sections)))
 	header, err := json.Marshal(h)
 	if err != nil {
 		return err
@@ -114,10 +144,12 @@ func write(w io.Writer, h Header, snapshot func(io.Writer) error) error {
 	if _, err := (pieces{out}).Write(header); err != nil {
 		return err
 	}
-	if err := snapshot(pieces{out}); err != nil {
-		return err
+	for _, section := range sections {
+		if err := section(pieces{out}); err != nil {
+			return err
+		}
+		out.WriteByte(0)
 	}
-	out.WriteByte(0)
 	if err := out.Flush(); err != nil {
 		return err
 	}
@@ -142,9 +174,16 @@ func (p pieces) Write(b []byte) (n int, err error) {
 // Read reads a backup to its end. It may be compressed with gzip or zstd. Read returns an error that
 // says what is wrong if the file is not whole, or what it is if it is something else.
 func Read(r io.Reader) (Header, *fsm.State, error) {
+	c, err := ReadAll(r, nil)
+	return c.Header, c.State, err
+}
+
+// ReadAll is Read, and passes the archive to put, which may be nil. What put has got can be trusted only
+// if ReadAll returns nil. An error of put is returned as it is.
+func ReadAll(r io.Reader, put func(archival.Batch) error) (c Contents, err error) {
 	file, done, err := decompress(r)
 	if err != nil {
-		return Header{}, nil, err
+		return Contents{}, err
 	}
 	defer done()
 	var notice noticeFinder
@@ -152,41 +191,50 @@ func Read(r io.Reader) (Header, *fsm.State, error) {
 	begin, err := in.in.Peek(len(magic) + 1)
 	switch n := len(begin); {
 	case notEOF(err) != nil:
-		return Header{}, nil, err
+		return Contents{}, err
 	case n == 0 || !bytes.HasPrefix(begin, []byte(magic[:min(n, len(magic))])):
 		begin, _ = in.in.Peek(maxPiece)
-		return Header{}, nil, identify(begin)
+		return Contents{}, identify(begin)
 	case err != nil:
-		return Header{}, nil, cutShort(err)
-	case begin[len(magic)] > version:
-		return Header{}, nil, NewerError{}
+		return Contents{}, cutShort(err)
+	case begin[len(magic)] > archived:
+		return Contents{}, NewerError{}
 	}
+	hasArchive := begin[len(magic)] == archived
 	in.sum.Write(begin)
 	in.in.Discard(len(begin))
-	h, err := in.header()
-	var state *fsm.State
+	c.Header, err = in.header()
+	if hasArchive {
+		if err == nil {
+			err = c.readArchive(in, put)
+		}
+		if failed, is := err.(putError); is {
+			return Contents{}, failed.error
+		}
+		in.nextSection()
+	}
 	if err == nil {
-		state, err = cluster.ReadSnapshot(in)
+		c.State, err = cluster.ReadSnapshot(in)
 	}
 	// What is wrong with the file explains every other error, so it is checked first.
 	if damage := in.end(); damage != nil {
-		return Header{}, nil, notice.explain(damage)
+		return Contents{}, notice.explain(damage)
 	}
 	if errors.As(err, new(fsm.TooNew)) {
-		return Header{}, nil, NewerError{h.Release}
+		return Contents{}, NewerError{c.Release}
 	}
 	if err != nil {
-		return Header{}, nil, fmt.Errorf("it cannot be read: %w", err)
+		return Contents{}, fmt.Errorf("it cannot be read: %w", err)
 	}
-	return h, state, nil
+	return c, nil
 }
 
-// reader reads the pieces as one stream.
+// reader reads the pieces of a section as one stream.
 type reader struct {
 	in   *bufio.Reader
 	sum  hash.Hash
 	left uint64 // of the current piece
-	err  error  // the first one; io.EOF after the last piece
+	err  error  // the first one; io.EOF after the last piece of a section
 }
 
 // ReadByte implements io.ByteReader for the lengths of pieces.
@@ -232,6 +280,13 @@ func (r *reader) Read(p []byte) (int, error) {
 		r.err = cutShort(err)
 	}
 	return n, r.err
+}
+
+// nextSection skips the rest of a section.
+func (r *reader) nextSection() {
+	if _, err := io.Copy(io.Discard, r); err == nil {
+		r.err = nil
+	}
 }
 
 // header reads the first piece.

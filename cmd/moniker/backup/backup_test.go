@@ -5,13 +5,17 @@ import (
 	"crypto/sha256"
 	"errors"
 	"io"
+	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
 
 	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/fsm/turn"
@@ -76,7 +80,7 @@ func TestBackupThatIsNotWholeIsRefused(t *testing.T) {
 		"another file":       {[]byte("SQLite format 3\x00"), ErrNoBackup},
 		"more after its end": {append(bytes.Clone(file), '\n'), ErrDamaged},
 		"a wrong byte":       {append(append(bytes.Clone(file[:len(file)/2]), file[len(file)/2]+1), file[len(file)/2+1:]...), ErrDamaged},
-		"a newer version":    {append(append([]byte(magic), version+1), file[len(magic)+1:]...), NewerError{}},
+		"a newer version":    {append(append([]byte(magic), archived+1), file[len(magic)+1:]...), NewerError{}},
 	} {
 		if _, _, err := Read(bytes.NewReader(c.file)); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", name, err, c.want)
@@ -155,5 +159,70 @@ func TestBackupOfABrokenStateFailsAndIsNotWhole(t *testing.T) {
 	}
 	if _, _, err := Read(&file); !errors.Is(err, ErrCutShort) {
 		t.Errorf("the file is read with %v", err)
+	}
+}
+
+// archiveOf returns a source with the state of example, and what it passes on.
+func archiveOf(t *testing.T, rows int, text string) (Source, archival.Batch, archival.Coverage) {
+	_, s := example(t)
+	all := archival.Batch{Erasures: []archival.Erasure{{Version: id.Event{Index: 2}, Place: "#old", Through: id.Event{Index: 1}}}}
+	for i := range rows {
+		at := id.Event{Index: 2, Sub: uint32(i)}
+		all.Rows = append(all.Rows, archival.Row{Place: "#lobby", Version: at, Message: history.Message{ID: at, From: "SHA256:a", Text: text}})
+	}
+	all.Rows[0].Text = "" // deleted
+	coverage := archival.Coverage{Through: 2, Lost: archival.Ranges{{After: 0, Through: 1}}}
+	return func(put func(archival.Batch) error) (*fsm.Image, archival.Coverage, error) {
+		return s.Image(), coverage, put(all)
+	}, all, coverage
+}
+
+func TestArchiveIsReadInBoundedBatches(t *testing.T) {
+	from, want, coverage := archiveOf(t, 600, strings.Repeat("x", history.MaxText))
+	var file bytes.Buffer
+	if err := WriteAll(&file, header(), from); err != nil || file.Len() > want.Cost()/10 {
+		t.Fatalf("%d bytes: %v", file.Len(), err)
+	}
+	var got archival.Batch
+	c, err := ReadAll(&file, func(b archival.Batch) error {
+		if got.Add(b); b.Cost() > batchBytes+maxItem {
+			t.Errorf("a batch costs %d", b.Cost())
+		}
+		return nil
+	})
+	if err != nil || c.Messages != 599 || c.State.Cluster() != "c1" || !reflect.DeepEqual(c.Coverage, coverage) || !reflect.DeepEqual(got, want) {
+		t.Errorf("%d rows and erasures, %+v: %v", got.Len(), c, err)
+	}
+}
+
+func TestBackupWithAnArchiveThatIsNotWholeIsRefused(t *testing.T) {
+	from, _, _ := archiveOf(t, 3, "hello")
+	var out bytes.Buffer
+	if err := WriteAll(&out, header(), from); err != nil {
+		t.Fatal(err)
+	}
+	file := out.Bytes()
+	for n := 1; n < len(file); n++ {
+		if _, _, err := Read(bytes.NewReader(file[:n])); !errors.Is(err, ErrCutShort) {
+			t.Fatalf("the first %d of %d bytes: %v", n, len(file), err)
+		}
+		bad := bytes.Clone(file)
+		bad[n] ^= 0x10
+		if _, _, err := Read(bytes.NewReader(bad)); err == nil {
+			t.Fatalf("byte %d of %d is wrong, and there is no error", n, len(file))
+		}
+	}
+	if _, err := ReadAll(&out, func(archival.Batch) error { return io.ErrShortWrite }); err != io.ErrShortWrite {
+		t.Errorf("the error of put has become %v", err)
+	}
+}
+
+func TestArchiveThatRefusesLeavesNoByte(t *testing.T) {
+	var file bytes.Buffer
+	err := WriteAll(&file, header(), func(func(archival.Batch) error) (*fsm.Image, archival.Coverage, error) {
+		return nil, archival.Coverage{}, archival.ErrIncomplete
+	})
+	if !errors.Is(err, archival.ErrIncomplete) || file.Len() > 0 {
+		t.Errorf("%d bytes: %v", file.Len(), err)
 	}
 }

@@ -101,7 +101,7 @@ func identify(begin []byte) error {
 		}
 	}
 	line, _, _ := bytes.Cut(begin, []byte("\n"))
-	switch at := bytes.Index(begin, append([]byte(magic), version)); {
+	switch at := max(bytes.Index(begin, append([]byte(magic), version)), bytes.Index(begin, append([]byte(magic), archived))); {
 	case len(begin) == 0:
 		return formError{ErrNoBackup, "it is empty: the command that was to write the backup has failed"}
 	case at > 0:

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/sshclient"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/resume"
 )
 
@@ -41,13 +43,15 @@ func Command(in io.Reader, out io.Writer, exit *int) *cobra.Command {
 
 // talk carries the terminal until the user leaves.
 func talk(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, out io.Writer) (int, error) {
+	l := language()
 	t, ok := openTerminal(ctx, in, out)
 	if !ok {
 		return 0, &cli.Error{
-			Exit: cli.Usage, What: "moniker chat needs a terminal.",
-			Do: "To say each line of a file: ssh -T " + nodes.Destination() + " < FILE",
+			Exit: cli.Usage, What: l.Text("moniker chat needs a terminal."),
+			Do: l.Text("To say each line of a file: ssh -T %s < FILE", nodes.Destination()),
 		}
 	}
+	nodes.Lang = l
 	d, err := nodes.Dialer(t)
 	if err != nil {
 		return 0, err
@@ -62,16 +66,22 @@ func talk(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, out io.Writ
 		return status, nil
 	}
 	if ctx.Err() != nil {
-		return status, cli.Failf("", "interrupted.")
+		return status, cli.Failf("", "%s", l.Text("interrupted."))
 	}
-	return status, explain(err, d.Banner())
+	return status, explain(l, err, d.Banner())
 }
 
+// language returns that of the client's locale.
+func language() lang.Lang { return lang.Choose("", environment(os.Environ())) }
+
 // explain returns an error of resume.Run for the user.
-func explain(err error, banner string) error {
+func explain(l lang.Lang, err error, banner string) error {
 	var refused *resume.RefusedError
-	if !errors.As(err, &refused) {
-		return &cli.Error{Exit: cli.NoLeader, What: "No node answers.", Do: err.Error()}
+	switch {
+	case errors.As(err, &refused):
+		return cli.Failf(strings.TrimSpace(l.Error(err)+"\n"+banner), "%s", l.Text("No node lets you in."))
+	case errors.As(err, new(resume.DisconnectError)):
+		return &cli.Error{Exit: cli.NoLeader, What: l.Text("No node lets you in."), Do: l.Error(err)}
 	}
-	return cli.Failf(strings.TrimSpace(err.Error()+"\n"+banner), "No node lets you in.")
+	return &cli.Error{Exit: cli.NoLeader, What: l.Text("No node answers."), Do: l.Error(err)}
 }

@@ -80,7 +80,7 @@ func (t *terminal) AskSecret(question string) (string, error) {
 }
 
 // Warn shows a warning. It is called before take.
-func (t *terminal) Warn(text string) { fmt.Fprintln(t.out, "Warning:", text) }
+func (t *terminal) Warn(text string) { fmt.Fprintln(t.out, language().Text("Warning: %s", text)) }
 
 // take sets raw mode, and begins to read what is typed.
 func (t *terminal) take() (resume.Terminal, error) {

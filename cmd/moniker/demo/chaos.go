@@ -95,7 +95,7 @@ func (c *control) chaos(ctx context.Context, lasts time.Duration, seed uint32) {
 	defer watching.Wait()
 	defer stop()
 	var worst time.Duration
-	watching.Go(func() { worst = c.probe(probing) })
+	watching.Go(func() { worst = c.longestGap(probing) })
 
 	began, faulty := time.Now(), map[int]fault{}
 	apply := func(s step) {
@@ -182,26 +182,30 @@ func (c *control) endChaos() bool {
 	return true
 }
 
-// probe reads from a majority through different nodes until ctx ends, and returns the
-// longest time between two answers. Reads do not wait for each other.
-func (c *control) probe(ctx context.Context) time.Duration {
+// longestGap returns, when ctx ends, the longest time between two answers of a majority.
+func (c *control) longestGap(ctx context.Context) (worst time.Duration) {
+	last := time.Now()
+	record := func() { worst, last = max(worst, time.Since(last)), time.Now() }
+	c.probe(ctx, record)
+	record() // the time since the last answer counts
+	return worst
+}
+
+// probe reads from a majority through different nodes until ctx ends. It calls answered for each
+// answer, one call at a time. Reads do not wait for each other.
+func (c *control) probe(ctx context.Context, answered func()) {
 	again := time.NewTicker(probeEvery)
 	defer again.Stop()
 	var mu sync.Mutex
-	var worst time.Duration
-	last := time.Now()
-	record := func() {
-		mu.Lock()
-		defer mu.Unlock()
-		worst, last = max(worst, time.Since(last)), time.Now()
-	}
 	var asking sync.WaitGroup
 	for at := 0; ctx.Err() == nil; at++ {
 		p := c.now()
 		if i := at % len(p.nodes); p.fit(i) {
 			asking.Go(func() {
 				if c.answers(ctx, i) {
-					record()
+					mu.Lock()
+					defer mu.Unlock()
+					answered()
 				}
 			})
 		}
@@ -211,8 +215,6 @@ func (c *control) probe(ctx context.Context) time.Duration {
 		}
 	}
 	asking.Wait()
-	record() // the time since the last answer counts
-	return worst
 }
 
 // answers reports whether node i can read from a majority.

@@ -134,7 +134,7 @@ func TestPromptCommands(t *testing.T) {
 	dir := t.TempDir()
 	port := ports.Free(t)
 	s := sit(t, "moniker", "xterm", os.Args[0], "demo", "--dir", dir, "--ssh-port", strconv.Itoa(port))
-	const all, leads = `n1( leader)?, n2( leader)?, n3( leader)?> `, ` n\d is (still the leader|the new leader after \d+\.\d s)\.`
+	const all, leads = `n1( leader)?, n2( leader)?, n3( leader)?> `, ` n\d is (still the leader|the new leader after \d+\.\d\d s)\.`
 	s.sees(`Break  kill -9 \d+ +or here: kill \d, start \d, pause \d, cut \d, heal\r`)
 	s.sees(`Check  SHA256:`)
 	s.sees(all)
@@ -208,7 +208,7 @@ func TestRemovedNodeStaysOut(t *testing.T) {
 	s := sit(t, "moniker", "xterm", command...)
 	s.sees(`n1( leader)?, n2( leader)?, n3( leader)?> `)
 	s.types("kill 1\r")
-	s.sees(`n1 killed\. n\d is (still the leader|the new leader after \d+\.\d s)\.`)
+	s.sees(`n1 killed\. n\d is (still the leader|the new leader after \d+\.\d\d s)\.`)
 	ask(t, filepath.Join(dir, "n2"), "node", "remove", "n1")
 	s.types("start 1\r")
 	s.sees(`n1 was removed from the cluster and is not started again\.\r`)

@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -24,15 +25,27 @@ func (c *control) newLeader(ctx context.Context, before picture, began time.Time
 	if i := before.leads(); now.fit(i) {
 		return c.name(i) + " is still the leader."
 	}
+	// A status waits for a silent node, and would add that wait to the time. A read does not.
+	probing, stop := context.WithCancel(ctx)
+	read := make(chan time.Duration, 1)
+	go func() {
+		var first time.Duration
+		c.probe(probing, func() {
+			first = cmp.Or(first, time.Since(began))
+			stop()
+		})
+		read <- cmp.Or(first, time.Since(began))
+	}()
 	var leader string
 	found := c.until(ctx, leadWithin, func(p picture) bool {
 		name, ok := p.leading()
 		leader = name
 		return ok
 	})
-	switch {
+	stop()
+	switch took := <-read; {
 	case found:
-		return fmt.Sprintf("%s is the new leader after %.1f s.", leader, time.Since(began).Seconds())
+		return fmt.Sprintf("%s is the new leader after %.2f s.", leader, took.Seconds())
 	case ctx.Err() != nil:
 		return ""
 	}

@@ -47,6 +47,9 @@ type Record struct {
 
 	// Level is the feature level of the cluster when this node last looked. Zero is level 1.
 	Level uint64 `json:"feature_level,omitempty"`
+	// ArchiveOwner is the mark of an archive that is older than the cluster, after restore or recover. It is
+	// empty below feature level 3.
+	ArchiveOwner string `json:"archive_owner,omitempty"`
 
 	Options `json:"-"`
 	Further `json:"-"`

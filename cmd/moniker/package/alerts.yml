@@ -152,6 +152,36 @@ groups:
           description: Make room, because a node that cannot write stops.
           runbook: MAINTENANCE.md#what-to-do-when
 
+      - alert: MonikerArchiveFails
+        expr: moniker_archive_failing == 1 or moniker_archive_queue_ratio > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The node at {{ $labels.instance }} cannot write its archive, or does not keep up.
+          description: moniker admin status says why. Lines are held back if a majority of the nodes does not keep up.
+          runbook: MAINTENANCE.md#its-size-and-its-state
+
+      # A new node copies 10 million messages in less time.
+      - alert: MonikerArchiveIncomplete
+        expr: moniker_archive_gaps > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The archive of the node at {{ $labels.instance }} is still being filled, so its users see only the newest messages.
+          description: moniker admin status says what it waits for. Keep the other nodes and their folders until it is complete.
+          runbook: MAINTENANCE.md#its-size-and-its-state
+
+      - alert: MonikerMessagesLost
+        expr: |
+          max by (job, namespace, cluster) (moniker_archive_lost_ranges)
+          > max by (job, namespace, cluster) (last_over_time(moniker_archive_lost_ranges[1d] offset 1h))
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Old messages of {{ or $labels.cluster $labels.namespace $labels.job }} are lost, because no node had them any more.
+          description: moniker admin status says of which time. Keep the earlier backups, because they may have them.
+          runbook: MAINTENANCE.md#its-size-and-its-state
+
       - alert: MonikerSnapshotsFail
         expr: moniker_log_bytes > 1e9 and delta(moniker_log_bytes[1h]) > 0 and increase(moniker_snapshots_taken_total[1h]) == 0
         for: 1h
@@ -179,6 +209,15 @@ groups:
           summary: Lines of the users at {{ $labels.instance }} take long to be accepted.
           description: moniker admin status names a slow disk or link. If there is none, the leader does not keep up.
           runbook: MAINTENANCE.md#slow-disks-and-long-distances
+
+      - alert: MonikerErasedTextOverdue
+        expr: moniker_erased_text_overdue == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The node at {{ $labels.instance }} has had erased text on its disk for longer than erase.within.
+          description: It keeps trying. Its log and admin status say why it fails.
+          runbook: MAINTENANCE.md#when-erased-text-leaves-the-disks
 
       - alert: MonikerClockWrong
         expr: abs(moniker_clock_ahead_seconds) >= 2

@@ -277,6 +277,19 @@ tests:
           - {labels: '{alertname="MonikerDiskAlmostFull", instance="n1"}', value: 1}
           - {labels: '{alertname="MonikerClockWrong", instance="n1"}', value: 1}
 
+  - name: n1 is late with erased text, and n2 only for a moment
+    interval: 1m
+    input_series:
+      - {series: 'up{job="moniker", instance="n1"}', values: 1x60}
+      - {series: 'moniker_standing{job="moniker", instance="n1"}', values: 0x60}
+      - {series: 'moniker_erased_text_overdue{job="moniker", instance="n1"}', values: 1x10}
+      - {series: 'moniker_erased_text_overdue{job="moniker", instance="n2"}', values: 0x8 1x1}
+    promql_expr_test:
+      - eval_time: 10m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="MonikerErasedTextOverdue", instance="n1"}', value: 1}
+
   - name: a large log grows without snapshots on n1, with them on n2, and not at all on n3
     interval: 1m
     input_series:
@@ -381,3 +394,31 @@ tests:
         expr: *firing
         exp_samples:
           - {labels: '{alertname="MonikerAllRefused", instance="n1"}', value: 1}
+
+  - name: the archive of n1 fails, that of n2 stays incomplete, and b loses messages while a only learns of an old loss
+    interval: 1m
+    input_series:
+      - {series: 'up{job="moniker", instance="n1"}', values: 1x140}
+      - {series: 'moniker_standing{job="moniker", instance="n1"}', values: 0x140}
+      - {series: 'moniker_archive_failing{job="moniker", instance="n1"}', values: 1x10 0x130}
+      - {series: 'moniker_archive_gaps{job="moniker", instance="n1"}', values: 1x20 0x120}
+      - {series: 'moniker_archive_gaps{job="moniker", instance="n2"}', values: 1x65 0x75}
+      - {series: 'moniker_archive_lost_ranges{job="moniker", cluster="a", instance="a1"}', values: 1x140}
+      - {series: 'moniker_archive_lost_ranges{job="moniker", cluster="a", instance="a2"}', values: 0x69 1x70}
+      - {series: 'moniker_archive_lost_ranges{job="moniker", cluster="b", instance="b1"}', values: 0x69 1x70}
+    promql_expr_test:
+      - eval_time: 6m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="MonikerArchiveFails", instance="n1"}', value: 1}
+      - eval_time: 61m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="MonikerArchiveIncomplete", instance="n2"}', value: 1}
+      - eval_time: 72m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="MonikerMessagesLost", cluster="b"}', value: 1}
+      - eval_time: 135m
+        expr: *firing
+        exp_samples: []

@@ -34,8 +34,8 @@ th, td { padding: .25rem 1.5rem .25rem 0; border-bottom: 1px solid #8884; overfl
 </dl>
 <h2>Nodes</h2>
 <table>
-<tr><th>node</th><th>state</th><th>vote</th><th class="number">users</th><th class="number">applied</th><th>release</th></tr>
-{{range .Nodes}}<tr><td>{{.Name}}</td><td{{if not .Up}} class="bad"{{end}}>{{.State}}</td><td>{{if .Voter}}yes{{else}}no{{end}}</td><td class="number">{{.Sessions}}</td><td class="number">{{.Applied}}</td><td>{{.Release}}</td></tr>
+<tr><th>node</th><th>state</th><th>vote</th><th class="number">users</th><th class="number">applied</th><th class="number">archive</th><th>release</th></tr>
+{{range .Nodes}}<tr><td>{{.Name}}</td><td{{if not .Up}} class="bad"{{end}}>{{.State}}</td><td>{{if .Voter}}yes{{else}}no{{end}}</td><td class="number">{{.Sessions}}</td><td class="number">{{.Applied}}</td><td class="number{{if .ArchiveIsUnwell}} bad{{end}}">{{or .Archive "-"}}</td><td>{{.Release}}</td></tr>
 {{end}}</table>
 <h2>Names</h2>
 {{if .NamesHidden}}<p>Names are private. An operator can show them here to everybody who reaches this page: <code>moniker admin setting set page.names 1</code></p>

@@ -37,6 +37,8 @@ type Node struct {
 	Up, Voter         bool
 	Sessions, Applied string
 	Release           string
+	Archive           string // its number of messages, or what is wrong with it
+	ArchiveIsUnwell   bool
 }
 
 // Name is a row of the table of names.

@@ -152,7 +152,9 @@ func Dial(dir string) (conn net.Conn, ok bool) {
 	if recorded, err := os.Open(filepath.Join(dir, folder.SocketFile)); err == nil {
 		data, _ := io.ReadAll(io.LimitReader(recorded, 4096))
 		recorded.Close()
-		paths = append(paths, strings.TrimSpace(string(data)))
+		if path := strings.TrimSpace(string(data)); !ofAnotherFolder(path, dir) {
+			paths = append(paths, path)
+		}
 	}
 	// The folder may have been moved, or may have another path for this process.
 	paths = append(paths, filepath.Join(dir, folder.SocketName))
@@ -165,6 +167,15 @@ func Dial(dir string) (conn net.Conn, ok bool) {
 		}
 	}
 	return nil, false
+}
+
+// ofAnotherFolder reports whether a socket lies in the folder of a node other than dir. A copy of a folder names the
+// socket of its original.
+func ofAnotherFolder(path, dir string) bool {
+	_, err := os.Stat(filepath.Join(filepath.Dir(path), folder.SocketFile))
+	here, _ := os.Stat(dir)
+	there, _ := os.Stat(filepath.Dir(path))
+	return err == nil && !os.SameFile(here, there)
 }
 
 // dialed is a connection to a node, with the path that led to it.

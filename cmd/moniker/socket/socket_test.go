@@ -409,3 +409,36 @@ func wantTrouble(t *testing.T, err error, what string) {
 		t.Errorf("got %v, want %s", err, what)
 	}
 }
+
+func TestCopyOfAFolderDoesNotLeadToTheOriginal(t *testing.T) {
+	dir, err := shortFolder()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	f, err := folder.Open(dir, folder.Node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	l, err := Listen(f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	reached := make(chan bool)
+	go func() {
+		conn, err := l.Accept()
+		if err == nil {
+			conn.Close()
+		}
+		reached <- err == nil
+	}()
+	other := t.TempDir()
+	if err := os.WriteFile(filepath.Join(other, folder.SocketFile), []byte(f.Path(folder.SocketName)+"\n"), 0o600); err != nil {
+		t.Error(err)
+	}
+	Dial(other)
+	if l.Close(); <-reached {
+		t.Error("the copy leads to the original")
+	}
+}

@@ -49,6 +49,11 @@ def connection(target, options):
                     send(ssh, list(unanswered.values())[WINDOW - 1])
             elif kind == "bye":
                 print(event["text"], file=sys.stderr, flush=True)
+                if event["error"] == "erased":
+                    sys.exit(1)
+            elif event.get("incomplete"):
+                print("this node lacks older messages for now", file=sys.stderr, flush=True)
+                return  # the next one is asked for the same events
             elif "id" in event:
                 if kind == "message" and event.get("private") and event["owner"] != me and not event.get("deleted"):
                     number = f"{run}-{next(numbers)}"

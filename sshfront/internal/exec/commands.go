@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"moniker/sshfront/lang"
 )
 
 // entry is a command in the table of `ssh host COMMAND`.
@@ -39,6 +41,14 @@ A room that is open to you is joined at the first message.`,
 			name: "history", args: "[-n N] ROOM", does: "all messages that are kept",
 			help: readHelp, run: command.history,
 		},
+		{
+			name: "search", args: "[-n N] QUERY", does: "the last messages that match", free: true,
+			help: searchHelp, run: runSearch,
+		},
+		{
+			name: "mentions", args: "[-f] [--json]", does: "unread messages for you, and with -f all that follow",
+			help: mentionsHelp, run: runMentions,
+		},
 		{name: "join", args: "ROOM", does: "join a room, to read there", run: func(c command) int { return c.enters("/join") }},
 		{name: "part", args: "ROOM", does: "leave a room", run: func(c command) int { return c.enters("/part") }},
 		{name: "rooms", args: "[--json]", does: "the rooms", run: command.rooms},
@@ -47,6 +57,7 @@ A room that is open to you is joined at the first message.`,
 			help: "--json prints one array, and --jsonl one object a line.",
 		},
 		{name: "whois", args: "[--json] NAME", does: "who has a name", run: command.whois},
+		{name: "export", does: "all that is stored about you, as JSON lines", help: exportHelp, run: runExport},
 		{name: "admin", args: "...", does: "for operators", prose: true, run: command.admin},
 		{name: "help", args: "[COMMAND]", does: "explains a command", run: command.help},
 	}
@@ -76,16 +87,16 @@ func find(name string) (entry, bool) {
 }
 
 // usage returns how a command is called, and what it does.
-func (e entry) usage() string {
-	return fmt.Sprintf("  %-36s  %s\n", "ssh HOST "+e.name+" "+e.args, e.does)
+func (c command) usage(e entry) string {
+	return fmt.Sprintf("  %-36s  %s\n", "ssh HOST "+e.name+" "+e.args, c.Client.Lang().Lookup(e.does))
 }
 
 // commandList returns the help on all commands.
-func commandList() string {
+func (c command) commandList() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "  %-36s  %s\n", "ssh NAME@HOST", "talk")
+	fmt.Fprintf(&b, "  %-36s  %s\n", "ssh NAME@HOST", c.Text("talk"))
 	for _, e := range entries() {
-		b.WriteString(e.usage())
+		b.WriteString(c.usage(e))
 	}
 	return b.String()
 }
@@ -96,24 +107,25 @@ func (c command) help() int {
 		return exit
 	}
 	if len(args) == 0 {
-		fmt.Fprint(c.Out, commandList())
+		fmt.Fprint(c.Out, c.commandList())
 		return exitDone
 	}
 	e, known := find(args[0])
 	if !known {
-		return c.misused("there is no command %q. What there is:\n%s", args[0], commandList())
+		return c.misused("there is no command %q. What there is:\n%s", args[0], c.commandList())
 	}
 	return c.start(e, "--help")
 }
 
 // explain prints the help on a command with its options.
 func (c command) explain(flags *pflag.FlagSet) int {
-	fmt.Fprint(c.Out, c.entry.usage())
+	fmt.Fprint(c.Out, c.usage(c.entry))
 	if flags.HasFlags() {
+		flags.VisitAll(func(f *pflag.Flag) { f.Usage = c.Client.Lang().Lookup(f.Usage) })
 		fmt.Fprintf(c.Out, "\n%s", flags.FlagUsages())
 	}
 	if c.entry.help != "" {
-		fmt.Fprintf(c.Out, "\n%s\n", c.entry.help)
+		fmt.Fprintf(c.Out, "\n%s\n", c.Client.Lang().Lookup(c.entry.help))
 	}
 	return exitDone
 }
@@ -125,21 +137,39 @@ func (c command) options(define func(*pflag.FlagSet), minimum, maximum int) (arg
 	flags := c.flags(define)
 	err := flags.ParseAll(c.args, func(f *pflag.Flag, value string) error {
 		if f.Changed && value != f.Value.String() {
-			return fmt.Errorf("--%s is given twice, with different values", f.Name)
+			return lang.New("--%s is given twice, with different values", f.Name)
 		}
 		return flags.Set(f.Name, value)
 	})
+	if flags.Changed("json") || flags.Changed("jsonl") { // a program reads the errors
+		c.Client.SetLang(lang.English)
+	}
 	switch n := flags.NArg(); {
 	case errors.Is(err, pflag.ErrHelp):
 		return nil, c.explain(flags), false
 	case err != nil:
-		return nil, c.misused("%v.\n%s", err, c.entry.usage()), false
+		return nil, c.misused("%v.\n%s", flagError(err), c.usage(c.entry)), false
 	case n < minimum:
-		return nil, c.misused("%s needs %s. In a shell, quote a word that begins with #.\n%s", c.entry.name, c.entry.args, c.entry.usage()), false
+		return nil, c.misused("%s needs %s. In a shell, quote a word that begins with #.\n%s", c.entry.name, c.entry.args, c.usage(c.entry)), false
 	case n > maximum:
-		return nil, c.misused("%q is one argument too many.\n%s", flags.Arg(maximum), c.entry.usage()), false
+		return nil, c.misused("%q is one argument too many.\n%s", flags.Arg(maximum), c.usage(c.entry)), false
 	}
 	return flags.Args(), exitDone, true
+}
+
+// flagError returns an error of pflag as a text that can be translated.
+func flagError(err error) error {
+	unknown, lacking, invalid := new(*pflag.NotExistError), new(*pflag.ValueRequiredError), new(*pflag.InvalidValueError)
+	_, flag, _ := strings.Cut(err.Error(), ": ")
+	switch {
+	case errors.As(err, unknown):
+		return lang.New("unknown flag: %s", flag)
+	case errors.As(err, lacking):
+		return lang.New("flag needs an argument: %s", flag)
+	case errors.As(err, invalid):
+		return lang.New("invalid argument %q for --%s: %v", (*invalid).GetValue(), (*invalid).GetFlag().Name, (*invalid).Unwrap())
+	}
+	return err
 }
 
 func (c command) flags(define func(*pflag.FlagSet)) *pflag.FlagSet {

@@ -2,7 +2,7 @@
 // needs in a Channel, and knows neither the server nor the connection. Package host decides who may
 // run a command, read, and send how fast.
 //
-// send, join, part and tail -f have a session, which operators list and end. The other commands have
+// send, join, part, tail -f and mentions -f have a session, which operators list and end. The others have
 // none, and end as soon as their client would not be admitted.
 //
 // # Files
@@ -11,6 +11,7 @@
 //	commands.go  the table of commands, their options and their help
 //	session.go   keeps the session of a command while the command waits
 //	send.go      send, join and part; sendline.go reads the command line of send
-//	read.go      tail and history
+//	read.go      tail and history; mentions.go: what mentions adds to that
+//	search.go    search
 //	list.go      who, whois and rooms
 package exec

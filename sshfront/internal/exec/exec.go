@@ -9,8 +9,10 @@ import (
 	"sync/atomic"
 
 	"moniker/fsm"
+	"moniker/fsm/profile"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/words"
+	"moniker/sshfront/lang"
 )
 
 const (
@@ -23,8 +25,9 @@ type Channel struct {
 	Host     *host.Host
 	Client   *host.Client
 	In       io.Reader
-	Out, Err io.Writer // a write blocks for as long as the reader rests, until Cancel is called
-	Width    int       // of the terminal; 0 if there is none
+	Out, Err io.Writer         // a write blocks for as long as the reader rests, until Cancel is called
+	Env      map[string]string // as the client has sent it
+	Width    int               // of the terminal; 0 if there is none
 
 	Server context.Context         // ends when the server is to stop
 	Cancel context.CancelCauseFunc // ends the context of Run
@@ -73,6 +76,7 @@ const (
 func Run(ctx context.Context, ch Channel, line string) int {
 	defer ch.Cancel(nil)
 	c := command{Channel: ch, ctx: ctx, state: &state{}}
+	c.chooseLang(line)
 	if why := c.Client.NotAdmitted(); why != "" {
 		return c.turnedAway(why)
 	}
@@ -88,6 +92,23 @@ func Run(ctx context.Context, ch Channel, line string) int {
 		return c.turnedAway(string(why))
 	}
 	return exit
+}
+
+// chooseLang sets the language of the help and of errors. Data is English, and so is all of admin. A script
+// that reads the errors gets English with the locale C, whatever its user has set, or with --json.
+func (c command) chooseLang(line string) {
+	if name, _, _ := words.Cut(line); name == "admin" || lang.Portable(c.Env) {
+		return
+	}
+	own := ""
+	c.Client.Identify()
+	c.Host.View(func(st *fsm.State) { own, _ = st.Profiles().Of(c.Client.Identity()).Own(profile.Lang) })
+	c.Client.SetLang(lang.Choose(own, c.Env))
+}
+
+// Text returns an English sentence in the language of the user. See lang.Lang.Text.
+func (c command) Text(english string, args ...any) string {
+	return c.Client.Lang().Text(english, args...)
 }
 
 func (c command) turnedAway(why string) int {
@@ -131,7 +152,7 @@ func (c command) run(line string) int {
 	name, text, _ := words.Cut(line) // no command has a quote in its name
 	e, known := find(name)
 	if !known {
-		return c.misused("there is no command %q. What there is:\n%s", name, commandList())
+		return c.misused("there is no command %q. What there is:\n%s", name, c.commandList())
 	}
 	return c.start(e, text)
 }
@@ -156,7 +177,7 @@ func (c command) start(e entry, text string) int {
 
 // refuse says why a command is refused, and returns the exit status.
 func (c command) refuse(format string, args ...any) int {
-	fmt.Fprintf(c.Err, "moniker: "+format+"\n", args...)
+	fmt.Fprintf(c.Err, "moniker: %s\n", c.Text(format, args...))
 	return exitRefused
 }
 

@@ -1,7 +1,6 @@
 package exec
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,23 +9,31 @@ import (
 	"github.com/spf13/pflag"
 
 	"moniker/fsm"
-	"moniker/fsm/id"
-	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/mention"
+	"moniker/sshfront/internal/online"
 	"moniker/sshfront/record"
 	"moniker/sshfront/render"
 )
 
-const membersPerLock = 500 // looked at under one lock
+const namesPerLock = 500
 
-// beginRead waits for the rate limit, and warns the user if the answer may be out of date.
-func (c command) beginRead() error {
-	if err := c.Client.Throttle(c.ctx, host.Read); err != nil {
+// awaitRead waits for a node that starts, and for the rate limit.
+func (c command) awaitRead() error {
+	if err := c.Host.AwaitStart(c.ctx, c.Client); err != nil {
 		return err
 	}
-	if text := c.Host.CutOff(); text != "" {
-		fmt.Fprintf(c.Err, "moniker: %s. This is what it knew before.\n", text)
+	return c.Client.Throttle(c.ctx, host.Read)
+}
+
+// beginRead is awaitRead, and warns the user if the answer may be out of date.
+func (c command) beginRead() error {
+	if err := c.awaitRead(); err != nil {
+		return err
+	}
+	if text := c.Host.CutOffIn(c.Client.Lang()); text != "" {
+		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("%s. This is what it knew before.", text))
 	}
 	return nil
 }
@@ -37,7 +44,7 @@ func (c command) table(columns []render.Column, rows [][]string) int {
 	return exitDone
 }
 
-// who lists the names that have sessions, in byte order.
+// who lists the names that are in use, in byte order.
 func (c command) who() int {
 	array, lines := false, false
 	_, exit, ok := c.options(func(f *pflag.FlagSet) {
@@ -80,27 +87,19 @@ func (c command) who() int {
 	return c.table([]render.Column{{Title: "NAME"}, {Title: "SINCE (UTC)"}, {Title: "NODES"}, {Title: "AWAY"}}, rows)
 }
 
-// held returns the names that have sessions, in byte order of their keys. It locks the state
+// held returns the names that are in use, in byte order of their keys. It locks the state
 // for a part of the names at a time.
 func (c command) held() []record.User {
-	type keyed struct {
-		key string
-		record.User
-	}
-	var found []keyed
-	for group := range lease.Groups {
+	names := online.Names(c.Host.View, nil)
+	all := make([]record.User, 0, len(names))
+	for some := range slices.Chunk(names, namesPerLock) {
 		c.Host.View(func(st *fsm.State) {
-			for _, n := range st.Lease().NamesIn(group) {
-				if n.State == lease.Held {
-					found = append(found, keyed{n.Key, record.OfName(st, n)})
+			for _, listed := range some {
+				if n := st.Lease().Name(listed.Key); chat.InUse(st, n.Name) {
+					all = append(all, record.OfName(st, n))
 				}
 			}
 		})
-	}
-	slices.SortFunc(found, func(a, b keyed) int { return cmp.Compare(a.key, b.key) })
-	all := make([]record.User, len(found))
-	for i, k := range found {
-		all[i] = k.User
 	}
 	return all
 }
@@ -125,11 +124,17 @@ func (c command) rooms() int {
 			}
 		}
 	})
+	connected := online.ByRoom(c.Host.View)
 	for i := range all {
-		all[i].Connected = c.connected(all[i].Room)
+		all[i].Connected = connected[all[i].Room]
 	}
 	if asJSON {
-		return c.objects(len(all), func(i int) any { return all[i] })
+		counts := mention.Counts(c.Client.Past(), c.Client.DefaultName().Display, nil)
+		return c.objects(len(all), func(i int) any {
+			r := all[i]
+			r.Unread, r.Mentions, r.More = counts[r.Room].Unread, counts[r.Room].ForUser, counts[r.Room].Cut
+			return r
+		})
 	}
 	var rows [][]string
 	for _, r := range all {
@@ -150,23 +155,6 @@ func (c command) rooms() int {
 	}, rows)
 }
 
-// connected returns how many members of a room have a session. It locks the state for a few of
-// them at a time.
-func (c command) connected(room string) (n int) {
-	var members []id.Identity
-	c.Host.View(func(st *fsm.State) { members = st.Rooms().Crowd(room) })
-	for some := range slices.Chunk(members, membersPerLock) {
-		c.Host.View(func(st *fsm.State) {
-			for _, who := range some {
-				if len(st.Lease().Of(who)) > 0 {
-					n++
-				}
-			}
-		})
-	}
-	return n
-}
-
 // whois shows who has a name. As text it is the answer to /whois.
 func (c command) whois() int {
 	asJSON := false
@@ -180,14 +168,15 @@ func (c command) whois() int {
 		return c.exit(err)
 	}
 	if !asJSON {
-		out := chat.Parse("/whois " + args[0]).Run(chat.Call{Who: c.Client.Identity(), Key: c.Client.Key(), View: c.Host.View})
-		if out.Refused {
-			return c.refuse("%s", out.Answer)
+		line, call := chat.Parse("/whois "+args[0]), chat.Call{Who: c.Client.Identity(), Key: c.Client.Key(), View: c.Host.View}
+		out := line.Run(call) // in English, because it is data
+		if call.Lang = c.Client.Lang(); out.Refused {
+			return c.refuse("%s", line.Run(call).Answer)
 		}
 		_, err := c.Out.Write([]byte(out.Answer + "\n"))
 		return c.printed(err)
 	}
-	n, err := chat.Owner(c.Host.View, args[0])
+	n, err := chat.OwnerFor(chat.Call{Who: c.Client.Identity(), View: c.Host.View}, args[0])
 	if err != nil {
 		return c.refuse("%v", err)
 	}

@@ -2,8 +2,8 @@ package exec
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math"
 	"strings"
@@ -14,10 +14,13 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/fsm/turn"
 	"moniker/sshfront/amount"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/search"
 	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/record"
 	"moniker/sshfront/render"
 	"moniker/sshfront/safe"
@@ -26,27 +29,38 @@ import (
 // tailed is how many messages tail shows without -n.
 const tailed = 10
 
-// errNotIn is the error for a room that the user could join.
-var errNotIn = errors.New("You are not in")
+// notIn is the error for a room that the user could join.
+type notIn struct{ *lang.Phrase }
 
-// reading is one run of tail or history.
+// reading is one run of tail, history or mentions.
 type reading struct {
 	c      command
 	place  string
 	last   int
 	after  record.ID
+	before record.ID
+	period search.Period
+	quoter host.Quoter // of the page that is written
 	json   bool
 	raw    bool
 	outage host.Outage
+
+	mentions bool // it shows what is meant for the user, and has no place
 }
 
 // notice is an event about the command itself. It has no id, because it is no position to continue at.
 type notice struct {
 	Event  string    `json:"event"`
+	Room   string    `json:"room,omitempty"`   // in which mentions may be missing
 	Events int       `json:"events,omitempty"` // how many were skipped, if that is known
 	After  record.ID `json:"after,omitzero"`   // messages after this one may be missing
 	Until  record.ID `json:"until,omitzero"`   // up to this one, which is the oldest that is kept
-	Text   string    `json:"text,omitempty"`   // for people
+
+	Incomplete bool `json:"incomplete,omitempty"` // another node, or this one later, may have what is missing
+
+	Text string `json:"text,omitempty"` // for people; notify sets it
+
+	says *lang.Phrase // Text is its English; may be nil
 }
 
 // The events for a node that has lost the majority and that has it again, as bots get them.
@@ -55,16 +69,24 @@ const (
 	serving = "serving"
 )
 
-func (c command) history() int { return c.read(math.MaxInt, false) }
+func (c command) history() int { return (&reading{c: c}).run(math.MaxInt, false) }
 
-func (c command) tail() int { return c.read(tailed, true) }
+func (c command) tail() int { return (&reading{c: c}).run(tailed, true) }
 
-func (c command) read(last int, mayFollow bool) int {
-	r := reading{c: c}
-	after, follow := "", false
+// run reads the options and shows the messages. last is how many it shows without -n.
+func (r *reading) run(last int, mayFollow bool) int {
+	c, after, follow, places := r.c, "", false, 1
+	var before, since, until string
+	if r.mentions {
+		places = 0
+	}
 	args, exit, ok := c.options(func(f *pflag.FlagSet) {
 		if mayFollow {
 			f.BoolVarP(&follow, "follow", "f", false, "go on with all that follows")
+		} else {
+			f.StringVar(&before, "before", "", "show only the messages before the event `ID`")
+			f.StringVar(&since, "since", "", "begin with `DATE`: 2026-03-05, 2026-03, yesterday, or 2d ago")
+			f.StringVar(&until, "until", "", "end with `DATE`")
 		}
 		r.last = last
 		f.VarP((*amount.NumberFlag)(&r.last), "lines", "n", "show only the last `N` messages")
@@ -72,12 +94,15 @@ func (c command) read(last int, mayFollow bool) int {
 		f.StringVar(&after, "after", "", "show all messages after the event `ID`, as --json shows it")
 		f.BoolVar(&r.json, "json", false, "print one JSON object a line")
 		f.BoolVar(&r.raw, "raw", false, "print only the texts, as they were sent")
-	}, 1, 1)
+	}, places, places)
 	if !ok {
 		return exit
 	}
-	if err := r.after.UnmarshalText([]byte(after)); err != nil {
+	if err := cmp.Or(r.after.UnmarshalText([]byte(after)), r.before.UnmarshalText([]byte(before))); err != nil {
 		return c.misused("%v.", err)
+	}
+	if err := r.setPeriod(since, until); err != nil {
+		return c.misused("%v", err)
 	}
 	if r.last < 0 {
 		return c.misused("-n takes a number of messages.")
@@ -89,9 +114,25 @@ func (c command) read(last int, mayFollow bool) int {
 		r.last = math.MaxInt
 	}
 	if follow {
-		return c.exit(r.follow(args[0]))
+		return c.exit(r.follow(args))
 	}
-	return c.exit(r.showKept(args[0]))
+	return c.exit(r.showKept(args))
+}
+
+// setPeriod takes the dates of --since and --until, which may be empty. They are in UTC, as the output is.
+func (r *reading) setPeriod(since, until string) error {
+	var periods [2]search.Period
+	for i, word := range []string{since, until} {
+		var is bool
+		var err error
+		if periods[i], is, err = search.Date(word, r.c.Host.Now().UTC()); err != nil {
+			return err
+		} else if !is && word != "" {
+			return lang.New("%.40s is not a date. Write it as in 2026-03-05.", word)
+		}
+	}
+	r.period = search.Period{Since: periods[0].Since, Until: cmp.Or(periods[1].Until, periods[1].Since)}
+	return nil
 }
 
 // place returns the place that a user names, if they may read it: a room with # or without, or
@@ -99,12 +140,12 @@ func (c command) read(last int, mayFollow bool) int {
 func (c command) place(typed string) (string, error) {
 	who := c.Client.Identity()
 	if name, is := strings.CutPrefix(typed, "@"); is {
-		other, err := chat.Owner(c.Host.View, name)
+		other, err := chat.OwnerFor(chat.Call{Who: who, View: c.Host.View}, name)
 		if err != nil {
 			return "", err
 		}
 		if other.Owner == who {
-			return "", fmt.Errorf("%s is you.", other.Display)
+			return "", lang.New("%s is you.", other.Display)
 		}
 		return room.Conversation(who, other.Owner), nil
 	}
@@ -118,17 +159,33 @@ func (c command) place(typed string) (string, error) {
 	case in:
 		return name, nil
 	case sees:
-		return "", fmt.Errorf("%w %s. To join it: ssh HOST join %s", errNotIn, name, strings.TrimPrefix(name, "#"))
+		return "", notIn{lang.New("You are not in %s. To join it: ssh HOST join %s", name, strings.TrimPrefix(name, "#"))}
 	}
-	return "", fmt.Errorf("There is no room %s that you can see. To make a new one: ssh HOST join %s", name, strings.TrimPrefix(name, "#"))
+	return "", lang.New("There is no room %s that you can see. To make a new one: ssh HOST join %s", name, strings.TrimPrefix(name, "#"))
+}
+
+// placeToRead is place for a command that writes nothing.
+func (c command) placeToRead(typed string) (string, error) {
+	if place, is := chat.FormerConversation(chat.Call{Who: c.Client.Identity(), View: c.Host.View}, typed); is {
+		return place, nil
+	}
+	return c.place(typed)
+}
+
+// findPlace sets the place that the arguments name, if there are any.
+func (r *reading) findPlace(args []string) (err error) {
+	if len(args) > 0 {
+		r.place, err = r.c.placeToRead(args[0])
+	}
+	return err
 }
 
 // showKept shows the messages that the history has of a place.
-func (r *reading) showKept(typed string) (err error) {
+func (r *reading) showKept(args []string) error {
 	if err := r.c.beginRead(); err != nil {
 		return err
 	}
-	if r.place, err = r.c.place(typed); err != nil {
+	if err := r.findPlace(args); err != nil {
 		return err
 	}
 	return r.showBacklog(r.backlog(), 0)
@@ -136,19 +193,20 @@ func (r *reading) showKept(typed string) (err error) {
 
 // backlog returns the messages that the user has asked for.
 func (r *reading) backlog() *host.Backlog {
-	if r.after == (record.ID{}) {
-		return r.c.Client.Last(r.place, r.last)
+	asked := host.Range{After: id.Event(r.after), Before: id.Event(r.before), Since: r.period.Since, Until: r.period.Until, Last: r.last}
+	if r.mentions {
+		return host.Mentions(r.c.Client, asked)
 	}
-	return r.c.Client.After(r.place, id.Event(r.after), r.last)
+	return r.c.Client.Backlog(r.place, asked)
 }
 
 // follow shows the messages that are kept of a place, and then all its events. On a node without a
 // majority it begins without a session.
-func (r *reading) follow(typed string) (err error) {
-	if err := r.c.Client.Throttle(r.c.ctx, host.Read); err != nil {
+func (r *reading) follow(args []string) error {
+	if err := r.c.awaitRead(); err != nil {
 		return err
 	}
-	if r.place, err = r.c.place(typed); err != nil {
+	if err := r.findPlace(args); err != nil {
 		return err
 	}
 	return r.c.withSession(true, func(s *session) error {
@@ -162,6 +220,7 @@ func (r *reading) follow(typed string) (err error) {
 		}
 		backlog := r.backlog()
 		reader.Seek(backlog.End)
+		reader.LookAt(r.place)
 		err := r.showBacklog(backlog, 0)
 		for err == nil {
 			err = r.showNext(s, reader)
@@ -180,7 +239,7 @@ func (r *reading) showNext(s *session, reader *host.Reader) error {
 	}
 	batch, more := reader.Next(reader.Head())
 	switch {
-	case s.Access.Live && !s.Access.Reads(r.place):
+	case !r.mentions && s.Access.Live && !s.Access.Reads(r.place):
 		return r.closed()
 	case !more:
 		s.rest(r.outage.Next)
@@ -191,13 +250,21 @@ func (r *reading) showNext(s *session, reader *host.Reader) error {
 		reader.Seek(backlog.End)
 		return r.showBacklog(backlog, batch.Lost)
 	}
+	if r.mentions {
+		batch.Events = host.Meant(r.c.Client, batch.Events)
+	}
 	var page []byte
 	for _, e := range batch.Events {
-		if shown, is := record.OfEvent(e, r.c.Client.Identity()); is && e.Place == r.place {
+		if shown, is := record.OfEvent(e, r.c.Client.Identity()); is && (r.mentions || e.Place == r.place || e.Kind == turn.Forgotten) {
 			page = r.appendEvent(page, shown)
 		}
 	}
-	return r.write(page)
+	if err := r.write(page); err != nil {
+		return err
+	}
+	s.Again() // the next page waits for the other sessions
+	s.rest(r.outage.Next)
+	return nil
 }
 
 // showHealth reports that the node has lost the majority, or has it again. It returns whether it did.
@@ -205,53 +272,78 @@ func (r *reading) showHealth() (shown bool, err error) {
 	node, was := r.c.Host, r.outage.Level
 	switch worse, over, _ := r.outage.Follow(node.Health(), time.Now()); {
 	case worse && was == 0:
-		return true, r.notify(notice{Event: cutOff, Text: cmp.Or(node.CutOff(), node.NoMajority()) + ". New messages wait."})
+		return true, r.notify(notice{Event: cutOff, says: lang.New("%s. New messages wait.", noMajority{node})})
 	case over:
-		return true, r.notify(notice{Event: serving, Text: node.NodeName + " has a majority again."})
+		return true, r.notify(notice{Event: serving, says: lang.New("%s has a majority again.", node.NodeName)})
+	case r.mentions && was > 0 && time.Since(r.outage.Began) >= maxCutOff:
+		return true, &host.End{Cause: host.Unreachable, Text: r.c.Client.Lang().Text("%s has been cut off for too long. Connect to another node.", node.NodeName)}
 	}
 	return false, nil
+}
+
+// noMajority is an argument of a text, which says that a node is cut off.
+type noMajority struct{ *host.Host }
+
+func (n noMajority) In(l lang.Lang) string {
+	return cmp.Or(n.CutOffIn(l), l.Text("%s cannot reach a majority", n.NodeName))
 }
 
 // showBacklog shows kept messages a page at a time, after a report of what is missing before them.
 // lost is how many events the reader has missed.
 func (r *reading) showBacklog(b *host.Backlog, lost int) error {
-	if missing := (notice{Event: record.Skipped, Events: lost}); lost > 0 || len(b.Gaps) > 0 {
-		for _, gap := range b.Gaps {
-			missing.After, missing.Until = r.after, record.ID(gap.Oldest.ID)
-			missing.Text = fmt.Sprintf("messages may be missing, because the history of %s does not reach back to %s.", r.title(), r.after)
-		}
-		if err := r.notify(missing); err != nil {
-			return err
-		}
-	}
-	for {
-		messages, more, err := b.Next()
+	for ; ; lost = 0 {
+		kept, more, err := b.Next()
 		if err != nil {
 			return r.closed()
 		}
-		if !more {
-			return nil
-		}
-		if n := messages.Dropped; n > 0 {
-			text := "missing: " + render.Plural(n, "message") + ", which the history has dropped meanwhile."
-			if err := r.notify(notice{Event: record.Skipped, Events: n, Text: text}); err != nil {
-				return err
-			}
+		if err := r.reportMissing(kept, lost); err != nil || !more {
+			return err
 		}
 		var page []byte
-		for _, m := range messages.Messages {
-			page = r.appendEvent(page, record.OfMessage(m.Place, m.Message))
+		r.quoter.Page = kept.Messages
+		for _, m := range kept.Messages {
+			page, r.after = r.appendEvent(page, record.OfMessage(m.Place, m.Message)), record.ID(m.ID)
 		}
-		if err := r.write(page); err != nil {
+		if err := r.write(page); err != nil || b.Done() {
 			return err
+		}
+		if len(kept.Messages) == 0 { // the client's pace does not hold this search back
+			select {
+			case <-time.After(time.Until(r.c.Host.ScanTurn())):
+			case <-r.c.ctx.Done():
+				return context.Cause(r.c.ctx)
+			}
 		}
 	}
 }
 
-// title returns the place as users name it.
-func (r *reading) title() string {
+// reportMissing reports lost events, and the messages that may be missing before a page.
+func (r *reading) reportMissing(p host.Page, lost int) error {
+	missing := notice{Event: record.Skipped, Events: lost}
+	for _, gap := range p.Gaps {
+		missing.After, missing.Until = r.after, record.ID(gap.Oldest.ID)
+		if missing.says = lang.New("older messages of %s are no longer kept.", r.title()); r.after != (record.ID{}) {
+			missing.says = lang.New("messages may be missing, because the history of %s does not reach back to %s.", r.title(), r.after)
+		}
+	}
+	switch {
+	case p.Partial != nil:
+		missing.After, missing.Incomplete, missing.says = r.after, true, p.Partial
+	case r.mentions: // the history has replaced the lost events, unless it has gaps
+		return r.reportGaps(p.Gaps)
+	case lost == 0 && len(p.Gaps) == 0:
+		return nil
+	}
+	return r.notify(missing)
+}
+
+// title returns the place as users name it, as an argument of a text.
+func (r *reading) title() any {
+	if r.mentions {
+		return lang.New("your mentions")
+	}
 	if _, _, private := room.Partners(r.place); private {
-		return "this conversation"
+		return lang.New("this conversation")
 	}
 	return r.place
 }
@@ -261,33 +353,44 @@ func (r *reading) closed() error {
 	if why := r.c.Client.NotAllowed(); why != "" {
 		r.c.Cancel(exclusion(why))
 	}
-	text := "You may not read " + r.title() + " any more."
-	if banned := (texts.User{View: r.c.Host.View, Who: r.c.Client.Identity()}).BannedFrom(r.place); banned != "" {
-		text += " " + banned
+	text := lang.New("You may not read %s any more.", r.title())
+	if banned := (texts.User{View: r.c.Host.View, Who: r.c.Client.Identity(), Lang: r.c.Client.Lang()}).BannedFrom(r.place); banned != "" {
+		return lang.New("%s %s", text, banned)
 	}
-	return errors.New(text)
+	return text
 }
 
 // notify shows a notice among the events, and its text on stderr.
 func (r *reading) notify(n notice) (err error) {
+	if n.says != nil {
+		n.Text = n.says.In(lang.English)
+	}
 	switch {
 	case r.json:
 		err = r.c.writeJSON(n)
-	case r.raw && n.Events > 0 && n.Text == "":
-		n.Text = render.Plural(n.Events, "event") + " skipped."
-	case n.Events > 0 && !r.raw:
+	case r.raw && n.Events > 0 && n.says == nil:
+		n.says = lang.New("%s skipped.", lang.Count(n.Events, "event"))
+	case n.Events > 0 && !r.raw && !r.mentions:
 		_, err = fmt.Fprintf(r.c.Out, "-- %d events skipped --\n", n.Events)
 	}
-	if err == nil && n.Text != "" {
-		_, err = fmt.Fprintf(r.c.Err, "moniker: %s\n", n.Text)
+	if err == nil && n.says != nil {
+		_, err = fmt.Fprintf(r.c.Err, "moniker: %s\n", n.says.In(r.c.Client.Lang()))
 	}
 	return err
 }
 
 func (r *reading) appendEvent(page []byte, e record.Event) []byte {
-	switch {
+	place := r.place
+	if r.mentions {
+		place = cmp.Or(e.Room, room.Conversation(e.Owner, e.ToOwner))
+	}
+	r.quoter.Client = r.c.Client
+	switch e = r.quoter.Quoted(place, e); {
+	case r.mentions && e.Deleted:
 	case r.json:
 		return appendJSON(page, e)
+	case r.mentions && !r.raw:
+		return append(page, mentionLine(e)...)
 	case !r.raw:
 		return append(page, logLine(e)...)
 	case e.Event == record.Message && !e.Deleted:
@@ -297,7 +400,7 @@ func (r *reading) appendEvent(page []byte, e record.Event) []byte {
 }
 
 func (r *reading) write(page []byte) (err error) {
-	if len(page) > 0 {
+	if r.quoter = (host.Quoter{}); len(page) > 0 {
 		_, err = r.c.Out.Write(page)
 	}
 	return err
@@ -320,10 +423,17 @@ func appendJSON(b []byte, v any) []byte {
 // logLine returns an event as a line of text, or "" if it is shown only as JSON. Further rows of a
 // message are indented, so that each line that begins with a time is an event.
 func logLine(e record.Event) string {
-	text := ""
+	at, text := logParts(e)
+	if text == "" {
+		return ""
+	}
+	return at + " " + strings.ReplaceAll(text, "\n", "\n    ") + "\n" + quoteLine(e.Quote)
+}
+
+// logParts returns the time and the text of logLine.
+func logParts(e record.Event) (at, text string) {
 	switch {
 	case e.Deleted:
-		return ""
 	case e.Event == record.Message && e.Emote:
 		text = "* " + e.Nick + " " + e.Text
 	case e.Event == record.Message:
@@ -334,9 +444,20 @@ func logLine(e record.Event) string {
 		text = "-- a message of " + e.Nick + " was deleted"
 	case e.Event == record.Topic:
 		text = "-- " + e.Nick + " set the topic: " + e.Text
-	default:
-		return ""
 	}
-	at := time.UnixMicro(int64(e.Time)).UTC().Format(time.DateTime)
-	return at + " " + strings.ReplaceAll(safe.Text(text), "\n", "\n    ") + "\n"
+	return time.UnixMicro(int64(e.Time)).UTC().Format(time.DateTime), safe.Text(text)
+}
+
+// quoteLine returns the row below a reply, or "". It is indented less than the rows of a text, so that no
+// text can imitate it.
+func quoteLine(q record.Quote) string {
+	const cells = 64
+	text := q.Nick + ": " + q.Text
+	switch {
+	case q == record.Quote{}:
+		return ""
+	case q.Missing != "":
+		text = "(" + q.Missing + ")"
+	}
+	return "  " + render.QuoteSign + render.Style{}.Excerpt(text, cells) + "\n"
 }

@@ -5,16 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"moniker/fsm"
-	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/packer"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/record"
-	"moniker/sshfront/render"
 )
 
 const (
@@ -62,6 +62,7 @@ func (c command) send() int {
 			return err
 		}
 		s.session, s.to, s.in = session, session.NewSender(s.id, s.waitInSlowMode), c.pieces()
+		s.to.ReplyTo = id.Event(s.reply)
 		if err := s.enter(); err != nil {
 			return err
 		}
@@ -81,13 +82,13 @@ func (c command) send() int {
 // report says what became of the text, and returns the exit status.
 func (s *sending) report(c command, err error) int {
 	if err == nil && s.skipped > 0 {
-		fmt.Fprintf(c.Err, "moniker: skipped %s that a command with the same id and text has sent.\n", render.Plural(s.skipped, "message"))
+		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("skipped %s that a command with the same id and text has sent.", lang.Count(s.skipped, "message")))
 	}
 	switch {
 	case err != nil:
 		exit := c.exit(err)
 		if s.sent > 0 {
-			fmt.Fprintf(c.Err, "  %s sent before that.\n", render.Plural(s.sent, "message"))
+			fmt.Fprintf(c.Err, "  %s\n", c.Text("%s sent before that.", lang.Count(s.sent, "message")))
 		}
 		return exit
 	case s.packer.Err() != nil && s.sent == 0:
@@ -97,7 +98,7 @@ func (s *sending) report(c command, err error) int {
 	case s.packer.Unreadable() != nil:
 		return c.refuse("the text was sent with \ufffd for the bytes that cannot be read.")
 	case s.sent+s.skipped == 0:
-		fmt.Fprint(c.Err, "moniker: there was no text, so nothing was sent.\n")
+		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("there was no text, so nothing was sent."))
 	}
 	return exitDone
 }
@@ -128,7 +129,7 @@ func (c command) pieces() <-chan []byte {
 // enter finds the place that the user has named, and joins it if it is a room.
 func (s *sending) enter() (err error) {
 	c, typed := s.session.c, s.place
-	if s.place, err = c.place(typed); !errors.Is(err, errNotIn) {
+	if s.place, err = c.place(typed); !errors.As(err, new(notIn)) {
 		return err
 	}
 	if s.place, err = chat.Room(typed); err != nil {
@@ -149,7 +150,7 @@ func (s *sending) run() (err error) {
 		return err
 	}
 	if bad := p.Unreadable(); bad != nil && !s.paused {
-		return fmt.Errorf("%w. Nothing was sent.", bad)
+		return lang.New("%v. Nothing was sent.", bad)
 	}
 	if s.text == "" && !s.markdown {
 		s.to.Form = fsm.Verbatim
@@ -157,7 +158,7 @@ func (s *sending) run() (err error) {
 	s.skipped = s.to.Begin(s.place, p.Ahead(), p.Ended())
 	for err == nil {
 		if bad := p.Unreadable(); bad != nil {
-			if err := s.warn(bad.Error()); err != nil {
+			if err := s.warn(s.session.c.Client.Lang().Error(bad)); err != nil {
 				return err
 			}
 		}
@@ -206,14 +207,14 @@ func (s *sending) warnOfPipedText() error {
 	if piece, _, _ := receive(s.session, s.in, time.Now().Add(strayPause)); piece == nil {
 		return nil
 	}
-	return s.warn("TEXT was sent, and what is piped in was not. To send both: (echo TEXT; cat FILE) | ssh HOST send ROOM. To pipe nothing in: ssh -n")
+	return s.warn(s.session.c.Text("TEXT was sent, and what is piped in was not. To send both: (echo TEXT; cat FILE) | ssh HOST send ROOM. To pipe nothing in: ssh -n"))
 }
 
 // say sends a message when it is its turn.
 func (s *sending) say(text string) error {
 	c := s.session.c
 	for wait := s.to.Wait(); wait > 0; wait = s.to.Wait() {
-		if err := s.wait(wait, "long text goes out slowly, in order. It takes as long as the command runs."); err != nil {
+		if err := s.wait(wait, s.session.c.Text("long text goes out slowly, in order. It takes as long as the command runs.")); err != nil {
 			return err
 		}
 	}
@@ -227,16 +228,22 @@ func (s *sending) say(text string) error {
 	if s.silent, s.since = 0, (time.Time{}); at == (id.Event{}) { // an earlier command has sent it
 		return nil
 	}
+	if s.text != "" || strings.Contains(text, "@here") { // piped text is a program's, in which names are not meant
+		for note := range strings.Lines(s.to.Note()) {
+			if err := s.warn(strings.TrimSpace(note)); err != nil {
+				return err
+			}
+		}
+	}
 	if s.sent++; !s.json {
 		return nil
 	}
-	var said history.Message
-	kept := false
-	c.Host.View(func(st *fsm.State) { said, kept = host.Message(st, s.place, at) })
-	if !kept { // the history is so short that it is gone
-		return nil
+	said, kept := c.Client.Past().Find(s.place, at)
+	if !kept { // the room keeps nothing, or little
+		said.ID, said.From, said.Nick, said.Text = at, c.Client.Identity(), s.to.Name(), text
+		c.Host.View(func(st *fsm.State) { said.Wall = st.Clock() })
 	}
-	return c.writeJSON(record.OfMessage(s.place, said))
+	return c.writeJSON(host.Quoted(c.Client, s.place, record.OfMessage(s.place, said.Message)))
 }
 
 // warn writes a warning, once for the command.
@@ -259,7 +266,7 @@ func (s *sending) wait(d time.Duration, reason string) error {
 }
 
 func (s *sending) waitInSlowMode(_ context.Context, d time.Duration) error {
-	if err := s.wait(d, s.place+" is in slow mode, so messages wait for their turn. Ctrl-C gives up."); err != nil {
+	if err := s.wait(d, s.session.c.Text("%s is in slow mode, so messages wait for their turn. Ctrl-C gives up.", s.place)); err != nil {
 		return err
 	}
 	return s.session.open()
@@ -279,6 +286,13 @@ func (c command) enters(slash string) int {
 		if err := s.open(); err != nil {
 			return err
 		}
-		return s.NewSender("", nil).Run(c.ctx, slash+" "+name)
+		to := s.NewSender("", nil)
+		if err := to.Run(c.ctx, slash+" "+name); err != nil || to.Note == nil || slash != "/join" {
+			return err
+		}
+		if note := to.Note(); note != "" { // the room is new
+			fmt.Fprintln(s.c.Err, "moniker:", note)
+		}
+		return nil
 	}))
 }

@@ -1,18 +1,21 @@
 package exec
 
 import (
+	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/spf13/pflag"
 
 	"moniker/sshfront/internal/words"
+	"moniker/sshfront/record"
 )
 
 // sendLine is the command line of send.
 type sendLine struct {
 	lines, json, markdown bool
 	id                    string
+	reply                 record.ID
 	place                 string
 	text                  string // as it was typed; empty if the text is piped in
 }
@@ -21,6 +24,7 @@ func (l *sendLine) define(f *pflag.FlagSet) {
 	f.BoolVar(&l.lines, "lines", false, "make each line a message of its own")
 	f.BoolVar(&l.markdown, "markdown", false, "draw piped text with its markup, as TEXT is")
 	f.StringVar(&l.id, "id", "", "if a command with the same `ID` was interrupted, send only what is missing")
+	f.TextVar(&l.reply, "reply", record.ID{}, "make the first message a reply to the message `ID`, as --json shows it")
 	f.BoolVar(&l.json, "json", false, "print each message as a JSON object on a line")
 }
 
@@ -35,9 +39,10 @@ func readSendLine(c command) (l sendLine, exit int, ok bool) {
 	case !ok:
 		return l, exit, false
 	case len(args) == 0:
-		return l, c.misused("send needs a ROOM. In a shell, write it without the #, or in quotes.\n%s", c.entry.usage()), false
-	case onlyOptions(c.flags(new(sendLine).define), text):
-		return l, c.misused("%q would be the text, because options stand before ROOM. To say it, pipe it in.\n%s", text, c.entry.usage()), false
+		return l, c.misused("send needs a ROOM. In a shell, write it without the #, or in quotes.\n%s", c.usage(c.entry)), false
+	case !slices.Contains(c.args, "--") && misplacesOption(c.flags(new(sendLine).define), text):
+		return l, c.misused("%.40q would be the text, because options stand before ROOM. Move the option there. To say it, write -- before ROOM, or pipe it in.\n%s",
+			text, c.usage(c.entry)), false
 	case text == "" || text == "-":
 		l.text = ""
 	}
@@ -70,16 +75,10 @@ func cutBeforeText(flags *pflag.FlagSet, line string) (args []string, text strin
 	return args, text, nil
 }
 
-// onlyOptions reports whether a text is nothing but options, with or without a -.
-func onlyOptions(flags *pflag.FlagSet, text string) bool {
-	if text == "-" || !strings.HasPrefix(text, "-") {
-		return false
-	}
-	args, err := words.Split(text)
-	if err != nil {
-		return false
-	}
-	flags.BoolP("help", "h", false, "")
-	err = flags.Parse(append(args, "-")) // it is the value of an option that lacks one
-	return err == nil && flags.NFlag() > 0 && strings.Trim(strings.Join(flags.Args(), ""), "-") == ""
+// misplacesOption reports whether a text begins with one of some options, also after - or --, or asks for help.
+func misplacesOption(flags *pflag.FlagSet, text string) bool {
+	word := words.Trim(strings.TrimPrefix(strings.TrimPrefix(text, "-- "), "- "))
+	word = word[:strings.IndexFunc(word+"=", func(r rune) bool { return r == '=' || words.IsBlank(r) })]
+	name, is := strings.CutPrefix(word, "--")
+	return is && flags.Lookup(name) != nil || text == "-h" || text == "--help"
 }

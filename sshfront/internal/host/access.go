@@ -10,19 +10,10 @@ import (
 	"moniker/fsm/turn"
 )
 
-// mayRead is the rule for reading: a user reads their own conversations, and the rooms that they
-// are in.
-func mayRead(who id.Identity, place string, inRoom bool) bool {
-	if one, other, private := room.Partners(place); private {
-		return one == who || other == who
-	}
-	return inRoom
-}
-
 // Reads reports whether the client may read a place, by the state st: a room that its user is in, or
 // a conversation of its user. NotAllowed reports whether it may still be here.
 func (c *Client) Reads(st *fsm.State, place string) bool {
-	return mayRead(c.who, place, st.Rooms().In(place, c.who))
+	return room.MayRead(c.who, place, st.Rooms().In(place, c.who))
 }
 
 // Access caches the places that the newest applied state lets a session read and write.
@@ -65,7 +56,15 @@ func Joined(st *fsm.State, place string, who id.Identity) id.Event {
 
 // Reads reports whether the user may read a place.
 func (a *Access) Reads(place string) bool {
-	return a.Live && mayRead(a.who, place, slices.Contains(a.Rooms, place))
+	return a.Live && room.MayRead(a.who, place, slices.Contains(a.Rooms, place))
+}
+
+// Joined returns the event by which the user joined a room. It is zero if they are not in it.
+func (a *Access) Joined(place string) id.Event {
+	if i := slices.Index(a.Rooms, place); i >= 0 {
+		return a.since[i]
+	}
+	return id.Event{}
 }
 
 // beforeJoining reports whether an event is of a room that the user has joined only after it. Names

@@ -13,6 +13,7 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/gate"
 	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/lang"
 )
 
 // Way is how a user comes in.
@@ -35,27 +36,28 @@ type Attachment struct {
 
 	client   *Client
 	way      Way
-	onSeat   func()
 	seat     atomic.Pointer[Seat]
 	name     lease.Nick // as the user knows it; zero while the session has none
 	listener listener
-	reading  bool // there is a Reader, so messages wake the listener
-	waiting  bool // the next line is counted as held back
-	turned   bool // the client is counted as turned away
+	reading  bool   // there is a Reader, so messages wake the listener
+	place    string // see Reader.LookAt
+	waiting  bool   // the next line is counted as held back
+	turned   bool   // the client is counted as turned away
 }
 
 // Attach returns an attachment without a name for the client, which is identified. onSeat is
 // called when the seat or the health of the node has changed, and onEvents when there may be events
-// for the user. Neither may block. The caller calls Close.
+// for the user and the session has called Await. Neither may block. The caller calls Close.
 func (c *Client) Attach(way Way, onSeat, onEvents func()) *Attachment {
-	a := &Attachment{client: c, way: way, onSeat: onSeat, listener: listener{wake: onEvents}}
+	a := &Attachment{client: c, way: way}
+	a.listener.onSeat, a.listener.onEvents = onSeat, onEvents
 	a.Reopen()
 	return a
 }
 
 // AttachOn is Attach for a bot whose seat the caller has opened, and leaves.
 func (c *Client) AttachOn(seat Seat) *Attachment {
-	a := &Attachment{client: c, way: Bot, listener: listener{wake: func() {}}}
+	a := &Attachment{client: c, way: Bot}
 	a.seat.Store(&seat)
 	return a
 }
@@ -69,7 +71,7 @@ type programSeat interface {
 // Reopen takes a new seat for the identity that the client has now. The caller has left the old one.
 func (a *Attachment) Reopen() {
 	c := a.client
-	seat := c.host.Cluster.Open(c.who, c.key, a.onSeat)
+	seat := c.host.Cluster.Open(c.who, c.key, func() { c.host.audience.waker.seatChanged(&a.listener.sleeper) })
 	if from, ok := gate.AddressOf(c.addr); ok {
 		seat.From(from.String())
 	}
@@ -167,12 +169,46 @@ func (a *Attachment) StopListening() { a.client.host.audience.leave(&a.listener)
 func (a *Attachment) Look() {
 	c, session := a.client, a.Seat().Holds().Session
 	c.host.View(func(st *fsm.State) { a.Access.load(st, c, session) })
-	var rooms []string
-	if a.reading {
-		rooms = a.Access.Rooms
-	}
-	c.host.audience.listen(&a.listener, c.who, rooms, a.way == Bot)
+	a.listen()
 }
+
+// listen puts the session into the groups whose events it needs.
+func (a *Attachment) listen() {
+	who := a.client.who
+	groups := append(make([]group, 0, 8), group{}, userGroup(who))
+	terminal := a.way == Terminal || a.way == Pipe
+	if a.reading {
+		for _, name := range a.Access.Rooms {
+			if terminal || a.place == "" || a.place == name {
+				groups = append(groups, group{ofMessages, name})
+			}
+			switch {
+			case terminal && a.place == name:
+				groups = append(groups, group{ofScreen, name})
+			case a.way == Bot || a.place == name:
+				groups = append(groups, group{ofRecords, name})
+			}
+		}
+	}
+	if partner, private := chat.Partner(a.place, who); private && terminal {
+		groups = append(groups, group{ofScreen, string(partner)})
+	}
+	if a.way == Bot {
+		groups = append(groups, group{of: ofLogins})
+	}
+	a.client.host.audience.listen(&a.listener, groups)
+}
+
+// Await reports that the session is about to wait for onEvents and onSeat. Only a few sessions of a node are woken
+// at once, and each counts until it calls Await or Yield.
+func (a *Attachment) Await() { a.client.host.audience.waker.release(&a.listener.sleeper, true) }
+
+// Yield lets another session be woken. The session calls it before it waits for its client, or does long work.
+// The methods of this package that wait for the cluster or the archive do so themselves.
+func (a *Attachment) Yield() { a.client.host.audience.waker.release(&a.listener.sleeper, false) }
+
+// Again has onEvents called after the next Await, for a session that has more events to read.
+func (a *Attachment) Again() { a.client.host.audience.waker.call([]*sleeper{&a.listener.sleeper}) }
 
 // Wait returns when the user may make one more request. If that is now, it returns zero and counts
 // the request.
@@ -208,18 +244,24 @@ func (a *Attachment) Propose(line string, build Build, done func(fsm.Answer, err
 // Call returns what a slash command may know of the session, if it is typed in a place.
 func (a *Attachment) Call(place string) chat.Call {
 	c := a.client
-	return chat.Call{Who: c.who, Key: c.key, Nick: a.name, Place: place, Room: place, View: c.host.Cluster.View, Self: c.host.NodeName}
+	return chat.Call{
+		Who: c.who, Key: c.key, Nick: a.name, Place: place, Room: place, Lang: c.Lang(),
+		View: c.host.Cluster.View, Archive: archiveOf(c.host, c.who), Self: c.host.NodeName,
+	}
 }
 
-// Texts returns the user as the reader of texts, in English and UTC.
+// Texts returns the user as the reader of texts, in the client's language and in UTC.
 func (a *Attachment) Texts() texts.User {
 	c := a.client
-	u := texts.User{View: c.host.Cluster.View, Node: c.host.NodeName, Who: c.who, Key: c.key, Name: a.name}
+	u := texts.User{View: c.host.Cluster.View, Node: c.host.NodeName, Who: c.who, Key: c.key, Name: a.name, Lang: c.Lang()}
 	if h := a.Seat().Holds(); h.Attached {
 		u.Held = h.Nick
 	}
 	return u
 }
+
+// SetLang is Client.SetLang.
+func (a *Attachment) SetLang(l lang.Lang) { a.client.SetLang(l) }
 
 // Log logs what the user did, or what happened to their session.
 func (a *Attachment) Log(what string, more ...any) {
@@ -241,6 +283,7 @@ const (
 	Ended                        // by an operator, or because the user has too many sessions
 	NameRefused                  // End.Code has the refusal
 	Unreachable                  // the node has no answer from the others
+	Erased                       // the user was erased
 )
 
 // End is the reason for which a session has ended, or could not begin.
@@ -268,15 +311,17 @@ func (e *End) Unwrap() error {
 // the state has no reason. Then the session is live, or the node has lost its lease and attaches
 // it again.
 func (a *Attachment) WhyEnded() *End {
-	c, session := a.client, a.Seat().Holds().Session
+	c, holds := a.client, a.Seat().Holds()
 	var v verdict
 	var why turn.Why
-	open := false
+	open, erased := false, false
 	c.host.View(func(st *fsm.State) {
-		v, why = c.judge(st), endOf(st, c.who, session, a.name.Key)
-		_, open = st.Lease().Session(session)
+		v, why, erased = c.judge(st), endOf(st, c.who, holds.Session, a.name.Key), st.Forgotten(c.who, holds.Token)
+		_, open = st.Lease().Session(holds.Session)
 	})
 	switch {
+	case erased:
+		return a.erased()
 	case v.removed:
 		return &End{Cause: KeyRemoved, Text: a.Texts().SessionEnded(turn.KeyGone), because: v.rule()}
 	case v.who != c.who:
@@ -289,6 +334,20 @@ func (a *Attachment) WhyEnded() *End {
 		return nil
 	}
 	return &End{Cause: Ended, Text: a.Texts().SessionEnded(why), because: because}
+}
+
+// ErasedSince returns an end if the user was erased after the last event that a client has seen, and else nil.
+// A client that comes back by itself must not make the user again.
+func (a *Attachment) ErasedSince(seen id.Event) *End {
+	erased := false
+	if a.client.host.View(func(st *fsm.State) { erased = st.ForgottenSince(a.client.who, seen) }); erased {
+		return a.erased()
+	}
+	return nil
+}
+
+func (a *Attachment) erased() *End {
+	return &End{Cause: Erased, Text: a.Texts().SessionEnded(turn.Erased), because: "erased"}
 }
 
 // TurnAway counts and logs, once, that a rule of admission keeps the client out.

@@ -4,60 +4,32 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"moniker/fsm/id"
-	"moniker/fsm/room"
 	"moniker/fsm/turn"
 )
 
-// audience wakes only the sessions that an event may concern, and lets the others skip it. So a
-// message costs as much as its room is large, and a login does not cost each session of the node.
-// The audience only saves work. What a user may see is decided by Access.
+// A group rests after it was woken, so that its sessions show the events of that time in one write.
+const (
+	minResting     = 100 // sessions; a smaller group does not rest
+	restPerSession = 250 * time.Microsecond
+	maxRest        = 100 * time.Millisecond
+)
+
+// audience wakes only the sessions on the route of an event, and lets the others skip it. So a message costs as much
+// as its room is large, and a login does not cost each session of the node.
 //
 // Its goroutine runs while it has listeners. Its methods are safe for concurrent use.
 type audience struct {
 	cluster Cluster
+	routes  routes
+	waker   waker
 	sorted  atomic.Uint64 // the cursor of the feed up to which listeners know of their events
 
 	mu     sync.Mutex
 	groups map[group]map[*listener]struct{}
 	stop   chan struct{} // ends the goroutine
-}
-
-// group is the sessions of the members of a room, or those of one user, or the bots. The zero group
-// has all sessions.
-type group struct {
-	room string
-	user id.Identity
-	bots bool // they get every login and logout
-}
-
-// concerned calls add with each group that an event may concern. That is all sessions, unless the event is
-// frequent, and neither shown to the others nor changes their access.
-func (a *audience) concerned(e *turn.Event, add func(group)) {
-	forOthers := true
-	switch e.Kind {
-	case turn.Said, turn.Amended, turn.Reacted, turn.Unreacted:
-		if one, other, private := room.Partners(e.Place); private {
-			add(group{user: one})
-			add(group{user: other})
-		} else {
-			add(group{room: e.Place})
-		}
-		return
-	case turn.Detached, turn.PresenceChanged:
-		forOthers = false
-	case turn.Attached:
-		forOthers = BeginsPresence(a.cluster.View, e)
-	case turn.Graced:
-		forOthers = EndsPresence(e)
-	}
-	if forOthers {
-		add(group{})
-	} else {
-		add(group{user: e.Identity})
-		add(group{bots: true})
-	}
 }
 
 // span is the events between two cursors of the feed. The zero span has none.
@@ -73,7 +45,7 @@ func (s span) with(more span) span {
 
 // listener is a session in the audience.
 type listener struct {
-	wake   func()
+	sleeper
 	groups []group // that it is in; only its session changes them
 
 	mu     sync.Mutex
@@ -82,9 +54,13 @@ type listener struct {
 
 func (l *listener) note(events span) {
 	l.mu.Lock()
+	defer l.mu.Unlock()
 	l.unread = l.unread.with(events)
-	l.mu.Unlock()
-	l.wake()
+}
+
+// inAny reports whether the listener is in one of some groups.
+func (l *listener) inAny(groups []group) bool {
+	return slices.ContainsFunc(groups, func(g group) bool { return slices.Contains(l.groups, g) })
 }
 
 // skip returns the cursor at which a listener continues that has read up to at.
@@ -99,23 +75,36 @@ func (a *audience) skip(l *listener, at uint64) uint64 {
 	return max(at, sorted)
 }
 
-// listen puts a listener into the groups of a user and of their rooms, and into no others.
-func (a *audience) listen(l *listener, who id.Identity, rooms []string, bot bool) {
-	groups := append(make([]group, 0, 8), group{}, group{user: who})
-	if bot {
-		groups = append(groups, group{bots: true})
-	}
-	for _, name := range rooms {
-		groups = append(groups, group{room: name})
-	}
+// reread makes a listener skip none of the present events after a cursor, and wakes it.
+func (a *audience) reread(l *listener, from uint64) {
+	l.note(span{from, a.cluster.Feed().Head()})
+	a.waker.call([]*sleeper{&l.sleeper})
+}
+
+// listen puts a listener into some groups, and into no others. An event that gives a session a new interest is on
+// its old routes. So only the events from the first unread one on may have been sorted for the wrong groups.
+func (a *audience) listen(l *listener, groups []group) {
 	if !slices.Equal(groups, l.groups) {
+		from := a.skip(l, 0)
 		a.move(l, slices.Clone(groups))
-		l.note(span{0, a.cluster.Feed().Head()}) // these were sorted for its old groups
+		a.reread(l, from)
 	}
 }
 
 // leave takes a listener out of all groups.
-func (a *audience) leave(l *listener) { a.move(l, nil) }
+func (a *audience) leave(l *listener) {
+	a.waker.release(&l.sleeper, false)
+	a.listen(l, nil)
+}
+
+// yield takes the slots from the sessions of a user.
+func (a *audience) yield(who id.Identity) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for l := range a.groups[userGroup(who)] {
+		a.waker.takeBack(&l.sleeper)
+	}
+}
 
 func (a *audience) move(l *listener, to []group) {
 	a.mu.Lock()
@@ -142,15 +131,32 @@ func (a *audience) move(l *listener, to []group) {
 	}
 }
 
+// pending has the groups that rest, or that have events of which their listeners do not know.
+type pending map[group]struct {
+	events span
+	rests  time.Time // until then
+}
+
+func (p pending) add(g group, events span) {
+	of := p[g]
+	of.events = of.events.with(events)
+	p[g] = of
+}
+
 // run sorts the events after a cursor, until stop is closed.
 func (a *audience) run(at uint64, stop <-chan struct{}) {
-	feed, more := a.cluster.Feed(), NewSignal()
+	feed, more, groups := a.cluster.Feed(), NewSignal(), pending{}
 	defer feed.Watch(more.Raise)()
+	rested := time.AfterFunc(maxRest, more.Raise)
+	defer rested.Stop()
 	for {
-		if events, next, skipped := feed.Next(at, maxEvents); next > at {
-			a.sort(events, span{at, next}, skipped > 0)
-			at = next
+		events, next, skipped := feed.Next(at, maxEvents)
+		a.sort(groups, events, span{at, next}, skipped > 0)
+		if at = next; len(events) == maxEvents {
 			more.Raise()
+		}
+		if rest := a.wake(groups, at, time.Now()); rest > 0 {
+			rested.Reset(rest)
 		}
 		select {
 		case <-more:
@@ -160,25 +166,50 @@ func (a *audience) run(at uint64, stop <-chan struct{}) {
 	}
 }
 
-// sort wakes the listeners that events concern. The events are the last ones of all, and lost
-// reports that the feed no longer has the others.
-func (a *audience) sort(events []turn.Event, all span, lost bool) {
-	spans := map[group]span{}
+// sort adds events to the groups on their routes. The events are the last ones of all, and lost reports that the
+// feed no longer has the others.
+func (a *audience) sort(groups pending, events []turn.Event, all span, lost bool) {
 	if lost {
-		spans[group{}] = all
+		groups.add(group{}, all)
 	}
 	for i := range events {
 		at := all.to - uint64(len(events)-i)
-		a.concerned(&events[i], func(g group) { spans[g] = spans[g].with(span{at, at + 1}) })
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for g, theirs := range spans {
-		for l := range a.groups[g] {
-			l.note(theirs)
+		for _, g := range a.routes.of(&events[i], at) {
+			groups.add(g, span{at, at + 1})
 		}
 	}
-	a.sorted.Store(all.to)
+}
+
+// wake wakes the groups that have events and do not rest. All events before the cursor sorted are in groups. It returns
+// after what time it must be called again, or zero.
+func (a *audience) wake(groups pending, sorted uint64, now time.Time) (again time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for g, p := range groups {
+		rest := p.rests.Sub(now)
+		switch n := len(a.groups[g]); {
+		case p.events == span{} && rest > 0:
+		case p.events == span{} || n == 0:
+			delete(groups, g)
+		case rest > 0:
+			if sorted = min(sorted, p.events.from); again == 0 || rest < again {
+				again = rest
+			}
+		default:
+			all := make([]*sleeper, 0, n)
+			for l := range a.groups[g] {
+				l.note(p.events)
+				all = append(all, &l.sleeper)
+			}
+			a.waker.call(all)
+			if p.events = (span{}); n >= minResting {
+				p.rests = now.Add(min(time.Duration(n)*restPerSession, maxRest))
+			}
+			groups[g] = p
+		}
+	}
+	a.sorted.Store(sorted)
+	return again
 }
 
 // Signal wakes one goroutine, once for any number of calls of Raise.

@@ -6,181 +6,197 @@ import (
 	"slices"
 
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
-	"moniker/fsm/room"
-	"moniker/fsm/turn"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/past"
+	"moniker/sshfront/lang"
 )
 
-// pageBytes is how much text a page of a backlog has, unless its last message is longer.
-const pageBytes = 32 << 10
+const (
+	pageBytes = 32 << 10 // of text in a page of a backlog, unless its last message is longer
+	scanRows  = 16384    // in a page of which few messages or none are sent
+	scanBytes = 2 << 20
+)
 
 // ErrClosed means that the user may not read a place, or not any more.
 var ErrClosed = errors.New("the place is closed to the user")
 
-// Backlog gives a client the messages that the history had at one moment, in their order. Each page
-// is checked against the newest state, because a client can take hours to read. It needs no session.
+// Range is the messages that a client asks for. A zero bound is open.
+type Range struct {
+	After, Before id.Event // both are left out
+	Since, Until  id.Wall  // from Since on, before Until
+	Last          int      // only so many of the newest; math.MaxInt for all
+}
+
+// Backlog gives a client the messages up to one moment, in their order. Each page is read when it is asked
+// for, because a client can take hours. It needs no session.
 type Backlog struct {
-	End  Position // where a Reader continues after it
-	Gaps []Gap    // the places whose history may not reach back to the event that was asked for
+	End Position // where a Reader continues after it
 
 	client *Client
-	only   bool // it is of one place
-	places []placeLog
+	place  string                   // empty if it is of all places
+	query  archival.Query           // for the next page
+	sieve  func(*archival.Row) bool // takes few of the rows; nil takes all
+	dense  bool                     // the sieve has taken many of the last page
+	done   bool
+
+	// While it is not known where the last messages begin, seek is how many of them are still to be found.
+	seek    int
+	seeking id.Event // they are before this event
+
+	thin    bool              // most deleted messages are left out
+	thinner past.Thinner      // decides which
+	deleted map[id.Event]bool // those that it has kept while seeking; nil without that
+
+	gaps     bool                // they are reported
+	reported map[string]id.Event // the floor of each place up to which one is
+	partial  bool                // it is reported that the node cannot read all
 }
 
 // Gap reports that messages of a place may be missing before the oldest one that is kept.
 type Gap struct {
-	Place  string
+	Place  string          // empty for all places
 	Oldest history.Message // only its ID and Wall are set; zero if no message is kept
-}
-
-// placeLog is the part of a place's history that is not read yet. It shares memory with the state.
-type placeLog struct {
-	place string
-	rest  []history.Message
-}
-
-// Conversations returns the conversations that a user has messages in.
-func Conversations(st *fsm.State, who id.Identity) (all []string) {
-	for _, place := range st.Rooms().Reads(who) {
-		if _, _, private := room.Partners(place); private {
-			all = append(all, place)
-		}
-	}
-	return all
-}
-
-// Last returns a backlog of the last n messages of a place.
-func (c *Client) Last(place string, n int) *Backlog {
-	b := &Backlog{client: c, only: true}
-	c.host.View(func(st *fsm.State) {
-		b.End, b.places = c.host.PositionOf(st), []placeLog{{place: place}}
-		if c.Reads(st, place) {
-			b.places[0].rest = chat.LastHeard(st, c.who, place, n)
-		}
-	})
-	return b
-}
-
-// After returns a backlog of the messages after an event: the last n of a place, or all of all the
-// user's places if place is "".
-func (c *Client) After(place string, after id.Event, n int) *Backlog {
-	b := &Backlog{client: c, only: place != ""}
-	starts := map[string]start{}
-	c.host.View(func(st *fsm.State) {
-		if b.End = c.host.PositionOf(st); after.After(b.End.Event) { // this node is behind the client's last one
-			b.End.Event = after
-		}
-		places := []string{place}
-		if !b.only {
-			places = slices.Concat(st.Rooms().Of(c.who), Conversations(st, c.who))
-		}
-		for _, place := range places {
-			log := placeLog{place: place}
-			if c.Reads(st, place) {
-				log.rest = st.History().After(place, after)
-				if len(log.rest) == len(st.History().Last(place, math.MaxInt)) { // else it has an older message
-					starts[place] = startOf(log.rest, Joined(st, place, c.who))
-				}
-			}
-			if b.only && n < len(log.rest) {
-				log.rest = chat.Heard(st, c.who, log.rest)
-				log.rest = log.rest[max(0, len(log.rest)-n):]
-			}
-			b.places = append(b.places, log)
-		}
-	})
-	missing := missingIn(c.host.Cluster.Feed(), after, b.End.Cursor, starts)
-	for _, log := range b.places {
-		if missing[log.place] {
-			b.Gaps = append(b.Gaps, Gap{log.place, starts[log.place].oldest})
-		}
-	}
-	return b
-}
-
-// start is where the history of a place begins, and when the user joined it.
-type start struct {
-	oldest history.Message
-	joined id.Event
-}
-
-func startOf(kept []history.Message, joined id.Event) start {
-	s := start{joined: joined}
-	if len(kept) > 0 {
-		s.oldest = history.Message{ID: kept[0].ID, Wall: kept[0].Wall}
-	}
-	return s
-}
-
-// missingIn returns the places that may have had messages for the user between an event and the
-// start of their history. If the feed reaches back to the event, it shows which had.
-func missingIn(feed Feed, after id.Event, head uint64, starts map[string]start) map[string]bool {
-	missing := map[string]bool{}
-	at, whole := feed.Since(after)
-	for whole && at < head && len(starts) > 0 {
-		events, next, lost := feed.Next(at, int(min(head-at, maxEvents)))
-		at, whole = next, lost == 0 && len(events) > 0
-		for i := range events {
-			e := &events[i]
-			if s, open := starts[e.Place]; open && e.Kind == turn.Said && e.ID.After(s.joined) {
-				missing[e.Place] = missing[e.Place] || s.oldest.ID == (id.Event{}) || s.oldest.ID.After(e.ID)
-			}
-		}
-	}
-	for place, s := range starts {
-		missing[place] = missing[place] || !whole && s.oldest.ID != id.Event{}
-	}
-	return missing
 }
 
 // Page is the next messages of a backlog, with their present texts. A deleted one has none.
 type Page struct {
+	Gaps     []Gap        // before Messages
+	Partial  *lang.Phrase // why messages may be missing that are still kept; nil if none are
 	Messages []chat.Said
-	Dropped  int // messages among them that the history has dropped since the backlog began
 }
 
-// Next returns the next page, and reports false after the last one. The error is ErrClosed if the
-// client may not stay, or if the backlog is of one place and that is closed to it.
+// Backlog returns the messages of a place, or of all the user's places if place is "". Unless they are asked
+// for after an event, most deleted ones are left out.
+func (c *Client) Backlog(place string, r Range) *Backlog {
+	b := &Backlog{client: c, place: place, done: r.Last == 0, reported: map[string]id.Event{}}
+	b.thin, b.gaps = r.After == id.Event{}, r.After != id.Event{} || r.Since != 0
+	c.host.View(func(st *fsm.State) { b.End = c.host.PositionOf(st) })
+	if end := past.Next(b.End.Event); r.Before == (id.Event{}) || r.Before.After(end) {
+		r.Before = end
+	}
+	b.done = b.done || !r.Before.After(r.After)
+	b.End.Event = past.Later(b.End.Event, r.After) // this node may be behind the client's last one
+	b.query = archival.Query{
+		Spans: past.In(place), Everywhere: place == "", After: r.After, Before: r.Before, Since: r.Since, Until: r.Until,
+		Forward: true, Limit: maxEvents, Bytes: pageBytes,
+	}
+	if r.Last != math.MaxInt {
+		b.seek, b.seeking, b.deleted = r.Last, r.Before, map[id.Event]bool{}
+	}
+	return b
+}
+
+// Next returns the next page, and reports false after the last one. The work for a page is bounded, so it may
+// be empty. The error is ErrClosed if the client may not stay, or if the backlog is of one place and that is
+// closed to it.
 func (b *Backlog) Next() (p Page, more bool, err error) {
-	var next []chat.Said
-	for size := 0; size < pageBytes && len(next) < maxEvents; {
-		log := b.earliest()
-		if log == nil {
-			break
-		}
-		next = append(next, chat.Said{Place: log.place, Message: log.rest[0]})
-		size += len(log.rest[0].Text)
-		log.rest = log.rest[1:]
+	if more = !b.done; more && b.seek > 0 {
+		b.findStart()
+	}
+	if more && b.seek == 0 {
+		p = b.read()
 	}
 	c := b.client
 	c.host.View(func(st *fsm.State) {
-		if v := c.judge(st); !v.stays() || v.who != c.who || b.only && !c.Reads(st, b.places[0].place) {
-			err = ErrClosed
-			return
-		}
-		own := st.Profiles().Of(c.who)
-		for _, was := range next {
-			switch m, kept := Message(st, was.Place, was.ID); {
-			case !c.Reads(st, was.Place) || own.Ignoring(was.From):
-			case kept:
-				p.Messages = append(p.Messages, chat.Said{Place: was.Place, Message: m})
-			default:
-				p.Dropped++
-			}
+		if v := c.judge(st); !v.stays() || v.who != c.who || b.place != "" && !c.Reads(st, b.place) {
+			p, more, err = Page{}, false, ErrClosed
 		}
 	})
-	return p, len(next) > 0 && err == nil, err
+	return p, more, err
 }
 
-// earliest returns the place with the oldest message that is not read yet, or nil.
-func (b *Backlog) earliest() (first *placeLog) {
-	for i := range b.places {
-		if log := &b.places[i]; len(log.rest) > 0 && (first == nil || first.rest[0].ID.After(log.rest[0].ID)) {
-			first = log
+// Done reports whether the last page has been read.
+func (b *Backlog) Done() bool { return b.done }
+
+// findStart looks at a page of messages for the first of the last ones.
+func (b *Backlog) findStart() {
+	q := b.query
+	q.Forward, q.Before, q.Limit, q.Bytes = false, b.seeking, scanRows, scanBytes
+	if b.sieve == nil {
+		q.Limit = min(scanRows, b.seek+len(b.deleted)*maxEvents)
+	}
+	p := b.client.Past().Collect(q)
+	for i := range p.Rows {
+		row := &p.Rows[i]
+		if b.thin && !b.thinner.Keeps(&row.Message) || b.sieve != nil && !b.sieve(row) {
+			continue
+		}
+		if b.thin && row.Deleted() {
+			b.deleted[row.ID] = true
+		}
+		if b.seek--; b.seek == 0 {
+			b.query.After = archival.Previous(row.ID)
+			return
 		}
 	}
-	return first
+	if b.seeking = p.Next; !p.More() {
+		b.seek = 0
+	}
+}
+
+// takes reports whether the next row is sent.
+func (b *Backlog) takes(row *archival.Row) bool {
+	switch {
+	case b.sieve != nil:
+		return b.sieve(row)
+	case b.thin && b.deleted == nil:
+		return b.thinner.Keeps(&row.Message)
+	}
+	return !b.thin || !row.Deleted() || b.deleted[row.ID]
+}
+
+func (b *Backlog) read() (p Page) {
+	q := b.query
+	if b.sieve != nil && !b.dense {
+		q.Limit, q.Bytes = scanRows, scanBytes
+	}
+	found := b.client.Past().Collect(q)
+	if found.Partial() && !b.partial {
+		p.Partial, b.partial = found.Note(), true
+	}
+	if b.gaps {
+		p.Gaps = b.newGaps(found)
+	}
+	i := 0
+	for size := 0; i < len(found.Rows); i++ {
+		if size >= pageBytes || len(p.Messages) == maxEvents {
+			found.Next = found.Rows[i-1].ID
+			break
+		}
+		if row := &found.Rows[i]; b.takes(row) {
+			p.Messages, size = append(p.Messages, chat.Said{Place: row.Place, Message: row.Message}), size+len(row.Text)
+		}
+	}
+	b.query, b.done, b.dense = b.query.Continued(found.Page), !found.More(), len(p.Messages)*8 > i
+	b.gaps = b.gaps || !b.done // what expires from here on is missing in the middle
+	return p
+}
+
+// newGaps returns the gaps of a page that no earlier page has had.
+func (b *Backlog) newGaps(found past.Page) (all []Gap) {
+	reader := b.client.Past()
+	reader.Ignored = true
+	slices.SortFunc(found.Floors, func(x, y archival.Floor) int { return y.Through.Compare(x.Through) })
+	for _, f := range found.Floors {
+		if b.place != "" {
+			f.Place = b.place
+		}
+		if !f.Through.After(b.reported[f.Place]) {
+			continue
+		}
+		b.reported[f.Place] = f.Through
+		gap := Gap{Place: f.Place}
+		if f.Place == "" {
+			gap.Oldest, _ = reader.Begins(archival.Previous(f.Through), 0)
+		} else if p := reader.Collect(archival.Query{Spans: past.In(f.Place), After: f.Through, Forward: true, Limit: 1}); len(p.Rows) > 0 {
+			gap.Oldest = history.Message{ID: p.Rows[0].ID, Wall: p.Rows[0].Wall}
+		}
+		if gap.Oldest.Wall == 0 || gap.Oldest.Wall > b.query.Since {
+			all = append(all, gap)
+		}
+	}
+	return all
 }

@@ -14,7 +14,9 @@ import (
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/gate"
+	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/lang"
 )
 
 // Client is who is at the other end of an authenticated connection. It belongs to the
@@ -26,7 +28,8 @@ type Client struct {
 	who    id.Identity    // whose key it was at the last call of Identify
 	user   string         // the name that the client logged in with
 	addr   net.Addr
-	listed atomic.Bool // the user was on the allowlist, or an operator, when it last let them in
+	listed atomic.Bool  // the user was on the allowlist, or an operator, when it last let them in
+	lang   atomic.Value // of lang.Lang
 
 	// Bare is the key in the certificate that Key returns the fingerprint of, and "" if that is
 	// a key's. The next session makes it a key of the user's.
@@ -44,8 +47,22 @@ func (c *Client) Key() id.Fingerprint { return c.key }
 // User returns the name that the client logged in with, as it was typed.
 func (c *Client) User() string { return c.user }
 
+// SetLang sets the language of the client's refusals. They are English before.
+func (c *Client) SetLang(l lang.Lang) { c.lang.Store(l) }
+
+// Lang returns the language of the client's refusals.
+func (c *Client) Lang() lang.Lang {
+	l, _ := c.lang.Load().(lang.Lang)
+	return l
+}
+
 // Identity returns whose key it was at the last call of Identify.
 func (c *Client) Identity() id.Identity { return c.who }
+
+// Past returns the reader of the user's old messages.
+func (c *Client) Past() past.Reader {
+	return past.Reader{View: c.host.View, Archive: archiveOf(c.host, c.who), Who: c.who}
+}
 
 // Identify looks up whose key it is now. It reports false if its owner removed the key, so
 // that it lets no client in.
@@ -129,7 +146,7 @@ func (c *Client) NotAdmitted() string {
 }
 
 func (c *Client) whyNotAdmitted(v verdict) string {
-	u := texts.User{Key: c.key}
+	u := texts.User{Key: c.key, Lang: c.Lang()}
 	switch {
 	case !v.stays():
 		return c.whyNotAllowed(v)
@@ -150,11 +167,11 @@ func (c *Client) NotAllowed() string { return c.whyNotAllowed(c.verdict()) }
 func (c *Client) whyNotAllowed(v verdict) string {
 	switch {
 	case v.removed:
-		return "this key was removed, and cannot log in any more.\n  your key   " + string(c.key)
+		return c.Lang().Text("this key was removed, and cannot log in any more.") + "\n" + c.Lang().Text("  your key   %s", c.key)
 	case v.banned:
-		return v.banText()
+		return v.banText(c.Lang())
 	case v.delisted:
-		return texts.User{Key: c.key}.NotListed()
+		return texts.User{Key: c.key, Lang: c.Lang()}.NotListed()
 	}
 	return ""
 }
@@ -162,18 +179,18 @@ func (c *Client) whyNotAllowed(v verdict) string {
 // Banned returns by which ban the client is kept out, of its user or of its network, or "".
 func (c *Client) Banned() string {
 	v := c.verdict()
-	return v.banText()
+	return v.banText(c.Lang())
 }
 
-func (v *verdict) banText() string {
+func (v *verdict) banText(l lang.Lang) string {
 	if !v.banned {
 		return ""
 	}
-	text := "You are banned from this cluster"
+	because := chat.BecauseIn(l, v.ban, v.now)
 	if ban.Network(v.ban.ID.Subject) {
-		text = v.ban.ID.Subject + ", which is your network, is banned from this cluster"
+		return l.Text("%s, which is your network, is banned from this cluster%s.", v.ban.ID.Subject, because)
 	}
-	return text + chat.Because(v.ban, v.now) + "."
+	return l.Text("You are banned from this cluster%s.", because)
 }
 
 // AwaitExclusion returns the reason as soon as a command of the client has to end, and "" when ctx
@@ -182,8 +199,8 @@ func (v *verdict) banText() string {
 // command runs for.
 func (c *Client) AwaitExclusion(ctx context.Context, who id.Identity, hasSession func() bool) string {
 	news := NewSignal()
-	l := &listener{wake: news.Raise}
-	c.host.audience.listen(l, who, nil, false)
+	l := &listener{sleeper: sleeper{onEvents: news.Raise}}
+	c.host.audience.listen(l, []group{{}, userGroup(who)})
 	defer c.host.audience.leave(l)
 	for {
 		v := c.verdict()
@@ -191,13 +208,14 @@ func (c *Client) AwaitExclusion(ctx context.Context, who id.Identity, hasSession
 		switch {
 		case why != "":
 		case v.who != who:
-			why = texts.User{}.Refused(fsm.Answer{Code: fsm.NotByKey})
+			why = texts.User{Lang: c.Lang()}.Refused(fsm.Answer{Code: fsm.NotByKey})
 		case !hasSession():
 			why = c.whyNotAdmitted(v)
 		}
 		if why != "" {
 			return why
 		}
+		c.host.audience.waker.release(&l.sleeper, true)
 		select {
 		case <-news:
 		case <-ctx.Done():

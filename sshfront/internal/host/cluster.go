@@ -2,27 +2,29 @@ package host
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/turn"
+	"moniker/sshfront/internal/past"
+	"moniker/sshfront/lang"
 )
 
 // The errors of a Seat and of Propose. Each error that they return is one of these by errors.Is.
 var (
 	// ErrUnsent means that the command was not applied and never will be.
-	ErrUnsent = errors.New("it was not sent")
+	ErrUnsent error = lang.New("it was not sent")
 	// ErrUnknown means that the command may or may not have been applied.
-	ErrUnknown = errors.New("it is not known whether it was done")
+	ErrUnknown error = lang.New("it is not known whether it was done")
 )
 
 // Cluster is the node that sessions run on. Its methods are safe for concurrent use.
 type Cluster interface {
 	// Open returns a seat without a name for an identity that logged in with key. wake is
-	// called when the answer of Holds or of Config.Health has changed. It must not block.
+	// called when the answer of Holds or of Config.Health has changed, and when the user has read
+	// further at another terminal. It must not block.
 	Open(who id.Identity, key id.Fingerprint, wake func()) Seat
 	// Propose proposes a command that belongs to no seat, and waits for its answer until ctx
 	// ends.
@@ -32,6 +34,9 @@ type Cluster interface {
 	// Feed returns the events that this node has applied.
 	Feed() Feed
 }
+
+// Archive has all messages of the cluster, also those that the state has dropped.
+type Archive = past.Archive
 
 // Standing grades how well a node can serve its users.
 type Standing byte
@@ -89,8 +94,8 @@ type Seat interface {
 	Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error)
 	// Holds returns what the seat has now.
 	Holds() Holding
-	// Read records how far the user has read a place. It is cheap, because it is sent with the
-	// next renewal or with Leave.
+	// Read records how far the user has read a place. It is cheap, because it is sent with a
+	// renewal or with Leave. A position that the state would refuse is dropped.
 	Read(place string, at id.Event)
 }
 

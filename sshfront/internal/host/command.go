@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/lang"
 )
 
 // loginPause is how often a command without a session looks whether its node can give it one.
@@ -56,8 +57,8 @@ func (s *CommandSession) Open(ctx context.Context) error {
 	if s.Named() {
 		return nil
 	}
-	if text := s.client.host.CutOff(); text != "" {
-		return fmt.Errorf("%s: %w", text, ErrUnsent)
+	if text := s.client.host.CutOffIn(s.client.Lang()); text != "" {
+		return lang.New("%s: %s", text, ErrUnsent)
 	}
 	answer, err := s.Login(ctx, s.client.DefaultName())
 	if s.passive && (answer.Code == fsm.Taken || answer.Code == fsm.Unwanted || answer.Code == fsm.BadName) {
@@ -114,7 +115,7 @@ func (s *CommandSession) Keep(ctx context.Context, suspended bool) (again time.T
 		}
 	}
 	if health.Removed {
-		return again, &End{Cause: Unreachable, Text: s.client.host.NodeName + " was removed from the cluster. Connect to another node."}
+		return again, &End{Cause: Unreachable, Text: s.client.Lang().Text("%s was removed from the cluster. Connect to another node.", s.client.host.NodeName)}
 	}
 	if !suspended {
 		again = time.Now().Add(loginPause)

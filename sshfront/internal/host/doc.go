@@ -19,6 +19,7 @@
 //	user.Login(ctx, name)                  a session under a name
 //	user.Wait(cost, now), user.Propose     or user.Do, which repeats until there is an answer
 //	reader := user.NewReader()             reader.Next gives events; a Backlog gives kept messages
+//	user.Await(), user.Yield()             before it waits for a wake-up, and for its client
 //	user.Check()                           after each wake-up: why the session has ended
 //
 // A terminal does the same in steps, because it stays responsive while it waits.
@@ -36,6 +37,8 @@
 //	rate.go        how fast a user may send
 //	access.go      what a user may read
 //	reader.go      events; revisions.go keeps their texts current
-//	backlog.go     the messages that the history has
-//	audience.go    which readers an event wakes; presence.go: which logins and logouts are announced
+//	backlog.go     old messages, in pages; quote.go: those that replies answer;
+//	               mentions.go: those that are meant for a user
+//	routes.go      which sessions an event is for; presence.go: which logins and logouts are announced
+//	audience.go    calls those sessions; waker.go lets only a few of them run at once
 package host

@@ -1,14 +1,22 @@
 package host
 
 import (
+	"context"
+	"strings"
 	"time"
 
+	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
 
 // electing is how long a node may be without a leader before its users learn of it. Most
 // elections are over sooner.
 const electing = 1500 * time.Millisecond
+
+const (
+	maxStart  = 5 * time.Second // for which a command waits for a node that starts
+	startPoll = 50 * time.Millisecond
+)
 
 // outage returns the standing that users learn of, or zero if there is nothing to report.
 func (h Health) outage() Standing {
@@ -19,12 +27,15 @@ func (h Health) outage() Standing {
 }
 
 // CutOff says for how long the node has been cut off from the others, or "" if it is not.
-func (h *Host) CutOff() string {
+func (h *Host) CutOff() string { return h.CutOffIn(lang.English) }
+
+// CutOffIn is CutOff in a language.
+func (h *Host) CutOffIn(l lang.Lang) string {
 	now := h.Health()
 	if now.outage() == 0 {
 		return ""
 	}
-	return h.NodeName + " has no majority for " + render.Ago(max(now.For, now.Away))
+	return l.Text("%s has no majority for %s", h.NodeName, lang.Span(render.Ago(max(now.For, now.Away))))
 }
 
 // Trouble returns why a node cannot take a terminal now, or "".
@@ -33,6 +44,32 @@ func (h *Host) Trouble() string {
 		return h.NoMajority()
 	}
 	return ""
+}
+
+// AwaitStart waits until the node has served once, and returns an End if that takes too long. Until then its state
+// may be that of an old snapshot, with text that was erased later. A client with a name needs no call, because only a
+// node that serves gives one.
+func (h *Host) AwaitStart(ctx context.Context, c *Client) error {
+	for began := time.Now(); h.Health().Standing == Starting; {
+		if time.Since(began) >= maxStart {
+			text := c.Lang().Text("%s is starting and cannot reach a majority, so it shows nothing yet.", h.NodeName)
+			return &End{Cause: Unreachable, Text: text + h.OtherNodes(c.Lang().Text(" Through another node:"), c.user, c.user)}
+		}
+		if !pause(ctx, startPoll, nil) {
+			return ErrUnsent
+		}
+	}
+	return nil
+}
+
+// OtherNodes lists the commands by which name, who logged in as user, reaches the other nodes. Each is on a line of
+// its own, below an introduction. It returns "" if there are none.
+func (h *Host) OtherNodes(introduction, name, user string) string {
+	commands := h.Others(name, user)
+	if len(commands) == 0 {
+		return ""
+	}
+	return introduction + "\n    " + strings.Join(commands, "\n    ")
 }
 
 // NoMajority says that the node is cut off.

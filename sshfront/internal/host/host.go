@@ -2,6 +2,7 @@ package host
 
 import (
 	"errors"
+	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -9,13 +10,16 @@ import (
 	"golang.org/x/time/rate"
 
 	"moniker/fsm"
+	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/turnstile"
 )
 
 // Config is what sessions need to know of their node.
 type Config struct {
 	NodeName string // as users see it: n1
 	Cluster  Cluster
+	Archive  Archive                          // nil: there are only the messages that the state has
 	Health   func() Health                    // of the node; cheap; nil: it always serves
 	Others   func(name, user string) []string // the commands by which name, who logged in as user, reaches the other nodes; may be nil
 	Logger   hclog.Logger                     // nil: nothing is logged
@@ -87,22 +91,36 @@ func (c Config) withDefaults() Config {
 
 // Host is what all clients of a node share. Its methods are safe for concurrent use.
 type Host struct {
-	Config   // with all defaults
+	Config                            // with all defaults
+	Input, Logins turnstile.Turnstile // for sessions that have input, and the answer to their login
+
 	counts   counters
 	limiters limiters
 	wrong    *rate.Limiter // of all wrong codes
+	scans    *rate.Limiter // of all long searches for mentions
 	logins   logins
 	networks networks
 	floods   logLimiter
 	audience audience
+	turns    turns
 }
 
 // New returns a host with a valid Config.
 func New(c Config) *Host {
 	h := &Host{Config: c.withDefaults(), wrong: rate.NewLimiter(rate.Every(wrongPause), wrongBurst)}
-	h.audience = audience{cluster: c.Cluster, groups: map[group]map[*listener]struct{}{}}
+	h.scans = rate.NewLimiter(scanRate, scanRate)
+	h.audience.cluster, h.audience.groups = c.Cluster, map[group]map[*listener]struct{}{}
+	h.audience.routes.view, h.audience.waker.slots = h.View, slotsPerCore*runtime.GOMAXPROCS(0)
+	h.turns.reading = map[id.Identity]*userTurn{}
 	return h
 }
+
+// scanRate is how many steps a second all long searches of a node take together.
+const scanRate = 10
+
+// ScanTurn returns when a search through many messages may take its next step. So the users who return on one
+// morning leave the processor to the node.
+func (h *Host) ScanTurn() time.Time { return time.Now().Add(h.scans.Reserve().Delay()) }
 
 // MaxRows is how many rows a message has at most. More would push all others off the screen.
 const MaxRows = 60

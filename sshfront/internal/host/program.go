@@ -3,7 +3,6 @@ package host
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront/lang"
 )
 
 // A command or a bot has no user who could decide. So it waits for its login, and repeats what the
@@ -33,12 +33,13 @@ func (r Refusal) Error() string { return string(r) }
 // Login gives a program a session under a name, and returns the answer of the cluster. The error is
 // an *End.
 func (a *Attachment) Login(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
+	a.Yield()
 	h := a.client.host
 	ctx, cancel := context.WithTimeout(ctx, h.Limits.Commit)
 	defer cancel()
 	answer, err := a.NameRequest(n)(ctx)
 	if err != nil {
-		return answer, &End{Cause: Unreachable, Text: h.NodeName + " has no answer from the other nodes."}
+		return answer, &End{Cause: Unreachable, Text: a.client.Lang().Text("%s has no answer from the other nodes.", h.NodeName)}
 	}
 	if a.NameAnswered(n, answer); answer.Code != fsm.OK {
 		return answer, a.nameRefused(n, answer)
@@ -131,11 +132,11 @@ func (a *Attachment) Check() error {
 		}
 		return end
 	case h.Health().Standing == Lost:
-		return &End{Cause: Unreachable, Text: h.NodeName + " has been cut off for too long. Connect to another node."}
+		return &End{Cause: Unreachable, Text: a.client.Lang().Text("%s has been cut off for too long. Connect to another node.", h.NodeName)}
 	case holds.Attached || holds.Refused == nil:
 		return nil
 	case holds.Refused.Code == fsm.NoSession:
-		return &End{Cause: Ended, Text: "The session has ended. Connect again."}
+		return &End{Cause: Ended, Text: a.client.Lang().Text("The session has ended. Connect again.")}
 	}
 	return a.nameRefused(a.name, *holds.Refused)
 }
@@ -150,6 +151,7 @@ func Repeats(answer fsm.Answer, err error) bool {
 // accepted or refused it, so it must not matter if it is applied twice. wake is the signal that
 // the attachment raises. An error is an *End, or ErrUnsent or ErrUnknown by errors.Is.
 func (a *Attachment) Do(ctx context.Context, wake Signal, line string, build Build) (fsm.Answer, error) {
+	a.Yield()
 	ctx, cancel := context.WithTimeout(ctx, maxAnswerTime)
 	defer cancel()
 	type result struct {
@@ -173,11 +175,11 @@ func (a *Attachment) Do(ctx context.Context, wake Signal, line string, build Bui
 		}
 		switch err := a.Check(); {
 		case err != nil && unsure == ErrUnknown:
-			return fsm.Answer{}, fmt.Errorf("%v The last request was sent, and %w", err, ErrUnknown)
+			return fsm.Answer{}, lang.New("%s The last request was sent, and %s", err.Error(), ErrUnknown)
 		case err != nil:
 			return fsm.Answer{}, err
 		case !pause(ctx, RetryPause, wake):
-			return fsm.Answer{}, fmt.Errorf("%s cannot reach the others: %w", a.client.host.NodeName, unsure)
+			return fsm.Answer{}, lang.New("%s cannot reach the others: %s", a.client.host.NodeName, unsure)
 		}
 	}
 }

@@ -5,10 +5,11 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/room"
 	"moniker/fsm/turn"
 )
 
-// maxEvents is how many events are read from the feed at a time.
+// maxEvents is how many events are read from the feed at a time. It divides the size of the feed's pages.
 const maxEvents = 256
 
 // Position is a moment in the order of events.
@@ -56,6 +57,16 @@ func (r *Reader) Position() Position { return r.at }
 func (r *Reader) Seek(to Position) {
 	r.at = to
 	r.user.Look()
+	r.user.client.host.audience.reread(&r.user.listener, to.Cursor)
+}
+
+// LookAt sets the place that a terminal looks at, or the only one that a command follows. A terminal gets the logins,
+// joins, leaves and renames of other users only if they are announced there.
+func (r *Reader) LookAt(place string) {
+	if r.user.place != place {
+		r.user.place = place
+		r.user.Look()
+	}
 }
 
 // Resume makes the reader continue after an event that the client has seen, on any node. It reports
@@ -63,7 +74,6 @@ func (r *Reader) Seek(to Position) {
 func (r *Reader) Resume(after id.Event) (whole bool) {
 	cursor, whole := r.feed.Since(after)
 	r.Seek(Position{cursor, after})
-	r.user.listener.note(span{cursor, r.feed.Head()})
 	return whole
 }
 
@@ -80,7 +90,8 @@ func (r *Reader) Next(head uint64) (b Batch, more bool) {
 	if r.at.Cursor >= head {
 		return b, false
 	}
-	events, next, lost := r.feed.Next(r.at.Cursor, int(min(head-r.at.Cursor, maxEvents)))
+	toBorder := maxEvents - r.at.Cursor%maxEvents // the feed copies events that lie in two of its pages
+	events, next, lost := r.feed.Next(r.at.Cursor, int(min(head-r.at.Cursor, toBorder)))
 	if len(events)+lost == 0 {
 		return b, false
 	}
@@ -96,7 +107,8 @@ func (r *Reader) Next(head uint64) (b Batch, more bool) {
 		return b, false
 	}
 	b = Batch{Lost: lost, After: r.at.Event}
-	if revised := r.filter(events); (revised || next < newest) && !r.refresh(next-uint64(len(events))) {
+	from := next - uint64(len(events))
+	if revised := r.filter(events, from); (revised || next < newest) && !r.refresh(from) {
 		b.Lost += len(events)
 		r.heard, events = r.heard[:0], nil
 	}
@@ -123,17 +135,18 @@ func firstPage(events []turn.Event) (n int) {
 	return n
 }
 
-// filter sets heard to the events that the user gets. It reports whether the text of one may be out
-// of date even if no later event exists.
-func (r *Reader) filter(events []turn.Event) (revised bool) {
-	access := &r.user.Access
+// filter sets heard to the events that the session gets. from is the cursor before them. It reports whether the text
+// of one may be out of date even if no later event exists.
+func (r *Reader) filter(events []turn.Event, from uint64) (revised bool) {
+	access, routes := &r.user.Access, &r.user.client.host.audience.routes
 	r.heard = r.heard[:0]
 	for i := range events {
 		e := &events[i]
-		revised = revised || e.Kind == turn.Amended || e.Kind == turn.Cleared || e.Kind == turn.TopicSet
-		if e.ID.After(r.at.Event) && access.Hears(e) {
+		revised = revised || revises(e.Kind)
+		routed := e.Kind == turn.Said || r.user.listener.inAny(routes.of(e, from+uint64(i))) // access alone decides about a message
+		if routed && e.ID.After(r.at.Event) && access.Hears(e) {
 			r.heard = append(r.heard, e)
-			revised = revised || e.Kind == turn.Said && access.beforeJoining(e)
+			revised = revised || e.Kind == turn.Said && (e.For == room.KeepsNothing || access.beforeJoining(e))
 		}
 	}
 	return revised

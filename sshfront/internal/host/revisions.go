@@ -4,19 +4,11 @@ import (
 	"slices"
 
 	"moniker/fsm"
-	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
+	"moniker/sshfront/internal/past"
 )
-
-// Message returns a message as the history has it now.
-func Message(st *fsm.State, place string, at id.Event) (history.Message, bool) {
-	if from := st.History().From(place, at); len(from) > 0 && from[0].ID == at {
-		return from[0], true
-	}
-	return history.Message{}, false
-}
 
 // messageOf returns the message whose text an event has.
 func messageOf(e *turn.Event) (message id.Event, hasText bool) {
@@ -26,13 +18,18 @@ func messageOf(e *turn.Event) (message id.Event, hasText bool) {
 	return e.ID, e.Kind == turn.Said
 }
 
-// refresh gives the messages in heard their present texts, and drops deleted messages, and edits and
-// topics that were replaced. from is the cursor before them. It reports false if a text cannot be known.
+// revises reports whether an event of a kind can put an earlier event out of date.
+func revises(k turn.Kind) bool {
+	return k == turn.Amended || k == turn.Cleared || k == turn.TopicSet || k == turn.Forgotten || k == turn.RoomDeleted || k == turn.Expired
+}
+
+// refresh gives the messages in heard their present texts, and drops deleted messages, edits and topics
+// that were replaced, and what erased people have done. from is the cursor before them. It reports false if a text cannot be known.
 //
 // The history decides. The feed reaches further back than a busy room's history, so a message that
 // the history has dropped gets the text that the later events leave it with.
 func (r *Reader) refresh(from uint64) (known bool) {
-	if !slices.ContainsFunc(r.heard, func(e *turn.Event) bool { _, has := messageOf(e); return has || e.Kind == turn.TopicSet }) {
+	if len(r.heard) == 0 {
 		return true
 	}
 	var dropped []int
@@ -40,6 +37,13 @@ func (r *Reader) refresh(from uint64) (known bool) {
 	r.user.client.host.View(func(st *fsm.State) {
 		head = r.feed.Head()
 		for i, e := range r.heard {
+			if e.Kind != turn.Said || e.Answers != "" { // the history decides about other messages, and they are many
+				if e = st.Redact(e); e == nil {
+					r.heard[i] = nil
+					continue
+				}
+				r.heard[i] = e
+			}
 			if e.Kind == turn.TopicSet && e.Text != "" {
 				if now, _ := st.Rooms().Room(e.Place); now.Topic.Text != e.Text {
 					r.heard[i] = nil
@@ -49,10 +53,10 @@ func (r *Reader) refresh(from uint64) (known bool) {
 			if !hasText {
 				continue
 			}
-			switch m, kept := Message(st, e.Place, at); {
+			switch m, kept := st.History().Find(e.Place, at); {
 			case kept:
 				r.heard[i] = withText(e, m.Text)
-			case r.user.Access.beforeJoining(e):
+			case r.user.Access.beforeJoining(e), e.For == room.KeepsNothing && st.Time().Sub(e.At) > liveFor:
 				r.heard[i] = nil
 			default:
 				dropped = append(dropped, i)
@@ -68,6 +72,9 @@ func (r *Reader) refresh(from uint64) (known bool) {
 	r.heard = slices.DeleteFunc(r.heard, func(e *turn.Event) bool { return e == nil })
 	return true
 }
+
+// liveFor is how long a room that keeps nothing still delivers a message to a reader that lags or resumes.
+const liveFor = id.Minute
 
 // withText returns an event whose message has a text now, or nil if nothing of the event is left.
 func withText(e *turn.Event, text string) *turn.Event {
@@ -86,7 +93,7 @@ func withText(e *turn.Event, text string) *turn.Event {
 type revisions struct {
 	until   uint64                        // the cursor up to which the feed was scanned
 	texts   map[id.Event]string           // the last text of a message; "" if it was deleted
-	cleared map[room.Participant]id.Event // all that a user said in a place before it was deleted
+	cleared map[room.Participant]id.Event // erasures of all earlier messages; an empty field stands for any
 }
 
 // scan records the revisions between two cursors. It reports false if the feed has lost some.
@@ -103,8 +110,12 @@ func (v *revisions) scan(feed Feed, from, to uint64) bool {
 			switch e := &events[i]; e.Kind {
 			case turn.Amended:
 				v.texts[e.Of] = e.Text
-			case turn.Cleared:
+			case turn.Cleared, turn.Forgotten, turn.RoomDeleted:
 				v.cleared[room.Participant{Place: e.Place, Who: e.Identity}] = e.ID
+			case turn.Expired:
+				if of, end := (room.Participant{Place: e.Place}), past.Next(e.Of); end.After(v.cleared[of]) {
+					v.cleared[of] = end
+				}
 			}
 		}
 		v.until = next
@@ -115,8 +126,10 @@ func (v *revisions) scan(feed Feed, from, to uint64) bool {
 // textOf returns the last text of an event's message.
 func (v *revisions) textOf(e *turn.Event) string {
 	at, _ := messageOf(e)
-	if v.cleared[room.Participant{Place: e.Place, Who: e.Identity}].After(e.ID) {
-		return ""
+	for _, of := range [...]room.Participant{{Place: e.Place, Who: e.Identity}, {Place: e.Place}, {Who: e.Identity}, {Who: e.To}, {}} {
+		if v.cleared[of].After(at) {
+			return ""
+		}
 	}
 	if text, revised := v.texts[at]; revised {
 		return text

@@ -15,9 +15,11 @@ import (
 // Sender acts in the cluster for a command without a terminal. Its login and logout are not
 // announced, and the user's terminals stay as they are. It belongs to one goroutine.
 //
-// Its errors are a Refusal by errors.As, or ErrUnsent or ErrUnknown by errors.Is.
+// Its errors are a Refusal by errors.As, or ErrOtherText, ErrUnsent or ErrUnknown by errors.Is.
 type Sender struct {
-	Form fsm.Form // of its messages
+	Form    fsm.Form      // of its messages
+	Note    func() string // returns what a terminal would show after the last message or command; may be nil
+	ReplyTo id.Event      // the message that the first one answers; may be zero
 
 	user   *CommandSession
 	pause  func(context.Context, time.Duration) error // waits in slow mode
@@ -100,7 +102,9 @@ func (s *Sender) Send(ctx context.Context, place, text string) (id.Event, error)
 		return id.Event{}, err
 	}
 	call := s.user.Call(place)
-	call.Form = s.Form
+	if call.Form = s.Form; s.series.number == 1 {
+		call.Target.Pick = s.ReplyTo
+	}
 	call.View(func(st *fsm.State) { call.With = chat.With(st, place, call.Who) })
 	out := chat.Say(call, text, false)
 	if out.Refused {
@@ -111,7 +115,10 @@ func (s *Sender) Send(ctx context.Context, place, text string) (id.Event, error)
 		case err != nil:
 			return id.Event{}, err
 		case a.Code == fsm.OK:
+			s.Note = out.Done
 			return a.Event, nil
+		case a.Code == fsm.NotThere:
+			return id.Event{}, Refusal(call.Lang.Text("The message that you reply to is not here any more."))
 		case a.Code != fsm.TooSoon || a.Refusal == nil:
 			return id.Event{}, Refusal(s.user.Texts().Refused(a))
 		default: // the room is in slow mode
@@ -137,6 +144,9 @@ func (s *Sender) Run(ctx context.Context, line string) error {
 	a, err := s.user.Do(ctx, s.user.Wake, "", out.Propose)
 	if err == nil && a.Code != fsm.OK {
 		return Refusal(s.user.Texts().Refused(a))
+	}
+	if err == nil {
+		s.Note = out.Done
 	}
 	return err
 }

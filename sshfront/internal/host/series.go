@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"moniker/fsm/people"
+	"moniker/sshfront/lang"
 )
 
 // The id of a message in a series has these parts, and then its number in base 36.
@@ -25,7 +26,7 @@ const (
 
 // ErrOtherText is the error for a text that begins like the one that was sent under the same id, and
 // differs only after more than a command reads ahead.
-const ErrOtherText = Refusal("This id was used for another long text with the same beginning. Nothing was sent. Use another id.")
+var ErrOtherText = lang.New("This id was used for another long text with the same beginning. Nothing was sent. Use another id.")
 
 // series gives the messages of a command their ids. The cluster remembers the last ids of each user,
 // so a repeated command finds in the newest one how many messages were sent, and their digest. It skips

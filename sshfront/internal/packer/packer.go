@@ -8,7 +8,6 @@ package packer
 
 import (
 	"bytes"
-	"fmt"
 	"iter"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/clipperhouse/uax29/v2/graphemes"
 
+	"moniker/sshfront/lang"
 	"moniker/sshfront/plain"
 	"moniker/sshfront/render"
 	"moniker/sshfront/safe"
@@ -150,7 +150,7 @@ func (p *Packer) Next(flush bool) (text string, ok bool) {
 // there is none yet.
 func (p *Packer) takeLine() bool {
 	if p.blank > maxBlank {
-		p.fail(fmt.Errorf("the text has more than %d MiB of empty lines and blanks before line %d", maxBlank>>20, p.taken+1))
+		p.fail(lang.New("the text has more than %d MiB of empty lines and blanks before line %d", maxBlank>>20, p.taken+1))
 		return false
 	}
 	line, _, whole := bytes.Cut(p.buf[:min(len(p.buf), maxLine)], []byte("\n"))
@@ -185,7 +185,7 @@ func (p *Packer) cutLine() {
 	}
 	if end == 0 {
 		p.hasLine = false
-		p.fail(fmt.Errorf("the text has a letter with more marks than fit into a message of %s characters", render.Thousands(int64(p.MaxChars))))
+		p.fail(lang.New("the text has a letter with more marks than fit into a message of %s characters", render.Thousands(int64(p.MaxChars))))
 		return
 	}
 	if blank > end/2 {

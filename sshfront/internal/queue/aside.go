@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"moniker/sshfront/chat"
+	"moniker/sshfront/lang"
 )
 
 // InterruptionPause ends an interrupted line, because a user who pauses for so long has seen where
 // they are.
 const InterruptionPause = 3 * time.Second
 
-const keptForLater = "What you typed before the question was not taken as a name. It will be in your prompt."
+var keptForLater = lang.New("What you typed before the question was not taken as a name. It will be in your prompt.")
 
 // interrupted is a line whose author was moved to another room, or asked a question, while typing
 // it. What they type until its end belongs to it, and is neither said nor an answer.
@@ -43,7 +44,7 @@ func (q *Queue) SetAside(title string) {
 	typed, ed := q.Drop(), q.screen.Editor
 	if q.wrongPlace = q.screen.Plain(); q.wrongPlace {
 		for _, text := range typed {
-			q.screen.Refuse("Not sent: " + text)
+			q.screen.Refuse(q.screen.Text("Not sent: %s", text))
 		}
 		return
 	}
@@ -73,17 +74,7 @@ func (q *Queue) Informed(now time.Time) { q.unaware.until = now.Add(q.glance) }
 func (q *Queue) Shelve(title string, lines ...string) {
 	if ed := q.screen.Editor; len(lines) > 0 {
 		ed.SetHistory(append(ed.History(), lines...))
-		q.screen.Answer("What you typed for " + title + " was not sent. To get it back, press Up.")
-	}
-}
-
-// LeavePlace puts the returned lines into the history of the prompt, because the user goes from the
-// place that they were typed for to another.
-func (q *Queue) LeavePlace(title string) {
-	if ed := q.screen.Editor; len(q.returned) > 0 {
-		ed.SetHistory(append(ed.History(), q.returned...))
-		q.returned = nil
-		q.screen.Answer("What was not sent in " + title + " is not for this place. To get it back, press Up.")
+		q.screen.Answer(q.screen.Text("What you typed for %s was not sent. To get it back, press Up.", title))
 	}
 }
 
@@ -92,8 +83,13 @@ func (q *Queue) LeavePlace(title string) {
 func (q *Queue) MissedPlace() {
 	if q.wrongPlace, q.missed = q.screen.Plain(), true; !q.wrongPlace {
 		q.ReturnWaiting()
-		q.ahead = ahead{until: time.Now().Add(q.glance), begun: q.screen.Editor.Typed() != ""}
+		q.Stayed()
 	}
+}
+
+// Stayed records that the user has tried to go to another place, and may not see at once that they have not.
+func (q *Queue) Stayed() {
+	q.ahead = ahead{until: time.Now().Add(q.glance), begun: q.screen.Editor.Typed() != ""}
 }
 
 // TypedAhead reports whether an entered line is a message that was begun for a place that the user has
@@ -131,7 +127,7 @@ func (q *Queue) ClearForQuestion() {
 		q.Return(draft)
 	}
 	if len(q.returned) > kept {
-		q.screen.Answer(keptForLater)
+		q.screen.Answer(keptForLater.In(q.screen.Prefs.Lang))
 	}
 }
 
@@ -155,7 +151,9 @@ func (q *Queue) BeforeTyping(p []byte, now time.Time) {
 // AfterTyping sets aside what the editor has just got, if it was typed for a place that is lost.
 func (q *Queue) AfterTyping() {
 	if q.unaware.title != "" {
+		here := q.TakeReturned() // the draft of the place that the user was taken to
 		q.SetAside(q.unaware.title)
+		q.returned = here
 	}
 	q.ahead.begun = (q.ahead.begun || time.Now().Before(q.ahead.until)) && q.screen.Editor.Typed() != ""
 }
@@ -176,6 +174,6 @@ func (q *Queue) EndsInterrupted(text string) bool {
 	if at := slices.Index(q.returned, l.begun); at >= 0 {
 		q.returned[at] = whole
 	}
-	q.screen.Answer(keptForLater)
+	q.screen.Answer(keptForLater.In(q.screen.Prefs.Lang))
 	return true
 }

@@ -3,18 +3,19 @@
 //
 // A line waits in the queue, is in flight, and is done. One line is in flight at a time, so that
 // each finds what the one before has changed: the name, or the room. A message that could not be
-// sent is returned: it comes back to the prompt, one at a time. What was typed for a place that the
-// user has lost is set aside: it goes into the history of the prompt. A program has no prompt, so
-// its lines are refused instead.
+// sent is returned: it comes back to the prompt, one at a time. When the user goes elsewhere, the
+// returned lines are parked as the draft of their place. What was typed for a place that the user has
+// lost is set aside: it goes into the history of the prompt. A program has no prompt, so its lines
+// are refused instead.
 //
 //	queue.go   lines that wait, and the one in flight
 //	return.go  lines that come back to their author
+//	drafts.go  lines that wait in other places, and the keys that go there
 //	aside.go   lines for a place that the user has lost, or from before a question
 package queue
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"moniker/sshfront/chat"
@@ -40,6 +41,7 @@ type Queue struct {
 
 	returned []string // lines that were not sent, and wait for their author's decision
 	restored restored // the one of them that is in the prompt
+	parked   []Draft  // of other places, the oldest first
 
 	interrupted interrupted
 	unaware     unaware
@@ -69,8 +71,9 @@ func (q *Queue) PushFront(l chat.Line) { q.waiting = slices.Insert(q.waiting, 0,
 // Waiting returns the lines that wait, the oldest first. The caller does not change them.
 func (q *Queue) Waiting() []chat.Line { return q.waiting }
 
-// Pop removes the oldest line that waits.
+// Pop removes the oldest line that waits. If that is a key, its draft is a returned line again.
 func (q *Queue) Pop() {
+	q.returnDraft(q.waiting[0])
 	q.waiting[0] = chat.Line{}
 	if q.waiting = q.waiting[1:]; len(q.waiting) == 0 {
 		q.waiting = nil
@@ -126,27 +129,16 @@ func (q *Queue) Tick(now time.Time) {
 	}
 }
 
-// Unsent returns what was typed as a message and not sent: the draft first, and then the lines that
-// were returned or wait.
-func (q *Queue) Unsent() []string {
-	var all []string
-	if draft := q.screen.Editor.Typed(); strings.TrimSpace(draft) != "" {
-		all = append(all, draft)
-	}
-	all = append(all, q.returned...)
-	for _, l := range q.waiting {
-		if l.Says() {
-			all = append(all, l.Typed)
-		}
-	}
-	return all
-}
-
 // Drop empties the queue, and returns the lines that were returned or waited, as they were typed.
+// The drafts of other places stay.
 func (q *Queue) Drop() []string {
 	all := q.returned
 	for _, l := range q.waiting {
-		all = append(all, l.Typed)
+		if l.Key == "" {
+			all = append(all, l.Typed)
+		} else if l.Draft != "" {
+			all = append(all, l.Draft)
+		}
 	}
 	q.returned, q.waiting = nil, nil
 	return all

@@ -25,10 +25,10 @@ func (q *Queue) Return(lines ...string) { q.returned = append(q.returned, lines.
 // refused.
 func (q *Queue) ReturnWaiting() {
 	for _, l := range q.waiting {
-		if l.Says() {
+		if q.returnDraft(l); l.Says() {
 			q.Return(l.Typed)
 		} else {
-			q.screen.Refuse("Not done: " + l.Typed)
+			q.screen.Refuse(q.screen.Text("Not done: %s", l.Typed))
 			q.missed = q.missed || l.Moves()
 		}
 	}
@@ -36,24 +36,36 @@ func (q *Queue) ReturnWaiting() {
 }
 
 // ReturnAfterOutage is ReturnWaiting for lines that have waited while a node was cut off. It says
-// so. Commands are refused, because they were typed for another moment.
-func (q *Queue) ReturnAfterOutage(node string) {
+// so. Commands are refused, because they were typed for another moment. What was typed after a key that goes to
+// another place is shelved under the title elsewhere, so that it does not look like a line for this one.
+func (q *Queue) ReturnAfterOutage(node, elsewhere string) {
+	var later []string
+	moved := false
 	for _, l := range q.waiting {
-		switch {
+		if moved && l.Says() {
+			later = append(later, l.Typed)
+			continue
+		}
+		if moved && l.Draft != "" {
+			later, l.Draft = append(later, l.Draft), ""
+		}
+		moved = moved || l.Key != ""
+		switch q.returnDraft(l); {
 		case !l.Says() || q.screen.Plain():
-			q.screen.Refuse("Not sent: " + l.Typed)
+			q.screen.Refuse(q.screen.Text("Not sent: %s", l.Typed))
 			q.wrongPlace = q.wrongPlace || q.screen.Plain() && l.Moves()
 			q.missed = q.missed || l.Moves()
 			continue
 		case len(q.returned) > 0:
 		case q.screen.Editor.Typed() == "":
-			q.screen.Answer("Not sent while " + node + " was cut off. Enter sends it, Ctrl-C drops it.")
+			q.screen.Answer(q.screen.Text("Not sent while %s was cut off. Enter sends it, Ctrl-C drops it.", node))
 		default: // it waits above the draft
-			q.screen.Answer("Not sent while " + node + " was cut off. It comes next in the prompt.")
+			q.screen.Answer(q.screen.Text("Not sent while %s was cut off. It comes next in the prompt.", node))
 		}
 		q.Return(l.Typed)
 	}
 	q.waiting = nil
+	q.Shelve(elsewhere, later...)
 }
 
 // Restore puts a line into the prompt that was typed and not sent.
@@ -62,9 +74,10 @@ func (q *Queue) Restore(text string) {
 	q.restored.text = q.screen.Editor.Draft()
 }
 
-// Offer puts the oldest returned line into the prompt, if that is empty.
+// Offer puts the oldest returned line into the prompt, if that is empty, and the user does not
+// still type for a place that they have lost.
 func (q *Queue) Offer() {
-	if len(q.returned) > 0 && q.screen.Editor.Typed() == "" {
+	if len(q.returned) > 0 && q.unaware.title == "" && q.interrupted.title == "" && q.screen.Editor.Typed() == "" {
 		q.Restore(q.returned[0])
 		q.restored.at = time.Now()
 		q.returned = q.returned[1:]
@@ -89,7 +102,11 @@ func (q *Queue) withdraw(p []byte, now time.Time) {
 // Recall puts the newest line that is not sent into the prompt, which is empty.
 func (q *Queue) Recall() {
 	if n := len(q.waiting); n > 0 {
-		q.screen.Editor.SetDraft(q.waiting[n-1].Typed)
+		l := q.waiting[n-1]
+		if l.Key != "" {
+			l.Typed = l.Draft
+		}
+		q.screen.Editor.SetDraft(l.Typed)
 		q.waiting = q.waiting[:n-1]
 	} else if n := len(q.returned); n > 0 {
 		q.screen.Editor.SetDraft(q.returned[n-1])

@@ -65,6 +65,27 @@ func (o *Outbox) Over(limit int) bool {
 	return over
 }
 
+// HasWritten reports whether TakeWritten would return a mark.
+func (o *Outbox) HasWritten() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(o.written) > 0
+}
+
+// Again makes marks count as written once more, because an earlier seat may not have reported them. It
+// does so after all that waits now is written.
+func (o *Outbox) Again(marks Marks) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	switch {
+	case o.broken:
+	case o.busy || len(o.waiting[0])+len(o.waiting[1]) > 0:
+		o.marks = o.marks.merge(marks)
+	default:
+		o.written = o.written.merge(marks)
+	}
+}
+
 // TakeWritten returns the marks that have been written since it was last called.
 func (o *Outbox) TakeWritten() Marks {
 	o.mu.Lock()
@@ -151,8 +172,10 @@ func (o *Outbox) take(b *batch) bool {
 	o.mu.Lock()
 	o.written = o.written.merge(b.marks)
 	b.bufs, o.waiting = o.waiting, [2][]byte{}
-	b.marks, o.marks = o.marks, b.marks[:0] // the two slices take turns
-	o.busy = len(b.bufs[0])+len(b.bufs[1]) > 0
+	b.marks, o.marks = o.marks, b.marks[:0]                  // the two slices take turns
+	if o.busy = len(b.bufs[0])+len(b.bufs[1]) > 0; !o.busy { // marks of Again, which have no bytes
+		o.written, b.marks = o.written.merge(b.marks), b.marks[:0]
+	}
 	if !o.busy && o.settled != nil {
 		close(o.settled)
 		o.settled = nil

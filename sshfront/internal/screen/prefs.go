@@ -19,8 +19,10 @@ type Prefs struct {
 	Row   profile.Row // all of it, with the users whom they ignore
 	Zoned bool        // the user's time zone is known
 
-	bell  string // when it rings: profile.On, Mentions or Off
-	joins bool   // joins and leaves are shown
+	bell    string // when it rings: profile.On, Mentions or Off
+	joins   bool   // joins and leaves are shown
+	desktop string // the form of notifications; "" if there are none
+	title   bool   // the window's title counts messages
 }
 
 // SetPrefs makes the screen draw as the settings of a user say.
@@ -28,6 +30,8 @@ func (s *Screen) SetPrefs(row profile.Row) {
 	s.finishGathered() // in the style that it began with
 	p, style, term := &s.Prefs, &s.style, s.term
 	p.Row, p.bell, p.joins = row, row.Get(profile.Bell), row.Get(profile.Joins) != profile.Off
+	p.desktop, p.title = desktopForm(term, row), term.takesCommands() && row.Get(profile.Title) == profile.On
+	style.Keywords = row.Get(profile.Keywords)
 	style.Color = term.Color() && row.Get(profile.Colour) != profile.Off
 	style.Stamps, _ = render.ClockStyleNamed(row.Get(profile.Clock))
 	style.NoMarkdown = row.Get(profile.Markdown) == profile.Off
@@ -38,10 +42,14 @@ func (s *Screen) SetPrefs(row profile.Row) {
 			style.Theme = theme
 		}
 	}
-	p.Lang = lang.Of(term.Env["LANG"])
-	if own, set := row.Own(profile.Lang); set {
-		p.Lang = lang.Of(own)
+	if !s.Plain() { // a program reads English
+		own, _ := row.Own(profile.Lang)
+		if p.Lang = lang.Choose(own, term.Env); own == "" && (term.Term == "linux" || s.Editor.NotUTF8()) { // it cannot draw Chinese
+			p.Lang = lang.English
+		}
 	}
+	style.Lang = p.Lang
+	s.Editor.SetLang(p.Lang)
 	zone := term.Env["TZ"]   // which few clients send
 	if chat.IsOffset(zone) { // in TZ, UTC-8 is what people call UTC+8
 		zone = ""
@@ -53,6 +61,18 @@ func (s *Screen) SetPrefs(row profile.Row) {
 	style.Zone, p.Zoned = s.shared.zones.named(zone)
 	if was != nil && was != style.Zone {
 		s.today() // the days of another zone begin at other times
+	}
+}
+
+// desktopForm returns the form in which a terminal gets notifications, or "" if it gets none.
+func desktopForm(term *Terminal, row profile.Row) string {
+	switch form := row.Get(profile.Desktop); {
+	case form == profile.Off || !term.takesCommands():
+		return ""
+	case form == profile.On:
+		return term.notificationForm()
+	default:
+		return form
 	}
 }
 

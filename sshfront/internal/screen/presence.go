@@ -2,11 +2,11 @@ package screen
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"moniker/fsm/id"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
 
@@ -55,46 +55,45 @@ func (c *presenceLine) add(who id.Identity, nick string, m Move) bool {
 }
 
 // text returns "carol left, mallory joined and left". Users who did the same are listed together.
-func (c *presenceLine) text() string {
-	var order []string
-	names := map[string][]string{}
+func (c *presenceLine) text(l lang.Lang) string {
+	var order [][2]Move
+	names := map[[2]Move][]string{}
 	for _, o := range c.who {
-		did := o.did()
-		if names[did] == nil {
-			order = append(order, did)
+		moves := [2]Move{o.first, o.last}
+		if names[moves] == nil {
+			order = append(order, moves)
 		}
-		names[did] = append(names[did], o.nick)
+		names[moves] = append(names[moves], o.nick)
 	}
-	for i, did := range order {
-		order[i] = list(names[did]) + " " + did
+	var all []string
+	for _, moves := range order {
+		all = append(all, did(l, list(l, names[moves]), moves))
 	}
-	return strings.Join(order, ", ")
+	return strings.Join(all, ", ")
 }
 
-func (o presence) did() string {
-	switch [2]Move{o.first, o.last} {
+// did says what users did first, and last.
+func did(l lang.Lang, users string, moves [2]Move) string {
+	switch moves {
 	case [2]Move{Joined, Joined}:
-		return "joined"
+		return l.Text("%s joined", users)
 	case [2]Move{Joined, Left}:
-		return "joined and left"
+		return l.Text("%s joined and left", users)
 	case [2]Move{Left, Joined}:
-		return "left and came back"
+		return l.Text("%s left and came back", users)
 	}
-	return "left"
+	return l.Text("%s left", users)
 }
 
 // list returns "a", "a and b", or "a, b and c", and leaves out the end of a long list.
-func list(names []string) string {
-	last := len(names) - 1
-	if last == 0 {
+func list(l lang.Lang, names []string) string {
+	switch last := len(names) - 1; {
+	case last == 0:
 		return names[0]
+	case last < maxNamed:
+		return l.Text("%s and %s", strings.Join(names[:last], ", "), names[last])
 	}
-	end := names[last]
-	if last >= maxNamed {
-		last = maxNamed - 1
-		end = strconv.Itoa(len(names)-last) + " more"
-	}
-	return strings.Join(names[:last], ", ") + " and " + end
+	return l.Text("%s and %d more", strings.Join(names[:maxNamed-1], ", "), len(names)-maxNamed+1)
 }
 
 // Presence shows that a user joined or left. A terminal that cannot change a line gets it when it
@@ -118,10 +117,16 @@ func (s *Screen) Presence(who id.Identity, nick string, at id.Wall, m Move) {
 }
 
 // Due returns when Tick must be called, or zero.
-func (s *Screen) Due() time.Time { return s.presence.until }
+func (s *Screen) Due() time.Time {
+	if at := s.desktop.due(); !at.IsZero() && (s.presence.until.IsZero() || at.Before(s.presence.until)) {
+		return at
+	}
+	return s.presence.until
+}
 
-// Tick finishes the line of joins and leaves if its time is over.
+// Tick finishes the line of joins and leaves if its time is over, and sends a notification that has waited.
 func (s *Screen) Tick(now time.Time) {
+	s.notifyOfHeld(now)
 	if at := s.presence.until; !at.IsZero() && !now.Before(at) {
 		s.finishGathered()
 	}
@@ -148,5 +153,5 @@ func (s *Screen) finishGathered() {
 }
 
 func (s *Screen) appendPresenceLine(dst []byte) []byte {
-	return render.System(dst, s.style, s.presence.clock, s.presence.text(), false)
+	return render.System(dst, s.style, s.presence.clock, s.presence.text(s.Prefs.Lang), false)
 }

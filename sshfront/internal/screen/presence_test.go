@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"moniker/fsm/id"
+	"moniker/sshfront/lang"
 )
 
 func TestTextOfJoinsAndLeaves(t *testing.T) {
@@ -27,7 +28,7 @@ func TestTextOfJoinsAndLeaves(t *testing.T) {
 			}
 			c.add(id.Identity(word[1:]), word[1:], m)
 		}
-		if got := c.text(); got != want {
+		if got := c.text(lang.English); got != want {
 			t.Errorf("%s: %q, want %q", moves, got, want)
 		}
 	}

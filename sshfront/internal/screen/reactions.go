@@ -8,6 +8,7 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/fsm/turn"
+	"moniker/sshfront/lang"
 )
 
 const excerptCells = 40 // of the message
@@ -43,15 +44,15 @@ func (s *Screen) FinishReactions() {
 	if s.reactions.by != nil {
 		r := s.reactions
 		s.reactions = reactions{}
-		s.SystemAt(r.wall, r.line(), false)
+		s.SystemAt(r.wall, r.line(s.Prefs.Lang), false)
 	}
 }
 
 // line returns "bob and carol +1, dave tada to alice: the interval is four".
-func (r reactions) line() string {
+func (r reactions) line(l lang.Lang) string {
 	var all []string
 	for _, what := range r.order {
-		all = append(all, list(r.by[what])+" "+what)
+		all = append(all, list(l, r.by[what])+" "+what)
 	}
 	first, _, more := strings.Cut(r.text, "\n")
 	if displaywidth.String(first) > excerptCells {
@@ -60,5 +61,5 @@ func (r reactions) line() string {
 	if more {
 		first += " ..."
 	}
-	return strings.Join(all, ", ") + " to " + r.to + ": " + first
+	return l.Text("%s to %s: %s", strings.Join(all, ", "), r.to, first)
 }

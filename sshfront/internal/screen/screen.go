@@ -6,6 +6,7 @@
 //
 //	screen.go     lines, the prompt and the questions to the terminal
 //	presence.go   joins and leaves share a line; reactions.go: so do reactions
+//	notify.go     notifications on the desktop, and the window's title
 //	prefs.go      the user's settings
 //	terminal.go   what a client says about its terminal
 //	outbox.go     what waits to be written; marks.go: what has been read once it is
@@ -13,7 +14,10 @@
 package screen
 
 import (
+	"cmp"
+	"crypto/rand"
 	"io"
+	"strings"
 	"time"
 
 	"moniker/fsm/id"
@@ -22,13 +26,17 @@ import (
 	"moniker/sshfront/render"
 )
 
-const bellPause = time.Second // at least, from one bell to the next
+const (
+	bellPause = time.Second // at least, from one bell to the next
+	rawCode   = 5           // characters of the code around a raw text
+)
 
 // Screen belongs to the goroutine that runs its session.
 type Screen struct {
 	Editor *line.Editor
 	Out    *Outbox
 	Prefs  Prefs
+	Title  Title
 
 	// Frame returns what the client gets instead of what is drawn. It is nil for ordinary clients.
 	Frame func(drawn []byte) []byte
@@ -48,6 +56,9 @@ type Screen struct {
 
 	presence  presenceLine
 	reactions reactions
+	desktop   desktop
+	unread    int       // what the title counts beside Title.Shown
+	titled    string    // the title that this screen has set last
 	rung      time.Time // when the bell last rang
 	refused   bool      // something, to a program
 }
@@ -85,6 +96,9 @@ func (s *Screen) Plain() bool { return !s.term.PTY }
 
 // Dumb reports whether the cursor cannot be moved.
 func (s *Screen) Dumb() bool { return s.term.Dumb() }
+
+// Text returns an English sentence in the language of the user. See lang.Lang.Text.
+func (s *Screen) Text(english string, args ...any) string { return s.Prefs.Lang.Text(english, args...) }
 
 // Answer shows the answer to a command, unless it is "".
 func (s *Screen) Answer(text string) {
@@ -131,6 +145,18 @@ func (s *Screen) Marker(text string) {
 	s.finishGathered()
 	s.above = render.Marker(s.above, s.style, text)
 }
+
+// Raw shows a message as it was typed. Its text could imitate the marker below it, so both markers have
+// a code that the author cannot know.
+func (s *Screen) Raw(name string, at id.Wall, text string) {
+	code := rand.Text()[:rawCode]
+	s.Marker(s.Text("%s at %s, as typed, up to the mark %s", name, s.Clock(at), code))
+	s.above = render.Raw(s.above, s.style, text)
+	s.Marker(code)
+}
+
+// Excerpt returns as much of a message as fits into a number of cells.
+func (s *Screen) Excerpt(text string, cells int) string { return s.style.Excerpt(text, cells) }
 
 // Message is a message as one reader sees it.
 type Message struct {
@@ -190,7 +216,7 @@ func (s *Screen) Flush() {
 		s.clear = false
 		buf = s.Editor.AppendClearScreen(buf)
 	}
-	buf = s.Editor.AppendRedraw(buf, s.above)
+	buf = s.appendTitle(s.Editor.AppendRedraw(buf, s.above))
 	buffers.give(s.above)
 	s.above = nil
 	if s.Frame != nil {
@@ -209,7 +235,7 @@ func (s *Screen) Close(trailer []byte) {
 	s.finishGathered()
 	last := append(s.Editor.AppendClear(s.shared.buffers.take()), s.above...)
 	if !s.Dumb() {
-		last = append(last, line.End...)
+		last = append(s.appendOldTitle(last), line.End...)
 	}
 	if s.Frame != nil {
 		last = s.Frame(last)
@@ -244,6 +270,9 @@ func (s *Screen) Clock(at id.Wall) string {
 	return s.style.Clock(time.UnixMicro(int64(at)), s.shared.now())
 }
 
+// Now returns the time in the user's time zone.
+func (s *Screen) Now() time.Time { return s.shared.now().In(cmp.Or(s.style.Zone, time.UTC)) }
+
 // Zone returns the name of the user's time zone.
 func (s *Screen) Zone() string {
 	if z := s.style.Zone; z != nil {
@@ -260,6 +289,27 @@ func (s *Screen) Columns() int {
 	}
 	width, _ := s.term.Cells()
 	return max(width-1, 1) // some of them wrap a full row
+}
+
+// Holds reports whether messages with these texts surely fit on the screen together, above the status
+// row and the prompt.
+func (s *Screen) Holds(texts []string) bool {
+	if s.Plain() {
+		return true
+	}
+	const frame, head = 6, 28 // rows for markers, the status and the prompt; cells for a clock, a room and a name
+	width, rows := s.term.Cells()
+	rows -= frame
+	for _, text := range texts {
+		cells := width - head
+		if width < 60 { // the text begins on a row of its own
+			cells, rows = max(width*3/4, 1), rows-1
+		}
+		for line := range strings.Lines(text) {
+			rows -= 1 + len(line)/cells // no character has more cells than bytes
+		}
+	}
+	return rows >= 0
 }
 
 // Resize follows the size of the terminal.

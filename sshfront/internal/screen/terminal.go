@@ -80,8 +80,15 @@ func (t *Terminal) wide() bool {
 // reportsBackground reports whether the terminal is of a kind that may answer when it is asked
 // for its background, and that shows nothing if it cannot.
 func (t *Terminal) reportsBackground() bool {
-	family, _, _ := strings.Cut(t.Term, "-")
 	return slices.Contains([]string{
 		"xterm", "tmux", "screen", "rxvt", "alacritty", "foot", "wezterm", "contour", "konsole", "vte", "gnome", "iterm", "iterm2", "st", "mintty",
-	}, family)
+	}, t.family())
+}
+
+// family returns the first word of the terminal's type: xterm of xterm-256color, screen of screen.linux.
+func (t *Terminal) family() string {
+	if i := strings.IndexAny(t.Term, "-."); i >= 0 {
+		return t.Term[:i]
+	}
+	return t.Term
 }

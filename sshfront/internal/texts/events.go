@@ -7,9 +7,11 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
+	"moniker/fsm/room"
 	"moniker/fsm/turn"
 	"moniker/sshfront/amount"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/lang"
 )
 
 // Notice returns the text for a decision about a room or a user, or "" if none is shown. place is
@@ -18,53 +20,76 @@ func (u User) Notice(e *turn.Event, place string, row profile.Row) string {
 	here, mine := e.Place == place, e.Identity == u.Who
 	switch {
 	case e.Kind == turn.MotdSet && e.Text != "":
-		return chat.Motd(e.Nick, e.Text)
+		return chat.MotdIn(u.Lang, e.Nick, e.Text)
 	case e.Kind == turn.Invited && e.To == u.Who:
-		return chat.Invited(e.Nick, e.Place)
+		return chat.InvitedIn(u.Lang, e.Nick, e.Place)
 	case e.Kind == turn.Uninvited && e.To == u.Who:
-		return e.Nick + " withdrew the invitation to " + e.Place + chat.Reason(e.Text)
+		return u.Lang.Text("%s withdrew the invitation to %s%s", e.Nick, e.Place, chat.ReasonIn(u.Lang, e.Text))
 	case e.Kind == turn.TopicSet && here && e.Text == "":
-		return e.Nick + " removed the topic"
+		return u.Lang.Text("%s removed the topic", e.Nick)
 	case e.Kind == turn.TopicSet && here:
-		return e.Nick + " set the topic: " + e.Text
+		return u.Lang.Text("%s set the topic: %s", e.Nick, e.Text)
 	case e.Kind == turn.RoomHidden && here:
-		return e.Nick + " made " + e.Place + " private"
+		return u.Lang.Text("%s made %s private", e.Nick, e.Place)
 	case e.Kind == turn.RoomOpened && here:
-		return e.Nick + " opened " + e.Place + " to everybody"
+		return u.Lang.Text("%s opened %s to everybody", e.Nick, e.Place)
 	case e.Kind == turn.RoomForRegistered && here:
-		return e.Nick + " limited " + e.Place + " to registered users"
+		return u.Lang.Text("%s limited %s to registered users", e.Nick, e.Place)
 	case e.Kind == turn.RoomForAll && here:
-		return e.Place + " is not limited to registered users any more"
+		return u.Lang.Text("%s is not limited to registered users any more", e.Place)
 	case e.Kind == turn.RoomReadOnly && here:
-		return e.Nick + " made " + e.Place + " read-only: only its operators can write"
+		return u.Lang.Text("%s made %s read-only: only its operators can write", e.Nick, e.Place)
 	case e.Kind == turn.RoomWritable && here:
-		return e.Place + " is not read-only any more"
+		return u.Lang.Text("%s is not read-only any more", e.Place)
 	case e.Kind == turn.RoomSlowed && here && e.For > 0:
-		return e.Nick + " put " + e.Place + " in slow mode: one message per user every " + span(e.For)
+		return u.Lang.Text("%s put %s in slow mode: one message per user every %s", e.Nick, e.Place, span(e.For))
 	case e.Kind == turn.RoomSlowed && here:
-		return e.Place + " is not in slow mode any more"
+		return u.Lang.Text("%s is not in slow mode any more", e.Place)
+	case e.Kind == turn.RoomRetained && here:
+		return u.retained(e)
 	case e.Kind == turn.RoomGiven && here:
-		return u.nameIn(e) + " is an operator of " + e.Place + " now"
+		return u.Lang.Text("%s is an operator of %s now", u.nameIn(e), e.Place)
 	case e.Kind == turn.RoomTaken && here:
-		return u.nameIn(e) + " is no longer an operator of " + e.Place
+		return u.Lang.Text("%s is no longer an operator of %s", u.nameIn(e), e.Place)
 	case (e.Kind == turn.Muted || e.Kind == turn.Unmuted) && mine && !u.isIn(e.Place):
 		return ""
 	case e.Kind == turn.Muted && mine:
-		return "You are muted" + whereIn(" in ", e.Place) + details(e, row)
+		return u.Lang.Text("You are muted in %s%s", where(e.Place), u.details(e, row))
 	case e.Kind == turn.Unbanned && mine:
-		return "You can join " + e.Place + " again"
+		return u.Lang.Text("You can join %s again", e.Place)
 	case e.Kind == turn.Unmuted && mine:
-		return "You may speak" + whereIn(" in ", e.Place) + " again"
+		return u.Lang.Text("You may speak in %s again", where(e.Place))
+	case e.Kind == turn.RoomDeleted && here:
+		return u.Lang.Text("An operator has deleted all messages of %s", e.Place)
+	case e.Kind == turn.RoomParted && e.Why == turn.RoomGone:
+		if mine {
+			return u.Lang.Text("An operator has deleted %s, with all its messages", e.Place)
+		}
 	case e.Kind == turn.RoomParted && mine && e.Why == turn.Barred:
-		return "You were banned from " + e.Place + u.banDetails(e, row)
+		return u.Lang.Text("You were banned from %s%s", e.Place, u.banDetails(e, row))
 	case e.Kind == turn.RoomParted && here && e.Why == turn.Barred:
-		return e.Nick + " was banned" + u.banDetails(e, row)
+		return u.Lang.Text("%s was banned%s", e.Nick, u.banDetails(e, row))
 	case e.Kind == turn.RoomParted && mine && e.Why != 0:
-		return "You were kicked from " + e.Place + details(e, row)
+		return u.Lang.Text("You were kicked from %s%s", e.Place, u.details(e, row))
 	case e.Kind == turn.RoomParted && here && e.Why != 0:
-		return e.Nick + " was kicked" + details(e, row)
+		return u.Lang.Text("%s was kicked%s", e.Nick, u.details(e, row))
 	}
 	return ""
+}
+
+// retained says how long a room keeps its messages from now on.
+func (u User) retained(e *turn.Event) string {
+	var by any = e.Nick
+	if e.Nick == "" {
+		by = lang.New("An operator")
+	}
+	switch e.For {
+	case 0:
+		return u.Lang.Text("%s lets %s keep messages as long as other rooms", by, e.Place)
+	case room.KeepsNothing:
+		return u.Lang.Text("%s made %s keep no messages", by, e.Place)
+	}
+	return u.Lang.Text("%s made %s keep messages for %s", by, e.Place, span(e.For))
 }
 
 // isIn reports whether the user is in a room. It is true for "", which is the whole cluster.
@@ -76,35 +101,35 @@ func (u User) isIn(place string) (in bool) {
 
 // details says by whom, for how long and why something was done. The reason is left out if
 // the reader ignores the user who gave it.
-func details(e *turn.Event, row profile.Row) string {
-	if e.For > 0 {
-		return detailsWith(" for "+span(e.For), e, row)
-	}
-	return detailsWith("", e, row)
+func (u User) details(e *turn.Event, row profile.Row) string {
+	return u.detailsWith(e.For, false, e, row)
 }
 
 // banDetails is details for a user who leaves a room by a ban. That event has no duration, so it is
 // taken from the ban, unless that has ended meanwhile.
 func (u User) banDetails(e *turn.Event, row profile.Row) string {
-	length := ""
+	var b ban.Ban
+	holds := false
 	u.View(func(st *fsm.State) {
-		switch b, holds := st.Bans().Get(ban.Key{Place: e.Place, Kind: ban.Out, Subject: string(e.Identity)}); {
-		case holds && b.Until == 0:
-			length = " without an end"
-		case holds:
-			length = " for " + span(b.Until.Sub(e.At))
-		}
+		b, holds = st.Bans().Get(ban.Key{Place: e.Place, Kind: ban.Out, Subject: string(e.Identity)})
 	})
-	return detailsWith(length, e, row)
+	if b.Until == 0 {
+		return u.detailsWith(0, holds, e, row)
+	}
+	return u.detailsWith(b.Until.Sub(e.At), false, e, row)
 }
 
-func detailsWith(length string, e *turn.Event, row profile.Row) string {
-	text := length
+func (u User) detailsWith(length id.Duration, endless bool, e *turn.Event, row profile.Row) (text string) {
 	if e.ByNick != "" {
-		text = " by " + e.ByNick + length
+		text = u.Lang.Text(" by %s", e.ByNick)
+	}
+	if endless {
+		text += u.Lang.Text(" without an end")
+	} else if length > 0 {
+		text += u.Lang.Text(" for %s", span(length))
 	}
 	if !row.Ignoring(e.By) {
-		text += chat.Reason(e.Text)
+		text += chat.ReasonIn(u.Lang, e.Text)
 	}
 	return text
 }
@@ -127,14 +152,16 @@ func (u User) KeyNotice(e *turn.Event, session id.Session) string {
 	key := Short(id.Fingerprint(e.Key))
 	switch byOperator := e.Why == turn.ByOperator; {
 	case e.Kind == turn.KeyRemoved && byOperator:
-		return "An operator has removed " + key + " from your keys."
+		return u.Lang.Text("An operator has removed %s from your keys.", key)
 	case e.Kind == turn.KeyRemoved:
-		return key + " is no longer a key of yours."
+		return u.Lang.Text("%s is no longer a key of yours.", key)
 	case byOperator:
-		return "An operator has added " + key + " to your keys. If that is not right: /key remove " + key
+		return u.Lang.Text("An operator has added %s to your keys. If that is not right: /key remove %s", key, key)
 	}
-	return key + " is a key of yours now. If you did not add it: /key remove " + key
+	return u.Lang.Text("%s is a key of yours now. If you did not add it: /key remove %s", key, key)
 }
 
 // span formats a span that an operator has typed, without rounding.
-func span(d id.Duration) string { return amount.FormatSpan(time.Duration(d) * time.Microsecond) }
+func span(d id.Duration) lang.Span {
+	return lang.Span(amount.FormatSpan(time.Duration(d) * time.Microsecond))
+}

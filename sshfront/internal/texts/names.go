@@ -10,7 +10,6 @@ import (
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/lang"
-	"moniker/sshfront/render"
 )
 
 // NameRefused says why the user did not get the name n.
@@ -20,7 +19,7 @@ func (u User) NameRefused(n lease.Nick, a fsm.Answer) string {
 		return u.nameTaken(n, a.Refusal)
 	case fsm.TooMany:
 		if r := a.Refusal; r != nil && r.Setting == setting.LimitSessions {
-			return "You have " + render.Plural(int(r.Limit), "session") + ", which is the limit."
+			return u.Lang.Text("You have %s, which is the limit.", lang.Count(int(r.Limit), "session"))
 		}
 		return u.tooManyNames(a.Refusal)
 	case fsm.Unwanted:
@@ -35,16 +34,23 @@ func (u User) NameRefused(n lease.Nick, a fsm.Answer) string {
 // without a name also gets the keys and times, to decide what to do.
 func (u User) nameTaken(n lease.Nick, refusal *fsm.Refusal) string {
 	if refusal == nil {
-		return n.Display + " belongs to another key."
+		return u.Lang.Text("%s belongs to another key.", n.Display)
 	}
 	rival := refusal.Rival
 	var now id.Time
 	var grace id.Duration
-	u.View(func(st *fsm.State) { now, grace = st.Time(), st.Settings().Span(setting.LeaseGrace) })
+	here := false
+	u.View(func(st *fsm.State) {
+		now, grace, here = st.Time(), st.Settings().Span(setting.LeaseGrace), chat.Connected(st, rival.Owner)
+	})
 	gone := rival.Until.Add(-grace)
 	text := u.Lang.Text("%s belongs to another key, and its owner is here.", n.Display)
 	until := u.Lang.Text("%s after its owner leaves, unless the owner returns", lang.Span(Ago(grace)))
 	switch rival.State {
+	case lease.Held:
+		if !here {
+			text = u.Lang.Text("%s belongs to another key; a script of its owner keeps it.", n.Display)
+		}
 	case lease.Grace:
 		text = u.Lang.Text("%s belongs to another key; its owner left %s ago.", n.Display, lang.Span(Ago(now.Sub(gone))))
 		until = u.Lang.Text("%s from now at the earliest", lang.Span(Left(rival.Until.Sub(now))))
@@ -56,7 +62,7 @@ func (u User) nameTaken(n lease.Nick, refusal *fsm.Refusal) string {
 		until = u.Lang.Text("its guest leaves")
 	}
 	if rival.Key != n.Key {
-		text = u.Lang.Text("%s looks like %s%s, which belongs to another key.", n.Display, rival.Display, chat.Unlike(n.Display, rival.Display))
+		text = u.Lang.Text("%s looks like %s%s, which belongs to another key.", n.Display, rival.Display, chat.UnlikeIn(u.Lang, n.Display, rival.Display))
 	}
 	if u.Name.Key != "" {
 		return text
@@ -95,13 +101,12 @@ func (u User) tooManyNames(r *fsm.Refusal) string {
 		}
 	})
 	if u.Who.Guest() {
-		return "There are too many guests now. With a key you can log in as a user: " + MakeKey
+		return u.Lang.Text("There are too many guests now. With a key you can log in as a user: %s", MakeKey)
 	}
 	if r == nil || int64(len(owned)) < r.Limit {
-		return "No more names or users fit into this cluster. Its operators can raise the limit."
+		return u.Lang.Text("No more names or users fit into this cluster. Its operators can raise the limit.")
 	}
-	return "You have " + render.Plural(len(owned), "name") + " already, which is the limit: " + strings.Join(owned, ", ") +
-		". Log in as one of them. /release gives a name up."
+	return u.Lang.Text("You have %s already, which is the limit: %s. Log in as one of them. /release gives a name up.", lang.Count(len(owned), "name"), strings.Join(owned, ", "))
 }
 
 // SessionEnded says why the cluster has ended the session.
@@ -110,22 +115,25 @@ func (u User) SessionEnded(w turn.Why) string {
 	u.View(func(st *fsm.State) { mine = st.Lease().Name(u.Name.Key).Owner == u.Who })
 	switch {
 	case w == turn.KeyGone:
-		return "Your key was removed. This session has ended."
+		return u.Lang.Text("Your key was removed. This session has ended.")
+	case w == turn.Erased:
+		return u.Lang.Text("You were erased from this server, with your names and messages. This session has ended. If you log in again, you are a new user.") +
+			"\n" + chat.OffDisksIn(u.Lang, u.View)
 	case w == turn.GaveWay:
-		return "You have opened one session too many. This one has ended, because it was heard from longest ago."
+		return u.Lang.Text("You have opened one session too many. This one has ended, because it was heard from longest ago.")
 	case u.Who.Guest():
-		return "An operator has ended this session. " + name + " is free now."
+		return u.Lang.Text("An operator has ended this session. %s is free now.", name)
 	case !mine:
-		return "An operator has freed " + name + ", so this session has ended. You can connect again, under any free name."
+		return u.Lang.Text("An operator has freed %s, so this session has ended. You can connect again, under any free name.", name)
 	}
-	return "An operator has ended this session. " + name + " stays yours, and you can connect again."
+	return u.Lang.Text("An operator has ended this session. %s stays yours, and you can connect again.", name)
 }
 
 // NameKept says for how long the name is sure to stay the user's after the session has ended.
 func (u User) NameKept() string {
 	name := u.Name.Display
 	if u.Who.Guest() {
-		return name + " becomes free as soon as the cluster knows that you have left."
+		return u.Lang.Text("%s becomes free as soon as the cluster knows that you have left.", name)
 	}
 	var grace id.Duration
 	registered := false
@@ -144,25 +152,25 @@ func (u User) NameKept() string {
 func (u User) NameAfter(released bool, err error) string {
 	name := u.Name.Display
 	if err != nil && released {
-		return "It is not known yet whether " + name + " is free."
+		return u.Lang.Text("It is not known yet whether %s is free.", name)
 	}
 	var now lease.Status
 	var node string
 	u.View(func(st *fsm.State) {
 		now = st.Lease().Name(u.Name.Key)
 		if others := Terminals(st, now.Live); len(others) > 0 {
-			node = NodeOf(st, others[0])
+			node = NodeOf(u.Lang, st, others[0])
 		}
 	})
 	switch {
 	case err != nil:
 		return u.NameKept()
 	case now.Owner != u.Who:
-		return name + " is free now."
+		return u.Lang.Text("%s is free now.", name)
 	case now.State == lease.Held && node == "":
-		return name + " stays yours: a script or a bot of yours is on it."
+		return u.Lang.Text("%s stays yours: a script or a bot of yours is on it.", name)
 	case now.State == lease.Held:
-		return name + " stays yours: your other terminal (" + node + ") is on it."
+		return u.Lang.Text("%s stays yours: your other terminal (%s) is on it.", name, node)
 	}
 	return u.NameKept()
 }

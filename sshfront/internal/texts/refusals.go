@@ -7,6 +7,7 @@ import (
 	"moniker/fsm/keyring"
 	"moniker/fsm/profile"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/lang"
 )
 
 // Refused says why the state machine refused a command.
@@ -14,7 +15,7 @@ func (u User) Refused(a fsm.Answer) string {
 	if text := u.refusal(a); text != "" {
 		return text
 	}
-	return u.Node + " does not do that: " + a.Code.String() + "."
+	return u.Lang.Text("%s does not do that: %s.", u.Node, a.Code.String())
 }
 
 // refusal is the table of refusals. It returns "" for those that no command of a user can get.
@@ -27,88 +28,89 @@ func (u User) refusal(a fsm.Answer) string {
 	case fsm.Barred:
 		return u.banned(r.Ban)
 	case fsm.Silenced:
-		return Muted(r.Ban, u.clusterTime())
+		return Muted(u.Lang, r.Ban, u.clusterTime())
 	case fsm.TooSoon:
-		return "The room is in slow mode. You can send again in " + Left(r.Wait) + "."
+		if r.Why != "" {
+			return u.Lang.Text("Nothing was erased, because the last erasure was too short a time ago. Try again in %s.", lang.Span(Left(r.Wait)))
+		}
+		return u.Lang.Text("The room is in slow mode. You can send again in %s.", lang.Span(Left(r.Wait)))
 	case fsm.Uninvited:
-		return "That room is private. An operator of the room can /invite you."
+		return u.Lang.Text("That room is private. An operator of the room can /invite you.")
 	case fsm.NotOperator:
-		return "Only an operator of the room can do that."
+		return u.Lang.Text("Only an operator of the room can do that.")
 	case fsm.LastOperator:
-		return "The room needs an operator who is not muted. Make another user an operator first: /op NAME"
+		return u.Lang.Text("The room needs an operator who is not muted. Make another user an operator first: /op NAME")
 	case fsm.IsOperator:
-		return "That user is an operator of the cluster."
+		return u.Lang.Text("That user is an operator of the cluster.")
 	case fsm.Alike:
-		return looksLike(r.Room)
+		return u.looksLike(r.Room)
 	case fsm.NotAllowed:
 		return u.NotListed()
 	case fsm.Unregistered:
-		return "That room is for registered users. To become one, type /register."
+		return u.Lang.Text("That room is for registered users. To become one, type /register.")
 	case fsm.ReadOnly:
-		return "That room is read-only. Only its operators can write in it."
+		return u.Lang.Text("That room is read-only. Only its operators can write in it.")
 	case fsm.Unwelcome:
-		return unwelcome(r.Why)
+		return u.unwelcome(r.Why)
 	case fsm.Exists:
-		return "That user is in the room, or is already invited."
+		return u.Lang.Text("That user is in the room, or is already invited.")
 	case fsm.NotInRoom:
-		return "You are not in that room any more. /join #ROOM to talk there."
+		return u.Lang.Text("You are not in that room any more. /join #ROOM to talk there.")
 	case fsm.NoSuchName:
-		return "No user has that name."
+		return u.Lang.Text("No user has that name.")
 	case fsm.NotTheirs:
-		return "That name has another owner now."
+		return u.Lang.Text("That name has another owner now.")
 	case fsm.Taken:
-		return "That name belongs to another key."
+		return u.Lang.Text("That name belongs to another key.")
 	case fsm.Unwanted:
-		return "The operators of this server refuse that name."
+		return u.Lang.Text("The operators of this server refuse that name.")
 	case fsm.BadName:
-		return "That name or text is empty, too long or malformed."
+		return u.Lang.Text("That name or text is empty, too long or malformed.")
 	case fsm.BadValue:
-		return "That value is not possible."
+		return u.Lang.Text("That value is not possible.")
 	case fsm.NoGuests:
-		return "Guests are not admitted any more. To make a key: " + MakeKey
+		return u.Lang.Text("Guests are not admitted any more. To make a key: %s", MakeKey)
 	case fsm.NoKey:
-		return "Guests have no key, so nothing is kept for them."
+		return u.Lang.Text("Guests have no key, so nothing is kept for them.")
 	case fsm.LastKey:
-		return "It is your only key."
+		return u.Lang.Text("It is your only key.")
 	case fsm.KeyDenied:
-		return "This key was removed, and cannot log in any more."
+		return u.Lang.Text("This key was removed, and cannot log in any more.")
 	case fsm.NotByKey:
-		return "This key belongs to another user now."
+		return u.Lang.Text("This key belongs to another user now.")
 	case fsm.KeyTaken:
-		return "This key belongs to a user with several keys, or to an operator. It cannot be given to another user."
+		return u.Lang.Text("This key belongs to a user with several keys, or to an operator. It cannot be given to another user.")
 	case fsm.NoSuchCode:
-		return "This code is not valid. It is mistyped, already used, or older than " + Ago(keyring.CodeLife) +
-			". To get a new one, type /key add on another device of yours."
+		return u.Lang.Text("This code is not valid. It is mistyped, already used, or older than %s. To get a new one, type /key add on another device of yours.", lang.Span(Ago(keyring.CodeLife)))
 	case fsm.NotAuthor:
-		return "You can change only your own messages."
+		return u.Lang.Text("You can change only your own messages.")
 	case fsm.NotThere:
-		return "That does not exist any more."
+		return u.Lang.Text("That does not exist any more.")
 	case fsm.TooOld:
-		return "Only the last " + limit + " can be changed."
+		return u.Lang.Text("Only the last %s can be changed.", limit)
 	case fsm.TooLong:
-		return "A message holds " + limit + " characters."
+		return u.Lang.Text("A message holds %s characters.", limit)
 	case fsm.TooMany:
-		return "The limit of " + limit + " is reached."
+		return u.Lang.Text("The limit of %s is reached.", limit)
 	case fsm.NeedsLevel:
-		return "This works once an operator has finished the upgrade of this server: moniker admin upgrade"
+		return u.Lang.Text("This works once an operator has finished the upgrade of this server: moniker admin upgrade")
 	case fsm.Full:
-		return "The cluster has no memory left for this. Its operators can raise the limit."
+		return u.Lang.Text("The cluster has no memory left for this. Its operators can raise the limit.")
 	case fsm.NoSession, fsm.Fenced, fsm.Stale:
 		if u.Renamed(a) {
-			return "You are " + u.Held.Display + " now, and this was typed as " + u.Name.Display + "."
+			return u.Lang.Text("You are %s now, and this was typed as %s.", u.Held.Display, u.Name.Display)
 		}
-		return "This session has ended: " + u.Node + " was cut off for too long. Connect again. Only this line was lost."
+		return u.Lang.Text("This session has ended: %s was cut off for too long. Connect again. Only this line was lost.", u.Node)
 	}
 	return ""
 }
 
 // unwelcome says from whom a user takes private messages. takes is their preference.
-func unwelcome(takes string) string {
-	const text = "That user takes private messages and invitations only from "
+func (u User) unwelcome(takes string) string {
 	if takes == profile.Registered {
-		return text + "registered users. To become one, type /register."
+		return u.Lang.Text("That user takes private messages and invitations only from registered users. To become one, type /register.")
 	}
-	return text + "users they know. Ask them in a room to write to you first."
+	return u.Lang.Text("That user takes private messages and invitations only from users they know. Ask them in a room to write to you first.")
 }
 
 // Renamed reports whether a command was refused because an operator renamed its author while it
@@ -120,7 +122,7 @@ func (u User) Renamed(a fsm.Answer) bool {
 // CodeRefused says why a code did not add the user's key.
 func (u User) CodeRefused(a fsm.Answer) string {
 	if a.Code == fsm.Exists {
-		return "This key is already yours. The code is still valid, for another device."
+		return u.Lang.Text("This key is already yours. The code is still valid, for another device.")
 	}
 	return u.Refused(a)
 }
@@ -128,33 +130,32 @@ func (u User) CodeRefused(a fsm.Answer) string {
 // NotListed says that the allowlist keeps the user out.
 func (u User) NotListed() string {
 	if u.Key.Own().Guest() {
-		return "This server has an allowlist of keys, and you have no key. To make one: " + MakeKey
+		return u.Lang.Text("This server has an allowlist of keys, and you have no key. To make one: %s", MakeKey)
 	}
-	return "This server has an allowlist, and your key is not on it: " + string(u.Key)
+	return u.Lang.Text("This server has an allowlist, and your key is not on it: %s", string(u.Key))
 }
 
 // NotRegistered says that only registered users may log in.
 func (u User) NotRegistered() string {
-	return "Only users with a registered name can log in now. An operator can register one for your key: " + string(u.Key)
+	return u.Lang.Text("Only users with a registered name can log in now. An operator can register one for your key: %s", string(u.Key))
 }
 
 // banned says who is banned from where: the user, or a user whom they wanted to invite.
 func (u User) banned(b ban.Ban) string {
-	who, then := "You are banned", ""
-	if id.Identity(b.ID.Subject) != u.Who {
-		who = b.Nick + " is banned"
-		u.View(func(st *fsm.State) {
-			if st.Runs(b.ID.Place, u.Who) {
-				then = " /unban " + b.Nick + " first."
-			}
-		})
+	place, because := where(b.ID.Place), chat.BecauseIn(u.Lang, b, u.clusterTime())
+	if id.Identity(b.ID.Subject) == u.Who {
+		return u.Lang.Text("You are banned from %s%s.", place, because)
 	}
-	return who + whereIn(" from ", b.ID.Place) + chat.Because(b, u.clusterTime()) + "." + then
+	runs := false
+	if u.View(func(st *fsm.State) { runs = st.Runs(b.ID.Place, u.Who) }); runs {
+		return u.Lang.Text("%s is banned from %s%s. /unban %s first.", b.Nick, place, because, b.Nick)
+	}
+	return u.Lang.Text("%s is banned from %s%s.", b.Nick, place, because)
 }
 
 // Muted says where, why and for how long the user is muted.
-func Muted(b ban.Ban, now id.Time) string {
-	return "You are muted" + whereIn(" in ", b.ID.Place) + chat.Because(b, now) + "."
+func Muted(l lang.Lang, b ban.Ban, now id.Time) string {
+	return l.Text("You are muted in %s%s.", where(b.ID.Place), chat.BecauseIn(l, b, now))
 }
 
 // RoomClosed says why the user is not in a room any more. left reports that an event has shown
@@ -162,13 +163,13 @@ func Muted(b ban.Ban, now id.Time) string {
 func (u User) RoomClosed(place string, left bool) string {
 	switch banned := u.BannedFrom(place); {
 	case u.Who.Guest():
-		return "You were away for too long to stay in " + place + ". /join " + place
+		return u.Lang.Text("You were away for too long to stay in %s. /join %s", place, place)
 	case left:
-		return "You have left " + place + " from another terminal."
+		return u.Lang.Text("You have left %s from another terminal.", place)
 	case banned != "":
 		return banned
 	}
-	return "You are not in " + place + " any more."
+	return u.Lang.Text("You are not in %s any more.", place)
 }
 
 // BannedFrom says by whom, for how long and why the user is banned from a room. It is "" if they are not.
@@ -183,17 +184,17 @@ func (u User) BannedFrom(place string) string {
 
 // looksLike refuses the name of a new room. other is the room that it looks like, or "" if
 // that is private.
-func looksLike(other string) string {
+func (u User) looksLike(other string) string {
 	if other == "" {
-		return "That name looks like the name of a private room. Choose another name."
+		return u.Lang.Text("That name looks like the name of a private room. Choose another name.")
 	}
-	return chat.LooksLike("", other)
+	return chat.LooksLikeIn(u.Lang, "", other)
 }
 
-// whereIn names a room after a preposition, or the cluster if place is "".
-func whereIn(preposition, place string) string {
+// where returns an argument for a text that names a room, or the cluster if place is "".
+func where(place string) any {
 	if place == "" {
-		place = "this cluster"
+		return lang.New("this cluster")
 	}
-	return preposition + place
+	return place
 }

@@ -72,9 +72,9 @@ func Terminals(st *fsm.State, sessions []id.Session) (all []id.Session) {
 }
 
 // NodeOf returns the name of the node that a session is on, or "another node".
-func NodeOf(st *fsm.State, sid id.Session) string {
+func NodeOf(l lang.Lang, st *fsm.State, sid id.Session) string {
 	if _, ok := st.Lease().Incarnation(sid.Incarnation); !ok {
-		return "another node"
+		return l.Text("another node")
 	}
 	return st.NodeName(sid.Incarnation)
 }

@@ -2,8 +2,8 @@ package timeline
 
 import (
 	"slices"
-	"strconv"
 	"strings"
+	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/ban"
@@ -17,10 +17,9 @@ import (
 )
 
 const (
-	maxRecap  = 20  // old messages shown to a user who enters a place
-	maxMissed = 200 // shown to a terminal that continues, which should have no gap
-	maxHere   = 40  // names listed
-	maxCrowd  = 500 // users in a room whose names are looked up
+	maxConversed = 50  // conversations of which it is known that the user has looked at them
+	maxHere      = 40  // names listed
+	maxCrowd     = 500 // users in a room whose names are looked up
 )
 
 // Visit is what was known of the user before the session took its name.
@@ -34,21 +33,24 @@ type Visit struct {
 type occasion byte
 
 const (
-	login     occasion = iota // new private messages are shown, too
+	login     occasion = iota // what other places have for the user is shown, too
 	continued                 // likewise, and all since the terminal has last shown something
+	returned                  // likewise, after an absence, so that what was written just before it counts as not seen
 	moved                     // from another place
 )
 
 // arrival is what a user is shown who enters a place.
 type arrival struct {
-	here   []string // names of the users who are connected
-	crowd  int      // how many users are in the room, if they are too many to list; else zero
-	about  string   // the topic and the like; may be ""
-	news   []string // the message of the day, what happened to the user meanwhile, and invitations
-	others []otherTerminal
-	grace  id.Duration
-	recap  recap
-	at     host.Position // that fits all this
+	here    []string // names of the users who are connected
+	crowd   int      // how many users are in the room, if they are too many to list; else zero
+	about   string   // the topic and the like; may be ""
+	motd    setting.Motd
+	news    []string // what happened to the user meanwhile, and invitations
+	others  []otherTerminal
+	grace   id.Duration
+	kept    id.Duration // for how long the name is kept if it is registered; else zero
+	backlog backlog
+	at      host.Position // that fits all this
 }
 
 // otherTerminal is another session on the same name.
@@ -60,130 +62,142 @@ type otherTerminal struct {
 
 // gather looks at a place as it is now.
 func (t *Timeline) gather(place string, why occasion) (a arrival) {
-	who, mine := t.who(), t.user.Seat().Holds().Session
+	who, mine, l := t.who(), t.user.Seat().Holds().Session, t.screen.Prefs.Lang
 	t.host.View(func(st *fsm.State) {
 		a.at, a.grace = t.host.PositionOf(st), st.Settings().Span(setting.LeaseGrace)
-		if m := st.Settings().Motd(); m.Text != "" {
-			a.news = append(a.news, chat.Motd(m.Nick, m.Text))
+		if st.Lease().Row(t.user.Name().Key).Registered {
+			a.kept = st.Settings().Span(setting.RegistrationTTL)
 		}
-		a.news = slices.Concat(a.news, chat.News(st, who), chat.Invitations(st, who))
+		switch a.motd = st.Settings().Motd(); why {
+		case login:
+			a.news = slices.Concat(chat.NewsIn(l, st, who), chat.InvitationsIn(l, st, who))
+		case returned:
+			a.news = chat.InvitationsIn(l, st, who)
+		}
 		for _, n := range st.News(who) {
 			t.barred[n.Place] = n.Barred // so that the end of the ban is shown
 		}
 		t.terminals.findPrograms(st, who)
 		for _, sid := range texts.Terminals(st, st.Lease().Name(t.user.Name().Key).Live) {
 			if row, _ := st.Lease().Session(sid); sid != mine {
-				a.others = append(a.others, otherTerminal{texts.NodeOf(st, sid), row.Wall, chat.Silence(st, sid)})
+				a.others = append(a.others, otherTerminal{texts.NodeOf(t.screen.Prefs.Lang, st, sid), row.Wall, chat.Silence(st, sid)})
 			}
 		}
-		limit, shown := maxRecap, func(place string) id.Event { return readUpTo(st, place, who, t.Seen) }
-		if why == continued { // what was read at another terminal is missing at this one
-			limit, shown = maxMissed, func(string) id.Event { return t.Past() }
-		}
 		if !t.user.Client().Reads(st, place) { // it was closed a moment ago, and the session will move on
-			a.recap = recapOf(st, "", who, shown, why != moved, limit)
+			a.backlog = t.backlogOf(st, "", why)
 			return
 		}
-		a.recap = recapOf(st, place, who, shown, why != moved, limit)
+		a.backlog = t.backlogOf(st, place, why)
 		if n := st.Rooms().Size(place); n > maxCrowd {
 			a.crowd = n
 		} else {
-			a.here = chat.Here(st, place)
+			a.here = chat.HereIn(l, st, place)
 		}
 		if r, is := st.Rooms().Room(place); is {
-			a.about = chat.About(st, r)
+			a.about = chat.AboutIn(l, st, r)
 		}
 		if b, muted := st.Barred(place, ban.Mute, who); muted {
-			a.about = below(a.about, texts.Muted(b, st.Time()))
+			a.about = below(a.about, texts.Muted(l, b, st.Time()))
 		}
 	})
+	a.backlog.extend(t.user.Client().Past(), a.at.Event)
 	return a
 }
 
 // arrive looks at the place of a user who has just got a name, and positions the reader.
-func (t *Timeline) arrive(why occasion) arrival {
+// left is when they left, or zero.
+func (t *Timeline) arrive(why occasion, left id.Wall) (arrival, recap) {
 	t.LoadPrefs() // they may have changed since the session had a name
+	t.older = older{}
 	a := t.gather(t.Place, why)
 	t.reader.Seek(a.at)
-	t.unread.begin(a.recap.older)
-	return a
+	if why == returned && a.motd.Text != "" && a.motd.Wall > left {
+		a.news = append(a.news, chat.MotdIn(t.screen.Prefs.Lang, a.motd.Nick, a.motd.Text))
+	}
+	if left != 0 {
+		if oldest, cut := t.user.Client().Past().Begins(id.Event{}, left); cut {
+			a.news = append(a.news, t.screen.Text("Messages from before %s are no longer kept. Some may have been for you.", t.screen.Clock(oldest.Wall)))
+		}
+	}
+	r := t.recapOf(a.backlog, id.Event{}, a.news)
+	t.holdBack(a.backlog, r)
+	return a, r
 }
 
 // goLive shows what happens from now on, to a user who has been shown what was before.
-func (t *Timeline) goLive() {
+func (t *Timeline) goLive(a *arrival) {
 	t.live = true
-	t.recount()
+	t.countIn(a.backlog.all, t.Past())
 	t.screen.AskBackground()
 }
 
 // Welcome greets a user who has just logged in, and shows the last messages.
 func (t *Timeline) Welcome(before Visit) {
 	t.terminals.returned(before.Lost)
-	a := t.arrive(login)
+	a, r := t.arrive(login, before.Left)
 	t.screen.Answer(t.greeting(&a, before))
-	for _, text := range a.news {
-		t.screen.Answer(text)
+	if a.motd.Text != "" {
+		t.screen.Answer(chat.MotdIn(t.screen.Prefs.Lang, a.motd.Nick, a.motd.Text))
 	}
-	since := " you have not seen"
+	news := lang.New("%s you have not seen", r.count())
 	if before.Left != 0 {
-		since = " since you left at " + t.screen.Clock(before.Left)
+		news = lang.New("%s since you left at %s", r.count(), t.screen.Clock(before.Left))
 	}
-	t.showRecap(a.recap, since)
-	t.goLive()
+	t.showRecap(r, news, false)
+	t.goLive(&a)
 }
 
 func (t *Timeline) greeting(a *arrival, before Visit) string {
-	name, here, prefs := t.user.Name().Display, a.hereText(t.Place, t.host.NodeName), &t.screen.Prefs
+	s, name, here := t.screen, t.user.Name().Display, t.heading(a)
 	switch {
 	case len(a.others) == 1 && a.others[0].silent > 0:
 		o := a.others[0]
-		return "Welcome back, " + name + ". " + here + " Your terminal on " + o.node + ": last heard " + texts.Ago(o.silent) + " ago."
+		return s.Text("Welcome back, %s. %s Your terminal on %s: last heard %s ago.", name, here, o.node, lang.Span(texts.Ago(o.silent)))
 	case len(a.others) == 1:
 		o := a.others[0]
-		return prefs.Lang.Text("Welcome back, %s. Your other terminal (%s, since %s) stays; both are you.", name, o.node, t.screen.Clock(o.since)) + "\n" + here
+		return s.Text("Welcome back, %s. Your other terminal (%s, since %s) stays; both are you.", name, o.node, s.Clock(o.since)) + "\n" + here
 	case len(a.others) > 1:
-		return "Welcome back, " + name + ". Your " + strconv.Itoa(len(a.others)) + " other terminals stay; all are you.\n" + here
+		return s.Text("Welcome back, %s. Your %d other terminals stay; all are you.", name, len(a.others)) + "\n" + here
 	case t.who().Guest():
-		return "Welcome, " + name + ". You are a guest: the name is yours until you leave. With a key it would stay yours: " + texts.MakeKey + "\n" + here
+		return s.Text("Welcome, %s. You are a guest: the name is yours until you leave. With a key it would stay yours: %s", name, texts.MakeKey) + "\n" + here
 	case before.Known:
-		return prefs.Lang.Text("Welcome back, %s. %s", name, here)
+		return s.Text("Welcome back, %s. %s", name, here)
 	}
-	zone := t.screen.Zone()
-	if !prefs.Zoned {
-		zone += prefs.Lang.Text(" (/set tz)")
+	zone := s.Zone()
+	if !s.Prefs.Zoned {
+		zone += s.Text(" (/set tz)")
 	}
-	return prefs.Lang.Text("Welcome, %s. The name is yours while you are here and for %s after; it stays yours longer if you /register. Times are %s. /help for more.",
+	if a.kept > 0 {
+		return s.Text("Welcome, %s. The name is registered: it stays yours for %s after each visit, and others can write to you meanwhile. Times are %s. /help for more.",
+			name, lang.Span(texts.Ago(a.kept)), zone) + "\n" + here
+	}
+	return s.Text("Welcome, %s. The name is yours while you are here and for %s after; it stays yours longer if you /register. Times are %s. /help for more.",
 		name, lang.Span(texts.Ago(a.grace)), zone) + "\n" + here
 }
 
-// Continue shows a terminal what it has missed, below what it has shown before. away says for how
-// long the user was away, and is "" if that was too short to mention. fromLostNode reports that the
-// terminal has come from another node.
-func (t *Timeline) Continue(away string, fromLostNode bool) {
+// Continue shows a terminal what it has missed, below what it has shown before. absence is for how long
+// the user was away, and zero if that was too short to mention. fromLostNode reports that the terminal
+// has come from another node.
+func (t *Timeline) Continue(absence time.Duration, fromLostNode bool) {
 	t.terminals.returned(fromLostNode)
-	gaps := t.user.Client().After(t.Place, t.Past(), 0).Gaps
-	r := t.arrive(continued).recap
-	if len(gaps) > 0 {
-		t.screen.Marker("messages may be missing: the history does not reach back to here")
+	why, away, left := continued, "", id.Wall(0)
+	if absence > 0 {
+		why, away, left = returned, render.Ago(absence), id.Wall(t.screen.Now().Add(-absence).UnixMicro())
 	}
-	news := r.last[r.old-r.own:]
-	shown := len(slices.DeleteFunc(slices.Clone(news), func(p post) bool { return p.From == r.who }))
-	text := render.Plural(r.missed, "message")
+	a, r := t.arrive(why, left)
+	for i := range r.last[:r.old] { // the user's own, from another terminal
+		t.message(&r.last[i])
+	}
+	r.last, r.old = r.last[r.old:], 0
+	news := r.count()
 	if away != "" {
-		text += " in the " + away + " that you were away"
+		news = lang.New("%s in the %s that you were away", news, lang.Span(away))
+		if r.missed+len(r.forUser)+len(r.cutRooms)+len(r.openRooms) == 0 && !r.cut && r.trouble == nil {
+			t.screen.System(t.screen.Text("Back after %s. Nothing was said.", lang.Span(away)), false)
+		}
 	}
-	switch {
-	case r.missed > shown:
-		t.screen.Marker(text + ", here the last " + strconv.Itoa(shown) + "; /history " + strconv.Itoa(r.missed))
-	case away != "" && r.missed > 0:
-		t.screen.Marker(text)
-	case away != "" && len(gaps) == 0:
-		t.screen.System("Back after "+away+". Nothing was said.", false)
-	}
-	for i := range news {
-		t.message(&news[i])
-	}
-	t.goLive()
+	t.showRecap(r, news, away != "")
+	t.goLive(&a)
 }
 
 // Enter goes to another room that the user is in, or to the conversation with a name. It reports
@@ -199,16 +213,22 @@ func (t *Timeline) Enter(place, with string, leaving func()) bool {
 	if a.at.Cursor >= t.reader.Position().Cursor {
 		t.reader.Seek(a.at)
 	}
-	t.unread.moved(t.Place, place)
+	if !isConversation(t.Place) && t.user.Access.Reads(t.Place) {
+		t.unread.places[t.Place] = unreadPlace{}
+	}
+	delete(t.unread.places, place)
+	t.unread.update()
+	printed := t.shown(place)
 	if with == "" {
 		t.Where = InRoom(place)
-		t.screen.Answer(a.hereText(place, t.host.NodeName))
-	} else {
-		t.Where = Where{Place: place, Room: t.Room, With: with}
-		t.screen.Answer(chat.Alone(t.Call()) + " /query goes back to " + t.Room + ".")
+	} else if t.Where = (Where{Place: place, Room: t.Room, With: with}); !slices.Contains(t.conversed, place) {
+		printed = id.Event{} // its messages were scattered among those of rooms
+		t.conversed = append(t.conversed[max(0, len(t.conversed)-maxConversed+1):], place)
 	}
-	t.showRecap(a.recap, " since you looked here last")
-	if with == "" { // an empty room counts as read, too, so that the next login begins in it
+	t.screen.Answer(t.heading(&a))
+	r := t.recapOf(a.backlog, printed, nil)
+	t.showRecap(r, lang.New("%s since you looked here last", r.count()), printed != id.Event{})
+	if with == "" && !t.older.holds(place) { // an empty room counts as read, too, so that the next login begins in it
 		t.screen.MarkRead(place, a.at.Event)
 	}
 	return true
@@ -221,46 +241,27 @@ func (t *Timeline) Call() chat.Call {
 		c.Place = "" // so that no command reads anything there
 	}
 	c.Room, c.With, c.Focus, c.Wrote = t.Room, t.With, t.Focus, t.Wrote
+	c.Seen = t.shown
+	c.Now, c.Searched = t.screen.Now(), t.Searched
+	c.Deleted, c.Bookmark = t.Deleted, t.bookmark
 	c.Lang, c.Width, c.Clock = t.screen.Prefs.Lang, t.screen.Columns(), t.screen.Clock
 	return c
 }
 
-// showRecap shows the last messages, with a marker above the first new one. The marker is never the
-// last line. It is the first line only if there is no room for older messages.
-func (t *Timeline) showRecap(r recap, since string) {
-	first, own := -1, 0 // the first new message, and the user's own ones after it
-	for i, p := range r.last[r.old:] {
-		switch {
-		case p.From != r.who && first < 0:
-			first, own = r.old+i, 0
-		case p.From == r.who:
-			own++
-		}
+// heading says who is in the user's place, and what a room is about.
+func (t *Timeline) heading(a *arrival) string {
+	s, place, node := t.screen, t.Place, t.host.NodeName
+	if t.With != "" {
+		return s.Text("%s /query goes back to %s.", chat.Alone(t.Call()), t.Room)
 	}
-	for i := range r.last {
-		switch {
-		case i != first || r.missed == 0:
-		case r.missed > len(r.last)-first-own:
-			t.screen.Marker(render.Plural(r.missed, "message") + since + ", here the last " + strconv.Itoa(len(r.last)) +
-				"; /history " + strconv.Itoa(r.missed))
-		case i > 0 || r.missed >= maxRecap:
-			t.screen.Marker(render.Plural(r.missed, "message") + since)
-		}
-		t.message(&r.last[i])
-	}
-}
-
-// hereText says who is in a room, seen from a node, and what the room is about.
-func (a *arrival) hereText(place, node string) string {
-	where := place + " on " + node
 	if a.crowd > 0 {
-		return below(where+", which "+texts.Count(a.crowd)+" people are in. /names shows who is here.", a.about)
+		return below(s.Text("%s on %s, which %s people are in. /names shows who is here.", place, node, texts.Count(a.crowd)), a.about)
 	}
-	names, more := a.here, ""
-	if len(names) > maxHere {
-		names, more = names[:maxHere], " and "+texts.Count(len(names)-maxHere)+" more"
+	names := strings.Join(a.here[:min(len(a.here), maxHere)], s.Text(", "))
+	if more := len(a.here) - maxHere; more > 0 {
+		names = s.Text("%s and %s more", names, texts.Count(more))
 	}
-	return below(where+". Here: "+strings.Join(names, ", ")+more+".", a.about)
+	return below(s.Text("%s on %s. Here: %s.", place, node, names), a.about)
 }
 
 // below joins two texts by a newline, unless one is "".

@@ -5,10 +5,10 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/profile"
+	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
-	"moniker/sshfront/chat"
-	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/texts"
 )
@@ -28,9 +28,8 @@ type join struct {
 // show turns events into lines.
 func (t *Timeline) show(events []*turn.Event) {
 	var session id.Session
-	var present map[id.Identity]bool
 	if slices.ContainsFunc(events, func(e *turn.Event) bool { return e.Kind != turn.Said }) {
-		session, present = t.user.Seat().Holds().Session, t.present(events)
+		session = t.user.Seat().Holds().Session
 		t.unread.forgetClosed(&t.user.Access)
 	}
 	for i, e := range events {
@@ -41,11 +40,14 @@ func (t *Timeline) show(events []*turn.Event) {
 			t.amended(e)
 		case turn.Cleared:
 			t.cleared(e)
+		case turn.Forgotten, turn.RoomDeleted:
+			t.erased(e)
+			t.showNotice(e, session)
 		case turn.Reacted:
 			t.reacted(e)
 		default:
 			t.followOwn(e)
-			t.showMove(events, i, session, present[e.Identity])
+			t.showMove(events, i, session)
 			t.showNotice(e, session)
 		}
 	}
@@ -56,11 +58,13 @@ func (t *Timeline) show(events []*turn.Event) {
 // whether they are away.
 func (t *Timeline) followOwn(e *turn.Event) {
 	switch mine := e.Identity == t.who(); {
-	case mine && e.Kind == turn.ProfileChanged:
-		t.LoadPrefs()
-	case mine && e.Kind == turn.IgnoresChanged:
+	case mine && (e.Kind == turn.IgnoresChanged || e.Kind == turn.ProfileChanged && (e.Key == string(profile.Keywords) || room.Valid(e.Key))):
 		t.LoadPrefs()
 		t.recount()
+	case mine && (e.Kind == turn.ProfileChanged || e.Kind == turn.RoomParted): // the level of a room ends with the membership
+		t.LoadPrefs()
+	case mine && (e.Kind == turn.Granted || e.Kind == turn.Freed):
+		t.meantFor = "" // each name that the user owns mentions them
 	case mine && (e.Kind == turn.PresenceChanged || e.Kind == turn.Attached || e.Kind == turn.Detached),
 		e.Kind == turn.NodeDown, e.Kind == turn.SettingSet && e.Key == string(setting.IdleAway):
 		t.changes.Presence = true
@@ -68,30 +72,23 @@ func (t *Timeline) followOwn(e *turn.Event) {
 }
 
 // showMove shows event i if a user came, left or changed their name by it. session is this
-// terminal's, and present reports that the user of the event is in its place.
-func (t *Timeline) showMove(events []*turn.Event, i int, session id.Session, present bool) {
+// terminal's. The reader passes such an event of another user only if it is announced in the place.
+func (t *Timeline) showMove(events []*turn.Event, i int, session id.Session) {
 	e := events[i]
-	mine, here := e.Identity == t.who(), e.Place == t.Place
+	mine := e.Identity == t.who()
 	if mine && (e.Kind == turn.Attached || e.Kind == turn.Granted) {
 		t.host.View(func(st *fsm.State) { t.terminals.findPrograms(st, e.Identity) })
 	}
+	if mine && (e.Kind == turn.RoomJoined || e.Kind == turn.RoomParted) {
+		t.unread.follow(e, t.Place)
+	}
 	switch e.Kind {
-	case turn.Granted:
-		if (e.Why == turn.WasFree || e.Why == turn.WasReserved) && present {
-			t.showPresence(e, screen.Joined)
-		}
-	case turn.RoomJoined:
-		t.unread.follow(e, t.Place)
-		if here {
-			t.showPresence(e, screen.Joined)
-		}
+	case turn.Granted, turn.RoomJoined:
+		t.showPresence(e, screen.Joined)
 	case turn.Freed, turn.Reserved, turn.Graced:
-		if host.EndsPresence(e) && present && !online(t.host, e.Identity) && !host.LeftEarlier(t.host.View, e) {
-			t.showPresence(e, screen.Left)
-		}
+		t.showPresence(e, screen.Left)
 	case turn.RoomParted:
-		t.unread.follow(e, t.Place)
-		if here && e.Why == 0 && e.Nick != "" { // else it has a notice, or it is a user forgotten long after they left
+		if e.Why == 0 { // else it has a notice
 			t.showPresence(e, screen.Left)
 		}
 		if mine {
@@ -100,10 +97,10 @@ func (t *Timeline) showMove(events []*turn.Event, i int, session id.Session, pre
 	case turn.Renamed:
 		switch {
 		case e.Why == turn.Moved && mine && e.Session == session:
-			t.screen.System("An operator has renamed you: you are "+e.Nick+" now.", true)
+			t.screen.System(t.screen.Text("An operator has renamed you: you are %s now.", e.Nick), true)
 		case e.Why == turn.Moved && (mine || renamedBefore(events[:i], e)): // there is one event for each of their sessions
-		case present && e.Session != session && (mine || !t.muted(e.Identity)):
-			t.screen.SystemAt(e.Wall, e.Old+" is now "+e.Nick+too(t.host, e), false)
+		case !mine || e.Session != session && t.With == "":
+			t.screen.SystemAt(e.Wall, t.renamed(e), false)
 		}
 		if e.Key == t.user.Name().Key && e.Session != session {
 			t.user.SetName(t.user.Name()) // it may be spelt another way
@@ -112,21 +109,23 @@ func (t *Timeline) showMove(events []*turn.Event, i int, session id.Session, pre
 		switch {
 		case e.Why == turn.ForCommand, t.terminals.programs[e.Session]:
 		case mine && e.Session != session:
-			t.screen.System(t.terminals.found(e), false)
-		case present && host.BeginsPresence(t.host.View, e) && !renames(events[i:], e):
+			t.screen.System(t.terminals.found(t.screen.Prefs.Lang, e), false)
+		case !renames(events[i:], e):
 			t.showPresence(e, screen.Joined)
 		}
 	case turn.NodeDown:
 		t.terminals.nodeDown(e)
 	case turn.Detached:
 		switch {
-		case !mine || e.Session == session:
+		case !mine:
+			t.showPresence(e, screen.Left)
+		case e.Session == session:
 		case t.terminals.programs[e.Session]:
 			delete(t.terminals.programs, e.Session)
 		case slices.Contains(t.Earlier, e.Session):
 			t.changes.EarlierEnded = true
 		case e.Why == turn.NodeExpired:
-			t.screen.System(t.terminals.lost(e, session), false)
+			t.screen.System(t.terminals.lost(t.screen.Prefs.Lang, e, session), false)
 		}
 	}
 }
@@ -157,21 +156,9 @@ func (t *Timeline) showPresence(e *turn.Event, m screen.Move) {
 		}
 		t.joined = now
 	}
-	if e.Identity != t.who() && !t.muted(e.Identity) {
+	if e.Identity != t.who() {
 		t.screen.Presence(e.Identity, e.Nick, e.Wall, m)
 	}
-}
-
-// muted reports whether a user may not write in the place. Their joins, leaves and renames are not
-// shown there, because they could talk through their name. In a conversation only a mute counts,
-// because the user has chosen to look at it.
-func (t *Timeline) muted(who id.Identity) (is bool) {
-	place := t.Place
-	if _, private := chat.Partner(place, t.who()); private {
-		place = ""
-	}
-	t.host.View(func(st *fsm.State) { is = st.Muted(place, who) })
-	return is
 }
 
 // WhyClosed says why the user is not in a room any more, or "" if an event has shown it.
@@ -180,30 +167,6 @@ func (t *Timeline) WhyClosed(place string) string {
 		return ""
 	}
 	return t.user.Texts().RoomClosed(place, t.left.place == place)
-}
-
-// present returns which users are in the place, of those whose names change hands in events.
-func (t *Timeline) present(events []*turn.Event) (in map[id.Identity]bool) {
-	for _, e := range events {
-		switch e.Kind {
-		case turn.Granted, turn.Freed, turn.Reserved, turn.Graced, turn.Attached, turn.Renamed:
-			if in == nil {
-				in = map[id.Identity]bool{}
-			}
-			in[e.Identity] = false
-		}
-	}
-	if in == nil {
-		return nil
-	}
-	partner, private := chat.Partner(t.Place, t.who())
-	readable := t.user.Access.Reads(t.Place)
-	t.host.View(func(st *fsm.State) {
-		for who := range in {
-			in[who] = private && who == partner || readable && st.Rooms().In(t.Place, who)
-		}
-	})
-	return in
 }
 
 // renames reports whether a session comes to a name by /nick. events begin with e.
@@ -221,21 +184,18 @@ func renamedBefore(before []*turn.Event, e *turn.Event) bool {
 	})
 }
 
-// online reports whether a user has a session, under any name.
-func online(h *host.Host, who id.Identity) (is bool) {
-	h.View(func(st *fsm.State) { is = len(st.Lease().Of(who)) > 0 })
-	return is
-}
-
-// too returns " too" if a user who has changed their name at one terminal keeps the old one at
-// another, else "".
-func too(h *host.Host, e *turn.Event) (text string) {
-	h.View(func(st *fsm.State) {
+// renamed says that a user has changed their name at one terminal. They may keep the old one at another.
+func (t *Timeline) renamed(e *turn.Event) string {
+	keeps := false
+	t.host.View(func(st *fsm.State) {
 		for _, key := range st.Lease().Owned(e.Identity) {
 			if n := st.Lease().Name(key); n.Display == e.Old && key != e.Key && len(texts.Terminals(st, n.Live)) > 0 {
-				text = " too"
+				keeps = true
 			}
 		}
 	})
-	return text
+	if keeps {
+		return t.screen.Text("%s is now %s too", e.Old, e.Nick)
+	}
+	return t.screen.Text("%s is now %s", e.Old, e.Nick)
 }

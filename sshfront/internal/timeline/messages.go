@@ -2,33 +2,47 @@ package timeline
 
 import (
 	"cmp"
+	"math"
+	"slices"
 	"strconv"
 	"strings"
 
 	"moniker/fsm"
 	"moniker/fsm/history"
+	"moniker/fsm/id"
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/mention"
+	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/texts"
-	"moniker/sshfront/render"
+	"moniker/sshfront/lang"
+	"moniker/sshfront/record"
 )
 
 // post is a message and its place.
 type post struct {
 	place string
 	history.Message
-	fresh  bool     // it has just been said, so the bell may ring
-	edited string   // the time of the message, if this shows that it has just been edited
-	bold   []string // words that a search has found
+	missed bool         // it came while the terminal had no events, so it may ring if it is for the user
+	listed bool         // it stands in a list of several places, so it names its room
+	fresh  bool         // it has just been said, so the bell may ring
+	edited string       // the time of the message, if this shows that it has just been edited
+	bold   []string     // words that a search has found
+	number int          // of a hit of a search; 0 for other messages
+	quoter *host.Quoter // of its page; may be nil
+	apart  bool         // it is shown without the messages before it, so it does not count as read
 }
 
 // set makes p the message of an event.
 func (p *post) set(e *turn.Event) {
 	p.place, p.fresh = e.Place, e.Kind == turn.Said
 	p.ID, p.Wall, p.From, p.Nick, p.To, p.ToNick, p.Emote, p.Text = e.ID, e.Wall, e.Identity, e.Nick, e.To, e.ToNick, e.Emote, e.Text
-	p.Verbatim = e.Verbatim
+	p.Verbatim, p.Here = e.Verbatim, e.Here
+	if p.fresh {
+		p.ReplyTo, p.Answers = e.Of, e.Answers
+	}
 }
 
 // said shows a new message. One in a place that the user does not look at is counted, and shown as
@@ -45,19 +59,31 @@ func (t *Timeline) said(e *turn.Event) {
 	if mine || !private && !t.unread.counts(e.Place) {
 		return
 	}
-	named := t.mentioned(&p)
+	rule := t.rule()
+	weight := rule.Weigh(e.Place, &p.Message)
 	if !private || t.unread.of(e.Place) > 0 || t.Focus {
-		t.unread.add(e.Place, p.Message, named)
+		t.unread.add(e.Place, &p.Message, weight)
 	}
-	if !t.Focus && (private || named) {
+	if !t.Focus && weight == mention.ForUser {
 		t.message(&p)
 	}
 }
 
 // Found shows the messages that a command has found.
-func (t *Timeline) Found(all []chat.Said, bold []string) {
-	for _, m := range all {
-		t.message(&post{place: m.Place, Message: m.Message, bold: bold})
+func (t *Timeline) Found(out chat.Outcome) {
+	t.bookmark = cmp.Or(out.Bookmark, t.bookmark)
+	quoter := host.Quoter{Client: t.user.Client(), Page: out.Shown}
+	for _, m := range out.Shown {
+		t.message(&post{place: m.Place, Message: m.Message, bold: out.Bold, quoter: &quoter})
+	}
+}
+
+// Hits shows what a search has found, or what was said around a hit. Nothing is read by that. At a terminal,
+// hits have their numbers.
+func (t *Timeline) Hits(out chat.Outcome) {
+	t.Searched = out.Search
+	for _, m := range out.Shown {
+		t.message(&post{place: m.Place, Message: m.Message, bold: out.Bold, number: out.Search.Number(m.ID), apart: true})
 	}
 }
 
@@ -71,11 +97,17 @@ func (t *Timeline) message(p *post) {
 	var m screen.Message // it is filled in place, because this runs for each reader of each message
 	m.Name, m.By, m.At, m.Bold = p.Nick, string(p.From), p.Wall, p.bold
 	m.Reader, m.Own, m.Mentioned = t.user.Name().Display, own, !own && t.mentioned(p)
-	m.Text, m.Note = p.textAndNote()
+	m.Text, m.Note = p.textAndNote(t.screen.Prefs.Lang)
+	if p.number > 0 && !t.screen.Plain() {
+		m.Note = strings.TrimSpace(m.Note + " [" + strconv.Itoa(p.number) + "]")
+	}
 	m.Verbatim = p.Verbatim
+	if p.Answers != "" && !p.Deleted() {
+		m.QuoteBy, m.Quote = t.quote(p)
+	}
 	switch {
 	case private && own:
-		m.Name, m.Bare = "[to "+p.ToNick+"]", true
+		m.Name, m.Bare = t.screen.Text("[to %s]", p.ToNick), true
 	case private:
 		m.Name = "[" + p.Nick + "]"
 	case p.Emote:
@@ -85,32 +117,61 @@ func (t *Timeline) message(p *post) {
 		m.Text = "* " + p.Nick + " " + m.Text
 	}
 	elsewhere := p.place != t.Place && (!private || t.unread.of(p.place) > 0)
-	if elsewhere && !private {
+	if (elsewhere || p.listed) && !private {
 		m.Name = p.place + " " + m.Name
 	}
 	if private && !own && p.ID.After(t.Wrote.At) {
 		t.Wrote = chat.Wrote{From: p.From, Nick: p.Nick, At: p.ID}
 	}
 	t.screen.Message(&m)
-	if p.fresh && !own {
-		t.screen.Ring(m.Mentioned || private)
+	if !own {
+		t.alerter.alert(p, m.Mentioned || private, elsewhere)
 	}
-	if !elsewhere && p.edited == "" {
-		t.screen.MarkRead(p.place, p.ID)
-		t.Seen = t.Seen.With(p.place, p.ID)
+	if !elsewhere && !p.apart && p.edited == "" {
+		t.markShown(p.place, p.ID)
 	}
+}
+
+// markShown records that a place is read up to an event, as soon as its older messages are searched.
+func (t *Timeline) markShown(place string, at id.Event) {
+	if t.older.holds(place) {
+		t.older.held = t.older.held.With(place, at)
+		return
+	}
+	t.screen.MarkRead(place, at)
+	t.Seen = t.Seen.With(place, at)
+}
+
+// shown returns the newest message that is shown of a place.
+func (t *Timeline) shown(place string) id.Event {
+	return past.Later(t.Seen.Of(place), t.older.held.Of(place))
+}
+
+// quote returns the author and the text of the message that a reply answers, or why they are not shown.
+func (t *Timeline) quote(p *post) (by, text string) {
+	quoter := p.quoter
+	if quoter == nil { // a fresh message goes to all readers of its place at once, so they do not ask the archive
+		quoter = &host.Quoter{Client: t.user.Client(), StateOnly: p.fresh}
+	}
+	q := quoter.Quote(p.place, p.ReplyTo)
+	switch q.Missing {
+	case record.Deleted:
+		return "", t.screen.Text("(deleted)")
+	case record.Ignored:
+		return "", t.screen.Text("(a user whom you ignore)")
+	case record.NotKept:
+		if quoter.StateOnly {
+			return "", t.screen.Text("(an older message)")
+		}
+		return "", t.screen.Text("(no longer kept)")
+	}
+	return q.Nick, q.Text
 }
 
 // mentioned reports whether a message mentions the user.
 func (t *Timeline) mentioned(p *post) bool {
-	place, search := p.place, render.MentionSearch{Name: t.user.Name().Display}
-	return search.In(p.Text, p.Verbatim, func(longer string) bool { return inPlace(t.host, place, longer) })
-}
-
-// inPlace reports whether a user with a name is in a place.
-func inPlace(h *host.Host, place, name string) (is bool) {
-	h.View(func(st *fsm.State) { is = chat.Present(st, place, name) })
-	return is
+	rule := t.rule()
+	return rule.Mentions(p.place, &p.Message)
 }
 
 // inView reports whether the user is shown what happens to the messages of a place: they look at
@@ -122,36 +183,88 @@ func (t *Timeline) inView(place string) bool {
 
 // original returns the message that an event is about, or zero if it is not kept.
 func (t *Timeline) original(e *turn.Event) (m history.Message) {
-	t.host.View(func(st *fsm.State) { m, _ = host.Message(st, e.Place, e.Of) })
+	t.host.View(func(st *fsm.State) { m, _ = st.History().Find(e.Place, e.Of) })
 	return m
 }
 
 // amended shows that a message was edited or deleted. The old line stays on the screen, so the
-// new one has the time of the message.
+// new one has the time of the message. An edit that adds a mention is shown as a new mention is.
 func (t *Timeline) amended(e *turn.Event) {
-	if !t.inView(e.Place) || e.Place != t.Place && t.unread.of(e.Place) > 0 {
+	var p post
+	p.set(e)
+	m := t.original(e)
+	p.ID, p.ReplyTo, p.Answers = e.Of, m.ReplyTo, m.Answers
+	rule := t.rule()
+	mentions := t.unread.counts(e.Place) && e.To == "" && rule.Weigh(e.Place, &p.Message) == mention.ForUser
+	t.unread.amended(e, mentions)
+	added := mentions && !t.Focus && !slices.Contains(t.alerter.last, e.Of)
+	if !added && (!t.inView(e.Place) || e.Place != t.Place && t.unread.of(e.Place) > 0) {
 		return // the user reads the new text when they go there
 	}
-	switch at := t.screen.Clock(t.original(e).Wall); {
-	case e.Text != "":
-		p := post{edited: at}
-		p.set(e)
-		t.message(&p)
-	case e.By != "":
-		t.screen.SystemAt(e.Wall, e.Old+" deleted what "+e.Nick+" said at "+at, false)
-	case e.Identity == t.who():
-		t.screen.Answer("What you said at " + at + " is deleted.")
-	default:
-		t.screen.SystemAt(e.Wall, e.Nick+" deleted what they said at "+at, false)
+	if e.Text == "" && e.Place == t.Place && e.Session != t.user.Seat().Holds().Session {
+		t.Deleted = e.ID
 	}
+	switch at := t.screen.Clock(m.Wall); {
+	case e.Text != "":
+		p.edited = at
+		t.message(&p)
+	case m.Wall == 0 && e.By == "" && e.Identity == t.who(): // the state does not have its time
+		t.screen.Answer(t.screen.Text("An old message of yours is deleted."))
+	case m.Wall == 0 && e.By == "":
+		t.screen.SystemAt(e.Wall, t.screen.Text("%s deleted an old message of their own", e.Nick), false)
+	case m.Wall == 0:
+		t.screen.SystemAt(e.Wall, t.screen.Text("%s deleted an old message of %s", e.Old, e.Nick), false)
+	case e.By != "":
+		t.screen.SystemAt(e.Wall, t.screen.Text("%s deleted what %s said at %s", e.Old, e.Nick, at), false)
+	case e.Identity == t.who():
+		t.screen.Answer(t.screen.Text("What you said at %s is deleted.", at))
+	default:
+		t.screen.SystemAt(e.Wall, t.screen.Text("%s deleted what they said at %s", e.Nick, at), false)
+	}
+	if e.Identity == t.who() || e.By == t.who() {
+		t.locate(e)
+	}
+}
+
+// locate shows which message was edited or deleted, because many may have the same time. The old text is
+// gone, so it quotes the message before. An edit of the author's last message needs no such line.
+func (t *Timeline) locate(e *turn.Event) {
+	const cells = 40
+	var all []history.Message
+	t.host.View(func(st *fsm.State) {
+		if t.user.Client().Reads(st, e.Place) {
+			all = st.History().Last(e.Place, math.MaxInt)
+		}
+	})
+	at := slices.IndexFunc(all, func(m history.Message) bool { return m.ID == e.Of })
+	newer := func(m history.Message) bool { return m.From == e.Identity && !m.Deleted() && e.ID.After(m.ID) }
+	if at < 0 || e.Text != "" && !slices.ContainsFunc(all[at+1:], newer) {
+		return
+	}
+	for _, m := range slices.Backward(all[:at]) {
+		if !m.Deleted() && !t.screen.Prefs.Row.Ignoring(m.From) {
+			t.screen.SystemAt(e.Wall, t.screen.Text("That was the message after %s: %s", m.Nick, t.screen.Excerpt(m.Text, cells)), false)
+			return
+		}
+	}
+	t.screen.SystemAt(e.Wall, t.screen.Text("That was the oldest message here."), false)
 }
 
 // cleared shows that an operator deleted many messages of a user at once.
 func (t *Timeline) cleared(e *turn.Event) {
-	t.recount()
+	t.unread.erased(e.Place)
 	if e.Place == t.Place {
+		t.Deleted = e.ID
 		n, _ := strconv.Atoi(e.Text)
-		t.screen.SystemAt(e.Wall, cmp.Or(e.ByNick, "An operator")+" deleted "+render.Plural(n, "message")+" of "+e.Nick, false)
+		t.screen.SystemAt(e.Wall, t.screen.Text("%s deleted %s of %s", cmp.Or(e.ByNick, t.screen.Text("An operator")), lang.Count(n, "message"), e.Nick), false)
+	}
+}
+
+// erased follows the erasure of a person or a room, which may have taken unread messages and an ignored user.
+func (t *Timeline) erased(e *turn.Event) {
+	t.LoadPrefs()
+	if t.unread.erased(e.Place); e.Place == "" || e.Place == t.Place {
+		t.Deleted = e.ID
 	}
 }
 
@@ -167,16 +280,16 @@ func (t *Timeline) reacted(e *turn.Event) {
 
 // textAndNote returns the text of a message, and in brackets that it was edited and what others
 // think of it.
-func (p *post) textAndNote() (text, note string) {
+func (p *post) textAndNote(l lang.Lang) (text, note string) {
 	if p.Deleted() {
-		return "(deleted)", ""
+		return l.Text("(deleted)"), ""
 	}
 	var notes []string
 	switch {
 	case p.edited != "":
-		notes = append(notes, "edited, "+p.edited)
+		notes = append(notes, l.Text("edited, %s", p.edited))
 	case p.Edited:
-		notes = append(notes, "edited")
+		notes = append(notes, l.Text("edited"))
 	}
 	for _, r := range p.Reactions {
 		if n := len(r.Who); n > 1 {

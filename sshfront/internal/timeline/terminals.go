@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/turn"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/lang"
 )
 
 const (
@@ -64,8 +65,8 @@ func (t *terminals) returned(lost bool) {
 // lost says that a node is lost on which the user had a session, or returns "". mine is the
 // session of this terminal. If it began after the last renewal of that node's lease, the user may
 // have come because of the loss, which was not known then.
-func (t *terminals) lost(e *turn.Event, mine id.Session) string {
-	node, late, here := "another node", false, false
+func (t *terminals) lost(l lang.Lang, e *turn.Event, mine id.Session) string {
+	node, late, here := l.Text("another node"), false, false
 	at := t.down[e.Session.Incarnation]
 	t.host.View(func(st *fsm.State) {
 		if m, ok := st.Members().Member(at); ok {
@@ -86,21 +87,21 @@ func (t *terminals) lost(e *turn.Event, mine id.Session) string {
 	if late {
 		t.returned(true)
 	}
-	return "Your terminal on " + node + " is gone: nothing is heard of " + node + "."
+	return l.Text("Your terminal on %s is gone: nothing is heard of %s.", node, node)
 }
 
 // found says that a session is back whose loss was shown, or returns "". Its node
 // was only cut off.
-func (t *terminals) found(e *turn.Event) string {
+func (t *terminals) found(l lang.Lang, e *turn.Event) string {
 	var at id.Node
 	node := ""
 	t.host.View(func(st *fsm.State) {
 		inc, _ := st.Lease().Incarnation(e.Session.Incarnation)
-		at, node = inc.Node, texts.NodeOf(st, e.Session)
+		at, node = inc.Node, texts.NodeOf(l, st, e.Session)
 	})
 	if !t.gone[at] {
 		return ""
 	}
 	delete(t.gone, at)
-	return "A terminal of yours on " + node + " is back."
+	return l.Text("A terminal of yours on %s is back.", node)
 }

@@ -6,13 +6,14 @@
 //	timeline.go   follows the events, and reports those that are lost
 //	events.go     the text of each kind of event
 //	messages.go   how messages, edits and reactions are shown
-//	arrival.go    what a user is shown on entering a place; recap.go finds its messages
+//	alert.go      which messages ring, and what the desktop shows of them
+//	arrival.go    what a user is shown on entering a place; recap.go finds and shows its messages
+//	older.go      searches unread messages that were too many for an arrival
 //	unread.go     counts messages in other places
 //	terminals.go  the user's sessions on other nodes
 package timeline
 
 import (
-	"slices"
 	"time"
 
 	"moniker/fsm"
@@ -21,8 +22,10 @@ import (
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/internal/screen"
-	"moniker/sshfront/render"
+	"moniker/sshfront/internal/search"
+	"moniker/sshfront/lang"
 )
 
 const (
@@ -60,7 +63,10 @@ type Timeline struct {
 	Where
 	Seen    screen.Marks // the newest message shown of each place
 	Earlier []id.Session // the sessions that this terminal has had, on any node
+	Deleted id.Event     // the last deletion in the place that another session has made
 	Wrote   chat.Wrote   // who sent the user a private message last
+
+	Searched *search.Recall // the last search; nil if there was none
 
 	host   *host.Host
 	user   *host.Attachment
@@ -68,9 +74,16 @@ type Timeline struct {
 	screen *screen.Screen
 	live   bool // events are shown as they come
 
+	meant     mention.Rule
+	meantFor  string // the name that meant was made for; "" if it is out of date
 	unread    unread
+	older     older
+	bookmark  *chat.Bookmark // of the last /history or /mentions; may be nil
+	alerter   alerter
 	terminals terminals
 	changes   Changes
+	conversed []string        // the conversations that the user has looked at
+	lost      id.Event        // the last event that the reader has lost
 	left      departure       // from the last room that the user left
 	joined    join            // the last one that was shown
 	barred    map[string]bool // the rooms whose ban the user was shown
@@ -80,7 +93,7 @@ type Timeline struct {
 func New(h *host.Host, user *host.Attachment, s *screen.Screen) *Timeline {
 	return &Timeline{
 		Where: InRoom(room.Lobby), host: h, user: user, reader: user.NewReader(), screen: s, barred: map[string]bool{},
-		unread: unread{host: h, client: user.Client()}, terminals: terminals{host: h},
+		terminals: terminals{host: h}, alerter: alerter{host: h, screen: s},
 	}
 }
 
@@ -93,10 +106,7 @@ func (t *Timeline) Past() id.Event { return t.reader.Position().Event }
 func (t *Timeline) SetPast(e id.Event) { t.reader.Seek(host.Position{Event: e}) }
 
 // Stop shows no more events until the user arrives again.
-func (t *Timeline) Stop() { t.live = false }
-
-// Unread returns the part of the status row that lists unread places.
-func (t *Timeline) Unread() string { return t.unread.text }
+func (t *Timeline) Stop() { t.live, t.older = false, older{} }
 
 // TakeChanges returns what has changed since it was last called.
 func (t *Timeline) TakeChanges() (c Changes) {
@@ -108,12 +118,33 @@ func (t *Timeline) TakeChanges() (c Changes) {
 func (t *Timeline) Reconnected() bool { return !t.terminals.back.IsZero() }
 
 // Due returns when Tick must be called, or zero.
-func (t *Timeline) Due() time.Time { return t.terminals.back }
+func (t *Timeline) Due() time.Time {
+	if at := t.older.due; t.terminals.back.IsZero() || !at.IsZero() && at.Before(t.terminals.back) {
+		return at
+	}
+	return t.terminals.back
+}
 
 // Tick does what is due.
 func (t *Timeline) Tick(now time.Time) {
 	if !now.Before(t.terminals.back) {
 		t.terminals.back = time.Time{}
+	}
+	if t.older.due.IsZero() || now.Before(t.older.due) {
+		return
+	}
+	rule := t.rule()
+	done := t.older.step(t.host, t.user.Client(), &rule)
+	if len(t.older.places) > 0 {
+		return
+	}
+	for i := range t.older.found { // what is left out of a conversation stays unread
+		t.older.found[i].apart = t.older.count > maxEach
+	}
+	t.showForUser(t.older.found, t.older.count)
+	t.older = older{}
+	for _, m := range done {
+		t.markShown(m.Place, m.At)
 	}
 }
 
@@ -128,6 +159,8 @@ func (t *Timeline) LoadPrefs() {
 	var row profile.Row
 	t.host.View(func(st *fsm.State) { row = st.Profiles().Of(t.who()) })
 	t.screen.SetPrefs(row)
+	t.meantFor = ""
+	t.user.SetLang(t.screen.Prefs.Lang)
 }
 
 // Drain shows what has happened since the last call, and reports whether more is left. It does
@@ -155,47 +188,63 @@ func (t *Timeline) catchUp(head uint64) {
 
 // follow shows the next events before head. It reports false if there were none.
 func (t *Timeline) follow(head uint64) bool {
+	t.reader.LookAt(t.Place)
 	b, more := t.reader.Next(head)
 	if b.Lost > 0 {
-		t.fellBehind(b.Until)
+		t.fellBehind(b.After, b.Until)
 	}
-	t.show(b.Events)
+	if t.show(b.Events); t.unread.stale {
+		t.count(t.passed())
+	} else if t.unread.edited {
+		t.FollowReads()
+	}
 	return more
 }
 
-// fellBehind shows how many messages the user has missed before an event, because events were lost.
-// The history knows what was said. The number of lost events says little, because most are no
-// messages.
-func (t *Timeline) fellBehind(until id.Event) {
-	who, missed := t.who(), 0
+// fellBehind shows how many messages the user has missed between two events, because events were lost,
+// and lists those that are meant for them. The history knows what was said. The number of lost events
+// says little, because most are no messages.
+func (t *Timeline) fellBehind(after, until id.Event) {
+	var places []mention.Place
 	t.host.View(func(st *fsm.State) {
-		places := host.Conversations(st, who)
-		if t.user.Access.Reads(t.Place) && !slices.Contains(places, t.Place) {
-			places = append(places, t.Place)
+		if t.lost = t.host.PositionOf(st).Event; until != (id.Event{}) {
+			t.lost = id.Event{Index: until.Index, Sub: until.Sub - 1}
 		}
-		for _, place := range places {
-			for _, m := range chat.Heard(st, who, st.History().After(place, readUpTo(st, place, who, t.Seen))) {
-				if until == (id.Event{}) || until.After(m.ID) {
-					missed++
-				}
+		places = mention.Unread(st, t.who(), t.shown)
+	})
+	t.LoadPrefs()
+	trouble := mention.Extend(t.user.Client().Past(), places)
+	t.countIn(places, t.lost)
+	rule, missed := t.rule(), 0
+	var forUser []post
+	for _, p := range places {
+		if p.Name == t.Place || p.Private() {
+			t.older.add(t.host, &rule, p)
+		}
+		for _, m := range p.Messages {
+			if !m.ID.After(t.lost) && (p.Name == t.Place || m.To != "") && !t.screen.Prefs.Row.Ignoring(m.From) {
+				missed++
 			}
 		}
-	})
-	if missed > 0 {
-		t.screen.Marker(render.Plural(missed, "message") + " skipped, /history")
 	}
-	t.LoadPrefs()
-	t.recount()
+	for _, hit := range rule.Find(places) {
+		if hit.ID.After(after) && !hit.ID.After(t.lost) && (!t.Focus || hit.Place == t.Place) {
+			forUser = append(forUser, post{place: hit.Place, Message: hit.Message, missed: true})
+		}
+	}
+	if missed > 0 {
+		t.screen.Marker(t.screen.Text("%s skipped, /history", lang.Count(missed, "message")))
+	}
+	t.showForUser(forUser, len(forUser))
+	if trouble != nil {
+		t.screen.Answer(trouble.In(t.screen.Prefs.Lang))
+	}
 }
 
-func (t *Timeline) recount() { t.unread.recount(t.user.Name().Display, t.Place, t.Seen) }
-
-// readUpTo returns how far a user has read a place, by the state or at this terminal. The state
-// learns it later.
-func readUpTo(st *fsm.State, place string, who id.Identity, seen screen.Marks) id.Event {
-	at := st.Rooms().ReadAt(room.Participant{Place: place, Who: who})
-	if shown := seen.Of(place); shown.After(at) {
-		return shown
+// passed returns the newest event that the reader has returned or lost.
+func (t *Timeline) passed() id.Event {
+	if t.lost.After(t.Past()) {
+		return t.lost
 	}
-	return at
+	return t.Past()
 }

@@ -10,11 +10,12 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
+	"moniker/fsm/room"
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
-	"moniker/sshfront/internal/screen"
-	"moniker/sshfront/render"
+	"moniker/sshfront/internal/mention"
+	"moniker/sshfront/internal/past"
 )
 
 const maxUnread = 999 // counted; the status row shows more as 999+
@@ -22,25 +23,71 @@ const maxUnread = 999 // counted; the status row shows more as 999+
 // unread counts what others said in places that the user does not look at: the rooms that
 // they are in, and conversations of which something was not shown to them.
 type unread struct {
-	host   *host.Host
-	client *host.Client
 	places map[string]unreadPlace
-	text   string // the part of the status row that lists them; follows each change
+	stale  bool // all places are counted again after the present events
+	edited bool // some are
+
+	// These follow each change of places.
+	text    string // the part of the status row that lists them
+	first   string // the place that it lists first
+	forUser int    // in all places
 }
 
 type unreadPlace struct {
-	n     int
-	named bool // a message in a room mentions the user
-	last  id.Event
-	nick  string // of the last author
+	n       int
+	forUser int      // how many of the n are private or mention the user
+	cut     bool     // there may be older ones
+	stale   bool     // it is counted again after the present events
+	read    id.Event // the read position that was counted from
+	first   id.Event // the oldest message that is counted
+	last    id.Event // the newest message that is counted
+	with    string   // the name of its author, in a conversation
+
+	// Up to the message weighed, those for the user are within a span. The others need no second search.
+	weighed, from, to id.Event
 }
 
-// begin starts to count, for a user who has just been shown what is new. older is how many
-// messages of each conversation were left out. Showing the rest does not make these read.
-func (u *unread) begin(older map[string]int) {
-	u.places = map[string]unreadPlace{}
-	for place, n := range older {
-		u.places[place] = unreadPlace{n: max(n, 0)}
+// mayBeForUser widens the span of the messages for the user.
+func (p *unreadPlace) mayBeForUser(m id.Event) {
+	if p.from == (id.Event{}) || p.from.After(m) {
+		p.from = m
+	}
+	if m.After(p.to) {
+		p.to = m
+	}
+}
+
+// add counts a message, unless it is silent, counted already, or read at another terminal.
+func (p *unreadPlace) add(m *history.Message, w mention.Weight) {
+	if m.ID.After(p.weighed) {
+		p.weighed = m.ID
+	}
+	if w == mention.Silent || !m.ID.After(p.read) || !m.ID.After(p.last) {
+		return
+	}
+	if p.n == 0 {
+		p.first = m.ID
+	}
+	if p.n, p.last = p.n+1, m.ID; w == mention.ForUser {
+		p.forUser++
+		p.mayBeForUser(m.ID)
+	}
+	if m.To != "" {
+		p.with = m.Nick
+	}
+}
+
+// keep takes over from the last count that a place has unread messages which the state has dropped, so that
+// counting again needs no archive.
+func (p *unreadPlace) keep(was unreadPlace, of mention.Place) {
+	dropped := func(m id.Event) bool { return m.After(of.Read) && of.Rest.After(m) }
+	if p.cut = p.cut || was.cut && was.read == of.Read; !dropped(was.first) {
+		return
+	}
+	p.n, p.cut, p.first, p.last, p.with = p.n+1, true, was.first, past.Later(p.last, was.last), cmp.Or(p.with, was.with)
+	if was.forUser > 0 && dropped(was.from) {
+		p.forUser++
+		p.mayBeForUser(was.from)
 	}
 }
 
@@ -53,66 +100,57 @@ func (u *unread) counts(place string) bool {
 	return in
 }
 
-// add counts a message. named reports that it mentions the user.
-func (u *unread) add(place string, m history.Message, named bool) {
-	u.places[place] = u.places[place].with(m, named)
+// add counts a new message.
+func (u *unread) add(place string, m *history.Message, w mention.Weight) {
+	p := u.places[place]
+	p.add(m, w)
+	u.places[place] = p
 	u.update()
 }
 
-func (p unreadPlace) with(m history.Message, named bool) unreadPlace {
-	return unreadPlace{n: p.n + 1, named: p.named || m.To == "" && named, last: m.ID, nick: m.Nick}
-}
-
-// recount counts again what the user has read through no node. shown is the place that they
-// look at. What this session has shown is in seen, because the state learns it later.
-func (u *unread) recount(name, shown string, seen screen.Marks) {
-	places := map[string]unreadPlace{}
-	who := u.client.Identity()
-	type text struct {
-		place, text string
-		verbatim    bool
-	}
-	var texts []text // they are searched after the view, because no entry is applied during one
-	u.host.View(func(st *fsm.State) {
-		for _, place := range st.Rooms().Of(who) {
-			places[place] = unreadPlace{}
-		}
-		for _, place := range st.Rooms().Reads(who) {
-			var p unreadPlace
-			for _, m := range chat.Heard(st, who, st.History().After(place, readUpTo(st, place, who, seen))) {
-				if m.From != who && !m.Deleted() {
-					p = p.with(m, false)
-					if m.To == "" && place != shown {
-						texts = append(texts, text{place, m.Text, m.Verbatim})
-					}
-				}
-			}
-			if _, in := places[place]; in || p.n > 0 {
-				places[place] = p
+// set counts some places anew, up to an event. Later messages are counted when their events are read.
+func (u *unread) set(places []mention.Place, rule *mention.Rule, upTo id.Event) {
+	for _, of := range places {
+		was, p := u.places[of.Name], unreadPlace{read: of.Read, cut: of.Cut}
+		for i := 0; i < len(of.Messages) && !of.Messages[i].ID.After(upTo); i++ {
+			if m := &of.Messages[i]; m.ID.After(was.weighed) || !was.from.After(m.ID) && !m.ID.After(was.to) {
+				p.add(m, rule.Weigh(of.Name, m))
+			} else {
+				p.add(m, rule.WeighAs(of.Name, m, false))
 			}
 		}
-	})
-	search := render.MentionSearch{Name: name}
-	for _, m := range texts {
-		if p := places[m.place]; !p.named {
-			p.named = search.In(m.text, m.verbatim, func(longer string) bool { return inPlace(u.host, m.place, longer) })
-			places[m.place] = p
+		p.keep(was, of)
+		if u.places[of.Name] = p; p.n == 0 && isConversation(of.Name) {
+			delete(u.places, of.Name)
 		}
 	}
-	delete(places, shown)
-	u.places = places
 	u.update()
 }
 
-// moved records that the user looks at another place now.
-func (u *unread) moved(from, to string) {
-	in := false
-	u.host.View(func(st *fsm.State) { in = st.Rooms().In(from, u.client.Identity()) })
-	if in {
-		u.places[from] = unreadPlace{}
+func isConversation(place string) bool {
+	_, _, private := room.Partners(place)
+	return private
+}
+
+// amended marks a place as stale if an edit or a deletion may change its count. mentions reports that
+// the new text mentions the user.
+func (u *unread) amended(e *turn.Event, mentions bool) {
+	if p := u.places[e.Place]; e.Of.After(p.read) && (mentions || p.n > 0 && (e.Text == "" || p.forUser > 0)) {
+		if p.stale, u.edited = true, true; mentions {
+			p.mayBeForUser(e.Of)
+		}
+		u.places[e.Place] = p
 	}
-	delete(u.places, to)
-	u.update()
+}
+
+// erased marks a place as stale if messages were erased that may be counted. "" stands for all places.
+func (u *unread) erased(place string) {
+	for name, p := range u.places {
+		if p.n > 0 && (place == "" || place == name) {
+			p.stale, u.edited = true, true
+			u.places[name] = p
+		}
+	}
 }
 
 // forgetClosed forgets the places that the user may not read any more.
@@ -128,7 +166,6 @@ func (u *unread) forgetClosed(a *host.Access) {
 // the place that they look at here.
 func (u *unread) follow(e *turn.Event, shown string) {
 	switch {
-	case e.Identity != u.client.Identity():
 	case e.Kind == turn.RoomParted:
 		delete(u.places, e.Place)
 		u.update()
@@ -137,35 +174,110 @@ func (u *unread) follow(e *turn.Event, shown string) {
 	}
 }
 
-// update sets the text. Places that mention the user come first, then those with the newest
+// update orders the places. Those with messages for the user come first, then those with the newest
 // messages.
 func (u *unread) update() {
 	var places []string
+	u.first, u.forUser = "", 0
 	for place, p := range u.places {
-		if p.n > 0 {
+		if u.forUser += p.forUser; p.n > 0 {
 			places = append(places, place)
 		}
 	}
 	slices.SortFunc(places, func(a, b string) int {
 		x, y := u.places[a], u.places[b]
-		if x.named != y.named {
-			return map[bool]int{true: -1, false: 1}[x.named]
-		}
-		return cmp.Or(y.last.Compare(x.last), cmp.Compare(a, b))
+		return cmp.Or(cmp.Compare(min(y.forUser, 1), min(x.forUser, 1)), y.last.Compare(x.last), cmp.Compare(a, b))
 	})
 	for i, place := range places {
+		u.first = cmp.Or(u.first, place)
 		p := u.places[place]
 		count := strconv.Itoa(min(p.n, maxUnread))
-		if p.n > maxUnread {
+		if p.n > maxUnread || p.cut {
 			count += "+"
 		}
-		if p.named {
+		if p.with != "" {
+			place = "@" + p.with
+		} else if p.forUser > 0 {
 			count += ">"
-		}
-		if _, two := chat.Partner(place, u.client.Identity()); two {
-			place = "@" + p.nick
 		}
 		places[i] = place + " " + count
 	}
 	u.text = strings.Join(places, "  ")
+}
+
+// Unread returns the part of the status row that lists unread places.
+func (t *Timeline) Unread() string { return t.unread.text }
+
+// ForUser returns how many unread messages of other places are private or mention the user.
+func (t *Timeline) ForUser() int { return t.unread.forUser }
+
+// NextUnread returns the place that the status row lists first, or "". with is the partner's name if it is a
+// conversation.
+func (t *Timeline) NextUnread() (place, with string) {
+	place = t.unread.first
+	t.host.View(func(st *fsm.State) { with = chat.With(st, place, t.who()) })
+	return place, cmp.Or(with, t.unread.places[place].with)
+}
+
+// FollowReads counts again the places that the user has read further at another terminal, or in which
+// a message was changed. It costs little if there are none.
+func (t *Timeline) FollowReads() {
+	if t.unread.edited = false; !t.live {
+		return
+	}
+	var moved []mention.Place
+	t.host.View(func(st *fsm.State) {
+		for place, p := range t.unread.places {
+			if !t.user.Client().Reads(st, place) {
+				continue
+			}
+			if now := mention.UnreadIn(st, t.who(), place, t.shown); p.stale || now.Read != p.read {
+				moved = append(moved, now)
+			}
+		}
+	})
+	if len(moved) > 0 {
+		rule := t.rule()
+		t.unread.set(moved, &rule, t.passed())
+	}
+}
+
+// recount has all places counted again after the events that are being shown.
+func (t *Timeline) recount() { t.unread.stale = true }
+
+// count counts the unread messages of all other places again, up to an event.
+func (t *Timeline) count(upTo id.Event) {
+	var all []mention.Place
+	t.host.View(func(st *fsm.State) { all = mention.Unread(st, t.who(), t.shown) })
+	was := t.unread.places
+	t.unread = unread{places: map[string]unreadPlace{}}
+	all = slices.DeleteFunc(all, func(p mention.Place) bool { return p.Name == t.Place })
+	for _, p := range all {
+		old := was[p.Name]
+		old.weighed = id.Event{} // the rule may be another
+		t.unread.places[p.Name] = old
+	}
+	rule := t.rule()
+	t.unread.set(all, &rule, upTo)
+}
+
+// countIn is count for places that mention.Extend has read.
+func (t *Timeline) countIn(all []mention.Place, upTo id.Event) {
+	all = slices.DeleteFunc(slices.Clone(all), func(p mention.Place) bool { return p.Name == t.Place })
+	for i := range all {
+		p := &all[i]
+		p.Cut = (p.Cut || p.Open()) && !t.shown(p.Name).After(p.Read)
+		p.Read = past.Later(p.Read, t.shown(p.Name))
+	}
+	rule := t.rule()
+	t.unread = unread{places: map[string]unreadPlace{}}
+	t.unread.set(all, &rule, upTo)
+}
+
+// rule returns a new rule for what is meant for the user.
+func (t *Timeline) rule() mention.Rule {
+	if name := t.user.Name().Display; name != t.meantFor {
+		t.host.View(func(st *fsm.State) { t.meant, t.meantFor = mention.NewRule(t.host.View, st, t.who(), name), name })
+	}
+	return t.meant
 }

@@ -8,14 +8,15 @@
 package words
 
 import (
-	"errors"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"moniker/sshfront/lang"
 )
 
 // ErrQuote is the error for a quote that is not closed.
-var ErrQuote = errors.New("a quote is not closed")
+var ErrQuote = lang.New("a quote is not closed")
 
 // IsBlank reports whether r separates words. Invisible blanks count, because they come along when a
 // command is copied from a page or saved by an editor.
@@ -27,6 +28,28 @@ func Trim(s string) string { return strings.TrimFunc(s, IsBlank) }
 // Cut returns the first word of s, and the rest as it was typed without the blanks before it. If a
 // quote is not closed, the error is ErrQuote and the word is what was typed up to the next blank.
 func Cut(s string) (word, rest string, err error) { return cut(s, true) }
+
+// CutQuoted returns the text in the quotes with which s begins, as it was typed, and what follows them. A
+// quote closes only before a blank or the end. It reports false if there are no such quotes around a text.
+func CutQuoted(s string) (inner, rest string, ok bool) {
+	opener, start := utf8.DecodeRuneInString(s)
+	closers := closersOf(opener)
+	if opener == '"' || opener == '\'' {
+		closers = string(opener)
+	}
+	if closers == "" {
+		return "", s, false
+	}
+	for i, r := range s[start:] {
+		if strings.ContainsRune(closers, r) {
+			inner, rest = s[start:start+i], s[start+i+utf8.RuneLen(r):]
+			if next, _ := utf8.DecodeRuneInString(rest); rest == "" || IsBlank(next) {
+				return inner, rest, Trim(inner) != ""
+			}
+		}
+	}
+	return "", s, false
+}
 
 // Split returns all words of s.
 func Split(s string) ([]string, error) { return split(s, true) }

@@ -15,6 +15,7 @@ import (
 
 	"moniker/test/chaos/record"
 	"moniker/test/chaos/verdict"
+	"moniker/test/ledger"
 	"moniker/test/ports"
 	"moniker/test/rig"
 )
@@ -95,7 +96,7 @@ func TestLawsHoldWhenANodeIsKilled(t *testing.T) {
 	for _, f := range verdict.Judge(run, t.TempDir()) {
 		t.Logf("%-28s %v  %s  %s", f.Law, f.Held, f.What, f.Numbers)
 		switch f.Law {
-		case "One log, one state", "One configuration", "Everything is bounded", "Acknowledged is kept", "Exactly once":
+		case "One log, one state", "One configuration", "Everything is bounded", "Acknowledged is kept", "Exactly once", ledger.Kept, ledger.Erased:
 			continue // these laws need data from the nodes, which is not read here
 		}
 		if !f.Held {

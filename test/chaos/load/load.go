@@ -9,6 +9,7 @@
 //	shell.go      connections with the Go client and with OpenSSH
 //	conn.go       a connection that can be paused, slowed down and cut off
 //	operator.go   an operator who changes settings and reads the owners of names
+//	scribe.go     users and an operator who edit, erase and read the archives
 //	faults.go     clients that misbehave
 //	recorder.go   records everything
 package load
@@ -48,6 +49,7 @@ type Config struct {
 	HostKey  ssh.PublicKey     // if nil, any key is accepted
 	Operator ssh.Signer        // if nil, no settings are changed and no owners are read
 	Settings map[string]string // cluster settings to change before the start, besides the limits
+	Scribe   bool              // there is a Scribe; it needs Operator
 	Began    time.Time         // start of the run; all times are relative to it
 	Lasts    time.Duration     // approximate length of the run, which limits the rate of posts
 }
@@ -76,6 +78,8 @@ const (
 
 // Crowd is a set of simulated users.
 type Crowd struct {
+	Scribe *Scribe // nil unless the configuration asks for it
+
 	cfg       Config
 	recorder  *recorder
 	clients   []*client
@@ -145,7 +149,11 @@ func (c *Crowd) prepare() error {
 		}
 		c.clients = append(c.clients, one)
 	}
-	return c.applySettings()
+	err := c.applySettings()
+	if err == nil && c.cfg.Scribe {
+		c.Scribe, err = startScribe(c)
+	}
+	return err
 }
 
 // seedBytes returns the seed of a client's key, which depends only on the seed of the run.
@@ -221,6 +229,9 @@ func (c *Crowd) endLater(after time.Duration, end func()) {
 func (c *Crowd) Stop() ([]record.Op, []record.Line, []record.Skip) {
 	c.cancel()
 	c.wg.Wait()
+	if c.Scribe != nil {
+		c.Scribe.Stop()
+	}
 	c.mu.Lock()
 	ghosts := c.delayedEnds
 	c.mu.Unlock()

@@ -41,11 +41,15 @@ func (c *Crowd) applySettings() error {
 	if c.cfg.Operator == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, setWithin)
-	defer cancel()
 	all := limits()
 	maps.Copy(all, c.cfg.Settings)
-	o := &adminConn{crowd: c}
+	return c.set(all)
+}
+
+func (c *Crowd) set(all map[string]string) error {
+	ctx, cancel := context.WithTimeout(c.ctx, setWithin)
+	defer cancel()
+	o := c.operatorConn()
 	defer o.close()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		for try := 0; ; try++ {
@@ -65,29 +69,53 @@ func (c *Crowd) applySettings() error {
 	return nil
 }
 
-// adminConn is the operator's connection to one node. It is reused for several commands.
-type adminConn struct {
+// commandConn is the connection of an operator or a user to one node. It is reused for several commands.
+type commandConn struct {
 	crowd  *Crowd
+	user   string
+	key    ssh.Signer
+	only   string // if set, it connects only to this node
 	node   string
 	conn   *faultyConn
 	client *ssh.Client
 }
 
-// run runs a command on the connected node. Without a connection, it connects to a node chosen by
-// try.
-func (d *adminConn) run(ctx context.Context, try int, command string) (out string, exit int, err error) {
+func (c *Crowd) operatorConn() *commandConn {
+	return &commandConn{crowd: c, user: "operator", key: c.cfg.Operator}
+}
+
+func (d *commandConn) identity() string { return ssh.FingerprintSHA256(d.key.PublicKey()) }
+
+// run is exec for a command without input. The output of a command that fails includes its errors.
+func (d *commandConn) run(ctx context.Context, try int, command string) (out string, exit int, err error) {
+	r, err := d.exec(ctx, try, command, "")
+	if r.exit != 0 {
+		r.stdout += r.stderr
+	}
+	return r.stdout, r.exit, err
+}
+
+// result is how a command has ended.
+type result struct {
+	stdout, stderr string
+	exit           int
+}
+
+// exec runs a command on the connected node, or a shell if the command is empty. Without a connection, it
+// connects to a node chosen by try.
+func (d *commandConn) exec(ctx context.Context, try int, command, input string) (r result, err error) {
 	if d.client == nil {
-		nodes := d.crowd.cfg.Nodes()
+		nodes := slices.DeleteFunc(d.crowd.cfg.Nodes(), func(n Node) bool { return d.only != "" && n.Name != d.only })
 		if len(nodes) == 0 {
-			return "", 0, errors.New("no node")
+			return r, errors.New("no node")
 		}
 		n := nodes[try%len(nodes)]
 		if d.conn, err = dial(ctx, n); err != nil {
-			return "", 0, err
+			return r, err
 		}
-		if d.client, err = handshake(d.conn, "operator", d.crowd.cfg.Operator, d.crowd.cfg.HostKey); err != nil {
+		if d.client, err = handshake(d.conn, d.user, d.key, d.crowd.cfg.HostKey); err != nil {
 			d.client = nil
-			return "", 0, err
+			return r, err
 		}
 		d.node = n.Name
 	}
@@ -98,24 +126,28 @@ func (d *adminConn) run(ctx context.Context, try int, command string) (out strin
 	s, err := d.client.NewSession()
 	if err != nil {
 		d.close()
-		return "", 0, err
+		return r, err
 	}
 	defer s.Close()
 	var stdout, stderr bytes.Buffer
-	s.Stdout, s.Stderr = &stdout, &stderr
-	err = s.Run(command)
+	s.Stdin, s.Stdout, s.Stderr = strings.NewReader(input), &stdout, &stderr
+	if command != "" {
+		err = s.Run(command)
+	} else if err = s.Shell(); err == nil {
+		err = s.Wait()
+	}
 	var status *ssh.ExitError
 	switch {
 	case err == nil:
-		return stdout.String(), 0, nil
+		return result{stdout.String(), stderr.String(), 0}, nil
 	case errors.As(err, &status):
-		return stdout.String() + stderr.String(), status.ExitStatus(), nil
+		return result{stdout.String(), stderr.String(), status.ExitStatus()}, nil
 	}
 	d.close()
-	return "", 0, err
+	return r, err
 }
 
-func (d *adminConn) close() {
+func (d *commandConn) close() {
 	if d.client != nil {
 		d.conn.Close()
 		d.client.Close()
@@ -127,7 +159,7 @@ func (d *adminConn) close() {
 // hands.
 func (c *Crowd) pollNames(ctx context.Context) {
 	rng := rand.New(rand.NewPCG(uint64(c.cfg.Seed), 2))
-	d := &adminConn{crowd: c}
+	d := c.operatorConn()
 	defer func() { d.close() }()
 	for try := rng.IntN(3); ctx.Err() == nil; try++ {
 		if rng.IntN(8) == 0 {
@@ -149,7 +181,7 @@ func (c *Crowd) pollNames(ctx context.Context) {
 }
 
 // readName reads the owner of one name and records the answer.
-func (c *Crowd) readName(ctx context.Context, d *adminConn, try int, name string) {
+func (c *Crowd) readName(ctx context.Context, d *commandConn, try int, name string) {
 	op := c.recorder.begin(record.Op{Kind: record.Read, Client: operator, Identity: "operator", Name: name})
 	out, exit, err := d.run(ctx, try, "admin nick show "+name+" -o json")
 	node := d.node

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"time"
+
+	"moniker/test/ledger"
 )
 
 // Outcome is the result of an operation as its client knows it.
@@ -95,6 +97,13 @@ type Fault struct {
 	To   time.Duration `json:"to"`
 
 	Effect Effect `json:"effect,omitempty"` // empty if only the clients' operations can show an effect
+	Harm   Harm   `json:"harm,omitzero"`    // of a crowd
+}
+
+// Harm is what happened to the cluster while only a crowd acted.
+type Harm struct {
+	Elections int      `json:"elections"` // by how much the term rose
+	ReadOnly  []string `json:"read_only"` // the nodes that became read-only
 }
 
 // Effect says whether the stage saw that a fault did what it should, for example that a node which
@@ -180,6 +189,14 @@ type End struct {
 	Configurations map[string][]Configuration `json:"configurations,omitempty"` // in each node's folder
 }
 
+// Archives is what is known of the nodes' archives. The axis of the ledger is the time since the start of the run.
+type Archives struct {
+	ledger.Ledger
+	ReadAtEnd  bool     `json:"read"`                 // all archives and all files were read after the last repair
+	Incomplete []string `json:"incomplete,omitempty"` // archives that did not become complete in time
+	Traces     []string `json:"traces,omitempty"`     // files that had an erased text in the end
+}
+
 // Run is the record of a whole run.
 type Run struct {
 	Command     string        `json:"command"` // the command that repeats the run
@@ -200,6 +217,7 @@ type Run struct {
 	Lives       []Life        `json:"lives,omitempty"`
 	Samples     []Sample      `json:"samples"`
 	End         End           `json:"end"`
+	Archives    Archives      `json:"archives,omitzero"`
 }
 
 // Write writes the run as JSON.

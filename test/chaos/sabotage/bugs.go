@@ -1,6 +1,10 @@
 package sabotage
 
-import "time"
+import (
+	"time"
+
+	"moniker/test/ledger"
+)
 
 // All returns all planted bugs.
 func All() []Bug {
@@ -51,17 +55,21 @@ func All() []Bug {
 			Name: "no-fsync", Summary: "nodes call fsync only every 3 s and acknowledge entries before",
 			Faults: "power-all", Duration: 15 * time.Second, Laws: []string{"Acknowledged is kept", "It comes back"},
 			replacements: []replacement{
-				{file: "cluster/store/store.go", old: "\t\tMsgpackUseNewTimeFormat: true,\n", new: "\t\tMsgpackUseNewTimeFormat: true, NoSync: true,\n"},
-				{file: "cluster/store/store.go", old: "\ts = Store{Log: bolt,", new: "\tgo func() {\n\t\tfor range time.Tick(3 * time.Second) {\n\t\t\tbolt.Sync()\n\t\t}\n\t}()\n\ts = Store{Log: bolt,"},
+				{file: "cluster/store/file.go", old: "\t\tMsgpackUseNewTimeFormat: true,\n", new: "\t\tMsgpackUseNewTimeFormat: true, NoSync: true,\n"},
+				{file: "cluster/store/store.go", old: "\ts = Store{Log: bolt,", new: "\tgo func() {\n\t\tfor range time.Tick(3 * time.Second) {\n\t\t\tbolt.write(func() error { return bolt.bolt.Sync() })\n\t\t}\n\t}()\n\ts = Store{Log: bolt,"},
 			},
 		},
+		inArchive("drops-rows", "archives lose one message in eight", "DropsRows", "kill-one", ledger.Kept),
+		inArchive("empty-fill", "a node that fills another gives it no rows", "FillsWithNothing", "archive-deleted", ledger.Kept),
+		inArchive("older-wins", "archives keep the first version of a message", "KeepsOlder", "kill-one", ledger.Erased),
+		inArchive("no-erasure", "archives ignore erasures", "IgnoresErasures", "kill-one", ledger.Erased),
 		{
 			Name: "dice", Summary: "replicas keep a random part of the history, and do not compare their states",
 			Faults: "kill-one", Duration: 15 * time.Second, Laws: []string{"One log, one state"},
 			replacements: []replacement{
 				{file: "fsm/apply.go", old: "ok && have.Hash != c.Hash {", new: "ok && false {"},
 				{file: "cluster/node.go", old: "func() { n.comparer.Run(ctx, n.retire) },", new: ""},
-				{file: "fsm/messages.go", old: "\tat := t.Emit(e)\n\temptied", new: "\tat := t.Emit(e)\n\tfor n := range map[int]int{1: 1, 2: 2, 3: 3, 4: 4, 5: 5, 6: 6} { // in no order\n\t\tif n == 6 {\n\t\t\treturn at\n\t\t}\n\t\tbreak\n\t}\n\temptied"},
+				{file: "fsm/messages.go", old: "\tat := t.Emit(e)\n\tm := ", new: "\tat := t.Emit(e)\n\tfor n := range map[int]int{1: 1, 2: 2, 3: 3, 4: 4, 5: 5, 6: 6} { // in no order\n\t\tif n == 6 {\n\t\t\treturn at\n\t\t}\n\t\tbreak\n\t}\n\tm := "},
 			},
 		},
 		{
@@ -83,6 +91,18 @@ func All() []Bug {
 			},
 		},
 	}
+}
+
+// faultyArchives is the package whose stores inArchive plants.
+const faultyArchives = "moniker/test/ledger/faulty"
+
+// inArchive returns a bug that wraps the archive of each node in a store of package faulty.
+func inArchive(name, summary, store, faults, law string) Bug {
+	const file = "cmd/moniker/app/node.go"
+	return Bug{Name: name, Summary: summary, Faults: faults, Duration: 15 * time.Second, Laws: []string{law}, replacements: []replacement{
+		{file: file, old: "package app\n", new: "package app\n\nimport \"" + faultyArchives + "\"\n"},
+		{file: file, old: "Archive: messages,", new: "Archive: faulty." + store + "(messages),"},
+	}}
 }
 
 // keepSessions lets the lease of a node expire without ending its sessions: only the grace periods

@@ -59,7 +59,7 @@ type listed struct {
 }
 
 func listPackages(t *testing.T) *packages {
-	cmd := exec.Command("go", "list", "-deps", "-export", "-json=ImportPath,Dir,Export,GoFiles", nodeProgram)
+	cmd := exec.Command("go", "list", "-deps", "-export", "-json=ImportPath,Dir,Export,GoFiles", nodeProgram, faultyArchives)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	if err != nil {

@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -90,6 +92,23 @@ func (s *Stage) StopAndRead(ctx context.Context) (record.End, error) {
 	}
 	end.Logs = append(append(end.Logs, s.unexpectedExits()...), s.scanLogs()...)
 	return end, nil
+}
+
+// Traces looks for texts in all bytes of the members' folders, until none has one or ctx ends. It returns the
+// files that had one in the end, and why some could not be read.
+func (s *Stage) Traces(ctx context.Context, texts []string) (traces []string, unread error) {
+	_ = poll(ctx, func(context.Context) bool {
+		traces, unread = nil, nil
+		for _, n := range s.members() {
+			found, err := autopsy.FindWords(n.dir, texts...)
+			unread = errors.Join(unread, err)
+			for _, text := range slices.Sorted(maps.Keys(found)) {
+				traces = append(traces, fmt.Sprintf("the erased text %s is still in %s", text, strings.Join(found[text], ", ")))
+			}
+		}
+		return len(traces) == 0 && unread == nil
+	})
+	return traces, unread
 }
 
 // stopAll stops all nodes at once and gracefully.

@@ -14,11 +14,12 @@ import (
 
 // Kind is a fault that can be injected.
 type Kind struct {
-	Name     string // as in -faults; the part before the first - is its family
-	Summary  string // one line for the list of faults
-	Shortest time.Duration
-	Longest  time.Duration // a fault lasts between Shortest and Longest, and in long runs up to ten times Longest
-	Alone    bool          // no other fault may be in effect beside it, and Inject takes as long as its steps
+	Name      string // as in -faults; the part before the first - is its family
+	Summary   string // one line for the list of faults
+	Shortest  time.Duration
+	Longest   time.Duration // a fault lasts between Shortest and Longest, and in long runs up to ten times Longest
+	Alone     bool          // no other fault may be in effect beside it, and Inject takes as long as its steps
+	ByClients bool          // it leaves the nodes alone, and asks for no snapshot
 
 	unavailable func(*Stage) string // returns why this machine cannot inject it; nil: every machine can
 	inject      func(context.Context, *Stage, *random) (*ActiveFault, error)
@@ -26,8 +27,8 @@ type Kind struct {
 
 // Kinds returns all faults.
 func Kinds() []Kind {
-	return slices.Concat(killFaults(), powerFaults(), pauseFaults(), cutFaults(), slowLinkFaults(), clockFaults(), diskFaults(), damageFaults(), maintenanceFaults(),
-		lateFaults(), lastingFaults())
+	return slices.Concat(killFaults(), powerFaults(), pauseFaults(), cutFaults(), slowLinkFaults(), clockFaults(), diskFaults(), damageFaults(), archiveFaults(), maintenanceFaults(),
+		lateFaults(), lastingFaults(), crowdFaults())
 }
 
 // Unavailable returns why the fault cannot be injected on this stage, or "" if it can.
@@ -61,6 +62,7 @@ type ActiveFault struct {
 	locked []*node
 	repair func(context.Context) error // nil if there is nothing to repair
 	effect record.Effect               // final after the repair
+	harm   record.Harm
 	id     int
 }
 
@@ -101,7 +103,7 @@ func (s *Stage) Repair(ctx context.Context, b *ActiveFault) (record.Fault, error
 	if err != nil {
 		err = fmt.Errorf("repair %s (%s): %w", b.kind, b.What, err)
 	}
-	return record.Fault{Kind: b.kind, What: b.What, Node: b.Nodes, From: b.from, To: s.elapsed(), Effect: b.effect}, err
+	return record.Fault{Kind: b.kind, What: b.What, Node: b.Nodes, From: b.from, To: s.elapsed(), Effect: b.effect, Harm: b.harm}, err
 }
 
 // RepairAll undoes all active faults and returns them.

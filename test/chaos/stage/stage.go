@@ -37,6 +37,7 @@ type Config struct {
 	PowerFaults bool                 // put the data on disks with simulated power failures, if available
 	Past        bool                 // the first node compacts its log before the others join, so that they need its snapshot
 	Settings    [][2]string          // cluster settings, set in this order
+	Grace       time.Duration        // lease.grace, as Settings has it
 	Began       time.Time            // start of the run; all times are relative to it
 	Logf        func(string, ...any) // logs what happens
 }

@@ -107,7 +107,8 @@ func TestEveryKindIsComplete(t *testing.T) {
 	for _, k := range Kinds() {
 		family, rest, ok := strings.Cut(k.Name, "-")
 		alone := k.Name == "roll" || k.Name == "join" || k.Name == "lead" || k.Name == "move" || k.Name == "replace" || k.Name == "rotate"
-		if (!ok || family == "" || rest == "") != alone || k.Summary == "" || k.inject == nil || seen[k.Name] || k.Shortest <= 0 || k.Longest <= k.Shortest {
+		lasts := k.Shortest > 0 && k.Longest > k.Shortest // a crowd ends by itself, and has no duration
+		if (!ok || family == "" || rest == "") != alone || k.Summary == "" || k.inject == nil || seen[k.Name] || lasts == k.ByClients {
 			t.Errorf("%+v", k)
 		}
 		seen[k.Name] = true

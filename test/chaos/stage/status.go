@@ -82,6 +82,12 @@ func (n *node) status(ctx context.Context) (s status, err error) {
 	return s, json.Unmarshal(data, &s)
 }
 
+// Set changes a setting of the cluster.
+func (s *Stage) Set(ctx context.Context, name, value string) error {
+	_, err := s.adminAny(ctx, nil, "setting", "set", name, value)
+	return err
+}
+
 // adminAny runs an admin command on one running node after the other until one succeeds. Nodes
 // that are cut off refuse commands that other nodes accept.
 func (s *Stage) adminAny(ctx context.Context, but *node, words ...string) ([]byte, error) {

@@ -5,10 +5,18 @@ import (
 	"time"
 
 	"moniker/test/chaos/record"
+	"moniker/test/ledger"
 )
 
 func brokenRuns() []mutation {
 	return []mutation{
+		{ledger.Kept, "an export lacks a message", func(r *record.Run) { r.Archives.Looks[0].Texts = r.Archives.Looks[0].Texts[:9] }},
+		{ledger.Kept, "the lobby's export lacks a post of a client", func(r *record.Run) {
+			r.Archives.Looks = append(r.Archives.Looks, ledger.Look{Span: ledger.Span{From: int64(at(5)), To: int64(at(6))}, Place: "#lobby", Whole: true, Texts: []string{"a1"}})
+		}},
+		{ledger.Kept, "an archive stays incomplete", func(r *record.Run) { r.Archives.Incomplete = []string{"n2"} }},
+		{ledger.Erased, "an export has the text before an edit", func(r *record.Run) { r.Archives.Looks[0].Texts[0] = "old" }},
+		{ledger.Erased, "a file has an erased text", func(r *record.Run) { r.Archives.Traces = []string{"n2/raft.db"} }},
 		{"One owner", "a second owner while the first talks", func(r *record.Run) {
 			find(r, 2, record.Claim, "nova", record.Refused).Outcome = record.OK
 		}},
@@ -214,6 +222,12 @@ func brokenRuns() []mutation {
 			r.Faults = append(r.Faults, record.Fault{Kind: "kill-one", What: "n2 is killed", Node: []string{"n2"}, From: at(36), To: at(41)})
 		}},
 		{"Nobody waits for anybody", "a post that waits", func(r *record.Run) { move(postOf(r, "b3"), 16, 19.5) }},
+		{"No crowd hurts the cluster", "an election", func(r *record.Run) {
+			r.Faults = append(r.Faults, record.Fault{Kind: "crowd-rush", From: at(10), To: at(12), Harm: record.Harm{Elections: 1}})
+		}},
+		{"No crowd hurts the cluster", "a node that becomes read-only", func(r *record.Run) {
+			r.Faults = append(r.Faults, record.Fault{Kind: "crowd-graces", From: at(10), To: at(12), Harm: record.Harm{ReadOnly: []string{"n1"}}})
+		}},
 		{"One log, one state", "a digest that differs", func(r *record.Run) { r.End.Digest["n3"] = "e" }},
 		{"One log, one state", "a replica that is behind", func(r *record.Run) { r.End.Applied["n3"]-- }},
 		{"It comes back", "a node that stays away", func(r *record.Run) { r.End.NotRecovered = "n2 reaches no leader" }},
@@ -320,6 +334,9 @@ func unusualRuns() []mutation {
 			i := lineOf(r, 2, 5, "a2")
 			r.Skips = append(r.Skips, record.Skip{Client: 2, Session: 5, At: r.Lines[i].At, Count: 1})
 			r.Lines = slices.Delete(r.Lines, i, i+1)
+		}},
+		{"gap", "a return to the lobby repeats nothing", func(r *record.Run) {
+			r.Lines[lineOf(r, 2, 2, "b5")].Arrival = 2
 		}},
 		{"progress", "no fault demands it", func(r *record.Run) { r.Demands = nil }},
 		{"configuration", "a change in flight", func(r *record.Run) { changeViews(r, "n3", 10, 14, twoVoters) }},

@@ -36,6 +36,14 @@ func TestRunWithTooLittleTrafficIsInconclusive(t *testing.T) {
 	}
 }
 
+func TestRunWithoutErasuresLeavesTheLawsOfTheArchiveUnchecked(t *testing.T) {
+	r := exampleRun()
+	r.Archives.Acts, r.Archives.Looks[0].Texts = r.Archives.Acts[7:7+minKept], r.Archives.Looks[0].Texts[1:]
+	if kept, erased := archives(r); !kept.Unchecked || !erased.Unchecked {
+		t.Errorf("%+v, %+v", kept, erased)
+	}
+}
+
 func TestFaultWithoutEffectIsInconclusive(t *testing.T) {
 	r := largeRun()
 	r.Faults = append(r.Faults, record.Fault{Kind: "cut", What: "n3 | n1 n2", Node: []string{"n3"}, From: at(55), To: at(56)})
@@ -46,7 +54,7 @@ func TestFaultWithoutEffectIsInconclusive(t *testing.T) {
 }
 
 func TestMaintenanceWithoutEffectIsInconclusive(t *testing.T) {
-	for _, kind := range []string{"join", "replace", "rotate", "move", "repair-replace", "late-snapshot"} {
+	for _, kind := range []string{"join", "replace", "rotate", "move", "repair-replace", "late-snapshot", "crowd-rush"} {
 		r := largeRun()
 		// Clients notice the killed leader at the same time, which must not count.
 		f := record.Fault{Kind: kind, Node: []string{"n1"}, From: at(29), To: at(35), Effect: record.NoEffect}

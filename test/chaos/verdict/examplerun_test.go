@@ -1,11 +1,13 @@
 package verdict
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
 
 	"moniker/test/chaos/record"
+	"moniker/test/ledger"
 )
 
 // The users of exampleRun. alice owns nova, and bob claims it.
@@ -156,11 +158,33 @@ func exampleRun() *record.Run {
 	for _, t := range []string{"a1", "b1", "b3", "b4", "a2", "a3", "b5"} {
 		r.End.Final = append(r.End.Final, record.Line{Place: "#lobby", Text: t})
 	}
+	r.Archives = exampleArchives()
 	r.Faults = []record.Fault{
 		{Kind: "client-cable", What: "alice's cable", From: at(5), To: at(32)},
 		{Kind: "kill", What: "n1 is killed", Node: []string{"n1"}, From: at(30), To: at(40)},
 	}
 	return r
+}
+
+// exampleArchives has an act of each kind, and then one export. It has the texts from "k0" on, and "new".
+func exampleArchives() record.Archives {
+	var acts []ledger.Act
+	for _, text := range []string{"old", "deleted", "cleared", "forgotten", "roomless", "expired", "expired too"} {
+		acts = append(acts, ledger.Act{Kind: ledger.Post, Who: text, Place: "#" + text[:3], Text: text})
+	}
+	look := ledger.Look{Span: ledger.Span{From: 1000, To: 1001}, Whole: true, Texts: []string{"new"}}
+	for i := range minKept {
+		look.Texts = append(look.Texts, fmt.Sprint("k", i))
+		acts = append(acts, ledger.Act{Kind: ledger.Post, Who: alice, Place: "#kept", Text: look.Texts[i+1]})
+	}
+	acts = append(acts,
+		ledger.Act{Kind: ledger.Edit, Of: "old", Text: "new"}, ledger.Act{Kind: ledger.Delete, Of: "deleted"},
+		ledger.Act{Kind: ledger.Clear, Who: "cleared", Place: "#cle"}, ledger.Act{Kind: ledger.Forget, Who: "forgotten"},
+		ledger.Act{Kind: ledger.DeleteRoom, Place: "#roo"}, ledger.Act{Kind: ledger.Expire, Place: "#exp", Through: 10})
+	for i := range acts {
+		acts[i].From, acts[i].To, acts[i].Outcome = int64(i+1), int64(i+1), ledger.Done
+	}
+	return record.Archives{Ledger: ledger.Ledger{Acts: acts, Looks: []ledger.Look{look}}, ReadAtEnd: true}
 }
 
 // stored returns a configuration of voters.

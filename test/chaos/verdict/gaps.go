@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,7 +47,7 @@ func (w *runView) gaps(s visit) []string {
 			continue
 		}
 		switch {
-		case last == nil && at > 0 && old < recapMax && l.Place == "#lobby" && !w.skipped(s.session, 0, l.At):
+		case last == nil && at > 0 && old < recapMax && l.Place == "#lobby" && !w.skipped(s.session, 0, l.At) && !w.shownBefore(s, w.places[l.Place][at-1]):
 			all = append(all, fmt.Sprintf("%s entered %s and was shown %d old messages, starting with %s, although %d messages precede it",
 				s.session, l.Place, old, l.Text, at))
 		case last == nil || last.Place != l.Place:
@@ -137,4 +138,12 @@ func (w *runView) wronglyRead() []string {
 		seen[who][l.Text] = true
 	}
 	return all
+}
+
+// shownBefore reports whether the session was shown a text in an earlier visit. A terminal that returns to a
+// room is not shown those messages again.
+func (w *runView) shownBefore(s visit, text string) bool {
+	return slices.ContainsFunc(w.visits, func(v visit) bool {
+		return v.session == s.session && v.arrival < s.arrival && slices.ContainsFunc(v.lines, func(l record.Line) bool { return l.Text == text })
+	})
 }

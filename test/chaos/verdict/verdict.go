@@ -46,11 +46,12 @@ func Judge(run *record.Run, artifacts string) []Finding {
 	run = withDefaults(run)
 	w := newRunView(run)
 	o := judgeOwnership(run, artifacts)
+	kept, erased := archives(run)
 	return []Finding{
 		o.oneOwner(), o.neverEarly(), o.neverLate(),
 		ownerReturns(run), fenced(w), tokensGrow(run),
-		oneOrder(w), noGaps(w), exactlyOnce(w), acknowledgedIsKept(w), private(w),
-		comesBack(run), available(run), majorityProgresses(run), nobodyWaits(run),
+		oneOrder(w), noGaps(w), exactlyOnce(w), acknowledgedIsKept(w), private(w), kept, erased,
+		comesBack(run), available(run), majorityProgresses(run), nobodyWaits(run), crowdsDoNoHarm(run),
 		oneState(run), oneConfiguration(run), nothingLeaks(run), logsAreClean(run),
 	}
 }

@@ -14,11 +14,14 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"moniker/fsm/archival"
 )
 
 const (
 	lookEvery    = time.Minute            // at the folder, and so at the clock, which may have jumped
 	maxRetry     = 15 * time.Minute       // between two failures
+	fillRetry    = 30 * time.Second       // while the archive is being filled
 	abandonAfter = 5 * time.Minute        // an unfinished file that does not grow for so long has lost its writer
 	maxJitter    = 5 * time.Second        // before a node that has given way looks again
 	stopWithin   = 500 * time.Millisecond // for a backup in flight to delete its file
@@ -37,10 +40,10 @@ type Schedule struct {
 	Cluster, Node string
 	Spread        time.Duration // no backup begins for a random time below this, so that nodes that start together do not stay in step
 
-	Sync  func(context.Context) error // returns nil once the node has all that a majority has accepted
-	Write func(io.Writer) error       // writes a backup
-	Room  func() error                // returns an error if no more may be written to Dir
-	Now   func() time.Time            // the wall clock
+	Sync  func(context.Context) error            // returns nil once the node has all that a majority has accepted
+	Write func(context.Context, io.Writer) error // writes a backup
+	Room  func() error                           // returns an error if no more may be written to Dir
+	Now   func() time.Time                       // the wall clock
 	Tally *Tally
 	Log   hclog.Logger
 
@@ -65,12 +68,18 @@ func (s *Schedule) Run(ctx context.Context) {
 
 func (s *Schedule) loop(ctx context.Context) {
 	s.earliest = time.Now().Add(s.firstPause())
-	retry := time.Duration(0)
+	retry, filling := time.Duration(0), false
 	for ctx.Err() == nil {
 		wait, err := s.look(ctx)
-		if err == nil {
-			retry = 0
-		} else if ctx.Err() == nil {
+		switch {
+		case err == nil:
+			retry, filling = 0, false
+		case errors.Is(err, archival.ErrIncomplete): // no failure, because it ends by itself
+			if wait = min(fillRetry, s.Every); !filling {
+				s.Log.Warn("a backup is due, and waits until the archive of this node is complete")
+			}
+			filling = true
+		case ctx.Err() == nil:
 			retry = min(max(2*retry, 10*time.Second), maxRetry, s.Every)
 			wait = retry
 			s.Tally.Failed()
@@ -132,7 +141,7 @@ func (s *Schedule) look(ctx context.Context) (wait time.Duration, err error) {
 		return wait, err
 	}
 	out := &guarded{to: file, check: func() error { return errors.Join(ctx.Err(), s.Room()) }}
-	if err := s.Write(out); err != nil {
+	if err := s.Write(ctx, out); err != nil {
 		return 0, err
 	}
 	if err := file.Commit(); err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"moniker/cmd/moniker/folder"
+	"moniker/fsm/archival"
 )
 
 const every = time.Hour
@@ -40,7 +41,7 @@ func newNode(t *testing.T, dir, name string) *node {
 	n.Schedule = &Schedule{
 		Dir: dir, Every: every, Keep: 3, Cluster: "c1", Node: name, Now: now, Tally: NewTally(f, now), Log: hclog.New(&hclog.LoggerOptions{Output: &n.log}),
 		Sync: func(context.Context) error { return nil }, Room: func() error { return nil },
-		Write: func(w io.Writer) error {
+		Write: func(_ context.Context, w io.Writer) error {
 			pass(time.Second)
 			_, err := io.WriteString(w, "a backup")
 			return err
@@ -140,7 +141,7 @@ func TestNodeThatHangsInABackupStopsAndIsTakenOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir, thaw := t.TempDir(), make(chan struct{})
 		hangs := newNode(t, dir, "n2")
-		hangs.Write = func(io.Writer) error { <-thaw; return nil }
+		hangs.Write = func(_ context.Context, w io.Writer) error { <-thaw; return nil }
 		hangs.run(t, time.Minute)
 		claim := names(t, dir)
 		n := newNode(t, dir, "n1").start(t)
@@ -224,6 +225,25 @@ func TestClockThatJumpsNeitherStopsBackupsNorDeletesThem(t *testing.T) {
 		wantFiles(t, dir, of(begin, 1+years), of(begin, 2-years), of(begin, 0), of(begin, 3))
 		if last, _ := n.Tally.Counts(); last != begin.Add(3*every).Unix() {
 			t.Errorf("the last backup is of %v", time.Unix(last, 0))
+		}
+	})
+}
+
+func TestBackupFollowsSoonAfterTheArchiveIsFilled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, filled := t.TempDir(), time.Now().Add(40*time.Minute)
+		n := newNode(t, dir, "n1")
+		write := n.Write
+		n.Write = func(ctx context.Context, w io.Writer) error {
+			if time.Now().Before(filled) {
+				return archival.ErrIncomplete
+			}
+			return write(ctx, w)
+		}
+		n.run(t, 41*time.Minute)
+		wantFiles(t, dir, of(filled, 0))
+		if _, failures := n.Tally.Counts(); failures > 0 || strings.Count(n.log.String(), "waits until the archive") != 1 {
+			t.Errorf("%d failures, and the log has:\n%s", failures, &n.log)
 		}
 	})
 }

@@ -3,10 +3,11 @@ package sshclient
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/resume"
 	"moniker/sshfront/safe"
 )
@@ -35,21 +37,22 @@ type Prompter interface {
 // prompter is a Prompter that gives each warning once, and none after Dialer.Settle.
 type prompter struct {
 	Prompter
+	lang    lang.Lang
 	settled atomic.Bool
 	warned  sync.Map
 
-	refusals []string // of the nodes that were passed over before Settle
+	refusals []error // of the nodes that were passed over before Settle
 }
 
 // showRefusals is called before a question and after the login, because Dial's errors are shown only if all nodes fail.
 func (p *prompter) showRefusals() {
-	for _, text := range p.refusals {
-		p.warn("%s.", text)
+	for _, err := range p.refusals {
+		p.warn("%s.", err)
 	}
 }
 
 func (p *prompter) warn(format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
+	text := p.lang.Text(format, args...)
 	if _, again := p.warned.LoadOrStore(text, true); !again && !p.settled.Load() {
 		p.Warn(text)
 	}
@@ -71,10 +74,10 @@ type Dialer struct {
 
 // Dialer returns a Dialer for the nodes. It fails if the key of -i cannot be used.
 func (n *Nodes) Dialer(p Prompter) (*Dialer, error) {
-	user := &prompter{Prompter: p}
+	user := &prompter{Prompter: p, lang: n.Lang}
 	d := &Dialer{user: user, known: &hostKeys{hosts: n.hosts, user: user}, keys: &keyring{named: n.key, user: user, files: map[string]*keyFile{}}}
 	if err := d.keys.checkNamed(n.hosts[0]); err != nil {
-		return nil, cli.Failf("", "%s.", err)
+		return nil, cli.Failf("", "%s", n.Lang.Text("%s.", err))
 	}
 	if path := n.hosts[0].unread; path != "" {
 		user.warn("%s is not used, because only OpenSSH can read it, and it is not installed.", path)
@@ -119,7 +122,7 @@ func (d *Dialer) host(name string) *host {
 func (d *Dialer) Dial(ctx context.Context, name string) (*ssh.Client, error) {
 	client, err := d.dial(ctx, name)
 	if errors.As(err, new(*resume.RefusedError)) && !d.user.settled.Load() {
-		d.user.refusals = append(d.user.refusals, name+": "+err.Error())
+		d.user.refusals = append(d.user.refusals, &resume.NodeError{Node: name, Err: err})
 	}
 	return client, err
 }
@@ -127,7 +130,7 @@ func (d *Dialer) Dial(ctx context.Context, name string) (*ssh.Client, error) {
 func (d *Dialer) dial(ctx context.Context, name string) (*ssh.Client, error) {
 	h := d.host(name)
 	if h == nil {
-		return nil, errors.New("is no node of the cluster any more")
+		return nil, lang.New("is no node of the cluster any more")
 	}
 	if err := h.unsupported(); err != nil {
 		return nil, &resume.RefusedError{Err: err}
@@ -189,17 +192,17 @@ func (d *Dialer) logIn(h *host, nc net.Conn) (*ssh.Client, error) {
 		return nil, &resume.RefusedError{Err: wrongKey}
 	case notSigned != nil: // also without an error, because the user would be a guest
 		_ = d.keepBanner("") // it is the node's answer to a guest
-		if err = fmt.Errorf("%w: %w", resume.ErrKey, notSigned); d.user.settled.Load() {
+		if err = lang.New("%s: %s", resume.ErrKey, notSigned); d.user.settled.Load() {
 			return nil, err // no refusal, because the agent may sign the next time
 		}
-		return nil, &resume.RefusedError{Err: fmt.Errorf("%w. -i KEY selects another one", err)}
+		return nil, &resume.RefusedError{Err: lang.New("%s. -i KEY selects another one", err)}
 	case err == nil:
 	case errors.As(err, &disagree) && disagree.What == "host key":
-		return nil, &resume.RefusedError{Err: errors.New("HostKeyAlgorithms in ssh_config does not allow the type of its key")}
+		return nil, &resume.RefusedError{Err: lang.New("HostKeyAlgorithms in ssh_config does not allow the type of its key")}
 	case errors.As(err, &broken) || errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || shown == nil:
 		return nil, short(err)
 	default:
-		return nil, &resume.RefusedError{Err: fmt.Errorf("none of your %d keys is let in as %s", len(offer.keys), offer.host.user)}
+		return nil, &resume.RefusedError{Err: lang.New("none of your %d keys is let in as %s", len(offer.keys), offer.host.user)}
 	}
 	d.keys.succeeded(offer)
 	d.serve(h, conn, &voucher{host: h, key: shown, local: remote.IsLoopback()}, reqs)
@@ -243,6 +246,9 @@ func hostKeyAlgorithms(c config) []string {
 	return allowed
 }
 
+// disconnected matches the library's error for a node that refuses a connection, which has no exported type.
+var disconnected = regexp.MustCompile(`ssh: disconnect, reason \d+: (".+")$`)
+
 // short returns the reason in an error of the network, without the operation and the address.
 func short(err error) error {
 	var op *net.OpError
@@ -250,14 +256,19 @@ func short(err error) error {
 	var late net.Error
 	switch {
 	case errors.As(err, &dns):
-		return errors.New("unknown host")
+		return lang.New("unknown host")
 	case errors.As(err, &late) && late.Timeout():
-		return errors.New("does not answer")
+		return lang.New("does not answer")
 	case errors.As(err, &op):
 		text := op.Err.Error()
 		return errors.New(strings.TrimSpace(text[strings.LastIndex(text, ":")+1:]))
 	case errors.Is(err, io.EOF):
-		return errors.New("ended the connection")
+		return lang.New("ended the connection")
+	}
+	if m := disconnected.FindStringSubmatch(err.Error()); m != nil {
+		if reason, err := strconv.Unquote(m[1]); err == nil {
+			return resume.DisconnectError(strings.TrimSuffix(safe.Line(reason), "."))
+		}
 	}
 	return errors.New(strings.TrimPrefix(err.Error(), "ssh: handshake failed: "))
 }

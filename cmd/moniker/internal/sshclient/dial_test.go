@@ -4,9 +4,12 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -33,6 +36,25 @@ func TestWhatOnlySSHCanDoIsRefusedByName(t *testing.T) {
 	}
 }
 
+func TestRefusalOfAFullNodeIsShownAsItsText(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	var serving sync.WaitGroup
+	defer serving.Wait()
+	defer ln.Close()
+	serving.Go(func() {
+		if nc, err := ln.Accept(); err == nil {
+			defer nc.Close()
+			_, _ = io.WriteString(nc, "SSH-2.0-moniker\r\n\x00\x00\x00\x1c\x04\x01\x00\x00\x00\x0c\x00\x00\x00\x0aTry again.\x00\x00\x00\x00pads")
+			_, _ = io.Copy(io.Discard, nc)
+		}
+	})
+	address := ln.Addr().String()
+	if _, err := dialer(t, &person{}, t.TempDir(), address, acceptNew).Dial(t.Context(), address); !errors.Is(err, resume.DisconnectError("Try again")) || isRefusal(err) {
+		t.Errorf("refused with %#v", err)
+	}
+}
+
 // securityKey returns the files of a security key, which have only a handle.
 func securityKey(t *testing.T) files {
 	key, err := ssh.ParsePublicKey(ssh.Marshal(struct{ Type, Key, Application string }{ssh.KeyAlgoSKED25519, strings.Repeat("k", 32), "ssh:"}))
@@ -50,7 +72,7 @@ func TestKeyThatOnlySSHCanUseIsLeftOutWithAWarning(t *testing.T) {
 	} {
 		u := &person{}
 		login, err := visit(t, dialer(t, u, dir, n.address, option, acceptNew, "IdentityFile "+write(t, dir, "a", private(t, "a", ""))), n.address, n)
-		if said := fmt.Sprint(u.warnings); login != "alice with a" || !strings.Contains(said, want) || !strings.Contains(said, withoutKey) {
+		if said := fmt.Sprint(u.warnings); login != "alice with a" || !strings.Contains(said, want) || !strings.Contains(said, withoutKey.Error()) {
 			t.Errorf("%s: %q, %v, %s", option, login, err, said)
 		}
 	}

@@ -2,14 +2,14 @@ package sshclient
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
 	"sync"
 
 	"golang.org/x/crypto/ssh"
+
+	"moniker/sshfront/lang"
 )
 
 // hostKeys decides whether the key of a node is trusted. Its methods are safe for concurrent use.
@@ -23,9 +23,9 @@ type hostKeys struct {
 }
 
 // errHostKey means that a node is not what it says it is, as far as is known.
-var errHostKey = errors.New("the host key is not the right one")
+var errHostKey error = lang.New("the host key is not the right one")
 
-var errDeclined = errors.New("you have not accepted its host key")
+var errDeclined error = lang.New("you have not accepted its host key")
 
 // judge accepts or refuses the key that a host at an address has shown.
 func (k *hostKeys) judge(h *host, remote netip.Addr, key ssh.PublicKey) error {
@@ -76,7 +76,7 @@ func (k *hostKeys) checkOthers(h *host, key ssh.PublicKey, listed, vouched bool)
 		case listed || lax:
 			k.user.warn("%s: %s.", o.typed, err)
 		default:
-			return fmt.Errorf("for %s, %w", o.typed, err)
+			return lang.New("for %s, %s", o.typed, err)
 		}
 	}
 	return nil
@@ -104,9 +104,9 @@ func (h *host) knows(key ssh.PublicKey) bool {
 func (f finding) objection(key ssh.PublicKey) error {
 	switch f.status {
 	case revoked:
-		return fmt.Errorf("%w: %s revokes %s", errHostKey, f.where, ssh.FingerprintSHA256(key))
+		return lang.New("%s: %s revokes %s", errHostKey, f.where, ssh.FingerprintSHA256(key))
 	case changed:
-		return fmt.Errorf("%w: %s has another one. If an operator confirms that the key is %s now, delete that line",
+		return lang.New("%s: %s has another one. If an operator confirms that the key is %s now, delete that line",
 			errHostKey, f.where, ssh.FingerprintSHA256(key))
 	}
 	return nil
@@ -119,9 +119,9 @@ func (k *hostKeys) accept(key ssh.PublicKey, decide func() error) error {
 	case same(k.accepted, key):
 		return nil
 	case k.accepted != nil:
-		return fmt.Errorf("%w: it is %s, and the other nodes have %s", errHostKey, print, ssh.FingerprintSHA256(k.accepted))
+		return lang.New("%s: it is %s, and the other nodes have %s", errHostKey, print, ssh.FingerprintSHA256(k.accepted))
 	case k.user.settled.Load():
-		return fmt.Errorf("%w: %s is not known", errHostKey, print)
+		return lang.New("%s: %s is not known", errHostKey, print)
 	}
 	if err := decide(); err != nil {
 		return err
@@ -134,10 +134,10 @@ func (k *hostKeys) accept(key ssh.PublicKey, decide func() error) error {
 func (k *hostKeys) admit(h *host, key ssh.PublicKey) error {
 	print, dns := ssh.FingerprintSHA256(key), ""
 	if h.config.get("verifyhostkeydns") != "" && !h.config.off("verifyhostkeydns") {
-		dns = ". Only ssh can use VerifyHostKeyDNS"
+		dns = k.user.lang.Text(". Only ssh can use VerifyHostKeyDNS")
 	}
 	refuse := func(option string) error {
-		return fmt.Errorf("the host key %s is not known, and ssh_config says %s%s", print, option, dns)
+		return lang.New("the host key %s is not known, and ssh_config says %s%s", print, option, dns)
 	}
 	asks := h.config.get("stricthostkeychecking") == "ask"
 	switch {
@@ -150,8 +150,7 @@ func (k *hostKeys) admit(h *host, key ssh.PublicKey) error {
 	case same(k.declined, key):
 		return errDeclined
 	case asks:
-		question := "The key of " + h.typed + " is not known here" + dns + ". Its fingerprint is\n  " + print +
-			"\nAn operator can tell you whether that is right. Is it?"
+		question := k.user.lang.Text("The key of %s is not known here%s. Its fingerprint is\n  %s\nAn operator can tell you whether that is right. Is it?", h.typed, dns, print)
 		if err := k.confirm(question, print); err != nil {
 			k.declined = key
 			return err
@@ -166,7 +165,7 @@ func (k *hostKeys) admit(h *host, key ssh.PublicKey) error {
 // confirm returns nil if the user answers with yes or with the fingerprint. It asks again unless the answer is no or empty.
 func (k *hostKeys) confirm(question, print string) error {
 	k.user.showRefusals()
-	for question += " (yes/no) "; ; question = "Type yes, no or the fingerprint: " {
+	for question += " (yes/no) "; ; question = k.user.lang.Text("Type yes, no or the fingerprint: ") {
 		answer, err := k.user.Ask(question)
 		switch answer = strings.TrimSpace(answer); {
 		case err != nil, strings.EqualFold(answer, "yes"), answer == print:
@@ -189,13 +188,13 @@ func (k *hostKeys) checkAddress(h *host, remote netip.Addr, withoutPort bool, ke
 	if err != nil || found.status != changed {
 		return err
 	}
-	conflict := fmt.Sprintf("CheckHostIP is on, and %s has another key for %s", found.where, remote)
+	conflict := lang.New("CheckHostIP is on, and %s has another key for %s", found.where, remote)
 	switch {
 	case h.config.off("stricthostkeychecking"):
 		k.user.warn("%s.", conflict)
 		return nil
 	case h.config.get("stricthostkeychecking") == "ask" && !h.config.on("batchmode") && !k.user.settled.Load():
-		return k.confirm(conflict+".\nContinue?", ssh.FingerprintSHA256(key))
+		return k.confirm(k.user.lang.Text("%s.\nContinue?", conflict), ssh.FingerprintSHA256(key))
 	}
-	return fmt.Errorf("%w: %s", errHostKey, conflict)
+	return lang.New("%s: %s", errHostKey, conflict)
 }

@@ -4,12 +4,13 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
-	"fmt"
 	"io"
 	"strings"
 	"sync"
 
 	"golang.org/x/crypto/ssh"
+
+	"moniker/sshfront/lang"
 )
 
 const (
@@ -17,7 +18,7 @@ const (
 	maxTries   = 3 // for a passphrase
 )
 
-var errPassphrase = errors.New("wrong passphrase")
+var errPassphrase error = lang.New("wrong passphrase")
 
 // keyFile is a file of IdentityFile or -i. It is an ssh.Signer. A file with a passphrase is opened only when
 // a node wants its key. If only its public key is known, it selects that key in the agent.
@@ -55,17 +56,17 @@ func loadKeyFile(path string, user *prompter) *keyFile {
 	}
 	switch block, _ := pem.Decode(f.data); {
 	case block == nil && f.public != nil:
-		f.ignored = fmt.Errorf("%s can only be used through an SSH agent, and no agent has that key", path)
+		f.ignored = lang.New("%s can only be used through an SSH agent, and no agent has that key", path)
 	case readErr != nil:
-		f.ignored = fmt.Errorf("a key file cannot be read: %w", readErr)
+		f.ignored = lang.New("a key file cannot be read: %s", readErr)
 	case block == nil:
-		f.ignored = fmt.Errorf("%s is no key in OpenSSH's format", path)
+		f.ignored = lang.New("%s is no key in OpenSSH's format", path)
 	case othersMayRead(path):
-		f.ignored = fmt.Errorf("%s is not used, because other users have access to it (chmod 600 ends that)", path)
+		f.ignored = lang.New("%s is not used, because other users have access to it (chmod 600 ends that)", path)
 	case own != nil && !same(own, bare(f.public)):
-		f.ignored = fmt.Errorf("%s is not used, because %s.pub has another key", path, path)
+		f.ignored = lang.New("%s is not used, because %s.pub has another key", path, path)
 	case locked != nil && f.public == nil:
-		f.foreign = fmt.Errorf("%s has a passphrase, and %s.pub is missing (ssh-keygen -y prints it)", path, path)
+		f.foreign = lang.New("%s has a passphrase, and %s.pub is missing (ssh-keygen -y prints it)", path, path)
 	case locked == nil && err != nil, f.public != nil && strings.HasPrefix(f.public.Type(), "sk-"):
 		f.foreign = onlyInAgent(path)
 	}
@@ -73,7 +74,7 @@ func loadKeyFile(path string, user *prompter) *keyFile {
 }
 
 func onlyInAgent(path string) error {
-	return fmt.Errorf("%s is a kind of key that can only be used through an SSH agent (ssh-add), and no agent has it", path)
+	return lang.New("%s is a kind of key that can only be used through an SSH agent (ssh-add), and no agent has it", path)
 }
 
 // publicIn returns the first public key or certificate in a file, or nil.
@@ -136,7 +137,7 @@ func (f *keyFile) open() (ssh.Signer, error) {
 		return f.signer, f.closed
 	}
 	for range maxTries {
-		text, err := f.user.AskSecret("Passphrase for " + f.path + ": ")
+		text, err := f.user.AskSecret(f.user.lang.Text("Passphrase for %s: ", f.path))
 		if err != nil {
 			return nil, err
 		}
@@ -149,6 +150,6 @@ func (f *keyFile) open() (ssh.Signer, error) {
 			return nil, f.closed
 		}
 	}
-	f.closed = fmt.Errorf("%w for %s", errPassphrase, f.path)
+	f.closed = lang.New("%s for %s", errPassphrase, f.path)
 	return nil, f.closed
 }

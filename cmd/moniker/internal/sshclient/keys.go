@@ -2,7 +2,6 @@ package sshclient
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"path/filepath"
@@ -14,11 +13,12 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
 
+	"moniker/sshfront/lang"
 	"moniker/sshfront/resume"
 )
 
 // withoutKey ends the warning about a key that ssh may log in with.
-const withoutKey = "Without it, you may be another user than with ssh."
+var withoutKey = lang.New("Without it, you may be another user than with ssh.")
 
 // keyring has the user's keys. A node knows a user by the first key that is offered, so their order
 // is that of ssh. The methods are safe for concurrent use.
@@ -193,7 +193,7 @@ func (k *keyring) offerFor(h *host) (o *offer, done func(), err error) {
 	}
 	o.keys = k.usable(h, ids)
 	if settled && len(o.keys) == 0 { // no refusal, because the agent may get it back
-		err = fmt.Errorf("%w: your agent does not have %s any more", resume.ErrKey, ssh.FingerprintSHA256(bare(last.key)))
+		err = lang.New("%s: your agent does not have %s any more", resume.ErrKey, ssh.FingerprintSHA256(bare(last.key)))
 	}
 	return o, done, err
 }

@@ -1,8 +1,6 @@
 package sshclient
 
 import (
-	"errors"
-	"fmt"
 	"net"
 	"net/netip"
 	"regexp"
@@ -13,6 +11,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"moniker/sshfront/lang"
 	"moniker/sshfront/resume"
 )
 
@@ -107,7 +106,7 @@ func (v *voucher) reaches(ip netip.Addr) bool {
 // control is a net.Dialer's Control. It applies reaches to what a name resolves to.
 func (v *voucher) control(_, address string, _ syscall.RawConn) error {
 	if to, err := netip.ParseAddrPort(address); err != nil || !v.reaches(to.Addr()) {
-		return errors.New("is no address of a node")
+		return lang.New("is no address of a node")
 	}
 	return nil
 }
@@ -129,7 +128,7 @@ func judgeLearned(h *host, key ssh.PublicKey) error {
 	case named.status == revoked:
 		return named.objection(key)
 	case !same(key, h.voucher.key) && !(named.status == known && named.own):
-		return fmt.Errorf("%w: it is %s, and the other nodes have %s", errHostKey, ssh.FingerprintSHA256(key), ssh.FingerprintSHA256(h.voucher.key))
+		return lang.New("%s: it is %s, and the other nodes have %s", errHostKey, ssh.FingerprintSHA256(key), ssh.FingerprintSHA256(h.voucher.key))
 	}
 	return nil
 }

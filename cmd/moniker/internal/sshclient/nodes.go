@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/sshfront/lang"
 )
 
 // Options are those of the command line. Each may be empty.
@@ -34,6 +35,8 @@ func (o *Options) AddFlags(flags *pflag.FlagSet) {
 
 // Nodes are the nodes that the user has named.
 type Nodes struct {
+	Lang lang.Lang // of the questions and warnings of a Dialer
+
 	hosts  []*host
 	key    string // the absolute path of Options.Key
 	config string // the file that ssh has read for the user

@@ -59,6 +59,9 @@ func TestPrintedConfigMeansTheSameNodesHostsAndKeys(t *testing.T) {
 	nodes, err := Find("ann@chat1,chat1,127.0.0.1:2202", Options{Config: config})
 	must(t, err)
 	printed := nodes.SSHConfig()
+	if !strings.Contains(printed, "  SendEnv LANG LC_*\n") {
+		t.Errorf("ssh -F sends no locale with\n%s", printed)
+	}
 	again, err := Find("chat1,node2", Options{Config: write(t, dir, "printed", printed)})
 	must(t, err)
 	describe := func(h *host) string {

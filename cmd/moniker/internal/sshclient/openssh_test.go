@@ -182,10 +182,10 @@ func identitySetups(t *testing.T) []setup {
 		{name: "a file that is no key", config: "IdentityFile DIR/known_hosts;IdentityFile DIR/c", want: "with c", says: "is no key"},
 		{name: "a file that others can read", config: "IdentityFile DIR/a;IdentityFile DIR/b", script: "chmod 644 a", want: "with b", says: "chmod 600"},
 		{name: "a .pub of another key", config: "IdentityFile DIR/a;IdentityFile DIR/c", files: files{"a.pub": words(public("b"))}, want: "with c", says: "a.pub has another key"},
-		{name: "a security key that is not plugged in", config: "IdentityFile DIR/token;IdentityFile DIR/c", files: securityKey(t), want: "with c", says: withoutKey},
+		{name: "a security key that is not plugged in", config: "IdentityFile DIR/token;IdentityFile DIR/c", files: securityKey(t), want: "with c", says: withoutKey.Error()},
 		{
 			name: "an encrypted PKCS8 key and no passphrase", config: "BatchMode yes;IdentityFile DIR/rsa;IdentityFile DIR/c", files: withRSA,
-			script: "ssh-keygen -p -m PKCS8 -N secret -f rsa", want: "with c", says: withoutKey,
+			script: "ssh-keygen -p -m PKCS8 -N secret -f rsa", want: "with c", says: withoutKey.Error(),
 		},
 		{name: "the agent's first key", config: agent, want: "with a"},
 		{name: "a file selects the agent's second key", config: agent + "IdentityFile DIR/b", want: "with b"},

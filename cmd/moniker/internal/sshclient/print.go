@@ -46,6 +46,7 @@ func (n *Nodes) SSHConfig() string {
 		return found.status != unknown
 	}))
 	line("Host %s", strings.Join(names, " "))
+	line("  SendEnv LANG LC_*")
 	line("  # All nodes have one host key.")
 	line("  HostKeyAlias %s", n.hosts[listed].knownAs())
 	line("  CheckHostIP no")

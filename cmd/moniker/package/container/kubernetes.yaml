@@ -58,6 +58,7 @@ spec:
             httpGet: {path: /healthz, port: metrics}
             timeoutSeconds: 5
             failureThreshold: 6
+          # A new node fails only this probe while it copies the archive, so it has as long as that takes.
           readinessProbe:
             httpGet: {path: /readyz, port: metrics}
             periodSeconds: 2
@@ -81,7 +82,7 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources:
-          requests: {storage: 5Gi}
+          requests: {storage: 5Gi} # the archive grows with the messages
 ---
 # The names by which the nodes find each other.
 apiVersion: v1

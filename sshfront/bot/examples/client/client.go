@@ -23,6 +23,8 @@ type Event struct {
 	Event, ID, Request, Error, Text  string
 	Room, Nick, Owner, Command, Node string
 	Private, Emote, Edited, Deleted  bool
+	Incomplete                       bool
+	ToOwner                          string `json:"to_owner"`
 }
 
 // Request is a line that a bot sends. Say sets Do and ID.
@@ -54,22 +56,24 @@ type Client struct {
 	SSH   []string    // the arguments of ssh: options, and then NAME@HOST or NAME@HOST,HOST,... which take turns
 	First func()      // called after each login, before anything else; it may call Do
 	Told  func(Event) // called for each event that is not of the bot itself
+	Owner string      // the bot's own key, which each login sets; for First and Told
 
 	run        string // begins the ids of all requests
 	after      string // the last event that was handled
 	turn       int    // the number of connections so far
+	erased     bool   // to connect again would make the bot again
 	mu         sync.Mutex
 	number     int
 	unanswered []Request
 	in         io.Writer // of ssh; nil while there is no connection
 }
 
-// Run serves the bot until ctx ends.
+// Run serves the bot until ctx ends, or the bot is erased.
 func (c *Client) Run(ctx context.Context) {
 	c.mu.Lock()
 	c.run = rand.Text()[:16]
 	c.mu.Unlock()
-	for ctx.Err() == nil {
+	for ctx.Err() == nil && !c.erased {
 		if err := c.connect(ctx); err != nil && ctx.Err() == nil {
 			fmt.Fprintln(os.Stderr, "the connection has ended:", err)
 		}
@@ -139,15 +143,18 @@ func (c *Client) connect(ctx context.Context) error {
 	}
 	lines := bufio.NewScanner(out)
 	lines.Buffer(nil, 1<<20)
-	me := ""
 	for lines.Scan() {
 		var e Event
 		if err := json.Unmarshal(lines.Bytes(), &e); err != nil {
 			break
 		}
+		if e.Incomplete {
+			fmt.Fprintln(os.Stderr, "this node lacks older messages for now")
+			break // the next one is asked for the same events
+		}
 		switch {
 		case e.Event == "hello":
-			me = e.Owner
+			c.Owner = e.Owner
 			if c.after == "" {
 				c.after = e.ID
 			}
@@ -156,8 +163,9 @@ func (c *Client) connect(ctx context.Context) error {
 			c.answered(e)
 		case e.Event == "bye":
 			fmt.Fprintln(os.Stderr, e.Text)
+			c.erased = e.Error == "erased"
 		case e.ID != "":
-			if e.Owner != me {
+			if e.Owner != c.Owner {
 				c.Told(e)
 			}
 			c.after = e.ID // only now, so that nothing is lost

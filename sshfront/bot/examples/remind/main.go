@@ -1,5 +1,5 @@
 // Command remind is a bot with the slash command /remind: it says a text after a while, in the room
-// where the command was typed.
+// where the command was typed. It joins the rooms to which it is invited.
 //
 //	go run ./sshfront/bot/examples/remind remind@host
 //
@@ -31,8 +31,11 @@ func main() {
 		}}})
 	}
 	c.Told = func(e client.Event) {
-		if e.Event == "called" {
+		switch {
+		case e.Event == "called":
 			remind(c, e)
+		case e.Event == "invited" && e.ToOwner == c.Owner:
+			c.Do(client.Request{Do: "join", Room: e.Room})
 		}
 	}
 	c.Run(ctx)

@@ -1,0 +1,136 @@
+package archive
+
+import (
+	"context"
+
+	"moniker/fsm/archival"
+	"moniker/fsm/id"
+)
+
+// view is the content of the file during one transaction.
+type view struct {
+	*conn
+	*indexer
+	meta   meta
+	clean  bool                         // all erasures have been applied to the rows that are read
+	scopes map[scope][]archival.Erasure // those that were read
+}
+
+// row returns the stored row of a message.
+func (v *view) row(at id.Event) (r archival.Row, found bool) {
+	stored := v.one("SELECT data FROM messages WHERE id = ?", key(at))
+	return r, stored != nil && v.decodeRow(stored.blob(0), at, &r)
+}
+
+// decodeRow decodes a row that an index has under an id.
+func (v *view) decodeRow(data []byte, at id.Event, r *archival.Row) bool {
+	if v.decode(data, r) && r.ID != at {
+		v.damaged("an index points to the wrong row")
+	}
+	return v.err == nil
+}
+
+// Select implements cluster.ArchiveStore.
+func (d *DB) Select(ctx context.Context, q archival.Query) (p archival.Page, err error) {
+	if len(q.Terms)+len(q.Authors)+len(q.Names) > 0 {
+		select {
+		case d.searches <- struct{}{}:
+			defer func() { <-d.searches }()
+		case <-ctx.Done():
+			return p, ctx.Err()
+		}
+	}
+	err = d.read(ctx, func(v *view) {
+		p.Floors = v.floors(&q)
+		w := &walk{view: v, q: &q, after: q.After, through: end(), clauses: clausesOf(&q), budget: d.pageWork}
+		if q.Before != (id.Event{}) {
+			w.through = archival.Previous(q.Before)
+		}
+		bytes := 0
+		w.visit = func(r *archival.Row) {
+			if v.stays(r) && q.Selects(r) {
+				p.Rows, bytes = append(p.Rows, *r), bytes+len(r.Text)
+				w.full = len(p.Rows) >= q.Limit || q.Bytes > 0 && bytes >= q.Bytes
+			}
+		}
+		if p.Next = w.run(); p.Next != (id.Event{}) {
+			p.Reach = w.reach
+		}
+	})
+	if err != nil {
+		return archival.Page{}, err
+	}
+	return p, nil
+}
+
+// changesQuery merges three indexes in the order of versions. The second column tells rows (0, 1) from erasures (2), and
+// marks a row that comes again under its version (-1).
+const changesQuery = `
+SELECT id, iif(version IS NULL, 0, -1), data FROM messages INDEXED BY messages_id WHERE id > ?1 AND id <= ?2 UNION ALL
+SELECT version, 1, data FROM messages INDEXED BY messages_version WHERE version > ?1 AND version <= ?2 UNION ALL
+SELECT version, 2, data FROM erasures INDEXED BY erasures_version WHERE version > ?1 AND version <= ?2 ORDER BY 1`
+
+// Changes implements cluster.ArchiveStore. It uses several transactions if it has to pass many rows that wait to be purged.
+func (d *DB) Changes(ctx context.Context, after, through id.Event, bytes int) (b archival.Batch, reached id.Event, err error) {
+	for more := true; more; {
+		more = false
+		err := d.read(ctx, func(v *view) {
+			work := 0
+			for r := range v.each(changesQuery, key(after), key(through)) {
+				version := r.event(0)
+				if version != after && work >= d.pageWork {
+					more = true
+					return
+				}
+				one := v.changed(version, r.int(1), r.blob(2))
+				if version != reached && one.Len() > 0 && b.Len() > 0 && bytes <= 0 {
+					through = reached
+					return
+				}
+				if after, work = version, work+1; one.Len() > 0 {
+					b.Add(one)
+					reached, bytes = version, bytes-one.Cost()
+				}
+			}
+		})
+		if err != nil {
+			return archival.Batch{}, id.Event{}, err
+		}
+	}
+	return b, through, nil
+}
+
+// changed returns what a record of changesQuery adds to the answer.
+func (v *view) changed(version id.Event, kind int64, data []byte) (one archival.Batch) {
+	var r archival.Row
+	var e archival.Erasure
+	switch {
+	case kind == 2 && v.decode(data, &e):
+		one.Erasures = []archival.Erasure{e}
+	case kind < 0 || !v.decode(data, &r):
+	case r.Version != version:
+		v.damaged("an index points to the wrong row")
+	case v.stays(&r):
+		one.Rows = []archival.Row{r}
+	}
+	return one
+}
+
+// Places implements cluster.ArchiveStore.
+func (d *DB) Places(ctx context.Context) (all []archival.Usage, err error) {
+	var stale error
+	err = d.read(ctx, func(v *view) {
+		if !v.clean {
+			stale = archival.ErrPurging
+		}
+		for r := range v.each("SELECT data FROM places ORDER BY name") {
+			if u := (usage{}); v.decode(r.blob(0), &u) {
+				all = append(all, archival.Usage(u))
+			}
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	return all, stale
+}

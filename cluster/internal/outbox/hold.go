@@ -1,0 +1,82 @@
+package outbox
+
+import (
+	"sync"
+	"time"
+
+	"moniker/cluster/internal/base"
+	"moniker/fsm"
+	"moniker/fsm/id"
+)
+
+// maxHold is how long a command waits at the gate.
+const maxHold = 10 * time.Second
+
+// Gate holds messages back before they get a number, while the archives do not keep up. Logins and
+// operators' commands pass, because they do not wait behind a number. A session's commands keep their order.
+// The zero value is open.
+type Gate struct {
+	mu       sync.Mutex
+	closed   bool
+	held     []held
+	sessions map[id.Session]bool // that have a command in held
+	since    time.Time           // when the first one came
+}
+
+type held struct {
+	propose func()
+	done    func(fsm.Answer, error)
+}
+
+// Propose is Stream.Propose for a command of a session. A command that is held for too long, or beyond
+// MaxQueued others, gets ErrBusy.
+func (g *Gate) Propose(s *Stream, session id.Session, c fsm.Command, done func(fsm.Answer, error)) {
+	g.mu.Lock()
+	holds, full := g.sessions[session] || g.closed && fillsArchive(c), len(g.held) >= MaxQueued
+	if holds && !full {
+		if g.sessions == nil {
+			g.sessions, g.since = map[id.Session]bool{}, time.Now()
+		}
+		g.sessions[session] = true
+		g.held = append(g.held, held{func() { s.Propose(session.Incarnation, c, false, done) }, done})
+	}
+	g.mu.Unlock()
+	switch {
+	case !holds:
+		s.Propose(session.Incarnation, c, false, done)
+	case full:
+		done(fsm.Answer{}, base.ErrBusy)
+	}
+}
+
+func fillsArchive(c fsm.Command) bool {
+	amend, amends := c.(fsm.Amend)
+	return c.Kind() == fsm.KindPost || c.Kind() == fsm.KindReact || amends && amend.Text != ""
+}
+
+// Hold closes or opens the gate. One goroutine calls it, and again and again while the gate is closed.
+func (g *Gate) Hold(closed bool) {
+	for {
+		g.mu.Lock()
+		g.closed = closed
+		waiting := g.held
+		if closed && time.Since(g.since) < maxHold {
+			g.mu.Unlock()
+			return
+		}
+		if g.held = nil; len(waiting) == 0 || closed {
+			g.sessions = nil // not before, so that no command overtakes those that are proposed below
+		}
+		g.mu.Unlock()
+		for _, h := range waiting {
+			if closed {
+				h.done(fsm.Answer{}, base.ErrBusy)
+			} else {
+				h.propose()
+			}
+		}
+		if len(waiting) == 0 || closed {
+			return
+		}
+	}
+}

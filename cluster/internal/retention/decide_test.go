@@ -1,0 +1,154 @@
+package retention
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/test/memarchive"
+)
+
+const (
+	day   = id.Wall(id.Day)
+	today = 20_000 * day
+)
+
+func TestPresentIsWhatMostClocksHaveReached(t *testing.T) {
+	for _, c := range []struct {
+		clocks []id.Wall
+		voters int
+		want   id.Wall
+	}{
+		{[]id.Wall{5}, 1, 5}, {[]id.Wall{99, 5}, 1, 5}, {[]id.Wall{99, 5}, 3, 5}, {[]id.Wall{99, 5, 6}, 3, 6}, {[]id.Wall{1, 5, 6}, 3, 5},
+		{[]id.Wall{99, 99, 5, 5}, 4, 5}, {[]id.Wall{99}, 3, 0}, {[]id.Wall{99}, 2, 0},
+	} {
+		if now, known := present(c.clocks, c.voters, 99); now != c.want || known != (c.want != 0) {
+			t.Errorf("%v of %d voters give %d, %v", c.clocks, c.voters, now, known)
+		}
+	}
+}
+
+func TestPresentWaitsForALeaderWhoseClockIsBehind(t *testing.T) {
+	if now, _ := present([]id.Wall{1, 5, 6}, 3, 1); now != 1 {
+		t.Errorf("the present is %d", now)
+	}
+}
+
+func event(n int) id.Event { return id.Event{Index: id.Index(n), Sub: 1} }
+
+func add(a *memarchive.Archive, n int, place string, stamp id.Wall) {
+	m := history.Message{ID: event(n), Wall: stamp, Text: strings.Repeat("x", 4)} // it costs 100 bytes
+	a.Write(archival.Batch{Rows: []archival.Row{{Place: place, Version: m.ID, Message: m}}}, archival.Coverage{})
+}
+
+func erase(a *memarchive.Archive, floors []fsm.Floor) {
+	for _, f := range floors {
+		a.Write(archival.Batch{Erasures: []archival.Erasure{{Version: f.Through, Place: f.Place, After: f.Made, Through: f.Through}}}, archival.Coverage{})
+	}
+}
+
+func TestWrongStampsExpireNothingEarly(t *testing.T) {
+	const unset, future = 20_000, -30_000 // days ago
+	for name, c := range map[string]struct {
+		daysAgo []id.Wall
+		expire  int // with an age of 30 days
+	}{
+		"right stamps":                {[]id.Wall{50, 40, 31, 29, 1}, 3},
+		"all young":                   {[]id.Wall{29, 1}, 0},
+		"1970 after young ones":       {[]id.Wall{40, 10, unset, 1}, 1},
+		"1970 first":                  {[]id.Wall{unset, 1}, 0},
+		"1970 between old and young":  {[]id.Wall{40, unset, 1}, 1},
+		"1970 before an old one":      {[]id.Wall{unset, 40, 1}, 2},
+		"2099 before an old one":      {[]id.Wall{50, future, 40, 1}, 3},
+		"2099 before 1970":            {[]id.Wall{future, unset, 1}, 0},
+		"a year behind":               {[]id.Wall{50, 40, 366, 365, 1}, 1},
+		"a year behind, and long ago": {[]id.Wall{50, 40, 400, 399, 31, 1}, 5},
+	} {
+		a := &memarchive.Archive{PageWork: 2}
+		for i, ago := range c.daysAgo {
+			add(a, i+1, "#a", today-ago*day)
+		}
+		for range 3 { // a floor must not take away what holds the next one back
+			floors, _ := byAge(t.Context(), a, today, 30*id.Day, nil)
+			erase(a, floors)
+		}
+		if expired := len(c.daysAgo) - int(a.Size().Messages); expired != c.expire {
+			t.Errorf("%s: %d messages expire, want %d", name, expired, c.expire)
+		}
+	}
+}
+
+func TestAgeOfARoomSparesEarlierRoomsOfItsName(t *testing.T) {
+	a := new(memarchive.Archive)
+	add(a, 1, "#a", today-9*day)
+	add(a, 3, "#b", today-9*day)
+	room := fsm.Floor{Place: "#a", Keeps: id.Day, Made: event(2)}
+	if floors, _ := byAge(t.Context(), a, today, 0, []fsm.Floor{room}); len(floors) != 0 {
+		t.Errorf("an empty room has the floors %v", floors)
+	}
+	add(a, 4, "#a", today-2*day)
+	add(a, 5, "#a", today)
+	floors, _ := byAge(t.Context(), a, today, 0, []fsm.Floor{room})
+	if room.Through = event(4); !slices.Equal(floors, []fsm.Floor{room}) {
+		t.Errorf("the floors are %v", floors)
+	}
+}
+
+// filled returns an archive with 5 old messages in #quiet, then 30 in #busy and 100 in #noisy.
+func filled() *memarchive.Archive {
+	a := &memarchive.Archive{PageWork: 7}
+	for i, place := range slices.Concat(slices.Repeat([]string{"#quiet"}, 5), slices.Repeat([]string{"#busy"}, 30), slices.Repeat([]string{"#noisy"}, 100)) {
+		add(a, i+1, place, today)
+	}
+	return a
+}
+
+func TestLargestPlacesLoseFirst(t *testing.T) {
+	for limit, want := range map[int64][3]int64{13_500: {30, 100, 5}, 10_000: {30, 64, 5}, 4_600: {20, 20, 5}, 1_000: {3, 3, 3}} {
+		a := filled()
+		floors, _ := bySize(t.Context(), a, limit)
+		erase(a, floors)
+		left, _ := a.Places(t.Context())
+		if got := [3]int64{left[0].Messages, left[1].Messages, left[2].Messages}; got != want {
+			t.Errorf("%d bytes leave %v, want %v", limit, got, want)
+		}
+		if again, _ := bySize(t.Context(), a, limit); len(again) > 0 {
+			t.Errorf("%d bytes: the next look has %v", limit, again)
+		}
+	}
+}
+
+// stale counts erased rows at first.
+type stale struct {
+	*memarchive.Archive
+	counts []archival.Usage
+	times  int
+	err    error
+}
+
+func (s *stale) Places(ctx context.Context) ([]archival.Usage, error) {
+	if s.times--; s.times >= 0 {
+		return s.counts, s.err
+	}
+	return s.Archive.Places(ctx)
+}
+
+func TestStaleCountsRemoveNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, s := range []stale{{times: 1}, {times: 5, err: archival.ErrPurging}, {times: 1e6, err: archival.ErrPurging}} {
+			s.Archive = filled()
+			s.counts, _ = s.Archive.Places(t.Context())
+			floors, _ := bySize(t.Context(), s.Archive, 10_000)
+			erase(s.Archive, floors)
+			if again, _ := bySize(t.Context(), &s, 10_000); len(again) > 0 {
+				t.Errorf("counts with the error %v give %v", s.err, again)
+			}
+		}
+	})
+}

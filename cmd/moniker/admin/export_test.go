@@ -1,0 +1,242 @@
+package admin
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"moniker/cluster"
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/draft"
+	"moniker/fsm/id"
+	"moniker/fsm/profile"
+	"moniker/fsm/room"
+	"moniker/fsm/setting"
+)
+
+// talker is a user of a fake cluster.
+type talker struct {
+	f       *fake
+	name    string
+	who     id.Identity
+	session id.Session
+}
+
+// talking returns a cluster at a level in which alice, bob and carol are connected.
+func talking(t *testing.T, level uint64) (*fake, []talker) {
+	f := empty(t)
+	f.ok(0, fsm.RaiseLevel{Level: level})
+	var all []talker
+	for i, name := range []string{"alice", "bob", "carol"} {
+		u := talker{f, name, id.Identity("SHA256:" + name), id.Session{Incarnation: inc1, Number: uint64(i + 1)}}
+		f.ok(inc1, fsm.Attach{Session: u.session, Identity: u.who, Nick: nickOf(name), Address: fmt.Sprint("192.0.2.", i+1)})
+		all = append(all, u)
+	}
+	return f, all
+}
+
+func (u talker) do(command func(id.Session, id.Token) fsm.Command) fsm.Answer {
+	return u.f.do(inc1, command(u.session, u.f.s.Lease().Name(u.name).Token))
+}
+
+func (u talker) join(name string) { u.do(fsm.Join{Room: name, Skeletons: [2]string{name, name}}.By) }
+
+func (u talker) say(place, text string) id.Event {
+	return u.do(fsm.Post{Room: place, Text: text}.By).Event
+}
+
+// texts returns the texts of the messages of an export, with a star after those of closed rooms.
+func texts(t *testing.T, r result) (all []string) {
+	t.Helper()
+	for line := range strings.Lines(r.out) {
+		var m struct {
+			Event, Text string
+			Closed      bool
+		}
+		if err := json.Unmarshal([]byte(line), &m); err != nil {
+			t.Fatalf("%q: %v", line, err)
+		}
+		if m.Closed {
+			m.Text += "*"
+		}
+		if m.Event == "message" {
+			all = append(all, m.Text)
+		}
+	}
+	return all
+}
+
+func TestRoomExportHasClosedRoomsAndWhatTheStateHasDropped(t *testing.T) {
+	f, u := talking(t, 3)
+	f.ok(inc1, fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
+	u[0].join("#ops")
+	u[0].say("#ops", "first")
+	u[0].do(fsm.Part{Room: "#ops"}.By)
+	golden(t, f.run(0, "room list --closed"), 0, "ROOM  ARCHIVED  BYTES\n#ops         1    101\n", "")
+	f.pass(24 * time.Hour)
+	golden(t, f.run(0, "room export ops --since 2026-01-07"), 0, "", "0 messages of #ops exported.\n")
+	u[1].join("#ops")
+	want := []string{"first*"}
+	for i := range 1100 {
+		want = append(want, fmt.Sprint(i))
+		u[1].say("#ops", want[i+1])
+	}
+	for line, want := range map[string][]string{
+		"": want, " --since 2026-01-07": want[1:], " --until 2026-01-06T11:00:00Z": want[:1],
+		" --since 2026-01-06 --until 2026-01-06": want[:1],
+	} {
+		if r := f.run(0, "room export ops"+line); r.exit != 0 || !slices.Equal(texts(t, r), want) {
+			t.Errorf("%q: exit %d, %d messages, %s", line, r.exit, len(texts(t, r)), r.err)
+		}
+	}
+	if acts := f.s.Acts().Acts(); len(acts) != 5 || !strings.HasPrefix(acts[0].Command, "room export ops") {
+		t.Errorf("the audit has %+v", acts)
+	}
+	if r := f.run(0, "room list -o json"); !strings.Contains(r.out, `"closed":false,"archived":1101,`) {
+		t.Errorf("the list is %s", r.out)
+	}
+	for _, line := range []string{
+		"room export none", "room export none --since 1h", "person export guest:1 --since 1h",
+		"room export ops --since monday", "person export nobody", "room export " + room.Conversation(u[0].who, u[1].who),
+	} {
+		if r := f.run(0, line); r.exit == 0 || r.out != "" {
+			t.Errorf("%s: %+v", line, r)
+		}
+	}
+}
+
+func TestPersonExportBeginsWithWhatIsStored(t *testing.T) {
+	f, u := talking(t, 2)
+	u[0].join("#ops")
+	u[0].do(fsm.SetOwn{Name: profile.Bio, Value: "keeps the disks"}.By)
+	u[0].do(fsm.KeepDraft{Draft: draft.Text{Place: "#ops", Lines: []string{"half"}}}.By)
+	u[0].do(fsm.Post{To: "bob", Text: "psst"}.By)
+	const at = `"2026-01-06T10:31:00Z"`
+	r := f.run(0, "person export alice")
+	head, message, _ := strings.Cut(r.out, "\n")
+	for _, want := range []string{
+		`{"event":"person","owner":"SHA256:alice","nick":"alice",`, `"names":[{"nick":"alice","state":"held","registered":false,"since":` + at,
+		`"keys":[{"key":"SHA256:alice"}],"addresses":["192.0.2.1"],"preferences":{"bio":"keeps the disks"}`,
+		`{"room":"#ops","since":` + at + `,"operator":true,"notify":"all"}`, `"drafts":[["half"]]`,
+	} {
+		if !strings.Contains(head, want) {
+			t.Errorf("%s lacks %s", head, want)
+		}
+	}
+	if !strings.Contains(message, `"to":"bob","to_owner":"SHA256:bob","private":true,"text":"psst"`) || !strings.Contains(r.err, "no archive below feature level 3") {
+		t.Errorf("got %+v", r)
+	}
+}
+
+// failing fails the archive at the first write.
+type failing struct {
+	io.Writer
+	f *fake
+}
+
+func (w failing) Write(b []byte) (int, error) {
+	w.f.archive.Fail(archival.ErrIncomplete)
+	return w.Writer.Write(b)
+}
+
+func TestExportThatFailsSaysSo(t *testing.T) {
+	f, u := talking(t, 3)
+	f.archive.PageWork = 1
+	f.status.Nodes[2].Archive = &cluster.ArchiveReport{Kept: true}
+	u[0].join("#ops")
+	u[0].say("#ops", "one")
+	u[0].say("#ops", "two")
+	var errs bytes.Buffer
+	exit := run(t.Context(), f.commands(), Request{Args: []string{"room", "export", "ops"}, Stdout: failing{io.Discard, f}, Stderr: &errs})
+	if exit != 1 || !strings.Contains(errs.String(), "the export is not whole: it ended after 1 message") {
+		t.Errorf("exit %d: %s", exit, &errs)
+	}
+	if r := f.run(0, "person export alice"); r.exit != 1 || r.out != "" || !strings.Contains(r.err, "Run this on n3") {
+		t.Errorf("an incomplete archive gives %+v", r)
+	}
+}
+
+// Users talk, reply, react, edit, delete and close rooms at random. Each text is a word of its own.
+func TestExportsHaveExactlyTheirOwnText(t *testing.T) {
+	type said struct {
+		place, text string
+		from        id.Identity
+		at          id.Event
+	}
+	rooms := []string{"#a", "#b"}
+	for seed := range uint64(20) {
+		random, level := rand.New(rand.NewPCG(seed, 1)), 2+seed%2
+		f, users := talking(t, level)
+		f.archive.PageWork = 3
+		var alive []said
+		for step := range 200 {
+			u, other, place, word := users[random.IntN(3)], users[random.IntN(3)], rooms[random.IntN(2)], fmt.Sprint("word", step, ".")
+			var old said
+			i := random.IntN(len(alive) + 1)
+			if i < len(alive) {
+				old = alive[i]
+			}
+			post := fsm.Post{Room: place, Text: word}
+			switch random.IntN(12) {
+			case 0, 1:
+				u.join(place)
+				continue
+			case 2:
+				u.do(fsm.Part{Room: place}.By)
+				if _, open := f.s.Rooms().Room(place); !open && level == 2 {
+					alive = slices.DeleteFunc(alive, func(m said) bool { return m.place == place })
+				}
+				continue
+			case 3:
+				u.do(fsm.React{Place: old.place, Of: old.at, Text: word, On: true}.By)
+				continue
+			case 4:
+				if u.do(fsm.Amend{Place: old.place, Of: old.at, Text: word}.By).Code == fsm.OK {
+					alive[i].text = word
+				}
+				continue
+			case 5:
+				if u.do(fsm.Amend{Place: old.place, Of: old.at}.By).Code == fsm.OK {
+					alive = slices.Delete(alive, i, i+1)
+				}
+				continue
+			case 6, 7:
+				post.Room, post.To, place = "", other.name, room.Conversation(u.who, other.who)
+			}
+			if old.place == place && level == 3 {
+				post.ReplyTo = old.at
+			}
+			if a := u.do(post.By); a.Code == fsm.OK {
+				alive = append(alive, said{place, word, u.who, a.Event})
+			}
+		}
+		check := func(line string, has func(said) bool) result {
+			r, want := f.run(0, line), []string(nil)
+			for _, m := range alive {
+				if has(m) {
+					want = append(want, m.text)
+				}
+			}
+			if got := strings.ReplaceAll(strings.Join(texts(t, r), ""), "*", ""); got != strings.Join(want, "") {
+				t.Fatalf("seed %d: %s has %s, want %s", seed, line, got, want)
+			}
+			return r
+		}
+		for _, u := range users {
+			r := check("person export "+u.name, func(m said) bool { return m.from == u.who })
+			if words := strings.Count(r.out, "word"); words == 0 || words != len(texts(t, r)) {
+				t.Fatalf("seed %d: the export of %s has %d texts in %d messages", seed, u.name, words, len(texts(t, r)))
+			}
+		}
+		for _, name := range rooms {
+			check("room export "+name, func(m said) bool { return m.place == name })
+		}
+	}
+}

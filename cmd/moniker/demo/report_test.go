@@ -1,0 +1,51 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"moniker/cmd/moniker/admin"
+	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/socket"
+)
+
+// The node answers reads at once, and a status only after a read.
+func TestFailoverIsTimedByAReadAndNotByTheStatus(t *testing.T) {
+	d := &demo{Config: Config{Dir: t.TempDir()}, plan: plan{Nodes: []place{{Name: "n1"}}}, nodes: []*process{{}}}
+	f, err := folder.Open(filepath.Join(d.Dir, "n1"), folder.Node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	l, err := socket.Listen(f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var reads atomic.Int64
+	run := func(ctx context.Context, r admin.Request, _ func(string)) int {
+		if r.Args[0] != "status" {
+			reads.Add(1)
+			return 0
+		}
+		if reads.Load() == 0 {
+			return 1
+		}
+		return playAdmin(ctx, r, nil)
+	}
+	ready := make(chan struct{})
+	close(ready)
+	var serving sync.WaitGroup
+	t.Cleanup(serving.Wait)
+	serving.Go(func() { _ = socket.Server{Run: run, Ready: ready}.Serve(t.Context(), l) })
+
+	text := newControl(d, nil, false).newLeader(t.Context(), picture{leader: -1}, time.Now())
+	var seconds float64
+	if _, err := fmt.Sscanf(text, "n1 is the new leader after %f s.", &seconds); err != nil {
+		t.Errorf("%q after %d reads", text, reads.Load())
+	}
+}

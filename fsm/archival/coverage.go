@@ -1,0 +1,106 @@
+package archival
+
+import (
+	"cmp"
+	"slices"
+
+	"moniker/fsm/id"
+	"moniker/fsm/wire"
+)
+
+const (
+	fewRanges = 64
+	maxRanges = 1 << 14 // in a message or a file
+)
+
+// Range is the entries of the log after After, up to and including Through.
+type Range struct{ After, Through id.Index }
+
+// Ranges is a set of entries. Its ranges are in order, and do not touch. Its methods do not change it.
+type Ranges []Range
+
+// With returns the set with a range added.
+func (rs Ranges) With(add Range) (all Ranges) {
+	if add.After >= add.Through {
+		return rs
+	}
+	sorted := append(slices.Clone(rs), add)
+	slices.SortFunc(sorted, func(a, b Range) int { return cmp.Compare(a.After, b.After) })
+	for _, r := range sorted {
+		if last := len(all) - 1; last >= 0 && r.After <= all[last].Through {
+			all[last].Through = max(all[last].Through, r.Through)
+		} else {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// Coarse returns a set of few ranges that includes this one. It joins the nearest ones.
+func (rs Ranges) Coarse() Ranges {
+	for rs = slices.Clone(rs); len(rs) > fewRanges; {
+		at := 0
+		for i := range len(rs) - 1 {
+			if rs[i+1].After-rs[i].Through < rs[at+1].After-rs[at].Through {
+				at = i
+			}
+		}
+		rs[at].Through = rs[at+1].Through
+		rs = slices.Delete(rs, at+1, at+2)
+	}
+	return rs
+}
+
+// Without returns the set without the entries of some ranges.
+func (rs Ranges) Without(cuts ...Range) Ranges {
+	for _, cut := range cuts {
+		var left Ranges
+		for _, r := range rs {
+			if below := (Range{r.After, min(r.Through, cut.After)}); below.After < below.Through {
+				left = append(left, below)
+			}
+			if above := (Range{max(r.After, cut.Through), r.Through}); above.After < above.Through {
+				left = append(left, above)
+			}
+		}
+		rs = left
+	}
+	return rs
+}
+
+// Within returns the entries that are in both sets.
+func (rs Ranges) Within(other Ranges) Ranges { return rs.Without(rs.Without(other...)...) }
+
+// Code implements wire.Coded.
+func (rs *Ranges) Code(x *wire.Coder) {
+	wire.List(x, (*[]Range)(rs), maxRanges, func(x *wire.Coder, r *Range) {
+		wire.Uint(x, &r.After)
+		wire.Uint(x, &r.Through)
+	})
+}
+
+// Coverage says of which entries an archive has the rows and erasures. Zero is that of an empty archive.
+type Coverage struct {
+	Through id.Index // it has all entries up to this one, except those below
+	Gaps    Ranges   // are to be filled from other nodes
+	Lost    Ranges   // no node had them
+}
+
+// Has returns the entries that the archive has.
+func (c Coverage) Has() Ranges {
+	return Ranges{}.With(Range{0, c.Through}).Without(c.Gaps...).Without(c.Lost...)
+}
+
+// Code implements wire.Coded.
+func (c *Coverage) Code(x *wire.Coder) {
+	wire.Uint(x, &c.Through)
+	c.Gaps.Code(x)
+	c.Lost.Code(x)
+}
+
+// Size is how much an archive holds.
+type Size struct {
+	Messages  int64 // without deleted ones
+	FileBytes int64 // on disk
+	Unindexed int64 // rows that a search has to scan
+}

@@ -1,0 +1,53 @@
+package fsm
+
+import (
+	"moniker/fsm/id"
+	"moniker/fsm/profile"
+	"moniker/fsm/turn"
+	"moniker/fsm/wire"
+)
+
+// SetNotify sets which messages of a room ask for the attention of the session's identity, at all its
+// terminals. The identity must be in the room, and the level ends when it leaves.
+type SetNotify struct {
+	Session id.Session
+	Token   id.Token
+	Room    string
+	Level   profile.Notify
+}
+
+// Kind implements Command.
+func (SetNotify) Kind() Kind { return KindSetNotify }
+
+func (c SetNotify) fields(x *wire.Coder) Command {
+	speaker(x, &c.Session, &c.Token)
+	wire.String(x, &c.Room, maxRoom)
+	wire.Byte(x, &c.Level)
+	return c
+}
+
+// By returns c with the session that it comes from, and the token of its name.
+func (c SetNotify) By(s id.Session, token id.Token) Command {
+	c.Session, c.Token = s, token
+	return c
+}
+
+func (c SetNotify) run(t *tx) Answer {
+	s, a, ok := t.fenced(c.Session, c.Token)
+	switch {
+	case !ok:
+		return a
+	case c.Level > profile.NotifyNothing:
+		return Answer{Code: BadValue, Refusal: &Refusal{Why: "there is no such level"}}
+	case !t.rooms.In(c.Room, s.Identity):
+		return refuse(NotInRoom)
+	case c.Level != profile.NotifyAll && t.full():
+		return refuse(Full)
+	}
+	if !t.profiles.SetNotify(t.Turn, s.Identity, c.Room, c.Level) {
+		return Answer{Code: OK}
+	}
+	return done(t.Emit(turn.Event{
+		Kind: turn.ProfileChanged, Identity: s.Identity, Session: s.ID, Token: c.Token, Key: c.Room, Text: c.Level.String(),
+	}))
+}

@@ -1,0 +1,78 @@
+package chat
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/setting"
+)
+
+// newCrowd returns a cluster with alice, and members of the lobby who are named p0, p1 and so on. The first of them
+// are connected. Those are also spread over the rooms #r0, #r1 and so on, and alice is in the first 49.
+func newCrowd(t testing.TB, members, connected, rooms int) *testCluster {
+	w := newTestCluster(t, 1)
+	w.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
+	w.setSetting(setting.LimitAllRooms, int64(rooms+2))
+	w.setSetting(setting.LimitPeopleBytes, 1<<30)
+	w.connect("alice", 1)
+	inc := w.incs[0]
+	var body []byte
+	count := 0
+	flush := func() {
+		w.index++
+		if _, err := w.st.Apply(w.index, 1, fsm.EncodeEntry(nil, fsm.Stamp{Term: 1, Wall: id.Wall(w.wall().UnixMicro())}, count, body)); err != nil {
+			t.Fatal(err)
+		}
+		body, count = nil, 0
+	}
+	add := func(c fsm.Command) {
+		w.next[inc]++
+		if body, count = (fsm.Proposal{From: inc, Number: w.next[inc], Command: c}).Encode(body), count+1; count == fsm.MaxBatch {
+			flush()
+		}
+	}
+	first := w.st.Lease().Last() + 1
+	for n := range members {
+		name, s := fmt.Sprint("p", n), id.Session{Incarnation: inc, Number: w.next[inc] + 1}
+		add(fsm.Attach{Session: s, Identity: crowdMember(n), Nick: lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}}})
+		if n >= connected {
+			add(fsm.Detach{Session: s})
+		} else if rooms > 0 {
+			add(JoinRoom(fmt.Sprint("#r", n%rooms)).By(s, first+id.Token(n)))
+		}
+	}
+	flush()
+	for n := range min(rooms, 49) {
+		w.join("alice", fmt.Sprint("#r", n))
+	}
+	if names, sessions := w.st.Lease().Counts(); names != members+1 || sessions != connected+1 || w.st.Rooms().Len() != rooms+1 {
+		t.Fatalf("%d names, %d sessions and %d rooms", names, sessions, w.st.Rooms().Len())
+	}
+	return w
+}
+
+func crowdMember(n int) id.Identity { return id.Identity(fmt.Sprintf("SHA256:%043d", n)) }
+
+func TestLargeRoomIsListedAndCompletedFromItsSessions(t *testing.T) {
+	w := newCrowd(t, membersPerTab, 12, 2)
+	w.connectWith("p1", crowdMember(1), 1) // a second session
+	w.connect("pat", 1)
+	w.join("pat", "#other")
+	w.mustDo("pat", "/part #lobby")
+	w.connect("paul", 1)
+	w.post("paul", "#lobby", "bye")
+	w.disconnect("paul")
+	for typed, want := range map[string]string{"p1": "p1: |p10: |p11: ", "pa": "paul: ", "p4000": ""} {
+		if got := w.complete("alice", typed); got != want {
+			t.Errorf("Tab after %s: %q, want %q", typed, got, want)
+		}
+	}
+	w.wantAnswer("alice", "/names", "#lobby, 13: alice, p0, p1, p10, p11, p2, p3, p4, p5, p6, p7, p8, p9")
+	if got := strings.Join(strings.Fields(w.run("alice", "/rooms").Answer), " "); !strings.Contains(got, "#lobby here 5,002 13 ") || !strings.Contains(got, "#r1 in 7 7 ") {
+		t.Errorf("/rooms: %s", got)
+	}
+}

@@ -1,0 +1,86 @@
+package chat
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/id"
+	"moniker/fsm/setting"
+)
+
+// newOldRoom returns a cluster at level 3 in which alice looks at #ops. That has the messages 0 to 119, of
+// which the state keeps 20. They were said on the day before the present one.
+func newOldRoom(t *testing.T) *testCluster {
+	w := newTestCluster(t, 1)
+	w.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
+	w.setSetting(setting.LimitRoomMessages, 20)
+	w.connect("alice", 1)
+	w.connect("bob", 1)
+	w.join("bob", "#ops")
+	w.mustDo("alice", "/join #ops")
+	for n := range 120 {
+		w.post("bob", "#ops", fmt.Sprint(n))
+	}
+	w.now = w.now.Add(id.Day)
+	return w
+}
+
+// wantPage checks the first and the last message and the answer of a line.
+func (w *testCluster) wantPage(line, ends, answer string) {
+	w.t.Helper()
+	out, _ := w.do("alice", line)
+	got := ""
+	if all := textsShown(out); len(all) > 0 {
+		got = all[0] + "-" + all[len(all)-1]
+	}
+	if got != ends || !strings.HasPrefix(out.Answer, answer) || answer == "" && out.Answer != "" {
+		w.t.Errorf("%s: %s, %q; want %s, %q", line, got, out.Answer, ends, answer)
+	}
+}
+
+func TestHistoryPagesThroughTheArchive(t *testing.T) {
+	w := newOldRoom(t)
+	w.wantPage("/history more", "70-119", "There is no /history to continue here, so this is the first page.\n"+forOlder)
+	w.wantPage("/history more 60", "10-69", forOlder)
+	w.wantPage("/history more", "0-9", "")
+	w.wantPage("/history more", "", "Your last /history has no more pages.")
+	w.wantPage("/history #ops 100", "20-119", forOlder)
+	w.wantPage("/history #ops more", "0-19", "")
+}
+
+func TestHistoryOfADateGoesForward(t *testing.T) {
+	w := newOldRoom(t)
+	w.wantPage("/history 2026-01-06 100", "0-99", "For later ones: /history more")
+	w.wantPage("/history more", "100-119", "")
+	w.wantPage("/history 2 yesterday #ops", "0-1", "For later ones")
+	w.wantPage("/history 2d", "0-49", "For later ones")
+	w.wantPage("/history today", "", "There are no messages of that time in #ops.")
+	w.wantPage("/history 3/4", "", "3/4 is not a clear date.")
+}
+
+func TestHistorySaysWhyOlderMessagesAreMissing(t *testing.T) {
+	w := newOldRoom(t)
+	floor := w.run("alice", "/history 101").Shown[0].ID
+	_ = w.archive.Write(archival.Batch{Erasures: []archival.Erasure{{Version: floor, Place: "#ops", Through: floor}}}, archival.Coverage{})
+	w.wantPage("/history 500", "20-119", "Older messages of #ops are no longer kept.")
+	w.wantPage("/history yesterday 1", "20-20", "Older messages of #ops are no longer kept.")
+	w.wantPage("/history today", "", "There are no messages of that time")
+	w.archive.Fail(archival.ErrIncomplete)
+	w.wantPage("/history", "100-119", "Older messages may be missing for now")
+	w.wantPage("/history 5", "115-119", forOlder)
+}
+
+func TestLastMemberIsAskedAlsoIfOnlyTheArchiveHasMessages(t *testing.T) {
+	w := newOldRoom(t)
+	w.now = 0
+	w.setSetting(setting.LimitAllMessages, 100)
+	w.setSetting(setting.LimitRoomMessages, 100)
+	w.mustDo("bob", "/part #ops")
+	for range 100 {
+		w.post("bob", "#lobby", "chatter")
+	}
+	w.wantPage("/part", "", "You are the last member of #ops, so leaving closes it")
+}

@@ -1,0 +1,209 @@
+package chat
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"moniker/fsm"
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/room"
+	"moniker/sshfront/nick"
+	"moniker/sshfront/render"
+)
+
+// The author of a message gets a note about each user for whom it is meant and who does not see it now.
+// Whether the author has had that note follows from the history, so it is the same on every node and
+// for every way in. No note depends on what the other user ignores, or wants to be notified of.
+
+const (
+	maxNotes     = 3             // after one message
+	maxNoted     = 10            // users for whom one message searches the history
+	maxAddressed = 64            // words of one message that are looked up as names
+	maxSearched  = 1 << 19       // bytes of one message, times the members whose names are looked for
+	noteBack     = 200           // messages in which an earlier mention is looked for
+	notePause    = id.Hour       // without a mention, after which a note is repeated
+	longGone     = 168 * id.Hour // after that, a member without a name has to be addressed
+)
+
+// reader is a user whom a message may be meant for.
+type reader struct {
+	user
+	addressed bool // as in "bob:" or "@bob", or by a reply
+}
+
+// mentionNotes returns the notes for a message that the user has just posted to a room, or edited. Its ID
+// is zero unless it was edited. before is the message before that edit, whose readers get no note.
+func mentionNotes(c Call, m, before history.Message) string {
+	var notes []string
+	var noted []user
+	present := presentHere(c)
+	var search render.MentionSearch // one for all readers, so that they share its bound
+	for _, r := range readersOf(c, m) {
+		same := func(u user) bool { return u.id == r.id || u.name == r.name }
+		meant := func(m *history.Message) bool { return m.Answers == r.id || search.In(m.Text, m.Verbatim, present) }
+		if search.Name = r.name; r.id == c.Who || slices.ContainsFunc(noted, same) || !meant(&m) || meant(&before) {
+			continue
+		}
+		note, said := "", []history.Message(nil)
+		if c.View(func(st *fsm.State) { note, said = missing(c, st, c.Place, r) }); note == "" {
+			continue
+		}
+		if !repeats(c, said, m.ID, meant) {
+			notes = append(notes, note)
+		}
+		if noted = append(noted, r.user); len(noted) == maxNoted {
+			break
+		}
+	}
+	if len(notes) > maxNotes {
+		notes = append(notes[:maxNotes], c.Lang.Text("More of the users whom you mention are not here. /names shows who is."))
+	}
+	return strings.Join(notes, "\n")
+}
+
+// presentHere returns Present for the place that the user looks at.
+func presentHere(c Call) func(name string) bool {
+	return func(name string) (is bool) {
+		c.View(func(st *fsm.State) { is = Present(st, c.Place, name) })
+		return is
+	}
+}
+
+// readersOf returns the users whom a message answers or addresses, and then the members of the room under
+// each of their names. It leaves the members out if they are too many.
+func readersOf(c Call, m history.Message) (all []reader) {
+	addressed := addressedNames(m.Text)
+	c.View(func(st *fsm.State) {
+		if p, known := st.People().Get(m.Answers); known {
+			all = append(all, reader{user{m.Answers, p.Nick}, true})
+		}
+		for _, n := range addressed {
+			has := st.Lease().Name(n.Key)
+			if has.State == lease.Free {
+				has, _ = st.Lease().Rival(n, "")
+			}
+			if has.State != lease.Free {
+				all = append(all, reader{user{has.Owner, has.Display}, true})
+			} else if was, ok := lastOwner(st, n.Key); ok && leftAs(st, was) {
+				if shares, _ := sharedRoom(c, st, was.id); shares {
+					all = append(all, reader{was, true})
+				}
+			}
+		}
+		if n := st.Rooms().Size(c.Place); n > membersPerLock || n*len(m.Text) > maxSearched {
+			return
+		}
+		for _, who := range st.Rooms().Crowd(c.Place) {
+			keys := st.Lease().Owned(who)
+			for _, key := range keys {
+				all = append(all, reader{user: user{who, st.Lease().Row(key).Display}})
+			}
+			if len(keys) == 0 {
+				p, _ := st.People().Get(who)
+				all = append(all, reader{user: user{who, p.Nick}})
+			}
+		}
+	})
+	return all
+}
+
+// addressedNames returns what may be names before the colon that ends the beginning of a text, and after
+// each @.
+func addressedNames(text string) (all []lease.Nick) {
+	tried := 0
+	try := func(word string) {
+		if tried++; tried > maxAddressed {
+			return
+		}
+		if n, err := nick.Parse(word); err == nil {
+			all = append(all, lease.Nick(n))
+		}
+	}
+	if end := strings.IndexAny(text, ":：\n"); end > 0 && text[end] != '\n' {
+		for word := range strings.FieldsFuncSeq(text[:end], func(r rune) bool { return strings.ContainsRune(",，、", r) }) {
+			try(strings.TrimSpace(word))
+		}
+	}
+	for _, rest := range strings.Split(strings.ReplaceAll(text, "＠", "@"), "@")[1:] {
+		last := ' '
+		for i, r := range rest[:min(len(rest), nick.MaxBytes)] + " " {
+			inName := unicode.In(r, unicode.L, unicode.N, unicode.M)
+			if i > 0 && (!inName || r >= utf8.RuneSelf || last >= utf8.RuneSelf) { // some scripts have no blanks
+				try(rest[:i])
+			}
+			if last = r; !inName && !strings.ContainsRune("-_.", r) {
+				break
+			}
+		}
+	}
+	return all
+}
+
+// missing returns why a reader does not see a message in a place now, or "". said are the last
+// messages there since that is so, within notePause.
+func missing(c Call, st *fsm.State, place string, r reader) (note string, said []history.Message) {
+	said = st.History().Last(place, noteBack)
+	since := func(is func(history.Message) bool) []history.Message {
+		if i := slices.IndexFunc(said, func(m history.Message) bool { return is(m) && id.Duration(st.Clock()-m.Wall) < notePause }); i >= 0 {
+			return said[i:]
+		}
+		return nil
+	}
+	p, _ := st.People().Get(r.id)
+	_, _, private := room.Partners(place)
+	if !private && !st.Rooms().In(place, r.id) {
+		return c.Lang.Text("%s is not in %s and will not see this.", r.name, place), nil // every time, because the message is lost
+	}
+	if len(st.Lease().Owned(r.id)) == 0 {
+		n, _ := nick.Parse(r.name)
+		if st.Lease().Name(n.Key).State != lease.Free || !r.addressed && st.Time().Sub(p.Seen) > longGone {
+			return "", nil
+		}
+	}
+	if !Connected(st, r.id) {
+		return c.Lang.Text("%s left at %s and is not connected.", r.name, dayAndClock(c, p.Wall)), since(func(m history.Message) bool { return m.Wall > p.Wall })
+	}
+	if a, is := absenceFor(c, st, r.id); is {
+		if st.Profiles().Of(c.Who).Ignoring(r.id) {
+			a.Text = ""
+		}
+		return c.Lang.Text("%s is %s", r.name, a.full()), since(func(m history.Message) bool { return m.ID.Index > a.Index })
+	}
+	return "", nil
+}
+
+// repeats reports whether the user has written another message of said that is meant for a
+// reader. edited is the message that the note is about. If it is zero, that is the user's last one.
+func repeats(c Call, said []history.Message, edited id.Event, meant func(*history.Message) bool) bool {
+	skipsLast := edited == id.Event{}
+	for i := len(said) - 1; i >= 0; i-- {
+		if m := &said[i]; m.From == c.Who && m.ID != edited && meant(m) {
+			if !skipsLast {
+				return true
+			}
+			skipsLast = false
+		}
+	}
+	return false
+}
+
+// partnerNote returns the note for a message that the user has just posted to the owner of a name. If
+// the user ignores that one, it says so every time.
+func partnerNote(c Call, to lease.Status) string {
+	note, said := "", []history.Message(nil)
+	place := room.Conversation(c.Who, to.Owner)
+	c.View(func(st *fsm.State) {
+		if note, said = missing(c, st, place, reader{user{to.Owner, to.Display}, true}); !Connected(st, to.Owner) {
+			note = c.Lang.Text("%s is not connected and will see this at the next login.", to.Display)
+		}
+	})
+	if repeats(c, said, id.Event{}, func(*history.Message) bool { return true }) {
+		note = ""
+	}
+	return cmp.Or(ignoredNote(c, to.Owner, to.Display), note)
+}

@@ -1,0 +1,39 @@
+package chat
+
+import (
+	"strings"
+	"testing"
+
+	"moniker/fsm/profile"
+)
+
+func TestNotifyAndKeywordsRefuseWhatTheyCannotUse(t *testing.T) {
+	w := newTestCluster(t, 1)
+	w.connect("alice", 1)
+	for line, want := range map[string]string{
+		"/notify loud":                        "can be all, mentions or nothing, not loud.",
+		"/notify #lobby loud":                 "not loud.",
+		"/notify #other nothing":              "You are not in #other.",
+		"/mute #random":                       "/notify #random nothing",
+		"/ignore #lobby":                      "/notify #lobby nothing",
+		"/unmute #lobby":                      "/notify #lobby all",
+		"/set keywords a b c d e f g h i j k": "at most 10 keywords",
+		`/set keywords "disk full"`:           "A keyword is one word",
+	} {
+		if out := w.run("alice", line); !out.Refused || !strings.Contains(out.Answer, want) {
+			t.Errorf("%s: %q, want %q", line, out.Answer, want)
+		}
+	}
+}
+
+func TestNotifyTakesTheRoomBeforeOrAfterTheLevel(t *testing.T) {
+	w := newTestCluster(t, 1)
+	w.connect("alice", 1)
+	for line, want := range map[string]profile.Notify{
+		"/notify Mentions": profile.NotifyMentions, "/notify lobby off": profile.NotifyNothing, "/notify all #lobby": profile.NotifyAll,
+	} {
+		if out, _ := w.do("alice", line); w.st.Profiles().Of(identityOf("alice")).Notify("#lobby") != want {
+			t.Errorf("%s: %+v", line, out)
+		}
+	}
+}

@@ -1,0 +1,73 @@
+package chat
+
+import (
+	"strings"
+	"testing"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/setting"
+	"moniker/sshfront/lang"
+)
+
+func keeping(t *testing.T) *testCluster {
+	w := newTestCluster(t, 1)
+	w.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
+	for _, name := range []string{"alice", "bob"} {
+		w.connect(name, 1)
+		w.mustDo(name, "/join #ops")
+	}
+	return w
+}
+
+func TestKeepSetsAndShowsTheAgeOfARoom(t *testing.T) {
+	w := keeping(t)
+	w.wantAnswer("bob", "/keep", "Messages in #ops do not expire by age.")
+	w.setSetting(setting.RetentionAge, int64(90*id.Day))
+	w.wantAnswer("bob", "/keep", "#ops keeps messages for 90 d.")
+	w.wantRefusal("alice", "/keep 1y", "A room can keep messages for 1 min to 90 d.")
+	w.wantRefusal("alice", "/keep off", "off is not clear. Write a span such as 30d, nothing, or default.")
+	if out := w.run("bob", "/keep 1d"); !out.Refused {
+		t.Errorf("a member gets %+v", out)
+	}
+	w.mustDo("alice", "/keep 2 weeks")
+	r, _ := w.st.Rooms().Room("#ops")
+	if about := AboutIn(lang.English, w.st, r); about != "#ops keeps messages for 14 d." {
+		t.Errorf("those who enter see %q", about)
+	}
+	w.mustDo("alice", "/keep default")
+	w.wantAnswer("bob", "/keep", "#ops keeps messages for 90 d.")
+}
+
+func TestKeepAsksAtATerminalBeforeItErases(t *testing.T) {
+	w := keeping(t)
+	w.post("bob", "#ops", "hello")
+	w.waitUntil("23:00:00")
+	w.renew(1)
+	run := func(line string, width int, warned string) Outcome {
+		c := w.callOf("alice")
+		c.Width, c.Warned = width, warned
+		return Parse(line).Run(c)
+	}
+	for _, line := range []string{"/keep 1min", "/keep nothing"} {
+		asked := run(line, 200, "")
+		if asked.Propose != nil || !strings.HasSuffix(asked.Answer, "To do that, type again: "+line) {
+			t.Errorf("%s: %+v", line, asked)
+		}
+		if run(line, 200, asked.Warned).Propose == nil || run(line, 0, "").Propose == nil || run("/keep 2min", 200, asked.Warned).Propose != nil {
+			t.Errorf("%s: it goes ahead only when it is repeated, or without a terminal", line)
+		}
+	}
+	if out := run("/keep 2d", 200, ""); out.Propose == nil {
+		t.Errorf("an age that erases nothing gives %+v", out)
+	}
+}
+
+func TestForgetNamesTheRoomsThatLoseAllMessages(t *testing.T) {
+	w := keeping(t)
+	w.mustDo("alice", "/join #attic")
+	w.mustDo("alice", "/keep 1y")
+	if out := w.run("alice", "/forget"); !strings.Contains(out.Answer, "You are the last member of #attic, so") {
+		t.Errorf("got %+v", out)
+	}
+}

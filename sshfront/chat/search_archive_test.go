@@ -1,0 +1,161 @@
+package chat
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/id"
+	"moniker/fsm/setting"
+	"moniker/sshfront/render"
+)
+
+// newArchivedOps returns alice and bob in #ops, of which the state keeps 20 messages.
+func newArchivedOps(t *testing.T) *testCluster {
+	w := newOps(t)
+	w.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
+	w.setSetting(setting.LimitRoomMessages, 20)
+	return w
+}
+
+func (w *testCluster) bury(messages int) {
+	for range messages {
+		w.post("bob", "#ops", "alert")
+	}
+}
+
+// indexed is an archive that relies on the promises of a query, as an index does, and counts its pages.
+type indexed struct {
+	*testCluster
+	unaided int // pages that had to test each row
+}
+
+func (a *indexed) Select(ctx context.Context, q archival.Query) (archival.Page, error) {
+	if slices.ContainsFunc(q.Terms, func(term string) bool { return term == "" || strings.ContainsAny(term, " \n") }) {
+		a.t.Errorf("the terms are %q", q.Terms)
+	}
+	if match := q.Match; match != nil {
+		if len(q.Terms)+len(q.Names) == 0 && q.After == (id.Event{}) {
+			a.unaided++
+		}
+		q.Match = func(r *archival.Row) bool {
+			return !slices.ContainsFunc(q.Terms, func(term string) bool { return !strings.Contains(render.Fold(r.Text), term) }) &&
+				(len(q.Authors)+len(q.Names) == 0 || slices.Contains(q.Authors, r.From) || slices.Contains(q.Names, render.Fold(r.Nick))) && match(r)
+		}
+	}
+	return a.archive.Select(ctx, q)
+}
+
+func TestSearchFindsInTheArchiveWhatItFindsInTheState(t *testing.T) {
+	w := newArchivedOps(t)
+	for _, text := range []string{"Disk\n  full again", "the disk is full", "磁盘又满了", "ÜBER ｃａｆé", `see from:alice "x" in:#ops`} {
+		w.post("bob", "#ops", text)
+	}
+	w.post("alice", "#ops", "my disk")
+	w.rename("bob", "robert")
+	archive := &indexed{testCluster: w}
+	find := func(typed string) string {
+		c := w.callOf("alice")
+		c.Archive = archive
+		return places(Parse("/search " + typed).Run(c))
+	}
+	kept := map[string]string{}
+	for _, typed := range []string{
+		"isk FULL", `"disk full"`, "磁盘", "满", "über CAFÉ", "disk from:bob", "disk from:robert", "from:me", "from:alice", `"x"`, "see in:#ops", "all disk on:today",
+	} {
+		if kept[typed] = find(typed); kept[typed] == "" {
+			t.Errorf("%s finds nothing", typed)
+		}
+	}
+	w.bury(120)
+	for typed, want := range kept {
+		if got := find(typed); got != want {
+			t.Errorf("%s: %q, want %q", typed, got, want)
+		}
+	}
+	if archive.unaided > 0 {
+		t.Errorf("%d pages could not use an index", archive.unaided)
+	}
+}
+
+func TestSearchThatStopsEarlyContinuesWithoutLosingAHit(t *testing.T) {
+	w := newArchivedOps(t)
+	w.archive.PageWork = 1
+	var want, got []string
+	for n := range 4 { // the filter finds one, and the same words as text find the other
+		want = append(want, fmt.Sprint("needle ", n), fmt.Sprint("needle from:alice ", n))
+		w.post("alice", "#ops", want[2*n])
+		w.post("bob", "#ops", want[2*n+1])
+		w.bury(70)
+	}
+	out, _ := w.do("alice", "/search needle from:alice")
+	if !strings.HasPrefix(out.Answer, "Nothing is found so far.\nSearched #ops back to 10:30. For older ones, type /search alone.") {
+		t.Errorf("%q", out.Answer)
+	}
+	for ; !out.Refused; out, _ = w.do("alice", "/search") {
+		got = append(textsShown(out), got...)
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("%q", got)
+	}
+}
+
+func TestContextReachesIntoTheArchive(t *testing.T) {
+	w := newArchivedOps(t)
+	for n := range 13 {
+		w.post("bob", "#ops", fmt.Sprint("n", n))
+	}
+	w.bury(60)
+	if out, _ := w.do("alice", "/search n6"); strings.Contains(out.Answer, "no longer") {
+		t.Errorf("%q", out.Answer)
+	}
+	if out := w.run("alice", "/context"); strings.Join(textsShown(out), " ") != "n1 n2 n3 n4 n5 n6 n7 n8 n9 n10 n11" || out.Answer != "" {
+		t.Errorf("%q, %q", textsShown(out), out.Answer)
+	}
+}
+
+func TestSearchSaysThatOlderMessagesHaveExpired(t *testing.T) {
+	for place, everywhere := range map[string]string{"#ops": "Older messages of #ops are", "": "Older messages are"} {
+		w := newArchivedOps(t)
+		w.post("bob", "#ops", "the old contract")
+		floor := archival.End(w.index)
+		w.waitUntil("10:30:05")
+		w.post("bob", "#ops", "the new contract")
+		w.bury(20)
+		w.archive.Apply(w.index, archival.Changes{Batch: archival.Batch{Erasures: []archival.Erasure{{Version: floor, Place: place, Through: floor}}}})
+		w.waitUntil("10:30:07")
+		for typed, want := range map[string]string{
+			"contract": "Older messages of #ops are no longer kept.", "all contract": everywhere, "contract after:5s": "no longer kept",
+		} {
+			if out, _ := w.do("alice", "/search "+typed); places(out) != "#ops the new contract" || !strings.Contains(out.Answer, want) {
+				t.Errorf("%s: %q, %q", typed, places(out), out.Answer)
+			}
+		}
+		w.wantAnswer("alice", "/context", "Older messages of #ops are no longer kept.")
+		if got := w.run("alice", "/search contract after:1s").Answer; strings.Contains(got, "no longer") {
+			t.Errorf("a period after the floor: %q", got)
+		}
+	}
+}
+
+func TestSearchSaysWhyTheArchiveGivesNoAnswer(t *testing.T) {
+	for fault, want := range map[error]string{archival.ErrIncomplete: "still copying them", errors.New("disk"): "cannot read its archive"} {
+		w := newArchivedOps(t)
+		w.post("bob", "#ops", "the old contract")
+		w.bury(20)
+		w.post("bob", "#ops", "the new contract")
+		w.do("alice", "/search contract")
+		w.archive.Fail(fault)
+		if out := w.run("alice", "/search contract"); places(out) != "#ops the new contract" || !strings.Contains(out.Answer, want) || strings.Contains(out.Answer, "no longer") {
+			t.Errorf("%q, %q", places(out), out.Answer)
+		}
+		if out := w.run("alice", "/context 2"); !out.Refused || !strings.Contains(out.Answer, want) {
+			t.Errorf("the context: %q", out.Answer)
+		}
+	}
+}

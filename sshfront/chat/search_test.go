@@ -1,0 +1,305 @@
+package chat
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/room"
+	"moniker/fsm/setting"
+	"moniker/sshfront/internal/search"
+	"moniker/sshfront/lang"
+)
+
+func places(out Outcome) string {
+	var all []string
+	for _, m := range out.Shown {
+		all = append(all, m.Place+" "+m.Text)
+	}
+	return strings.Join(all, ", ")
+}
+
+func TestSearchFindsMessagesWithAllWords(t *testing.T) {
+	w := newTestCluster(t, 1)
+	for _, name := range []string{"alice", "bob", "carol"} {
+		w.connect(name, 1)
+	}
+	w.join("bob", "#ops")
+	w.join("alice", "#ops")
+	w.join("carol", "#dev")
+	w.post("bob", "#lobby", "the Backup finished at four")
+	w.post("carol", "#lobby", "which backup?")
+	w.post("bob", "#ops", "backups are late, at four")
+	w.post("carol", "#dev", "a backup at four that alice does not read")
+	w.writeTo("bob", "alice", "our backup is at four")
+	w.writeTo("carol", "bob", "another backup, at four")
+	w.post("bob", "#lobby", "ÜBER four backup")
+	alone := room.Conversation(identityOf("alice"), identityOf("bob"))
+	for line, want := range map[string]string{
+		"/search backup FOUR":     "#lobby the Backup finished at four, #lobby ÜBER four backup",
+		"/search which":           "#lobby which backup?",
+		"/search  über ":          "#lobby ÜBER four backup",
+		"/search all four backup": "#lobby the Backup finished at four, #ops backups are late, at four, " + alone + " our backup is at four, #lobby ÜBER four backup",
+	} {
+		out := w.run("alice", line)
+		if got := places(out); got != want || out.Refused {
+			t.Errorf("%s: %q, %q, want %q", line, got, out.Answer, want)
+		}
+	}
+	for line, want := range map[string]string{
+		"/search tape":                           "No message in #lobby has that word. To search all your rooms and conversations: /search all WORDS",
+		"/search all late two":                   "No message in your rooms and conversations has all those words.",
+		"/search all":                            "No message in #lobby has that word. To search all your rooms and conversations: /search all WORDS",
+		"/search 1 2 3 4 5 6 7 8 9":              "A search can have at most 8 words. Yours has 9.",
+		"/search " + strings.Repeat("é", 101):    "A search can have at most 100 characters. Yours has 101.",
+		"/search all " + strings.Repeat("é", 99): "No message in your rooms and conversations has that word.",
+	} {
+		if out := w.run("alice", line); !strings.HasPrefix(out.Answer, want) || out.Refused != strings.Contains(want, "at most") {
+			t.Errorf("%s: %+v", line, out)
+		}
+	}
+	w.do("alice", "/query bob")
+	if got := places(w.run("alice", "/search four")); got != alone+" our backup is at four" {
+		t.Errorf("in the conversation with bob: %q", got)
+	}
+}
+
+func TestSearchSkipsIgnoredAndDeletedMessages(t *testing.T) {
+	w := newTestCluster(t, 1)
+	for _, name := range []string{"alice", "bob", "mallory"} {
+		w.connect(name, 1)
+	}
+	w.post("mallory", "#lobby", "four by mallory")
+	w.writeTo("mallory", "alice", "four in private")
+	w.post("bob", "#lobby", "four that goes")
+	w.post("bob", "#lobby", "four that stays")
+	if _, a := w.do("bob", "/delete 2"); a.Code != fsm.OK {
+		t.Fatal(a.Code)
+	}
+	w.do("alice", "/ignore mallory")
+	if got := places(w.run("alice", "/search all four")); got != "#lobby four that stays" {
+		t.Errorf("%q", got)
+	}
+}
+
+func TestSearchIsBounded(t *testing.T) {
+	w := newTestCluster(t, 1)
+	w.connect("alice", 1)
+	w.join("alice", "#ops")
+	for n := range search.PageHits {
+		w.post("alice", "#lobby", fmt.Sprint("four ", n))
+	}
+	if out := w.run("alice", "/search four"); len(out.Shown) != search.PageHits || strings.Contains(out.Answer, "older") {
+		t.Errorf("%d, %q", len(out.Shown), out.Answer)
+	}
+	w.post("alice", "#ops", "four, the newest")
+	out := w.run("alice", "/search all four")
+	if len(out.Shown) != search.PageHits || out.Shown[0].Text != "four 1" || out.Shown[search.PageHits-1].Place != "#ops" {
+		t.Errorf("%d: %s", len(out.Shown), places(out))
+	}
+	if !strings.Contains(out.Answer, "For older ones, type /search alone.") {
+		t.Errorf("%q", out.Answer)
+	}
+	for range search.PageHits / 2 {
+		w.post("alice", "#lobby", "long "+strings.Repeat("é", 3900))
+		w.post("alice", "#ops", "long "+strings.Repeat("é", 3900))
+	}
+	bytes := 0
+	out = w.run("alice", "/search all long")
+	for _, m := range out.Shown {
+		bytes += len(m.Text)
+	}
+	if len(out.Shown) == 0 || bytes > historyBytes || !strings.Contains(out.Answer, "For older ones") {
+		t.Errorf("%d messages, %d bytes, %q", len(out.Shown), bytes, out.Answer)
+	}
+}
+
+func TestCompletionOfSearch(t *testing.T) {
+	w := newTestCluster(t, 1)
+	w.connect("alice", 1)
+	w.connect("alfred", 1)
+	for line, want := range map[string]string{
+		"/search al": "all |alfred ", "/search four al": "alfred ", "/sea": "/search ",
+		"/search from:alf": "from:alfred ", "/search x in:#lo": "in:#lobby ", "/search in:@a": "in:@alfred ", "/search on:y": "on:yesterday ", "/history #l": "#lobby ",
+	} {
+		if got := w.complete("alice", line); got != want {
+			t.Errorf("%q: %q, want %q", line, got, want)
+		}
+	}
+}
+
+func TestSearchFindsEachSpellingOfALetter(t *testing.T) {
+	w := newTestCluster(t, 1)
+	w.connect("alice", 1)
+	spellings := [][]string{{"caf\u00e9", "cafe\u0301", "CAF\u00c9", "ｃａｆé"}, {"Σοφός", "σοφόσ"}, {"ガス", "ｶﾞｽ", "カ\u3099ス"}, {"１０。", "10｡"}}
+	for _, same := range spellings {
+		for _, text := range same {
+			w.post("alice", "#lobby", "so "+text+" it is")
+		}
+		for _, word := range same {
+			if got := w.run("alice", "/search "+word); len(got.Shown) != len(same) {
+				t.Errorf("%s: %q", word, textsShown(got))
+			}
+		}
+	}
+}
+
+func TestSearchFiltersAndPhrases(t *testing.T) {
+	w := newBusyRoom(t)
+	w.post("bob", "#crew", "the disk is full")
+	w.post("carol", "#crew", "Disk\n  full again")
+	w.post("alice", "#dev", "my disk")
+	w.writeTo("bob", "alice", "your disk")
+	w.rename("bob", "robert")
+	w.quit("carol")
+	for typed, want := range map[string]string{
+		`disk from:robert`:                 "the disk is full", // who has the name now
+		`disk from:bob`:                    "the disk is full", // the name that is shown
+		`disk ＦＲＯＭ：@Carol`:                 "Disk\n  full again",
+		`all disk from:me from:robert`:     "the disk is full|my disk|your disk",
+		`from:carol`:                       "hello|Disk\n  full again",
+		`"disk full"`:                      "Disk\n  full again",
+		`“is full” the`:                    "the disk is full",
+		`disk in:#dev`:                     "my disk",
+		`disk in:dev`:                      "my disk",
+		`disk in:#dev in:@robert`:          "my disk|your disk",
+		`disk in:#dev on:today`:            "my disk",
+		`disk in:#dev before:2026-01`:      "",
+		`disk in:#dev after:"2 hours ago"`: "my disk",
+	} {
+		if out := w.run("alice", "/search "+typed); strings.Join(textsShown(out), "|") != want || out.Refused {
+			t.Errorf("%s: %q, %q", typed, textsShown(out), out.Answer)
+		}
+	}
+	w.wantCauses(map[string][]string{
+		"You are not in #vault": {"/search disk in:#vault"}, "Nobody has the name": {"/search in:@nobody"}, "is not a clear date": {"/search disk on:3/4"},
+	})
+	if out := w.run("alice", "/search disk in:vault"); out.Refused || !strings.HasPrefix(out.Answer, "in:vault was searched as text") {
+		t.Errorf("%+v", out)
+	}
+	if got := w.run("alice", "/search after:today").Answer; !strings.Contains(got, "on:today") || strings.Contains(got, "back to") {
+		t.Error(got)
+	}
+	if got := textsShown(w.run("alice", "/history dev 1")); len(got) != 1 || got[0] != "my disk" {
+		t.Errorf("a room without #: %q", got)
+	}
+	c := w.callOf("alice")
+	if c.Lang = lang.Chinese; !strings.Contains(Parse("/search disk").Run(c).Answer, "消息。已搜索") {
+		t.Error(Parse("/search disk").Run(c).Answer)
+	}
+}
+
+func TestSearchFindsAnAuthorByTheOtherScript(t *testing.T) {
+	w := office(t, "alice")
+	w.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
+	w.connectWith("张伟", identityOf("zhang"), 1)
+	w.post("张伟", "#lobby", "早")
+	if out := w.run("alice", "/search all from:張偉"); len(out.Shown) != 1 {
+		t.Error(out.Answer)
+	}
+}
+
+func TestSearchFindsTextThatLooksLikeAFilter(t *testing.T) {
+	w := newBusyRoom(t)
+	for _, text := range []string{
+		"in:valid", "https://example.org/?q=in:x", "From:carol", "from:a@example.org", "in:#dev", "in:#nowhere", "on:8080", "on:click", "before:2020",
+		`"quoted" 5"`, `"a b`, `""`, `don't`, `C:\temp\`, "in:", `"name":"bob"`,
+	} {
+		w.post("bob", "#crew", "see "+text+" there")
+		if out := w.run("alice", "/search "+text); out.Refused || !strings.Contains(places(out), "see "+text+" there") {
+			t.Errorf("%s: %q, %q", text, places(out), out.Answer)
+		}
+	}
+}
+
+func TestSearchDatesAreInTheUsersZone(t *testing.T) {
+	w := newBusyRoom(t) // at 10:30 UTC, which is the evening before at UTC-11
+	for offset, want := range map[int]int{0: 0, -11: 2} {
+		c := w.callOf("alice")
+		c.Now = c.Now.In(time.FixedZone("", offset*3600))
+		if out := Parse("/search hello on:2026-01-05").Run(c); len(out.Shown) != want {
+			t.Errorf("UTC%+d: %q", offset, places(out))
+		}
+	}
+}
+
+func TestSearchAloneShowsTheNextPage(t *testing.T) {
+	w := newBusyRoom(t)
+	const all = search.MaxRecalled + 7
+	for n := range all {
+		w.post("bob", "#crew", fmt.Sprint("line ", all-n))
+	}
+	out, _ := w.do("alice", "/search line")
+	w.do("alice", "/join #dev") // the search stays that of #crew
+	for next := 1; next <= all; out, _ = w.do("alice", "/search") {
+		w.post("bob", "#crew", "a newer line")
+		if len(out.Shown) == 0 {
+			t.Fatalf("hit %d is missing: %q", next, out.Answer)
+		}
+		for i := len(out.Shown) - 1; i >= 0; i, next = i-1, next+1 {
+			if m := out.Shown[i]; m.Text != fmt.Sprint("line ", next) || out.Search.Number(m.ID) != next {
+				t.Fatalf("hit %d is %q with the number %d", next, m.Text, out.Search.Number(m.ID))
+			}
+		}
+		if strings.Contains(out.Answer, "/search alone") != (next <= all) {
+			t.Errorf("before hit %d: %q", next, out.Answer)
+		}
+	}
+	if got := textsShown(w.run("alice", "/context 100")); !strings.HasPrefix(out.Answer, "Your last search has no more") || len(got) != 11 || got[5] != "line 100" {
+		t.Errorf("after the last page: %q, and the context is %q", out.Answer, got)
+	}
+	w.wantRefusal("alice", "/context 7", "Your last search has the numbers 8 to 207.")
+}
+
+func TestSearchReportsHowFarBackItHasLooked(t *testing.T) {
+	w := newOps(t)
+	w.setSetting(setting.LimitRoomMessages, 20)
+	w.post("bob", "#ops", "the contract")
+	w.waitUntil("10:30:05")
+	for range 20 {
+		w.post("bob", "#ops", "alert")
+	}
+	for typed, want := range map[string]string{
+		"contract":          "\nSearched #ops back to 10:30. Older messages of #ops are no longer kept, because there is no archive below feature level 3.",
+		"all contract":      "\nSearched your rooms and conversations back to 10:30. Older messages of #ops are no longer kept, because there is no archive below feature level 3.",
+		"contract after:1s": "\nSearched #ops back to 10:30.",
+	} {
+		if w.waitUntil("10:30:07"); !strings.HasSuffix(w.run("alice", "/search "+typed).Answer, want) {
+			t.Errorf("%s: %q", typed, w.run("alice", "/search "+typed).Answer)
+		}
+	}
+	c := w.callOf("alice")
+	c.Now = c.Now.AddDate(1, 0, 0)
+	if got := Parse("/search contract").Run(c).Answer; !strings.Contains(got, "back to 2026-01-06.") {
+		t.Errorf("a year later: %q", got)
+	}
+	w.do("alice", "/search alert")
+	w.wantAnswer("alice", "/context 20", "Older messages of #ops are no longer kept, because there is no archive below feature level 3.")
+	w.wantAnswer("alice", "/context 1", "")
+}
+
+func TestContextIsReadFromTheNewestState(t *testing.T) {
+	w := newBusyRoom(t)
+	w.wantCauses(map[string][]string{"To search: /search WORDS": {"/context"}})
+	w.do("bob", "/join #crew")
+	w.post("bob", "#crew", "classified")
+	w.post("bob", "#crew", "the needle")
+	w.post("carol", "#crew", "ignored")
+	w.post("alice", "#crew", "afterwards")
+	w.do("alice", "/search needle")
+	w.do("bob", "/search needle")
+	w.mustDo("bob", "/delete 2")
+	w.mustDo("bob", "/edit a pin")
+	w.mustDo("alice", "/ignore carol")
+	if got := strings.Join(textsShown(w.run("alice", "/context [1]")), "|"); got != "hello|one|a b a|a pin|afterwards" {
+		t.Errorf("%q", got)
+	}
+	w.mustDo("alice", "/kick bob")
+	const gone = "That message is deleted or no longer kept, or you cannot read it any more."
+	w.wantRefusal("bob", "/context 1", gone)
+	w.mustDo("alice", "/delete bob all")
+	w.wantRefusal("alice", "/context 1", gone)
+	w.wantCauses(map[string][]string{"numbers 1 to 1": {"/context 0", "/context 2"}, "not a whole number": {"/context x"}})
+}

@@ -1,0 +1,51 @@
+package exec
+
+import (
+	"errors"
+	"fmt"
+
+	"moniker/fsm/archival"
+	"moniker/sshfront/export"
+	"moniker/sshfront/internal/host"
+)
+
+const exportHelp = `The first line has your names, keys, addresses, preferences and rooms. Each further line is a message
+of yours, private ones too, oldest first. What others wrote is left out. The export is whole if the exit status is 0.`
+
+// runExport writes the user's own export. Each page counts as a read in the rate limit.
+func runExport(c command) int {
+	if _, exit, ok := c.options(nil, 0, 0); !ok {
+		return exit
+	}
+	if err := c.beginRead(); err != nil {
+		return c.exit(err)
+	}
+	pages := 0
+	done, err := export.Export{View: c.Host.View, Archive: c.Client.Past().Archive, Out: c.Out, Continue: func() error {
+		if why := c.Client.NotAllowed(); why != "" {
+			c.Cancel(exclusion(why))
+			return errors.New(why)
+		}
+		if pages++; pages == 1 { // beginRead has counted it
+			return nil
+		}
+		return c.Client.Throttle(c.ctx, host.Read)
+	}}.Person(c.ctx, c.Client.Identity())
+	exit := exitDone
+	switch {
+	case c.ctx.Err() != nil && err != nil:
+		exit = c.exit(err)
+	case errors.Is(err, archival.ErrIncomplete):
+		exit = c.refuse("%s is still copying messages from the other nodes. Use another node, or try later.", c.Host.NodeName)
+	case err != nil:
+		exit = c.refuse("%s cannot read its archive. Use another node, or try later.", c.Host.NodeName)
+	case !done.Known && done.Messages == 0:
+		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("Nothing is stored about you."))
+	case done.StateOnly:
+		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("This cluster has no archive yet, so it has only the newest messages."))
+	}
+	if err != nil && done.Begun {
+		c.refuse("The export is not whole.")
+	}
+	return exit
+}

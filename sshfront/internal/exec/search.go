@@ -1,0 +1,166 @@
+package exec
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/profile"
+	"moniker/sshfront/amount"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/search"
+	"moniker/sshfront/record"
+)
+
+const searchHelp = `QUERY has words, "phrases in quotes" and the filters from:NAME, in:#ROOM, in:@NAME, before:, after: and on:.
+Without in:, all your rooms and conversations are searched. Write -- before a word that begins with -.
+Dates such as 2026-03-05, 2026-03, today, yesterday, mon or 2d are in the zone that you have /set. Times are shown in UTC.`
+
+// hitsPerPage bounds the work of search between two checks of its client's rights.
+const hitsPerPage = 1000
+
+// maxHits bounds the memory of one search, which keeps the ids of its hits until it has the oldest.
+const maxHits = 100_000
+
+// searching is one run of search.
+type searching struct {
+	reading
+	finder search.Finder
+	before record.ID
+}
+
+func runSearch(c command) int {
+	c.args = search.Split(c.text)
+	s := searching{reading: reading{c: c, last: search.PageHits}, finder: search.Finder{Reader: c.Client.Past()}}
+	if len(c.args) > maxArgs {
+		return c.misused("the command has too many words.")
+	}
+	before := ""
+	args, exit, ok := c.options(func(f *pflag.FlagSet) {
+		f.VarP((*amount.NumberFlag)(&s.last), "lines", "n", "show the last `N` messages that match")
+		f.StringVar(&before, "before", "", "search only the messages before the event `ID`, as --json shows it")
+		f.BoolVar(&s.json, "json", false, "print one JSON object a line")
+	}, 1, maxArgs)
+	if !ok {
+		return exit
+	}
+	if err := s.before.UnmarshalText([]byte(before)); err != nil {
+		return c.misused("%v.", err)
+	}
+	if s.last < 1 {
+		return c.misused("-n takes a number of messages.")
+	}
+	if err := c.beginRead(); err != nil {
+		return c.exit(err)
+	}
+	var noPlace error
+	typed, _ := search.CutAll(strings.Join(args, " "))
+	q, err := search.Parse(typed, s.now(), func(typed string) (place string, _ error) {
+		place, noPlace = c.placeToRead(typed)
+		return place, noPlace
+	})
+	switch {
+	case err != nil && errors.Is(err, noPlace):
+		return c.exit(noPlace)
+	case err != nil:
+		return c.misused("%v", err)
+	}
+	page, err := s.find(q)
+	if err == nil {
+		err = s.show(q, page)
+	}
+	return c.exit(err)
+}
+
+// now returns the time in the zone that the user has set, or else in UTC.
+func (s *searching) now() time.Time {
+	zone, set := "", false
+	s.c.Host.View(func(st *fsm.State) { zone, set = st.Profiles().Of(s.finder.Who).Own(profile.Zone) })
+	if z, err := chat.Location(zone); set && err == nil {
+		return s.c.Host.Now().In(z)
+	}
+	return s.c.Host.Now().UTC()
+}
+
+// find returns as many hits as were asked for, as one page. Each page of the finder counts as a read in the
+// rate limit.
+func (s *searching) find(q search.Query) (search.Page, error) {
+	var hits []search.Hit
+	var why error
+	for before, most := id.Event(s.before), min(s.last, maxHits); ; {
+		page := s.finder.Find([]search.Query{q}, before, min(most-len(hits), hitsPerPage))
+		if hits, why = append(hits, page.Hits...), cmp.Or(why, page.Why); len(hits) == most || !page.More() {
+			page.Hits, page.Why = hits, why
+			return page, nil
+		}
+		if s.c.ctx.Err() != nil { // Throttle notices that only while it waits
+			return page, host.ErrUnsent
+		}
+		if err := s.c.Client.Throttle(s.c.ctx, host.Read); err != nil {
+			return page, err
+		}
+		before = page.Next
+	}
+}
+
+// show prints the hits, oldest first, and on stderr how far back the search has looked. It reads the texts a
+// page at a time, because a client can take hours to read.
+func (s *searching) show(q search.Query, page search.Page) error {
+	clock := func(at id.Wall) string { return time.UnixMicro(int64(at)).UTC().Format(time.DateTime) }
+	reader := search.Reader{Lang: s.c.Client.Lang(), Now: s.c.Host.Now().UTC(), Clock: clock, Title: s.finder.Title}
+	reported := false
+	report := func(m search.Missing) error {
+		if why := reader.Explain(m); why != nil && !reported {
+			reported = m.Why != nil
+			return s.notify(notice{Event: record.Skipped, Incomplete: past.Page{Why: m.Why}.Partial(), says: why})
+		}
+		return nil
+	}
+	if err := report(page.Missing); err != nil {
+		return err
+	}
+	slices.Reverse(page.Hits)
+	for hits := page.Hits; len(hits) > 0; {
+		found, done, missing := s.finder.ReadFirst(q, hits)
+		hits = hits[done:]
+		if err := report(missing); err != nil {
+			return err
+		}
+		var out []byte
+		for _, m := range found {
+			e := host.Quoted(s.c.Client, m.Place, record.OfMessage(m.Place, m.Message))
+			if s.json {
+				out = appendJSON(out, e)
+			} else { // the place follows the time
+				line := logLine(e)
+				out = fmt.Appendf(out, "%s %s%s", line[:len(time.DateTime)], reader.Title(m.Place), line[len(time.DateTime):])
+			}
+		}
+		if why := s.c.Client.NotAllowed(); why != "" {
+			s.c.Cancel(exclusion(why))
+			return errors.New(why)
+		}
+		if err := s.write(out); err != nil {
+			return err
+		}
+	}
+	if q.Doubt != nil {
+		fmt.Fprintf(s.c.Err, "moniker: %s\n", q.Doubt.In(reader.Lang))
+	}
+	if text := reader.Searched(q, page); text != "" {
+		fmt.Fprintf(s.c.Err, "moniker: %s\n", text)
+	}
+	if page.More() {
+		fmt.Fprintf(s.c.Err, "  %s\n", reader.Lang.Text("For older ones, add --before %s", record.ID(page.Next)))
+	}
+	return nil
+}

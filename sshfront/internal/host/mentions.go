@@ -1,0 +1,64 @@
+package host
+
+import (
+	"slices"
+	"sync"
+
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/fsm/turn"
+	"moniker/sshfront/internal/mention"
+	"moniker/sshfront/internal/past"
+)
+
+// ruleOf returns the rule of a command. It runs for days, and its user may change their name at a terminal
+// meanwhile.
+func ruleOf(c *Client) (r mention.Rule) {
+	name := c.DefaultName().Display
+	c.host.View(func(st *fsm.State) { r = mention.NewRule(c.host.View, st, c.who, name) })
+	return r
+}
+
+// Mentions returns a backlog of the messages in all places that are meant for the user: the unread ones if
+// r.After is zero, and else all after that event.
+func Mentions(c *Client, r Range) *Backlog {
+	b, rule, unread := c.Backlog("", r), ruleOf(c), r.After == id.Event{}
+	var places []mention.Place
+	c.host.View(func(st *fsm.State) {
+		if unread {
+			places = mention.Unread(st, c.who, nil)
+		} else {
+			places, b.query.Partner = mention.Since(st, c.who, r.After, nil), c.who
+		}
+	})
+	b.query.Spans, b.query.Everywhere, b.thin, b.gaps = nil, false, false, true
+	for _, p := range places {
+		if unread { // a quiet place has an old position, although the user has missed nothing
+			b.reported[""] = past.Later(b.reported[""], p.Read)
+		}
+		if rule.Wants(p.Name) {
+			b.query.Spans = append(b.query.Spans, archival.Span{Place: p.Name, After: p.After})
+		}
+	}
+	b.sieve = func(row *archival.Row) bool { return rule.Weigh(row.Place, &row.Message) == mention.ForUser }
+	return b
+}
+
+// Meant returns those of a Reader's events that are new messages meant for the user.
+func Meant(c *Client, events []*turn.Event) []*turn.Event {
+	ofBatch := sync.OnceValue(func() mention.Rule { return ruleOf(c) })
+	return slices.DeleteFunc(slices.Clone(events), func(e *turn.Event) bool {
+		if e.Kind != turn.Said {
+			return true
+		}
+		var m history.Message
+		kept := false
+		if c.host.View(func(st *fsm.State) { m, kept = st.History().Find(e.Place, e.ID) }); !kept {
+			m = history.Message{ID: e.ID, Wall: e.Wall, From: e.Identity, To: e.To, Text: e.Text, Verbatim: e.Verbatim, Here: e.Here, Answers: e.Answers}
+		}
+		rule := ofBatch()
+		return rule.Weigh(e.Place, &m) != mention.ForUser
+	})
+}

@@ -1,0 +1,136 @@
+package past
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/setting"
+	"moniker/test/memarchive"
+)
+
+// talk is a node at which alice and bob are in #ops. That has the messages 0 to 39, and the state keeps 20.
+type talk struct {
+	t       *testing.T
+	st      *fsm.State
+	archive memarchive.Archive
+	index   id.Index
+	number  uint64
+	tokens  map[id.Identity]id.Token
+	said    []id.Event
+	asked   int    // pages of the archive
+	during  func() // runs after the archive has read a page
+}
+
+const alice, bob = id.Identity("SHA256:a"), id.Identity("SHA256:b")
+
+func sessionOf(who id.Identity) id.Session {
+	return id.Session{Incarnation: 1, Number: uint64(who[len(who)-1])}
+}
+
+func newTalk(t *testing.T) *talk {
+	k := &talk{t: t, st: fsm.New(), tokens: map[id.Identity]id.Token{}, during: func() {}}
+	k.archive.PageWork = 7
+	k.apply(0, fsm.Found{Cluster: "c", Node: "n", Name: "n1"})
+	k.apply(0, fsm.Register{Node: "n", Incarnation: 1, Version: fsm.Newest})
+	k.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
+	k.apply(1, fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
+	for _, who := range []id.Identity{bob, alice} {
+		name := string(who[len(who)-1:])
+		k.tokens[who] = k.apply(1, fsm.Attach{Session: sessionOf(who), Identity: who, Nick: lease.Nick{Key: name, Display: name, Skeletons: [2]string{name, name}}}).Token
+		k.as(who, joinOps())
+	}
+	for n := range 40 {
+		k.said = append(k.said, k.as(bob, fsm.Post{Room: "#ops", Text: fmt.Sprint(n)}))
+	}
+	return k
+}
+
+func joinOps() fsm.Join { return fsm.Join{Room: "#ops", Skeletons: [2]string{"ops", "ops"}} }
+
+func (k *talk) apply(from id.Incarnation, c fsm.Command) fsm.Answer {
+	k.t.Helper()
+	p := fsm.Proposal{From: from, Command: c}
+	if k.index++; from != 0 {
+		k.number++
+		p.Number = k.number
+	}
+	out, err := k.st.Apply(k.index, 1, fsm.EncodeEntry(nil, fsm.Stamp{Term: 1, Wall: 1}, 1, p.Encode(nil)))
+	if err != nil || out.Answers[0].Code != fsm.OK {
+		k.t.Fatalf("%T: %v, %v", c, out.Answers, err)
+	}
+	k.archive.Apply(k.index, out.Archive)
+	return out.Answers[0]
+}
+
+func (k *talk) as(who id.Identity, c interface {
+	By(id.Session, id.Token) fsm.Command
+}) id.Event {
+	k.t.Helper()
+	return k.apply(1, c.By(sessionOf(who), k.tokens[who])).Event
+}
+
+func (k *talk) Select(ctx context.Context, q archival.Query) (archival.Page, error) {
+	k.asked++
+	defer k.during()
+	return k.archive.Select(ctx, q)
+}
+
+func (k *talk) reader() Reader {
+	return Reader{View: func(f func(*fsm.State)) { f(k.st) }, Archive: k, Who: alice}
+}
+
+func TestArchiveIsAskedOnlyForWhatTheStateMayLack(t *testing.T) {
+	k := newTalk(t)
+	for _, c := range []struct {
+		q        archival.Query
+		rows     int
+		archived bool
+	}{
+		{archival.Query{Limit: 19}, 19, false},
+		{archival.Query{Limit: 21}, 21, true},
+		{archival.Query{Limit: 99, Forward: true, After: k.said[20]}, 19, false},
+		{archival.Query{Limit: 99, Forward: true, After: k.said[18]}, 21, true},
+		{archival.Query{Limit: 99, Before: k.said[30]}, 30, true},
+	} {
+		k.asked, c.q.Spans = 0, In("#ops")
+		if p := k.reader().Collect(c.q); len(p.Rows) != c.rows || k.asked > 0 != c.archived || p.Why != nil || len(p.Floors) > 0 {
+			t.Errorf("%+v: %d rows after %d pages of the archive, %v, %v", c.q, len(p.Rows), k.asked, p.Why, p.Floors)
+		}
+	}
+}
+
+func TestStateAnswersIfTheArchiveDoesNot(t *testing.T) {
+	k := newTalk(t)
+	for why, partial := range map[error]bool{archival.ErrNone: false, archival.ErrIncomplete: true, context.DeadlineExceeded: true} {
+		k.archive.Fail(why)
+		p := k.reader().Collect(archival.Query{Everywhere: true, Limit: 99})
+		floor, _ := p.Floor("#ops")
+		if len(p.Rows) != 20 || !errors.Is(p.Why, why) || p.Partial() != partial || Next(floor) != k.said[20] {
+			t.Errorf("%v: %d rows, %v, %v", why, len(p.Rows), p.Why, p.Floors)
+		}
+	}
+}
+
+func TestRightsAreCheckedAgainAfterTheRead(t *testing.T) {
+	for name, change := range map[string]func(*talk){
+		"kicked":  func(k *talk) { k.as(bob, fsm.RoomKick{Room: "#ops", Who: alice}) },
+		"ignored": func(k *talk) { k.as(alice, fsm.SetIgnored{Who: bob, On: true}) },
+		"another room of that name": func(k *talk) {
+			k.as(alice, fsm.Part{Room: "#ops"})
+			k.as(bob, fsm.Part{Room: "#ops"})
+			k.as(alice, joinOps())
+		},
+	} {
+		k := newTalk(t)
+		k.during = func() { change(k) }
+		if p := k.reader().Select(archival.Query{Spans: In("#ops"), Limit: 99}); len(p.Rows) > 0 || k.asked != 1 {
+			t.Errorf("%s: %d rows after %d pages", name, len(p.Rows), k.asked)
+		}
+	}
+}

@@ -1,0 +1,27 @@
+package session
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestPromptNamesThePlaceAtAnyWidth(t *testing.T) {
+	for _, c := range []struct {
+		title   string
+		columns int
+		want    string
+	}{
+		{"#dev", 40, "#dev alice> "},
+		{"#dev", 39, "#dev> "},
+		{"@bob", 1, "@bob> "},
+		{"#project-alpha", 24, "#proj~lpha> "},
+		{"#project-alpha", 8, "#pr~> "},
+		{"@张伟的朋友们", 20, "@张~友们> "},
+		{"#张伟的朋友们", 4, "#张~> "},
+		{"#" + strings.Repeat("火", 20) + "锅", 40, "#火火火火~火火火锅> "},
+	} {
+		if got := promptFor(c.title, "alice", c.columns); got != c.want {
+			t.Errorf("%s at %d columns: %q, want %q", c.title, c.columns, got, c.want)
+		}
+	}
+}

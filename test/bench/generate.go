@@ -1,0 +1,137 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"moniker/cluster/archive"
+	"moniker/fsm/archival"
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/sshfront/render"
+)
+
+// What the generated messages have, for the searches.
+const (
+	noisyRoom = "#noisy" // has every second message
+	quietRoom = "#quiet" // has one in 1,000; the others are in 100 further rooms
+
+	commonWord, commonChinese = "deploy", "服务器"  // in one message of 10, and of 30
+	rareWord, rareChinese     = "quokka", "海市蜃楼" // in the first message of those two rooms, and once more in each million
+
+	authors = 200
+)
+
+// openArchive opens the archive in a folder. All have one owner, so that each node can use a copy of the
+// generated file.
+func openArchive(dir string) (*archive.DB, error) {
+	return archive.Open(dir, "bench", render.Fold, hclog.NewNullLogger())
+}
+
+// generate makes sure that the folder b.archive has an indexed archive of b.messages messages. It continues
+// a smaller one.
+func (b *bench) generate() (err error) {
+	if err := os.MkdirAll(b.archive, 0o700); err != nil {
+		return err
+	}
+	db, err := openArchive(b.archive)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	has := int(db.Size().Messages)
+	if has > b.messages {
+		return fmt.Errorf("%s has %d messages, which is more than -messages", b.archive, has)
+	}
+	const perWrite = 20_000
+	tick := time.Tick(10 * time.Second)
+	progress := func() {
+		select {
+		case <-tick:
+			size := db.Size()
+			fmt.Fprintf(os.Stderr, "generating %d messages: %d are written, %d indexed\n", b.messages, size.Messages, size.Messages-size.Unindexed)
+		default:
+		}
+	}
+	for ; has < b.messages; has += perWrite {
+		rows := make([]archival.Row, min(perWrite, b.messages-has))
+		for i := range rows {
+			rows[i] = generatedRow(has + i)
+		}
+		if err := db.Write(archival.Batch{Rows: rows}, archival.Coverage{Through: rows[len(rows)-1].ID.Index}); err != nil {
+			return err
+		}
+		progress()
+	}
+	for more := true; more && err == nil; progress() {
+		more, err = db.Work(context.Background())
+	}
+	return err
+}
+
+// generatedRow returns the message with the number i, which is the same in each run. Ten million of them
+// span two and a half years.
+func generatedRow(i int) archival.Row {
+	r := rand.New(rand.NewPCG(uint64(i), 1))
+	author := zipf(r, authors)
+	row := archival.Row{Place: noisyRoom, Message: history.Message{
+		ID: generatedID(i), Wall: generatedWall(i), From: generatedAuthor(author), Nick: userName(author), Text: generatedText(r),
+	}}
+	if row.Version = row.ID; i%1000 == 0 {
+		row.Place = quietRoom
+	} else if i%2 == 0 {
+		row.Place = fmt.Sprint("#r", r.IntN(100))
+	}
+	if i%1_000_000 < 2 {
+		row.Text += " " + rareWord + " " + rareChinese
+	}
+	return row
+}
+
+func generatedID(i int) id.Event        { return id.Event{Index: id.Index(i + 1)} }
+func generatedWall(i int) id.Wall       { return 1_700_000_000_000_000 + id.Wall(i)*8_000_000 }
+func generatedAuthor(n int) id.Identity { return id.Identity(fmt.Sprintf("SHA256:%043d", n)) }
+
+// generatedText returns about 80 bytes. One text in ten has Chinese characters, and the others have words of
+// a vocabulary of 32,768.
+func generatedText(r *rand.Rand) string {
+	var b strings.Builder
+	if r.IntN(10) == 0 {
+		for range 10 + r.IntN(30) {
+			b.WriteRune('一' + rune(zipf(r, 4096)))
+		}
+		if r.IntN(3) == 0 {
+			b.WriteString(commonChinese)
+		}
+		return b.String()
+	}
+	if r.IntN(9) == 0 {
+		b.WriteString(commonWord + " ")
+	}
+	const consonants, vowels = "tnsrhldcmfpgwybk", "eaoiueao"
+	for range 4 + r.IntN(18) {
+		word := zipf(r, 1<<15)
+		letters := uint64(word+1) * 0x9e3779b97f4a7c15 >> 16
+		for range 1 + min(word/8, 1) + min(word/512, word%3) { // frequent words are short
+			b.WriteByte(consonants[letters&15])
+			b.WriteByte(vowels[letters>>4&7])
+			if letters>>7&3 == 0 {
+				b.WriteByte(consonants[letters>>9&7])
+			}
+			letters >>= 12
+		}
+		b.WriteByte(' ')
+	}
+	return strings.TrimSpace(b.String())
+}
+
+// zipf returns a number below n. The chance of k is about proportional to 1/k, as that of words is.
+func zipf(r *rand.Rand, n int) int { return int(math.Pow(float64(n), r.Float64())) - 1 }

@@ -1,0 +1,113 @@
+package compat
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/hashicorp/go-hclog"
+
+	"moniker/cluster/archive"
+	"moniker/cmd/moniker/folder"
+	"moniker/fsm/archival"
+	"moniker/sshfront/render"
+	"moniker/test/rig"
+)
+
+// TestUpgradeArchivesWhatTheReleaseHad upgrades a cluster of 0.2.0 whose lobby is at its limit. Then its users
+// push all of that out of the state. Every archive has it, also that of a node that joins later, and that of a
+// cluster that is restored from the release's backup and upgraded.
+func TestUpgradeArchivesWhatTheReleaseHad(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	released, base := build(t, since("0.2.0")[0]), t.TempDir()
+	n1, n2, n3 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")
+	succeeds := func(n *node, args ...string) string {
+		t.Helper()
+		r := n.admin(t, args...)
+		if r.Exit != 0 {
+			t.Fatalf("%v: %s", args, r)
+		}
+		return r.Out
+	}
+	flood := func(n *node, text string) {
+		t.Helper()
+		var lines []string
+		for i := range 25 {
+			lines = append(lines, fmt.Sprint(text, " ", i))
+		}
+		chat(t, n.ssh, "alice", lines...)
+	}
+	n1.start(t, released, "--init")
+	n2.join(t, released, n1)
+	succeeds(n1, "setting", "set", "limit.history.messages", "20")
+	succeeds(n1, "setting", "set", "rate.burst", "1000")
+	flood(n1, "old")
+	chat(t, n2.ssh, "bob", "a tpyo", "/edit a typo", "a mistake", "/delete", "/msg alice between us")
+	file := filepath.Join(base, "backup")
+	recorder{t, n1}.backup(file)
+	var want []archival.Row
+	var texts []string
+	for _, l := range readBackup(t, file).Logs() {
+		for _, m := range l.Messages {
+			want, texts = append(want, archival.Row{Place: l.Place, Version: m.ID, Message: m}), append(texts, m.Text)
+		}
+	}
+	slices.SortFunc(want, func(a, b archival.Row) int { return a.ID.Compare(b.ID) })
+	if all := strings.Join(texts, "|") + "|"; !strings.Contains(all, "old 24|a typo|") || !strings.Contains(all, "between us") || strings.Contains(all, "old 0") || strings.Contains(all, "mistake") {
+		t.Fatalf("the release has %q", texts)
+	}
+
+	for _, step := range []struct {
+		node    *node
+		program string
+	}{{n2, program}, {n2, released}, {n1, program}, {n2, program}} {
+		step.node.stop(t, syscall.SIGTERM)
+		if _, err := os.Stat(filepath.Join(step.node.dir, archive.File)); err == nil {
+			t.Errorf("%s has an archive before the upgrade", step.node.name)
+		}
+		step.node.start(t, step.program)
+	}
+	restored := restore(t, program, file)
+	for _, n := range []*node{n1, restored} {
+		var r rig.Result
+		rig.Eventually(t, deadline, "the cluster is upgraded", func() bool { r = n.admin(t, "upgrade"); return r.Exit == 0 })
+		if !strings.Contains(r.Out, "They are kept\nwithout a time limit, up to ") {
+			t.Errorf("upgrade: %s", r)
+		}
+		flood(n, "new")
+	}
+	n3.join(t, program, n2)
+	rig.Eventually(t, deadline, "n3 is ready", func() bool { return strings.Contains(n3.Out.String(), "n3 is ready") })
+	for _, n := range []*node{n3, n2, n1, restored} {
+		succeeds(n, "setting", "get", "guests") // after a read, it has applied all messages
+	}
+	for _, n := range []*node{n3, n2, n1, restored} {
+		n.stop(t, syscall.SIGTERM)
+		if got := archived(t, n); len(got) != len(want)+25 || !reflect.DeepEqual(got[:len(want)], want) {
+			t.Errorf("%s has\n%v\nwant 25 more than\n%v", n.dir, got, want)
+		}
+	}
+}
+
+// archived returns the rows of a stopped node, whose archive must be complete.
+func archived(t *testing.T, n *node) []archival.Row {
+	t.Helper()
+	r, _, err := folder.ReadRecord(n.dir)
+	must(t, err)
+	db, err := archive.Open(n.dir, cmp.Or(r.ArchiveOwner, r.Cluster+"/"+r.Node), render.Fold, hclog.NewNullLogger())
+	must(t, err)
+	defer db.Close()
+	if c := db.Coverage(); len(c.Gaps)+len(c.Lost) > 0 {
+		t.Errorf("%s has the coverage %+v", n.dir, c)
+	}
+	p, err := db.Select(t.Context(), archival.Query{Everywhere: true, Forward: true, Limit: 1000})
+	must(t, err)
+	return p.Rows
+}

@@ -1,0 +1,194 @@
+// Package memarchive is an archive in memory, for simulations and for the tests of readers. It does what
+// package archival says in the plainest way, so the tests of the SQLite archive compare with it.
+package memarchive
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"moniker/fsm/archival"
+	"moniker/fsm/id"
+)
+
+// Archive implements cluster.ArchiveStore. Its zero value is empty. Close keeps its content, as a file would.
+type Archive struct {
+	// PageWork is how many rows one page looks at, so that tests meet short pages. Zero is no bound.
+	PageWork int
+
+	mu       sync.Mutex
+	rows     []archival.Row // in the order of their ids
+	erasures []archival.Erasure
+	coverage archival.Coverage
+	fault    error
+}
+
+// Fail makes every call return err, until it is called with nil. Rebuild ends archival.ErrDamaged too.
+func (a *Archive) Fail(err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.fault = err
+}
+
+// Apply writes the changes of an entry, for a test without a node.
+func (a *Archive) Apply(index id.Index, c archival.Changes) {
+	for _, l := range c.Seed {
+		for _, m := range l.Messages {
+			c.Rows = append(c.Rows, archival.Row{Place: l.Place, Version: m.ID, Message: m})
+		}
+	}
+	_ = a.Write(c.Batch, archival.Coverage{Through: index})
+}
+
+// Write implements cluster.ArchiveStore.
+func (a *Archive) Write(b archival.Batch, c archival.Coverage) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.fault != nil {
+		return a.fault
+	}
+	a.coverage = c
+	for _, e := range b.Erasures {
+		if slices.ContainsFunc(a.erasures, func(o archival.Erasure) bool { return o.Includes(e) }) {
+			continue
+		}
+		a.erasures = append(slices.DeleteFunc(a.erasures, e.Includes), e)
+		kept := a.rows[:0]
+		for _, r := range a.rows {
+			if e.Apply(&r) {
+				kept = append(kept, r)
+			}
+		}
+		a.rows = kept
+	}
+	for _, r := range b.Rows {
+		if slices.ContainsFunc(a.erasures, func(e archival.Erasure) bool { return !e.Apply(&r) }) {
+			continue
+		}
+		if i, has := a.findLocked(r.ID); !has {
+			a.rows = slices.Insert(a.rows, i, r)
+		} else if r.Version.After(a.rows[i].Version) {
+			a.rows[i] = r
+		}
+	}
+	return nil
+}
+
+func (a *Archive) findLocked(at id.Event) (int, bool) {
+	return slices.BinarySearchFunc(a.rows, at, func(r archival.Row, at id.Event) int { return r.ID.Compare(at) })
+}
+
+// Coverage implements cluster.ArchiveStore.
+func (a *Archive) Coverage() archival.Coverage {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.coverage
+}
+
+// Select implements cluster.ArchiveStore.
+func (a *Archive) Select(_ context.Context, q archival.Query) (p archival.Page, err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.fault != nil {
+		return p, a.fault
+	}
+	for _, e := range a.erasures {
+		if floor, misses := q.Misses(e); misses {
+			p.Floors = append(p.Floors, floor)
+		}
+	}
+	walk := slices.Backward(a.rows)
+	if q.Forward {
+		walk = slices.All(a.rows)
+	}
+	var last archival.Row
+	work, bytes := 0, 0
+	for _, r := range walk {
+		if !q.Bounds(&r) {
+			continue
+		}
+		if len(p.Rows) == q.Limit || q.Bytes > 0 && bytes >= q.Bytes || a.PageWork > 0 && work == a.PageWork {
+			p.Next, p.Reach = last.ID, last.Wall
+			break
+		}
+		if last, work = r, work+1; q.Selects(&r) {
+			p.Rows, bytes = append(p.Rows, r), bytes+len(r.Text)
+		}
+	}
+	return p, nil
+}
+
+// Changes implements cluster.ArchiveStore.
+func (a *Archive) Changes(_ context.Context, after, through id.Event, bytes int) (b archival.Batch, reached id.Event, err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.fault != nil {
+		return b, reached, a.fault
+	}
+	byVersion := map[id.Event]archival.Batch{}
+	add := func(v id.Event, one archival.Batch) {
+		if v.After(after) && !v.After(through) {
+			one.Add(byVersion[v])
+			byVersion[v] = one
+		}
+	}
+	for _, r := range a.rows {
+		add(r.Version, archival.Batch{Rows: []archival.Row{r}})
+	}
+	for _, e := range a.erasures {
+		add(e.Version, archival.Batch{Erasures: []archival.Erasure{e}})
+	}
+	for _, v := range slices.SortedFunc(maps.Keys(byVersion), id.Event.Compare) {
+		if bytes <= 0 {
+			return b, reached, nil
+		}
+		b.Add(byVersion[v])
+		reached, bytes = v, bytes-byVersion[v].Cost()
+	}
+	return b, through, nil
+}
+
+// Places implements cluster.ArchiveStore.
+func (a *Archive) Places(context.Context) ([]archival.Usage, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	all := map[string]archival.Usage{}
+	for _, r := range a.rows {
+		u := all[r.Place]
+		if u.Place, u.Bytes = r.Place, u.Bytes+int64(r.Cost()); !r.Deleted() {
+			u.Messages++
+		}
+		all[r.Place] = u
+	}
+	return slices.SortedFunc(maps.Values(all), func(a, b archival.Usage) int { return strings.Compare(a.Place, b.Place) }), a.fault
+}
+
+// Size implements cluster.ArchiveStore. It counts deleted messages too, because that takes no time.
+func (a *Archive) Size() archival.Size {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return archival.Size{Messages: int64(len(a.rows))}
+}
+
+// Work implements cluster.ArchiveStore. Write leaves nothing to do.
+func (a *Archive) Work(ctx context.Context) (more bool, err error) { return false, a.Scrub(ctx) }
+
+// Scrub implements cluster.ArchiveStore.
+func (a *Archive) Scrub(context.Context) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.fault
+}
+
+// Rebuild implements cluster.ArchiveStore. It saves nothing, as if the file was deleted.
+func (a *Archive) Rebuild(context.Context) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.rows, a.erasures, a.coverage, a.fault = nil, nil, archival.Coverage{}, nil
+	return nil
+}
+
+// Close implements cluster.ArchiveStore.
+func (a *Archive) Close() error { return nil }

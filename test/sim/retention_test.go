@@ -1,0 +1,117 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/id"
+	"moniker/fsm/setting"
+	"moniker/fsm/turn"
+)
+
+const oneDay = 24 * time.Hour
+
+// skewAll sets all wall clocks to the same time ahead.
+func (c *Cluster) skewAll(d time.Duration) {
+	for _, n := range c.Nodes {
+		n.Clock.Skew(d)
+	}
+}
+
+// awaitKept waits until the states and archives of nodes have exactly these messages.
+func awaitKept(t *testing.T, nodes []*Node, want ...string) {
+	t.Helper()
+	for _, n := range nodes {
+		n.c.Await(n.Name+" keeps only "+strings.Join(want, ", "), func() bool {
+			var texts []string
+			p, _ := n.Archived.Select(t.Context(), archival.Query{Everywhere: true, Forward: true, Limit: 1000})
+			for _, r := range p.Rows {
+				texts = append(texts, r.Text)
+			}
+			return slices.Equal(texts, want) && slices.Equal(n.lobby(), want)
+		})
+	}
+}
+
+func TestMessagesExpireByAgeAndNotByOneClock(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := NewTuned(t, 3, calm)
+		defer c.Close()
+		leader := c.Leader()
+		seat, _ := must(t, leader, alice, "alice")
+		said(t, seat, "old")
+		leader.Clock.Skew(99 * 365 * oneDay)
+		said(t, seat, "2099")
+		c.skewAll(oneDay)
+		said(t, seat, "a day later")
+		leader.Clock.Skew(-30 * 365 * oneDay)
+		said(t, seat, "1970")
+		c.skewAll(20 * oneDay)
+		said(t, seat, "young")
+
+		leader.Clock.Skew(5 * 365 * oneDay)
+		since := leader.Feed().Head()
+		setTime(t, leader, setting.RetentionAge, 30*oneDay)
+		time.Sleep(5 * time.Second) // virtual time
+		c.Others(leader)[0].Crash()
+		time.Sleep(70 * time.Second)
+		if n := leader.count(since, turn.Expired); n > 0 {
+			t.Fatalf("a leader whose clock is ahead has proposed %d floors, which leave %q", n, leader.lobby())
+		}
+
+		c.skewAll(32 * oneDay)
+		awaitKept(t, c.Others(c.Others(leader)[0]), "1970", "young")
+		time.Sleep(70 * time.Second)
+		if n := leader.count(since, turn.Expired); n != 1 {
+			t.Errorf("%d floors were proposed, want 1", n)
+		}
+	})
+}
+
+func TestRoomWithAnAgeLosesAllItsOldMessagesSoon(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 1)
+		defer c.Close()
+		seat, _ := must(t, c.Leader(), alice, "alice")
+		for range 600 { // more than one command removes
+			said(t, seat, "old")
+		}
+		c.skewAll(2 * time.Hour)
+		said(t, seat, "young")
+		began := time.Now()
+		c.must(c.Leader().Do(fsm.Retain{Room: "#lobby", Keeps: id.Hour}))
+		if awaitKept(t, c.Nodes, "young"); time.Since(began) > 5*time.Second {
+			t.Errorf("it took %v of virtual time", time.Since(began))
+		}
+	})
+}
+
+func TestAnotherMemberKeepsTheSizeIfTheLeadersArchiveFails(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 3)
+		defer c.Close()
+		leader := c.Leader()
+		seat, _ := must(t, leader, alice, "alice")
+		leader.ArchiveFile.Fail(syscall.ENOSPC)
+		for _, text := range []string{"one", "two", "six", "ten"} { // each costs 99 bytes
+			said(t, seat, text)
+		}
+		since := leader.Feed().Head()
+		c.must(leader.Do(fsm.SetSetting{Name: setting.RetentionBytes, Value: 250}))
+		awaitKept(t, c.Others(leader), "six", "ten")
+		leader.ArchiveFile.Fail(nil)
+		awaitKept(t, c.Nodes, "six", "ten")
+		if n := leader.count(since, turn.Expired); n != 1 {
+			t.Errorf("%d floors were proposed, want 1", n)
+		}
+	})
+}
