@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -116,6 +117,24 @@ func TestSlotIsReturnedWhileItsTimerFires(t *testing.T) {
 		c.slot()
 		if c.release(); g.admission.busy != 0 {
 			t.Errorf("%d slots are lost", g.admission.busy)
+		}
+	})
+}
+
+func TestEndedHandshakeIsNotQueuedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := New(func() Limits { return usual })
+		g.slots = 2 // of which an address gets one
+		first, _, _ := g.Admit(from("10.0.0.1"), func() {})
+		late, _, _ := g.Admit(from("10.0.0.1"), func() {})
+		g.slot(t.Context(), first)
+		ctx, end := context.WithTimeout(t.Context(), time.Second)
+		defer end()
+		if g.slot(ctx, late) || g.slot(ctx, late) {
+			t.Fatal("a second connection has got the address's only slot")
+		}
+		if queued := len(late.from.queue); queued != 1 {
+			t.Errorf("the connection is queued %d times", queued)
 		}
 	})
 }

@@ -74,6 +74,9 @@ func (g *Gate) admit(l, applied Limits, from Source, c *Connection) (*Connection
 
 // slot waits for c's slot. It reports false if ctx ends first.
 func (g *Gate) slot(ctx context.Context, c *Connection) bool {
+	if ctx.Err() != nil { // c may still be in the queue, and a second grant would block under the lock
+		return false
+	}
 	g.change(func(a *admission) { a.enqueue(c, time.Now()) })
 	select {
 	case <-c.granted:
