@@ -40,6 +40,13 @@ func TestEscThatArrivesWithTheNextKeyLosesNeither(t *testing.T) {
 	}
 }
 
+func TestPauseThatMonikerChatMarksDoesNotKeepAPasteOpen(t *testing.T) {
+	e := New(80, 24)
+	if e.Feed([]byte("\x1b[200~pasted\x1b\x00[201~"), func(Action) {}); e.Pasting() || e.Draft() != "pasted" {
+		t.Errorf("the draft is %q, and the paste is open: %v", e.Draft(), e.Pasting())
+	}
+}
+
 func TestAltKeysInPastedAndPipedTextGoNowhere(t *testing.T) {
 	for keys, e := range map[string]*Editor{"\x1b[200~\x1ba\x1b1": New(80, 24), "\x1ba\x1b1": NewPlain()} {
 		got := ""

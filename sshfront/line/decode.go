@@ -201,7 +201,9 @@ func (e *Editor) pasted(b byte, emit func(Action)) {
 
 func (e *Editor) stepEsc(b byte, emit func(Action)) {
 	d := &e.dec
-	d.n = 0
+	if d.n = 0; b == 0 && d.paste { // moniker chat has marked a pause within the sequence that ends the paste
+		return
+	}
 	switch b {
 	case '[':
 		d.state = csi
@@ -230,7 +232,7 @@ func (e *Editor) stepEsc(b byte, emit func(Action)) {
 		}
 	default:
 		switch d.state = ground; {
-		case b == 0 && !d.paste && !e.plain: // moniker chat marks the pause after Esc in this way
+		case b == 0 && !e.plain: // moniker chat marks the pause after Esc in this way
 			e.escape(emit)
 		case d.paste, altKey(b) == keyNone && (e.plain || control(b)):
 			e.stepGround(b, emit)
