@@ -15,7 +15,7 @@ import (
 const (
 	maxCandidates = 100
 	speakersBack  = 1000 // messages of a room in which completion looks for speakers
-	membersPerTab = 5000 // that one completion visits; of larger rooms it knows the speakers and who is connected
+	maxVisited    = 5000 // members that one key or command visits; of larger rooms Tab knows the speakers and who is connected
 )
 
 // Candidate is what a word may become, and what is typed after it.
@@ -134,7 +134,7 @@ func roomNames(c Call, word string, all bool) (found []string) {
 // The user's own names are left out. Ignored users come last.
 func nicks(c Call, word string) []string {
 	prefix, at := strings.CutPrefix(word, "@")
-	s := nickSearch{call: c, prefix: strings.ToLower(prefix), seen: map[id.Identity]bool{c.Who: true}, budget: membersPerTab}
+	s := nickSearch{call: c, prefix: strings.ToLower(prefix), seen: map[id.Identity]bool{c.Who: true}, budget: maxVisited}
 	s.connected = sync.OnceValue(func() []online.Name {
 		return online.Names(c.View, func(_ *fsm.State, n online.Name) bool { return strings.HasPrefix(n.Key, s.prefix) })
 	})

@@ -47,7 +47,7 @@ func BenchmarkCrowd(b *testing.B) {
 	for _, word := range []string{"zz", "p", "#zz"} {
 		measure("Tab after "+word, func(c Call) { Complete("", word, c) })
 	}
-	for _, line := range []string{"names", "who", "rooms", "whois p7", "cluster", "mentions", "invite SHA256:zz"} {
+	for _, line := range []string{"names", "who", "rooms", "whois p7", "cluster", "mentions", "invite SHA256:zz", "kick nobdy", "raw nobdy"} {
 		measure(line, func(c Call) { Parse("/" + line).Run(c) })
 	}
 }

@@ -58,7 +58,7 @@ func newCrowd(t testing.TB, members, connected, rooms int) *testCluster {
 func crowdMember(n int) id.Identity { return id.Identity(fmt.Sprintf("SHA256:%043d", n)) }
 
 func TestLargeRoomIsListedAndCompletedFromItsSessions(t *testing.T) {
-	w := newCrowd(t, membersPerTab, 12, 2)
+	w := newCrowd(t, maxVisited, 12, 2)
 	w.connectWith("p1", crowdMember(1), 1) // a second session
 	w.connect("pat", 1)
 	w.join("pat", "#other")
@@ -74,5 +74,26 @@ func TestLargeRoomIsListedAndCompletedFromItsSessions(t *testing.T) {
 	w.wantAnswer("alice", "/names", "#lobby, 13: alice, p0, p1, p10, p11, p2, p3, p4, p5, p6, p7, p8, p9")
 	if got := strings.Join(strings.Fields(w.run("alice", "/rooms").Answer), " "); !strings.Contains(got, "#lobby here 5,002 13 ") || !strings.Contains(got, "#r1 in 7 7 ") {
 		t.Errorf("/rooms: %s", got)
+	}
+}
+
+func TestFormerNameIsFoundWithoutVisitingALargeRoom(t *testing.T) {
+	w := newCrowd(t, maxVisited, 0, 0)
+	w.connect("lena", 1)
+	w.join("lena", "#other")
+	w.mustDo("lena", "/part #lobby")
+	w.quit("lena")
+	had := w.connect("paul", 1)
+	w.quit("paul")
+	c, views := w.callOf("alice"), 0
+	c.View = func(f func(*fsm.State)) { views++; f(w.st) }
+	for typed, want := range map[string]id.Identity{"Paul": had.who, "lena": "", "nobdy": ""} {
+		views = 0
+		if who, _, why := person(c, typed); who != want {
+			t.Errorf("%s means %q (%s), want %q", typed, who, why, want)
+		}
+		if views >= maxVisited/membersPerLock {
+			t.Errorf("%s: the state is locked %d times, which is enough to visit all members", typed, views)
+		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/sshfront/amount"
 	"moniker/sshfront/lang"
+	"moniker/sshfront/nick"
 )
 
 // moderationCommands are the commands for the operators of a room.
@@ -150,7 +151,7 @@ func onPerson(self *lang.Phrase, run func(c Call, who user, rest string) Outcome
 // refused. Members can also be named by the beginning of their key.
 func person(c Call, typed string) (who id.Identity, display, why string) {
 	if strings.HasPrefix(typed, keyPrefix) {
-		all := membersWhere(c, typed, func(user) bool { return true })
+		all := membersByKey(c, typed)
 		if len(all) == 0 {
 			return "", "", c.Lang.Text("The key of no member begins with %s.", shorten(typed))
 		}
@@ -209,27 +210,45 @@ func keysOf(all []user) (keys []string) {
 	return keys
 }
 
-// membersWhere returns the members of the user's room whose key begins with prefix and for which match is
-// true, in the order of their keys. It gets them with their last names.
-func membersWhere(c Call, prefix string, match func(user) bool) (found []user) {
+// membersByKey returns the members of the user's room whose key begins with prefix.
+func membersByKey(c Call, prefix string) []user {
 	var members []id.Identity
 	c.View(func(st *fsm.State) { members = st.Rooms().Crowd(c.Place) })
 	members = slices.DeleteFunc(members, func(who id.Identity) bool { return !strings.HasPrefix(string(who), prefix) })
-	viewSome(c, members, func(st *fsm.State, some []id.Identity) {
+	return withLastNames(c, members, func(string) bool { return true })
+}
+
+// formerMembers returns the members of the user's room whose last name this is, except its present
+// owner. In a room that is too large to visit, it finds only those who are in the log of the name.
+func formerMembers(c Call, name string, owner id.Identity) []user {
+	var members []id.Identity
+	n, _ := nick.Parse(name)
+	c.View(func(st *fsm.State) {
+		if st.Rooms().Size(c.Place) <= maxVisited {
+			members = st.Rooms().Crowd(c.Place)
+			return
+		}
+		for _, en := range st.OwnerLog().Of(n.Key) {
+			if st.Rooms().In(c.Place, en.Identity) && !slices.Contains(members, en.Identity) {
+				members = append(members, en.Identity)
+			}
+		}
+	})
+	members = slices.DeleteFunc(members, func(who id.Identity) bool { return who == owner })
+	return withLastNames(c, members, func(last string) bool { return strings.EqualFold(last, name) })
+}
+
+// withLastNames returns the users for whose last name match is true, in the order of their keys.
+func withLastNames(c Call, all []id.Identity, match func(last string) bool) (found []user) {
+	viewSome(c, all, func(st *fsm.State, some []id.Identity) {
 		for _, who := range some {
-			if p, _ := st.People().Get(who); match(user{who, p.Nick}) {
+			if p, _ := st.People().Get(who); match(p.Nick) {
 				found = append(found, user{who, ToldApart(st, who, p.Nick)})
 			}
 		}
 	})
 	slices.SortFunc(found, func(a, b user) int { return cmp.Compare(a.id, b.id) })
 	return found
-}
-
-// formerMembers returns the members of the user's room whose last name this is, except its
-// present owner.
-func formerMembers(c Call, name string, owner id.Identity) []user {
-	return membersWhere(c, "", func(m user) bool { return m.id != owner && strings.EqualFold(m.name, name) })
 }
 
 // formerNote says that a name does not mean the members who had it before, and how to name them.
