@@ -31,7 +31,7 @@ func setTCPTimeouts(nc net.Conn, limit time.Duration) {
 // tcpTimeout returns after what silence TCP closes a connection. That is later than the method
 // keepalive does, because TCP must not be stricter than the settings of the cluster.
 func (s *Server) tcpTimeout() time.Duration {
-	_, end := s.keepaliveTimes()
+	_, end, _ := s.keepaliveTimes()
 	return max(s.Limits.Stall, 2*end)
 }
 
@@ -46,23 +46,16 @@ func (c *conn) Heard() {
 // silence returns the time since the last sign of life.
 func (c *conn) silence() time.Duration { return time.Since(c.began) - time.Duration(c.proof.Load()) }
 
-// keepaliveTimes returns after what silence a client is asked for a sign of life, and after what
-// silence its connection is closed.
-func (s *Server) keepaliveTimes() (ask, end time.Duration) {
+// keepaliveTimes returns after what silence a client is asked for a sign of life, after what silence its
+// connection is closed, and how often it is asked to confirm what was written to it. The node sends read
+// positions in the last third of the time between two renewals, which is a third of the ttl.
+func (s *Server) keepaliveTimes() (ask, end, confirm time.Duration) {
 	s.View(func(st *fsm.State) {
 		ask = time.Duration(st.Settings().Span(setting.KeepaliveInterval)) * time.Microsecond
 		end = ask * time.Duration(st.Settings().Get(setting.KeepaliveMisses))
+		confirm = time.Duration(st.Settings().Span(setting.LeaseTTL)) * time.Microsecond * 2 / 9
 	})
-	return min(ask, end/2), end
-}
-
-// confirmPause returns how often a client is asked whether it has what was written to it. The node sends
-// read positions in the last third of the time between two renewals, which is a third of the ttl.
-func (s *Server) confirmPause() (pause time.Duration) {
-	s.View(func(st *fsm.State) {
-		pause = time.Duration(st.Settings().Span(setting.LeaseTTL)) * time.Microsecond * 2 / 9
-	})
-	return pause
+	return min(ask, end/2), end, confirm
 }
 
 // keepalive asks a client for a sign of life while it is silent, and while messages were written that it
@@ -96,8 +89,7 @@ func (c *conn) askIfDue(ctx context.Context) (pause time.Duration, open bool) {
 	if ctx.Err() != nil {
 		return 0, false
 	}
-	ask, end := c.srv.keepaliveTimes()
-	confirm := c.srv.confirmPause()
+	ask, end, confirm := c.srv.keepaliveTimes()
 	beat := min(ask/beats, confirm/beats, longestBeat)
 	due := c.silence() >= ask-beat || slices.ContainsFunc(c.sessions(), (*session.Session).Unconfirmed)
 	if due && !c.ask(ctx, end) {
