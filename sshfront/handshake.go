@@ -36,11 +36,11 @@ const (
 )
 
 var (
-	errGaveWay = errors.New("it gave way to another at a limit")
-	errLate    = errors.New("it took too long")
-	errProbe   = errors.New("it was closed before its first byte, as a health check is")
-	errHungUp  = errors.New("it hung up")
-	errToRetry = errors.New("it is told to try again") // follows errGaveWay before the key exchange
+	errGaveWay    = errors.New("it gave way to another at a limit")
+	errLate       = errors.New("it took too long")
+	errProbe      = errors.New("it was closed before its first byte, as a health check is")
+	errHungUp     = errors.New("it hung up")
+	errRetryLater = errors.New("it is asked to try again") // follows errGaveWay before the key exchange
 )
 
 // serverConfig names every algorithm, because the defaults of the library still contain SHA-1.
@@ -131,7 +131,7 @@ func (s *Server) handshake(ctx context.Context, nc net.Conn, admitted *gate.Conn
 		err = nc.SetDeadline(time.Time{})
 	}
 	if errors.Is(err, errGaveWay) && hc.Refusable() {
-		return nil, fmt.Errorf("%s: %w; %w", hc.Stage(), err, errToRetry)
+		return nil, fmt.Errorf("%s: %w; %w", hc.Stage(), err, errRetryLater)
 	}
 	if sc == nil {
 		return nil, fmt.Errorf("%s: %w", hc.Stage(), err)
@@ -168,7 +168,7 @@ func (s *Server) handshakeFailed(ctx context.Context, nc net.Conn, err error) {
 	s.counts.failed.Add(1)
 	what := "handshake given up"
 	switch {
-	case errors.Is(err, errGaveWay): // fail2ban must not count it, because a full node does that to anybody
+	case errors.Is(err, errGaveWay): // fail2ban must not count it, because a full node also does that to legitimate users
 		what = "connection refused"
 		s.counts.gaveWay.Add(1)
 	case errors.Is(err, errLate) || errors.Is(err, os.ErrDeadlineExceeded):

@@ -209,7 +209,7 @@ func (s *Server) admit(ctx context.Context, wg *sync.WaitGroup, nc net.Conn) {
 			case errors.Is(err, gate.ErrProxyHeader):
 				s.refuseHeader(ctx, wg, nc)
 				return
-			case errors.Is(err, errToRetry):
+			case errors.Is(err, errRetryLater):
 				s.sendAndClose(ctx, wg, nc, s.retryPacket())
 			default:
 				nc.Close()

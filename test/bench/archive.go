@@ -66,7 +66,7 @@ func (r *restored) prepare(dir string, self id.Node, c nodeConfig) error {
 	return errors.Join(db.Write(archival.Batch{}, archival.Coverage{Through: r.applied}), db.Close())
 }
 
-// footprint is what a process needs.
+// footprint holds the start time and the memory of a process.
 type footprint struct {
 	start  float64 // milliseconds until it serves
 	memory float64 // resident MiB after it has answered each question

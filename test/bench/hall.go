@@ -105,7 +105,7 @@ func (h *hall) read(metric string) (value float64) {
 	return value
 }
 
-// cost is what the first node spends: seconds of CPU, and wake-ups of goroutines.
+// cost holds the work of the first node: seconds of CPU, and wake-ups of goroutines.
 type cost struct{ cpu, wakeUps float64 }
 
 // spend returns what f costs until the node is calm again, beyond what each second costs anyway.

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// rush is what happens to clients that all connect at once.
+// rush counts the outcomes of clients that all connect at once.
 type rush struct {
 	in, told, closed float64 // clients, by the end of their first attempt
 	last             float64 // milliseconds until all have a prompt

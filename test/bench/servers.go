@@ -18,7 +18,7 @@ import (
 	"moniker/cmd/moniker/app"
 )
 
-// startMoniker starts a cluster of the whole program. It goes on with a backup, unless that is "".
+// startMoniker starts a cluster of the whole program. It restores a backup, unless that is "".
 func startMoniker(g *group, nodes int, backup string) error {
 	for i := range nodes {
 		args := []string{"--dir", g.folder(i), "--name", nodeName(i), "--ssh", g.clientAddr(i), "--peer", g.peerAddr(i)}
@@ -51,7 +51,7 @@ func startMoniker(g *group, nodes int, backup string) error {
 	return g.set("limit.connections 100000", "limit.address 100000", "limit.address.unproven 10000", "rate.lines 60000", "rate.burst 1000")
 }
 
-// startWith starts a cluster of the whole program that goes on with a state. Its users are in grace.
+// startWith starts a cluster of the whole program from a state. Its users are in grace.
 func startWith(g *group, nodes int, state *builder) error {
 	file := filepath.Join(g.dir, "backup")
 	if state.apply(); state.err != nil {

@@ -53,7 +53,7 @@ func trimWhenCalm(collections uint64) {
 	})
 }
 
-// heap is what the runtime says of its memory.
+// heap holds the runtime's figures of its memory.
 type heap struct {
 	used        uint64 // bytes that the last collection has visited
 	spare       uint64 // bytes that are free and not returned, or were allocated since
