@@ -17,6 +17,7 @@ import (
 // measureSize measures three nodes with many names, and many sessions in small rooms.
 func measureSize(b *bench) error {
 	const roomSize, perSecond, mib = 10, 100, 1 << 20
+	const stretches = 7 // because each node writes a snapshot in one of them
 	names, sessions := 100*b.users, roomSize*b.users
 	return b.withGroup(func(g *group) error {
 		if err := startWith(g, 3, crowded(names, sessions, roomSize)); err != nil {
@@ -32,12 +33,17 @@ func measureSize(b *bench) error {
 		if err := c.addSpeakers(g.clientAddrs(), b.users/10, func(i int) string { return userName(i * roomSize) }); err != nil {
 			return err
 		}
-		talk, err := g.converse(c, perSecond, roomSize, b.length)
-		if err != nil {
-			return err
+		var delays, busy []float64
+		for range stretches {
+			talk, err := g.converse(c, perSecond, roomSize, b.length)
+			if err != nil {
+				return err
+			}
+			delays, busy = append(delays, talk.p99), append(busy, talk.busy)
 		}
-		b.add(fmt.Sprintf("%d lines a second: delay, p99", perSecond), "ms", talk.p99)
-		b.add("CPU of a node meanwhile", "% of a core", 100*talk.busy/3)
+		b.add(fmt.Sprintf("%d lines a second: delay, p99, in the median stretch", perSecond), "ms", percentile(delays, 50))
+		b.add("the same in the worst stretch", "ms", slices.Max(delays))
+		b.add("CPU of a node in the median stretch", "% of a core", 100*percentile(busy, 50)/3)
 		rss, err := g.askAll("rss")
 		if err != nil {
 			return err
