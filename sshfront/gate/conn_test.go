@@ -130,8 +130,10 @@ func TestEndedHandshakeIsNotQueuedAgain(t *testing.T) {
 		g.slot(t.Context(), first)
 		ctx, end := context.WithTimeout(t.Context(), time.Second)
 		defer end()
-		if g.slot(ctx, late) || g.slot(ctx, late) {
-			t.Fatal("a second connection has got the address's only slot")
+		for range 2 {
+			if g.slot(ctx, late) {
+				t.Fatal("a second connection has got the address's only slot")
+			}
 		}
 		if queued := len(late.from.queue); queued != 1 {
 			t.Errorf("the connection is queued %d times", queued)
