@@ -170,7 +170,15 @@ func TestNodeWhoseArchiveFailsTakesSnapshotsWhileOthersHaveTheRows(t *testing.T)
 		n := a.Nodes[2]
 		n.memory().Fail(errors.New("no space left on device"))
 		a.post(20, "")
-		a.Await("a snapshot", func() bool { return n.startedRaft.Snapshot().Error() == nil })
+		a.must(n.Do(fsm.SetMotd{Text: "an entry that changes no row"}))
+		var cut id.Index
+		a.Await("a snapshot", func() bool {
+			n.View(func(s *fsm.State) { cut = s.Applied() })
+			return n.startedRaft.Snapshot().Error() == nil
+		})
+		if stored := max(a.Nodes[0].memory().Coverage().Through, a.Nodes[1].memory().Coverage().Through); stored < cut {
+			a.t.Errorf("the log is cut at %d, but after a crash the other archives end at %d", cut, stored)
+		}
 		n.Crash()
 		n.memory().Fail(nil)
 		n.Start()

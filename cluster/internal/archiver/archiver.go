@@ -56,7 +56,7 @@ type entry struct {
 
 // search records where the filler has looked for the gaps.
 type search struct {
-	elsewhere archival.Ranges // other nodes have these entries
+	elsewhere archival.Ranges // other nodes have these entries, also after a crash
 	sought    archival.Ranges // this node's log does not have these
 	waits     string          // see peer.Archive
 }
@@ -200,7 +200,7 @@ func (a *Archiver) Report() (r peer.Archive) {
 	a.mu.Lock()
 	if r.Kept = a.applied > 0; r.Kept {
 		r.Coverage, r.Queued = a.writtenLocked(), uint64(a.cost*100/queueBytes)
-		r.Gaps, r.Sought = a.coverage.Gaps, a.search.sought
+		r.Gaps, r.Sought, r.Stored = a.coverage.Gaps, a.search.sought, a.stored
 		if len(r.Gaps) > 0 {
 			r.Waits = a.search.waits
 		}

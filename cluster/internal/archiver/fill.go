@@ -163,7 +163,7 @@ func (f *filler) survey(ctx context.Context) []report {
 	f.update(func(s *search) {
 		s.elsewhere = nil
 		for _, r := range reports {
-			for _, has := range r.Has() {
+			for _, has := range upTo(r.Coverage, min(r.Through, r.Stored)).Has() {
 				s.elsewhere = s.elsewhere.With(has)
 			}
 		}

@@ -15,6 +15,7 @@ const (
 	batchBytes = 1 << 20                // by Batch.Cost, of one write
 	linger     = 100 * time.Millisecond // changes wait so long for others, so that the disk syncs rarely beside raft
 	idleWork   = time.Second            // between two calls of an idle store, and after a failure
+	storeEvery = 5 * time.Second        // entries without changes are in the stored coverage after so long
 	syncTime   = 30 * time.Second       // that a snapshot waits for the archive
 )
 
@@ -30,7 +31,7 @@ func (a *Archiver) Run(ctx context.Context) {
 	}
 	idle := time.NewTicker(idleWork)
 	defer idle.Stop()
-	for more := false; ctx.Err() == nil; {
+	for more, stored := false, time.Now(); ctx.Err() == nil; {
 		if !more {
 			select {
 			case <-ctx.Done():
@@ -41,7 +42,11 @@ func (a *Archiver) Run(ctx context.Context) {
 			}
 		}
 		err := a.change(ctx, func() (err error) {
-			more, err = a.store.Work(ctx)
+			if more, err = a.store.Work(ctx); err == nil && time.Since(stored) >= storeEvery {
+				if err = a.storeCoverage(); err == nil {
+					stored = time.Now()
+				}
+			}
 			return err
 		})
 		if err != nil && !errors.Is(err, archival.ErrNone) {
@@ -215,6 +220,15 @@ func (a *Archiver) write(b archival.Batch, through id.Index, edit func(*archival
 		edit(&a.coverage)
 	}
 	return nil
+}
+
+// storeCoverage records the entries without changes that have come since the last write. A node whose own archive
+// fails can cut its log only up to what another has stored.
+func (a *Archiver) storeCoverage() error {
+	if r := a.Report(); r.Stored == r.Through {
+		return nil
+	}
+	return a.write(archival.Batch{}, 0, nil)
 }
 
 // writeLogs stores messages of the state. version returns that of a message, or false to leave it out.

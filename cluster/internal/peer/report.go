@@ -47,8 +47,9 @@ type Archive struct {
 	Kept bool // the node has an archive; false below feature level 3
 	archival.Coverage
 	archival.Size
-	Queued  uint64 // how full its queue is, in percent
-	Trouble string // why it cannot be written, such as a full disk; empty if it can
+	Stored  id.Index // where the coverage ends after a crash; the entries after that one have no changes
+	Queued  uint64   // how full its queue is, in percent
+	Trouble string   // why it cannot be written, such as a full disk; empty if it can
 
 	Sought archival.Ranges // the part of its gaps that the node's log does not have
 	Waits  string          // why its gaps are not filled; empty while they are
@@ -63,6 +64,7 @@ func (a *Archive) code(x *wire.Coder) {
 	wire.Int(x, &a.Messages)
 	wire.Int(x, &a.FileBytes)
 	wire.Int(x, &a.Unindexed)
+	wire.Uint(x, &a.Stored)
 	wire.Uint(x, &a.Queued)
 	wire.String(x, &a.Trouble, maxTrouble)
 	a.Sought.Code(x)

@@ -66,12 +66,12 @@ func TestReportKeepsItsBytes(t *testing.T) {
 		CA: transport.CAVersion{Generation: 9, Fingerprint: "f"}, Configuration: 10, LostConfiguration: 11,
 		Archive: Archive{
 			Kept: true, Coverage: archival.Coverage{Through: 12, Gaps: archival.Ranges{{After: 1, Through: 2}}}, Size: archival.Size{Messages: 1},
-			Queued: 13, Trouble: "t", Waits: "w",
+			Stored: 11, Queued: 13, Trouble: "t", Waits: "w",
 		},
 		Unscrubbed: Unscrubbed{Since: 7, Overdue: true},
 	}
 	if got, want := string(r.encode(true)), "\x01\x02\x03\x01l\x01r\x04\x05\x06\x0e\x01\x08\x09\x01f\x0a\x0b"+
-		"\x01\x0c\x01\x01\x02\x00\x02\x00\x00\x0d\x01t\x00\x01w"+"\x0e\x01"; got != want {
+		"\x01\x0c\x01\x01\x02\x00\x02\x00\x00\x0b\x0d\x01t\x00\x01w"+"\x0e\x01"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
