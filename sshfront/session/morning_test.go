@@ -305,6 +305,24 @@ func TestMentionsAmongLostEventsAreListed(t *testing.T) {
 	})
 }
 
+func TestLostMessagesAreCountedOnceAlsoIfAnotherTerminalHasReadThem(t *testing.T) {
+	lagTest(t, func(t *testing.T, r *run, alice *user) {
+		synctest.Wait()
+		r.cluster.fallBehind()
+		other := r.arrives("alice", 1)
+		r.chatter("#ops", 2)
+		last := r.bobDoes(fsm.Post{Room: "#ops", Text: "read elsewhere"}).Event
+		r.do(fsm.Detach{Session: other, Reads: []fsm.Position{{Session: other.Number, Place: "#ops", At: last}}})
+		r.cluster.catchUp(bySnapshot)
+		wantAll(t, alice.lastRows(4), "3 messages skipped")
+
+		r.cluster.fallBehind()
+		r.chatter("#ops", 2)
+		r.cluster.catchUp(bySnapshot)
+		wantAll(t, alice.lastRows(4), "2 messages skipped")
+	})
+}
+
 func TestUnreadPlacesLeaveRoomForThePick(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
 		alice.talk.ch.Terminal.Resize(70, 24)

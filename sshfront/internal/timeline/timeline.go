@@ -23,6 +23,7 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/mention"
+	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/search"
 	"moniker/sshfront/lang"
@@ -205,8 +206,9 @@ func (t *Timeline) follow(head uint64) bool {
 // and lists those that are meant for them. The history knows what was said. The number of lost events
 // says little, because most are no messages.
 func (t *Timeline) fellBehind(after, until id.Event) {
-	var places []mention.Place
+	var places, gap []mention.Place
 	t.host.View(func(st *fsm.State) {
+		gap = t.notShown(st, past.Later(after, t.lost))
 		if t.lost = t.host.PositionOf(st).Event; until != (id.Event{}) {
 			t.lost = id.Event{Index: until.Index, Sub: until.Sub - 1}
 		}
@@ -214,6 +216,9 @@ func (t *Timeline) fellBehind(after, until id.Event) {
 	})
 	t.LoadPrefs()
 	trouble := mention.Extend(t.user.Client().Past(), places)
+	if trouble == nil {
+		trouble = mention.Extend(t.user.Client().Past(), gap)
+	}
 	t.countIn(places, t.lost)
 	rule, missed := t.rule(), 0
 	var forUser []post
@@ -221,8 +226,10 @@ func (t *Timeline) fellBehind(after, until id.Event) {
 		if p.Name == t.Place || p.Private() {
 			t.older.add(t.host, &rule, p)
 		}
+	}
+	for _, p := range gap {
 		for _, m := range p.Messages {
-			if !m.ID.After(t.lost) && (p.Name == t.Place || m.To != "") && !t.screen.Prefs.Row.Ignoring(m.From) {
+			if !m.ID.After(t.lost) && !t.screen.Prefs.Row.Ignoring(m.From) {
 				missed++
 			}
 		}
@@ -239,6 +246,17 @@ func (t *Timeline) fellBehind(after, until id.Event) {
 	if trouble != nil {
 		t.screen.Answer(trouble.In(t.screen.Prefs.Lang))
 	}
+}
+
+// notShown returns the messages after an event that this terminal would have shown, and has not. It does not
+// matter whether the user has read them at another.
+func (t *Timeline) notShown(st *fsm.State, after id.Event) (all []mention.Place) {
+	for _, p := range mention.Since(st, t.who(), after, nil) {
+		if p.Name == t.Place || p.Private() {
+			all = append(all, p.From(st, past.Later(p.After, t.shown(p.Name))))
+		}
+	}
+	return all
 }
 
 // passed returns the newest event that the reader has returned or lost.
