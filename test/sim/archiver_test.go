@@ -172,10 +172,8 @@ func TestNodeWhoseArchiveFailsTakesSnapshotsWhileOthersHaveTheRows(t *testing.T)
 		a.post(20, "")
 		a.must(n.Do(fsm.SetMotd{Text: "an entry that changes no row"}))
 		var cut id.Index
-		a.Await("a snapshot", func() bool {
-			n.View(func(s *fsm.State) { cut = s.Applied() })
-			return n.startedRaft.Snapshot().Error() == nil
-		})
+		n.View(func(s *fsm.State) { cut = s.Applied() })
+		a.must(n.startedRaft.Snapshot().Error())
 		if stored := max(a.Nodes[0].memory().Coverage().Through, a.Nodes[1].memory().Coverage().Through); stored < cut {
 			a.t.Errorf("the log is cut at %d, but after a crash the other archives end at %d", cut, stored)
 		}

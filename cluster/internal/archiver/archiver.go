@@ -29,6 +29,7 @@ type Archiver struct {
 	queued  base.Signal   // the queue has changes
 	hurry   base.Signal   // a caller waits for them, or they fill a batch
 	gap     base.Signal   // there is a new gap
+	doubt   base.Signal   // a snapshot waits to learn what the other nodes have
 	busy    base.Signal   // so much was queued that the queues of the others may be full
 
 	mu       sync.Mutex
@@ -65,7 +66,7 @@ type search struct {
 func New(env *base.Env, m *replica.Machine, store Store) *Archiver {
 	a := &Archiver{
 		env: env, machine: m, store: store, turn: make(chan struct{}, 1), changed: make(chan struct{}),
-		queued: base.NewSignal(), hurry: base.NewSignal(), gap: base.NewSignal(), busy: base.NewSignal(),
+		queued: base.NewSignal(), hurry: base.NewSignal(), gap: base.NewSignal(), doubt: base.NewSignal(), busy: base.NewSignal(),
 	}
 	if store != nil {
 		a.coverage = store.Coverage()

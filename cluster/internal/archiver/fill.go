@@ -74,9 +74,10 @@ type filler struct {
 // Fill closes gaps and compares with the other nodes, until ctx ends.
 func (a *Archiver) Fill(ctx context.Context, others Others) {
 	f := &filler{Others: others, a: a, copied: base.NewSignal()}
-	var scrubbing sync.WaitGroup
-	defer scrubbing.Wait()
-	scrubbing.Go(func() { f.scrub(ctx) })
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	beside.Go(func() { f.scrub(ctx) })
+	beside.Go(func() { (&filler{Others: others, a: a}).surveyForSnapshots(ctx) })
 	compare := time.NewTicker(compareEvery)
 	defer compare.Stop()
 	for a.store != nil && ctx.Err() == nil {
@@ -105,6 +106,21 @@ func (f *filler) scrub(ctx context.Context) {
 		for f.a.Scrub(ctx) != nil && ctx.Err() == nil {
 			base.Pause(ctx, compareEvery)
 		}
+	}
+}
+
+// surveyForSnapshots asks the other members while a snapshot waits, until ctx ends. The next round or comparison
+// may be minutes away.
+func (f *filler) surveyForSnapshots(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-f.a.doubt:
+		}
+		f.builds = f.a.build()
+		f.survey(ctx)
+		base.Pause(ctx, idleWork)
 	}
 }
 

@@ -282,6 +282,9 @@ func (a *Archiver) sync(index id.Index) error {
 	err := a.await(ctx, func() (bool, error) {
 		lacks := a.coverage.Gaps.With(archival.Range{After: a.stored, Through: index})
 		lacks = lacks.Without(archival.Range{After: index, Through: everything}).Without(a.search.elsewhere...).Without(a.search.sought...)
+		if len(lacks) > 0 {
+			a.doubt.Poke()
+		}
 		return len(lacks) == 0, nil
 	})
 	if err != nil {
