@@ -10,6 +10,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/room"
 	"moniker/fsm/setting"
 )
 
@@ -320,6 +321,45 @@ func TestLostMessagesAreCountedOnceAlsoIfAnotherTerminalHasReadThem(t *testing.T
 		r.chatter("#ops", 2)
 		r.cluster.catchUp(bySnapshot)
 		wantAll(t, alice.lastRows(4), "2 messages skipped")
+	})
+}
+
+// A search of the history reads at most 2 MiB.
+func TestLostMessagesAreReportedInABusyRoom(t *testing.T) {
+	for _, c := range []struct {
+		lost, later int
+		want        string
+	}{{3, 3000, "-- 3 messages skipped"}, {3000, 1, "-- at least "}} {
+		lagTest(t, func(t *testing.T, r *run, alice *user) {
+			r.cluster.do(0, fsm.RaiseLevel{Level: fsm.Newest})
+			say := func(n int) {
+				for range n {
+					r.bobSays(strings.Repeat("long ", 200))
+				}
+			}
+			synctest.Wait()
+			r.cluster.feed.Mute(true)
+			say(c.lost)
+			r.cluster.feed.Lose()
+			say(c.later)
+			r.cluster.feed.Mute(false)
+			r.cluster.feed.Wake()
+			if !alice.shows(c.want) {
+				t.Errorf("%d are lost and %d follow: no %q", c.lost, c.later, c.want)
+			}
+		})
+	}
+}
+
+func TestLostMessagesAreReportedInARoomThatKeepsNothing(t *testing.T) {
+	lagTest(t, func(t *testing.T, r *run, alice *user) {
+		r.cluster.do(0, fsm.RaiseLevel{Level: fsm.Newest})
+		r.bobDoes(fsm.RoomRetain{Room: "#ops", Keeps: room.KeepsNothing})
+		synctest.Wait()
+		r.cluster.fallBehind()
+		r.bobSays("gone at once")
+		r.cluster.catchUp(bySnapshot)
+		wantAll(t, alice.lastRows(4), "messages may be missing")
 	})
 }
 

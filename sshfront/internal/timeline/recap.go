@@ -85,8 +85,8 @@ func (b *backlog) extend(r past.Reader, end id.Event) {
 		for i := range since { // those are not gone
 			since[i].Cut = since[i].Cut && b.trouble == nil
 		}
-		if b.place, b.others = since[0], since[1:]; b.unkept { // only its floor shows that something was said
-			_, b.place.Cut = r.Select(archival.Query{Spans: past.In(here.Name), After: b.past, Limit: 1}).Floor(here.Name)
+		if b.place, b.others = since[0], since[1:]; b.unkept {
+			b.place.Cut = unkeptAfter(r, here.Name, b.past)
 		}
 		return
 	}
@@ -239,7 +239,7 @@ func (t *Timeline) marker(r *recap, news *lang.Phrase) (text string, plain bool)
 // says something even as the first line.
 func (t *Timeline) showRecap(r recap, news *lang.Phrase, needed bool) {
 	if r.cut && r.missed == 0 {
-		t.screen.Marker(t.screen.Text("messages may be missing: the history does not reach back to here"))
+		t.markMissing()
 	}
 	for i := range r.last {
 		if i == r.old && r.missed > 0 {
@@ -263,6 +263,10 @@ func (t *Timeline) showRecap(r recap, news *lang.Phrase, needed bool) {
 		t.screen.Answer(t.screen.Text("Older unread messages of %s have not been searched for mentions yet. They are searched once you are there, and stay unread until then.",
 			someOf(r.openRooms)))
 	}
+}
+
+func (t *Timeline) markMissing() {
+	t.screen.Marker(t.screen.Text("messages may be missing: the history does not reach back to here"))
 }
 
 // someOf lists the first few rooms.

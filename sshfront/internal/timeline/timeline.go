@@ -3,7 +3,7 @@
 // It gets its events from a host.Reader, which decides what the user may read. It knows nothing of
 // what is typed.
 //
-//	timeline.go   follows the events, and reports those that are lost
+//	timeline.go   follows the events, and reports those that are lost; gap.go counts their messages
 //	events.go     the text of each kind of event
 //	messages.go   how messages, edits and reactions are shown
 //	alert.go      which messages ring, and what the desktop shows of them
@@ -26,7 +26,6 @@ import (
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/search"
-	"moniker/sshfront/lang"
 )
 
 const (
@@ -206,57 +205,41 @@ func (t *Timeline) follow(head uint64) bool {
 // and lists those that are meant for them. The history knows what was said. The number of lost events
 // says little, because most are no messages.
 func (t *Timeline) fellBehind(after, until id.Event) {
-	var places, gap []mention.Place
+	var places []mention.Place
+	g := gap{t: t, after: past.Later(after, t.lost)}
 	t.host.View(func(st *fsm.State) {
-		gap = t.notShown(st, past.Later(after, t.lost))
 		if t.lost = t.host.PositionOf(st).Event; until != (id.Event{}) {
 			t.lost = id.Event{Index: until.Index, Sub: until.Sub - 1}
 		}
 		places = mention.Unread(st, t.who(), t.shown)
+		g.find(st)
 	})
 	t.LoadPrefs()
-	trouble := mention.Extend(t.user.Client().Past(), places)
+	history := t.user.Client().Past()
+	trouble := mention.Extend(history, places)
 	if trouble == nil {
-		trouble = mention.Extend(t.user.Client().Past(), gap)
+		trouble = mention.Extend(history, g.places)
+	} else {
+		history.Archive = nil // it would only keep the user waiting
 	}
 	t.countIn(places, t.lost)
-	rule, missed := t.rule(), 0
-	var forUser []post
+	rule := t.rule()
 	for _, p := range places {
 		if p.Name == t.Place || p.Private() {
 			t.older.add(t.host, &rule, p)
 		}
 	}
-	for _, p := range gap {
-		for _, m := range p.Messages {
-			if !m.ID.After(t.lost) && !t.screen.Prefs.Row.Ignoring(m.From) {
-				missed++
-			}
-		}
-	}
+	var forUser []post
 	for _, hit := range rule.Find(places) {
 		if hit.ID.After(after) && !hit.ID.After(t.lost) && (!t.Focus || hit.Place == t.Place) {
 			forUser = append(forUser, post{place: hit.Place, Message: hit.Message, missed: true})
 		}
 	}
-	if missed > 0 {
-		t.screen.Marker(t.screen.Text("%s skipped, /history", lang.Count(missed, "message")))
-	}
+	g.show(history, trouble == nil)
 	t.showForUser(forUser, len(forUser))
 	if trouble != nil {
 		t.screen.Answer(trouble.In(t.screen.Prefs.Lang))
 	}
-}
-
-// notShown returns the messages after an event that this terminal would have shown, and has not. It does not
-// matter whether the user has read them at another.
-func (t *Timeline) notShown(st *fsm.State, after id.Event) (all []mention.Place) {
-	for _, p := range mention.Since(st, t.who(), after, nil) {
-		if p.Name == t.Place || p.Private() {
-			all = append(all, p.From(st, past.Later(p.After, t.shown(p.Name))))
-		}
-	}
-	return all
 }
 
 // passed returns the newest event that the reader has returned or lost.
