@@ -16,6 +16,7 @@ type screenEvent struct {
 	count  int    // messagesSkipped: how many
 	old    bool   // messageShown: part of the history shown on entering
 	below  bool   // messageShown: old, and below the marker for unread messages
+	listed bool   // messageShown: in the list of messages for the user
 	direct bool   // messageShown: private
 	own    bool   // messageShown: private, sent by this client
 }
@@ -36,10 +37,11 @@ type screen struct {
 	rest     []byte
 	fresh    bool // all rows since entering the room arrived together with it
 	below    bool
+	listing  bool // between the markers of the list of messages for the user
 	patterns patterns
 }
 
-type patterns struct{ message, entered, since, skip *regexp.Regexp }
+type patterns struct{ message, entered, since, skip, list *regexp.Regexp }
 
 func newScreen() *screen {
 	const clock = `(?:\d{1,2} [A-Z][a-z]{2} |[A-Z][a-z]{2} )?\d\d:\d\d`
@@ -47,7 +49,8 @@ func newScreen() *screen {
 		message: regexp.MustCompile(`^` + clock + `[ >] *(\[to [^\]]+\]|\[[^\]]+\]|\S+)  (.*)$`),
 		entered: regexp.MustCompile(`(?:^|\. )(#\S+) on (\S+?)(?:\. Here: |, which [\d,]+ people are in\.)`),
 		since:   regexp.MustCompile(`^-- ([\d,]+) messages?(?: since you left at| you have not seen)`),
-		skip:    regexp.MustCompile(`^-- ([\d,]+) messages? (?:skipped, /history|in the .+ that you were away, here the last)`),
+		list:    regexp.MustCompile(`^-- (?:(for you )|[\d,]+ messages? for you)`),
+		skip:    regexp.MustCompile(`^-- (?:at least )?([\d,]+) messages? (?:skipped, /history|in the .+ that you were away, here the last)`),
 	}}
 }
 
@@ -76,12 +79,16 @@ func (s *screen) row(row string) screenEvent {
 	if m := s.patterns.skip.FindStringSubmatch(row); m != nil {
 		return screenEvent{kind: messagesSkipped, count: number(m[1]), text: row}
 	}
+	if m := s.patterns.list.FindStringSubmatch(row); m != nil {
+		s.listing = m[1] != ""
+		return screenEvent{kind: other, text: row}
+	}
 	if m := s.patterns.since.FindStringSubmatch(row); m != nil {
 		s.below = true
 		return screenEvent{kind: marker, count: number(m[1]), text: row}
 	}
 	if m := s.patterns.message.FindStringSubmatch(row); m != nil {
-		e := screenEvent{kind: messageShown, from: m[1], text: m[2], old: s.fresh, below: s.fresh && s.below}
+		e := screenEvent{kind: messageShown, from: m[1], text: m[2], old: s.fresh || s.listing, below: s.fresh && s.below, listed: s.listing}
 		switch {
 		case e.from == "--":
 			return screenEvent{kind: system, text: row}

@@ -16,6 +16,8 @@ func TestScreenRowsAreParsed(t *testing.T) {
 	got = append(got, s.feed([]byte("11:45    [bob]  c2-2-0003\n11:45 [to bob]  c1-1-0004\n"))...)
 	got = append(got, s.feed([]byte("-- 312 messages skipped, /history ---\n11:46 averylongname  c9-"))...)
 	got = append(got, s.feed([]byte("9-0005\n#ops on n2, which 1,200 people are in. /names shows who is here.\n"))...)
+	got = append(got, s.feed([]byte("-- for you ---\n11:45    [bob]  c2-2-0003\n"))...)
+	got = append(got, s.feed([]byte("-- 1 message for you; /mentions ---\n11:47    [bob]  c2-3-0006\n-- at least 7 messages skipped, /history\n"))...)
 	want := []screenEvent{
 		{kind: roomEntered, place: "#lobby"},
 		{kind: messageShown, from: "carol", text: "c3-1-0001", old: true},
@@ -28,6 +30,11 @@ func TestScreenRowsAreParsed(t *testing.T) {
 		{kind: messagesSkipped, count: 312},
 		{kind: messageShown, from: "averylongname", text: "c9-9-0005"},
 		{kind: roomEntered, place: "#ops"},
+		{kind: other},
+		{kind: messageShown, from: "bob", place: "@bob", text: "c2-2-0003", direct: true, old: true, listed: true},
+		{kind: other},
+		{kind: messageShown, from: "bob", place: "@bob", text: "c2-3-0006", direct: true},
+		{kind: messagesSkipped, count: 7},
 	}
 	for i := range got {
 		if got[i].kind != messageShown {

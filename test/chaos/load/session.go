@@ -144,7 +144,7 @@ func (s *session) stdoutEvent(e screenEvent) {
 		place, name, under := s.place, s.name, s.pending
 		l := record.Line{
 			Client: s.c.number, Session: s.number, At: b.now(), Place: place, From: e.from, Text: e.text,
-			Old: e.old, Below: e.below, Arrival: s.arrival,
+			Old: e.old, Below: e.below, Listed: e.listed, Arrival: s.arrival,
 		}
 		s.mu.Unlock()
 		if e.direct {

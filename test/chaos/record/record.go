@@ -77,7 +77,8 @@ type Line struct {
 	Old     bool          `json:"old"` // part of the history shown when entering a room
 	// Old, and below the marker for unread messages
 	Below   bool `json:"below"`
-	Arrival int  `json:"arrival"` // counts the times that the session entered a room
+	Listed  bool `json:"listed,omitempty"` // Old, and in the list of unread messages for the user, which may repeat it
+	Arrival int  `json:"arrival"`          // counts the times that the session entered a room
 }
 
 // Skip records that a session was told how many messages it skipped because it was too slow.

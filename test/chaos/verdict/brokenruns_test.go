@@ -261,6 +261,11 @@ func unusualRuns() []mutation {
 			i := lineOf(r, 1, 3, "b2")
 			r.Lines[i], r.Lines[i+1] = r.Lines[i+1], r.Lines[i]
 		}},
+		{"gaps", "a line again in the list of messages for the user", func(r *record.Run) {
+			l := r.Lines[lineOf(r, 2, 5, "a2")]
+			l.Old, l.Listed = true, true
+			r.Lines = append(r.Lines, l)
+		}},
 		{"gaps", "one's own line, accepted when its author was gone", func(r *record.Run) {
 			for i := range r.Lines {
 				if l := &r.Lines[i]; l.Client == 1 && l.Text == "a2" && !l.Old {

@@ -24,7 +24,8 @@ type runView struct {
 }
 
 // visit is what one session was shown between entering a room and entering another one, in the
-// order of its screen.
+// order of its screen. It leaves out the list of messages for the user. That has its own order, and repeats what a
+// client had not confirmed when it went silent.
 type visit struct {
 	session sessionID
 	arrival int
@@ -77,6 +78,9 @@ func newRunView(run *record.Run) *runView {
 	}
 	at := map[key]int{}
 	for _, l := range run.Lines {
+		if l.Listed {
+			continue
+		}
 		k := key{sessionID{l.Client, l.Session}, l.Arrival}
 		i, ok := at[k]
 		if !ok {
