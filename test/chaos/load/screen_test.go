@@ -3,6 +3,8 @@ package load
 import (
 	"slices"
 	"testing"
+
+	"moniker/test/chaos/record"
 )
 
 func TestScreenRowsAreParsed(t *testing.T) {
@@ -57,6 +59,15 @@ func TestNameStateIsReadFromRefusals(t *testing.T) {
 	} {
 		if got := nameState(row); got != want {
 			t.Errorf("%q: got %q, want %q", row, got, want)
+		}
+	}
+}
+
+func TestEndOfTheConnectionIsNoRefusal(t *testing.T) {
+	for _, row := range []string{"Connection to 127.0.0.1 closed by remote host.", "client_loop: send disconnect: Broken pipe"} {
+		s := &session{pending: &record.Op{Kind: record.Direct}, marker: "/marker"}
+		if s.stderrLine(row); s.refusal != "" {
+			t.Errorf("%q is taken for a refusal", row)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -196,6 +197,9 @@ func (s *session) readErr() {
 
 // stderrLine handles a line of standard error, which explains why a command was not executed.
 func (s *session) stderrLine(row string) {
+	if fromOpenSSH(row) {
+		return
+	}
 	s.mu.Lock()
 	under, sync := s.pending, s.marker
 	if sync != "" && !strings.Contains(row, sync) && s.refusal == "" {
@@ -223,6 +227,15 @@ func (s *session) stderrLine(row string) {
 	case under.Kind == record.Direct:
 		s.completePending(record.Refused, why)
 	}
+}
+
+// fromOpenSSH reports whether the client itself has written a line, because its connection has ended. That says nothing
+// about a command.
+func fromOpenSSH(row string) bool {
+	return slices.ContainsFunc([]string{
+		"Connection to ", "Connection closed by ", "Connection reset by ", "Read from remote host ", "Timeout, server ",
+		"Received disconnect from ", "Disconnected from ", "client_loop: ", "ssh_dispatch_run_fatal: ",
+	}, func(start string) bool { return strings.HasPrefix(row, start) })
 }
 
 // markerSeen is called when everything sent before the marker is done.
