@@ -278,14 +278,15 @@ func TestPortInUse(t *testing.T) {
 
 func TestFolderInUse(t *testing.T) {
 	d := sharedDemo(t)
-	before := digest(t, d.dir, "raft.db", "log")
+	written := []string{"raft.db", "archive.db", "archive.db-wal", "archive.db-shm"} // also by an idle node
+	before := digest(t, d.dir, written...)
 	moniker(t, d.env, "demo", "--dir", d.dir).Want(t, 1,
 		fmt.Sprintf("moniker: %s is in use by a running demo (pid %d).\n  Stop it with Ctrl-C there, or use another folder: --dir OTHER\n", d.dir, d.main.Pid()))
 	for n, pid := range d.pids() {
 		moniker(t, d.env, "serve", "--dir", d.path(n)).Want(t, 1,
 			fmt.Sprintf("moniker: %s is in use by a running node (pid %d).\n", d.path(n), pid))
 	}
-	sameDigest(t, before, digest(t, d.dir, "raft.db", "log"))
+	sameDigest(t, before, digest(t, d.dir, written...))
 	rig.Eventually(t, waitMax, "all three go on", func() bool {
 		return strings.Contains(d.admin(t, "status").Want(t, 0).Out, "quorum yes, 3 of 3 voters up")
 	})
