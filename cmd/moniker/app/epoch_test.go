@@ -62,7 +62,12 @@ func joiner(t *testing.T, member Config, name string, options ...string) Config 
 // adminOf returns the answer to a command that must succeed.
 func adminOf(t *testing.T, c Config, args ...string) string {
 	t.Helper()
-	exit, out, errs := command(t, append([]string{"admin", "--dir", c.Dir}, args...)...)
+	var exit int
+	var out, errs string
+	rig.Holds(time.Minute, func() bool { // a busy machine can stall for longer than the command waits for a leader
+		exit, out, errs = command(t, append([]string{"admin", "--dir", c.Dir}, args...)...)
+		return exit != cli.NoLeader || !strings.Contains(errs, "Nothing was changed")
+	})
 	if exit != 0 {
 		t.Fatalf("admin %v: exit status %d: %s", args, exit, errs)
 	}
