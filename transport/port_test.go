@@ -168,6 +168,7 @@ func TestRemovedNodeIsCutAndStaysOut(t *testing.T) {
 		if _, err := b.Dial(t.Context(), testProto, "a:1", ""); err == nil || !strings.Contains(err.Error(), "was removed") {
 			t.Errorf("dialling it gave %v, want that it was removed", err)
 		}
+		synctest.Wait() // b closes a connection after it has sent the refusal
 		if n := b.Drop(a.ID()); n != 0 {
 			t.Errorf("%d connections came back", n)
 		}
