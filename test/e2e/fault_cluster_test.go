@@ -36,13 +36,14 @@ const peoplePort, peersPort = "2222", "7222"
 // all tests of faults begin at the same moment.
 var starting sync.Mutex
 
-// newFaultCluster starts a cluster that the caller must end.
-func newFaultCluster(t *testing.T) *faultCluster {
+// newFaultCluster starts a cluster that the caller must end. env is added to the environment of its programs.
+func newFaultCluster(t *testing.T, env ...string) *faultCluster {
 	t.Helper()
 	starting.Lock()
 	defer starting.Unlock()
 	n := newNetwork(t)
 	w := &faultCluster{demo: newDemo(n.dir, false), net: n, nodes: map[string]*machine{}}
+	w.env = append(w.env, env...)
 	ok := false
 	defer func() {
 		if !ok {
@@ -78,9 +79,9 @@ func newFaultCluster(t *testing.T) *faultCluster {
 }
 
 // ownFaultCluster starts a cluster for one test, which may break it.
-func ownFaultCluster(t *testing.T) *faultCluster {
+func ownFaultCluster(t *testing.T, env ...string) *faultCluster {
 	t.Helper()
-	w := newFaultCluster(t)
+	w := newFaultCluster(t, env...)
 	t.Cleanup(func() {
 		w.report(t)
 		if err := w.end(); err != nil {

@@ -46,7 +46,13 @@ type roomTest struct {
 }
 
 func TestBlockedClientDelaysNoOthers(t *testing.T) {
-	w := ownFaultCluster(t)
+	// By default a small node lets four times its heap gather as garbage. The history of these lines alone would
+	// then raise its RSS by about mostGrowth. Runs that measure delays keep the default and only log the memory.
+	var env []string
+	if *faultRuns == 1 {
+		env = []string{"GOGC=100"}
+	}
+	w := ownFaultCluster(t, env...)
 	for _, m := range w.nodes {
 		m.smallBuffers(t)
 	}
@@ -166,7 +172,7 @@ func (a *roomTest) compare(t *testing.T, row string, hurt func() (end func())) {
 		for n, l := range most {
 			t.Logf("%s: %s, at most %s while they were hurt, then %s; %d files, then at most %d",
 				n, before[n].memory, l.memory, kept[n], before[n].files, l.files)
-			if kept[n] > before[n].memory+mostGrowth {
+			if *faultRuns == 1 && kept[n] > before[n].memory+mostGrowth {
 				t.Errorf("%s grew from %s to %s", n, before[n].memory, kept[n])
 			}
 		}
