@@ -287,6 +287,7 @@ func TestRunWaitsForAllItStarted(t *testing.T) {
 			t.Fatal(err)
 		}
 		silent, _ := w.net.Host("x").Dial(t.Context(), "b:1")
+		synctest.Wait() // Dial returns before the handler starts
 		stopB()
 		if !ended {
 			t.Error("Run returned before a handler")
