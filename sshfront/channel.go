@@ -217,7 +217,7 @@ func (h *channel) startSession(was *resume.State) bool {
 		return false
 	}
 	c := h.conn
-	s := session.New(c.srv.Host, h.client, c, session.Channel{
+	s := session.New(c.srv.Host, h.client, link{c, h.ssh}, session.Channel{
 		Terminal: &h.term, Resume: was, Input: h.ssh, Output: h.ssh, Errors: h.stderr(),
 		Context: h.ctx, ServerContext: h.server, HangUp: h.hangUp, Go: h.wg.Go, HostKeys: c.hostKeys.state,
 	})

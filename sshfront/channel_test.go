@@ -351,7 +351,7 @@ func TestInterruptEndsACommandOnATerminal(t *testing.T) {
 }
 
 func TestEndOfInputCancelsNoCommandOnATerminal(t *testing.T) {
-	newKeyboard(nil).watch(strings.NewReader(""), func() { t.Error("cancelled") })
+	newKeyboard(link{}).watch(strings.NewReader(""), func() { t.Error("cancelled") })
 }
 
 func TestWhoAlignsWideNames(t *testing.T) {

@@ -22,7 +22,7 @@ func (h *channel) exec(line string, in *pipe) int {
 	if h.term.PTY {
 		ch.In = strings.NewReader("")
 		ch.Width, _ = h.term.Cells()
-		keys := newKeyboard(h.conn)
+		keys := newKeyboard(link{h.conn, h.ssh})
 		h.wg.Go(func() { keys.watch(proofReader{h.conn, h.ssh}, func() { cancel(nil) }) })
 		if h.attended {
 			ask = func(ctx context.Context, question string) (string, error) { return keys.ask(ctx, ch.Err, question) }

@@ -26,14 +26,14 @@ var ErrNoKeyboard = errors.New("the terminal has no input")
 
 // keyboard is the input of a command at a terminal.
 type keyboard struct {
-	conn  *conn
+	link  link
 	keys  chan byte
 	ended chan struct{}
 	used  atomic.Bool
 }
 
-func newKeyboard(c *conn) *keyboard {
-	return &keyboard{conn: c, keys: make(chan byte, typeAhead), ended: make(chan struct{})}
+func newKeyboard(l link) *keyboard {
+	return &keyboard{link: l, keys: make(chan byte, typeAhead), ended: make(chan struct{})}
 }
 
 // watch reads in until it ends, and cancels the command when the user presses Ctrl-C. The end of
@@ -76,10 +76,10 @@ func (k *keyboard) ask(ctx context.Context, out io.Writer, question string) (str
 
 // absent reports whether the client has ended its input without a key, and is still there.
 func (k *keyboard) absent() bool {
-	k.conn.Answers(answerTime)
+	k.link.Answers(answerTime)
 	select {
 	case <-k.ended:
-		return !k.used.Load() && k.conn.Answers(answerTime)
+		return !k.used.Load() && k.link.Answers(answerTime)
 	case <-time.After(settleTime):
 		return false
 	}

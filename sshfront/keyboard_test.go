@@ -2,6 +2,7 @@ package sshfront
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"testing"
@@ -95,4 +96,36 @@ func TestTerminalWithoutSizeOrModesIsNotAsked(t *testing.T) {
 	for _, pty := range []*ptyRequest{{0, nil}, {80, nil}, {0, usersTerminal.modes}} {
 		operates(t, pty, func(_ *testServer, p *testUser) { p.sees("read: <nil>.") })
 	}
+}
+
+// closeEarly closes the only channel of a server. Its context lasts, as it may for a moment on a busy machine.
+func (h *testServer) closeEarly(p *testUser) {
+	synctest.Wait()
+	h.srv.open.list()[0].channels[0].hangUp = func() {}
+	h.must(p.session.Close())
+	synctest.Wait()
+}
+
+// A command that finds no keyboard continues without its question.
+func TestClosedTerminalIsNotTakenForAScript(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		closed, asked := make(chan struct{}), make(chan error)
+		h := startServer(t, newWorld(t).n1, func(c *Config) {
+			c.Admin = func(ctx context.Context, r AdminRequest) int {
+				<-closed
+				_, err := r.Ask(ctx, "Sure? ")
+				asked <- err
+				return 0
+			}
+		})
+		h.w.ok(h.w.n1.inc, fsm.AddOperator{Identity: idOf("alice")})
+		p := h.session(h.dial("alice", "alice"))
+		h.must(p.session.RequestPty("xterm", 24, usersTerminal.width, usersTerminal.modes))
+		h.must(p.session.Start("admin"))
+		h.closeEarly(p)
+		close(closed)
+		if err := <-asked; err == nil || errors.Is(err, ErrNoKeyboard) {
+			t.Errorf("the question ended with %v, want the error of a closed channel", err)
+		}
+	})
 }

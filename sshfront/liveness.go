@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/crypto/ssh"
+
 	"moniker/fsm"
 	"moniker/fsm/setting"
 	"moniker/sshfront/internal/proxy"
@@ -131,24 +133,37 @@ func (c *conn) sendProbe(then ...func()) bool {
 	return true
 }
 
-// Answers reports whether the client answers within limit. It sends no request while an earlier one
-// is unanswered, so that repeated calls for a silent client leave no goroutines.
-func (c *conn) Answers(limit time.Duration) bool {
+// link is the connection as one of its channels uses it.
+type link struct {
+	*conn
+	channel ssh.Channel
+}
+
+// Answers reports whether the client answers within limit, and has not closed the channel. It sends no
+// request while an earlier one is unanswered, so that repeated calls for a silent client leave no goroutines.
+func (l link) Answers(limit time.Duration) bool {
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
 	select {
-	case c.probe <- struct{}{}:
+	case l.probe <- struct{}{}:
 	case <-timer.C:
 		return false
 	}
 	answered := make(chan bool, 1)
-	go func() { answered <- c.sendProbe() }() // it ends with the connection at the latest
+	go func() { answered <- l.sendProbe() && l.open() }() // it ends with the connection at the latest
 	select {
 	case ok := <-answered:
 		return ok
 	case <-timer.C:
 		return false
 	}
+}
+
+// open reports whether the channel still takes a request. The input of a closed channel ends like any
+// other, and its context ends only a moment later.
+func (l link) open() bool {
+	_, err := l.channel.SendRequest("keepalive@openssh.com", false, nil)
+	return err == nil
 }
 
 // guardClose returns a watchdog that drops the connection if closing a channel is stuck. A client that

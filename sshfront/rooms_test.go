@@ -221,6 +221,18 @@ func TestTerminalThatComesBackLeavesTheDraftOfAnother(t *testing.T) {
 	})
 }
 
+// ssh's ControlMaster closes the channel of a window, and keeps the connection.
+func TestDraftOfAClosedChannelIsKept(t *testing.T) {
+	inOffice(t, func(o office) {
+		h := startServer(o.t, o.n1, nil)
+		alice := h.inLobby("alice")
+		o.press(alice, "half a thought")
+		if h.closeEarly(alice); !o.keptDraft("alice") {
+			o.t.Error("the cluster has no draft")
+		}
+	})
+}
+
 func TestDraftForAUserWithoutANameGoesIntoTheHistory(t *testing.T) {
 	inOffice(t, func(o office) {
 		alice := o.h1.inLobby("alice")

@@ -26,7 +26,7 @@ const maxSettle = time.Second // to write what waits, and then to hear from the 
 // Conn is the connection under a session.
 type Conn interface {
 	Heard()                           // records a sign of life
-	Answers(limit time.Duration) bool // asks the client for one, and waits for it
+	Answers(limit time.Duration) bool // asks the client for one, and waits for it; false if it has closed the channel
 	Stuck()                           // closes the connection, because a write does not end
 }
 
