@@ -186,6 +186,7 @@ func TestStrangerIsRefusedUntilItIsKnown(t *testing.T) {
 		if _, err := a.Dial(t.Context(), testProto, "b:1", ""); !errors.Is(err, ErrStranger) || errors.Is(err, ErrRemoved) {
 			t.Errorf("the stranger got %v, want ErrStranger", err)
 		}
+		synctest.Wait() // b closes a connection after it has sent the refusal
 		if peers := b.Peers(); len(peers) > 0 {
 			t.Errorf("%v are connected", peers)
 		}
