@@ -8,6 +8,6 @@ func (h *channel) bot() int {
 	_, suspended := h.conn.suspension() // the client has just been heard, so this is the next change
 	return out.end(bot.Run(h.ctx, h.conn.srv.Host, h.client, bot.Channel{
 		Name: h.conn.ssh.User(), Input: proofReader{h.conn, h.ssh}, Output: out.stream(h.ssh),
-		Silent: suspended, Server: h.server, Go: h.wg.Go,
+		Silent: suspended, Server: h.server, Go: h.wg.Go, HostKeys: h.conn.hostKeys.state,
 	}))
 }

@@ -50,7 +50,7 @@ func TestAnswersToABotNameWhatItSent(t *testing.T) {
 	w := newWorld(t)
 	b := startServer(t, w.n1, nil).subsystem("echo", "echo")
 	for _, c := range []struct{ request, want string }{
-		{"\ufeff" + `{"do":"hello","version":1.0,"since":"1-1"}` + "\r", `"ignored":["since"]}`},
+		{"\ufeff" + `{"do":"hello","version":1.0,"since":"1-1"}` + "\r", `"ignored":["since"],`},
 		{`{"do":"say","id":"3f2b8c1e-7a44-4c0e-9d15-0b6e2f9a7c31","room":"#lobby","text":"a"}`, `"done","request":"3f2b8c1e-7a44-4c0e-9d15-0b6e2f9a7c31",`},
 		{`{"do":"say","id":12345678901234567890,"room":"#lobby","text":"\u001b[01;31m\u001b[Kb\u001b[m"}`, `"done","request":12345678901234567890,`},
 		{`{"do":"say","id":0,"room":"#lobby","text":"c","emot":true}`, `"ignored":["emot"]}`},

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"moniker/fsm"
@@ -26,6 +27,8 @@ type Channel struct {
 	Silent <-chan struct{} // closed when the client does not answer any more
 	Server context.Context // ends when the server is to stop
 	Go     func(func())    // starts a goroutine that the connection waits for
+
+	HostKeys func() chat.HostKeys // of the connection; may be nil
 }
 
 // link is the connection of a bot. The goroutine that calls Run owns it.
@@ -39,11 +42,18 @@ type link struct {
 	answers chan result
 	events  events
 	outage  host.Outage // what the bot knows of its node
+	name    string      // what the bot knows as its name
+	memory  memory
+	parting fsm.Parting
 
-	now   *input    // the request that is being done
-	asked bool      // the cluster was asked for it, and has not answered yet
-	paid  bool      // it was counted as a line
-	next  time.Time // when to continue with it; zero: at the next wake-up
+	now  *job      // the request that is being done
+	next time.Time // when to continue with it; zero: at the next wake-up
+}
+
+// memory is what requests keep for later ones on a connection.
+type memory struct {
+	positions positions
+	slash     slashMemory
 }
 
 // result is what the cluster has answered.
@@ -64,9 +74,10 @@ func (e ending) Error() string { return e.text }
 // Run serves a bot until it leaves or ctx ends, and returns the exit status.
 func Run(ctx context.Context, node *session.Host, client *session.Client, ch Channel) int {
 	b := &link{host: node.Host, client: client, ch: ch, wake: host.NewSignal(), answers: make(chan result, 1)}
-	quit := make(chan struct{})
-	defer close(quit)
-	b.in = b.read(quit)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	b.memory.slash.hostKeys = ch.HostKeys
+	b.in = b.read(ctx.Done())
 	err := b.serve(ctx)
 	var end ending
 	if !errors.As(err, &end) {
@@ -112,16 +123,16 @@ func (b *link) serve(ctx context.Context) (err error) {
 	if err := b.admit(); err != nil { // the hello may have taken a minute
 		return err
 	}
-	b.user = b.client.Attach(host.Bot, b.wake.Raise, b.wake.Raise)
-	defer func() { _ = b.user.Close(fsm.LinkLost, because(err), b.host.Limits.Goodbye) }() // its name is kept for a while
+	b.user = b.client.Attach(host.Bot, func() { b.memory.positions.moved.Store(true); b.wake.Raise() }, b.wake.Raise)
+	defer func() { _ = b.user.Close(b.parting, because(err), b.host.Limits.Goodbye) }()
 	if end := b.user.ErasedSince(id.Event(first.After)); end != nil {
 		return endingOf(end)
 	}
-	at, err := b.login(ctx)
+	at, err := b.login(ctx, cmp.Or(first.Nick, b.ch.Name))
 	if err != nil {
 		return err
 	}
-	if err := b.write(greeting{hello, Version, record.ID(at), b.host.NodeName, b.user.Name().Display, b.client.Identity(), first.ignored}); err != nil {
+	if err := b.write(b.greeting(at, first)); err != nil {
 		return err
 	}
 	if first.After != (record.ID{}) && !id.Event(first.After).After(at) {
@@ -129,6 +140,17 @@ func (b *link) serve(ctx context.Context) (err error) {
 	}
 	b.events = newEvents(b.user, at)
 	return b.loop(ctx)
+}
+
+// greeting returns the answer to a hello.
+func (b *link) greeting(at id.Event, first *request) greeting {
+	b.name = b.user.Name().Display
+	g := greeting{
+		Event: hello, Version: Version, ID: record.ID(at), Node: b.host.NodeName, Nick: b.name, Owner: b.client.Identity(),
+		Ignored: first.ignored, Requests: kindNames(), MaxText: b.host.TextLimit(), MaxLines: host.MaxRows,
+	}
+	b.host.View(func(st *fsm.State) { g.Motd = st.Settings().Motd().Text })
+	return g
 }
 
 // because returns why serve has ended with err, for the log.
@@ -181,10 +203,10 @@ func (b *link) hello(ctx context.Context) (*request, error) {
 	}
 }
 
-// login gives the bot the name that it logged in with, and returns the event of that.
-func (b *link) login(ctx context.Context) (at id.Event, err error) {
+// login gives the bot a name, and returns the event of that.
+func (b *link) login(ctx context.Context, name string) (at id.Event, err error) {
 	var n lease.Nick
-	b.host.View(func(st *fsm.State) { n, err = chat.NameFor(st, b.client.Identity(), b.ch.Name) })
+	b.host.View(func(st *fsm.State) { n, err = chat.NameFor(st, b.client.Identity(), name) })
 	if err != nil {
 		return at, ending{badRequest, err.Error(), 1}
 	}
@@ -223,7 +245,7 @@ func (b *link) loop(ctx context.Context) error {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {
-		if err := b.turn(time.Now()); err != nil {
+		if err := b.turn(ctx, time.Now()); err != nil {
 			return err
 		}
 		if b.now == nil && b.in == nil {
@@ -248,9 +270,8 @@ func (b *link) loop(ctx context.Context) error {
 				b.in = nil
 				continue
 			}
-			b.now, b.paid = &r, false
+			b.now = &job{input: r, host: b.host, user: b.user, memory: &b.memory}
 		case r := <-b.answers:
-			b.asked = false
 			if err := b.answered(r); err != nil {
 				return err
 			}
@@ -267,7 +288,7 @@ func (b *link) loop(ctx context.Context) error {
 }
 
 // turn does what is possible now.
-func (b *link) turn(now time.Time) error {
+func (b *link) turn(ctx context.Context, now time.Time) error {
 	if err := b.user.Check(); err != nil {
 		return endingOf(err)
 	}
@@ -281,10 +302,19 @@ func (b *link) turn(now time.Time) error {
 	if more {
 		b.user.Again()
 	}
-	if err := b.write(page...); err != nil {
+	if err := b.write(slices.Concat(b.renamed(), page, b.memory.positions.news(b.client))...); err != nil {
 		return err
 	}
-	return b.advance(time.Now())
+	return b.advance(ctx, time.Now())
+}
+
+// renamed returns the event named, if the bot does not know the name of its session.
+func (b *link) renamed() []any {
+	if name := b.user.Name().Display; name != b.name {
+		b.name = name
+		return []any{answer{Event: named, Nick: name}}
+	}
+	return nil
 }
 
 // reportHealth reports that the node has lost the majority, or has it again.

@@ -22,37 +22,52 @@ const oneObject = `A request is one JSON object on one line, such as jq -c write
 // field is a field of an object that a bot sends.
 type field struct {
 	name string
-	of   []string // the requests that use it; nil: all
-	into any      // what it is decoded into
-	is   string   // what its value must be
+	into any    // what it is decoded into
+	is   string // what its value must be
 }
 
 const (
-	aString = "a string"
-	aBool   = "true or false, without quotes"
+	aString  = "a string"
+	aBool    = "true or false, without quotes"
+	aNumber  = "a whole number"
+	anEvent  = `the id of an event, such as "1042-1"`
+	aMessage = `the id of a message, such as "1042-1"`
+	aTime    = `a time such as "2026-03-05T10:30:00Z"`
 )
 
-// fields lists the fields of a request. Its commands are decoded into offered.
+// fields lists the fields of all requests. Commands are decoded into offered.
 func (r *request) fields(offered any) []field {
-	says := []string{doSay}
 	return []field{
-		{"do", nil, (*word)(&r.Do), aString},
-		{"id", nil, &r.ID, "a string or a number"},
-		{"version", []string{doHello}, &r.Version, "a number"},
-		{"after", []string{doHello}, &r.After, `the id of an event, such as "1042-1"`},
-		{"room", []string{doSay, doJoin, doLeave}, (*word)(&r.Room), aString},
-		{"to", says, (*word)(&r.To), aString},
-		{"to_owner", says, (*word)(&r.ToOwner), aString},
-		{"text", says, &r.Text, aString},
-		{"emote", says, &r.Emote, aBool},
-		{"reply_to", says, &r.ReplyTo, `the id of a message, such as "1042-1"`},
-		{"bot", []string{doOffer}, &r.Bot, aBool},
-		{"commands", []string{doOffer}, offered, "a list of objects"},
+		{"do", (*word)(&r.Do), aString},
+		{"id", &r.ID, "a string or a number"},
+		{"version", &r.Version, "a number"},
+		{"after", &r.After, anEvent},
+		{"room", (*word)(&r.Room), aString},
+		{"to", (*word)(&r.To), aString},
+		{"to_owner", (*word)(&r.ToOwner), aString},
+		{"text", &r.Text, aString},
+		{"emote", &r.Emote, aBool},
+		{"verbatim", &r.Verbatim, aBool},
+		{"reply_to", &r.ReplyTo, aMessage},
+		{"of", &r.Of, aMessage},
+		{"nick", (*word)(&r.Nick), aString},
+		{"owner", (*word)(&r.Owner), aString},
+		{"reason", &r.Reason, aString},
+		{"for_ms", &r.For, aNumber},
+		{"before", &r.Before, anEvent},
+		{"since", &r.Since, aTime},
+		{"until", &r.Until, aTime},
+		{"limit", &r.Limit, aNumber},
+		{"first", &r.First, aBool},
+		{"joined", &r.Joined, aBool},
+		{"page", &r.Page, aString},
+		{"bot", &r.Bot, aBool},
+		{"commands", offered, "a list of objects"},
 	}
 }
 
 func (c *command) fields() []field {
-	return []field{{"name", nil, (*word)(&c.Name), aString}, {"usage", nil, &c.Usage, aString}, {"help", nil, &c.Help, aString}}
+	return []field{{"name", (*word)(&c.Name), aString}, {"usage", &c.Usage, aString}, {"help", &c.Help, aString}}
 }
 
 // word is a name without the blanks or the line end that a shell variable may have around it.
@@ -98,9 +113,17 @@ func parse(line []byte) (in input) {
 	}
 	r := &in.request
 	var offered [bot.MaxCommands + 1]json.RawMessage // one more is enough to refuse them, and the decoder skips the rest
-	given, err := r.decode(line, r.fields(&offered))
+	fields := r.fields(&offered)
+	_, _ = new(request).decode(line, fields[:1]) // do decides which other fields count
+	k := kindOf(r.Do)
+	for i, f := range fields {
+		if !k.takes(f.name) {
+			fields[i].into = new(json.RawMessage)
+		}
+	}
+	given, err := r.decode(line, fields)
 	for _, f := range given {
-		if f.of != nil && !slices.Contains(f.of, r.Do) || f.name == "to_owner" && r.To == "" {
+		if !k.takes(f.name) || f.name == "to_owner" && r.To == "" && r.Room != "" {
 			r.ignore(f.name)
 		}
 	}
@@ -159,7 +182,7 @@ func (r *request) decode(object []byte, fields []field) (given []field, err erro
 		case values[i] != nil:
 			err = cmp.Or(err, fmt.Errorf("The field %s is given twice with different values.", fields[i].name))
 		default:
-			if values[i] = value; json.Unmarshal(value, fields[i].into) != nil {
+			if values[i] = value; (!empty || fields[i].is != aTime) && json.Unmarshal(value, fields[i].into) != nil {
 				err = cmp.Or(err, fmt.Errorf("The field %s must be %s.", fields[i].name, fields[i].is))
 			} else if !empty { // some languages send all fields with each request
 				given = append(given, fields[i])

@@ -40,13 +40,18 @@ func (e *events) next() (page []any, more bool, err error) {
 		e.last, e.lost = batch.After, true
 		return nil, true, nil
 	}
-	quoter := host.Quoter{Client: e.client}
-	for _, event := range batch.Events {
-		if r, is := record.OfEvent(event, e.client.Identity()); is {
-			page = append(page, quoter.Quoted(event.Place, r))
+	d := describe(e.client, nil)
+	for _, happened := range batch.Events {
+		if r, is := d.event(happened); is {
+			page = append(page, r)
 		}
 	}
 	return page, more, nil
+}
+
+// reached reports whether the bot has all events before a cursor of the feed.
+func (e *events) reached(cursor uint64) bool {
+	return !e.lost && e.backlog == nil && e.reader.Position().Cursor >= cursor
 }
 
 // nextKept returns the next page of the messages that stand in for lost events. A report comes before the first
@@ -63,9 +68,9 @@ func (e *events) nextKept() (page []any, err error) {
 	if e.lost || len(kept.Gaps) > 0 || kept.Partial != nil {
 		page, e.lost = append(page, e.report(kept)), false
 	}
-	quoter := host.Quoter{Client: e.client, Page: kept.Messages}
+	d := describe(e.client, kept.Messages)
 	for _, m := range kept.Messages {
-		page, e.last = append(page, quoter.Quoted(m.Place, record.OfMessage(m.Place, m.Message))), m.ID
+		page, e.last = append(page, d.message(m)), m.ID
 	}
 	if e.backlog.Done() {
 		e.backlog = nil

@@ -17,10 +17,10 @@ const maxLine = 128 << 10
 
 // input is a line that a bot has sent, or why it is no request.
 type input struct {
-	request request
-	err     error
-	last    bool // nothing after it is read
-	blank   bool // it represents maxLine bytes of empty lines, which count against the rate limit
+	request
+	err   error
+	last  bool // nothing after it is read
+	blank bool // it represents maxLine bytes of empty lines, which count against the rate limit
 }
 
 // reader reads the lines of a bot.

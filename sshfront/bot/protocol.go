@@ -16,13 +16,11 @@ const Subsystem = "moniker-json"
 // not work any more. Fields and events are added without a new version.
 const Version = 1
 
-// Requests.
+// Requests that other files name. The function kinds lists all.
 const (
 	doHello = "hello" // must come first
 	doSay   = "say"
-	doJoin  = "join"
 	doLeave = "leave"
-	doOffer = "offer"
 )
 
 // request is what a bot sends. Its method fields has the names in JSON.
@@ -33,20 +31,33 @@ type request struct {
 	Version json.Number // of hello
 	After   record.ID   // of hello: the last event that the bot has seen
 
-	Room    string
-	To      string // a name, instead of a room
-	ToOwner string // refused if To has another owner by now
-	Text    string
-	Emote   bool
-	ReplyTo record.ID // the message that it answers
+	Room     string
+	To       string // a name, instead of a room
+	ToOwner  string // refused if To has another owner by now; alone, the user under any name
+	Text     string
+	Emote    bool
+	Verbatim bool
+	ReplyTo  record.ID // the message that it answers
+	Of       record.ID // the message that it is about
+
+	Nick   string // the name to take, or the user whom it is about
+	Owner  string // that user, instead of Nick
+	Reason string
+	For    int64 // milliseconds; zero: without an end
+
+	Before       record.ID
+	Since, Until record.Time
+	Limit        int
+	First        bool   // the oldest messages of the range, and not the newest
+	Joined       bool   // only the user's rooms
+	Page         string // the answer's next, of the page before
 
 	Bot      *bool // of offer; absent: true
 	Commands []command
 
-	ignored []string      // the fields that have no effect
-	message *message      // of say
-	line    string        // the id under which the cluster says message once
-	note    func() string // returns which readers of message are absent
+	ignored []string // the fields that have no effect
+	message *message // of say
+	line    string   // the id under which the cluster says a message once
 }
 
 // command is a slash command that a bot offers.
@@ -60,6 +71,8 @@ const (
 	cutOff  = "cut off" // the node has no majority: requests wait
 	serving = "serving" // it has one again
 	bye     = "bye"     // the connection ends, because of Error
+	named   = "named"   // the session has the name Nick now
+	read    = "read"    // the user has read a place further
 )
 
 // greeting is the answer to hello.
@@ -71,6 +84,11 @@ type greeting struct {
 	Nick    string      `json:"nick"`
 	Owner   id.Identity `json:"owner"`
 	Ignored []string    `json:"ignored,omitempty"`
+
+	Requests []string `json:"requests"` // that this node knows
+	MaxText  int      `json:"max_text"` // characters in a message
+	MaxLines int      `json:"max_lines"`
+	Motd     string   `json:"motd,omitempty"`
 }
 
 // answer is the answer to a request, or a notice about the connection.
@@ -82,6 +100,22 @@ type answer struct {
 	Text    string    `json:"text,omitempty"` // for people
 	Wait    int64     `json:"wait_ms,omitempty"`
 	Ignored []string  `json:"ignored,omitempty"` // fields of the request that had no effect
+	Nick    string    `json:"nick,omitempty"`    // of named
+
+	listing
+}
+
+// listing is what a request that reads has found.
+type listing struct {
+	Messages  []event    `json:"messages,omitempty"` // oldest first
+	Places    []place    `json:"places,omitempty"`
+	Positions []position `json:"positions,omitempty"`
+	Users     []any      `json:"users,omitempty"`
+	Bans      []bar      `json:"bans,omitempty"`
+
+	Next       string `json:"next,omitempty"`       // the page after this one; absent on the last
+	Missing    bool   `json:"missing,omitempty"`    // messages of the range are no longer kept
+	Incomplete bool   `json:"incomplete,omitempty"` // another node, or this one later, may have more
 }
 
 // skipped reports that events are missing.
@@ -111,6 +145,9 @@ const (
 	unreachable  = "unreachable"   // the node has no answer from the others
 	stopping     = "stopping"      // the node stops
 	silent       = "silent"        // the bot sent no hello, or did not answer for too long
+	tooLong      = "too long"
+	notThere     = "not there" // the user is not in the room, or has no such ban
+	unknown      = "unknown"   // the cluster has not answered a command, which may have been done
 )
 
 // errorOf returns the error for a refusal of the state machine.
@@ -128,7 +165,7 @@ func listedError(c fsm.Code) string {
 	case fsm.Full:
 		return "full"
 	case fsm.TooLong:
-		return "too long"
+		return tooLong
 	case fsm.NotInRoom:
 		return "not in room"
 	case fsm.NoSuchName:
@@ -145,8 +182,18 @@ func listedError(c fsm.Code) string {
 		return "slow mode"
 	case fsm.Uninvited:
 		return "private room"
-	case fsm.NotAllowed, fsm.KeyDenied, fsm.NotByKey, fsm.NoKey, fsm.NoGuests, fsm.NotOperator:
+	case fsm.NotAllowed, fsm.KeyDenied, fsm.NotByKey, fsm.NoKey, fsm.NoGuests, fsm.IsOperator:
 		return notAllowed
+	case fsm.NotOperator:
+		return "not operator"
+	case fsm.LastOperator:
+		return "last operator"
+	case fsm.NotAuthor:
+		return "not author"
+	case fsm.TooOld:
+		return "too old"
+	case fsm.Exists:
+		return "exists"
 	case fsm.Alike:
 		return "looks like another room"
 	case fsm.NeedsLevel:
@@ -163,9 +210,9 @@ func listedError(c fsm.Code) string {
 		return sessionEnded
 	case fsm.Denied:
 		return unreachable
-	case fsm.Superseded, fsm.NoSuchNode, fsm.NoSuchToken, fsm.Exists, fsm.LastVoter, fsm.InUse, fsm.NoSuchCode,
-		fsm.LastKey, fsm.KeyTaken, fsm.NotAuthor, fsm.TooOld, fsm.LastOperator, fsm.IsOperator, fsm.Outdated, fsm.HeldBack:
-		return refused // no request of a bot is answered with these
+	case fsm.Superseded, fsm.NoSuchNode, fsm.NoSuchToken, fsm.LastVoter, fsm.InUse, fsm.NoSuchCode,
+		fsm.LastKey, fsm.KeyTaken, fsm.Outdated, fsm.HeldBack:
+		return refused // at most a slash command is answered with these
 	}
 	return ""
 }

@@ -145,7 +145,7 @@ func deleteAll(c Call, name string) Outcome {
 	if why := notOperator(c); why != "" {
 		return refuse(why)
 	}
-	who, display, why := person(c, name)
+	who, display, why := Person(c, name)
 	if why != "" {
 		return refuse(why)
 	}
@@ -175,21 +175,28 @@ func deleteHit(c Call, n int) Outcome {
 	} else if p.Partial() {
 		return refuse(c.Lang.Text("Nothing was deleted.") + "\n" + p.Note().In(c.Lang))
 	}
-	archived, runs := false, false
-	c.View(func(st *fsm.State) { archived, runs = st.HasArchive(), st.Runs(r.Place, c.Who) })
+	runs := false
+	c.View(func(st *fsm.State) { runs = st.Runs(r.Place, c.Who) })
 	switch {
 	case r.Deleted():
 		return c.refusef("That message is deleted or no longer kept, or you cannot read it any more.")
 	case r.From != c.Who && !runs:
 		return c.refusef("That message is by %s. You can change only your own.", r.Nick)
 	}
-	out := Outcome{Propose: fsm.Amend{Place: r.Place, Of: at}.By}
-	if archived {
-		out.Propose = fsm.DeleteMessage{Place: r.Place, Of: at, Wall: r.Wall, From: r.From, Nick: r.Nick, To: r.To, ToNick: r.ToNick}.By
-	}
+	out := Delete(c, Said{r.Place, r.Message})
 	if _, private := Partner(r.Place, c.Who); r.Place != c.Place && (!private || c.Focus) { // else its event is shown
 		out.Done = func() string { return c.Lang.Text("The message [%d] is deleted.", n) }
 	}
+	return out
+}
+
+// Delete deletes a message of any age. The state machine decides whether the user may.
+func Delete(c Call, m Said) (out Outcome) {
+	c.View(func(st *fsm.State) {
+		if out.Propose = (fsm.Amend{Place: m.Place, Of: m.ID}).By; st.HasArchive() {
+			out.Propose = fsm.DeleteMessage{Place: m.Place, Of: m.ID, Wall: m.Wall, From: m.From, Nick: m.Nick, To: m.To, ToNick: m.ToNick}.By
+		}
+	})
 	return out
 }
 
@@ -231,7 +238,7 @@ func substitution(text string) (was, is string, times int) {
 
 // messageBy returns the nth last message of the user whom a name means, or says why there is none.
 func messageBy(c Call, name string, n int) (m history.Message, why string) {
-	who, _, why := person(c, name)
+	who, _, why := Person(c, name)
 	if why != "" {
 		return m, why
 	}
@@ -243,9 +250,9 @@ func react(c Call) Outcome {
 	if len(words) == 0 {
 		return usage(c)
 	}
-	text, ok := reaction(words[len(words)-1])
-	if !ok {
-		return c.refusef("A reaction is an emoji, a short code such as :tada:, or a word of at most %d letters and digits.", history.MaxReaction)
+	text, why := Reaction(c, words[len(words)-1])
+	if why != "" {
+		return refuse(why)
 	}
 	m, why := meantMessage(c, words[:len(words)-1], c.Who, func(found int) string {
 		if found == 0 {
@@ -260,17 +267,20 @@ func react(c Call) Outcome {
 	return Outcome{Propose: fsm.React{Place: c.Place, Of: m.ID, Text: text, On: on}.By}
 }
 
-// reaction reads an emoji, its short code or a word. Words with signs that could be read as
-// markup are refused.
-func reaction(typed string) (string, bool) {
+// Reaction reads an emoji, its short code or a word, or says why it is none. Words with signs that could be
+// read as markup are refused.
+func Reaction(c Call, typed string) (text, why string) {
 	if e, ok := markup.Emoji(typed); ok {
-		return e, true
+		return e, ""
 	}
-	text := safe.Line(typed)
+	text = safe.Line(typed)
 	other := func(r rune) bool {
 		return r < 0x80 && (r < '0' || r > '9') && (r|0x20 < 'a' || r|0x20 > 'z') && !strings.ContainsRune("+-!?'", r)
 	}
-	return text, text != "" && len(text) <= history.MaxReaction && !strings.ContainsFunc(text, other)
+	if text == "" || len(text) > history.MaxReaction || strings.ContainsFunc(text, other) {
+		return "", c.Lang.Text("A reaction is an emoji, a short code such as :tada:, or a word of at most %d letters and digits.", history.MaxReaction)
+	}
+	return text, ""
 }
 
 func raw(c Call) Outcome {

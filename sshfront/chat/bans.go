@@ -21,7 +21,7 @@ func banFromRoom(c Call, who user, rest string) Outcome {
 	case who.id.Guest():
 		return c.refusef("%s is a guest, and a ban would not keep them out. Use /kick or /mute.", who.name)
 	case inLobby(c):
-		return lobbyIsOpen(c)
+		return LobbyIsOpen(c)
 	}
 	return addBan(c, ban.Out, who, d, reason, c.Lang.Text("%s is banned from %s %s.", who.name, c.Place, howLong(d)))
 }
@@ -134,7 +134,7 @@ func mutedEverywhere(st *fsm.State, place string) (some []ban.Ban) {
 // too.
 func findBanned(c Call, kind ban.Kind, bans func(*fsm.State, string) []ban.Ban) (who user, ok bool) {
 	typed := strings.TrimPrefix(c.Args, "@")
-	now, _, unknown := person(c, c.Args)
+	now, _, unknown := Person(c, c.Args)
 	c.View(func(st *fsm.State) {
 		var since id.Wall
 		for _, b := range bans(st, c.Place) {
@@ -168,17 +168,29 @@ func completeBanned(c Call, kind ban.Kind, before, word string) []string {
 	return withPrefix(names, word)
 }
 
+// Bans returns the bans and mutes that hold in the user's room, and the cluster time. It reports false if the
+// user may not list them.
+func Bans(c Call) (all []ban.Ban, now id.Time, allowed bool) {
+	c.View(func(st *fsm.State) {
+		if allowed = st.Rooms().In(c.Place, c.Who) || st.Runs(c.Place, c.Who); allowed {
+			all, now = slices.Concat(bansOfRoom(st, c.Place), mutedEverywhere(st, c.Place)), st.Time()
+		}
+	})
+	return all, now, allowed
+}
+
+// Banned returns the user whom a name means among the bans or the mutes of the user's room.
+func Banned(c Call, kind ban.Kind, typed string) (id.Identity, bool) {
+	c.Args = typed
+	who, ok := findBanned(c, kind, bansOfRoom)
+	return who.id, ok
+}
+
 func listBans(c Call) Outcome {
 	if why := notARoom(c); why != "" {
 		return refuse(why)
 	}
-	var all []ban.Ban
-	var now id.Time
-	allowed := false
-	c.View(func(st *fsm.State) {
-		all, now = slices.Concat(bansOfRoom(st, c.Place), mutedEverywhere(st, c.Place)), st.Time()
-		allowed = st.Rooms().In(c.Place, c.Who) || st.Runs(c.Place, c.Who)
-	})
+	all, now, allowed := Bans(c)
 	switch {
 	case !allowed:
 		return refuse(notIn(c, c.Place))

@@ -331,8 +331,8 @@ func (l Line) Moves() bool {
 func (l Line) Run(c Call) Outcome {
 	if !l.known {
 		if o, is := offered(c, l.name); is {
-			if code, open := OpenCode(c, l.args); open {
-				return refuse(codeInText(c, code))
+			if why := CodeRefusal(c, l.args); why != "" {
+				return refuse(why)
 			}
 			return o.call(c, l.name, l.args)
 		}
@@ -343,8 +343,8 @@ func (l Line) Run(c Call) Outcome {
 	}
 	cmd, args := l.command, l.args
 	if cmd.Name != "key" {
-		if code, is := OpenCode(c, args); is {
-			return refuse(codeInText(c, code))
+		if why := CodeRefusal(c, args); why != "" {
+			return refuse(why)
 		}
 	}
 	if l.indented && !cmd.Private { // in other chats, a blank makes text of a command

@@ -89,7 +89,7 @@ func TestFormerNameIsFoundWithoutVisitingALargeRoom(t *testing.T) {
 	c.View = func(f func(*fsm.State)) { views++; f(w.st) }
 	for typed, want := range map[string]id.Identity{"Paul": had.who, "lena": "", "nobdy": ""} {
 		views = 0
-		if who, _, why := person(c, typed); who != want {
+		if who, _, why := Person(c, typed); who != want {
 			t.Errorf("%s means %q (%s), want %q", typed, who, why, want)
 		}
 		if views >= maxVisited/membersPerLock {

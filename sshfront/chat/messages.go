@@ -95,8 +95,8 @@ func messageCommands() []Command {
 // Say posts a text to the place where its author is, as a reply if c.Target has a pick. In a conversation it goes to the
 // partner's identity, whatever name the partner has now.
 func Say(c Call, text string, emote bool) Outcome {
-	if code, is := OpenCode(c, text); is {
-		return refuse(codeInText(c, code))
+	if why := CodeRefusal(c, text); why != "" {
+		return refuse(why)
 	}
 	if code, is := keycode.Said(text); is && codesMayBeOpen(c) { // it may be an open code with a typo
 		return c.refusef("That looks like a code of /key add. To use it: /key %s\nTo send it as a message, put a word before it.", code)

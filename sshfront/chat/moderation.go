@@ -134,7 +134,7 @@ func onPerson(self *lang.Phrase, run func(c Call, who user, rest string) Outcome
 		if why := notOperator(c); why != "" {
 			return refuse(why)
 		}
-		who, display, why := person(c, name)
+		who, display, why := Person(c, name)
 		switch {
 		case why != "":
 			return refuse(why)
@@ -145,11 +145,11 @@ func onPerson(self *lang.Phrase, run func(c Call, who user, rest string) Outcome
 	}
 }
 
-// person returns the identity that a name means in the user's place, and that name; or why
+// Person returns the identity that a name means in the user's place, and that name; or why
 // there is none. It is the owner of the name. Without an owner, it is the member who had it last,
 // else the last one who wrote under it in the room. A name that only looks like an owned one is
 // refused. Members can also be named by the beginning of their key.
-func person(c Call, typed string) (who id.Identity, display, why string) {
+func Person(c Call, typed string) (who id.Identity, display, why string) {
 	if strings.HasPrefix(typed, keyPrefix) {
 		all := membersByKey(c, typed)
 		if len(all) == 0 {
@@ -315,8 +315,8 @@ func operatorsOf(c Call) string {
 
 func inLobby(c Call) bool { return c.Place == room.Lobby }
 
-// lobbyIsOpen refuses to remove a user from the lobby.
-func lobbyIsOpen(c Call) Outcome {
+// LobbyIsOpen refuses to remove a user from the lobby.
+func LobbyIsOpen(c Call) Outcome {
 	return c.refusef("Nobody can be kept out of %s. To keep a user from writing there: /mute NAME", c.Place)
 }
 
@@ -330,7 +330,7 @@ func kick(c Call, who user, rest string) Outcome {
 	reason, why := parseReason(c, rest)
 	switch {
 	case inLobby(c):
-		return lobbyIsOpen(c)
+		return LobbyIsOpen(c)
 	case !in && !invited:
 		return c.refusef("%s is not in %s.%s", who.name, place, formerNote(c, who))
 	case why != "":

@@ -131,7 +131,11 @@ func codesMayBeOpen(c Call) (open bool) {
 	return open || c.Trouble != ""
 }
 
-// codeInText says why a line with an open code in it is not sent.
-func codeInText(c Call, code keycode.Code) string {
+// CodeRefusal says why a text with an open code in it is not sent. It is empty for other texts.
+func CodeRefusal(c Call, text string) string {
+	code, open := OpenCode(c, text)
+	if !open {
+		return ""
+	}
 	return c.Lang.Text("That has a code of /key add in it. Everybody who reads the code could log in as you. To use it: /key %s", code)
 }

@@ -94,7 +94,7 @@ func names(c Call) Outcome {
 	if !isIn(c, place) {
 		return refuse(notIn(c, place))
 	}
-	connected := connectedTo(c, place)
+	connected := ConnectedTo(c, place)
 	if len(connected) == 0 {
 		return answer(c.staleNote() + c.Lang.Text("%s, 0: nobody is connected.", place))
 	}
@@ -108,9 +108,9 @@ func names(c Call) Outcome {
 	return answer(c.staleNote() + flow(c.Width, 0, head, c.atMost(namesListed, texts), c.comma()))
 }
 
-// connectedTo returns the names that are in use in a room, in the order of their keys. For a large room it
+// ConnectedTo returns the names that are in use in a room, in the order of their keys. For a large room it
 // visits the sessions and not the members.
-func connectedTo(c Call, place string) (all []online.Name) {
+func ConnectedTo(c Call, place string) (all []online.Name) {
 	large := false
 	c.View(func(st *fsm.State) {
 		if large = st.Rooms().Size(place) > membersPerLock; !large {
@@ -130,7 +130,7 @@ func viewSome[T any](c Call, all []T, f func(st *fsm.State, some []T)) {
 	}
 }
 
-// heldNames is connectedTo under one lock. It visits all members.
+// heldNames is ConnectedTo under one lock. It visits all members.
 func heldNames(st *fsm.State, place string) (all []online.Name) {
 	for _, who := range st.Rooms().Crowd(place) {
 		for _, key := range st.Lease().Owned(who) {

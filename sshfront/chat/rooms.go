@@ -599,7 +599,7 @@ func invite(c Call) Outcome {
 	}
 }
 
-// invitee is person for a user who is invited. The last owner of a name does not count, because an
+// invitee is Person for a user who is invited. The last owner of a name does not count, because an
 // invitation must not go to another user than the one who is meant.
 func invitee(c Call, typed string) (who id.Identity, display, why string) {
 	if n, err := typedName(typed); err == nil {
@@ -608,7 +608,7 @@ func invitee(c Call, typed string) (who id.Identity, display, why string) {
 			return "", "", unreachable(c, n)
 		}
 	}
-	return person(c, typed)
+	return Person(c, typed)
 }
 
 // InvitationsIn returns what to show at login about invitations. Those by ignored users

@@ -19,7 +19,7 @@ var untranslated = map[string]string{
 		host.rule host.LogTurnedAway host.End host.Open host.Keep host.WrongCode session/phase.go session.answered
 		session.moveOn session.followSeat session.askForCode session.switchIdentity session.suspend`,
 	"sent before the client's language is known": "gate handshake.go refuse.go sshfront.open",
-	"read by programs": `bot bot/examples/client bot/examples/irc bot/examples/remind chat.offerRefusal host.NoMajority
+	"read by programs": `bot bot/client bot/examples/irc bot/examples/remind chat.offerRefusal host.NoMajority
 		record/event.go exec.cutOff exec.notify exec.logParts exec.who exec.rooms
 		resume/decode.go resume.openSession resume.readFrame resume.In`,
 	"for operators and programmers":            "config.go host.Validate pubkey plain.read nick/makehan.go",

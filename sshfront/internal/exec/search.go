@@ -10,11 +10,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/fsm/profile"
 	"moniker/sshfront/amount"
-	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/search"
@@ -64,7 +61,7 @@ func runSearch(c command) int {
 	}
 	var noPlace error
 	typed, _ := search.CutAll(strings.Join(args, " "))
-	q, err := search.Parse(typed, s.now(), func(typed string) (place string, _ error) {
+	q, err := search.Parse(typed, c.Client.Now(), func(typed string) (place string, _ error) {
 		place, noPlace = c.placeToRead(typed)
 		return place, noPlace
 	})
@@ -79,16 +76,6 @@ func runSearch(c command) int {
 		err = s.show(q, page)
 	}
 	return c.exit(err)
-}
-
-// now returns the time in the zone that the user has set, or else in UTC.
-func (s *searching) now() time.Time {
-	zone, set := "", false
-	s.c.Host.View(func(st *fsm.State) { zone, set = st.Profiles().Of(s.finder.Who).Own(profile.Zone) })
-	if z, err := chat.Location(zone); set && err == nil {
-		return s.c.Host.Now().In(z)
-	}
-	return s.c.Host.Now().UTC()
 }
 
 // find returns as many hits as were asked for, as one page. Each page of the finder counts as a read in the

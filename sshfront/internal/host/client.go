@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -11,6 +12,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/fsm/profile"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/gate"
@@ -62,6 +64,16 @@ func (c *Client) Identity() id.Identity { return c.who }
 // Past returns the reader of the user's old messages.
 func (c *Client) Past() past.Reader {
 	return past.Reader{View: c.host.View, Archive: archiveOf(c.host, c.who), Who: c.who}
+}
+
+// Now returns the time in the zone that the user has set, or else in UTC.
+func (c *Client) Now() time.Time {
+	zone, set := "", false
+	c.host.View(func(st *fsm.State) { zone, set = st.Profiles().Of(c.who).Own(profile.Zone) })
+	if z, err := chat.Location(zone); set && err == nil {
+		return c.host.Now().In(z)
+	}
+	return c.host.Now().UTC()
 }
 
 // Identify looks up whose key it is now. It reports false if its owner removed the key, so

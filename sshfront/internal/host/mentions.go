@@ -2,7 +2,6 @@ package host
 
 import (
 	"slices"
-	"sync"
 
 	"moniker/fsm"
 	"moniker/fsm/archival"
@@ -48,17 +47,34 @@ func Mentions(c *Client, r Range) *Backlog {
 
 // Meant returns those of a Reader's events that are new messages meant for the user.
 func Meant(c *Client, events []*turn.Event) []*turn.Event {
-	ofBatch := sync.OnceValue(func() mention.Rule { return ruleOf(c) })
-	return slices.DeleteFunc(slices.Clone(events), func(e *turn.Event) bool {
-		if e.Kind != turn.Said {
-			return true
-		}
-		var m history.Message
-		kept := false
-		if c.host.View(func(st *fsm.State) { m, kept = st.History().Find(e.Place, e.ID) }); !kept {
-			m = history.Message{ID: e.ID, Wall: e.Wall, From: e.Identity, To: e.To, Text: e.Text, Verbatim: e.Verbatim, Here: e.Here, Answers: e.Answers}
-		}
-		rule := ofBatch()
-		return rule.Weigh(e.Place, &m) != mention.ForUser
-	})
+	w := Weigher{Client: c}
+	return slices.DeleteFunc(slices.Clone(events), func(e *turn.Event) bool { return e.Kind != turn.Said || !w.IsMeant(e) })
+}
+
+// Weigher decides which messages of one page are meant for a user.
+type Weigher struct {
+	Client *Client
+	rule   *mention.Rule // made for the first message
+}
+
+// ForUser reports whether a message of a place is meant for the user.
+func (w *Weigher) ForUser(place string, m *history.Message) bool {
+	if w.rule == nil {
+		w.rule = new(ruleOf(w.Client))
+	}
+	return w.rule.Weigh(place, m) == mention.ForUser
+}
+
+// IsMeant is ForUser for the event of a new or an edited message.
+func (w *Weigher) IsMeant(e *turn.Event) bool {
+	at := e.ID
+	if e.Kind == turn.Amended {
+		at = e.Of
+	}
+	var m history.Message
+	kept := false
+	if w.Client.host.View(func(st *fsm.State) { m, kept = st.History().Find(e.Place, at) }); !kept {
+		m = history.Message{ID: at, Wall: e.Wall, From: e.Identity, To: e.To, Text: e.Text, Verbatim: e.Verbatim, Here: e.Here, Answers: e.Answers}
+	}
+	return w.ForUser(e.Place, &m)
 }

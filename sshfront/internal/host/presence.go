@@ -27,14 +27,19 @@ func appendAnnounced(to []group, view func(func(*fsm.State)), e *turn.Event) []g
 				to = append(to, group{ofScreen, string(e.Identity)})
 			}
 		}
-		_, sessions := st.Lease().Counts() // members stay in a room when they log out
 		for _, name := range rooms {
-			if min(st.Rooms().Size(name), sessions) <= maxAnnounced && !st.Muted(name, e.Identity) {
+			if Announces(st, name, e.Identity) {
 				to = append(to, group{ofScreen, name})
 			}
 		}
 	})
 	return to
+}
+
+// Announces reports whether a room shows that a user comes, leaves or changes their name.
+func Announces(st *fsm.State, room string, who id.Identity) bool {
+	_, sessions := st.Lease().Counts() // members stay in a room when they log out
+	return min(st.Rooms().Size(room), sessions) <= maxAnnounced && !st.Muted(room, who)
 }
 
 // changesPresence reports whether other users see a change by an event. Logins and logouts are announced as if the

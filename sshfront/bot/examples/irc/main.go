@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"moniker/sshfront/bot/examples/client"
+	"moniker/sshfront/bot/client"
 )
 
 func main() {
@@ -31,22 +31,17 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	c := &client.Client{SSH: flag.Args()}
+	config := client.OpenSSH(flag.Args()...)
+	config.Persist, config.Trouble = true, client.LogTo(os.Stderr)
+	c := client.New(config)
 	far := &link{address: *server, nick: *nick, channel: *channel, up: make(chan struct{})}
 	far.heard = func(who, text string, emote bool) {
 		if text = fromIRC(text); text != "" {
-			c.Do(client.Request{Do: "say", Room: *room, Text: attributed(who, text, emote)})
+			c.Send(client.Request{Do: "say", Room: *room, Text: attributed(who, text, emote)}, report)
 		}
 	}
-	c.First = func() { c.Do(client.Request{Do: "join", Room: *room}); c.Do(client.Request{Do: "offer"}) }
-	c.Told = func(e client.Event) {
-		if e.Event == "message" && strings.EqualFold(e.Room, *room) && !e.Deleted {
-			for _, line := range toIRC(attributed(e.Nick, e.Text, e.Emote)) {
-				far.say(ctx, line)
-			}
-		}
-	}
-	go c.Run(ctx)
+	go func() { report(client.Event{}, c.Run(ctx)) }()
+	go relay(ctx, c, *room, far)
 	for ctx.Err() == nil {
 		if err := far.connect(ctx); err != nil && ctx.Err() == nil {
 			fmt.Fprintln(os.Stderr, "the connection to IRC has ended:", err)
@@ -55,5 +50,28 @@ func main() {
 		case <-ctx.Done():
 		case <-time.After(time.Second):
 		}
+	}
+}
+
+// relay says the messages of a room on IRC.
+func relay(ctx context.Context, c *client.Client, room string, far *link) {
+	own := ""
+	for e := range c.Events(ctx) {
+		switch {
+		case e.Event == "hello":
+			own = e.Owner
+			c.Send(client.Request{Do: "join", Room: room}, report)
+			c.Send(client.Request{Do: "offer"}, report)
+		case e.Event == "message" && strings.EqualFold(e.Room, room) && !e.Deleted && e.Owner != own:
+			for _, line := range toIRC(attributed(e.Nick, e.Text, e.Emote)) {
+				far.say(ctx, line)
+			}
+		}
+	}
+}
+
+func report(_ client.Event, err error) {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"moniker/sshfront/bot/examples/client"
+	"moniker/sshfront/bot/client"
 )
 
 func main() {
@@ -24,21 +24,32 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	c := &client.Client{SSH: os.Args[1:]}
-	c.First = func() {
-		c.Do(client.Request{Do: "offer", Commands: []client.Command{{
-			Name: "remind", Usage: "TIME TEXT", Help: "say TEXT here after TIME, such as 10m or 1h30m",
-		}}})
-	}
-	c.Told = func(e client.Event) {
+	config := client.OpenSSH(os.Args[1:]...)
+	config.Persist, config.Trouble = true, client.LogTo(os.Stderr)
+	c := client.New(config)
+	ended := make(chan error)
+	go func() { ended <- c.Run(ctx) }()
+	own := ""
+	for e := range c.Events(ctx) {
 		switch {
+		case e.Event == "hello":
+			own = e.Owner
+			c.Send(client.Request{Do: "offer", Commands: []client.Command{{
+				Name: "remind", Usage: "TIME TEXT", Help: "say TEXT here after TIME, such as 10m or 1h30m",
+			}}}, report)
 		case e.Event == "called":
 			remind(c, e)
-		case e.Event == "invited" && e.ToOwner == c.Owner:
-			c.Do(client.Request{Do: "join", Room: e.Room})
+		case e.Event == "invited" && e.ToOwner == own:
+			c.Send(client.Request{Do: "join", Room: e.Room}, report)
 		}
 	}
-	c.Run(ctx)
+	report(client.Event{}, <-ended)
+}
+
+func report(_ client.Event, err error) {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+	}
 }
 
 // remind answers a call of /remind, and keeps its promise.
@@ -48,7 +59,7 @@ func remind(c *client.Client, e client.Event) {
 		if e.Private {
 			r.To, r.ToOwner = e.Nick, e.Owner
 		}
-		c.Do(r)
+		c.Send(r, report)
 	}
 	span, text, _ := strings.Cut(strings.TrimSpace(e.Text), " ")
 	after, err := time.ParseDuration(span)

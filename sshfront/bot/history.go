@@ -1,0 +1,141 @@
+package bot
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"slices"
+	"strings"
+
+	"moniker/fsm/id"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/search"
+	"moniker/sshfront/record"
+)
+
+// The bounds of one answer with messages.
+const (
+	maxMessages = 200
+	maxPages    = 64 // of a backlog, each of which has bounded work
+)
+
+// bounds returns how many messages a request asks for, and the event at which its page begins.
+func bounds(j *job) (limit int, from id.Event, err error) {
+	if j.Limit < 0 || j.Limit > maxMessages {
+		return 0, from, bad("The field limit must be from 1 to %d.", maxMessages)
+	}
+	if (*record.ID)(&from).UnmarshalText([]byte(j.Page)) != nil {
+		return 0, from, bad("The field page must be the next of the answer before.")
+	}
+	return cmp.Or(j.Limit, search.PageHits), from, nil
+}
+
+func readHistory(j *job) (step, error) {
+	c, err := j.inReadable()
+	if err != nil {
+		return step{}, err
+	}
+	return readBacklog(j, func(r host.Range) *host.Backlog { return j.user.Client().Backlog(c.Place, r) })
+}
+
+func readMentions(j *job) (step, error) {
+	return readBacklog(j, func(r host.Range) *host.Backlog { return host.Mentions(j.user.Client(), r) })
+}
+
+// readBacklog answers with the newest or the oldest messages of a range. It reads one more than the limit, to
+// learn whether there is a next page.
+func readBacklog(j *job, open func(host.Range) *host.Backlog) (s step, err error) {
+	limit, from, err := bounds(j)
+	if err != nil {
+		return s, err
+	}
+	r := host.Range{After: id.Event(j.After), Before: cmp.Or(from, id.Event(j.Before)), Since: id.Wall(j.Since), Until: id.Wall(j.Until), Last: limit + 1}
+	if j.First {
+		r.After, r.Before, r.Last = cmp.Or(from, r.After), id.Event(j.Before), math.MaxInt
+	}
+	var all []chat.Said
+	b, more := open(r), false
+	for pages := 0; !b.Done() && !(j.First && more); pages++ {
+		if pages == maxPages {
+			s.found.Incomplete = true
+			break
+		}
+		page, _, err := b.Next()
+		if err != nil {
+			return s, notIn(j.place)
+		}
+		s.found.Missing, s.found.Incomplete = s.found.Missing || len(page.Gaps) > 0, s.found.Incomplete || page.Partial != nil
+		var cut bool
+		all, cut = fit(append(all, page.Messages...), limit, j.First)
+		more = more || cut
+	}
+	if s.found.Messages = describe(j.user.Client(), all).messages(all); more && j.First {
+		s.found.Next = record.ID(all[len(all)-1].ID).String()
+	} else if more {
+		s.found.Next = record.ID(all[0].ID).String()
+	}
+	return s, nil
+}
+
+// fit returns the newest or the oldest messages that an answer holds, and reports whether others are left out.
+func fit(all []chat.Said, limit int, oldest bool) (some []chat.Said, cut bool) {
+	n := 0
+	for size := 0; n < min(len(all), limit) && size < search.PageBytes; n++ {
+		if oldest {
+			size += len(all[n].Text)
+		} else {
+			size += len(all[len(all)-1-n].Text)
+		}
+	}
+	if oldest {
+		return all[:n], n < len(all)
+	}
+	return all[len(all)-n:], n < len(all)
+}
+
+// searchMessages answers with a page of /search, of one place or of all.
+func searchMessages(j *job) (s step, err error) {
+	limit, before, err := bounds(j)
+	if err != nil {
+		return s, err
+	}
+	client := j.user.Client()
+	q, err := search.Parse(j.Text, client.Now(), func(typed string) (string, error) {
+		in := job{host: j.host, user: j.user}
+		if in.Room = typed; strings.HasPrefix(typed, "@") {
+			in.Room, in.To = "", typed
+		}
+		c, err := in.inReadable()
+		return c.Place, err
+	})
+	if err != nil && !errors.As(err, new(refusal)) {
+		err = bad("%v", err)
+	}
+	if err == nil && j.namesPlace() {
+		var c chat.Call
+		c, err = j.inReadable()
+		q.Places = append(q.Places, c.Place)
+	}
+	if err != nil {
+		return s, err
+	}
+	finder := search.Finder{Reader: client.Past()}
+	page := finder.Find([]search.Query{q}, before, limit)
+	slices.Reverse(page.Hits)
+	found, missing := finder.Read(page.Hits)
+	var all []chat.Said
+	for _, m := range found {
+		all = append(all, chat.Said(m))
+	}
+	all, cut := fit(all, limit, false)
+	if cut {
+		page.Next = all[0].ID
+	}
+	s.found = listing{
+		Messages: describe(client, all).messages(all), Next: record.ID(page.Next).String(),
+		Missing: len(page.Cut) > 0, Incomplete: past.Page{Why: cmp.Or(page.Why, missing.Why)}.Partial(),
+	}
+	return s, nil
+}

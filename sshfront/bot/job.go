@@ -1,0 +1,159 @@
+package bot
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/room"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/words"
+)
+
+// job is a request that is being done, with what it may use. Its methods read the fields that requests share.
+type job struct {
+	input
+	host   *host.Host
+	user   *host.Attachment
+	memory *memory
+
+	phase phase
+	step  step
+	place string // that the request names
+	again bool   // it was proposed before, and may have been done
+	head  uint64 // a cursor of the feed
+}
+
+// refusal is why a request is not done.
+type refusal struct{ err, text string }
+
+// Error implements error.
+func (r refusal) Error() string { return r.text }
+
+// bad returns the refusal of a request that is wrong in itself.
+func bad(format string, args ...any) refusal {
+	return refusal{badRequest, fmt.Sprintf(format, args...)}
+}
+
+// notIn is the same for a room that is private and for one that does not exist.
+func notIn(room string) refusal {
+	return refusal{errorOf(fsm.NotInRoom), fmt.Sprintf(`You are not in %s. To join it: {"do":"join","room":"%[1]s"}`, room)}
+}
+
+// cost returns what the request counts as for the rate limit.
+func (j *job) cost() host.Cost {
+	switch {
+	case j.err != nil:
+		return host.Line
+	case j.Do == doCommand && chat.Parse(j.Text).Reads():
+		return host.Read
+	}
+	return kindOf(j.Do).cost
+}
+
+// inRoom returns the user as a caller in the room of the request.
+func (j *job) inRoom() (c chat.Call, err error) {
+	if j.Room == "" {
+		return c, bad("The field room is missing or empty.")
+	}
+	if j.place, err = chat.Room(j.Room); err != nil {
+		return c, bad("%v", err)
+	}
+	return j.user.Call(j.place), nil
+}
+
+// inPlace is inRoom for a request that may name a conversation instead.
+func (j *job) inPlace() (chat.Call, error) {
+	c, other := j.user.Call(""), id.Identity(j.ToOwner)
+	switch {
+	case j.Room != "" && j.To != "":
+		return c, bad("The fields room and to exclude each other.")
+	case j.Room != "":
+		return j.inRoom()
+	case j.To != "":
+		has, err := chat.OwnerFor(c, j.To)
+		if err != nil {
+			return c, refusal{errorOf(fsm.NoSuchName), err.Error()}
+		} else if other != "" && other != has.Owner {
+			return c, refusal{errorOf(fsm.NotTheirs), j.user.Texts().Refused(fsm.Answer{Code: fsm.NotTheirs})}
+		}
+		other, c.With = has.Owner, has.Display
+	case other == "":
+		return c, bad("The field room or to is missing.")
+	case !isOwner(other):
+		return c, bad("The field to_owner must be the owner of an event.")
+	}
+	if other == c.Who {
+		return c, bad("%s is you.", cmp.Or(c.With, c.Nick.Display))
+	}
+	j.place = room.Conversation(c.Who, other)
+	if c.Place = j.place; c.With == "" {
+		c.View(func(st *fsm.State) { c.With = chat.With(st, c.Place, c.Who) })
+	}
+	return c, nil
+}
+
+// inReadable is inPlace for a request that writes nothing. A name without an owner means its last one.
+func (j *job) inReadable() (chat.Call, error) {
+	c := j.user.Call("")
+	if former, is := chat.FormerConversation(c, "@"+strings.TrimPrefix(j.To, "@")); is && j.Room == "" && j.ToOwner == "" {
+		c.Place = former
+		return c, nil
+	}
+	c, err := j.inPlace()
+	if err != nil {
+		return c, err
+	}
+	may := false
+	if c.View(func(st *fsm.State) { may = j.user.Client().Reads(st, c.Place) }); !may {
+		return c, notIn(c.Place)
+	}
+	return c, nil
+}
+
+// namesPlace reports whether a request in which that is optional has a room or a conversation.
+func (j *job) namesPlace() bool { return j.Room != "" || j.To != "" || j.ToOwner != "" }
+
+// onUser is inRoom for a request about another user. A name means what it means in /kick.
+func (j *job) onUser() (c chat.Call, who id.Identity, err error) {
+	if c, err = j.inRoom(); err != nil {
+		return c, "", err
+	}
+	may := false
+	c.View(func(st *fsm.State) { may = st.Rooms().In(c.Place, c.Who) || st.Runs(c.Place, c.Who) })
+	switch who = id.Identity(j.Owner); {
+	case (j.Nick == "") == (who == ""):
+		return c, "", bad("One of the fields nick and owner is needed.")
+	case who != "" && !isOwner(who):
+		return c, "", bad("The field owner must be the owner of an event.")
+	case !may: // or the refusal of a name would show who is in the room
+		return c, "", notIn(c.Place)
+	case who != "":
+		return c, who, nil
+	}
+	who, _, why := chat.Person(c, j.Nick)
+	if why != "" {
+		return c, "", refusal{errorOf(fsm.NoSuchName), why}
+	}
+	return c, who, nil
+}
+
+func isOwner(who id.Identity) bool {
+	return room.Sound(who) && len(who) <= lease.MaxIdentity && (who.Guest() || strings.HasPrefix(string(who), "SHA256:"))
+}
+
+// shortText returns a topic or a reason as other users see it.
+func shortText(c chat.Call, typed string, maxBytes int) (string, error) {
+	text := strings.Join(strings.FieldsFunc(oneLine(typed), words.IsBlank), " ")
+	if len(text) > maxBytes {
+		return "", refusal{tooLong, fmt.Sprintf("The text has more than %d bytes.", maxBytes)}
+	}
+	if why := chat.CodeRefusal(c, text); why != "" {
+		return "", refusal{badRequest, why}
+	}
+	return text, nil
+}

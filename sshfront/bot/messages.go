@@ -1,0 +1,107 @@
+package bot
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/host"
+	"moniker/sshfront/plain"
+	"moniker/sshfront/record"
+	"moniker/sshfront/safe"
+)
+
+// messageText returns the text of a request as a terminal would show it.
+func messageText(j *job) (string, error) {
+	text := strings.Trim(safe.Text(plain.Text(j.Text)), "\n")
+	switch limit := j.host.TextLimit(); {
+	case strings.TrimSpace(text) == "":
+		return "", bad("The field text is missing, or has nothing to show.")
+	case strings.Count(text, "\n") >= host.MaxRows:
+		return "", refusal{tooLong, fmt.Sprintf("The text has more than %d lines.", host.MaxRows)}
+	case utf8.RuneCountInString(text) > limit:
+		return "", refusal{tooLong, j.user.Texts().Refused(fsm.Answer{Code: fsm.TooLong, Refusal: &fsm.Refusal{Limit: int64(limit)}})}
+	}
+	return text, nil
+}
+
+// say sends a message, even if it begins with a slash.
+func say(j *job) (step, error) {
+	text, err := messageText(j)
+	if err != nil {
+		return step{}, err
+	}
+	c, err := j.inPlace()
+	if err != nil {
+		return step{}, err
+	} else if j.Room == "" && c.With == "" {
+		return step{}, refusal{errorOf(fsm.NoSuchName), "That user has no name now."}
+	}
+	if c.Target.Pick = id.Event(j.ReplyTo); j.Verbatim {
+		c.Form = fsm.Verbatim
+	}
+	out := chat.Say(c, text, j.Emote)
+	if out.Refused {
+		return step{}, refusal{badRequest, out.Answer}
+	}
+	if j.message == nil { // it is sent again under the same id
+		older := strings.Trim(strings.ReplaceAll(safe.Text(j.Text), "\t", "    "), "\n")
+		j.message = &message{c.Who, j.ID.text, cmp.Or(c.Room, strings.ToLower(j.To), j.ToOwner), c.Place, text, j.Emote, older, id.Event(j.ReplyTo)}
+		j.line = j.message.line(j.user.Client().Past())
+	}
+	return step{propose: out.Propose, note: out.Done}, nil
+}
+
+// onMessage returns the user as a caller in the place of the message that a request is about.
+func onMessage(j *job) (chat.Call, id.Event, error) {
+	if j.Of == (record.ID{}) {
+		return chat.Call{}, id.Event{}, bad("The field of is missing. It is the id of a message.")
+	}
+	c, err := j.inReadable()
+	return c, id.Event(j.Of), err
+}
+
+func edit(j *job) (step, error) {
+	c, of, err := onMessage(j)
+	if err != nil {
+		return step{}, err
+	}
+	text, err := messageText(j)
+	if err != nil {
+		return step{}, err
+	}
+	if why := chat.CodeRefusal(c, text); why != "" {
+		return step{}, refusal{badRequest, why}
+	}
+	return step{propose: fsm.Amend{Place: c.Place, Of: of, Text: text}.By}, nil
+}
+
+func deleteMessage(j *job) (step, error) {
+	c, of, err := onMessage(j)
+	if err != nil {
+		return step{}, err
+	}
+	s := step{propose: fsm.Amend{Place: c.Place, Of: of}.By, already: fsm.NotThere}
+	if row, _ := j.user.Client().Past().Find(c.Place, of); !row.Deleted() {
+		s.propose = chat.Delete(c, chat.Said{Place: c.Place, Message: row.Message}).Propose
+	}
+	return s, nil
+}
+
+func react(on bool) func(*job) (step, error) {
+	return func(j *job) (step, error) {
+		c, of, err := onMessage(j)
+		if err != nil {
+			return step{}, err
+		}
+		text, why := chat.Reaction(c, strings.TrimSpace(j.Text))
+		if why != "" {
+			return step{}, refusal{badRequest, why}
+		}
+		return step{propose: fsm.React{Place: c.Place, Of: of, Text: text, On: on}.By}, nil
+	}
+}

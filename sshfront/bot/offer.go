@@ -1,0 +1,35 @@
+package bot
+
+import (
+	"strings"
+
+	"moniker/fsm"
+	"moniker/fsm/bot"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/plain"
+	"moniker/sshfront/safe"
+)
+
+// offer marks the bot as one, with the slash commands that it offers.
+func offer(r *job) (step, error) {
+	c := fsm.SetBot{Bot: r.Bot == nil || *r.Bot}
+	for _, one := range r.Commands {
+		o := bot.Command{Name: one.Name, Usage: oneLine(one.Usage), Help: oneLine(one.Help)}
+		switch why := chat.OfferRefusal(o.Name); {
+		case o.Name == "":
+			return step{}, refusal{badRequest, "The field name of a command is missing."}
+		case why != "":
+			return step{}, refusal{badRequest, why}
+		case len(o.Usage) > bot.MaxUsage || len(o.Help) > bot.MaxHelp:
+			return step{}, refusal{tooLong, "The usage of a command has at most 160 bytes, and its help 480."}
+		}
+		c.Commands = append(c.Commands, o)
+	}
+	if !bot.Whole(c.Commands) || !c.Bot && len(c.Commands) > 0 {
+		return step{}, refusal{badRequest, "A bot offers at most 16 commands. Their names differ, and have up to 24 of a-z, 0-9 and -, a letter first."}
+	}
+	return step{propose: c.By}, nil
+}
+
+// oneLine returns a topic, a reason or the help of a command as users see it.
+func oneLine(text string) string { return strings.TrimSpace(safe.Line(plain.Text(text))) }

@@ -1,0 +1,98 @@
+package bot
+
+import (
+	"sync/atomic"
+
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/id"
+	"moniker/fsm/room"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/past"
+	"moniker/sshfront/record"
+)
+
+// positions is how far the user has read each place, as far as the bot knows. The state learns of the bot's own
+// positions only with the next renewal.
+type positions struct {
+	known map[string]id.Event // nil until the bot's first read request, so that other bots pay nothing
+	moved atomic.Bool         // the user may have read further elsewhere
+}
+
+// of returns the position that the bot has reported for a place, or zero.
+func (p *positions) of(place string) id.Event { return p.known[place] }
+
+// update takes the positions of the state, and returns the places in which they are later.
+func (p *positions) update(c *host.Client) (later []string) {
+	c.Past().View(func(st *fsm.State) {
+		for _, place := range st.Rooms().Reads(c.Identity()) {
+			if at := st.Rooms().ReadAt(room.Participant{Place: place, Who: c.Identity()}); at.After(p.known[place]) {
+				p.known[place], later = at, append(later, place)
+			}
+		}
+	})
+	return later
+}
+
+// news returns the event read, if the user has read further elsewhere.
+func (p *positions) news(c *host.Client) []any {
+	if p.known == nil || !p.moved.Swap(false) {
+		return nil
+	}
+	var found listing
+	for _, name := range p.update(c) {
+		found.Positions = append(found.Positions, positionOf(c, name, p.known[name]))
+	}
+	if found.Positions == nil {
+		return nil
+	}
+	return []any{answer{Event: read, listing: found}}
+}
+
+// position is how far a room or a conversation is read.
+type position struct {
+	Room    string      `json:"room,omitempty"`
+	To      string      `json:"to,omitempty"`
+	ToOwner id.Identity `json:"to_owner,omitempty"`
+	Read    record.ID   `json:"read,omitzero"`
+	Micros  int64       `json:"time_us,omitempty"` // of the last message that is read
+}
+
+func positionOf(c *host.Client, place string, at id.Event) position {
+	p := position{Room: place, Read: record.ID(at)}
+	if other, private := chat.Partner(place, c.Identity()); private {
+		c.Past().View(func(st *fsm.State) { p.Room, p.To, p.ToOwner = "", chat.With(st, place, c.Identity()), other })
+	}
+	if last := c.Past().Collect(archival.Query{Spans: past.In(place), Before: past.Next(at), Limit: 1}); len(last.Rows) > 0 {
+		p.Micros = int64(last.Rows[0].Wall)
+	}
+	return p
+}
+
+// markRead moves the position of a place forward, if the request has one, and answers with it.
+func markRead(j *job) (s step, err error) {
+	c, err := j.inReadable()
+	if err != nil {
+		return s, err
+	}
+	p, client, at := &j.memory.positions, j.user.Client(), id.Event(j.Of)
+	if p.known == nil {
+		p.known = map[string]id.Event{}
+		p.update(client)
+	}
+	var advances, happened bool
+	c.View(func(st *fsm.State) {
+		advances, happened = st.Advances(c.Who, fsm.Position{Place: c.Place, At: at}), at.Index <= st.Applied()
+	})
+	if !happened {
+		return s, bad("There is no event %s yet.", record.ID(at))
+	}
+	if advances {
+		j.user.Seat().Read(c.Place, at)
+		p.known[c.Place] = past.Later(p.known[c.Place], at)
+	}
+	c.View(func(st *fsm.State) { at = st.Rooms().ReadAt(room.Participant{Place: c.Place, Who: c.Who}) })
+	s.found.Positions = []position{positionOf(client, c.Place, past.Later(at, p.of(c.Place)))}
+	return s, nil
+}
