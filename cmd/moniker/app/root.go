@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"moniker/cmd/moniker/bridge"
 	"moniker/cmd/moniker/chat"
 	"moniker/cmd/moniker/cli"
 	"moniker/sshfront/amount"
@@ -47,7 +48,8 @@ func Tree() *cobra.Command { return tree(Streams{}, io.Discard, new(int)) }
 // tree returns the root command. What the commands print goes to out, and admin and serve set exit.
 func tree(s Streams, out io.Writer, exit *int) *cobra.Command {
 	root := cli.Group("moniker", "a chat server over SSH in which every name has exactly one owner",
-		chat.Command(s.In, s.Out, exit), demoCommand(s), serveCommand(s, exit), adminCommand(s, exit), restoreCommand(s), recoverCommand(s), versionCommand(out))
+		chat.Command(s.In, s.Out, exit), bridge.IRC(s.In, s.Out, s.Err), bridge.Webhook(s.In, s.Out, s.Err),
+		demoCommand(s), serveCommand(s, exit), adminCommand(s, exit), restoreCommand(s), recoverCommand(s), versionCommand(out))
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.Version = versionLine()
 	root.SetVersionTemplate("{{.Version}}\n")

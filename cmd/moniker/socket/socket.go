@@ -87,7 +87,7 @@ func Listen(f *folder.Folder) (net.Listener, error) {
 		path = filepath.Join(away, folder.SocketName)
 	}
 	os.Remove(path) // a process that was killed may have left it
-	l, err := listen(path)
+	l, err := ListenPrivate(path)
 	if err == nil {
 		err = f.Write(folder.SocketFile, []byte(path+"\n"))
 	}
@@ -116,9 +116,9 @@ func shortFolder() (string, error) {
 	return "", errors.New("no temporary folder with a short path")
 }
 
-// listen creates the socket with mode 0600. Systems that ignore the mode before the socket is
+// ListenPrivate creates a socket with mode 0600. Systems that ignore the mode before the socket is
 // bound get it right after that.
-func listen(path string) (net.Listener, error) {
+func ListenPrivate(path string) (net.Listener, error) {
 	config := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
 		return raw.Control(func(fd uintptr) { setPrivate(fd) })
 	}}

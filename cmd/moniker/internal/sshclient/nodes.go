@@ -76,6 +76,9 @@ func (n *Nodes) Names() []string {
 	return names
 }
 
+// User returns the name that the command line has given, or "".
+func (n *Nodes) User() string { return n.hosts[0].target.user }
+
 // Destination returns the arguments with which ssh reaches the first node.
 func (n *Nodes) Destination() string {
 	h := n.hosts[0]

@@ -1,0 +1,47 @@
+// Package bridge has the commands that translate another protocol to moniker-json: `moniker irc` and `moniker
+// webhook`. They run on the user's machine under the user's key, and every rule stays in the cluster. This package
+// has their command lines and what they share. Packages internal/irc and internal/webhook have the protocols.
+package bridge
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+
+	"moniker/cmd/moniker/chat"
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/sshclient"
+	"moniker/sshfront/bot/client"
+)
+
+// connect logs in once, so that the user is asked what there is to ask, and returns how clients reach the nodes.
+// The caller calls wait when all its clients have stopped.
+func connect(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, errs io.Writer) (_ client.Config, wait func(), _ error) {
+	d, err := chat.FirstLogin(ctx, nodes, in, errs)
+	if err != nil {
+		return client.Config{}, nil, err
+	}
+	return client.Config{
+		Nodes: func() []string { return slices.Concat(nodes.Names(), d.Learned()) },
+		Dial: func(ctx context.Context, node string) (io.ReadWriteCloser, error) {
+			conn, err := d.Dial(ctx, node)
+			if err != nil {
+				return nil, err
+			}
+			return client.Open(conn)
+		},
+	}, d.Wait, nil
+}
+
+// explain returns an error of client.Client.Run for the user.
+func explain(err error) error {
+	var bye *client.Error
+	switch {
+	case err == nil:
+		return nil
+	case errors.As(err, &bye) && error(bye) == err:
+		return cli.Failf("", "%s", bye.Text)
+	}
+	return &cli.Error{Exit: cli.NoLeader, What: "No node lets you in.", Do: err.Error()}
+}
