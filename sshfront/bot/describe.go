@@ -19,6 +19,7 @@ type event struct {
 
 	Online bool     `json:"online,omitempty"` // the user who came, left or was renamed is connected
 	Rooms  []string `json:"rooms,omitempty"`  // of the reader, which show that the user came, left or was renamed
+	Runs   []string `json:"runs,omitempty"`   // those of them that the user is an operator of
 }
 
 // describer describes the events or messages of one page for their reader.
@@ -56,6 +57,11 @@ func (d *describer) event(e *turn.Event) (event, bool) {
 				if d.client.Reads(st, room) && host.Announces(st, room, r.Owner) {
 					out.Rooms = append(out.Rooms, room)
 				}
+			}
+		}
+		for _, room := range out.Rooms {
+			if st.Runs(room, r.Owner) {
+				out.Runs = append(out.Runs, room)
 			}
 		}
 	})

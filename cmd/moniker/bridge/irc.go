@@ -1,10 +1,146 @@
 package bridge
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"io"
+	"io/fs"
+	"net"
+	"os"
+	"syscall"
 
 	"github.com/spf13/cobra"
+
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/irc"
+	"moniker/cmd/moniker/internal/sshclient"
+	"moniker/cmd/moniker/socket"
 )
 
-// IRC returns the command.
-func IRC(in io.Reader, out, errs io.Writer) *cobra.Command { return &cobra.Command{Use: "irc"} }
+// ircOptions are the options of moniker irc.
+type ircOptions struct {
+	ssh                          sshclient.Options
+	listen, socket, passwordFile string
+	stdio                        bool
+}
+
+// IRC returns the command moniker irc.
+func IRC(in io.Reader, out, errs io.Writer) *cobra.Command {
+	var o ircOptions
+	cmd := cli.Command("irc USER@HOST,HOST,...", "chat with an IRC client, under your SSH key", func(cmd *cobra.Command, args []string) error {
+		if err := o.check(cmd); err != nil {
+			return err
+		}
+		nodes, err := sshclient.Find(args[0], o.ssh)
+		if err != nil {
+			return err
+		}
+		srv := &irc.Server{}
+		if o.stdio {
+			return serveStdio(cmd.Context(), srv, nodes, in, out, errs)
+		}
+		return o.serve(cmd.Context(), srv, nodes, in, errs)
+	})
+	cmd.Long = "Run an IRC server for you alone, on this machine. Your IRC client stays connected while nodes die.\n" +
+		"Nodes, keys and known_hosts are as for moniker chat. Without USER@, your name is the nick of the\n" +
+		"IRC client. On a TCP port the client needs a password, which is made at the first start.\n\n" +
+		"  moniker irc alice@chat1,chat2,chat3\n" +
+		"  moniker irc --socket ~/.moniker-irc alice@chat1"
+	flags := cmd.Flags()
+	flags.StringVar(&o.listen, "listen", "127.0.0.1:6667", "loopback address and port to listen on")
+	cli.PathVar(flags, &o.passwordFile, "password-file", "file with the password; default: moniker/irc-password in your configuration folder")
+	cli.PathVar(flags, &o.socket, "socket", "listen on a Unix socket that only you can use, without a password")
+	flags.BoolVar(&o.stdio, "stdio", false, "serve one client on standard input and output, without a password")
+	o.ssh.AddFlags(flags)
+	return cmd
+}
+
+// check refuses options that exclude each other, and an address that other machines can reach.
+func (o *ircOptions) check(cmd *cobra.Command) error {
+	tcp := cmd.Flags().Changed("listen") || o.passwordFile != ""
+	if o.stdio && o.socket != "" || tcp && (o.stdio || o.socket != "") {
+		return cli.UsageErrorf(cmd, "--stdio, --socket, and --listen with --password-file exclude each other.")
+	}
+	if _, err := net.LookupPort("tcp", o.listen); err == nil { // a port alone
+		o.listen = "127.0.0.1:" + o.listen
+	}
+	if a, err := net.ResolveTCPAddr("tcp", o.listen); err != nil || !a.IP.IsLoopback() {
+		return &cli.Error{
+			Exit: cli.Usage, What: fmt.Sprintf("--listen takes a loopback address such as 127.0.0.1:6667, and not %s.", o.listen),
+			Do: "IRC is not encrypted here. Run moniker irc on the machine of your IRC client, or forward the port with ssh -L.",
+		}
+	}
+	return nil
+}
+
+func (o *ircOptions) serve(ctx context.Context, srv *irc.Server, nodes *sshclient.Nodes, in io.Reader, errs io.Writer) (err error) {
+	var l net.Listener
+	where := cli.Path(o.socket) + "."
+	if o.socket != "" {
+		l, err = listenOnSocket(o.socket)
+	} else if srv.Password, o.passwordFile, err = secretIn(o.passwordFile, "irc-password"); err == nil {
+		if l, err = net.Listen("tcp", o.listen); err != nil {
+			return cli.Failf("--listen names another port.", "cannot listen on %s: %v.", o.listen, cause(err))
+		}
+		where = fmt.Sprintf("%s, without TLS. The password is in %s", l.Addr(), cli.Path(o.passwordFile))
+	}
+	if err != nil {
+		return err
+	}
+	defer l.Close()
+	var wait func()
+	if srv.Cluster, wait, err = connect(ctx, nodes, in, errs); err != nil {
+		return err
+	}
+	defer wait()
+	srv.Cluster.Nick = nodes.User()
+	fmt.Fprintln(errs, "Connect your IRC client to", where)
+	srv.Serve(ctx, l)
+	return nil
+}
+
+// listenOnSocket replaces a socket that a killed process has left, and no other file.
+func listenOnSocket(path string) (net.Listener, error) {
+	if info, err := os.Lstat(path); err == nil && info.Mode().Type() == fs.ModeSocket {
+		if conn, err := net.Dial("unix", path); err == nil {
+			conn.Close()
+		} else if errors.Is(err, syscall.ECONNREFUSED) {
+			os.Remove(path)
+		}
+	}
+	l, err := socket.ListenPrivate(path)
+	if errors.Is(err, syscall.EINVAL) {
+		return nil, cli.Failf("", "%s is too long for the path of a socket.", cli.Path(path))
+	} else if err != nil {
+		return nil, cli.Failf("", "cannot listen on %s: %v.", cli.Path(path), cause(err))
+	}
+	return l, nil
+}
+
+// cause returns an error of the network without its operation and address.
+func cause(err error) error {
+	var errno syscall.Errno
+	if errors.As(err, &errno) {
+		return errno
+	}
+	return err
+}
+
+func serveStdio(ctx context.Context, srv *irc.Server, nodes *sshclient.Nodes, in io.Reader, out, errs io.Writer) (err error) {
+	var wait func()
+	if srv.Cluster, wait, err = connect(ctx, nodes, nil, errs); err != nil { // the input is the client's
+		return err
+	}
+	defer wait()
+	srv.Cluster.Nick = nodes.User()
+	r, w := io.Pipe()
+	go func() { // it may end only with the process, because nothing interrupts Read on standard input
+		_, err := io.Copy(w, in)
+		w.CloseWithError(err)
+	}()
+	return explain(srv.ServeConn(ctx, struct {
+		io.ReadCloser
+		io.Writer
+	}{r, out}))
+}

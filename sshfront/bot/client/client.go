@@ -193,6 +193,13 @@ func (c *Client) Poll() (e Event, err error) {
 	return e, ErrNoEvent
 }
 
+// Waiting returns how many events Poll has now.
+func (c *Client) Waiting() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.events)
+}
+
 // Ready has a value when it is time to call Poll again after ErrNoEvent. It is for a program that waits for other
 // things, too.
 func (c *Client) Ready() <-chan struct{} { return c.ready }

@@ -82,6 +82,7 @@ type Event struct {
 	ForMS   int64    `json:"for_ms"`
 	Online  bool     `json:"online"`
 	Rooms   []string `json:"rooms"`
+	Runs    []string `json:"runs"`
 	After   string   `json:"after"`
 
 	// Of hello.

@@ -1,0 +1,215 @@
+package irc
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ergochat/irc-go/ircmsg"
+
+	"moniker/sshfront/bot/client"
+)
+
+// placeOf returns a room. Its Room is "" if the user knows of no such room.
+func placeOf(s *session, room string) client.Place {
+	if found, _ := s.cluster.Do(s.ctx, client.Request{Do: "rooms", Room: room}); len(found.Places) > 0 && isChannel(room) {
+		return found.Places[0]
+	}
+	return client.Place{}
+}
+
+func exists(s *session, room string) bool { return placeOf(s, room).Room != "" }
+
+// matchChannels puts the client into exactly the user's rooms, with fresh lists. It returns all rooms.
+func matchChannels(s *session) []client.Place {
+	found, err := s.cluster.All(s.ctx, client.Request{Do: "rooms"})
+	if err != nil {
+		return nil
+	}
+	for _, channel := range slices.Sorted(maps.Keys(s.roster.channels)) {
+		if !slices.ContainsFunc(found.Places, func(p client.Place) bool { return p.Joined && p.Room == channel }) {
+			s.send(from(s.self(), "PART", channel))
+			s.roster.drop(channel)
+		}
+	}
+	for _, p := range found.Places {
+		if p.Joined && s.roster.channels[p.Room] == nil {
+			enter(s, from(s.self(), "JOIN", p.Room), p)
+		} else if p.Joined {
+			matchMembers(s, p.Room)
+		}
+	}
+	return found.Places
+}
+
+// matchMembers sends the joins and leaves that make the client's list of a channel right.
+func matchMembers(s *session, channel string) {
+	found, err := s.cluster.All(s.ctx, client.Request{Do: "members", Room: channel})
+	gone := maps.Clone(s.roster.channels[channel])
+	for _, u := range found.Users {
+		delete(gone, u.Owner)
+		e := client.Event{Event: "connected", Nick: u.Nick, Owner: u.Owner, Online: true, Rooms: []string{channel}}
+		if u.Operator {
+			e.Runs = e.Rooms
+		}
+		showArrival(s, e)
+	}
+	for _, owner := range slices.Sorted(maps.Keys(gone)) {
+		if err == nil && owner != s.owner {
+			showLeave(s, client.Event{Room: channel, Owner: owner})
+		}
+	}
+}
+
+// enter shows the client that it is in a channel.
+func enter(s *session, joined ircmsg.Message, p client.Place) {
+	channel := joined.Params[0]
+	s.send(joined)
+	s.roster.channels[channel] = map[string]bool{}
+	if p.Topic != "" {
+		showTopic(s, p)
+	}
+	if s.caps[capMarker] {
+		s.markers.show(s, channel)
+	}
+	listNames(s, channel, p.Private)
+}
+
+// listNames sends the connected members of a channel, which replace those that the client knows.
+func listNames(s *session, channel string, private bool) {
+	if s.roster.channels[channel] == nil {
+		s.reply("366", channel, "End of /NAMES list")
+		return
+	}
+	found, _ := s.cluster.All(s.ctx, client.Request{Do: "members", Room: channel})
+	users := append(found.Users, client.User{Nick: s.name, Owner: s.owner})
+	listed, kind, row := map[string]bool{}, "=", ""
+	if private {
+		kind = "@"
+	}
+	for _, u := range users {
+		if listed[u.Owner] {
+			continue
+		}
+		listed[u.Owner] = true
+		evict(s, client.Event{}, u.Nick, u.Owner)
+		s.roster.add(channel, u.Owner, u.Nick, u.Operator)
+		entry := listedAs(s, u.Owner)
+		if !s.caps[capHosts] {
+			entry = nickIn(entry)
+		}
+		if u.Operator {
+			entry = "@" + entry
+		}
+		if row != "" && len(":"+serverName+" 353 "+s.nick()+" = "+channel+" :"+row+entry+"\r\n") > maxBody {
+			s.reply("353", kind, channel, strings.TrimSpace(row))
+			row = ""
+		}
+		row += entry + " "
+	}
+	s.reply("353", kind, channel, strings.TrimSpace(row))
+	s.reply("366", channel, "End of /NAMES list")
+	for owner := range s.roster.channels[channel] {
+		if !listed[owner] {
+			s.roster.remove(channel, owner)
+		}
+	}
+}
+
+func showTopic(s *session, p client.Place) {
+	s.reply("332", p.Room, p.Topic)
+	s.reply("333", p.Room, cmp.Or(toNick(p.TopicNick), serverName), number(p.TopicTime.Unix()))
+}
+
+// eachChannel calls f for the channels of a list, and answers for other words.
+func eachChannel(s *session, list string, f func(channel string)) {
+	for channel := range strings.SplitSeq(list, ",") {
+		if isChannel(channel) {
+			f(channel)
+		} else {
+			s.reply("403", channel, "No such channel. The name of one begins with #.")
+		}
+	}
+}
+
+func join(s *session, l line) {
+	if l.param(0) == "0" {
+		for _, channel := range slices.Sorted(maps.Keys(s.roster.channels)) {
+			s.change(l, client.Request{Do: "leave", Room: channel})
+		}
+		return
+	}
+	eachChannel(s, l.param(0), func(channel string) {
+		if s.roster.channels[fold(channel)] == nil { // a client joins all its channels again at each start
+			s.change(l, client.Request{Do: "join", Room: channel})
+		}
+	})
+}
+
+func part(s *session, l line) {
+	eachChannel(s, l.param(0), func(channel string) {
+		r := client.Request{Do: "leave", Room: channel}
+		if answer, ok := s.change(l, r); ok && answer.ID == "" {
+			refused(s, l, r, &client.Error{Code: "not in room"})
+		}
+	})
+}
+
+func topic(s *session, l line) {
+	if len(l.Params) > 1 {
+		text, _, _ := toText(l.param(1))
+		eachChannel(s, l.param(0), func(channel string) { s.change(l, client.Request{Do: "topic", Room: channel, Text: text}) })
+		return
+	}
+	switch p := placeOf(s, l.param(0)); {
+	case p.Room == "":
+		s.reply("403", l.param(0), "No such channel")
+	case p.Topic == "":
+		s.reply("331", p.Room, "No topic is set")
+	default:
+		showTopic(s, p)
+	}
+}
+
+func names(s *session, l line) {
+	for channel := range strings.SplitSeq(l.param(0), ",") {
+		p := placeOf(s, channel)
+		listNames(s, cmp.Or(p.Room, channel), p.Private)
+	}
+}
+
+func list(s *session, l line) {
+	found, _ := s.cluster.All(s.ctx, client.Request{Do: "rooms"})
+	wanted := strings.Split(cmp.Or(l.param(0), "*"), ",")
+	s.reply("321", "Channel", "Users  Name")
+	for _, p := range found.Places {
+		if slices.ContainsFunc(wanted, func(mask string) bool { return matches(mask, p.Room) }) {
+			s.reply("322", p.Room, number(p.Connected), p.Topic)
+		}
+	}
+	s.reply("323", "End of /LIST")
+}
+
+func invite(s *session, l line) {
+	eachChannel(s, l.param(1), func(channel string) {
+		if _, ok := s.ask(l, client.Request{Do: "invite", Room: channel, Nick: toName(l.param(0))}); ok {
+			s.reply("341", l.param(0), channel)
+		}
+	})
+}
+
+// kick takes one channel, or one for each user.
+func kick(s *session, l line) {
+	channels, users := strings.Split(l.param(0), ","), strings.Split(l.param(1), ",")
+	if len(channels) > 1 && len(channels) != len(users) {
+		s.reply("461", "KICK", "Name one channel, or one for each user")
+		return
+	}
+	reason, _, _ := toText(l.param(2))
+	for i, user := range users {
+		eachChannel(s, channels[min(i, len(channels)-1)], func(channel string) {
+			s.change(l, client.Request{Do: "kick", Room: channel, Nick: toName(user), Reason: reason})
+		})
+	}
+}

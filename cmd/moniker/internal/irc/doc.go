@@ -1,0 +1,28 @@
+// Package irc is an IRC server for one user. Each connection is a session of that user in the cluster, through
+// package client. The package translates, and decides nothing that a node decides.
+//
+// # What it guarantees
+//
+//   - One goroutine handles the lines of a connection and the events of its session in turn. So answers have the
+//     order of the commands, and the bridge knows the id of a message that it has sent before it sees its event.
+//   - A text never becomes a command. Every line passes encode, and every message passes pieces.
+//   - Different names stay different in both directions, and a private message never goes to a later owner of a name.
+//
+// It follows https://modern.ircdocs.horse and https://ircv3.net/irc.
+//
+// # Files
+//
+//	server.go    accepts connections
+//	wire.go      reads and writes lines
+//	register.go  capabilities, the password, and the login
+//	session.go   the loop, and the table of commands
+//	response.go  tags, batches and labels, and the numerics of refusals
+//	outage.go    shows that no node serves
+//	names.go     names, hosts and texts in both directions
+//	roster.go    who the client believes to be in which channel
+//	events.go    events become lines
+//	messages.go  messages in both directions
+//	channels.go  JOIN, PART, TOPIC, NAMES, LIST, INVITE, KICK; modes.go has MODE
+//	users.go     NICK, AWAY, WHO, WHOIS, ISON, and moniker's own slash commands
+//	history.go   CHATHISTORY, and what was unread at the login; markers.go has read positions
+package irc

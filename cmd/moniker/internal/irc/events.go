@@ -1,0 +1,244 @@
+package irc
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ergochat/irc-go/ircmsg"
+
+	"moniker/sshfront/bot/client"
+	"moniker/sshfront/record"
+)
+
+// show sends the lines for an event, if IRC has any.
+func show(s *session, e client.Event) {
+	switch e.Event {
+	case record.Message:
+		showNew(s, e)
+	case record.Edited:
+		e.Text, e.ReplyTo = e.Text+" (edited)", e.Of
+		showMessage(s, e)
+	case record.Deleted:
+		showDeletion(s, e)
+	case record.Reacted, record.Unreacted:
+		showReaction(s, e)
+	case record.Joined, record.Connected:
+		showArrival(s, e)
+	case record.Left:
+		showLeave(s, e)
+	case record.Disconnected:
+		if !e.Online && e.Owner != s.owner {
+			showQuit(s, e, e.Owner, e.Why)
+		}
+	case record.Renamed:
+		showRename(s, e)
+	case record.Topic:
+		s.send(about(e, actor(s, e), "TOPIC", e.Room, e.Text))
+	case record.Invited:
+		if e.ToOwner == s.owner {
+			s.send(about(e, actor(s, e), "INVITE", s.nick(), e.Room))
+		}
+	case record.RoomGiven, record.RoomTaken:
+		showOperator(s, e)
+	case "hello", "named":
+		if s.node = cmp.Or(e.Node, s.node); e.Nick != s.name {
+			evict(s, e, e.Nick, s.owner)
+			s.send(from(s.self(), "NICK", toNick(e.Nick)))
+			s.name = e.Nick
+		}
+	case "read":
+		for _, p := range e.Positions {
+			s.markers.moved(s, p)
+		}
+	case record.Skipped:
+		showGap(s, e)
+	default:
+		if change := modeOf(e.Event); change != "" {
+			s.send(about(e, actor(s, e), "MODE", e.Room, change))
+		} else if text := describe(s, e); text != "" {
+			s.notice(e.Room, text)
+		}
+	}
+}
+
+// about returns a line with the time and the id of an event.
+func about(e client.Event, source, command string, params ...string) ircmsg.Message {
+	m := from(source, command, params...)
+	if e.ID != "" {
+		m.UpdateTags(map[string]string{"time": stamp(e.At()), "msgid": e.ID})
+	}
+	return m
+}
+
+// sourceOf returns a user as the source of a line. If the client knows the name as another user's, the key follows it.
+func sourceOf(s *session, name, owner string) string {
+	switch listed := s.roster.owners[fold(name)]; {
+	case owner == s.owner:
+		return s.self()
+	case name == "":
+		return serverName
+	case fold(name) == fold(s.name), listed != "" && listed != owner && listed != s.owner:
+		name += "[" + strings.NewReplacer("+", "-", "/", "_").Replace(hostOf(owner)) + "]"
+	}
+	return maskOf(name, owner)
+}
+
+// listedAs returns a user of the roster as the client knows them.
+func listedAs(s *session, owner string) string {
+	if owner == s.owner {
+		return s.self()
+	}
+	return maskOf(s.roster.names[owner], owner)
+}
+
+func nickIn(source string) string {
+	nick, _, _ := strings.Cut(source, "!")
+	return nick
+}
+
+// actor returns who has caused an event.
+func actor(s *session, e client.Event) string {
+	if e.By != "" || e.ByNick != "" {
+		return sourceOf(s, e.ByNick, e.By)
+	}
+	return sourceOf(s, e.Nick, e.Owner)
+}
+
+// evict takes a user off the lists whose name has another owner now. The node announces no logout in some rooms.
+func evict(s *session, e client.Event, name, owner string) {
+	if was := s.roster.owners[fold(name)]; was != "" && was != owner && was != s.owner {
+		showQuit(s, e, was, "the name has another owner now")
+	}
+}
+
+func showArrival(s *session, e client.Event) {
+	if e.Owner == s.owner {
+		if e.Event == record.Joined && s.roster.channels[e.Room] == nil {
+			enter(s, about(e, s.self(), "JOIN", e.Room), placeOf(s, e.Room))
+		}
+		return
+	}
+	evict(s, e, e.Nick, e.Owner)
+	for _, channel := range e.Rooms {
+		if e.Online && s.roster.channels[channel] != nil && !s.roster.has(channel, e.Owner) && fold(e.Nick) != fold(s.name) {
+			s.roster.add(channel, e.Owner, e.Nick, false)
+			s.send(about(e, listedAs(s, e.Owner), "JOIN", channel))
+			if slices.Contains(e.Runs, channel) {
+				showOperator(s, client.Event{Event: record.RoomGiven, Room: channel, Owner: e.Owner})
+			}
+		}
+	}
+}
+
+func showLeave(s *session, e client.Event) {
+	listed := s.roster.has(e.Room, e.Owner)
+	reason := e.Reason
+	if e.Why != "put out" {
+		reason = strings.TrimSuffix(e.Why+": "+reason, ": ")
+	}
+	switch by := sourceOf(s, e.ByNick, e.By); {
+	case !listed && e.Why != "" && e.Owner != s.owner:
+		s.notice(e.Room, toNick(e.Nick)+" was removed from "+e.Room+because(e))
+	case !listed:
+	case e.Why == "":
+		s.send(about(e, listedAs(s, e.Owner), "PART", e.Room))
+	default:
+		s.send(about(e, by, "KICK", e.Room, nickIn(listedAs(s, e.Owner)), cmp.Or(reason, nickIn(by))))
+	}
+	if e.Owner == s.owner {
+		s.roster.drop(e.Room)
+	} else {
+		s.roster.remove(e.Room, e.Owner)
+	}
+}
+
+func showQuit(s *session, e client.Event, owner, why string) {
+	if s.roster.names[owner] != "" {
+		s.send(about(e, listedAs(s, owner), "QUIT", strings.Replace(why, "/quit", "Quit", 1)))
+		s.roster.remove("", owner)
+	}
+}
+
+func showRename(s *session, e client.Event) {
+	listed, partner := s.roster.names[e.Owner], s.roster.partners[fold(e.Old)] == e.Owner
+	if e.Owner == s.owner || listed == e.Nick || !partner && (listed == "" || len(e.Rooms) == 0) {
+		return
+	}
+	evict(s, e, e.Nick, e.Owner)
+	s.send(about(e, sourceOf(s, cmp.Or(listed, e.Old), e.Owner), "NICK", toNick(e.Nick)))
+	if listed != "" {
+		s.roster.rename(e.Owner, e.Nick)
+	}
+	if partner {
+		meet(s, e.Nick, e.Owner)
+	}
+}
+
+func showOperator(s *session, e client.Event) {
+	is, change := e.Event == record.RoomGiven, "-o"
+	if !s.roster.has(e.Room, e.Owner) || s.roster.channels[e.Room][e.Owner] == is {
+		return
+	}
+	if s.roster.channels[e.Room][e.Owner] = is; is {
+		change = "+o"
+	}
+	s.send(about(e, sourceOf(s, e.ByNick, e.By), "MODE", e.Room, change, nickIn(listedAs(s, e.Owner))))
+}
+
+// showGap follows lost events. Messages come all the same, but channels and their lists may have changed.
+func showGap(s *session, e client.Event) {
+	matchChannels(s)
+	if e.Incomplete {
+		s.notice("", "Messages may be missing here, because no node can read the older ones now.")
+	}
+	for _, p := range e.Places {
+		s.notice(p.Room, "Messages in "+cmp.Or(p.Room, "a private conversation")+" from before "+p.Time.Format(time.DateTime)+" UTC are no longer kept.")
+	}
+}
+
+// describe returns a text for an event that IRC has no line for, or "".
+func describe(s *session, e client.Event) string {
+	span := (time.Duration(e.ForMS) * time.Millisecond).Round(time.Second).String()
+	where, forHowLong := cmp.Or(e.Room, "all rooms"), ""
+	if e.ForMS > 0 {
+		forHowLong = " for " + span
+	}
+	switch e.Event {
+	case record.Muted:
+		return "You are muted in " + where + forHowLong + because(e)
+	case record.Banned:
+		return "You are banned from " + where + forHowLong + because(e)
+	case record.Unmuted:
+		return "You are no longer muted in " + where + "."
+	case record.Unbanned:
+		return "You are no longer banned from " + where + "."
+	case record.Cleared:
+		return "The messages of " + toNick(e.Nick) + " were deleted."
+	case record.RoomDeleted:
+		return "All messages of " + where + " were deleted."
+	case record.Motd:
+		s.motd = e.Text
+		return strings.TrimSuffix("The message of the day has changed: "+e.Text, ": ")
+	case record.Slow:
+		if e.ForMS == 0 {
+			return "Slow mode is off."
+		}
+		return "Slow mode is on: one message per user every " + span + "."
+	case record.Retention:
+		return where + " keeps " + cmp.Or(e.Text, "messages"+cmp.Or(forHowLong, " as the cluster does")) + "."
+	}
+	return ""
+}
+
+// because ends a sentence about what an operator has done.
+func because(e client.Event) (text string) {
+	if e.ByNick != "" {
+		text = " by " + toNick(e.ByNick)
+	}
+	if e.Reason != "" {
+		return text + ": " + e.Reason
+	}
+	return text + "."
+}

@@ -1,0 +1,193 @@
+package irc
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"moniker/fsm/archival"
+	"moniker/fsm/id"
+	"moniker/sshfront/bot/client"
+	"moniker/sshfront/record"
+)
+
+const (
+	maxHistory   = 200 // messages for one CHATHISTORY
+	unreadShown  = 100 // of each place at the login, beside those that are meant for the user
+	unreadForYou = 2000
+)
+
+// messages returns up to limit messages of a request, oldest first, and the answer for its last page. A client takes
+// a short answer for the end of the history, so it follows pages that are short because of long texts.
+func messages(s *session, r client.Request, limit int) (all []client.Event, last client.Event, err error) {
+	for len(all) < limit {
+		r.Limit = min(limit-len(all), maxHistory)
+		if last, err = s.cluster.Do(s.ctx, r); err != nil {
+			break
+		}
+		all = append(all, slices.DeleteFunc(last.Messages, func(m client.Event) bool { return m.Deleted })...)
+		if r.Page = last.Next; r.Page == "" || last.Incomplete {
+			break
+		}
+	}
+	return inOrder(all), last, err
+}
+
+// inOrder sorts messages, and drops those that are there twice.
+func inOrder(all []client.Event) []client.Event {
+	slices.SortFunc(all, func(a, b client.Event) int { return eventID(a.ID).Compare(eventID(b.ID)) })
+	return slices.CompactFunc(all, func(a, b client.Event) bool { return a.ID == b.ID })
+}
+
+// showUnread shows what was unread at the login, to a client that cannot ask for it.
+func showUnread(s *session, rooms []client.Place, login string) {
+	conversations, _ := s.cluster.All(s.ctx, client.Request{Do: "conversations"})
+	all, last, _ := messages(s, client.Request{Do: "mentions", Before: login}, unreadForYou)
+	if last.Next != "" || last.Incomplete {
+		s.notice("", "There may be more messages for you than are shown. To list them: /quote MONIKER mentions")
+	}
+	for _, p := range slices.Concat(rooms, conversations.Places) {
+		if p.Unread == 0 && !p.More {
+			continue
+		}
+		some, last, _ := messages(s, client.Request{Do: "history", Room: p.Room, ToOwner: p.ToOwner, After: p.Read, Before: login}, unreadShown)
+		if all = append(all, some...); last.Next != "" && p.Room != "" {
+			s.notice(p.Room, "Of the unread messages, the last "+number(len(some))+" follow, and those for you. For others: /quote MONIKER "+p.Room+" history 500")
+		}
+	}
+	for _, m := range inOrder(all) {
+		showNew(s, m)
+	}
+}
+
+// bound is a point in a history: a message or a time.
+type bound struct {
+	id string
+	at time.Time
+}
+
+func parseBound(param string) (b bound, ok bool) {
+	if text, is := strings.CutPrefix(param, "msgid="); is {
+		return bound{id: text}, eventID(text) != id.Event{}
+	}
+	b.at, ok = parseStamp(param)
+	return b, ok
+}
+
+// after returns a request for the messages after a bound. A time stands for its whole millisecond, as in server-time.
+func after(r client.Request, b bound) client.Request {
+	if r.After = b.id; !b.at.IsZero() {
+		r.Since = b.at.Add(time.Millisecond)
+	}
+	return r
+}
+
+func before(r client.Request, b bound) client.Request {
+	r.Before, r.Until = b.id, b.at
+	return r
+}
+
+func oldest(r client.Request) client.Request {
+	r.First = true
+	return r
+}
+
+func chatHistory(s *session, l line) {
+	subcommand, target := strings.ToUpper(l.param(0)), l.param(1)
+	words := map[string]int{"LATEST": 4, "BEFORE": 4, "AFTER": 4, "AROUND": 4, "TARGETS": 4, "BETWEEN": 5}[subcommand]
+	limit, err := strconv.Atoi(l.param(max(words, 1) - 1))
+	first, ok := parseBound(l.param(2))
+	second, also := parseBound(l.param(3))
+	if subcommand == "TARGETS" {
+		second, also = parseBound(target)
+	}
+	switch {
+	case words == 0:
+		s.fail("CHATHISTORY", "UNKNOWN_COMMAND", l.param(0), "There are LATEST, BEFORE, AFTER, AROUND, BETWEEN and TARGETS.")
+	case len(l.Params) != words, err != nil, limit < 0, !ok && (subcommand != "LATEST" || l.param(2) != "*"), !also && (words == 5 || subcommand == "TARGETS"):
+		s.fail("CHATHISTORY", "INVALID_PARAMS", subcommand, "The bounds are msgid=ID or timestamp=TIME, and the limit is a number.")
+	case subcommand == "TARGETS":
+		showTargets(s, second.at, first.at, limit)
+	default:
+		all, incomplete, err := selectMessages(s, subcommand, in(s, "history", target), first, second, min(cmp.Or(limit, maxHistory), maxHistory))
+		showHistory(s, subcommand, target, all, incomplete, err)
+	}
+}
+
+func selectMessages(s *session, subcommand string, r client.Request, a, b bound, limit int) (all []client.Event, incomplete bool, err error) {
+	add := func(r client.Request, limit int) {
+		some, last, failed := messages(s, r, limit)
+		all, incomplete, err = append(all, some...), incomplete || last.Incomplete, cmp.Or(err, failed)
+	}
+	switch subcommand {
+	case "LATEST":
+		add(after(r, a), limit)
+	case "BEFORE":
+		add(before(r, a), limit)
+	case "AFTER":
+		add(oldest(after(r, a)), limit)
+	case "BETWEEN": // one of the two ranges is empty
+		add(oldest(before(after(r, a), b)), limit)
+		add(before(after(r, b), a), limit)
+	case "AROUND":
+		add(before(r, a), limit/2)
+		if r.Since = a.at; a.id != "" {
+			r.After = record.ID(archival.Previous(eventID(a.id))).String()
+		}
+		add(oldest(r), limit-len(all))
+	}
+	return all, incomplete, err
+}
+
+func showHistory(s *session, subcommand, target string, all []client.Event, incomplete bool, err error) {
+	switch code, text := codeOf(err); {
+	case code != "" && (isChannel(target) || code == "other owner"):
+		s.fail("CHATHISTORY", "INVALID_TARGET", subcommand, target, "You cannot read the messages of "+target+".")
+	case code != "" && code != "no such name":
+		s.fail("CHATHISTORY", "INVALID_TARGET", subcommand, target, text)
+	case incomplete: // the client would never ask again
+		s.fail("CHATHISTORY", "MESSAGE_ERROR", subcommand, target, s.node+" cannot read older messages now.")
+	default:
+		s.inBatch(fromServer("BATCH", "chathistory", target), func() {
+			for _, m := range all {
+				if m.Private && m.Owner == s.owner { // the client files a message under the name in it
+					m.To = toName(target)
+				} else if m.Private {
+					m.Nick = toName(target)
+				}
+				showMessage(s, m)
+			}
+		})
+	}
+}
+
+// showTargets lists the places whose last message is between two times.
+func showTargets(s *session, a, b time.Time, limit int) {
+	rooms, _ := s.cluster.All(s.ctx, client.Request{Do: "rooms", Joined: true})
+	conversations, _ := s.cluster.All(s.ctx, client.Request{Do: "conversations"})
+	all := slices.Concat(rooms.Places, conversations.Places)
+	for i, p := range all {
+		if p.LastUS == 0 && p.Unread > 0 { // only the archive has its messages
+			if last, _, _ := messages(s, client.Request{Do: "history", Room: p.Room, ToOwner: p.ToOwner}, 1); len(last) > 0 {
+				all[i].LastUS = last[0].TimeUS
+			}
+		}
+	}
+	all = slices.DeleteFunc(all, func(p client.Place) bool {
+		last := time.UnixMicro(p.LastUS).Truncate(time.Millisecond)
+		return p.LastUS == 0 || p.Room+p.To == "" || last.Compare(a)*last.Compare(b) >= 0
+	})
+	slices.SortFunc(all, func(x, y client.Place) int { return cmp.Compare(x.LastUS, y.LastUS) })
+	if n := min(cmp.Or(limit, len(all)), len(all)); a.Before(b) {
+		all = all[:n]
+	} else {
+		all = all[len(all)-n:]
+	}
+	s.inBatch(fromServer("BATCH", "draft/chathistory-targets"), func() {
+		for _, p := range all {
+			s.send(fromServer("CHATHISTORY", "TARGETS", cmp.Or(p.Room, toNick(p.To)), stamp(time.UnixMicro(p.LastUS))))
+		}
+	})
+}

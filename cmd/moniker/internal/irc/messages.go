@@ -1,0 +1,280 @@
+package irc
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/ergochat/irc-go/ircmsg"
+
+	"moniker/fsm/id"
+	"moniker/sshfront/bot/client"
+	"moniker/sshfront/record"
+)
+
+const tagConcat = capMultiline + "-concat"
+
+// in returns a request for the place that a target names.
+func in(s *session, do, target string) client.Request {
+	if isChannel(target) {
+		return client.Request{Do: do, Room: target}
+	}
+	name := toName(target)
+	return client.Request{Do: do, To: name, ToOwner: s.roster.partners[fold(name)]}
+}
+
+func privmsg(s *session, l line) {
+	switch {
+	case l.param(0) == "":
+		s.reply("411", "No recipient given ("+l.Command+")")
+	case l.param(1) == "":
+		s.reply("412", "No text to send")
+	default:
+		for target := range strings.SplitSeq(l.param(0), ",") {
+			say(s, l, target, l.param(1))
+		}
+	}
+}
+
+// say sends a message. Several lines are code or output, as they are when a terminal pastes them.
+func say(s *session, l line, target, body string) {
+	r, ok := in(s, "say", target), false
+	if r.Text, r.Emote, ok = toText(body); !ok {
+		if l.Command != "NOTICE" {
+			s.reply("404", target, "Not sent, because moniker has no CTCP but ACTION.")
+		}
+		return
+	}
+	r.ReplyTo, r.Verbatim = answered(l), strings.Contains(r.Text, "\n") && !strings.Contains(r.Text, "```")
+	answer, err := s.cluster.Do(s.ctx, r)
+	switch _, why := codeOf(err); {
+	case err != nil && l.Command == "NOTICE": // it may get no error, so that two programs cannot answer each other for ever
+		if why != "" && !strings.HasPrefix(why, "You are not in") {
+			s.notice(fold(r.Room), "Not sent: "+why)
+		}
+		return
+	case err != nil:
+		refused(s, l, r, err)
+		return
+	case !s.caps[capEcho]:
+		s.sent = append(s.sent, eventID(answer.ID))
+	case s.out.label != "":
+		s.catchUp(answer.ID)
+	}
+	if answer.Text != "" && l.Command != "NOTICE" && (r.To == "" || !showAway(s, r.To)) {
+		s.notice(fold(r.Room), answer.Text)
+	}
+}
+
+// answered returns the message that a line answers or reacts to, or "".
+func answered(l line) string { return cmp.Or(l.tag("+reply"), l.tag("+draft/reply")) }
+
+// tagmsg passes reactions on. CLIENTTAGDENY says that other tags are dropped.
+func tagmsg(s *session, l line) {
+	for _, do := range []string{"react", "unreact"} {
+		r := in(s, do, l.param(0))
+		if r.Text, r.Of = l.tag("+draft/"+do), answered(l); r.Text == "" {
+			continue
+		}
+		if answer, ok := s.ask(l, r); ok && s.caps[capEcho] {
+			s.catchUp(answer.ID)
+		} else if ok {
+			s.sent = append(s.sent, eventID(answer.ID))
+		}
+	}
+}
+
+func redact(s *session, l line) {
+	r := in(s, "delete", l.param(0))
+	r.Of = l.param(1)
+	answer, err := s.cluster.Do(s.ctx, r)
+	switch code, text := codeOf(err); {
+	case code == "":
+		s.catchUp(answer.ID)
+	case code == "not in room", code == "no such name", code == "other owner":
+		s.fail("REDACT", "INVALID_TARGET", l.param(0), "You cannot delete messages there.")
+	case code == "no such message", code == "bad request":
+		s.fail("REDACT", "UNKNOWN_MSGID", l.param(0), r.Of, "There is no such message.")
+	case code == "too old":
+		s.fail("REDACT", "REDACT_WINDOW_EXPIRED", l.param(0), r.Of, "*", text)
+	default:
+		s.fail("REDACT", "REDACT_FORBIDDEN", l.param(0), r.Of, text)
+	}
+}
+
+// draft is a message of several lines that the client has begun.
+type draft struct {
+	open    line // the BATCH, with the label and the tags
+	text    string
+	lines   int
+	spoiled bool // a line was refused, so nothing is sent
+}
+
+func (d *draft) spoil() {
+	if d != nil {
+		d.spoiled = true
+	}
+}
+
+func batch(s *session, l line) {
+	switch d := s.draft; {
+	case d == nil && strings.HasPrefix(l.param(0), "+") && l.param(1) == capMultiline && l.param(2) != "":
+		s.draft, s.out.label = &draft{open: l}, "" // the end of the batch is answered
+	case d != nil && l.param(0) == "-"+d.open.param(0)[1:]:
+		if s.draft = nil; s.caps[capLabels] {
+			s.out.label = d.open.tag("label")
+		}
+		if !d.spoiled {
+			say(s, d.open, d.open.param(2), d.text)
+		}
+	default:
+		d.spoil()
+		s.fail("BATCH", "MULTILINE_INVALID", "Not sent. A batch is one message of the type "+capMultiline+".")
+	}
+}
+
+func addToDraft(s *session, l line) {
+	d, text := s.draft, l.param(1)
+	var why []string
+	switch {
+	case d == nil || "+"+l.tag("batch") != d.open.param(0) || l.Command != "PRIVMSG" && l.Command != "NOTICE":
+		why = []string{"MULTILINE_INVALID", "Not sent, because the line belongs to no open batch."}
+	case d.spoiled:
+		return
+	case fold(l.param(0)) != fold(d.open.param(2)):
+		why = []string{"MULTILINE_INVALID_TARGET", d.open.param(2), l.param(0), "Not sent, because a line has another target."}
+	case text == "" && l.HasTag(tagConcat):
+		why = []string{"MULTILINE_INVALID", "Not sent, because an empty line cannot continue another."}
+	case d.lines == maxBatchLines:
+		why = []string{"MULTILINE_MAX_LINES", number(maxBatchLines), "Not sent, because the message has too many lines."}
+	default:
+		if d.lines++; d.lines > 1 && !l.HasTag(tagConcat) {
+			d.text += "\n"
+		}
+		if d.text += text; len(d.text) <= maxBatchBytes {
+			return
+		}
+		why = []string{"MULTILINE_MAX_BYTES", number(maxBatchBytes), "Not sent, because the message is too long."}
+	}
+	d.spoil()
+	s.fail(append([]string{"BATCH"}, why...)...)
+}
+
+// isEcho reports whether the client has shown an event itself when it sent it.
+func isEcho(s *session, e client.Event) bool {
+	at := eventID(e.ID)
+	is := slices.Contains(s.sent, at)
+	s.sent = slices.DeleteFunc(s.sent, func(sent id.Event) bool { return !sent.After(at) })
+	return is
+}
+
+// partnerIn returns the other user of a private event.
+func partnerIn(s *session, e client.Event) (name, owner string) {
+	if e.Owner == s.owner {
+		return e.To, e.ToOwner
+	}
+	return e.Nick, e.Owner
+}
+
+// meet records whom private messages to a name go to, and warns if that was another user.
+func meet(s *session, name, owner string) {
+	if was := s.roster.partners[fold(name)]; was != "" && was != owner {
+		s.send(from(sourceOf(s, name, owner), "NOTICE", s.nick(), "[moniker] "+toNick(name)+" is another user than the one you have talked with before."))
+	}
+	s.roster.partners[fold(name)] = owner
+}
+
+// targetOf returns the target of a line by the user author, about a message of an event.
+func targetOf(s *session, e client.Event, author string) string {
+	switch {
+	case !e.Private:
+		return e.Room
+	case author != s.owner:
+		return s.nick()
+	}
+	name, owner := partnerIn(s, e)
+	return nickIn(sourceOf(s, name, owner))
+}
+
+// showNew shows a message that the client has not asked for.
+func showNew(s *session, e client.Event) {
+	if e.Private {
+		name, owner := partnerIn(s, e)
+		meet(s, name, owner)
+	}
+	if !isEcho(s, e) {
+		showMessage(s, e)
+	}
+	s.markers.shown(s, e)
+}
+
+// showMessage sends a message as one batch, or else as lines of which the first has its id.
+func showMessage(s *session, e client.Event) {
+	if e.Deleted {
+		return
+	}
+	source, target := sourceOf(s, e.Nick, e.Owner), targetOf(s, e, e.Owner)
+	if q := e.Quote; q != (client.Quote{}) && !s.caps[capHistory] && e.Owner != s.owner { // such a client draws no replies
+		quote := "↳ " + cmp.Or(q.Missing, toNick(q.Nick)+": "+pieces(q.Text, noticeSize/3)[0].text)
+		m := from(source, "NOTICE", target, quote)
+		m.SetTag("time", stamp(e.At()))
+		s.send(m)
+	}
+	begin, end := "", ""
+	if e.Emote {
+		begin, end = "\x01ACTION ", "\x01"
+	}
+	all := pieces(e.Text, maxBody-len(":"+source+" PRIVMSG "+target+" :"+begin+end+"\r\n"))
+	if len(all) > 1 && !e.Emote && s.caps[capMultiline] && s.caps[capBatch] {
+		s.inBatch(tagged(e, about(e, source, "BATCH", capMultiline, target)), func() {
+			for _, p := range all {
+				m := from(source, "PRIVMSG", target, p.text)
+				if m.SetTag("time", stamp(e.At())); p.continues {
+					m.SetTag(tagConcat, "")
+				}
+				s.send(m)
+			}
+		})
+		return
+	}
+	for i, p := range all {
+		m := tagged(e, about(e, source, "PRIVMSG", target, begin+cmp.Or(p.text, " ")+end))
+		if i > 0 {
+			m.DeleteTag("msgid")
+		}
+		s.send(m)
+	}
+}
+
+// tagged adds what else there is to know of a message.
+func tagged(e client.Event, m ircmsg.Message) ircmsg.Message {
+	if e.Bot {
+		m.SetTag("bot", "")
+	}
+	if e.ReplyTo != "" {
+		m.UpdateTags(map[string]string{"+reply": e.ReplyTo, "+draft/reply": e.ReplyTo})
+	}
+	return m
+}
+
+func showDeletion(s *session, e client.Event) {
+	if s.caps[capRedaction] {
+		s.send(about(e, actor(s, e), "REDACT", targetOf(s, e, e.Owner), e.Of))
+	} else {
+		s.notice(e.Room, "A message of "+toNick(e.Nick)+" was deleted"+because(e))
+	}
+}
+
+// showReaction needs no notice for other clients, because a reaction is meant to be quiet.
+func showReaction(s *session, e client.Event) {
+	if isEcho(s, e) || !s.caps[capTags] || e.Private && e.Owner == s.owner && e.ToOwner == s.owner { // the last does not name its conversation
+		return
+	}
+	e.ReplyTo = e.Of
+	m, tag := tagged(e, about(e, sourceOf(s, e.Nick, e.Owner), "TAGMSG", targetOf(s, e, e.Owner))), "+draft/react"
+	if e.Event == record.Unreacted {
+		tag = "+draft/unreact"
+	}
+	m.SetTag(tag, e.Text)
+	s.send(m)
+}

@@ -1,0 +1,149 @@
+package irc
+
+import (
+	"cmp"
+	"strings"
+
+	"moniker/sshfront/bot/client"
+	"moniker/sshfront/record"
+)
+
+// modeOf returns the change of modes that an event is, or "". A private room is both for invited users and secret.
+func modeOf(event string) string {
+	return map[string]string{
+		record.Private: "+is", record.Public: "-is", record.ReadOnly: "+m", record.Writable: "-m", record.Registered: "+R", record.ForAll: "-R",
+	}[event]
+}
+
+// slashFor returns the slash command for a change of one mode without a parameter, or "".
+func slashFor(change string) string {
+	return map[string]string{
+		"+i": "/private", "+s": "/private", "-i": "/open", "-s": "/open",
+		"+m": "/readonly", "-m": "/readonly off", "+R": "/registered", "-R": "/registered off",
+	}[change]
+}
+
+// requestFor returns the request for a change of one mode of a user, or "".
+func requestFor(change string) string {
+	return map[string]string{"+o": "op", "-o": "deop", "+b": "ban", "-b": "unban", "+q": "mute", "-q": "unmute"}[change]
+}
+
+func mode(s *session, l line) {
+	if !isChannel(l.param(0)) {
+		userMode(s, l)
+		return
+	}
+	p := placeOf(s, l.param(0))
+	switch {
+	case p.Room == "":
+		s.reply("403", l.param(0), "No such channel")
+		return
+	case len(l.Params) == 1:
+		showModes(s, p)
+		return
+	}
+	sign, args, listed := "+", l.Params[2:], ""
+	for _, r := range l.param(1) {
+		switch letter := string(r); {
+		case r == '+' || r == '-':
+			sign = letter
+		case requestFor(sign+letter) != "" && len(args) > 0:
+			changeUser(s, l, p.Room, sign+letter, args[0])
+			args = args[1:]
+		case r == 'b' || r == 'q':
+			if !strings.Contains(listed, letter) {
+				listed += letter
+				listBans(s, l, p.Room, r == 'q')
+			}
+		case r == 'o':
+			s.reply("461", "MODE", "Not enough parameters")
+		case slashFor(sign+letter) != "":
+			changeRoom(s, p, slashFor(sign+letter))
+		case sign == "+" && (r == 'n' || r == 't'): // they always hold
+		default:
+			s.reply("472", letter, "is no mode that can be changed here")
+			return // it is not known which parameters belong to it
+		}
+	}
+}
+
+func showModes(s *session, p client.Place) {
+	modes := "+nt"
+	for _, m := range []struct {
+		letters string
+		on      bool
+	}{{"is", p.Private}, {"m", p.ReadOnly}, {"R", p.Registered}} {
+		if m.on {
+			modes += m.letters
+		}
+	}
+	s.reply("324", p.Room, modes)
+	if !p.Made.IsZero() {
+		s.reply("329", p.Room, number(p.Made.Unix()))
+	}
+}
+
+func changeRoom(s *session, p client.Place, command string) {
+	answer, err := s.cluster.Do(s.ctx, client.Request{Do: "command", Room: p.Room, Text: command})
+	switch code, text := codeOf(err); code {
+	case "":
+		s.catchUp(answer.ID)
+	case "not in room":
+		s.reply("442", p.Room, "You are not in "+p.Room+".")
+	default:
+		s.reply("482", p.Room, text)
+	}
+}
+
+// changeUser makes an operator, a ban or a mute, or ends that.
+func changeUser(s *session, l line, channel, change, mask string) {
+	user, one := userInMask(mask)
+	if !one {
+		s.reply("696", channel, change[1:], mask, "Name one user, by their nick or their host. moniker has no patterns.")
+		return
+	}
+	answer, ok := s.change(l, client.Request{Do: requestFor(change), Room: channel, Nick: user})
+	if ok && change[1] != 'o' { // only the user whom it is about gets an event
+		m := from(s.self(), "MODE", channel, change, mask)
+		m.SetTag("msgid", answer.ID)
+		s.send(m)
+	}
+}
+
+func listBans(s *session, l line, channel string, mutes bool) {
+	found, ok := s.ask(l, client.Request{Do: "bans", Room: channel})
+	for _, b := range found.Bans {
+		entry := []string{toNick(b.Nick) + "!*@" + hostOf(b.Owner), cmp.Or(toNick(b.ByNick), serverName), number(b.Time.Unix())}
+		if b.Mute && mutes {
+			s.reply("728", append([]string{channel, "q"}, entry...)...)
+		} else if !b.Mute && !mutes {
+			s.reply("367", append([]string{channel}, entry...)...)
+		}
+	}
+	if ok && mutes {
+		s.reply("729", channel, "q", "End of channel quiet list")
+	} else if ok {
+		s.reply("368", channel, "End of channel ban list")
+	}
+}
+
+// userMode knows B for bots. Clients set i by themselves, and it changes nothing.
+func userMode(s *session, l line) {
+	u, found := lookUp(s, toName(l.param(0)))
+	switch change := l.param(1); {
+	case !found:
+		s.reply("401", l.param(0), "No such nick")
+	case u.Owner != s.owner:
+		s.reply("502", "Cannot change the modes of other users")
+	case change == "" && u.Bot:
+		s.reply("221", "+B")
+	case change == "":
+		s.reply("221", "+")
+	case change == "+B", change == "-B":
+		if _, ok := s.ask(l, client.Request{Do: "offer", Bot: new(change == "+B")}); ok {
+			s.send(from(s.self(), "MODE", s.nick(), change))
+		}
+	case strings.Trim(change, "+-i") != "":
+		s.reply("501", "Unknown MODE flag")
+	}
+}

@@ -1,0 +1,117 @@
+package irc
+
+import (
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/ergochat/irc-go/ircfmt"
+	"github.com/rivo/uniseg"
+)
+
+// A name of moniker may have a dot and may begin with a digit, and a nick of IRC may not. No name has a | or begins
+// with _, so these stand in.
+
+func toNick(name string) string {
+	if name != "" && name[0] >= '0' && name[0] <= '9' {
+		name = "_" + name
+	}
+	return strings.ReplaceAll(name, ".", "|")
+}
+
+func toName(nick string) string {
+	if len(nick) > 1 && nick[0] == '_' && nick[1] >= '0' && nick[1] <= '9' {
+		nick = nick[1:]
+	}
+	return strings.ReplaceAll(nick, "|", ".")
+}
+
+// fold returns the key of a name or a room in this package's maps. The cluster has the exact rule.
+func fold(name string) string { return strings.ToLower(name) }
+
+func isChannel(target string) bool { return strings.HasPrefix(target, "#") }
+
+const (
+	keyPrefix = "SHA256:"
+	hostSize  = 12 // characters of a fingerprint, which are 72 bits
+	userName  = "user"
+)
+
+// hostOf returns the host of a user, which is the beginning of their key. So it stays when their name changes.
+func hostOf(owner string) string {
+	if key, is := strings.CutPrefix(owner, keyPrefix); is {
+		return key[:min(len(key), hostSize)]
+	}
+	return "guest"
+}
+
+func maskOf(name, owner string) string { return toNick(name) + "!" + userName + "@" + hostOf(owner) }
+
+// userInMask returns the name or the beginning of a key that the mask of a ban means. It reports false for a mask
+// that may match several users.
+func userInMask(mask string) (string, bool) {
+	rest, host, _ := strings.Cut(mask, "@")
+	nick, _, _ := strings.Cut(rest, "!")
+	switch {
+	case len(host) == hostSize && !strings.ContainsAny(host, "*?"):
+		return keyPrefix + host, true
+	case nick != "" && !strings.ContainsAny(nick, "*?"):
+		return toName(nick), true
+	}
+	return "", false
+}
+
+// toText returns the text of a PRIVMSG without colours. It reports false for a CTCP other than ACTION.
+func toText(body string) (text string, emote, ok bool) {
+	if ctcp, is := strings.CutPrefix(body, "\x01"); is {
+		command, rest, _ := strings.Cut(strings.TrimSuffix(ctcp, "\x01"), " ")
+		return ircfmt.Strip(rest), true, strings.EqualFold(command, "ACTION")
+	}
+	return ircfmt.Strip(body), false, true
+}
+
+// piece is a part of a message that fits into a line.
+type piece struct {
+	text      string
+	continues bool // no line break is before it
+}
+
+// pieces splits a text at its line breaks, and into parts of at most size bytes. It splits after a blank if it can, and
+// else between two characters as a reader sees them. No piece has a control character other than a tab.
+func pieces(text string, size int) (all []piece) {
+	for row := range strings.SplitSeq(text, "\n") {
+		row = strings.Map(func(r rune) rune {
+			if r != '\t' && unicode.IsControl(r) {
+				return -1
+			}
+			return r
+		}, row)
+		for continues := false; !continues || row != ""; continues = true {
+			n := fitting(row, size)
+			all, row = append(all, piece{row[:n], continues}), row[n:]
+		}
+	}
+	return all
+}
+
+// fitting returns how many bytes of a row the next piece has.
+func fitting(row string, size int) (n int) {
+	if len(row) <= size {
+		return len(row)
+	}
+	if blank := strings.LastIndexByte(row[:size], ' '); blank >= 0 && strings.TrimSpace(row[:blank]) != "" {
+		return blank + 1
+	}
+	for {
+		cluster, _, _, _ := uniseg.FirstGraphemeClusterInString(row[n:], -1)
+		if n+len(cluster) > size {
+			break
+		}
+		n += len(cluster)
+	}
+	if n == 0 { // one character with very many marks
+		for n = size; !utf8.RuneStart(row[n]); n-- {
+		}
+	}
+	return n
+}

@@ -1,0 +1,209 @@
+package irc
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"moniker/sshfront/bot/client"
+)
+
+// Capabilities that change what the bridge sends.
+const (
+	capBatch     = "batch"
+	capEcho      = "echo-message"
+	capHistory   = "draft/chathistory"
+	capHosts     = "userhost-in-names"
+	capLabels    = "labeled-response"
+	capMarker    = "draft/read-marker"
+	capMultiline = "draft/multiline"
+	capRedaction = "draft/message-redaction"
+	capTags      = "message-tags"
+	capTime      = "server-time"
+)
+
+// The bounds of a message of several lines. The cluster may take less.
+const (
+	maxBatchBytes = 16000
+	maxBatchLines = 200
+)
+
+const passwordTime = 30 * time.Second
+
+// capabilities returns all with their values.
+func capabilities() map[string]string {
+	return map[string]string{
+		capBatch: "", capEcho: "", capHistory: "", capHosts: "", capLabels: "", capMarker: "", capRedaction: "", capTags: "", capTime: "",
+		capMultiline:   fmt.Sprintf("max-bytes=%d,max-lines=%d", maxBatchBytes, maxBatchLines),
+		"multi-prefix": "", "sasl": "PLAIN",
+	}
+}
+
+// registration is what a client has sent before its login.
+type registration struct {
+	nick, password string
+	user           bool // it has sent USER
+	negotiating    bool // it has not sent CAP END yet
+	sasl           bool // it has begun AUTHENTICATE
+	proof          string
+	onKnown        func() // called when the password is right
+}
+
+func negotiate(s *session, l line) {
+	subcommand := strings.ToUpper(l.param(0))
+	s.registration.negotiating = subcommand == "LS" || subcommand == "REQ" || s.registration.negotiating && subcommand != "END"
+	switch offered := capabilities(); subcommand {
+	case "LS":
+		names := slices.Sorted(maps.Keys(offered))
+		for i, name := range names {
+			if offered[name] != "" && l.param(1) >= "302" {
+				names[i] += "=" + offered[name]
+			}
+		}
+		s.reply("CAP", "LS", strings.Join(names, " "))
+	case "LIST":
+		s.reply("CAP", "LIST", strings.Join(slices.Sorted(maps.Keys(s.caps)), " "))
+	case "REQ":
+		caps := maps.Clone(s.caps)
+		for word := range strings.FieldsSeq(l.param(1)) {
+			name, off := strings.CutPrefix(word, "-")
+			if _, is := offered[name]; !is {
+				s.reply("CAP", "NAK", l.param(1))
+				return
+			} else if caps[name] = true; off {
+				delete(caps, name)
+			}
+		}
+		s.reply("CAP", "ACK", l.param(1))
+		s.caps = caps
+	case "END":
+	default:
+		s.reply("410", l.param(0), "Invalid CAP command")
+	}
+}
+
+func pass(s *session, l line) { s.registration.password = l.param(0) }
+
+func user(s *session, l line) {
+	if s.registration.user = l.param(3) != ""; !s.registration.user {
+		s.reply("461", "USER", "Not enough parameters")
+	}
+}
+
+// authenticate takes the password by SASL PLAIN. The account is ignored, because the SSH key says who the user is.
+func authenticate(s *session, l line) {
+	const chunk = 400
+	r, word := &s.registration, l.param(0)
+	switch {
+	case !r.sasl && strings.EqualFold(word, "PLAIN"):
+		r.sasl, r.proof = true, ""
+		s.send(from("", "AUTHENTICATE", "+"))
+		return
+	case word == "*":
+		s.reply("906", "SASL authentication aborted")
+	case !r.sasl:
+		s.reply("908", "PLAIN", "are available SASL mechanisms")
+		s.reply("904", "SASL authentication failed")
+	case len(word) == chunk && r.proof == "":
+		r.proof = word
+		return
+	default:
+		data, _ := base64.StdEncoding.DecodeString(r.proof + strings.TrimPrefix(word, "+"))
+		if parts := strings.Split(string(data), "\x00"); len(parts) == 3 && s.server.accepts(parts[2]) {
+			r.password = parts[2]
+			s.reply("900", "*", parts[1], "You are now logged in")
+			s.reply("903", "SASL authentication successful")
+		} else {
+			s.reply("904", "SASL authentication failed")
+		}
+	}
+	r.sasl = false
+}
+
+func (srv *Server) accepts(password string) bool {
+	given, right := sha256.Sum256([]byte(password)), sha256.Sum256([]byte(srv.Password))
+	return srv.Password == "" || subtle.ConstantTimeCompare(given[:], right[:]) == 1
+}
+
+// register logs the user in, if the client has sent all that is needed.
+func register(s *session) {
+	r := &s.registration
+	if r.nick == "" || !r.user || r.negotiating {
+		return
+	}
+	if !s.server.accepts(r.password) {
+		s.reply("464", "Password incorrect. It is in the file that moniker irc has named at its start.")
+		s.end(errors.New("Password incorrect"))
+		return
+	}
+	s.wire.known.Store(true)
+	r.onKnown()
+	hello, err := logIn(s, cmp.Or(s.server.Cluster.Nick, toName(r.nick)))
+	var why *client.Error
+	switch {
+	case err == nil:
+		welcome(s, hello)
+	case s.server.Cluster.Nick == "" && errors.As(err, &why) && nickNumeric(why) != "":
+		s.reply(nickNumeric(why), r.nick, why.Text)
+		r.nick = ""
+	default:
+		s.end(err)
+	}
+}
+
+// logIn starts a client, and waits for its first hello.
+func logIn(s *session, name string) (client.Event, error) {
+	config := s.server.Cluster
+	config.Nick, config.Needs, config.Trouble = name, "sync", s.outage.report
+	c, ended := client.New(config), make(chan error, 1)
+	s.running.Go(func() { ended <- c.Run(s.ctx) })
+	for hello := range c.Events(s.ctx) {
+		s.cluster, s.ended = c, ended
+		return hello, nil
+	}
+	return client.Event{}, cmp.Or(<-ended, context.Cause(s.ctx))
+}
+
+func welcome(s *session, hello client.Event) {
+	s.name, s.owner, s.motd, s.node = hello.Nick, hello.Owner, hello.Motd, hello.Node
+	s.reply("001", "Welcome to moniker, "+s.self())
+	s.reply("002", "Your host is "+serverName+", a bridge to the node "+hello.Node)
+	s.reply("003", "Slash commands of moniker: /quote MONIKER help")
+	s.reply("004", serverName, "moniker", "Bi", "Rbimnoqst", "boq")
+	const supported = "are supported by this server"
+	s.reply("005", "AWAYLEN=120", "BOT=B", "CASEMAPPING=ascii", "CHANMODES=bq,,,Rimnst", "CHANNELLEN=128", "CHANTYPES=#",
+		fmt.Sprint("CHATHISTORY=", maxHistory), "MODES=4", "MSGREFTYPES=msgid,timestamp", supported)
+	s.reply("005", "CLIENTTAGDENY=*,-reply,-draft/reply,-draft/react,-draft/unreact", "NETWORK=moniker", "NICKLEN=128", "PREFIX=(o)@", "TOPICLEN=300",
+		"TARGMAX=JOIN:,KICK:,LIST:,NAMES:,NOTICE:,PART:,PRIVMSG:,WHOIS:1", "UTF8ONLY", supported)
+	motd(s, line{})
+	places := matchChannels(s)
+	for _, p := range places {
+		if p.Invited {
+			s.notice("", "You are invited to "+p.Room+".")
+		}
+	}
+	if !s.caps[capHistory] {
+		showUnread(s, places, hello.ID)
+	}
+	s.outage.begin(s.wire)
+}
+
+func motd(s *session, _ line) {
+	if s.motd == "" {
+		s.reply("422", "There is no message of the day")
+		return
+	}
+	s.reply("375", "- Message of the day -")
+	for _, p := range pieces(s.motd, noticeSize) {
+		s.reply("372", "- "+p.text)
+	}
+	s.reply("376", "End of /MOTD command")
+}

@@ -1,0 +1,61 @@
+package irc
+
+// roster is what the client believes of users. IRC knows a user by one nick, and moniker by an owner that may have
+// several names.
+type roster struct {
+	channels map[string]map[string]bool // the owners in each of the user's channels; true for operators
+	names    map[string]string          // of those owners
+	owners   map[string]string          // by the folded name
+	partners map[string]string          // the owner that private messages to a folded name go to
+}
+
+func newRoster() roster {
+	return roster{map[string]map[string]bool{}, map[string]string{}, map[string]string{}, map[string]string{}}
+}
+
+// has reports whether a user is listed in a channel.
+func (r *roster) has(channel, owner string) bool {
+	_, is := r.channels[channel][owner]
+	return is
+}
+
+// add lists a user in a channel of the user. One who is listed elsewhere keeps that name.
+func (r *roster) add(channel, owner, name string, operator bool) {
+	if r.channels[channel][owner] = operator; r.names[owner] == "" {
+		r.rename(owner, name)
+	}
+}
+
+func (r *roster) rename(owner, name string) {
+	r.forget(owner)
+	r.names[owner], r.owners[fold(name)] = name, owner
+}
+
+func (r *roster) forget(owner string) {
+	if key := fold(r.names[owner]); r.owners[key] == owner {
+		delete(r.owners, key)
+	}
+	delete(r.names, owner)
+}
+
+// remove takes a user out of a channel, or out of all if that is "".
+func (r *roster) remove(channel, owner string) {
+	elsewhere := false
+	for name, members := range r.channels {
+		if channel == "" || name == channel {
+			delete(members, owner)
+		}
+		elsewhere = elsewhere || r.has(name, owner)
+	}
+	if !elsewhere {
+		r.forget(owner)
+	}
+}
+
+// drop removes a channel.
+func (r *roster) drop(channel string) {
+	for owner := range r.channels[channel] {
+		r.remove(channel, owner)
+	}
+	delete(r.channels, channel)
+}

@@ -1,0 +1,182 @@
+package irc
+
+import (
+	"cmp"
+	"errors"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"moniker/sshfront/bot/client"
+)
+
+func nick(s *session, l line) {
+	switch wanted := l.param(0); {
+	case wanted == "":
+		s.reply("431", "No nickname given")
+	case s.cluster == nil:
+		s.registration.nick = wanted
+	default:
+		var why *client.Error
+		if _, err := s.cluster.Do(s.ctx, client.Request{Do: "nick", Nick: toName(wanted)}); errors.As(err, &why) {
+			s.reply(cmp.Or(nickNumeric(why), "432"), wanted, why.Text)
+		} else {
+			s.catchUp("")
+		}
+	}
+}
+
+func away(s *session, l line) {
+	r, numeric, text := client.Request{Do: "back"}, "305", "You are no longer marked as being away"
+	if l.param(0) != "" {
+		r.Do, numeric, text = "away", "306", "You have been marked as being away"
+		r.Text, _, _ = toText(l.param(0))
+	}
+	if _, ok := s.ask(l, r); ok {
+		s.reply(numeric, text)
+	}
+}
+
+// lookUp returns the owner of a name.
+func lookUp(s *session, name string) (client.User, bool) {
+	if found, _ := s.cluster.Do(s.ctx, client.Request{Do: "whois", Nick: name}); len(found.Users) > 0 {
+		return found.Users[0], true
+	}
+	return client.User{}, false
+}
+
+// showAway reports whether the owner of a name is away, and shows it.
+func showAway(s *session, name string) bool {
+	u, _ := lookUp(s, name)
+	if u.AwayMS != nil {
+		s.reply("301", toNick(u.Nick), cmp.Or(u.Away, "away"))
+	}
+	return u.AwayMS != nil
+}
+
+// whois also lets private messages go to the user whom it shows, if the name had another owner before.
+func whois(s *session, l line) {
+	if len(l.Params) == 0 {
+		s.reply("431", "No nickname given")
+		return
+	}
+	asked := l.Params[len(l.Params)-1]
+	defer s.reply("318", asked, "End of /WHOIS list")
+	found, ok := s.ask(l, client.Request{Do: "whois", Nick: toName(asked)})
+	if !ok || len(found.Users) == 0 {
+		return
+	}
+	u := found.Users[0]
+	nick := toNick(u.Nick)
+	if s.roster.partners[fold(u.Nick)] != "" {
+		s.roster.partners[fold(u.Nick)] = u.Owner
+	}
+	s.reply("311", nick, userName, hostOf(u.Owner), "*", cmp.Or(u.Bio, u.Nick))
+	for i, room := range u.Rooms {
+		if s.roster.channels[room][u.Owner] {
+			u.Rooms[i] = "@" + room
+		}
+	}
+	for _, p := range pieces(strings.Join(u.Rooms, " "), noticeSize) {
+		if p.text != "" {
+			s.reply("319", nick, strings.TrimSpace(p.text))
+		}
+	}
+	switch {
+	case len(u.Sessions) == 0:
+		s.reply("301", nick, "not connected, and reads private messages at the next login")
+	case u.AwayMS != nil:
+		s.reply("301", nick, cmp.Or(u.Away, "away"))
+		fallthrough
+	default:
+		s.reply("312", nick, serverName, "the node "+u.Sessions[0].Node+", since "+u.Sessions[0].Since.Format(time.DateTime)+" UTC")
+	}
+	if u.Bot {
+		s.reply("335", nick, "is a bot")
+	}
+	if u.Pronouns != "" {
+		s.reply("320", nick, "is called "+u.Pronouns)
+	}
+	s.reply("320", nick, "is known by the key "+u.Owner)
+}
+
+// matches reports whether a name fits a mask with * and ?.
+func matches(mask, name string) bool {
+	is, _ := path.Match(strings.NewReplacer(`\`, `\\`, "[", `\[`).Replace(fold(mask)), fold(name))
+	return is
+}
+
+func who(s *session, l line) {
+	mask, channel, r := cmp.Or(l.param(0), "*"), "*", client.Request{Do: "who"}
+	if isChannel(mask) {
+		mask, channel, r = "*", mask, client.Request{Do: "members", Room: mask}
+	}
+	found, _ := s.cluster.All(s.ctx, r)
+	for _, u := range found.Users {
+		flags := "H"
+		if u.AwayMS != nil {
+			flags = "G"
+		}
+		if u.Bot {
+			flags += "B"
+		}
+		if u.Operator {
+			flags += "@"
+		}
+		if matches(mask, toNick(u.Nick)) {
+			s.reply("352", channel, userName, hostOf(u.Owner), serverName, toNick(u.Nick), flags, "0 "+u.Nick)
+		}
+	}
+	s.reply("315", cmp.Or(l.param(0), "*"), "End of /WHO list")
+}
+
+// isOn answers ISON and USERHOST.
+func isOn(s *session, l line) {
+	found, _ := s.cluster.All(s.ctx, client.Request{Do: "who"})
+	asked, numeric := strings.Fields(fold(strings.Join(l.Params, " "))), "303"
+	var entries []string
+	for _, u := range found.Users {
+		entry := toNick(u.Nick)
+		if !slices.Contains(asked, fold(entry)) {
+			continue
+		}
+		if l.Command == "USERHOST" && u.AwayMS == nil {
+			entry += "=+" + userName + "@" + hostOf(u.Owner)
+		} else if l.Command == "USERHOST" {
+			entry += "=-" + userName + "@" + hostOf(u.Owner)
+		}
+		entries = append(entries, entry)
+	}
+	if l.Command == "USERHOST" {
+		numeric = "302"
+	}
+	s.reply(numeric, strings.Join(entries, " "))
+}
+
+// slash runs MONIKER [#ROOM] COMMAND, which is a slash command of moniker, and shows the answer as notices.
+func slash(s *session, l line) {
+	r, text := client.Request{Do: "command"}, strings.Join(l.Params, " ")
+	if isChannel(text) {
+		r.Room, text, _ = strings.Cut(text, " ")
+	}
+	r.Text = "/" + strings.TrimPrefix(cmp.Or(strings.TrimSpace(text), "help"), "/")
+	answer, err := s.cluster.Do(s.ctx, r)
+	if code, why := codeOf(err); code == "not in room" {
+		refused(s, l, r, err)
+	} else if code != "" {
+		s.notice(fold(r.Room), why)
+	}
+	if err != nil {
+		return
+	}
+	s.catchUp(answer.ID)
+	for _, m := range answer.Messages {
+		if !m.Deleted {
+			s.notice(fold(r.Room), m.At().Local().Format("2006-01-02 15:04 ")+cmp.Or(m.Room, "private")+" <"+toNick(m.Nick)+"> "+strings.ReplaceAll(m.Text, "\n", "\n    "))
+		}
+	}
+	if answer.Text != "" {
+		s.notice(fold(r.Room), answer.Text)
+	}
+}
