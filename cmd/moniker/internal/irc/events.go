@@ -80,7 +80,7 @@ func sourceOf(s *session, name, owner string) string {
 	case name == "":
 		return serverName
 	case fold(name) == fold(s.name), listed != "" && listed != owner && listed != s.owner:
-		name += "[" + strings.NewReplacer("+", "-", "/", "_").Replace(hostOf(owner)) + "]"
+		name += "[" + hostOf(owner) + "]"
 	}
 	return maskOf(name, owner)
 }

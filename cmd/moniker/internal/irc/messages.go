@@ -47,6 +47,10 @@ func say(s *session, l line, target, body string) {
 	}
 	r.ReplyTo, r.Verbatim = answered(l), strings.Contains(r.Text, "\n") && !strings.Contains(r.Text, "```")
 	answer, err := s.cluster.Do(s.ctx, r)
+	if code, _ := codeOf(err); r.ReplyTo != "" && (code == "no such message" || code == "upgrade needed") {
+		r.ReplyTo = "" // a tag may be dropped, and a text may not
+		answer, err = s.cluster.Do(s.ctx, r)
+	}
 	switch _, why := codeOf(err); {
 	case err != nil && l.Command == "NOTICE": // it may get no error, so that two programs cannot answer each other for ever
 		if why != "" && !strings.HasPrefix(why, "You are not in") {
@@ -67,7 +71,9 @@ func say(s *session, l line, target, body string) {
 }
 
 // answered returns the message that a line answers or reacts to, or "".
-func answered(l line) string { return cmp.Or(l.tag("+reply"), l.tag("+draft/reply")) }
+func answered(l line) string {
+	return record.ID(eventID(cmp.Or(l.tag("+reply"), l.tag("+draft/reply")))).String()
+}
 
 // tagmsg passes reactions on. CLIENTTAGDENY says that other tags are dropped.
 func tagmsg(s *session, l line) {
@@ -91,7 +97,7 @@ func redact(s *session, l line) {
 	switch code, text := codeOf(err); {
 	case code == "":
 		s.catchUp(answer.ID)
-	case code == "not in room", code == "no such name", code == "other owner":
+	case code == "not in room", code == "no such name", code == "other owner", r.Room != "" && s.roster.channels[fold(r.Room)] == nil:
 		s.fail("REDACT", "INVALID_TARGET", l.param(0), "You cannot delete messages there.")
 	case code == "no such message", code == "bad request":
 		s.fail("REDACT", "UNKNOWN_MSGID", l.param(0), r.Of, "There is no such message.")

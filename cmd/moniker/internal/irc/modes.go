@@ -8,14 +8,15 @@ import (
 	"moniker/sshfront/record"
 )
 
-// modeOf returns the change of modes that an event is, or "". A private room is both for invited users and secret.
+// modeOf returns the change of modes that an event is, or "".
 func modeOf(event string) string {
 	return map[string]string{
-		record.Private: "+is", record.Public: "-is", record.ReadOnly: "+m", record.Writable: "-m", record.Registered: "+R", record.ForAll: "-R",
+		record.Private: "+i", record.Public: "-i", record.ReadOnly: "+m", record.Writable: "-m", record.Registered: "+R", record.ForAll: "-R",
 	}[event]
 }
 
-// slashFor returns the slash command for a change of one mode without a parameter, or "".
+// slashFor returns the slash command for a change of one mode without a parameter, or "". A private room
+// is both for invited users and secret.
 func slashFor(change string) string {
 	return map[string]string{
 		"+i": "/private", "+s": "/private", "-i": "/open", "-s": "/open",
@@ -70,11 +71,11 @@ func mode(s *session, l line) {
 func showModes(s *session, p client.Place) {
 	modes := "+nt"
 	for _, m := range []struct {
-		letters string
-		on      bool
-	}{{"is", p.Private}, {"m", p.ReadOnly}, {"R", p.Registered}} {
+		letter string
+		on     bool
+	}{{"i", p.Private}, {"m", p.ReadOnly}, {"R", p.Registered}} {
 		if m.on {
-			modes += m.letters
+			modes += m.letter
 		}
 	}
 	s.reply("324", p.Room, modes)

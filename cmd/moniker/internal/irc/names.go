@@ -37,10 +37,10 @@ const (
 	userName  = "user"
 )
 
-// hostOf returns the host of a user, which is the beginning of their key. So it stays when their name changes.
+// hostOf returns the host of a user, which is the beginning of their key in the signs of host names. So it stays when their name changes.
 func hostOf(owner string) string {
 	if key, is := strings.CutPrefix(owner, keyPrefix); is {
-		return key[:min(len(key), hostSize)]
+		return strings.NewReplacer("+", "-", "/", "_").Replace(key[:min(len(key), hostSize)])
 	}
 	return "guest"
 }
@@ -54,7 +54,7 @@ func userInMask(mask string) (string, bool) {
 	nick, _, _ := strings.Cut(rest, "!")
 	switch {
 	case len(host) == hostSize && !strings.ContainsAny(host, "*?"):
-		return keyPrefix + host, true
+		return keyPrefix + strings.NewReplacer("-", "+", "_", "/").Replace(host), true
 	case nick != "" && !strings.ContainsAny(nick, "*?"):
 		return toName(nick), true
 	}

@@ -214,7 +214,7 @@ func (s *session) showEvents(own id.Event) {
 		if err != nil {
 			return
 		}
-		s.out.foreign = own == id.Event{} || eventID(e.ID).Index != own.Index
+		s.out.foreign = e.Event != "named" && (own == id.Event{} || eventID(e.ID).Index != own.Index)
 		show(s, e)
 		s.out.foreign = false
 	}
@@ -255,13 +255,13 @@ func ping(s *session, l line) {
 		s.reply("409", "No origin specified")
 		return
 	}
-	if s.cluster != nil && !l.answered.Load() {
+	if s.cluster != nil {
 		s.catchUp("")
 	}
-	if l.answered.Swap(true) {
-		s.out.label = ""
-	} else {
+	if l.late.Stop() {
 		s.send(fromServer("PONG", serverName, l.Params[0]))
+	} else {
+		s.out.label = ""
 	}
 }
 

@@ -22,8 +22,8 @@ const (
 // line is a line of the client.
 type line struct {
 	ircmsg.Message
-	err      error        // why it is no command
-	answered *atomic.Bool // of a PING: set by the one that answers it
+	err  error       // why it is no command
+	late *time.Timer // of a PING: answers it, unless it is stopped before
 }
 
 // param returns a parameter, or "" if the line has fewer.
@@ -81,17 +81,11 @@ func (w *wire) read(stop <-chan struct{}, lines chan<- line) {
 // pongInTime answers a PING out of turn if earlier commands take long, as they do while the cluster has no majority.
 // The client would hang up otherwise.
 func (w *wire) pongInTime(l *line) {
-	answered, pong := new(atomic.Bool), fromServer("PONG", serverName, l.Params[0])
+	pong := fromServer("PONG", serverName, l.Params[0])
 	if label := l.tag("label"); label != "" {
 		pong.SetTag("label", label)
 	}
-	if l.answered = answered; w.known.Load() {
-		time.AfterFunc(pongTime, func() {
-			if !answered.Swap(true) {
-				w.write(pong)
-			}
-		})
-	}
+	l.late = time.AfterFunc(pongTime, func() { w.write(pong) })
 }
 
 func (w *wire) write(all ...ircmsg.Message) {

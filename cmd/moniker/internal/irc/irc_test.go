@@ -1,0 +1,286 @@
+package irc_test
+
+import (
+	"encoding/base64"
+	"slices"
+	"strings"
+	"testing"
+
+	"moniker/cmd/moniker/internal/irc"
+	"moniker/test/rig"
+)
+
+func TestOnlyThePasswordLetsAClientIn(t *testing.T) {
+	n := startNode(t)
+	srv := &irc.Server{Cluster: n.cluster("alice"), Password: "the password"}
+	srv.Cluster.Nick = "alice"
+	address := n.listen(srv)
+	plain := func(password string) string {
+		return "CAP REQ sasl\r\nAUTHENTICATE PLAIN\r\nAUTHENTICATE " + base64.StdEncoding.EncodeToString([]byte("\x00any\x00"+password)) + "\r\nCAP END"
+	}
+	for _, wrong := range []string{"", "PASS :the passwor", "PASS :", plain("wrong")} {
+		u := n.dial(address)
+		u.sends(wrong, "PRIVMSG #lobby :early", "NICK x", "USER x 0 * :x", "PRIVMSG #lobby :late")
+		if all := strings.Join(u.until("ERROR"), "\n"); !strings.Contains(all, " 451 ") || !strings.Contains(all, " 464 ") || len(n.open) > 0 {
+			t.Errorf("%q: %s", wrong, all)
+		}
+	}
+	for range 100 { // connections of other users do not keep alice out
+		n.dial(address)
+	}
+	for _, right := range []string{"PASS :the password", plain("the password")} {
+		u := n.dial(address)
+		u.sends(right, "NICK other", "USER x 0 * :x")
+		u.until(" 001 alice ")
+	}
+}
+
+func TestNickIsRefusedWithTheTrueReason(t *testing.T) {
+	n := startNode(t)
+	alice := n.logIn("alice")
+	bob := n.connect("bob", "a1ice")
+	bob.until(" 433 * a1ice ")
+	bob.sends("NICK [bob]")
+	bob.until(" 432 * [bob] ")
+	bob.sync("NICK bob")
+	bob.does("NICK ALICE", "433 bob ALICE :...")
+	bob.does("NICK admin", "432 bob admin :admin is reserved for the server...")
+	bob.does("NICK _4|2", ":bob NICK :_4|2")
+	alice.gets(":bob JOIN #lobby", ":bob NICK :_4|2")
+	alice.does("PRIVMSG _4|2 :hi")
+	bob.gets(":alice PRIVMSG _4|2 :hi")
+	n.admin("nick", "rename", "4.2", "robert")
+	bob.gets(":_4|2 NICK :robert")
+	n.cut()
+	bob.does("PRIVMSG alice :back")
+	if all := alice.sync(); !strings.HasPrefix(all[len(all)-1], ":robert!") {
+		t.Errorf("bob has lost his name with the connection: %q", all)
+	}
+}
+
+func TestChannels(t *testing.T) {
+	n := startNode(t)
+	alice, bob := n.logIn("alice"), n.logIn("bob")
+	alice.does("JOIN #Ops,ops,#a%b", ":bob JOIN #lobby", ":alice JOIN #ops", "353 alice = #ops :@alice", "366 ...", "403 alice ops ...", "476 alice #a%b ...")
+	alice.does("TOPIC #ops :\x02cake\x02", ":alice TOPIC #ops :cake")
+	bob.does("PRIVMSG #ops,#none,ghost :hi", "404 bob #ops :You are not in #ops.", "403 bob #none ...", "401 bob ghost ...")
+	bob.does("PART #ops", "442 bob #ops ...")
+	bob.does("LIST #o*", "321 ...", "322 bob #ops 1 :cake", "323 ...")
+	bob.does("JOIN #ops", ":bob JOIN #ops", "332 bob #ops :cake", "333 bob #ops alice ...", "353 bob = #ops :@alice bob", "366 ...")
+	bob.does("TOPIC #ops :pie", "482 bob #ops ...")
+	bob.does("AWAY :lunch", "306 ...")
+	alice.does("WHO #ops", ":bob JOIN #ops", "352 alice #ops user ... alice H@ :0 alice", "352 alice #ops user ... bob G :0 bob", "315 ...")
+	alice.does("WHOIS BOB", "311 alice bob user ...", "319 alice bob :#lobby #ops", "301 alice bob :lunch", "312 ...", "320 ...SHA256:...", "318 alice BOB ...")
+	alice.does("PRIVMSG bob :there?", "301 alice bob :lunch")
+	alice.does("ISON bob ghost", "303 alice :bob")
+	alice.does("MODE #ops +o bob", ":alice MODE #ops +o bob")
+	bob.quits()
+	alice.until("QUIT :Quit")
+	bob = n.logIn("bob")
+	alice.gets(":bob JOIN #lobby", ":bob JOIN #ops", "MODE #ops +o bob")
+	bob.does("JOIN 0", ":bob PART #lobby", ":bob PART #ops")
+	alice.gets(":bob PART #lobby", ":bob PART #ops")
+}
+
+func TestModeration(t *testing.T) {
+	alice, bob := startNode(t).inRoom()
+	bob.does("KICK #ops alice", "482 bob #ops ...")
+	bob.does("MODE #ops +i", "482 bob #ops ...")
+	alice.does("MODE #ops +q bob!*@*", ":alice MODE #ops +q bob!*@*")
+	bob.gets("NOTICE #ops :You are muted in #ops by alice.")
+	bob.does("PRIVMSG #ops :hi", "404 bob #ops :You are muted in #ops by alice.")
+	alice.does("MODE #ops -q+i bob", ":alice MODE #ops -q bob", ":alice MODE #ops +i")
+	alice.does("KICK #ops bob :bob", ":alice KICK #ops bob :bob")
+	alice.does("KICK #ops bob", "441 alice bob #ops ...")
+	bob.sync()
+	bob.does("JOIN #ops", "473 bob #ops ...")
+	bob.does("TOPIC #ops", "403 bob #ops ...")
+	alice.does("INVITE bob #ops", "341 alice bob #ops")
+	bob.gets(":alice INVITE bob :#ops")
+	_, host, _ := strings.Cut(strings.Fields(bob.sync("JOIN #ops")[0])[0], "@")
+	alice.sync()
+	alice.does("MODE #ops +b *!*@*", "696 alice #ops b *!*@* ...")
+	alice.does("MODE #ops +b *!*user@"+host, ":alice KICK #ops bob :banned", ":alice MODE #ops +b ...")
+	alice.does("MODE #ops b", "367 alice #ops bob!*@"+host+" alice ...", "368 ...")
+	bob.sync()
+	bob.does("JOIN #ops", "474 bob #ops ...")
+	alice.does("MODE #ops -b-i bob!*@"+host, ":alice MODE #ops -b ...", ":alice MODE #ops -i")
+	alice.does("MONIKER #ops slow 30s", "NOTICE #ops :Slow mode is on: one message per user every 30s.")
+	alice.does("MODE #ops", "324 alice #ops +nt", "329 ...")
+}
+
+func TestLongTextsArriveWholeAndStayText(t *testing.T) {
+	n := startNode(t)
+	alice, bob, carol := n.logIn("alice", "batch", "draft/multiline"), n.logIn("bob"), n.logIn("carol", "batch", "draft/multiline")
+	alice.sync()
+	bob.sync()
+	long := strings.Repeat("漢字👨‍👩‍👧", 15)
+	sent := []string{
+		"BATCH +x draft/multiline #lobby", "@batch=x PRIVMSG #lobby :/quit", "@batch=x PRIVMSG #lobby :", "@batch=x PRIVMSG #lobby :QUIT :" + long,
+		"@batch=x;draft/multiline-concat PRIVMSG #lobby :" + long, "BATCH -x",
+	}
+	alice.does(strings.Join(sent, "\r\n"))
+	texts := func(all []string) (text string) {
+		for _, l := range all {
+			if _, body, is := strings.Cut(l, " PRIVMSG #lobby :"); is && strings.Contains(l, "-concat") {
+				text += body
+			} else if is {
+				text += "\n" + body
+			}
+		}
+		return text
+	}
+	if got := texts(carol.sync()); got != "\n/quit\n\nQUIT :"+long+long {
+		t.Errorf("carol gets %q", got)
+	}
+	pieces := bob.gets(":alice PRIVMSG #lobby :/quit", ":alice PRIVMSG #lobby : ", ":alice PRIVMSG #lobby :QUIT ", ":alice PRIVMSG #lobby :...", ":alice PRIVMSG #lobby :...")
+	if got := strings.ReplaceAll(texts(pieces[2:]), "\n", ""); got != "QUIT :"+long+long {
+		t.Errorf("bob gets %q", got)
+	}
+	bob.does("PRIVMSG #lobby :\x01ACTION \x0304waves\x01")
+	alice.gets(":bob PRIVMSG #lobby :\x01ACTION waves\x01")
+
+	bob.does("PRIVMSG #lobby :"+strings.Repeat("x", 495), "417 bob :Input line was too long")
+	bob.does("PRIVMSG #lobby :"+strings.Repeat("x", 20_000), "417 bob :Input line was too long")
+	bob.does("@a="+strings.Repeat("x", 4100)+" PRIVMSG #lobby :x", "417 bob :Input line was too long")
+	bob.does("PRIVMSG #lobby :caf\xe9", "FAIL PRIVMSG INVALID_UTF8 ...")
+	bob.does("PRIVMSG alice :\x01VERSION\x01", "404 bob alice ...")
+	alice.does(strings.Join(slices.Insert(sent, 2, "@batch=x PRIVMSG #lobby :"+long+long), "\r\n"), "417 alice ...")
+	alice.gets()
+	bob.gets()
+}
+
+func TestRepliesReactionsAndDeletions(t *testing.T) {
+	n := startNode(t)
+	alice, bob := n.inRoom("message-tags", "server-time", "echo-message", "draft/message-redaction", "draft/chathistory", "labeled-response", "batch")
+	carol := n.logIn("carol")
+	carol.sync("JOIN #ops")
+	alice.sync()
+	bob.sync()
+	echo := bob.does("@label=one PRIVMSG #ops :Friday?", ":bob PRIVMSG #ops :Friday?")[0]
+	got := alice.gets(":bob PRIVMSG #ops :Friday?")[0]
+	question := tag(got, "msgid")
+	if question == "" || tag(echo, "msgid") != question || tag(echo, "time") != tag(got, "time") || tag(echo, "label") != "one" || tag(got, "label") != "" {
+		t.Errorf("%s\n%s", echo, got)
+	}
+	alice.sync("@+draft/reply="+question+" PRIVMSG #ops :yes", "@+draft/reply="+question+";+draft/react=:tada: TAGMSG #ops")
+	all := bob.gets(":alice PRIVMSG #ops :yes", ":alice TAGMSG #ops")
+	if tag(all[0], "+reply") != question || tag(all[1], "+draft/react") != "🎉" {
+		t.Error(all)
+	}
+	carol.gets(":bob PRIVMSG #ops :Friday?", ":alice NOTICE #ops :↳ bob: Friday?", ":alice PRIVMSG #ops :yes")
+	bob.does("REDACT #ops "+tag(all[0], "msgid"), "FAIL REDACT REDACT_FORBIDDEN ...")
+	bob.does("MONIKER #ops edit Monday?", ":bob PRIVMSG #ops :Monday? (edited)")
+	alice.sync()
+	alice.does("REDACT #ops "+question, ":alice REDACT #ops "+question)
+	alice.does("REDACT #ops "+question, "FAIL REDACT UNKNOWN_MSGID ...")
+	carol.gets(":bob PRIVMSG #ops :Monday? (edited)", "NOTICE #ops :A message of bob was deleted by alice.")
+	alice.does("@+reply="+question+" PRIVMSG #ops :late", ":alice PRIVMSG #ops :late")
+	alice.does("@label=two NAMES #ops", "BATCH +... labeled-response", "353 ...", "366 ...", "BATCH -...")
+	alice.does("@label=three PONG x", "ACK")
+}
+
+func TestChatHistoryAndReadMarkers(t *testing.T) {
+	n := startNode(t)
+	caps := []string{"message-tags", "server-time", "batch", "draft/chathistory", "draft/read-marker"}
+	alice, bob := n.inRoom(caps...)
+	var said []string
+	for i := range 6 {
+		bob.sync(numbered("PRIVMSG #ops :line %d", i, i+1)...)
+		said = append(said, alice.sync()...)
+	}
+	id := func(i int) string { return "msgid=" + tag(said[i], "msgid") }
+	for request, lines := range map[string][2]int{
+		"LATEST #ops * 2": {4, 6}, "LATEST #ops " + id(4) + " 9": {5, 6}, "BEFORE #ops " + id(3) + " 2": {1, 3}, "AFTER #ops " + id(0) + " 2": {1, 3},
+		"AROUND #ops " + id(3) + " 3": {2, 5}, "BETWEEN #ops " + id(0) + " " + id(5) + " 2": {1, 3}, "BETWEEN #ops " + id(5) + " " + id(0) + " 2": {3, 5},
+		"BEFORE #ops timestamp=" + tag(said[0], "time") + " 9": {0, 0}, "AFTER #ops timestamp=2020-01-01T00:00:00.000Z 1": {0, 1},
+	} {
+		want := slices.Concat([]string{"BATCH +... chathistory #ops"}, numbered(":bob PRIVMSG #ops :line %d", lines[0], lines[1]), []string{"BATCH -..."})
+		alice.does("CHATHISTORY "+request, want...)
+	}
+	alice.does("CHATHISTORY LATEST #other * 5", "FAIL CHATHISTORY INVALID_TARGET ...")
+	alice.does("CHATHISTORY AFTER #ops * 5", "FAIL CHATHISTORY INVALID_PARAMS ...")
+	alice.does("CHATHISTORY TARGETS timestamp=2020-01-01T00:00:00.000Z timestamp=2200-01-01T00:00:00.000Z 5",
+		"BATCH +...", "CHATHISTORY TARGETS #ops "+tag(said[5], "time"), "BATCH -...")
+
+	other := n.connect("alice", "alice", caps...)
+	if all := strings.Join(other.sync(), "\n"); !strings.Contains(all, "MARKREAD #ops *") || strings.Contains(all, "PRIVMSG #ops") {
+		t.Errorf("a second client gets\n%s", all)
+	}
+	marker := "MARKREAD #ops timestamp=" + tag(said[5], "time")
+	alice.does(marker, marker)
+	alice.does("MARKREAD #ops timestamp=2020-01-01T00:00:00.000Z", marker)
+	other.until(marker)
+}
+
+func TestWhatWasMissedComesOnceAfterTheLogin(t *testing.T) {
+	n := startNode(t)
+	n.admin("setting", "set", "lease.grace", "10m", "--yes")
+	alice, bob := n.inRoom()
+	bob.sync("PRIVMSG #ops :seen")
+	alice.sync()
+	leave := func() {
+		alice.quits()
+		bob.until("QUIT")
+	}
+	leave()
+	bob.sync(slices.Concat([]string{"PRIVMSG #ops :alice: early", "PRIVMSG alice :psst"}, numbered("PRIVMSG #ops :line %d", 0, 105))...)
+	missed := func() (texts []string) {
+		alice = n.connect("alice", "alice")
+		for _, l := range alice.sync() {
+			if _, text, is := strings.Cut(l, " PRIVMSG "); is {
+				texts = append(texts, text)
+			}
+		}
+		return texts
+	}
+	if got, want := missed(), append([]string{"#ops :alice: early", "alice :psst"}, numbered("#ops :line %d", 5, 105)...); !slices.Equal(got, want) {
+		t.Errorf("alice gets %q", got)
+	}
+	leave()
+	if got := missed(); len(got) > 0 {
+		t.Errorf("alice gets again %q", got)
+	}
+}
+
+func TestPrivateMessagesNeverGoToALaterOwner(t *testing.T) {
+	n := startNode(t)
+	alice, bob := n.logIn("alice", "draft/chathistory"), n.logIn("bob")
+	bob.sync("PRIVMSG alice :hi", "PRIVMSG #lobby :by the first")
+	bob.quits()
+	alice.until("QUIT")
+	mallory := n.connect("mallory", "bob")
+	mallory.sync()
+	alice.sync()
+	for range 2 {
+		alice.does("PRIVMSG bob :secret", "401 alice bob :Not sent, because bob is another user now...")
+	}
+	alice.does("CHATHISTORY LATEST #lobby * 1", ":bob[...] PRIVMSG #lobby :by the first")
+	alice.sync("WHOIS bob", "PRIVMSG bob :hello")
+	mallory.gets(":alice PRIVMSG bob :hello")
+}
+
+func TestLinesAreSaidOnceWhileConnectionsBreak(t *testing.T) {
+	n := startNode(t)
+	alice, bob := n.inRoom()
+	alice.sends(numbered("PRIVMSG #ops :line %d.", 0, 200)...)
+	all := bob.until("line 20.")
+	n.cut()
+	all = slices.DeleteFunc(append(all, bob.until("line 199.")...), func(l string) bool { return !strings.Contains(l, "PRIVMSG") })
+	for i, want := range numbered(":line %d.", 0, 200) {
+		if !strings.HasSuffix(all[i], want) {
+			t.Fatalf("line %d is %s", i, all[i])
+		}
+	}
+	if own := strings.Join(alice.sync(), "\n"); strings.Contains(own, "PRIVMSG") {
+		t.Errorf("alice gets her own lines:\n%s", own)
+	}
+}
+
+func TestBanEndsTheConnectionWithItsReason(t *testing.T) {
+	n := startNode(t)
+	alice := n.logIn("alice")
+	n.admin("ban", "add", "alice", "--reason", "spam", "--yes")
+	alice.until("ERROR :Closing link: You are banned from this cluster: spam")
+	rig.Eventually(t, patience, "the connection is closed", func() bool { return !alice.lines.Scan() })
+}

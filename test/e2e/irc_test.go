@@ -1,0 +1,116 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"moniker/test/ports"
+	"moniker/test/rig"
+)
+
+// ircClient starts moniker irc for alice and a real IRC client, and types the commands that the manual has for that.
+func (d *demo) ircClient(t *testing.T, prompt string, line ...string) *terminal {
+	t.Helper()
+	address, file := ports.FreeAddr(t), filepath.Join(t.TempDir(), "password")
+	bridge := d.launch(t, program, "irc", "-F", d.path("ssh_config"), "--listen", address, "--password-file", file, "alice@n1,n2,n3")
+	t.Cleanup(func() {
+		if err := interrupt(bridge); err != nil || bridge.Exit() != 0 {
+			t.Errorf("moniker irc ends with %d, %v: %s", bridge.Exit(), err, &bridge.Err)
+		}
+	})
+	rig.Eventually(t, waitMax, "moniker irc listens", func() bool { return bridge.Err.Has("Connect your IRC client to " + address) })
+	password, err := os.ReadFile(file)
+	page, err2 := os.ReadFile("../../cmd/moniker/BRIDGES.md")
+	_, block, found := strings.Cut(string(page), "```"+line[0]+"\n")
+	if err != nil || err2 != nil || !found {
+		t.Fatal(err, err2, found)
+	}
+	block, _, _ = strings.Cut(block, "```")
+	block = strings.NewReplacer("6667", strings.TrimPrefix(address, "127.0.0.1:"), "PASSWORD", strings.TrimSpace(string(password))).Replace(block)
+	p := newPerson(t, "alice", append(d.env, "LANG=C.UTF-8"), line...)
+	p.waitFor(prompt, waitMax)
+	if line[0] == "weechat" && !p.sees("WeeChat 3.") {
+		block = strings.NewReplacer("-nossl", "-notls", "_prio_high", "").Replace(block)
+	}
+	p.press(strings.ReplaceAll(block, "\n", "\r"))
+	return p
+}
+
+// Two users take turns, one in weechat and one in moniker chat. Each node is killed while lines are in flight.
+func TestIRCClientLosesNothingWhileNodesAreKilled(t *testing.T) {
+	const lines = 500 // of each user
+	rig.RequireTools(t, "weechat")
+	d, home := startDemo(t), t.TempDir()
+	d.change(t, "setting", "set", "rate.lines", "60000")
+	bob := newPerson(t, "bob", d.env, program, "chat", "-F", d.path("ssh_config"), "bob@n2,n3,n1")
+	bob.waitFor("#lobby bob>", waitMax)
+	alice := d.ircClient(t, "WeeChat", "weechat", "--dir", home, "--no-script", "--run-command",
+		"/set logger.file.flush_delay 0;/set weechat.look.paste_max_lines -1")
+	alice.waitFor("2 nicks", waitMax)
+	alice.say("/buffer #lobby")
+	logged := func(buffer string) string {
+		text, _ := os.ReadFile(filepath.Join(home, "logs", "irc."+buffer+".weechatlog"))
+		return string(text)
+	}
+
+	for i := range lines {
+		hers, his := fmt.Sprintf("question %d.", i), fmt.Sprintf("answer %d.", i)
+		alice.say(hers)
+		bob.say(his)
+		if node := nodes()[i/150%3]; i < 450 && i%150 == 50 {
+			d.kill(t, node, syscall.SIGKILL)
+		} else if i < 450 && i%150 == 100 {
+			d.serve(t, node)
+			d.settled(t)
+		}
+		if !rig.Holds(waitMax, func() bool { return bob.Out.Has(hers) && strings.Contains(logged("moniker.#lobby"), his) }) {
+			t.Fatalf("line %d has not arrived:\n%s\n%s", i, alice.text(), bob.text())
+		}
+	}
+	for _, c := range []struct{ text, pattern string }{
+		{bob.shown(), `alice  question (\d+)\.`},
+		{logged("moniker.#lobby"), `bob\tanswer (\d+)\.`},
+		{logged("moniker.#lobby"), `alice\tquestion (\d+)\.`},
+	} {
+		found := regexp.MustCompile(c.pattern).FindAllStringSubmatch(c.text, -1)
+		for i, m := range found {
+			if m[1] != fmt.Sprint(i) {
+				t.Fatalf("%q is number %d", m[0], i)
+			}
+		}
+		if len(found) != lines {
+			t.Errorf("%d lines match %s", len(found), c.pattern)
+		}
+	}
+	if server := logged("server.moniker"); strings.Count(server, "Welcome to moniker") != 1 {
+		t.Errorf("weechat has not stayed connected:\n%s", server)
+	}
+}
+
+func TestIrssiChatsWithATerminal(t *testing.T) {
+	rig.RequireTools(t, "irssi")
+	d := startDemo(t)
+	d.pipe(t, "alice", "alice", "n1", "/quit\n").Want(t, 0)
+	bob := d.person(t, "bob", "n2")
+	bob.say("alice: written before her login")
+	bob.hears("bob", "alice: written before her login", waitMax)
+	alice := d.ircClient(t, "(status)", "irssi", "--home", t.TempDir())
+	alice.waitFor("Act: 2", waitMax)
+	alice.say("/window 2")
+	alice.waitFor("bob> alice: written before her login", waitMax)
+	alice.say("/me waves")
+	bob.waitFor("alice waves", waitMax)
+	alice.say("/nick bob")
+	alice.say("/nick a|b")
+	bob.waitFor("a.b", waitMax)
+	alice.say("/window 1")
+	rig.Eventually(t, waitMax, "the refusal is shown", func() bool {
+		return slices.ContainsFunc(alice.rows(), regexp.MustCompile(`bob .*(in use|belongs)`).MatchString)
+	})
+}
