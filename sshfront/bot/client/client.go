@@ -1,9 +1,12 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"iter"
 	"slices"
@@ -13,6 +16,8 @@ import (
 const (
 	window    = 4   // requests in flight; a node remembers at least so many ids of a user's messages
 	maxEvents = 256 // that wait for the program before the client stops reading
+
+	maxRequest = 128 << 10 // bytes of a line that a node reads
 )
 
 // ErrClosed is the error of a request that has no answer when Run returns. It may have been done.
@@ -52,8 +57,10 @@ type Client struct {
 // call is a request that has no answer yet.
 type call struct {
 	Request
-	done    func(Event, error)
-	written bool // to the present connection
+	line      []byte
+	done      func(Event, error)
+	written   bool // to the present connection
+	cancelled bool // it only keeps its place in the window, and is not sent again
 }
 
 // signal wakes one goroutine.
@@ -84,7 +91,10 @@ func (c *Client) Do(ctx context.Context, r Request) (Event, error) {
 	case got := <-answered:
 		return got.answer, got.err
 	case <-ctx.Done():
-		c.take(func(other *call) bool { return other == made })
+		c.take(func(other *call) bool {
+			made.cancelled = true
+			return other == made && !made.written
+		})
 		return Event{}, ctx.Err()
 	}
 }
@@ -100,7 +110,8 @@ func (c *Client) All(ctx context.Context, r Request) (all Event, err error) {
 	}
 }
 
-// Send is Do that does not wait. done gets the result, must not block, and may be nil.
+// Send is Do that does not wait. done gets the result, must not block, and may be nil. Send calls it itself if the
+// request cannot be sent or the client has stopped.
 func (c *Client) Send(r Request, done func(Event, error)) {
 	if done == nil {
 		done = func(Event, error) {}
@@ -112,7 +123,12 @@ func (c *Client) enqueue(r Request, done func(Event, error)) *call {
 	if r.ID == "" {
 		r.ID = rand.Text()
 	}
-	made := &call{Request: r, done: done}
+	line, err := encode(r)
+	made := &call{Request: r, line: line, done: done}
+	if err != nil {
+		done(Event{}, err)
+		return made
+	}
 	c.mu.Lock()
 	stopped := c.stopped
 	if !stopped {
@@ -125,6 +141,19 @@ func (c *Client) enqueue(r Request, done func(Event, error)) *call {
 	c.send.raise()
 	c.room.raise()
 	return made
+}
+
+// encode returns the line of a request. It refuses one that no node would answer.
+func encode(r Request) ([]byte, error) {
+	var line bytes.Buffer
+	out := json.NewEncoder(&line)
+	out.SetEscapeHTML(false)
+	if err := out.Encode(r); err != nil {
+		return nil, &Error{Code: "bad request", Text: err.Error()}
+	} else if line.Len() > maxRequest {
+		return nil, &Error{Code: "too long", Text: fmt.Sprintf("A request holds %d bytes.", maxRequest)}
+	}
+	return line.Bytes(), nil
 }
 
 // take removes the calls that match, and returns them.
@@ -142,13 +171,13 @@ func (c *Client) take(match func(*call) bool) (taken []*call) {
 	return taken
 }
 
-// unwritten returns the requests that are to be written now.
-func (c *Client) unwritten() (all []Request) {
+// unwritten returns the lines that are to be written now.
+func (c *Client) unwritten() (all [][]byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, one := range c.calls[:min(window, len(c.calls))] {
 		if !one.written {
-			one.written, all = true, append(all, one.Request)
+			one.written, all = true, append(all, one.line)
 		}
 	}
 	return all
@@ -164,6 +193,7 @@ func (c *Client) Events(ctx context.Context) iter.Seq[Event] {
 					return
 				}
 			case err == ErrClosed:
+				c.ready.raise() // for other loops
 				return
 			default:
 				select {

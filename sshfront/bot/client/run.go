@@ -139,17 +139,15 @@ func (t *trip) visit(ctx context.Context, node string) (served bool, err error) 
 
 // write sends the hello, and then requests until ctx ends. If a write fails, so does the next read.
 func (c *Client) write(ctx context.Context, conn io.Writer, hello any, greeted <-chan struct{}) {
-	out := json.NewEncoder(conn)
-	out.SetEscapeHTML(false)
-	_ = out.Encode(hello)
+	_ = json.NewEncoder(conn).Encode(hello)
 	for wake := greeted; ; wake = c.send {
 		select {
 		case <-wake:
 		case <-ctx.Done():
 			return
 		}
-		for _, r := range c.unwritten() {
-			_ = out.Encode(r)
+		for _, line := range c.unwritten() {
+			_, _ = conn.Write(line)
 		}
 	}
 }
@@ -159,7 +157,7 @@ func (c *Client) forgetConnection() {
 	for _, one := range c.take(func(one *call) bool {
 		written := one.written
 		one.written = false
-		return written && one.Do == "command"
+		return one.cancelled || written && one.Do == "command"
 	}) {
 		one.done(Event{}, &Error{Code: "unknown", Text: "It is not known whether the command was done."})
 	}

@@ -1,0 +1,101 @@
+package client
+
+import (
+	"io"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/crypto/ssh"
+
+	"moniker/sshfront/fake"
+)
+
+// sshNode is an SSH server in memory.
+type sshNode struct {
+	noSubsystem bool
+	silent      atomic.Bool // it answers no request
+}
+
+// connect returns a client's connection to the node.
+func (n *sshNode) connect(t *testing.T) ssh.Conn {
+	network := fake.Listen()
+	go func() {
+		nc, _ := network.Accept()
+		config := &ssh.ServerConfig{NoClientAuth: true}
+		config.AddHostKey(fake.Key("host"))
+		if _, channels, requests, err := ssh.NewServerConn(nc, config); err == nil {
+			go n.answer(requests)
+			for asked := range channels {
+				_, requests, _ := asked.Accept()
+				go n.answer(requests)
+			}
+		}
+	}()
+	nc, err := network.Dial(netip.MustParseAddr("192.0.2.7"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, channels, requests, err := ssh.NewClientConn(nc, "n1", &ssh.ClientConfig{HostKeyCallback: ssh.FixedHostKey(fake.Key("host").PublicKey())})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return ssh.NewClient(conn, channels, requests)
+}
+
+func (n *sshNode) answer(requests <-chan *ssh.Request) {
+	for r := range requests {
+		if !n.silent.Load() {
+			_ = r.Reply(!n.noSubsystem && string(r.Payload) == "\x00\x00\x00\x0cmoniker-json", nil)
+		}
+	}
+}
+
+func TestOpenClosesTheConnectionOnlyWhenTheNodeIsSilent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var n sshNode
+		ch, err := Open(n.connect(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer ch.Close()
+		ended := make(chan struct{})
+		go func() { _, _ = io.ReadAll(ch); close(ended) }()
+		select {
+		case <-ended:
+			t.Fatal("the connection to a node that answers has ended")
+		case <-time.After(time.Minute):
+		}
+		n.silent.Store(true)
+		select {
+		case <-ended:
+		case <-time.After(15 * time.Second):
+			t.Error("the connection to a silent node is open")
+		}
+	})
+}
+
+func TestOpenFailsAndClosesTheConnection(t *testing.T) {
+	for _, silent := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			n := sshNode{noSubsystem: !silent}
+			n.silent.Store(silent)
+			conn := n.connect(t)
+			if _, err := Open(conn); err == nil {
+				t.Error("there is no error")
+			}
+			_ = conn.Wait()
+		})
+	}
+}
+
+func TestOpenSSHTakesAListOfHosts(t *testing.T) {
+	for _, list := range []string{"echo@a,b", "a,b", "echo@example.org@a,b"} {
+		if got := OpenSSH("-p", "2222", list).Nodes(); !slices.Equal(got, []string{"a", "b"}) {
+			t.Errorf("%s has the nodes %q", list, got)
+		}
+	}
+}

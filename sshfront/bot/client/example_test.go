@@ -1,0 +1,63 @@
+package client_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+
+	"moniker/sshfront/bot/client"
+)
+
+// This bot answers the first message that is meant for it, and quits.
+func Example() {
+	// For a real cluster: config := client.OpenSSH("echo@n1.example.org,n2.example.org")
+	config := client.Config{Nodes: func() []string { return []string{"n1"} }, Dial: dialScriptedNode}
+	c, ctx := client.New(config), context.Background()
+	ended := make(chan error)
+	go func() { ended <- c.Run(ctx) }()
+
+	for e := range c.Events(ctx) {
+		switch {
+		case e.Event == "hello":
+			fmt.Println("logged in as", e.Nick)
+		case e.Event == "message" && e.Mention && !e.Bot:
+			fmt.Printf("%s in %s: %s\n", e.Nick, e.Room, e.Text)
+			if _, err := c.Do(ctx, client.Request{Do: "say", Room: e.Room, ReplyTo: e.ID, Text: "pong"}); err != nil {
+				fmt.Println("not said:", err)
+			}
+			c.Send(client.Request{Do: "quit"}, nil)
+		}
+	}
+	if err := <-ended; err != nil {
+		fmt.Println(err)
+	}
+	// Output:
+	// logged in as echo
+	// alice in #lobby: echo: ping
+	// echo replies to 8-1: pong
+}
+
+// dialScriptedNode connects to a node that has one message, and prints what the client says.
+func dialScriptedNode(context.Context, string) (io.ReadWriteCloser, error) {
+	node, conn := net.Pipe()
+	go func() {
+		for in := json.NewDecoder(node); ; {
+			var r client.Request
+			if in.Decode(&r) != nil {
+				return
+			}
+			switch r.Do {
+			case "hello":
+				fmt.Fprintln(node, `{"event":"hello","version":1,"id":"7-1","nick":"echo"}`)
+				fmt.Fprintln(node, `{"event":"message","id":"8-1","room":"#lobby","nick":"alice","text":"echo: ping","mention":true}`)
+				continue
+			case "say":
+				fmt.Printf("echo replies to %s: %s\n", r.ReplyTo, r.Text)
+			}
+			fmt.Fprintf(node, `{"event":"done","request":%q}`+"\n", r.ID)
+		}
+	}()
+	return conn, nil
+}
