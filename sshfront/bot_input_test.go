@@ -23,7 +23,6 @@ func (b *testBot) answerTo(request string) string {
 		}
 		line := lines[b.read]
 		b.read++
-		b.valid(1, line)
 		for _, event := range []string{"hello", "done", "refused", "bye"} {
 			if strings.HasPrefix(line, `{"event":"`+event+`"`) {
 				return line

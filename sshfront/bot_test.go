@@ -10,7 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/santhosh-tekuri/jsonschema/v6"
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm"
@@ -28,8 +27,7 @@ type testBot struct {
 	ch     ssh.Channel
 	out    tape
 	exit   chan int
-	schema [2]*jsonschema.Schema // of what the bot sends, and of what it gets
-	read   int                   // lines that were looked at
+	read   int // lines that were looked at
 }
 
 func (b *testBot) types(text string) {
@@ -53,12 +51,6 @@ type botLine struct {
 func (h *testServer) subsystem(user, somebody string) *testBot {
 	h.t.Helper()
 	b := &testBot{t: h.t, client: h.dial(user, somebody), exit: make(chan int, 1)}
-	c := jsonschema.NewCompiler()
-	for i, part := range []string{"from-bot", "to-bot"} {
-		s, err := c.Compile("bot/schema.json#/$defs/" + part)
-		h.must(err)
-		b.schema[i] = s
-	}
 	ch, requests, err := b.client.OpenChannel("session", nil)
 	h.must(err)
 	b.ch = ch
@@ -76,6 +68,7 @@ func (h *testServer) subsystem(user, somebody string) *testBot {
 		h.t.Fatal("there is no subsystem for bots")
 	}
 	go io.Copy(&b.out, ch)
+	h.t.Cleanup(func() { fitSchema(h.t, toBot, b.out.String()) })
 	return b
 }
 
@@ -91,20 +84,9 @@ func (h *testServer) bot(name, after string) *testBot {
 	return b
 }
 
-func (b *testBot) valid(i int, text string) {
-	b.t.Helper()
-	v, err := jsonschema.UnmarshalJSON(strings.NewReader(text))
-	if err == nil {
-		err = b.schema[i].Validate(v)
-	}
-	if err != nil {
-		b.t.Fatalf("%s does not fit the schema: %v", text, err)
-	}
-}
-
 func (b *testBot) sends(request string) {
 	b.t.Helper()
-	b.valid(0, request)
+	fitSchema(b.t, fromBot, request+"\n")
 	b.types(request + "\n")
 }
 
@@ -118,7 +100,6 @@ func (b *testBot) next() (l botLine) {
 	}
 	text := lines[b.read]
 	b.read++
-	b.valid(1, text)
 	if err := json.Unmarshal([]byte(text), &l); err != nil {
 		b.t.Fatal(err)
 	}

@@ -25,6 +25,12 @@ type rule struct {
 	check   func(*scene)
 }
 
+// covers reports whether the rule and a way have a cell. The rules about connections are not repeated for each request.
+func (r rule) covers(w way) bool {
+	group, _, _ := strings.Cut(r.name, "/")
+	return r.applies(w) && !(w.has(isRequest) && slices.Contains([]string{"admission", "end", "stay", "sessions", "accounting"}, group))
+}
+
 func anyWay(way) bool { return true }
 
 func waysWith(all ability) func(way) bool { return func(w way) bool { return w.has(all) } }
@@ -75,6 +81,7 @@ var rules = []rule{
 	{"sessions/none needed", waysWithout(hasSession, 0), commandWithoutSessionIgnoresTheLimit},
 
 	{"privacy/private room", waysWithAny(showsKept | showsNew | canSay | canJoin), privateRoomIsClosed},
+	{"privacy/lists of a private room", func(w way) bool { return strings.Contains(w.requests[canList], "{to}") }, privateRoomHasNoLists},
 	{"privacy/name of a private room", waysWithAny(canList | showsNew), privateRoomIsNotListed},
 	{"privacy/kicked from the room", waysWith(showsNew), kickedUserReadsNoMore},
 	{"privacy/deleted and edited", waysWith(showsKept), amendedTextIsGone},
@@ -104,6 +111,18 @@ var rules = []rule{
 	{"moderation/slow mode", waysWith(canSay), slowModeHolds},
 	{"moderation/too long", waysWith(canSay), noMessageIsTooLong},
 
+	{"acts/effect", waysWith(canAct), actsHaveTheirEffect},
+	{"acts/mute in the room", waysWith(canAct), roomMute.stopsActs},
+	{"acts/mute in the cluster", waysWith(canAct), clusterMute.stopsActs},
+	{"acts/only operators moderate", waysWith(canAct), onlyOperatorsModerate},
+	{"acts/private room", waysWith(canAct), outsiderChangesNothing},
+	{"acts/messages of others", waysWith(canAct), messagesOfOthersStay},
+	{"acts/names of others", waysWith(canAct), namesOfOthersAreRefused},
+	{"acts/against oneself", waysWith(canAct), operatorDoesNotRemoveThemselves},
+	{"acts/code of a key", waysWith(canAct), openCodeIsNotPublished},
+	{"acts/quit", waysWith(canQuit), quitEndsTheSession},
+
+	{"rate/acts", waysWith(canAct), actsAreLimited},
 	{"rate/lines", waysWith(canSay), linesAreLimited},
 	{"rate/@here", waysWith(canSay), hereIsLimited},
 	{"rate/join", waysWith(canJoin), func(s *scene) { roomChangesAreLimited(s, canJoin) }},
@@ -134,11 +153,11 @@ var rules = []rule{
 func TestEveryWayInKeepsEveryRule(t *testing.T) {
 	cells := map[string]int{}
 	for _, r := range rules {
-		if !slices.ContainsFunc(ways, r.applies) {
+		if !slices.ContainsFunc(ways, r.covers) {
 			t.Errorf("the rule %q applies to no way", r.name)
 		}
 		for _, w := range ways {
-			if !r.applies(w) {
+			if !r.covers(w) {
 				continue
 			}
 			cells[w.name]++
@@ -162,6 +181,23 @@ func TestEveryCommandIsAWayIn(t *testing.T) {
 		for _, m := range regexp.MustCompile(`ssh HOST (\S+)`).FindAllStringSubmatch(help.text(), -1) {
 			if !slices.ContainsFunc(ways, func(w way) bool { return strings.Fields(w.first)[0] == m[1] }) {
 				t.Errorf("the command %s has no row in ways", m[1])
+			}
+		}
+	})
+}
+
+func TestEveryRequestIsAWayIn(t *testing.T) {
+	var rows string
+	for _, w := range ways {
+		rows += fmt.Sprint(w.first, w.requests)
+	}
+	for _, a := range acts {
+		rows += a.fields
+	}
+	inScene(t, func(s *scene) {
+		for _, name := range s.program().hello.Requests {
+			if !strings.Contains(rows, `"do":"`+name+`"`) {
+				t.Errorf("the request %s has no row in ways or acts", name)
 			}
 		}
 	})
@@ -458,11 +494,24 @@ func privateRoomIsClosed(s *scene) {
 	v.do(canSay, "intrusion")
 	s.says("bob", "vault", "classified news")
 	s.settle()
-	v.explains("is private|no room #vault")
+	if s.way.has(isRequest) {
+		v.explains(`"error":"not in room"`)
+	} else {
+		v.explains("is private|no room #vault")
+	}
 	v.hides("classified")
 	if said := s.said("vault"); len(said) > 0 || s.isIn("vault") {
 		s.Errorf("alice has said %q, and is in the room: %v", said, s.isIn("vault"))
 	}
+}
+
+func privateRoomHasNoLists(s *scene) {
+	s.makeVault()
+	s.as("bob", fsm.RoomBan{Room: "#vault", What: ban.Out, Who: idOf("carol"), Reason: "classified"})
+	v := s.ready(s.way, "vault")
+	v.do(canList, "")
+	v.shows(`"error":"not in room"`)
+	v.hides("classified", "bob", "carol", `"done"`)
 }
 
 func privateRoomIsNotListed(s *scene) {
@@ -726,7 +775,9 @@ func readsAreLimited(s *scene) {
 	}
 	v.out.Clear()
 	s.paced(ruleReads*ruleBurst, rulePause/ruleReads, func(int) { v.request(read, "") }, func() int {
-		if s.way.has(staysOpen) {
+		if s.way.has(isRequest) {
+			return strings.Count(v.text(), `"event":"done"`)
+		} else if s.way.has(staysOpen) {
 			return strings.Count(v.text(), "landmark")
 		}
 		return len(v.statuses())

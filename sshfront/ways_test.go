@@ -52,6 +52,7 @@ const (
 	showsNew                         // messages as they come
 	resumes                          // after the event {old}
 	onlyMentions                     // of all places, so it takes no place, and stays when one is closed
+	isRequest                        // of moniker-json, on a connection that the row "bot" stands for
 
 	canSay    // {arg} in the place
 	canJoin   // the room {arg}
@@ -59,22 +60,46 @@ const (
 	canRead   // the kept messages of the place, on request
 	canSearch // the place and all others, and show what was said around a hit
 	canList   // rooms or users
+	canAct    // make each of acts, which is {typed} at a prompt and {fields} in JSON
+	canQuit
 )
 
 const (
 	terminalTraits = staysOpen | hasSession | isTerminal | followsKey | showsKept | showsNew
 	followerTraits = staysOpen | hasSession | showsNew
+	requestTraits  = staysOpen | hasSession | isRequest
 )
 
 var terminalRequests = map[ability]string{
 	canSay: "{arg}", canJoin: "/join #{arg}", canPart: "/part #{arg}", canRead: "/history 100", canList: "/rooms\n/who\n/whois bob",
 	canSearch: "/history {named}\n/search in:{named}\n/search all after:2020\n/context 1",
+	canAct:    "{typed}", canQuit: "/quit",
 }
 
 var botRequests = map[ability]string{
 	canSay:  `{"do":"say","id":"{id}",{to},"text":"{arg}"}`,
 	canJoin: `{"do":"join","id":"{id}","room":"#{arg}"}`,
 	canPart: `{"do":"leave","id":"{id}","room":"#{arg}"}`,
+	canAct:  `{"id":"{id}",{fields}}`,
+	canQuit: `{"do":"quit"}`,
+}
+
+const botHello = `{"do":"hello","version":1}`
+
+// slashRequests returns the requests that run slash commands, one a line, in the place.
+func slashRequests(lines string) string {
+	var all []string
+	for line := range strings.SplitSeq(lines, "\n") {
+		all = append(all, `{"do":"command","id":"{id}",{to},"text":"`+line+`"}`)
+	}
+	return strings.Join(all, "\n")
+}
+
+var commandRequests = map[ability]string{
+	canSay: slashRequests("/me {arg}"), canAct: slashRequests("{typed}"), canQuit: slashRequests("/quit"),
+	canRead: slashRequests(terminalRequests[canRead]), canList: slashRequests(terminalRequests[canList]),
+	canSearch: slashRequests(terminalRequests[canSearch]),
+	canJoin:   `{"do":"command","text":"/join #{arg}"}`, canPart: `{"do":"command","text":"/part #{arg}"}`,
 }
 
 // ways are the rows of TestEveryWayInKeepsEveryRule.
@@ -82,8 +107,22 @@ var ways = []way{
 	{"terminal", terminalTraits | hasPrompt, (*visit).connectTerminal, "{enter}", terminalRequests},
 	{"ssh -T", terminalTraits &^ isTerminal, (*visit).connectPlain, "{enter}", terminalRequests},
 	{"moniker chat", terminalTraits | hasPrompt | movesOn, (*visit).connectChat, "{enter}", terminalRequests},
-	{"bot", followerTraits, (*visit).connectBot, `{"do":"hello","version":1}`, botRequests},
+	{"bot", followerTraits, (*visit).connectBot, botHello, botRequests},
 	{"bot with after", followerTraits | showsKept | resumes, (*visit).connectBot, `{"do":"hello","version":1,"after":"{old}"}`, botRequests},
+	{"bot command", requestTraits | showsKept, (*visit).connectBot, botHello, commandRequests},
+	requestWay("history", showsKept, canRead, `"do":"history",{to},"limit":100`),
+	requestWay("history with after", showsKept|resumes, canRead, `"do":"history",{to},"after":"{old}","first":true`),
+	requestWay("search", showsKept, canRead, `"do":"search",{to},"text":"after:2020"`),
+	requestWay("mentions", showsKept|onlyMentions, canRead, `"do":"mentions"`),
+	requestWay("mentions with after", showsKept|resumes|onlyMentions, canRead, `"do":"mentions","after":"{old}"`),
+	requestWay("rooms", 0, canList, `"do":"rooms"`),
+	requestWay("conversations", 0, canList, `"do":"conversations"`),
+	requestWay("members", 0, canList, `"do":"members",{to}`),
+	requestWay("who", 0, canList, `"do":"who"`),
+	requestWay("whois", 0, canList, `"do":"whois","nick":"bob"`),
+	requestWay("bans", 0, canList, `"do":"bans",{to}`),
+	requestWay("read", 0, canList, `"do":"read",{to}`),
+	requestWay("sync", 0, canList, `"do":"sync"`),
 	{"send from a pipe", staysOpen | hasSession, nil, "send --lines {place}", map[ability]string{canSay: "{arg}"}},
 	{"tail -f", followerTraits | showsKept, nil, "tail -f -n 100 {place}", nil},
 	{"tail -f --after", followerTraits | showsKept | resumes, nil, "tail -f --json --after {old} {place}", nil},
@@ -110,6 +149,11 @@ var ways = []way{
 // commandWay returns the way of a command that makes one request and ends.
 func commandWay(name string, traits, request ability, command string) way {
 	return way{name: name, traits: traits, first: command, requests: map[ability]string{request: command}}
+}
+
+// requestWay returns the way of one request of moniker-json.
+func requestWay(name string, traits, request ability, fields string) way {
+	return way{"bot " + name, requestTraits | traits, (*visit).connectBot, botHello, map[ability]string{request: `{"id":"{id}",` + fields + `}`}}
 }
 
 func wayNamed(name string) way {
@@ -322,11 +366,14 @@ func (s *scene) must(err error) {
 // visit is alice's use of a way. If the way does not stay open, each request is a command of its own.
 type visit struct {
 	*scene
-	way   way
-	place string
-	out   tape // with stderr
-	input func(string)
-	runs  []*clientRun
+	way    way
+	place  string
+	out    tape // with stderr
+	stdout tape // is never cleared
+	input  func(string)
+	runs   []*clientRun
+
+	unchecked func(string) // the input of a bot, for lines that do not fit the schema
 }
 
 // clientRun is a client program.
@@ -436,7 +483,7 @@ func (v *visit) run(c *ssh.Client, requests ...channelRequest) {
 	v.background(func() (status int) {
 		var copying sync.WaitGroup
 		defer copying.Wait()
-		copying.Go(func() { _, _ = io.Copy(&v.out, ch) })
+		copying.Go(func() { _, _ = io.Copy(io.MultiWriter(&v.out, &v.stdout), ch) })
 		copying.Go(func() { _, _ = io.Copy(&v.out, ch.Stderr()) })
 		status = -1
 		for r := range incoming {
@@ -458,8 +505,15 @@ func (v *visit) run(c *ssh.Client, requests ...channelRequest) {
 
 func (v *visit) connectPlain(c *ssh.Client) { v.run(c, channelRequest{kind: "shell"}) }
 
+// connectBot opens moniker-json, and checks the lines in both directions against the schema.
 func (v *visit) connectBot(c *ssh.Client) {
 	v.run(c, channelRequest{"subsystem", ssh.Marshal(struct{ Name string }{"moniker-json"})})
+	v.unchecked = v.input
+	v.input = func(text string) {
+		fitSchema(v, fromBot, text)
+		v.unchecked(text)
+	}
+	v.Cleanup(func() { fitSchema(v, toBot, v.stdout.String()) })
 }
 
 func (v *visit) connectTerminal(c *ssh.Client) {

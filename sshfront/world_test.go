@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -34,6 +35,8 @@ type world struct {
 	pause bool
 	feed  fake.Feed
 	seats []*worldSeat
+
+	loseAnswer atomic.Bool // the next command of a seat is committed, and its result is unknown
 
 	archive      memarchive.Archive // of the replica
 	beforeSelect func()             // runs before a node reads a page of the archive; may be nil
@@ -369,10 +372,12 @@ func (s *worldSeat) Take(ctx context.Context, n lease.Nick) (fsm.Answer, error) 
 	})
 	select {
 	case a := <-answer:
-		return a, nil
+		if !s.node.w.loseAnswer.Swap(false) {
+			return a, nil
+		}
 	case <-ctx.Done():
-		return fsm.Answer{}, session.ErrUnknown
 	}
+	return fsm.Answer{}, session.ErrUnknown
 }
 
 func (s *worldSeat) Do(build func(id.Session, id.Token) fsm.Command, done func(fsm.Answer, error)) {
@@ -382,6 +387,10 @@ func (s *worldSeat) Do(build func(id.Session, id.Token) fsm.Command, done func(f
 		return
 	}
 	c := build(h.Session, h.Token)
+	if s.node.w.loseAnswer.Swap(false) {
+		s.commit(c, func(fsm.Answer) { done(fsm.Answer{}, session.ErrUnknown) })
+		return
+	}
 	s.node.w.propose(func() { s.commit(c, func(a fsm.Answer) { done(a, nil) }) })
 }
 

@@ -20,7 +20,7 @@ func readOnlyRoomIsListed(s *scene) {
 	readOnlyRoom.take(s)
 	v := s.ready(s.way, "spare")
 	v.do(canList, "")
-	v.shows("#ops +in, read-only")
+	v.shows(`#ops +in, read-only|#ops","members":[^}]*"read_only":true`)
 }
 
 func privateMessagesCanBeLimited(s *scene) {

@@ -123,7 +123,7 @@ func (b *link) serve(ctx context.Context) (err error) {
 	if err := b.admit(); err != nil { // the hello may have taken a minute
 		return err
 	}
-	b.user = b.client.Attach(host.Bot, func() { b.memory.positions.moved.Store(true); b.wake.Raise() }, b.wake.Raise)
+	b.user = b.client.Attach(host.Bot, b.wake.Raise, b.wake.Raise)
 	defer func() { _ = b.user.Close(b.parting, because(err), b.host.Limits.Goodbye) }()
 	if end := b.user.ErasedSince(id.Event(first.After)); end != nil {
 		return endingOf(end)
@@ -255,7 +255,7 @@ func (b *link) loop(ctx context.Context) error {
 		if b.now != nil {
 			in = nil // the next request waits
 		}
-		for _, at := range []time.Time{b.next, b.outage.Next} {
+		for _, at := range []time.Time{b.next, b.outage.Next, b.memory.positions.next} {
 			if !at.IsZero() && (due.IsZero() || at.Before(due)) {
 				due = at
 			}
@@ -302,7 +302,7 @@ func (b *link) turn(ctx context.Context, now time.Time) error {
 	if more {
 		b.user.Again()
 	}
-	if err := b.write(slices.Concat(b.renamed(), page, b.memory.positions.news(b.client))...); err != nil {
+	if err := b.write(slices.Concat(b.renamed(), page, b.memory.positions.news(b.client, now))...); err != nil {
 		return err
 	}
 	return b.advance(ctx, time.Now())

@@ -8,8 +8,8 @@
 //   - A bot gets the events of the places that it may read, in their order. If it connects
 //     again and names the last event that it has seen, it first gets what came after that.
 //   - Each request is answered once on a connection. The node sends a request again by itself when
-//     the cluster did not answer, until it does, unless it is a slash command. A message that the bot sends again under the same
-//     id, on any node, is not said twice. Another message under that id is said.
+//     the cluster did not answer, until it does, unless it is a slash command. A message that the
+//     bot sends again under the same id, on any node, is not said twice. Another message under that id is said.
 //   - A bot that does not read, or that floods, costs only itself: it has one goroutine for its
 //     input and one for the rest, which writes nothing new while the bot does not read.
 //

@@ -18,7 +18,7 @@ import (
 // The bounds of one answer with messages.
 const (
 	maxMessages = 200
-	maxPages    = 64 // of a backlog, each of which has bounded work
+	maxPages    = 128 // of a backlog, each of which has bounded work, and room for two of the longest messages
 )
 
 // bounds returns how many messages a request asks for, and the event at which its page begins.
@@ -37,16 +37,21 @@ func readHistory(j *job) (step, error) {
 	if err != nil {
 		return step{}, err
 	}
-	return readBacklog(j, func(r host.Range) *host.Backlog { return j.user.Client().Backlog(c.Place, r) })
+	return readBacklog(j, func(r host.Range) *host.Backlog { return j.user.Client().Backlog(c.Place, r) }, func(chat.Said) bool { return false })
 }
 
+// readMentions applies the read positions itself, too. host.Mentions does not know those that the state has not got
+// yet, and applies none to a page that begins after an event.
 func readMentions(j *job) (step, error) {
-	return readBacklog(j, func(r host.Range) *host.Backlog { return host.Mentions(j.user.Client(), r) })
+	client := j.user.Client()
+	return readBacklog(j, func(r host.Range) *host.Backlog { return host.Mentions(client, r) }, func(m chat.Said) bool {
+		return j.After == record.ID{} && !m.ID.After(j.memory.positions.latest(client, m.Place))
+	})
 }
 
 // readBacklog answers with the newest or the oldest messages of a range. It reads one more than the limit, to
-// learn whether there is a next page.
-func readBacklog(j *job, open func(host.Range) *host.Backlog) (s step, err error) {
+// learn whether there is a next page. The messages that it omits count for the limit.
+func readBacklog(j *job, open func(host.Range) *host.Backlog, omit func(chat.Said) bool) (s step, err error) {
 	limit, from, err := bounds(j)
 	if err != nil {
 		return s, err
@@ -71,11 +76,13 @@ func readBacklog(j *job, open func(host.Range) *host.Backlog) (s step, err error
 		all, cut = fit(append(all, page.Messages...), limit, j.First)
 		more = more || cut
 	}
-	if s.found.Messages = describe(j.user.Client(), all).messages(all); more && j.First {
+	if more && j.First {
 		s.found.Next = record.ID(all[len(all)-1].ID).String()
 	} else if more {
 		s.found.Next = record.ID(all[0].ID).String()
 	}
+	all = slices.DeleteFunc(all, omit)
+	s.found.Messages = describe(j.user.Client(), all).messages(all)
 	return s, nil
 }
 

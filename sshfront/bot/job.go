@@ -49,7 +49,7 @@ func (j *job) cost() host.Cost {
 	switch {
 	case j.err != nil:
 		return host.Line
-	case j.Do == doCommand && chat.Parse(j.Text).Reads():
+	case j.Do == doCommand && chat.Parse(shown(j.Text)).Reads():
 		return host.Read
 	}
 	return kindOf(j.Do).cost
@@ -108,11 +108,16 @@ func (j *job) inReadable() (chat.Call, error) {
 	if err != nil {
 		return c, err
 	}
-	may := false
-	if c.View(func(st *fsm.State) { may = j.user.Client().Reads(st, c.Place) }); !may {
+	if !j.reads(c.Place) {
 		return c, notIn(c.Place)
 	}
 	return c, nil
+}
+
+// reads reports whether the user may read a place.
+func (j *job) reads(place string) (may bool) {
+	j.host.View(func(st *fsm.State) { may = j.user.Client().Reads(st, place) })
+	return may
 }
 
 // namesPlace reports whether a request in which that is optional has a room or a conversation.
@@ -152,8 +157,13 @@ func shortText(c chat.Call, typed string, maxBytes int) (string, error) {
 	if len(text) > maxBytes {
 		return "", refusal{tooLong, fmt.Sprintf("The text has more than %d bytes.", maxBytes)}
 	}
+	return text, withoutCode(c, text)
+}
+
+// withoutCode refuses a text or a name that would show other users an open code of /key add.
+func withoutCode(c chat.Call, text string) error {
 	if why := chat.CodeRefusal(c, text); why != "" {
-		return "", refusal{badRequest, why}
+		return refusal{badRequest, why}
 	}
-	return text, nil
+	return nil
 }

@@ -120,7 +120,10 @@ func listConversations(j *job) (step, error) {
 	var names []string
 	who := j.user.Client().Identity()
 	j.host.View(func(st *fsm.State) { names = slices.Clone(st.Rooms().Reads(who)) })
-	return listPlaces(j, names, func(_ *fsm.State, name string) bool { _, private := chat.Partner(name, who); return private }), nil
+	return listPlaces(j, names, func(st *fsm.State, name string) bool {
+		other, private := chat.Partner(name, who)
+		return private && !st.Profiles().Of(who).Ignoring(other)
+	}), nil
 }
 
 // member is a name that is in use.

@@ -15,9 +15,12 @@ import (
 	"moniker/sshfront/safe"
 )
 
-// messageText returns the text of a request as a terminal would show it.
+// shown returns a text as a terminal would show it.
+func shown(text string) string { return strings.Trim(safe.Text(plain.Text(text)), "\n") }
+
+// messageText returns the shown text of a request, if that can be a message.
 func messageText(j *job) (string, error) {
-	text := strings.Trim(safe.Text(plain.Text(j.Text)), "\n")
+	text := shown(j.Text)
 	switch limit := j.host.TextLimit(); {
 	case strings.TrimSpace(text) == "":
 		return "", bad("The field text is missing, or has nothing to show.")
@@ -74,10 +77,7 @@ func edit(j *job) (step, error) {
 	if err != nil {
 		return step{}, err
 	}
-	if why := chat.CodeRefusal(c, text); why != "" {
-		return step{}, refusal{badRequest, why}
-	}
-	return step{propose: fsm.Amend{Place: c.Place, Of: of, Text: text}.By}, nil
+	return step{propose: fsm.Amend{Place: c.Place, Of: of, Text: text}.By}, withoutCode(c, text)
 }
 
 func deleteMessage(j *job) (step, error) {
@@ -102,6 +102,6 @@ func react(on bool) func(*job) (step, error) {
 		if why != "" {
 			return step{}, refusal{badRequest, why}
 		}
-		return step{propose: fsm.React{Place: c.Place, Of: of, Text: text, On: on}.By}, nil
+		return step{propose: fsm.React{Place: c.Place, Of: of, Text: text, On: on}.By}, withoutCode(c, text)
 	}
 }

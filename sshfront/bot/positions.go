@@ -1,7 +1,7 @@
 package bot
 
 import (
-	"sync/atomic"
+	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/archival"
@@ -13,18 +13,29 @@ import (
 	"moniker/sshfront/record"
 )
 
+// positionsEvery is how often a connection looks for new read positions. They cause no event, and the state machine
+// has only terminals woken for them.
+const positionsEvery = 2 * time.Second
+
 // positions is how far the user has read each place, as far as the bot knows. The state learns of the bot's own
 // positions only with the next renewal.
 type positions struct {
 	known map[string]id.Event // nil until the bot's first read request, so that other bots pay nothing
-	moved atomic.Bool         // the user may have read further elsewhere
+	next  time.Time           // when to look at the state again; zero while known is nil
 }
 
 // of returns the position that the bot has reported for a place, or zero.
 func (p *positions) of(place string) id.Event { return p.known[place] }
 
+// latest returns the later of the positions that the bot and the state have for a place.
+func (p *positions) latest(c *host.Client, place string) (at id.Event) {
+	c.Past().View(func(st *fsm.State) { at = st.Rooms().ReadAt(room.Participant{Place: place, Who: c.Identity()}) })
+	return past.Later(at, p.of(place))
+}
+
 // update takes the positions of the state, and returns the places in which they are later.
-func (p *positions) update(c *host.Client) (later []string) {
+func (p *positions) update(c *host.Client, now time.Time) (later []string) {
+	p.next = now.Add(positionsEvery)
 	c.Past().View(func(st *fsm.State) {
 		for _, place := range st.Rooms().Reads(c.Identity()) {
 			if at := st.Rooms().ReadAt(room.Participant{Place: place, Who: c.Identity()}); at.After(p.known[place]) {
@@ -36,12 +47,12 @@ func (p *positions) update(c *host.Client) (later []string) {
 }
 
 // news returns the event read, if the user has read further elsewhere.
-func (p *positions) news(c *host.Client) []any {
-	if p.known == nil || !p.moved.Swap(false) {
+func (p *positions) news(c *host.Client, now time.Time) []any {
+	if p.known == nil || now.Before(p.next) {
 		return nil
 	}
 	var found listing
-	for _, name := range p.update(c) {
+	for _, name := range p.update(c, now) {
 		found.Positions = append(found.Positions, positionOf(c, name, p.known[name]))
 	}
 	if found.Positions == nil {
@@ -79,7 +90,7 @@ func markRead(j *job) (s step, err error) {
 	p, client, at := &j.memory.positions, j.user.Client(), id.Event(j.Of)
 	if p.known == nil {
 		p.known = map[string]id.Event{}
-		p.update(client)
+		p.update(client, time.Now())
 	}
 	var advances, happened bool
 	c.View(func(st *fsm.State) {
@@ -92,7 +103,6 @@ func markRead(j *job) (s step, err error) {
 		j.user.Seat().Read(c.Place, at)
 		p.known[c.Place] = past.Later(p.known[c.Place], at)
 	}
-	c.View(func(st *fsm.State) { at = st.Rooms().ReadAt(room.Participant{Place: c.Place, Who: c.Who}) })
-	s.found.Positions = []position{positionOf(client, c.Place, past.Later(at, p.of(c.Place)))}
+	s.found.Positions = []position{positionOf(client, c.Place, p.latest(client, c.Place))}
 	return s, nil
 }

@@ -1,6 +1,8 @@
 package bot
 
 import (
+	"strings"
+
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
@@ -17,7 +19,7 @@ func join(j *job) (step, error) {
 	if err != nil {
 		return step{}, err
 	}
-	return step{propose: chat.JoinOrMake(c.View, c.Place).By}, nil
+	return step{propose: chat.JoinOrMake(c.View, c.Place).By}, withoutCode(c, strings.TrimPrefix(c.Place, "#"))
 }
 
 func leave(j *job) (step, error) {
@@ -48,6 +50,8 @@ func invite(j *job) (step, error) {
 func against(j *job, out bool) (c chat.Call, who id.Identity, reason string, err error) {
 	switch c, who, err = j.onUser(); {
 	case err != nil:
+	case who == c.Who:
+		err = bad("That is you.")
 	case out && c.Place == room.Lobby:
 		err = refusal{notAllowed, chat.LobbyIsOpen(c).Answer}
 	default:
@@ -66,8 +70,6 @@ func addBan(what ban.Kind) func(*job) (step, error) {
 		c, who, reason, err := against(j, what == ban.Out)
 		switch longest := fsm.MaxBan.Milliseconds(); {
 		case err != nil:
-		case who == c.Who:
-			err = bad("That is you.")
 		case j.For < 0 || j.For > longest:
 			err = bad("The field for_ms must be from 1 to %d, or absent for no end.", longest)
 		}
@@ -95,6 +97,10 @@ func setOperator(on bool) func(*job) (step, error) {
 		if err == nil && c.Place == room.Lobby {
 			err = refusal{notAllowed, room.Lobby + " is run by the operators of the cluster."}
 		}
-		return step{propose: fsm.RoomOperator{Room: c.Place, Who: who, On: on}.By, missing: notAMember}, err
+		s := step{propose: fsm.RoomOperator{Room: c.Place, Who: who, On: on}.By, missing: notAMember}
+		if !on && who == c.Who {
+			s.already = fsm.NotOperator
+		}
+		return s, err
 	}
 }

@@ -26,7 +26,7 @@ func changeName(j *job) (step, error) {
 	if n.Display == j.user.Name().Display {
 		return step{}, nil
 	}
-	return step{take: &n}, nil
+	return step{take: &n}, withoutCode(j.user.Call(""), n.Display)
 }
 
 func setAway(away bool) func(*job) (step, error) {
@@ -55,6 +55,8 @@ func slash(j *job) (step, error) {
 		if c, err = j.inReadable(); err != nil {
 			return step{}, err
 		}
+	} else if !j.reads(c.Place) {
+		c.Place = "" // as at a terminal, so that no command reads anything there
 	}
 	if _, private := chat.Partner(c.Place, c.Who); private {
 		c.Room, c.With = room.Lobby, cmp.Or(c.With, j.To, j.ToOwner)
@@ -64,7 +66,7 @@ func slash(j *job) (step, error) {
 		return step{}, bad("The field text must be a slash command, such as /help.")
 	}
 	c.Now, c.Leader, c.Warned, c.Searched, c.Bookmark = j.user.Client().Now(), j.host.Health().Leader, m.warned, m.searched, m.bookmark
-	if m.hostKeys != nil {
+	if c.Seen = j.memory.positions.of; m.hostKeys != nil {
 		c.HostKeys = m.hostKeys()
 	}
 	out := line.Run(c)
@@ -82,7 +84,7 @@ func slash(j *job) (step, error) {
 
 // stepOf returns the step for a slash command that is not refused.
 func stepOf(j *job, out chat.Outcome) step {
-	s := step{propose: out.Propose, take: out.Take, repeat: out.Repeat, quit: out.Quit, giveUp: out.GiveUp}
+	s := step{propose: out.Propose, take: out.Take, once: out.Take != nil, repeat: out.Repeat, quit: out.Quit, giveUp: out.GiveUp}
 	if out.Repeat {
 		s.already = fsm.NotThere
 	}
