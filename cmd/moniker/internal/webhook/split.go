@@ -1,0 +1,49 @@
+package webhook
+
+import (
+	"fmt"
+	"strings"
+	"unicode/utf8"
+)
+
+const (
+	maxMessages = 5 // of one post
+	leftOut     = "\n[%d more characters left out]"
+)
+
+// limits are the characters and lines that a message may have.
+type limits struct{ text, lines int }
+
+// split returns a text as at most maxMessages messages. The last one says how much is left out.
+func (l limits) split(text string) (messages []string) {
+	for text != "" {
+		head, rest := l.cut(text)
+		if rest != "" && len(messages) == maxMessages-1 {
+			head, rest = limits{l.text - len(fmt.Sprintf(leftOut, len(text))), l.lines - 1}.cut(text)
+			return append(messages, head+fmt.Sprintf(leftOut, utf8.RuneCountInString(rest)))
+		}
+		if text = rest; strings.TrimSpace(head) != "" {
+			messages = append(messages, head)
+		}
+	}
+	return messages
+}
+
+// cut returns the first message of a text. It cuts at the end of a line, or else at a blank, or else within a word.
+func (l limits) cut(text string) (head, rest string) {
+	characters, lines := 0, 1
+	for i, r := range text {
+		if characters++; r == '\n' {
+			lines++
+		}
+		if characters > l.text || lines > l.lines {
+			for _, separator := range []string{"\n", " "} {
+				if at := strings.LastIndex(text[:i+1], separator); at > 0 {
+					return strings.TrimRight(text[:at], "\n"), strings.TrimLeft(text[at+1:], "\n")
+				}
+			}
+			return text[:i], text[i:]
+		}
+	}
+	return text, ""
+}
