@@ -1,0 +1,91 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"moniker/test/ports"
+	"moniker/test/rig"
+)
+
+// postJSON returns the status of a POST, or zero if there is no answer.
+func postJSON(url, body string) int {
+	answer, err := (&http.Client{Timeout: waitMax}).Post(url, "application/json", strings.NewReader(body))
+	if err != nil {
+		return 0
+	}
+	answer.Body.Close()
+	return answer.StatusCode
+}
+
+// startAlertmanager starts Alertmanager with the configuration of the manual, and returns its URL for alerts. Only the
+// webhook's URL and the intervals differ.
+func startAlertmanager(t *testing.T, d *demo, webhook string) string {
+	t.Helper()
+	_, config, _ := strings.Cut(readShipped(t, "BRIDGES.md"), "```yaml\n")
+	config, _, _ = strings.Cut(config, "```")
+	config = strings.NewReplacer("http://127.0.0.1:8065/SECRET", webhook, "30s", "100ms", "5m", "1s").Replace(config)
+	if !strings.Contains(config, webhook) {
+		t.Fatalf("the manual's configuration has another URL:\n%s", config)
+	}
+	file, addr := filepath.Join(d.base, "alertmanager.yml"), ports.FreeAddr(t)
+	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	d.launch(t, "prometheus-alertmanager", "--config.file", file, "--storage.path", filepath.Join(d.base, "alertmanager"),
+		"--web.listen-address", addr, "--web.external-url", "http://am", "--cluster.listen-address=")
+	return "http://" + addr + "/api/v2/alerts"
+}
+
+func TestAlertmanagerPostsThroughTheWebhookWhileItsNodeIsKilled(t *testing.T) {
+	rig.RequireTools(t, "prometheus-alertmanager")
+	d := startDemo(t)
+	alice := d.person(t, "alice", "n2")
+	alice.say("/join #ops")
+	alice.waitForPrompt("#ops alice>")
+
+	addr, secretFile := ports.FreeAddr(t), filepath.Join(d.base, "secret")
+	line := []string{"webhook", "alerts@n1,n2,n3", "-F", d.keylessConfig(t), "-i", d.key(t, "alerts"),
+		"--room", "ops", "--listen", addr, "--secret-file", secretFile}
+	hook := d.startNode(t, "Listening on http://"+addr, append([]string{program}, line...)...)
+	saved, _ := os.ReadFile(secretFile)
+	secret := strings.TrimSpace(string(saved))
+	url := "http://" + addr + "/" + secret
+	alerts := startAlertmanager(t, d, url)
+	alertUntil := func(end time.Time) {
+		body := fmt.Sprintf(`[{"labels":{"alertname":"DiskFull"},"annotations":{"summary":"*db1* has < 5%% free"},
+			"startsAt":"2020-01-01T00:00:00Z","endsAt":%q}]`, end.Format(time.RFC3339Nano))
+		rig.Eventually(t, waitMax, "Alertmanager takes the alert", func() bool { return postJSON(alerts, body) == http.StatusOK })
+	}
+
+	alertUntil(time.Now().Add(time.Hour))
+	alice.waitFor("*db1* has < 5% free", waitMax)
+	d.kill(t, "n1", syscall.SIGKILL)
+	alertUntil(time.Now())
+	alice.waitFor("[RESOLVED] DiskFull", waitMax)
+	if !hook.Err.Has("n1: ") {
+		t.Errorf("the webhook has not reported the loss of n1: %s", &hook.Err)
+	}
+
+	alice.say("/ban alerts")
+	alice.waitFor("banned", waitMax)
+	if status := postJSON(url, `{"text":"again"}`); status != http.StatusForbidden {
+		t.Errorf("a post after a ban has the status %d", status)
+	}
+	if text := alice.text(); strings.Count(text, "[FIRING:1] DiskFull") != 1 || strings.Count(text, "[RESOLVED]") != 1 {
+		t.Errorf("the alert and its end are not shown once each:\n%s", text)
+	}
+	if err := hook.Stop(syscall.SIGTERM, waitMax); err != nil || hook.Exit() != exitDone {
+		t.Errorf("exit status %d after SIGTERM, %v: %s", hook.Exit(), err, &hook.Err)
+	}
+	if hook.Out.Has(secret) || hook.Err.Has(secret) {
+		t.Errorf("the secret is in the output: %s%s", &hook.Out, &hook.Err)
+	}
+	moniker(t, d.env, line...).Want(t, 1, "alerts cannot join #ops")
+}
