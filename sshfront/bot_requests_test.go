@@ -554,7 +554,10 @@ func TestQuitIsNoLostConnection(t *testing.T) {
 		}
 		quit := why(func(p *program) { p.input(`{"do":"quit"}` + "\n" + `{"do":"say","room":"#ops","text":"late"}` + "\n") })
 		s.equal("the messages", len(s.said("ops")), 0)
-		s.equal("the end by /quit", why(func(p *program) { p.done(req{Do: "command", Text: "/quit"}) }), quit)
+		s.equal("the end by /quit", why(func(p *program) {
+			p.done(req{Do: "command", Text: "/quit"})
+			p.shows(`"bye","error":"session ended"`)
+		}), quit)
 		c := s.connection()
 		s.open(wayNamed("bot"), c, "ops")
 		before := s.w.feed.Head()

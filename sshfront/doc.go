@@ -35,7 +35,7 @@
 //	internal/host    the rules for every way in: admission, the session, the rate limit, what a user may read
 //	session          one user at a terminal or a pipe: the login, and the way of a typed line
 //	internal/exec    the commands without a terminal
-//	bot              programs that chat: the protocol moniker-json, with examples
+//	bot              programs that chat: the protocol moniker-json, with its Go client and examples
 //	resume           carries the terminal of moniker chat from node to node
 //	gate             admission of connections; internal/budget: the bytes that they make the node keep
 //	internal/turnstile  keeps a burst of input or logins out of the run queues

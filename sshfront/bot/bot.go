@@ -157,7 +157,7 @@ func (b *link) greeting(at id.Event, first *request) greeting {
 func because(err error) string {
 	var end ending
 	switch {
-	case !errors.As(err, &end):
+	case !errors.As(err, &end), end.status == 0:
 		return "the bot has left"
 	case end.err == stopping:
 		return "this node stops"

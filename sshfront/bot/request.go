@@ -99,7 +99,10 @@ func (b *link) run(ctx context.Context, j *job) (err error) {
 		if j.step.giveUp {
 			b.parting = fsm.GaveUp
 		}
-		return b.finish(fsm.Answer{})
+		if err := b.finish(fsm.Answer{}); err != nil || !j.step.quit || j.Do != doCommand {
+			return err
+		}
+		return ending{sessionEnded, "You have left.", 0} // or a client that has only passed the line on would come back
 	}
 	return nil
 }

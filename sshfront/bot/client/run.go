@@ -10,6 +10,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -166,7 +167,8 @@ func (c *Client) forgetConnection() {
 // visit is the reading of one connection.
 type visit struct {
 	*trip
-	node    string
+	node    string // as Config.Nodes has it
+	name    string // as it calls itself
 	end     context.CancelCauseFunc
 	greeted chan struct{}
 	served  bool
@@ -214,7 +216,7 @@ func (v *visit) handle(ctx context.Context, e Event) error {
 	case "named":
 		v.nick = e.Nick
 	case "cut off":
-		if v.report(v.node, errors.New(e.Text)); len(v.config.Nodes()) > 1 {
+		if v.report(v.node, errors.New(strings.TrimPrefix(e.Text, v.name+" "))); len(v.config.Nodes()) > 1 {
 			v.giveUpIn(cutOffTime, errors.New("has no majority"))
 		}
 		return nil
@@ -241,6 +243,7 @@ func (v *visit) greet(e Event) error {
 		return errors.New("has sent a second hello")
 	}
 	v.stay()
+	v.name = e.Node
 	v.nick, v.after, v.admitted, v.served = e.Nick, cmp.Or(v.after, e.ID), true, true
 	v.report(v.node, nil)
 	close(v.greeted)

@@ -143,6 +143,8 @@ func answer(w http.ResponseWriter, err error) {
 		later(http.StatusServiceUnavailable, time.Second, refused.Error())
 	case refused.Code == "bad request", refused.Code == "too long":
 		http.Error(w, refused.Error(), http.StatusBadRequest)
+	case refused.Code == "not in room": // the cluster's text is for authors of bots
+		http.Error(w, "The bot is not in the room any more. It joins when moniker webhook is restarted.", http.StatusForbidden)
 	default:
 		http.Error(w, refused.Error(), http.StatusForbidden)
 	}

@@ -132,7 +132,7 @@ func TestRefusalsOfTheClusterBecomeStatuses(t *testing.T) {
 	for code, status := range map[string]int{"muted": 403, "read-only": 403, "not in room": 403, "slow mode": 429, "too long": 400, "unreachable": 503} {
 		inFixture(t, func(f *fixture) {
 			f.before = func(int) error { return &client.Error{Code: code, Text: "Why.", Wait: 2100 * time.Millisecond} }
-			if w := f.post("a", status); w.Body.String() != "Why.\n" || status == 429 && w.Header().Get("Retry-After") != "3" {
+			if w := f.post("a", status); (w.Body.String() == "Why.\n") == (code == "not in room") || status == 429 && w.Header().Get("Retry-After") != "3" {
 				f.Errorf("%s: got %q with %v", code, w.Body, w.Header())
 			}
 		})
