@@ -24,7 +24,7 @@ func (d *demo) ircClient(t *testing.T, prompt string, line ...string) *terminal 
 			t.Errorf("moniker irc ends with %d, %v: %s", bridge.Exit(), err, &bridge.Err)
 		}
 	})
-	rig.Eventually(t, waitMax, "moniker irc listens", func() bool { return bridge.Err.Has("Connect your IRC client to " + address) })
+	rig.Eventually(t, waitMax, "moniker irc listens", func() bool { return bridge.Out.Has("Connect your IRC client to " + address) })
 	password, err := os.ReadFile(file)
 	page, err2 := os.ReadFile("../../cmd/moniker/BRIDGES.md")
 	_, block, found := strings.Cut(string(page), "```"+line[0]+"\n")

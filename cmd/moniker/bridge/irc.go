@@ -40,7 +40,7 @@ func IRC(in io.Reader, out, errs io.Writer) *cobra.Command {
 		if o.stdio {
 			return serveStdio(cmd.Context(), srv, nodes, in, out, errs)
 		}
-		return o.serve(cmd.Context(), srv, nodes, in, errs)
+		return o.serve(cmd.Context(), srv, nodes, in, out, errs)
 	})
 	cmd.Long = "Run an IRC server for you alone, on this machine. Your IRC client stays connected while nodes die.\n" +
 		"Nodes, keys and known_hosts are as for moniker chat. Without USER@, your name is the nick of the\n" +
@@ -74,9 +74,9 @@ func (o *ircOptions) check(cmd *cobra.Command) error {
 	return nil
 }
 
-func (o *ircOptions) serve(ctx context.Context, srv *irc.Server, nodes *sshclient.Nodes, in io.Reader, errs io.Writer) (err error) {
+func (o *ircOptions) serve(ctx context.Context, srv *irc.Server, nodes *sshclient.Nodes, in io.Reader, out, errs io.Writer) (err error) {
 	var l net.Listener
-	where := cli.Path(o.socket) + "."
+	where := cli.Path(o.socket)
 	if o.socket != "" {
 		l, err = listenOnSocket(o.socket)
 	} else if srv.Password, o.passwordFile, err = secretIn(o.passwordFile, "irc-password"); err == nil {
@@ -95,7 +95,7 @@ func (o *ircOptions) serve(ctx context.Context, srv *irc.Server, nodes *sshclien
 	}
 	defer wait()
 	srv.Cluster.Nick = nodes.User()
-	fmt.Fprintln(errs, "Connect your IRC client to", where)
+	fmt.Fprintln(out, "Connect your IRC client to", where)
 	srv.Serve(ctx, l)
 	return nil
 }
