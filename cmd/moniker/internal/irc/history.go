@@ -152,9 +152,11 @@ func showHistory(s *session, subcommand, target string, all []client.Event, inco
 	default:
 		s.inBatch(fromServer("BATCH", "chathistory", target), func() {
 			for _, m := range all {
-				if m.Private && m.Owner == s.owner { // the client files a message under the name in it
+				switch then, _ := partnerIn(s, m); {
+				case !m.Private || fold(then) == fold(toName(target)):
+				case m.Owner == s.owner: // the client files a message under the name in it
 					m.To = toName(target)
-				} else if m.Private {
+				default:
 					m.Nick = toName(target)
 				}
 				showMessage(s, m)

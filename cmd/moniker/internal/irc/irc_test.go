@@ -203,6 +203,13 @@ func TestChatHistoryAndReadMarkers(t *testing.T) {
 	alice.does("CHATHISTORY TARGETS timestamp=2020-01-01T00:00:00.000Z timestamp=2200-01-01T00:00:00.000Z 5",
 		"BATCH +...", "CHATHISTORY TARGETS #ops "+tag(said[5], "time"), "BATCH -...")
 
+	bob.sync("PRIVMSG alice :psst")
+	alice.sync()
+	alice.does("CHATHISTORY LATEST BOB * 5", "BATCH +...", ":bob PRIVMSG alice :psst", "BATCH -...")
+	bob.sync("NICK robert")
+	alice.sync()
+	alice.does("CHATHISTORY LATEST robert * 5", "BATCH +...", ":robert PRIVMSG alice :psst", "BATCH -...")
+
 	other := n.connect("alice", "alice", caps...)
 	if all := strings.Join(other.sync(), "\n"); !strings.Contains(all, "MARKREAD #ops *") || strings.Contains(all, "PRIVMSG #ops") {
 		t.Errorf("a second client gets\n%s", all)

@@ -141,7 +141,7 @@ func register(s *session) {
 	}
 	if !s.server.accepts(r.password) {
 		s.reply("464", "Password incorrect. It is in the file that moniker irc has named at its start.")
-		s.end(errors.New("Password incorrect"))
+		s.end(errors.New("the password is wrong"))
 		return
 	}
 	s.wire.known.Store(true)

@@ -117,7 +117,7 @@ func (s *session) watch(closed <-chan struct{}) {
 	select {
 	case <-time.After(passwordTime):
 		if !s.wire.known.Load() {
-			s.end(errors.New("Registration timed out"))
+			s.end(errors.New("no password came"))
 		}
 	case <-s.ctx.Done():
 	}
@@ -138,7 +138,7 @@ func (s *session) linger() {
 			return
 		}
 	}
-	s.end(errors.New("No node has taken the last lines"))
+	s.end(errors.New("no node has taken the last lines"))
 }
 
 func (s *session) loop(lines <-chan line) {
