@@ -20,6 +20,7 @@ import (
 	"moniker/fsm/turn"
 	"moniker/sshfront/bot/client"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/keycode"
 	"moniker/sshfront/record"
 )
 
@@ -721,4 +722,38 @@ func TestEachSlashCommandIsAnswered(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestMentionsFarApartAreAllFoundNewestFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScene(t, wayNamed("bot"))
+		s.says("bob", "ops", "alice: first")
+		for range 2000 { // more than one answer looks at
+			s.says("bob", "ops", strings.Repeat("👍", 4000))
+		}
+		s.says("bob", "ops", "alice: newest")
+		s.equal("the pages", s.program().pages(req{Do: "mentions"}), "alice: newest | alice: first")
+	})
+}
+
+func TestArchivedMessageIsTooOldToReactTo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScene(t, wayNamed("bot"))
+		old := record.ID(s.says("bob", "ops", "old")).String()
+		s.overflow()
+		p := s.program()
+		p.refused("too old", req{Do: "react", Room: "#ops", Of: old, Text: "+1"})
+		p.refused("too old", req{Do: "say", Room: "#ops", ReplyTo: old, Text: "yes"})
+		p.refused("bad request", req{Do: "search", Room: "#ops", Text: "old in:#spare"})
+	})
+}
+
+func TestOpenCodeIsNoNameAndNoHelp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, code := newScene(t, wayNamed("bot")), keycode.New()
+		s.as("bob", fsm.OpenCode{Proof: code.Proof("c")})
+		s.program().refused("bad request", req{Do: "offer", Commands: []client.Command{{Name: "tea", Help: code.String()}}})
+		s.way.first = `{"do":"hello","version":1,"nick":"` + strings.ReplaceAll(code.String(), " ", "-") + `"}`
+		s.try("ops").hasEnded(1, "code of /key add")
+	})
 }

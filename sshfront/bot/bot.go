@@ -207,7 +207,7 @@ func (b *link) hello(ctx context.Context) (*request, error) {
 func (b *link) login(ctx context.Context, name string) (at id.Event, err error) {
 	var n lease.Nick
 	b.host.View(func(st *fsm.State) { n, err = chat.NameFor(st, b.client.Identity(), name) })
-	if err != nil {
+	if err = cmp.Or(err, withoutCode(b.user.Call(""), name)); err != nil {
 		return at, ending{badRequest, err.Error(), 1}
 	}
 	a, err := b.user.Login(ctx, n)

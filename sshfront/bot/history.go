@@ -18,7 +18,7 @@ import (
 // The bounds of one answer with messages.
 const (
 	maxMessages = 200
-	maxPages    = 128 // of a backlog, each of which has bounded work, and room for two of the longest messages
+	maxPages    = 12 // of a backlog. Each has bounded work, and no events reach the bot meanwhile.
 )
 
 // bounds returns how many messages a request asks for, and the event at which its page begins.
@@ -49,57 +49,48 @@ func readMentions(j *job) (step, error) {
 	})
 }
 
-// readBacklog answers with the newest or the oldest messages of a range. It reads one more than the limit, to
-// learn whether there is a next page. The messages that it omits count for the limit.
+// readBacklog answers with the newest or the oldest messages of a range. The messages that it omits count for the limit.
 func readBacklog(j *job, open func(host.Range) *host.Backlog, omit func(chat.Said) bool) (s step, err error) {
 	limit, from, err := bounds(j)
 	if err != nil {
 		return s, err
 	}
-	r := host.Range{After: id.Event(j.After), Before: cmp.Or(from, id.Event(j.Before)), Since: id.Wall(j.Since), Until: id.Wall(j.Until), Last: limit + 1}
+	r := host.Range{
+		After: id.Event(j.After), Before: id.Event(j.Before), Since: id.Wall(j.Since), Until: id.Wall(j.Until), Last: math.MaxInt, Backward: !j.First,
+	}
 	if j.First {
-		r.After, r.Before, r.Last = cmp.Or(from, r.After), id.Event(j.Before), math.MaxInt
+		r.After = cmp.Or(from, r.After)
+	} else {
+		r.Before = cmp.Or(from, r.Before)
 	}
 	var all []chat.Said
-	b, more := open(r), false
-	for pages := 0; !b.Done() && !(j.First && more); pages++ {
-		if pages == maxPages {
-			s.found.Incomplete = true
-			break
-		}
+	b := open(r)
+	for pages := 0; !b.Done() && pages < maxPages && fitting(all, limit) == len(all); pages++ {
 		page, _, err := b.Next()
 		if err != nil {
 			return s, notIn(j.place)
 		}
 		s.found.Missing, s.found.Incomplete = s.found.Missing || len(page.Gaps) > 0, s.found.Incomplete || page.Partial != nil
-		var cut bool
-		all, cut = fit(append(all, page.Messages...), limit, j.First)
-		more = more || cut
+		all = append(all, page.Messages...)
 	}
-	if more && j.First {
-		s.found.Next = record.ID(all[len(all)-1].ID).String()
-	} else if more {
-		s.found.Next = record.ID(all[0].ID).String()
+	if n := fitting(all, limit); n < len(all) {
+		all, s.found.Next = all[:n], record.ID(all[n-1].ID).String()
+	} else if !b.Done() {
+		s.found.Next = record.ID(b.Reached()).String()
 	}
-	all = slices.DeleteFunc(all, omit)
+	if all = slices.DeleteFunc(all, omit); r.Backward {
+		slices.Reverse(all)
+	}
 	s.found.Messages = describe(j.user.Client(), all).messages(all)
 	return s, nil
 }
 
-// fit returns the newest or the oldest messages that an answer holds, and reports whether others are left out.
-func fit(all []chat.Said, limit int, oldest bool) (some []chat.Said, cut bool) {
-	n := 0
+// fitting returns how many of the first messages an answer holds.
+func fitting(all []chat.Said, limit int) (n int) {
 	for size := 0; n < min(len(all), limit) && size < search.PageBytes; n++ {
-		if oldest {
-			size += len(all[n].Text)
-		} else {
-			size += len(all[len(all)-1-n].Text)
-		}
+		size += len(all[n].Text)
 	}
-	if oldest {
-		return all[:n], n < len(all)
-	}
-	return all[len(all)-n:], n < len(all)
+	return n
 }
 
 // searchMessages answers with a page of /search, of one place or of all.
@@ -120,26 +111,27 @@ func searchMessages(j *job) (s step, err error) {
 	if err != nil && !errors.As(err, new(refusal)) {
 		err = bad("%v", err)
 	}
-	if err == nil && j.namesPlace() {
+	if err == nil && j.namesPlace() && q.Places != nil {
+		err = bad("A query with in: takes no room and no to.")
+	} else if err == nil && j.namesPlace() {
 		var c chat.Call
 		c, err = j.inReadable()
-		q.Places = append(q.Places, c.Place)
+		q.Places = []string{c.Place}
 	}
 	if err != nil {
 		return s, err
 	}
 	finder := search.Finder{Reader: client.Past()}
 	page := finder.Find([]search.Query{q}, before, limit)
-	slices.Reverse(page.Hits)
 	found, missing := finder.Read(page.Hits)
 	var all []chat.Said
 	for _, m := range found {
 		all = append(all, chat.Said(m))
 	}
-	all, cut := fit(all, limit, false)
-	if cut {
-		page.Next = all[0].ID
+	if n := fitting(all, limit); n < len(all) {
+		all, page.Next = all[:n], all[n-1].ID
 	}
+	slices.Reverse(all)
 	s.found = listing{
 		Messages: describe(client, all).messages(all), Next: record.ID(page.Next).String(),
 		Missing: len(page.Cut) > 0, Incomplete: past.Page{Why: cmp.Or(page.Why, missing.Why)}.Partial(),

@@ -120,6 +120,16 @@ func (j *job) reads(place string) (may bool) {
 	return may
 }
 
+// isArchived reports whether the message that a request is about can still be read.
+func (j *job) isArchived() bool {
+	of := id.Event(cmp.Or(j.Of, j.ReplyTo))
+	if of == (id.Event{}) {
+		return false
+	}
+	row, _ := j.user.Client().Past().Find(j.place, of)
+	return !row.Deleted()
+}
+
 // namesPlace reports whether a request in which that is optional has a room or a conversation.
 func (j *job) namesPlace() bool { return j.Room != "" || j.To != "" || j.ToOwner != "" }
 

@@ -45,7 +45,9 @@ func say(j *job) (step, error) {
 		return step{}, refusal{errorOf(fsm.NoSuchName), "That user has no name now."}
 	}
 	if c.Target.Pick = id.Event(j.ReplyTo); j.Verbatim {
-		c.Form = fsm.Verbatim
+		if c.View(func(st *fsm.State) { c.Form = fsm.Verbatim.At(st.Level()) }); c.Form != fsm.Verbatim {
+			j.ignore("verbatim")
+		}
 	}
 	out := chat.Say(c, text, j.Emote)
 	if out.Refused {

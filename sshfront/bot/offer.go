@@ -23,6 +23,9 @@ func offer(r *job) (step, error) {
 		case len(o.Usage) > bot.MaxUsage || len(o.Help) > bot.MaxHelp:
 			return step{}, refusal{tooLong, "The usage of a command has at most 160 bytes, and its help 480."}
 		}
+		if err := withoutCode(r.user.Call(""), o.Name+" "+o.Usage+" "+o.Help); err != nil {
+			return step{}, err
+		}
 		c.Commands = append(c.Commands, o)
 	}
 	if !bot.Whole(c.Commands) || !c.Bot && len(c.Commands) > 0 {

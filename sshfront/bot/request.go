@@ -151,6 +151,8 @@ func (b *link) refusedBy(a fsm.Answer) error {
 		return b.refuse(why.err, why.text, 0)
 	case a.Code == fsm.NotThere && j.step.missing != "":
 		return b.refuse(notThere, j.step.missing, 0)
+	case a.Code == fsm.NotThere && j.isArchived():
+		return b.refuse(errorOf(fsm.TooOld), "Only recent messages can be edited, answered or reacted to.", 0)
 	case a.Code == fsm.TooLong && j.Do != doSay:
 		return b.refuse(tooLong, fmt.Sprintf("The text holds %d characters.", about.Limit), 0)
 	}

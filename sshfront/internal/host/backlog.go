@@ -28,6 +28,7 @@ type Range struct {
 	After, Before id.Event // both are left out
 	Since, Until  id.Wall  // from Since on, before Until
 	Last          int      // only so many of the newest; math.MaxInt for all
+	Backward      bool     // the newest come first, within a page too; only if Last is math.MaxInt
 }
 
 // Backlog gives a client the messages up to one moment, in their order. Each page is read when it is asked
@@ -81,7 +82,7 @@ func (c *Client) Backlog(place string, r Range) *Backlog {
 	b.End.Event = past.Later(b.End.Event, r.After) // this node may be behind the client's last one
 	b.query = archival.Query{
 		Spans: past.In(place), Everywhere: place == "", After: r.After, Before: r.Before, Since: r.Since, Until: r.Until,
-		Forward: true, Limit: maxEvents, Bytes: pageBytes,
+		Forward: !r.Backward, Limit: maxEvents, Bytes: pageBytes,
 	}
 	if r.Last != math.MaxInt {
 		b.seek, b.seeking, b.deleted = r.Last, r.Before, map[id.Event]bool{}
@@ -110,6 +111,15 @@ func (b *Backlog) Next() (p Page, more bool, err error) {
 
 // Done reports whether the last page has been read.
 func (b *Backlog) Done() bool { return b.done }
+
+// Reached returns the event up to which the backlog has looked. Another one can continue after it, or before it if
+// they are Backward.
+func (b *Backlog) Reached() id.Event {
+	if b.query.Forward {
+		return b.query.After
+	}
+	return b.query.Before
+}
 
 // findStart looks at a page of messages for the first of the last ones.
 func (b *Backlog) findStart() {
