@@ -38,6 +38,12 @@ func Webhook(in io.Reader, out, errs io.Writer) *cobra.Command {
 		if len(h.rooms) == 0 {
 			return cli.UsageErrorf(cmd, "--room is missing.")
 		}
+		if o.Key == "" {
+			return &cli.Error{
+				Exit: cli.Usage, What: "-i KEY is missing. The webhook needs a key of its own, because its user becomes a bot.",
+				Do: "To make one: ssh-keygen -t ed25519 -N '' -f alerts.key",
+			}
+		}
 		for i, typed := range h.rooms {
 			if h.rooms[i], err = chat.Room(strings.TrimSpace(typed)); err != nil {
 				return cli.UsageErrorf(cmd, "--room %q: %v", typed, err)
@@ -57,8 +63,8 @@ func Webhook(in io.Reader, out, errs io.Writer) *cobra.Command {
 	})
 	cmd.Long = "Take Slack's incoming-webhook JSON at a secret path, and say it in a room as plain text. The answer is\n" +
 		"200 when the cluster has accepted the message. When a node dies, the bot continues at another one.\n" +
-		"Your keys, known_hosts and ~/.ssh/config are those of OpenSSH.\n\n" +
-		"  moniker webhook alerts@chat1,chat2,chat3 --room ops"
+		"It needs a key of its own. known_hosts and ~/.ssh/config are those of OpenSSH.\n\n" +
+		"  moniker webhook -i alerts.key alerts@chat1,chat2,chat3 --room ops"
 	o.AddFlags(cmd.Flags())
 	cmd.Flags().StringSliceVar(&h.rooms, "room", nil, "room to post in; a post's channel can pick a further one")
 	cmd.Flags().StringVar(&h.listen, "listen", "127.0.0.1:8065", "address for HTTP")

@@ -17,12 +17,13 @@ const (
 	maxHistory   = 200 // messages for one CHATHISTORY
 	unreadShown  = 100 // of each place at the login, beside those that are meant for the user
 	unreadForYou = 2000
+	maxPages     = 20 // of one list, because nothing else is shown meanwhile
 )
 
 // messages returns up to limit messages of a request, oldest first, and the answer for its last page. A client takes
 // a short answer for the end of the history, so it follows pages that are short because of long texts.
 func messages(s *session, r client.Request, limit int) (all []client.Event, last client.Event, err error) {
-	for len(all) < limit {
+	for pages := 0; len(all) < limit && pages < maxPages; pages++ {
 		r.Limit = min(limit-len(all), maxHistory)
 		if last, err = s.cluster.Do(s.ctx, r); err != nil {
 			break

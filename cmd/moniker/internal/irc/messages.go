@@ -47,7 +47,7 @@ func say(s *session, l line, target, body string) {
 	}
 	r.ReplyTo, r.Verbatim = answered(l), strings.Contains(r.Text, "\n") && !strings.Contains(r.Text, "```")
 	answer, err := s.cluster.Do(s.ctx, r)
-	if code, _ := codeOf(err); r.ReplyTo != "" && (code == "no such message" || code == "upgrade needed") {
+	if code, _ := codeOf(err); r.ReplyTo != "" && (code == "no such message" || code == "too old" || code == "upgrade needed") {
 		r.ReplyTo = "" // a tag may be dropped, and a text may not
 		answer, err = s.cluster.Do(s.ctx, r)
 	}

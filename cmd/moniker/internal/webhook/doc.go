@@ -6,7 +6,8 @@
 //   - The answer is 200 only after the cluster has accepted all messages of a post.
 //   - Posts are said one after the other, so the messages of two long posts do not mix.
 //   - A post stays in the queue under its request id when its sender hangs up or gets 503. A retry with the same room
-//     and text gets the result of that post, and causes no second message. The id alone would not be enough, because
+//     and text gets the result of that post, and causes no second message. That ends with the next new post after it
+//     was said. The id alone would not be enough, because
 //     the cluster remembers only a user's last few ids.
 //   - Only <!here>, <!channel> and <!everyone> alert a whole room.
 //

@@ -21,7 +21,8 @@ import (
 )
 
 const (
-	maxBody    = 1 << 20
+	maxBody    = 256 << 10
+	maxReading = 64 // bodies
 	maxHeader  = 16 << 10
 	readTime   = 10 * time.Second // for a whole request
 	answerTime = 10 * time.Second // for the cluster's answer; Grafana waits 30 s
@@ -38,6 +39,9 @@ type Handler struct {
 	rooms  []string
 	limits atomic.Pointer[limits]
 	queue  *queue
+
+	reading  atomic.Int32 // bodies that are not translated yet
+	decoding sync.Mutex   // decoded JSON can be a hundred times as large as its body
 }
 
 // New returns a Handler for the path /secret. rooms are names as chat.Room returns them, and the first is the default.
@@ -101,17 +105,17 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuseUnread(http.StatusRequestEntityTooLarge, tooLarge)
 		return
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
-	if errors.As(err, new(*http.MaxBytesError)) {
+	channel, text, err := h.read(w, r)
+	switch {
+	case err == errFlood:
+		w.Header().Set("Retry-After", "1")
+		refuseUnread(http.StatusTooManyRequests, "Too many posts come at once.")
+		return
+	case errors.As(err, new(*http.MaxBytesError)):
 		refuseUnread(http.StatusRequestEntityTooLarge, tooLarge)
 		return
-	} else if err != nil {
-		refuseUnread(http.StatusBadRequest, "The body is incomplete.")
-		return
-	}
-	channel, text, err := translate(body)
-	if err != nil {
-		http.Error(w, fmt.Sprintf("This is no Slack message: %v.", err), http.StatusBadRequest)
+	case err != nil:
+		refuseUnread(http.StatusBadRequest, fmt.Sprintf("This is no Slack message: %v.", err))
 		return
 	}
 	room, _ := chat.Room(channel)
@@ -121,6 +125,21 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), answerTime)
 	defer cancel()
 	answer(w, h.queue.say(ctx, room, text, *h.limits.Load()))
+}
+
+// read returns the channel and the text of a post.
+func (h *Handler) read(w http.ResponseWriter, r *http.Request) (channel, text string, _ error) {
+	defer h.reading.Add(-1)
+	if h.reading.Add(1) > maxReading {
+		return "", "", errFlood
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
+	if err != nil {
+		return "", "", fmt.Errorf("the body is incomplete: %w", err)
+	}
+	h.decoding.Lock()
+	defer h.decoding.Unlock()
+	return translate(body)
 }
 
 // answer writes the result of a post.

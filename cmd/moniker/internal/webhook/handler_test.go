@@ -233,3 +233,60 @@ func TestFullQueueInAnOutageAnswers503(t *testing.T) {
 		}
 	})
 }
+
+func TestTextThatComesAgainAfterAnotherIsSaidAgain(t *testing.T) {
+	inFixture(t, func(f *fixture) {
+		end := f.outage()
+		f.post("down", 503)
+		end()
+		f.post("up", 200)
+		f.post("down", 200)
+		f.wantSaid("#ops down", "#ops up", "#ops down")
+	})
+}
+
+func TestBodiesBeyondTheLimitAreNotRead(t *testing.T) {
+	inFixture(t, func(f *fixture) {
+		slow, rest := io.Pipe()
+		defer rest.Close()
+		for range maxReading {
+			go f.handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, path, slow))
+		}
+		synctest.Wait()
+		f.post("a", 429)
+		rest.Close()
+		synctest.Wait()
+		f.post("a", 200)
+	})
+}
+
+func TestTextIsSplitAgainWhenTheLimitWasLowered(t *testing.T) {
+	inFixture(t, func(f *fixture) {
+		f.handler.SetLimits(client.Event{MaxText: 4000})
+		f.before = func(n int) error { return map[int]error{1: &client.Error{Code: "too long"}}[n] }
+		a, b := strings.Repeat("a", 80), strings.Repeat("b", 80)
+		f.post(a+" "+b, 200)
+		f.wantSaid("#ops "+a, "#ops "+b)
+		if n := f.handler.queue.waiting; n != 0 {
+			f.Errorf("%d messages wait", n)
+		}
+	})
+}
+
+func TestSplittingMakesNoHere(t *testing.T) {
+	for n := 90; n < 105; n++ {
+		for _, part := range (limits{100, 2}).split(strings.Repeat("x", n) + "@herex") {
+			if strings.HasSuffix(part, "@here") || strings.HasPrefix(part, "@here") {
+				t.Errorf("after %d letters a part is %q", n, part)
+			}
+		}
+	}
+}
+
+func TestTablesAndFallbacksAreShown(t *testing.T) {
+	_, text, err := translate([]byte(`{"blocks":[{"type":"table","rows":[[{"type":"raw_text","text":"a"},{"type":"raw_text","text":"b"}]]}],
+		"attachments":[{"fallback":"c","footer":"d"}]}`))
+	if text != "a | b\nc\nd" {
+		t.Errorf("%q, %v", text, err)
+	}
+}

@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	"moniker/sshfront/bot/client"
 )
@@ -18,6 +20,8 @@ const (
 	maxWaiting = 8               // messages, while the cluster takes one a second
 	burst      = 20              // more messages, less those that the cluster has just taken
 	stallTime  = 2 * time.Second // a message that takes longer has met an outage
+
+	minText = 100 // characters that every cluster takes
 
 	maxUnsettled = 256
 	retryTime    = 10 * time.Minute // twice Alertmanager's default group_interval
@@ -65,7 +69,7 @@ func newQueue(c Client) *queue { return &queue{client: c, posts: make(chan *post
 // say returns nil when the cluster has accepted all of a text. After the error of ctx the text stays in the queue.
 func (q *queue) say(ctx context.Context, room, text string, l limits) error {
 	hash := sha256.Sum256([]byte(room + "\n" + text))
-	p := q.recall(hash)
+	p := q.recall(room, hash)
 	if p == nil {
 		p = &post{hash: hash, id: rand.Text(), room: room, messages: l.split(text)}
 	}
@@ -133,7 +137,9 @@ func (q *queue) run(ctx context.Context) {
 		case p := <-q.posts:
 			for p.err == nil && p.said < len(p.messages) {
 				r := client.Request{Do: "say", ID: fmt.Sprint(p.id, "-", p.said), Room: p.room, Text: p.messages[p.said], Verbatim: true}
-				if _, p.err = q.client.Do(ctx, r); p.err != nil {
+				if _, p.err = q.client.Do(ctx, r); q.halve(p) {
+					p.err = nil
+				} else if p.err != nil {
 					q.release(len(p.messages) - p.said)
 				} else {
 					p.said++
@@ -145,6 +151,23 @@ func (q *queue) run(ctx context.Context) {
 	}
 }
 
+// halve splits the next message of a post if the cluster has refused it as too long, because an operator has lowered
+// the limit since the hello. It reports whether it did.
+func (q *queue) halve(p *post) bool {
+	var refused *client.Error
+	size := utf8.RuneCountInString(p.messages[p.said])
+	if !errors.As(p.err, &refused) || refused.Code != "too long" || size <= minText {
+		return false
+	}
+	head, rest := limits{text: (size + 1) / 2, lines: size}.cut(p.messages[p.said])
+	parts := slices.DeleteFunc([]string{head, rest}, func(part string) bool { return strings.TrimSpace(part) == "" })
+	p.messages = slices.Replace(p.messages, p.said, p.said+1, parts...)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.waiting += len(parts) - 1
+	return true
+}
+
 // remember keeps a post for its sender's retry.
 func (q *queue) remember(p *post) {
 	q.mu.Lock()
@@ -153,13 +176,15 @@ func (q *queue) remember(p *post) {
 	q.unsettled = append(slices.Delete(q.unsettled, 0, max(0, len(q.unsettled)+1-maxUnsettled)), p)
 }
 
-// recall removes and returns the post that a request repeats, or nil.
-func (q *queue) recall(hash [sha256.Size]byte) *post {
+// recall removes and returns the post that a request repeats, or nil. After a new post, those that are said in its
+// room count as new, too. "down, up, down" must not lose its end, even if a late retry is said twice for that.
+func (q *queue) recall(room string, hash [sha256.Size]byte) *post {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.unsettled = slices.DeleteFunc(q.unsettled, func(p *post) bool { return p.finished() && time.Now().After(p.expires) })
 	i := slices.IndexFunc(q.unsettled, func(p *post) bool { return p.hash == hash })
 	if i < 0 {
+		q.unsettled = slices.DeleteFunc(q.unsettled, func(p *post) bool { return p.finished() && p.room == room })
 		return nil
 	}
 	p := q.unsettled[i]

@@ -139,8 +139,8 @@ func attachment(a object) string {
 	for _, f := range objects(a["fields"]) {
 		lines = append(lines, join(": ", mrkdwn(f["title"]), mrkdwn(f["value"])))
 	}
-	lines = append(lines, blocks(a["blocks"], "\n", 0), blocks(a["actions"], "\n", 0), str(a["image_url"]), mrkdwn(a["footer"]))
-	return cmp.Or(join("\n", lines...), join("", mrkdwn(a["fallback"])))
+	lines = append(lines, blocks(a["blocks"], "\n", 0), blocks(a["actions"], "\n", 0), str(a["image_url"]))
+	return join("\n", cmp.Or(join("\n", lines...), mrkdwn(a["fallback"])), mrkdwn(a["footer"]))
 }
 
 // blocks returns a list of blocks, or of their elements. Without a separator the blanks between elements count.
@@ -183,6 +183,13 @@ func block(b object, depth int) string {
 		return cmp.Or(str(b["fallback"]), str(b["timestamp"]))
 	case "broadcast":
 		return alert
+	case "table":
+		rows, _ := b["rows"].([]any)
+		var lines []string
+		for _, cells := range rows {
+			lines = append(lines, blocks(cells, " | ", depth))
+		}
+		return join("\n", lines...)
 	case "context":
 		return blocks(b["elements"], " ", depth)
 	case "rich_text_section", "rich_text_quote", "rich_text_preformatted":

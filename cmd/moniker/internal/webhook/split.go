@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -42,8 +43,21 @@ func (l limits) cut(text string) (head, rest string) {
 					return strings.TrimRight(text[:at], "\n"), strings.TrimLeft(text[at+1:], "\n")
 				}
 			}
+			if nearHere(text, i) {
+				_, size := utf8.DecodeLastRuneInString(text[:i])
+				i -= size
+			}
 			return text[:i], text[i:]
 		}
 	}
 	return text, ""
+}
+
+// nearHere reports whether a cut would make a word of its own of an @here within a word.
+func nearHere(text string, cut int) bool {
+	const longest = len("＠ｈｅｒｅ")
+	from := max(0, cut-longest)
+	return slices.ContainsFunc(atHere.FindAllStringIndex(text[from:min(len(text), cut+longest)], -1), func(at []int) bool {
+		return from+at[0] == cut || from+at[1] == cut
+	})
 }
