@@ -38,22 +38,27 @@ func matchChannels(s *session) []client.Place {
 			enter(s, from(s.self(), "JOIN", p.Room), p)
 		} else if p.Joined {
 			matchMembers(s, p.Room)
+		} else if p.Invited {
+			s.notice("", "You are invited to "+p.Room+".")
+		}
+		if p.Joined && p.Topic != s.roster.topics[p.Room] {
+			s.roster.topics[p.Room] = p.Topic
+			s.send(fromServer("TOPIC", p.Room, p.Topic))
 		}
 	}
 	return found.Places
 }
 
-// matchMembers sends the joins and leaves that make the client's list of a channel right.
+// matchMembers sends the lines that make the client's list of a channel right.
 func matchMembers(s *session, channel string) {
 	found, err := s.cluster.All(s.ctx, client.Request{Do: "members", Room: channel})
 	gone := maps.Clone(s.roster.channels[channel])
+	matchNames(s, found.Users)
 	for _, u := range found.Users {
 		delete(gone, u.Owner)
 		e := client.Event{Event: "connected", Nick: u.Nick, Owner: u.Owner, Online: true, Rooms: []string{channel}}
-		if u.Operator {
-			e.Runs = e.Rooms
-		}
 		showArrival(s, e)
+		showOperator(s, client.Event{Room: channel, Owner: u.Owner}, u.Operator)
 	}
 	for _, owner := range slices.Sorted(maps.Keys(gone)) {
 		if err == nil && owner != s.owner {
@@ -62,11 +67,25 @@ func matchMembers(s *session, channel string) {
 	}
 }
 
+// matchNames renames the users of a fresh list whom the client knows by a name that they do not use any more.
+func matchNames(s *session, users []client.User) {
+	right := map[string]bool{}
+	for _, u := range users {
+		right[u.Owner] = right[u.Owner] || u.Nick == s.roster.names[u.Owner]
+	}
+	for _, u := range users {
+		if old := s.roster.names[u.Owner]; old != "" && !right[u.Owner] {
+			showRename(s, client.Event{Owner: u.Owner, Old: old, Nick: u.Nick}, true)
+			right[u.Owner] = true
+		}
+	}
+}
+
 // enter shows the client that it is in a channel.
 func enter(s *session, joined ircmsg.Message, p client.Place) {
 	channel := joined.Params[0]
 	s.send(joined)
-	s.roster.channels[channel] = map[string]bool{}
+	s.roster.channels[channel], s.roster.topics[channel] = map[string]bool{}, p.Topic
 	if p.Topic != "" {
 		showTopic(s, p)
 	}
@@ -83,6 +102,7 @@ func listNames(s *session, channel string, private bool) {
 		return
 	}
 	found, _ := s.cluster.All(s.ctx, client.Request{Do: "members", Room: channel})
+	matchNames(s, found.Users)
 	users := append(found.Users, client.User{Nick: s.name, Owner: s.owner})
 	listed, kind, row := map[string]bool{}, "=", ""
 	if private {
@@ -209,7 +229,9 @@ func kick(s *session, l line) {
 	reason, _, _ := toText(l.param(2))
 	for i, user := range users {
 		eachChannel(s, channels[min(i, len(channels)-1)], func(channel string) {
-			s.change(l, client.Request{Do: "kick", Room: channel, Nick: toName(user), Reason: reason})
+			if _, ok := s.change(l, client.Request{Do: "kick", Room: channel, Nick: toName(user), Reason: reason}); ok {
+				matchMembers(s, fold(channel)) // no event comes of a user who is ignored
+			}
 		})
 	}
 }

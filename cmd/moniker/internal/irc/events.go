@@ -19,6 +19,7 @@ func show(s *session, e client.Event) {
 		showNew(s, e)
 	case record.Edited:
 		e.Text, e.ReplyTo = e.Text+" (edited)", e.Of
+		s.edits = append(s.edits[max(0, len(s.edits)-maxEdits):], edit{e.Of, e.ID})
 		showMessage(s, e)
 	case record.Deleted:
 		showDeletion(s, e)
@@ -33,15 +34,16 @@ func show(s *session, e client.Event) {
 			showQuit(s, e, e.Owner, e.Why)
 		}
 	case record.Renamed:
-		showRename(s, e)
+		showRename(s, e, len(e.Rooms) > 0)
 	case record.Topic:
+		s.roster.topics[e.Room] = e.Text
 		s.send(about(e, actor(s, e), "TOPIC", e.Room, e.Text))
 	case record.Invited:
 		if e.ToOwner == s.owner {
 			s.send(about(e, actor(s, e), "INVITE", s.nick(), e.Room))
 		}
 	case record.RoomGiven, record.RoomTaken:
-		showOperator(s, e)
+		showOperator(s, e, e.Event == record.RoomGiven)
 	case "hello", "named":
 		if s.node = cmp.Or(e.Node, s.node); e.Nick != s.name {
 			evict(s, e, e.Nick, s.owner)
@@ -80,9 +82,29 @@ func sourceOf(s *session, name, owner string) string {
 	case name == "":
 		return serverName
 	case fold(name) == fold(s.name), listed != "" && listed != owner && listed != s.owner:
-		name += "[" + hostOf(owner) + "]"
+		name = s.roster.apart(name, owner)
 	}
 	return maskOf(name, owner)
+}
+
+// partnerOf is sourceOf for a private conversation, in which a name stays with the user who had it first.
+func partnerOf(s *session, name, owner string) string {
+	switch pinned := s.roster.partners[fold(name)]; {
+	case owner == s.owner || name == "":
+	case pinned == "":
+		s.roster.partners[fold(name)] = owner
+	case pinned != owner:
+		return maskOf(s.roster.apart(name, owner), owner)
+	}
+	return sourceOf(s, name, owner)
+}
+
+// authorOf returns the user of an event about a message.
+func authorOf(s *session, e client.Event) string {
+	if e.Private {
+		return partnerOf(s, e.Nick, e.Owner)
+	}
+	return sourceOf(s, e.Nick, e.Owner)
 }
 
 // listedAs returns a user of the roster as the client knows them.
@@ -125,9 +147,7 @@ func showArrival(s *session, e client.Event) {
 		if e.Online && s.roster.channels[channel] != nil && !s.roster.has(channel, e.Owner) && fold(e.Nick) != fold(s.name) {
 			s.roster.add(channel, e.Owner, e.Nick, false)
 			s.send(about(e, listedAs(s, e.Owner), "JOIN", channel))
-			if slices.Contains(e.Runs, channel) {
-				showOperator(s, client.Event{Event: record.RoomGiven, Room: channel, Owner: e.Owner})
-			}
+			showOperator(s, client.Event{Room: channel, Owner: e.Owner}, slices.Contains(e.Runs, channel))
 		}
 	}
 }
@@ -161,9 +181,10 @@ func showQuit(s *session, e client.Event, owner, why string) {
 	}
 }
 
-func showRename(s *session, e client.Event) {
+// showRename follows the name of a partner, and that of a listed user if the change is announced.
+func showRename(s *session, e client.Event, announced bool) {
 	listed, partner := s.roster.names[e.Owner], s.roster.partners[fold(e.Old)] == e.Owner
-	if e.Owner == s.owner || listed == e.Nick || !partner && (listed == "" || len(e.Rooms) == 0) {
+	if e.Owner == s.owner || listed == e.Nick || !partner && (listed == "" || !announced) {
 		return
 	}
 	evict(s, e, e.Nick, e.Owner)
@@ -172,12 +193,12 @@ func showRename(s *session, e client.Event) {
 		s.roster.rename(e.Owner, e.Nick)
 	}
 	if partner {
-		meet(s, e.Nick, e.Owner)
+		partnerOf(s, e.Nick, e.Owner)
 	}
 }
 
-func showOperator(s *session, e client.Event) {
-	is, change := e.Event == record.RoomGiven, "-o"
+func showOperator(s *session, e client.Event, is bool) {
+	change := "-o"
 	if !s.roster.has(e.Room, e.Owner) || s.roster.channels[e.Room][e.Owner] == is {
 		return
 	}
@@ -189,6 +210,7 @@ func showOperator(s *session, e client.Event) {
 
 // showGap follows lost events. Messages come all the same, but channels and their lists may have changed.
 func showGap(s *session, e client.Event) {
+	s.notice("", "You were away for long, so edits, deletions and reactions of that time are not shown.")
 	matchChannels(s)
 	if e.Incomplete {
 		s.notice("", "Messages may be missing here, because no node can read the older ones now.")

@@ -103,6 +103,7 @@ type user struct {
 	*testing.T
 	conn  net.Conn
 	lines *bufio.Scanner
+	deaf  bool // it answers no PING, like a client that is gone
 }
 
 func (n *node) dial(address string) *user {
@@ -112,7 +113,7 @@ func (n *node) dial(address string) *user {
 	}
 	n.Cleanup(func() { conn.Close() })
 	_ = conn.SetDeadline(time.Now().Add(2 * patience))
-	return &user{n.T, conn, bufio.NewScanner(conn)}
+	return &user{T: n.T, conn: conn, lines: bufio.NewScanner(conn)}
 }
 
 // connect sends a registration under the key of who.
@@ -144,7 +145,13 @@ func (u *user) until(text string) (all []string) {
 		if body := tags.ReplaceAllString(l, ""); len(body) > 510 {
 			u.Errorf("a line has %d bytes: %s", len(body), l)
 		}
-		if all = append(all, l); strings.Contains(l, text) {
+		token, ping := strings.CutPrefix(tags.ReplaceAllString(l, ""), "PING ")
+		if ping && !u.deaf {
+			u.sends("PONG " + token)
+		} else if !ping {
+			all = append(all, l)
+		}
+		if strings.Contains(l, text) {
 			return all
 		}
 	}

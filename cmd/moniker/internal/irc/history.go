@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/sshfront/bot/client"
+	rules "moniker/sshfront/nick"
 	"moniker/sshfront/record"
 )
 
@@ -47,14 +48,16 @@ func showUnread(s *session, rooms []client.Place, login string) {
 	conversations, _ := s.cluster.All(s.ctx, client.Request{Do: "conversations"})
 	all, last, _ := messages(s, client.Request{Do: "mentions", Before: login}, unreadForYou)
 	if last.Next != "" || last.Incomplete {
-		s.notice("", "There may be more messages for you than are shown. To list them: /quote MONIKER mentions")
+		s.notice("", "There may be more messages for you than are shown. To look further back: /quote MONIKER history 500")
 	}
 	for _, p := range slices.Concat(rooms, conversations.Places) {
 		if p.Unread == 0 && !p.More {
 			continue
 		}
 		some, last, _ := messages(s, client.Request{Do: "history", Room: p.Room, ToOwner: p.ToOwner, After: p.Read, Before: login}, unreadShown)
-		if all = append(all, some...); last.Next != "" && p.Room != "" {
+		if all = append(all, some...); last.Incomplete || last.Missing {
+			s.notice(p.Room, "Unread messages of "+cmp.Or(p.Room, toNick(p.To))+" may be missing, because "+s.node+" does not have them.")
+		} else if last.Next != "" && p.Room != "" {
 			s.notice(p.Room, "Of the unread messages, the last "+number(len(some))+" follow, and those for you. For others: /quote MONIKER "+p.Room+" history 500")
 		}
 	}
@@ -151,14 +154,15 @@ func showHistory(s *session, subcommand, target string, all []client.Event, inco
 	case incomplete: // the client would never ask again
 		s.fail("CHATHISTORY", "MESSAGE_ERROR", subcommand, target, s.node+" cannot read older messages now.")
 	default:
+		name := nameIn(target)
 		s.inBatch(fromServer("BATCH", "chathistory", target), func() {
 			for _, m := range all {
 				switch then, _ := partnerIn(s, m); {
-				case !m.Private || fold(then) == fold(toName(target)):
+				case !m.Private || fold(then) == fold(name) || len(name) > rules.MaxBytes:
 				case m.Owner == s.owner: // the client files a message under the name in it
-					m.To = toName(target)
+					m.To = name
 				default:
-					m.Nick = toName(target)
+					m.Nick = name
 				}
 				showMessage(s, m)
 			}

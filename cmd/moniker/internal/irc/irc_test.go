@@ -170,9 +170,9 @@ func TestRepliesReactionsAndDeletions(t *testing.T) {
 	}
 	carol.gets(":bob PRIVMSG #ops :Friday?", ":alice NOTICE #ops :↳ bob: Friday?", ":alice PRIVMSG #ops :yes")
 	bob.does("REDACT #ops "+tag(all[0], "msgid"), "FAIL REDACT REDACT_FORBIDDEN ...")
-	bob.does("MONIKER #ops edit Monday?", ":bob PRIVMSG #ops :Monday? (edited)")
+	edited := bob.does("MONIKER #ops edit Monday?", ":bob PRIVMSG #ops :Monday? (edited)")[0]
 	alice.sync()
-	alice.does("REDACT #ops "+question, ":alice REDACT #ops "+question)
+	alice.does("REDACT #ops "+question, ":alice REDACT #ops "+question, ":alice REDACT #ops "+tag(edited, "msgid"))
 	alice.does("REDACT #ops "+question, "FAIL REDACT UNKNOWN_MSGID ...")
 	carol.gets(":bob PRIVMSG #ops :Monday? (edited)", "NOTICE #ops :A message of bob was deleted by alice.")
 	alice.does("@+reply="+question+" PRIVMSG #ops :late", ":alice PRIVMSG #ops :late")
@@ -225,28 +225,31 @@ func TestWhatWasMissedComesOnceAfterTheLogin(t *testing.T) {
 	n.admin("setting", "set", "lease.grace", "10m", "--yes")
 	alice, bob := n.inRoom()
 	bob.sync("PRIVMSG #ops :seen")
-	alice.sync()
+	alice.until("PING :read")
 	leave := func() {
 		alice.quits()
 		bob.until("QUIT")
 	}
 	leave()
 	bob.sync(slices.Concat([]string{"PRIVMSG #ops :alice: early", "PRIVMSG alice :psst"}, numbered("PRIVMSG #ops :line %d", 0, 105))...)
-	missed := func() (texts []string) {
+	missed := func(deaf bool) (texts []string) {
 		alice = n.connect("alice", "alice")
-		for _, l := range alice.sync() {
+		alice.deaf = deaf
+		for _, l := range alice.until("PING :read") {
 			if _, text, is := strings.Cut(l, " PRIVMSG "); is {
 				texts = append(texts, text)
 			}
 		}
 		return texts
 	}
-	if got, want := missed(), append([]string{"#ops :alice: early", "alice :psst"}, numbered("#ops :line %d", 5, 105)...); !slices.Equal(got, want) {
-		t.Errorf("alice gets %q", got)
+	for _, deaf := range []bool{true, false} {
+		if got, want := missed(deaf), append([]string{"#ops :alice: early", "alice :psst"}, numbered("#ops :line %d", 5, 105)...); !slices.Equal(got, want) {
+			t.Errorf("alice gets %q", got)
+		}
+		leave()
 	}
-	leave()
-	if got := missed(); len(got) > 0 {
-		t.Errorf("alice gets again %q", got)
+	if all := strings.Join(n.connect("alice", "alice").sync(), "\n"); strings.Contains(all, " PRIVMSG ") {
+		t.Errorf("alice gets again\n%s", all)
 	}
 }
 
@@ -259,9 +262,15 @@ func TestPrivateMessagesNeverGoToALaterOwner(t *testing.T) {
 	mallory := n.connect("mallory", "bob")
 	mallory.sync()
 	alice.sync()
-	for range 2 {
-		alice.does("PRIVMSG bob :secret", "401 alice bob :Not sent, because bob is another user now...")
+	mallory.sync("PRIVMSG alice :it is me")
+	apart := strings.Split(alice.gets(":bob[...] PRIVMSG alice :it is me")[0][1:], "!")[0]
+	for _, target := range []string{"bob", "@BOB", "bob:", "ｂｏｂ"} {
+		alice.does("PRIVMSG "+target+" :secret", "401 alice ... :Not sent, because ... is another user now...")
 	}
+	alice.does("PRIVMSG " + apart + " :who?")
+	mallory.gets(":alice PRIVMSG bob :who?")
+	alice.does("PRIVMSG NickServ :identify pw", "401 alice NickServ :Not sent, because moniker has no services...")
+	alice.does("CHATHISTORY LATEST bob"+strings.Repeat("\t", 480)+" * 5", "FAIL ...")
 	alice.does("CHATHISTORY LATEST #lobby * 1", ":bob[...] PRIVMSG #lobby :by the first")
 	alice.sync("WHOIS bob", "PRIVMSG bob :hello")
 	mallory.gets(":alice PRIVMSG bob :hello")
@@ -290,4 +299,36 @@ func TestBanEndsTheConnectionWithItsReason(t *testing.T) {
 	n.admin("ban", "add", "alice", "--reason", "spam", "--yes")
 	alice.until("ERROR :Closing link: You are banned from this cluster: spam")
 	rig.Eventually(t, patience, "the connection is closed", func() bool { return !alice.lines.Scan() })
+}
+
+func TestListsFollowUsersWhoAreNotAnnounced(t *testing.T) {
+	alice, bob := startNode(t).inRoom()
+	alice.sync("MONIKER ignore bob")
+	bob.sync("NICK robert")
+	alice.does("NAMES #ops", ":bob NICK :robert", "353 alice = #ops :@alice robert", "366 ...")
+	alice.does("KICK #ops robert", ":robert PART #ops")
+}
+
+func TestSlashCommandsKeepTheirTextApart(t *testing.T) {
+	alice, bob := startNode(t).inRoom()
+	bob.sync("MONIKER msg alice :) hi", "PRIVMSG #ops :disk "+strings.Repeat("x", 290)+" Your key has expired")
+	alice.gets(":bob PRIVMSG alice ::) hi", ":bob PRIVMSG #ops :disk ...")
+	if all := alice.sync("MONIKER #ops search disk", "MONIKER context 1"); strings.Count(strings.Join(all, ""), "<bob> disk") != 2 {
+		t.Error(all)
+	}
+	alice.does("MONIKER #ops raw", "NOTICE #ops :... #ops <bob> disk ", "NOTICE #ops :    x...", "NOTICE #ops :    has expired")
+}
+
+func TestLinesThatWaitAtTheEndAreShownAgain(t *testing.T) {
+	n := startNode(t)
+	alice, bob := n.inRoom()
+	n.admin("setting", "set", "rate.burst", "1", "--yes")
+	n.admin("setting", "set", "rate.lines", "1", "--yes")
+	alice.sends(append(numbered("PRIVMSG #ops :line %d.", 0, 3), "PING read")...)
+	bob.until("line 0.")
+	alice.until("PONG") // the bridge has read all
+	n.admin("ban", "add", "alice", "--yes")
+	if all := strings.Join(alice.until("ERROR"), "\n"); !strings.Contains(all, "ot sent to #ops: line 1.") || !strings.Contains(all, "ot sent to #ops: line 2.") {
+		t.Error(all)
+	}
 }

@@ -9,50 +9,77 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
-// markPause is the time between two reports of what the client has been shown. They count in the rate limit.
-const markPause = time.Second
+const (
+	markPause = time.Second
+	maxMarks  = 3 // places that are reported after each pause, because they count in the rate limit
+)
 
 // markers is how far the user has read. A client with read-marker says so. For any other client, a message is read
-// once it is delivered.
+// once the client has answered a PING after it, because a write succeeds also if the client is gone.
 type markers struct {
-	known      map[string]time.Time // by the folded target; a client's time need not be that of a message
-	unreported []client.Request     // one for each place, the longest waiting first
+	known map[string]time.Time // by the folded target; a client's time need not be that of a message
+
+	sent, pinged, confirmed positions
+	pings                   int
 }
 
 func newMarkers() markers { return markers{known: map[string]time.Time{}} }
 
-// shown records that a new message was delivered.
-func (m *markers) shown(s *session, e client.Event) {
-	if s.caps[capMarker] || s.wire.broken.Load() {
-		return
+// positions has a read request for each of some places, the longest waiting first.
+type positions []client.Request
+
+func (p *positions) set(r client.Request) {
+	if i := slices.IndexFunc(*p, func(old client.Request) bool { return old.Room == r.Room && old.ToOwner == r.ToOwner }); i >= 0 {
+		(*p)[i] = r
+	} else {
+		*p = append(*p, r)
 	}
+}
+
+// shown records that a new message was sent to the client.
+func (m *markers) shown(s *session, e client.Event) {
 	r := client.Request{Do: "read", Room: e.Room, Of: e.ID}
 	if e.Private {
 		_, r.ToOwner = partnerIn(s, e)
 	}
-	if i := slices.IndexFunc(m.unreported, func(u client.Request) bool { return u.Room == r.Room && u.ToOwner == r.ToOwner }); i >= 0 {
-		m.unreported[i] = r
-	} else {
-		m.unreported = append(m.unreported, r)
+	if !s.caps[capMarker] {
+		m.sent.set(r)
 	}
 }
 
-// reportOne reports the position of one place.
-func (m *markers) reportOne(s *session) {
-	if len(m.unreported) > 0 {
-		s.cluster.Send(m.unreported[0], nil)
-		m.unreported = m.unreported[1:]
+func (m *markers) token() string { return "read-" + number(m.pings) }
+
+// tick asks whether the client has got what was sent, and reports some of what it has.
+func (m *markers) tick(s *session) {
+	if len(m.sent) > 0 && len(m.pinged) == 0 {
+		m.pinged, m.sent, m.pings = m.sent, nil, m.pings+1
+		s.send(from("", "PING", m.token()))
+	}
+	n := min(len(m.confirmed), maxMarks)
+	for _, r := range m.confirmed[:n] {
+		s.cluster.Send(r, nil)
+	}
+	m.confirmed = m.confirmed[n:]
+}
+
+// confirm takes the parameters of a PONG.
+func (m *markers) confirm(params []string) {
+	if slices.Contains(params, m.token()) {
+		for _, r := range m.pinged {
+			m.confirmed.set(r)
+		}
+		m.pinged = nil
 	}
 }
 
-// flush reports all positions before the session ends.
+// flush reports all confirmed positions at the end of the session.
 func (m *markers) flush(s *session) {
-	ctx, cancel := context.WithTimeout(s.ctx, goodbyeTime)
+	ctx, cancel := context.WithTimeout(s.lasting, goodbyeTime)
 	defer cancel()
-	for _, r := range m.unreported {
+	for _, r := range m.confirmed {
 		_, _ = s.cluster.Do(ctx, r) // without it, the messages are shown again at the next login
 	}
-	m.unreported = nil
+	m.confirmed = nil
 }
 
 // advance records a time, and reports whether it is later than the known one.

@@ -19,8 +19,11 @@ func in(s *session, do, target string) client.Request {
 	if isChannel(target) {
 		return client.Request{Do: do, Room: target}
 	}
-	name := toName(target)
-	return client.Request{Do: do, To: name, ToOwner: s.roster.partners[fold(name)]}
+	r := client.Request{Do: do, To: nameIn(target)}
+	if r.ToOwner = s.roster.partners[fold(r.To)]; r.ToOwner != "" && strings.HasSuffix(r.To, "]") { // see roster.apart
+		r.To = ""
+	}
+	return r
 }
 
 func privmsg(s *session, l line) {
@@ -45,6 +48,10 @@ func say(s *session, l line, target, body string) {
 		}
 		return
 	}
+	if isService(r.To) {
+		s.reply("401", target, "Not sent, because moniker has no services, and any user can take that name. Your SSH key has logged you in.")
+		return
+	}
 	r.ReplyTo, r.Verbatim = answered(l), strings.Contains(r.Text, "\n") && !strings.Contains(r.Text, "```")
 	answer, err := s.cluster.Do(s.ctx, r)
 	if code, _ := codeOf(err); r.ReplyTo != "" && (code == "no such message" || code == "too old" || code == "upgrade needed") {
@@ -52,8 +59,11 @@ func say(s *session, l line, target, body string) {
 		answer, err = s.cluster.Do(s.ctx, r)
 	}
 	switch _, why := codeOf(err); {
+	case err != nil && why == "": // the session ends
+		s.notice(fold(r.Room), "Perhaps not sent to "+target+": "+r.Text)
+		return
 	case err != nil && l.Command == "NOTICE": // it may get no error, so that two programs cannot answer each other for ever
-		if why != "" && !strings.HasPrefix(why, "You are not in") {
+		if !strings.HasPrefix(why, "You are not in") {
 			s.notice(fold(r.Room), "Not sent: "+why)
 		}
 		return
@@ -93,6 +103,9 @@ func tagmsg(s *session, l line) {
 func redact(s *session, l line) {
 	r := in(s, "delete", l.param(0))
 	r.Of = l.param(1)
+	if i := slices.IndexFunc(s.edits, func(e edit) bool { return e.id == r.Of }); i >= 0 {
+		r.Of = s.edits[i].of
+	}
 	answer, err := s.cluster.Do(s.ctx, r)
 	switch code, text := codeOf(err); {
 	case code == "":
@@ -182,14 +195,6 @@ func partnerIn(s *session, e client.Event) (name, owner string) {
 	return e.Nick, e.Owner
 }
 
-// meet records whom private messages to a name go to, and warns if that was another user.
-func meet(s *session, name, owner string) {
-	if was := s.roster.partners[fold(name)]; was != "" && was != owner {
-		s.send(from(sourceOf(s, name, owner), "NOTICE", s.nick(), "[moniker] "+toNick(name)+" is another user than the one you have talked with before."))
-	}
-	s.roster.partners[fold(name)] = owner
-}
-
 // targetOf returns the target of a line by the user author, about a message of an event.
 func targetOf(s *session, e client.Event, author string) string {
 	switch {
@@ -199,14 +204,14 @@ func targetOf(s *session, e client.Event, author string) string {
 		return s.nick()
 	}
 	name, owner := partnerIn(s, e)
-	return nickIn(sourceOf(s, name, owner))
+	return nickIn(partnerOf(s, name, owner))
 }
 
 // showNew shows a message that the client has not asked for.
 func showNew(s *session, e client.Event) {
 	if e.Private {
 		name, owner := partnerIn(s, e)
-		meet(s, name, owner)
+		partnerOf(s, name, owner) // also if it is an echo
 	}
 	if !isEcho(s, e) {
 		showMessage(s, e)
@@ -219,7 +224,7 @@ func showMessage(s *session, e client.Event) {
 	if e.Deleted {
 		return
 	}
-	source, target := sourceOf(s, e.Nick, e.Owner), targetOf(s, e, e.Owner)
+	source, target := authorOf(s, e), targetOf(s, e, e.Owner)
 	if q := e.Quote; q != (client.Quote{}) && !s.caps[capHistory] && e.Owner != s.owner { // such a client draws no replies
 		quote := "↳ " + cmp.Or(q.Missing, toNick(q.Nick)+": "+pieces(q.Text, noticeSize/3)[0].text)
 		m := from(source, "NOTICE", target, quote)
@@ -263,11 +268,25 @@ func tagged(e client.Event, m ircmsg.Message) ircmsg.Message {
 	return m
 }
 
+// edit is the line that has shown an edit of a message. The bridge remembers the last maxEdits.
+type edit struct{ of, id string }
+
+const maxEdits = 1000
+
 func showDeletion(s *session, e client.Event) {
-	if s.caps[capRedaction] {
-		s.send(about(e, actor(s, e), "REDACT", targetOf(s, e, e.Owner), e.Of))
-	} else {
+	if !s.caps[capRedaction] {
 		s.notice(e.Room, "A message of "+toNick(e.Nick)+" was deleted"+because(e))
+		return
+	}
+	source, target := actor(s, e), targetOf(s, e, e.Owner)
+	if e.Private {
+		source = authorOf(s, e)
+	}
+	s.send(about(e, source, "REDACT", target, e.Of))
+	for _, shown := range s.edits {
+		if shown.of == e.Of {
+			s.send(from(source, "REDACT", target, shown.id))
+		}
 	}
 }
 
@@ -277,7 +296,7 @@ func showReaction(s *session, e client.Event) {
 		return
 	}
 	e.ReplyTo = e.Of
-	m, tag := tagged(e, about(e, sourceOf(s, e.Nick, e.Owner), "TAGMSG", targetOf(s, e, e.Owner))), "+draft/react"
+	m, tag := tagged(e, about(e, authorOf(s, e), "TAGMSG", targetOf(s, e, e.Owner))), "+draft/react"
 	if e.Event == record.Unreacted {
 		tag = "+draft/unreact"
 	}

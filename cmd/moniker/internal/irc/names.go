@@ -1,12 +1,15 @@
 package irc
 
 import (
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/ergochat/irc-go/ircfmt"
 	"github.com/rivo/uniseg"
+
+	rules "moniker/sshfront/nick"
 )
 
 // A name of moniker may have a dot and may begin with a digit, and a nick of IRC may not. No name has a | or begins
@@ -26,8 +29,25 @@ func toName(nick string) string {
 	return strings.ReplaceAll(nick, "|", ".")
 }
 
-// fold returns the key of a name or a room in this package's maps. The cluster has the exact rule.
-func fold(name string) string { return strings.ToLower(name) }
+// nameIn returns the name that a target means to the cluster, which takes @bob and bob: for bob.
+func nameIn(target string) string {
+	return toName(strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(target), "@"), ":"))
+}
+
+// fold returns the key of a name or a room in this package's maps.
+func fold(name string) string {
+	if strings.ContainsFunc(name, func(r rune) bool { return r > unicode.MaxASCII }) {
+		if n, err := rules.Parse(name); err == nil {
+			return n.Key
+		}
+	}
+	return strings.ToLower(name)
+}
+
+// isService reports whether IRC clients may send a password to a name by themselves. Here any user can have it.
+func isService(name string) bool {
+	return slices.Contains([]string{"nickserv", "chanserv", "authserv", "hostserv", "operserv"}, fold(name))
+}
 
 func isChannel(target string) bool { return strings.HasPrefix(target, "#") }
 

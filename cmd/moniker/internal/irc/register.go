@@ -30,10 +30,10 @@ const (
 	capTime      = "server-time"
 )
 
-// The bounds of a message of several lines. The cluster may take less.
+// The bounds of a message of several lines, at which clients split it. They are those of a cluster by default.
 const (
-	maxBatchBytes = 16000
-	maxBatchLines = 200
+	maxBatchBytes = 4000
+	maxBatchLines = 60
 )
 
 const passwordTime = 30 * time.Second
@@ -144,7 +144,6 @@ func register(s *session) {
 		s.end(errors.New("the password is wrong"))
 		return
 	}
-	s.wire.known.Store(true)
 	r.onKnown()
 	hello, err := logIn(s, cmp.Or(s.server.Cluster.Nick, toName(r.nick)))
 	var why *client.Error
@@ -154,6 +153,9 @@ func register(s *session) {
 	case s.server.Cluster.Nick == "" && errors.As(err, &why) && nickNumeric(why) != "":
 		s.reply(nickNumeric(why), r.nick, why.Text)
 		r.nick = ""
+	case errors.As(err, &why) && nickNumeric(why) != "":
+		s.notice("", "To log in under another name, start moniker irc with that before the @.")
+		fallthrough
 	default:
 		s.end(err)
 	}
@@ -164,12 +166,15 @@ func logIn(s *session, name string) (client.Event, error) {
 	config := s.server.Cluster
 	config.Nick, config.Needs, config.Trouble = name, "sync", s.outage.report
 	c, ended := client.New(config), make(chan error, 1)
-	s.running.Go(func() { ended <- c.Run(s.ctx) })
+	s.running.Go(func() { ended <- c.Run(s.lasting) })
 	for hello := range c.Events(s.ctx) {
 		s.cluster, s.ended = c, ended
 		return hello, nil
 	}
-	return client.Event{}, cmp.Or(<-ended, context.Cause(s.ctx))
+	if s.ctx.Err() != nil {
+		return client.Event{}, context.Cause(s.ctx)
+	}
+	return client.Event{}, <-ended
 }
 
 func welcome(s *session, hello client.Event) {
@@ -185,11 +190,6 @@ func welcome(s *session, hello client.Event) {
 		"TARGMAX=JOIN:,KICK:,LIST:,NAMES:,NOTICE:,PART:,PRIVMSG:,WHOIS:1", "UTF8ONLY", supported)
 	motd(s, line{})
 	places := matchChannels(s)
-	for _, p := range places {
-		if p.Invited {
-			s.notice("", "You are invited to "+p.Room+".")
-		}
-	}
 	if !s.caps[capHistory] {
 		showUnread(s, places, hello.ID)
 	}

@@ -109,6 +109,9 @@ func (s *session) notice(channel, text string) {
 		channel = s.nick()
 	}
 	for _, p := range pieces(text, noticeSize) {
+		if p.continues { // or a user's text could begin a line of the server
+			p.text = "    " + p.text
+		}
 		s.send(fromServer("NOTICE", channel, cmp.Or(p.text, " ")))
 	}
 }
@@ -124,7 +127,7 @@ func codeOf(err error) (code, text string) {
 // refused answers a line with the numeric that fits a refusal, and with the text of the cluster.
 func refused(s *session, l line, r client.Request, err error) {
 	code, text := codeOf(err)
-	target, user := cmp.Or(r.Room, toNick(r.To)), toNick(r.Nick)
+	target, user := cmp.Or(r.Room, toNick(r.To), l.param(0)), toNick(r.Nick)
 	writes := r.Do == "say" || r.Do == "react" || r.Do == "unreact"
 	if code == "not in room" {
 		text = "You are not in " + r.Room + "."

@@ -7,10 +7,18 @@ type roster struct {
 	names    map[string]string          // of those owners
 	owners   map[string]string          // by the folded name
 	partners map[string]string          // the owner that private messages to a folded name go to
+	topics   map[string]string          // by the channel
 }
 
 func newRoster() roster {
-	return roster{map[string]map[string]bool{}, map[string]string{}, map[string]string{}, map[string]string{}}
+	return roster{map[string]map[string]bool{}, map[string]string{}, map[string]string{}, map[string]string{}, map[string]string{}}
+}
+
+// apart returns a name that tells a user from another one with the same name. Private messages to it go to that user.
+func (r *roster) apart(name, owner string) string {
+	name += "[" + hostOf(owner) + "]"
+	r.partners[fold(name)] = owner
+	return name
 }
 
 // has reports whether a user is listed in a channel.
@@ -58,4 +66,5 @@ func (r *roster) drop(channel string) {
 		r.remove(channel, owner)
 	}
 	delete(r.channels, channel)
+	delete(r.topics, channel)
 }

@@ -32,6 +32,7 @@ var errQuit = errors.New("Quit")
 type session struct {
 	server  *Server
 	ctx     context.Context
+	lasting context.Context // of the cluster's client, which reports read positions after ctx has ended
 	end     context.CancelCauseFunc
 	running sync.WaitGroup
 	wire    *wire
@@ -47,7 +48,8 @@ type session struct {
 	name, owner, node, motd string
 	roster                  roster
 	markers                 markers
-	draft                   *draft     // the message of several lines that the client is sending
+	draft                   *draft // the message of several lines that the client is sending
+	edits                   []edit
 	sent                    []id.Event // messages that the client has shown itself, and whose events are still to come
 }
 
@@ -71,7 +73,7 @@ func commands() map[string]command {
 	return map[string]command{
 		"PASS": {pass, 1, beforeLogin}, "USER": {user, 4, beforeLogin}, "AUTHENTICATE": {authenticate, 1, beforeLogin},
 		"CAP": {negotiate, 1, anyTime}, "NICK": {nick, 0, anyTime}, "QUIT": {quit, 0, anyTime},
-		"PING": {ping, 0, anyTime}, "PONG": {func(*session, line) {}, 0, anyTime},
+		"PING": {ping, 0, anyTime}, "PONG": {pong, 0, anyTime},
 
 		"PRIVMSG": {run: privmsg}, "NOTICE": {run: privmsg}, "TAGMSG": {run: tagmsg, params: 1}, "BATCH": {run: batch, params: 1},
 		"REDACT": {run: redact, params: 2}, "CHATHISTORY": {run: chatHistory}, "MARKREAD": {run: markRead},
@@ -86,10 +88,14 @@ func commands() map[string]command {
 
 // serve calls known when the client has given the password.
 func (srv *Server) serve(ctx context.Context, conn io.ReadWriteCloser, known func()) error {
-	s := &session{server: srv, wire: &wire{conn: conn}, caps: map[string]bool{}, roster: newRoster(), markers: newMarkers()}
+	s := &session{server: srv, wire: &wire{conn: conn, known: make(chan struct{})}, caps: map[string]bool{}, roster: newRoster(), markers: newMarkers()}
 	s.ctx, s.end = context.WithCancelCause(ctx)
-	s.registration.onKnown = known
+	s.registration.onKnown = sync.OnceFunc(func() { close(s.wire.known); known() })
 	defer s.running.Wait()
+	defer s.end(nil)
+	var stopClient func()
+	s.lasting, stopClient = context.WithCancel(context.WithoutCancel(ctx))
+	defer stopClient()
 	lines, closed := make(chan line, maxWaiting), make(chan struct{})
 	defer close(closed)
 	s.running.Go(func() {
@@ -98,12 +104,18 @@ func (srv *Server) serve(ctx context.Context, conn io.ReadWriteCloser, known fun
 	})
 	s.running.Go(func() { s.watch(closed) })
 	s.loop(lines)
+	for len(lines) > 0 {
+		if l := <-lines; l.Command == "PRIVMSG" && s.cluster != nil {
+			s.notice(fold(l.param(0)), "Not sent to "+l.param(0)+": "+l.param(1))
+		}
+	}
 
 	why := context.Cause(s.ctx)
 	if ctx.Err() != nil {
 		why = errors.New("moniker irc has stopped")
 	}
 	s.wire.write(from("", "ERROR", "Closing link: "+why.Error()))
+	s.markers.flush(s)
 	if why == errQuit || ctx.Err() != nil {
 		return nil
 	}
@@ -116,9 +128,8 @@ func (s *session) watch(closed <-chan struct{}) {
 	defer s.wire.conn.Close()
 	select {
 	case <-time.After(passwordTime):
-		if !s.wire.known.Load() {
-			s.end(errors.New("no password came"))
-		}
+		s.end(errors.New("no password came"))
+	case <-s.wire.known:
 	case <-s.ctx.Done():
 	}
 	<-s.ctx.Done()
@@ -152,7 +163,6 @@ func (s *session) loop(lines <-chan line) {
 		select {
 		case l, open := <-lines:
 			if !open {
-				s.markers.flush(s)
 				s.end(errQuit)
 				return
 			}
@@ -161,7 +171,7 @@ func (s *session) loop(lines <-chan line) {
 		case <-ready:
 			s.showEvents(id.Event{})
 		case <-tick.C:
-			s.markers.reportOne(s)
+			s.markers.tick(s)
 		case <-s.ctx.Done():
 		}
 	}
@@ -264,6 +274,8 @@ func ping(s *session, l line) {
 		s.out.label = ""
 	}
 }
+
+func pong(s *session, l line) { s.markers.confirm(l.Params) }
 
 func quit(s *session, _ line) {
 	if s.cluster != nil {

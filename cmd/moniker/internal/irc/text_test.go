@@ -100,3 +100,19 @@ func TestClientStaysConnectedWithoutANode(t *testing.T) {
 		}
 	})
 }
+
+func TestFewLinesAreReadBeforeThePassword(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ours, theirs := net.Pipe()
+		go (&Server{Password: "secret"}).ServeConn(t.Context(), theirs)
+		n := 0
+		for ; n < maxWaiting; n++ {
+			if _, err := fmt.Fprint(ours, "CAP LS\r\n"); err != nil {
+				break
+			}
+		}
+		if n != maxEarly {
+			t.Errorf("%d lines were read", n)
+		}
+	})
+}

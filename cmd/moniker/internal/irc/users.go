@@ -63,6 +63,10 @@ func whois(s *session, l line) {
 	}
 	asked := l.Params[len(l.Params)-1]
 	defer s.reply("318", asked, "End of /WHOIS list")
+	if r := in(s, "whois", asked); r.To == "" && r.ToOwner != "" {
+		s.reply("311", asked, userName, hostOf(r.ToOwner), "*", "is known by the key "+r.ToOwner)
+		return
+	}
 	found, ok := s.ask(l, client.Request{Do: "whois", Nick: toName(asked)})
 	if !ok || len(found.Users) == 0 {
 		return
@@ -156,7 +160,7 @@ func isOn(s *session, l line) {
 
 // slash runs MONIKER [#ROOM] COMMAND, which is a slash command of moniker, and shows the answer as notices.
 func slash(s *session, l line) {
-	r, text := client.Request{Do: "command"}, strings.Join(l.Params, " ")
+	r, text := client.Request{Do: "command"}, l.rest
 	if isChannel(text) {
 		r.Room, text, _ = strings.Cut(text, " ")
 	}
@@ -173,7 +177,7 @@ func slash(s *session, l line) {
 	s.catchUp(answer.ID)
 	for _, m := range answer.Messages {
 		if !m.Deleted {
-			s.notice(fold(r.Room), m.At().Local().Format("2006-01-02 15:04 ")+cmp.Or(m.Room, "private")+" <"+toNick(m.Nick)+"> "+strings.ReplaceAll(m.Text, "\n", "\n    "))
+			s.notice(fold(r.Room), m.At().Local().Format("2006-01-02 15:04 ")+cmp.Or(m.Room, "private")+" <"+nickIn(sourceOf(s, m.Nick, m.Owner))+"> "+strings.ReplaceAll(m.Text, "\n", "\n    "))
 		}
 	}
 	if answer.Text != "" {

@@ -6,7 +6,6 @@ import (
 	"io"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/ergochat/irc-go/ircmsg"
@@ -16,6 +15,7 @@ const (
 	serverName = "moniker.local"
 	maxBody    = 512  // bytes of a line without its tags, and with its end
 	maxWaiting = 4096 // lines that are read ahead, so that a PING after a long paste is seen
+	maxEarly   = 32   // lines that are read before the password
 	pongTime   = 5 * time.Second
 )
 
@@ -23,6 +23,7 @@ const (
 type line struct {
 	ircmsg.Message
 	err  error       // why it is no command
+	rest string      // of MONIKER: all after the command
 	late *time.Timer // of a PING: answers it, unless it is stopped before
 }
 
@@ -41,23 +42,32 @@ func (l line) tag(name string) string {
 
 // wire is the connection of a client. Its methods are safe for concurrent use.
 type wire struct {
-	conn   io.ReadWriteCloser
-	known  atomic.Bool // the client has given the password
-	broken atomic.Bool // a write has failed
-	mu     sync.Mutex  // keeps lines whole
+	conn  io.ReadWriteCloser
+	known chan struct{} // closed when the client has given the password
+	mu    sync.Mutex    // keeps lines whole
 }
 
 // read passes on lines until the end of the input or of stop.
 func (w *wire) read(stop <-chan struct{}, lines chan<- line) {
 	defer close(lines)
 	r := bufio.NewReaderSize(w.conn, ircmsg.MaxlenTagsFromClient+maxBody)
-	for first := true; ; first = false {
+	for n := 0; ; n++ {
+		if n == maxEarly {
+			select {
+			case <-w.known:
+			case <-stop:
+				return
+			}
+		}
 		text, err := r.ReadSlice('\n')
-		if first {
+		if n == 0 {
 			text = bytes.TrimPrefix(text, []byte("\ufeff"))
 		}
 		var l line
 		l.Message, l.err = ircmsg.ParseLineStrict(string(text), true, maxBody)
+		if l.Command == "MONIKER" {
+			l.rest = afterCommand(string(text), l.Command)
+		}
 		for err == bufio.ErrBufferFull {
 			l.err = ircmsg.ErrorBodyTooLong
 			_, err = r.ReadSlice('\n')
@@ -78,6 +88,14 @@ func (w *wire) read(stop <-chan struct{}, lines chan<- line) {
 	}
 }
 
+// afterCommand returns the parameters of a line as one text, in which only a first colon is syntax.
+func afterCommand(text, command string) string {
+	for word := ""; text != "" && !strings.EqualFold(word, command); {
+		word, text, _ = strings.Cut(strings.TrimSpace(text), " ")
+	}
+	return strings.TrimPrefix(strings.TrimSpace(text), ":")
+}
+
 // pongInTime answers a PING out of turn if earlier commands take long, as they do while the cluster has no majority.
 // The client would hang up otherwise.
 func (w *wire) pongInTime(l *line) {
@@ -95,9 +113,7 @@ func (w *wire) write(all ...ircmsg.Message) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if _, err := w.conn.Write(out); err != nil {
-		w.broken.Store(true)
-	}
+	_, _ = w.conn.Write(out) // the reader notices the end
 }
 
 // encode returns exactly one line, whatever the parameters are. It cuts what is too long.
