@@ -93,12 +93,12 @@ func enter(s *session, joined ircmsg.Message, p client.Place) {
 		s.markers.show(s, channel)
 	}
 	listNames(s, channel, p.Private)
+	s.reply("366", channel, "End of /NAMES list")
 }
 
 // listNames sends the connected members of a channel, which replace those that the client knows.
 func listNames(s *session, channel string, private bool) {
 	if s.roster.channels[channel] == nil {
-		s.reply("366", channel, "End of /NAMES list")
 		return
 	}
 	found, _ := s.cluster.All(s.ctx, client.Request{Do: "members", Room: channel})
@@ -129,7 +129,6 @@ func listNames(s *session, channel string, private bool) {
 		row += entry + " "
 	}
 	s.reply("353", kind, channel, strings.TrimSpace(row))
-	s.reply("366", channel, "End of /NAMES list")
 	for owner := range s.roster.channels[channel] {
 		if !listed[owner] {
 			s.roster.remove(channel, owner)
@@ -195,8 +194,9 @@ func topic(s *session, l line) {
 func names(s *session, l line) {
 	for channel := range strings.SplitSeq(l.param(0), ",") {
 		p := placeOf(s, channel)
-		listNames(s, cmp.Or(p.Room, channel), p.Private)
+		listNames(s, p.Room, p.Private)
 	}
+	s.reply("366", l.param(0), "End of /NAMES list")
 }
 
 func list(s *session, l line) {

@@ -114,7 +114,7 @@ func matches(mask, name string) bool {
 func who(s *session, l line) {
 	mask, channel, r := cmp.Or(l.param(0), "*"), "*", client.Request{Do: "who"}
 	if isChannel(mask) {
-		mask, channel, r = "*", mask, client.Request{Do: "members", Room: mask}
+		mask, channel, r = "*", fold(mask), client.Request{Do: "members", Room: mask}
 	}
 	found, _ := s.cluster.All(s.ctx, r)
 	for _, u := range found.Users {
