@@ -757,3 +757,18 @@ func TestOpenCodeIsNoNameAndNoHelp(t *testing.T) {
 		s.try("ops").hasEnded(1, "code of /key add")
 	})
 }
+
+func TestRequestsBelowFeatureLevel3(t *testing.T) {
+	b := startServer(t, foundWorld(t, nil, 2).n1, nil).bot("echo", "")
+	for _, c := range []struct{ request, want string }{
+		{`{"do":"say","room":"#lobby","text":"*a*","verbatim":true}`, `"ignored":["verbatim"]`},
+		{`{"do":"history","room":"#lobby"}`, `"text":"*a*"`},
+		{`{"do":"search","text":"a"}`, `"text":"*a*"`},
+		{`{"do":"rooms"}`, `"room":"#lobby"`},
+		{`{"do":"command","text":"/delete"}`, `"done"`},
+	} {
+		if got := b.answerTo(c.request); !strings.Contains(got, c.want) {
+			t.Errorf("%s is answered with %s", c.request, got)
+		}
+	}
+}

@@ -1,7 +1,12 @@
 package irc_test
 
 import (
+	"bufio"
+	"context"
 	"encoding/base64"
+	"fmt"
+	"io"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -331,5 +336,75 @@ func TestLinesThatWaitAtTheEndAreShownAgain(t *testing.T) {
 	n.admin("ban", "add", "alice", "--yes")
 	if all := strings.Join(alice.until("ERROR"), "\n"); !strings.Contains(all, "ot sent to #ops: line 1.") || !strings.Contains(all, "ot sent to #ops: line 2.") {
 		t.Error(all)
+	}
+}
+
+// withGap replaces the events between the messages "gap begins" and "gap ends" by skipped, as a node does that has lost them.
+func withGap(conn io.ReadWriteCloser) io.ReadWriteCloser {
+	r, w := io.Pipe()
+	go func() {
+		defer w.Close()
+		for lines, within := bufio.NewScanner(conn), false; lines.Scan(); {
+			within = within || strings.Contains(lines.Text(), "gap begins")
+			if strings.Contains(lines.Text(), "gap ends") {
+				within = false
+				fmt.Fprintln(w, `{"event":"skipped","after":"1-1","places":[]}`)
+			}
+			if !within || strings.Contains(lines.Text(), `"request"`) {
+				fmt.Fprintln(w, lines.Text())
+			}
+		}
+	}()
+	return struct {
+		io.Reader
+		io.WriteCloser
+	}{r, conn}
+}
+
+func TestChannelsAreRightAgainAfterLostEvents(t *testing.T) {
+	n := startNode(t)
+	config := n.cluster("bob")
+	dial := config.Dial
+	config.Dial = func(ctx context.Context, node string) (io.ReadWriteCloser, error) {
+		conn, err := dial(ctx, node)
+		if err != nil {
+			return nil, err
+		}
+		return withGap(conn), nil
+	}
+	alice, bob := n.logIn("alice"), n.dial(n.listen(&irc.Server{Cluster: config}))
+	alice.sync("JOIN #ops,#old,#vault", "MODE #vault +i")
+	bob.sync("NICK bob", "USER u 0 * :u", "JOIN #ops,#old")
+	alice.sync("PRIVMSG #ops :gap begins", "TOPIC #ops :cake", "MODE #ops +o bob", "KICK #old bob", "INVITE bob #vault", "NICK ali", "PRIVMSG #ops :gap ends")
+	bob.gets("NOTICE bob :You were away for long...", ":bob PART #old", ":alice NICK :ali", "MODE #ops +o bob", "TOPIC #ops :cake",
+		"NOTICE bob :You are invited to #vault.", ":ali PRIVMSG #ops :gap ends")
+}
+
+func TestWhatWasDeliveredIsReadWhenTheBridgeStops(t *testing.T) {
+	n := startNode(t)
+	n.admin("setting", "set", "lease.grace", "10m", "--yes")
+	join := "JOIN " + strings.Join(numbered("#room%c", 'a', 'i'), ",")
+	bob := n.logIn("bob")
+	bob.sync(join)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.background(func(context.Context) { (&irc.Server{Cluster: n.cluster("alice")}).Serve(ctx, l) })
+	alice := n.connect("alice", "alice")
+	alice.sync(join)
+	alice.quits()
+	bob.until("QUIT")
+	bob.sync(numbered("PRIVMSG #room%c :hi", 'a', 'i')...)
+	alice = n.dial(l.Addr().String())
+	alice.sends("NICK alice", "USER u 0 * :u")
+	alice.until("PING :read")
+	alice.sync()
+	stop()
+	bob.until("QUIT")
+	if all := strings.Join(n.connect("alice", "alice").sync(), "\n"); strings.Contains(all, " PRIVMSG ") {
+		t.Errorf("alice gets again\n%s", all)
 	}
 }
