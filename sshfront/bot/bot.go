@@ -50,7 +50,7 @@ type link struct {
 	next time.Time // when to continue with it; zero: at the next wake-up
 }
 
-// memory is what requests keep for later ones on a connection.
+// memory holds the state that requests share on a connection.
 type memory struct {
 	positions positions
 	slash     slashMemory

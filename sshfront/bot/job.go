@@ -11,7 +11,6 @@ import (
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
-	"moniker/sshfront/internal/words"
 )
 
 // job is a request that is being done, with what it may use. Its methods read the fields that requests share.
@@ -99,10 +98,11 @@ func (j *job) inPlace() (chat.Call, error) {
 
 // inReadable is inPlace for a request that writes nothing. A name without an owner means its last one.
 func (j *job) inReadable() (chat.Call, error) {
-	c := j.user.Call("")
-	if former, is := chat.FormerConversation(c, "@"+strings.TrimPrefix(j.To, "@")); is && j.Room == "" && j.ToOwner == "" {
-		c.Place = former
-		return c, nil
+	if c := j.user.Call(""); j.Room == "" && j.ToOwner == "" {
+		if former, is := chat.FormerConversation(c, "@"+strings.TrimPrefix(j.To, "@")); is {
+			c.Place = former
+			return c, nil
+		}
 	}
 	c, err := j.inPlace()
 	if err != nil {
@@ -139,7 +139,7 @@ func (j *job) onUser() (c chat.Call, who id.Identity, err error) {
 		return c, "", err
 	}
 	may := false
-	c.View(func(st *fsm.State) { may = st.Rooms().In(c.Place, c.Who) || st.Runs(c.Place, c.Who) })
+	c.View(func(st *fsm.State) { may = chat.Inside(st, c.Place, c.Who) })
 	switch who = id.Identity(j.Owner); {
 	case (j.Nick == "") == (who == ""):
 		return c, "", bad("One of the fields nick and owner is needed.")
@@ -163,7 +163,7 @@ func isOwner(who id.Identity) bool {
 
 // shortText returns a topic or a reason as other users see it.
 func shortText(c chat.Call, typed string, maxBytes int) (string, error) {
-	text := strings.Join(strings.FieldsFunc(oneLine(typed), words.IsBlank), " ")
+	text := chat.OneLine(oneLine(typed))
 	if len(text) > maxBytes {
 		return "", refusal{tooLong, fmt.Sprintf("The text has more than %d bytes.", maxBytes)}
 	}

@@ -82,7 +82,11 @@ func listPlaces(j *job, names []string, keep func(*fsm.State, string) bool) (s s
 	if len(names) == 0 {
 		return s
 	}
-	counts, connected := mention.Counts(client.Past(), j.user.Name().Display, j.memory.positions.of), online.ByRoom(j.host.View)
+	counts := mention.CountsIn(client.Past(), j.user.Name().Display, j.memory.positions.of, func(name string) bool {
+		_, listed := slices.BinarySearch(names, name)
+		return listed
+	})
+	connected := online.ByRoom(j.host.View)
 	j.host.View(func(st *fsm.State) {
 		for _, name := range names {
 			p, sees := placeOf(st, name, client.Identity(), &j.memory.positions)
@@ -146,12 +150,11 @@ func listNames(j *job, names []online.Name, in string) (s step) {
 }
 
 func listMembers(j *job) (step, error) {
-	if _, err := j.inRoom(); err != nil {
-		return step{}, err
-	}
-	c, err := j.inReadable()
+	c, err := j.inRoom()
 	if err != nil {
 		return step{}, err
+	} else if !j.reads(c.Place) {
+		return step{}, notIn(c.Place)
 	}
 	return listNames(j, chat.ConnectedTo(c, c.Place), c.Place), nil
 }

@@ -105,7 +105,7 @@ type answer struct {
 	listing
 }
 
-// listing is what a request that reads has found.
+// listing holds the results of a request that reads.
 type listing struct {
 	Messages  []event    `json:"messages,omitempty"` // oldest first
 	Places    []place    `json:"places,omitempty"`

@@ -12,7 +12,7 @@ import (
 	"moniker/sshfront/record"
 )
 
-// step is what a request comes to. If nothing is to be proposed or taken, the answer is done at once.
+// step holds the work that a request causes. If nothing is to be proposed or taken, the answer is done at once.
 type step struct {
 	propose host.Build
 	take    *lease.Nick   // the name that the session asks for
@@ -78,8 +78,7 @@ func (b *link) run(ctx context.Context, j *job) (err error) {
 	case errors.As(err, &why):
 		return b.refuse(why.err, why.text, 0)
 	case j.step.propose != nil:
-		j.phase = asking
-		b.user.Propose(j.line, j.step.propose, func(a fsm.Answer, err error) { b.answers <- result{a, err} })
+		b.propose(j)
 	case j.step.take != nil:
 		j.phase = asking
 		ask := b.user.NameRequest(*j.step.take)
@@ -107,6 +106,11 @@ func (b *link) run(ctx context.Context, j *job) (err error) {
 	return nil
 }
 
+func (b *link) propose(j *job) {
+	j.phase = asking
+	b.user.Propose(j.line, j.step.propose, func(a fsm.Answer, err error) { b.answers <- result{a, err} })
+}
+
 // answered reports what became of the request. If that is not known, or if the node has lost the bot's
 // session meanwhile, the request is sent again: doing it twice has the same effect.
 func (b *link) answered(r result) error {
@@ -127,8 +131,8 @@ func (b *link) answered(r result) error {
 		j.line = j.message.hash()
 		return nil
 	case a.Code == fsm.OK && j.step.repeat:
-		j.again, j.phase = true, asking
-		b.user.Propose("", j.step.propose, func(a fsm.Answer, err error) { b.answers <- result{a, err} })
+		j.again = true
+		b.propose(j)
 		return nil
 	case a.Code == fsm.OK, a.Code == fsm.NotInRoom && j.Do == doLeave:
 	case j.again && a.Code == j.step.already:

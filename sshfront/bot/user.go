@@ -36,7 +36,7 @@ func setAway(away bool) func(*job) (step, error) {
 	}
 }
 
-// slashMemory is what a slash command keeps for the next one, as it does at a terminal.
+// slashMemory carries state from one slash command to the next, as a terminal does.
 type slashMemory struct {
 	hostKeys func() chat.HostKeys // may be nil
 	warned   string

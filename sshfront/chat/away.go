@@ -10,7 +10,7 @@ import (
 )
 
 func away(c Call) Outcome {
-	text := oneLine(c.Args)
+	text := OneLine(c.Args)
 	if n := utf8.RuneCountInString(text); n > presence.MaxText {
 		return refuse(tooLong(c, lang.New("A reason"), n, presence.MaxText))
 	}

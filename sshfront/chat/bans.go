@@ -168,11 +168,16 @@ func completeBanned(c Call, kind ban.Kind, before, word string) []string {
 	return withPrefix(names, word)
 }
 
+// Inside reports whether a user may learn who is in a room and who is kept out: as a member, or as an operator.
+func Inside(st *fsm.State, room string, who id.Identity) bool {
+	return st.Rooms().In(room, who) || st.Runs(room, who)
+}
+
 // Bans returns the bans and mutes that hold in the user's room, and the cluster time. It reports false if the
 // user may not list them.
 func Bans(c Call) (all []ban.Ban, now id.Time, allowed bool) {
 	c.View(func(st *fsm.State) {
-		if allowed = st.Rooms().In(c.Place, c.Who) || st.Runs(c.Place, c.Who); allowed {
+		if allowed = Inside(st, c.Place, c.Who); allowed {
 			all, now = slices.Concat(bansOfRoom(st, c.Place), mutedEverywhere(st, c.Place)), st.Time()
 		}
 	})
@@ -313,7 +318,7 @@ func limitSpan(c Call, d time.Duration, limit id.Duration) (id.Duration, string)
 // parseReason returns the reason that a user typed, or says why it cannot be one. A reason that is only
 // the names of members, or another room of the user, was meant as more to act on.
 func parseReason(c Call, typed string) (reason, why string) {
-	reason = strings.TrimPrefix(oneLine(typed), "--reason ")
+	reason = strings.TrimPrefix(OneLine(typed), "--reason ")
 	if len(reason) > ban.MaxReason {
 		return "", c.Lang.Text("A reason can have at most %d bytes.", ban.MaxReason)
 	}

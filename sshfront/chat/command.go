@@ -238,9 +238,9 @@ func Message(text string) Line {
 	return l
 }
 
-// formOf returns how a line is drawn. Several rows without a code fence are usually pasted code, also
+// FormOf returns how a line is drawn. Several rows without a code fence are usually pasted code, also
 // when they come from the history or a draft, and markup would take signs out of it.
-func formOf(typed string) fsm.Form {
+func FormOf(typed string) fsm.Form {
 	if strings.Contains(typed, "\n") && !strings.Contains(typed, "```") {
 		return fsm.Verbatim
 	}
@@ -251,7 +251,7 @@ func parseLine(typed string, pasted bool) Line {
 	if rest := strings.TrimLeftFunc(typed, words.IsBlank); rest != typed {
 		return parseIndented(typed, rest)
 	}
-	l := Line{Typed: typed, Text: withSlash(typed), Form: formOf(typed)}
+	l := Line{Typed: typed, Text: withSlash(typed), Form: FormOf(typed)}
 	slashes := len(l.Text) - len(strings.TrimLeft(l.Text, "/"))
 	switch {
 	case slashes == 0:
@@ -280,7 +280,7 @@ func isCommandWithoutSlash(text string) bool {
 func parseIndented(typed, rest string) Line {
 	l := parseLine(rest, true)
 	if !l.Command || strings.Contains(rest, "\n") && l.known && !l.command.Private {
-		return Line{Typed: typed, Text: typed, Form: formOf(typed)}
+		return Line{Typed: typed, Text: typed, Form: FormOf(typed)}
 	}
 	l.Typed, l.indented = typed, strings.ContainsFunc(typed[:len(typed)-len(rest)], unicode.IsSpace)
 	return l

@@ -109,7 +109,7 @@ func TestHelpFollowsAutomaticRegistration(t *testing.T) {
 	w.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	for on, want := range []bool{false, true} {
 		w.setSetting(setting.RegistrationAuto, int64(on))
-		if got := oneLine(w.run("alice", "/help register").Answer); strings.Contains(got, "when you log in") != want {
+		if got := OneLine(w.run("alice", "/help register").Answer); strings.Contains(got, "when you log in") != want {
 			t.Errorf("with %d: %s", on, got)
 		}
 	}

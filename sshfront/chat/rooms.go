@@ -513,7 +513,7 @@ func topicOfRoom(c Call) Outcome {
 	if why := notOperator(c); why != "" {
 		return refuse(why)
 	}
-	text, place := oneLine(c.Args), c.Place
+	text, place := OneLine(c.Args), c.Place
 	if text == "-" {
 		text = ""
 	}

@@ -129,5 +129,5 @@ func shorten(line string) string {
 	return short
 }
 
-// oneLine returns text without line breaks and with single blanks.
-func oneLine(text string) string { return strings.Join(strings.FieldsFunc(text, words.IsBlank), " ") }
+// OneLine returns text without line breaks and with single blanks.
+func OneLine(text string) string { return strings.Join(strings.FieldsFunc(text, words.IsBlank), " ") }

@@ -16,7 +16,7 @@ func demoCommand(s Streams) *cobra.Command {
 	cmd := cli.Command("demo", "run a cluster on this machine to try moniker", func(cmd *cobra.Command, _ []string) error {
 		program, err := os.Executable()
 		if err != nil {
-			return cli.Failf("", "cannot find the file of this program: %s.", reason(err))
+			return cli.Failf("", "cannot find the file of this program: %s.", cli.Reason(err))
 		}
 		c.Program, c.Agent = program, os.Getenv("SSH_AUTH_SOCK")
 		c.Home, _ = os.UserHomeDir()

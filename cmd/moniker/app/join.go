@@ -185,5 +185,5 @@ func joinError(addr string, err error) *cli.Error {
 	case errors.Is(err, context.DeadlineExceeded):
 		return cli.Failf("", "no answer from %s within 5 s.", addr)
 	}
-	return cli.Failf("Is it the --peer address of a running node?", "no answer from %s: %s.", addr, reason(err))
+	return cli.Failf("Is it the --peer address of a running node?", "no answer from %s: %s.", addr, cli.Reason(err))
 }

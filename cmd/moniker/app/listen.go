@@ -20,10 +20,10 @@ func listen(network transport.Network, addr, flag string) (net.Listener, error) 
 		return nil, cli.Failf("To use another address: "+flag+" HOST:PORT", "%s is in use by another program.", addr)
 	}
 	if errors.Is(err, syscall.EACCES) {
-		return nil, cli.Failf(privileged(flag), "cannot listen on %s: %s.", addr, reason(err))
+		return nil, cli.Failf(privileged(flag), "cannot listen on %s: %s.", addr, cli.Reason(err))
 	}
 	if err != nil {
-		return nil, cli.Failf("To use another address: "+flag+" HOST:PORT", "cannot listen on %s: %s.", addr, reason(err))
+		return nil, cli.Failf("To use another address: "+flag+" HOST:PORT", "cannot listen on %s: %s.", addr, cli.Reason(err))
 	}
 	return l, nil
 }
@@ -52,19 +52,6 @@ func privileged(flag string) string {
 	}
 	return "Ports below 1024 need a capability: sudo setcap cap_net_bind_service=+ep " + cli.QuoteArg(program) +
 		"\n" + other + flag + " HOST:PORT"
-}
-
-// reason returns the system's error without the operation and the address.
-func reason(err error) string {
-	var errno syscall.Errno
-	var dns *net.DNSError
-	switch {
-	case errors.As(err, &errno):
-		return errno.Error()
-	case errors.As(err, &dns):
-		return "unknown host " + dns.Name
-	}
-	return err.Error()
 }
 
 // boundNetwork is a network whose listener is open already, so that a port in use is

@@ -36,7 +36,7 @@ type reporter struct {
 func openReporter(c Config, f *folder.Folder, r folder.Record) (*reporter, error) {
 	file, err := openLog(f.Path(folder.LogFile))
 	if err != nil {
-		return nil, cli.Failf("", "cannot write %s: %s.", cli.Path(f.Path(folder.LogFile)), reason(err))
+		return nil, cli.Failf("", "cannot write %s: %s.", cli.Path(f.Path(folder.LogFile)), cli.Reason(err))
 	}
 	style := styleOf(r)
 	out := &reporter{style: style, stdout: c.Stdout, file: file, queue: newOutput(file, style), closing: make(chan struct{})}

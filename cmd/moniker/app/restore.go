@@ -230,7 +230,7 @@ func readBackup(ctx context.Context, from string, s Streams, put func(archival.B
 		if errors.Is(err, fs.ErrPermission) {
 			do = "Let root read it, and give - as the file: sudo cat " + cli.QuoteArg(from) + " | ..."
 		}
-		return b, cli.Failf(do, "cannot read %s: %s.", inputName(from), reason(err))
+		return b, cli.Failf(do, "cannot read %s: %s.", inputName(from), cli.Reason(err))
 	}
 	defer file.Close()
 	in := &countedFile{Reader: file, ctx: ctx}
@@ -245,7 +245,7 @@ func readBackup(ctx context.Context, from string, s Streams, put func(archival.B
 	case errors.As(err, new(backup.NewerError)):
 		return b, cli.Failf("Nothing was changed. Install that release, or a later one.", "%s cannot be restored: %s.", inputName(from), safe.Line(err.Error()))
 	case err != nil:
-		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: %s.", inputName(from), reason(err))
+		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: %s.", inputName(from), cli.Reason(err))
 	}
 	if _, err := parseHostKeys(hostKeysIn(b.Header)); err != nil {
 		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: its SSH host key cannot be read: %s.", inputName(from), err)
@@ -286,7 +286,7 @@ func checkBackup(ctx context.Context, from string, s Streams) error {
 		row([]string{"host key", "next host key"}[i], "%s", ssh.FingerprintSHA256(signer.PublicKey()))
 	}
 	if _, err := io.WriteString(s.Out, out.String()); err != nil {
-		return cli.Failf("", "cannot write to standard output: %s.", reason(err))
+		return cli.Failf("", "cannot write to standard output: %s.", cli.Reason(err))
 	}
 	return nil
 }

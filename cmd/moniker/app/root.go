@@ -36,7 +36,7 @@ func Main(ctx context.Context, args []string, s Streams) int {
 		return cli.Print(s.Err, err)
 	}
 	if out.err != nil {
-		return cli.Print(s.Err, cli.Failf("", "cannot write to standard output: %s.", reason(out.err)))
+		return cli.Print(s.Err, cli.Failf("", "cannot write to standard output: %s.", cli.Reason(out.err)))
 	}
 	return exit
 }

@@ -33,7 +33,7 @@ func save(ctx context.Context, dir string, call socket.Call, s Streams) (exit in
 		return saveToOutput(ctx, dir, call, s)
 	}
 	failed := func(err error) error {
-		return cli.Failf("No backup was saved, and an earlier file of that name is unchanged.", "cannot write %s: %s.", cli.Path(to), reason(err))
+		return cli.Failf("No backup was saved, and an earlier file of that name is unchanged.", "cannot write %s: %s.", cli.Path(to), cli.Reason(err))
 	}
 	if !signal.Ignored(syscall.SIGHUP) { // so that a lost terminal leaves no unfinished file, unless nohup is used
 		var stop func()
@@ -142,7 +142,7 @@ func (c *confirmation) Read(p []byte) (int, error) {
 	if c.answer == nil {
 		c.answer = strings.NewReader(admin.Saved)
 		if err := c.finish(); err != nil {
-			c.answer = strings.NewReader(reason(err))
+			c.answer = strings.NewReader(cli.Reason(err))
 		}
 	}
 	return c.answer.Read(p)

@@ -64,12 +64,12 @@ func (c Config) secret(r folder.Record) (transport.JoinToken, error) {
 		return transport.JoinToken{}, usageError("the secret begins with @, and so is taken for a file, which cannot be read.", makeSecret)
 	}
 	if err != nil {
-		return transport.JoinToken{}, cli.Failf("", "cannot read the secret in %s: %s.", cli.Path(path), reason(err))
+		return transport.JoinToken{}, cli.Failf("", "cannot read the secret in %s: %s.", cli.Path(path), cli.Reason(err))
 	}
 	defer file.Close()
 	text, err := plain.Read(file, maxSecretFile)
 	if err != nil {
-		return transport.JoinToken{}, usageError(cli.Path(path)+" has no secret: "+reason(err)+".", "A secret is text. "+makeSecret)
+		return transport.JoinToken{}, usageError(cli.Path(path)+" has no secret: "+cli.Reason(err)+".", "A secret is text. "+makeSecret)
 	}
 	return parseSecret(text, cli.Path(path))
 }

@@ -30,7 +30,7 @@ func Token(value, environment string, read func(path string) ([]byte, error)) (f
 		return func() (transport.JoinToken, error) {
 			data, err := read(path)
 			if err != nil {
-				return transport.JoinToken{}, cli.Failf("", "cannot read %s: %s.", inputName(path), reason(err))
+				return transport.JoinToken{}, cli.Failf("", "cannot read %s: %s.", inputName(path), cli.Reason(err))
 			}
 			return findToken(data, inputName(path))
 		}, nil

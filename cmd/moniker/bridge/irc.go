@@ -81,7 +81,7 @@ func (o *ircOptions) serve(ctx context.Context, srv *irc.Server, nodes *sshclien
 		l, err = listenOnSocket(o.socket)
 	} else if srv.Password, o.passwordFile, err = secretIn(o.passwordFile, "irc-password"); err == nil {
 		if l, err = net.Listen("tcp", o.listen); err != nil {
-			return cli.Failf("--listen names another port.", "cannot listen on %s: %v.", o.listen, cause(err))
+			return cli.Failf("--listen names another port.", "cannot listen on %s: %v.", o.listen, cli.Reason(err))
 		}
 		where = fmt.Sprintf("%s, without TLS. The password is in %s", l.Addr(), cli.Path(o.passwordFile))
 	}
@@ -113,18 +113,9 @@ func listenOnSocket(path string) (net.Listener, error) {
 	if errors.Is(err, syscall.EINVAL) {
 		return nil, cli.Failf("", "%s is too long for the path of a socket.", cli.Path(path))
 	} else if err != nil {
-		return nil, cli.Failf("", "cannot listen on %s: %v.", cli.Path(path), cause(err))
+		return nil, cli.Failf("", "cannot listen on %s: %v.", cli.Path(path), cli.Reason(err))
 	}
 	return l, nil
-}
-
-// cause returns an error of the network without its operation and address.
-func cause(err error) error {
-	var errno syscall.Errno
-	if errors.As(err, &errno) {
-		return errno
-	}
-	return err
 }
 
 func serveStdio(ctx context.Context, srv *irc.Server, nodes *sshclient.Nodes, in io.Reader, out, errs io.Writer) (err error) {

@@ -3,7 +3,6 @@ package bridge
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -79,7 +78,7 @@ func (h *hook) run(ctx context.Context, nodes *sshclient.Nodes) (err error) {
 	}
 	l, err := net.Listen("tcp", h.listen)
 	if err != nil {
-		return cli.Failf("Name another address with --listen.", "cannot listen on %s: %v.", h.listen, cmp.Or(errors.Unwrap(err), err))
+		return cli.Failf("Name another address with --listen.", "cannot listen on %s: %v.", h.listen, cli.Reason(err))
 	}
 	defer l.Close()
 	config, wait, err := connect(ctx, nodes, h.in, h.errs)

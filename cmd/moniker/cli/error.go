@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"path/filepath"
 	"strings"
+	"syscall"
 )
 
 // Exit statuses. Scripts rely on them.
@@ -72,4 +74,17 @@ func QuoteArg(p string) string {
 		return p
 	}
 	return "'" + strings.ReplaceAll(p, "'", `'\''`) + "'"
+}
+
+// Reason returns the system's error without the operation and the address.
+func Reason(err error) string {
+	var errno syscall.Errno
+	var dns *net.DNSError
+	switch {
+	case errors.As(err, &errno):
+		return errno.Error()
+	case errors.As(err, &dns):
+		return "unknown host " + dns.Name
+	}
+	return err.Error()
 }

@@ -1,6 +1,7 @@
 package mention
 
 import (
+	"slices"
 	"strconv"
 
 	"moniker/fsm"
@@ -33,9 +34,15 @@ func (c Count) String() string {
 // Counts counts what a user with a name has not read of each place. shown is as for Unread. The caller
 // must not hold the state's lock.
 func Counts(r past.Reader, name string, shown func(place string) id.Event) map[string]Count {
+	return CountsIn(r, name, shown, func(string) bool { return true })
+}
+
+// CountsIn is Counts for the wanted places. It reads no messages of the others.
+func CountsIn(r past.Reader, name string, shown func(place string) id.Event, wanted func(place string) bool) map[string]Count {
 	var places []Place
 	var rule Rule
 	r.View(func(st *fsm.State) { places, rule = Unread(st, r.Who, shown), NewRule(r.View, st, r.Who, name) })
+	places = slices.DeleteFunc(places, func(p Place) bool { return !wanted(p.Name) })
 	Extend(r, places)
 	all := map[string]Count{}
 	for _, p := range places {

@@ -13,7 +13,10 @@ import (
 
 // placeOf returns a room. Its Room is "" if the user knows of no such room.
 func placeOf(s *session, room string) client.Place {
-	if found, _ := s.cluster.Do(s.ctx, client.Request{Do: "rooms", Room: room}); len(found.Places) > 0 && isChannel(room) {
+	if !isChannel(room) {
+		return client.Place{}
+	}
+	if found, _ := s.cluster.Do(s.ctx, client.Request{Do: "rooms", Room: room}); len(found.Places) > 0 {
 		return found.Places[0]
 	}
 	return client.Place{}

@@ -7,8 +7,10 @@ import (
 
 	"github.com/ergochat/irc-go/ircmsg"
 
+	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront/bot/client"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/record"
 )
 
@@ -52,18 +54,18 @@ func say(s *session, l line, target, body string) {
 		s.reply("401", target, "Not sent, because moniker has no services, and any user can take that name. Your SSH key has logged you in.")
 		return
 	}
-	r.ReplyTo, r.Verbatim = answered(l), strings.Contains(r.Text, "\n") && !strings.Contains(r.Text, "```")
+	r.ReplyTo, r.Verbatim = answered(l), chat.FormOf(r.Text) == fsm.Verbatim
 	answer, err := s.cluster.Do(s.ctx, r)
 	if code, _ := codeOf(err); r.ReplyTo != "" && (code == "no such message" || code == "too old" || code == "upgrade needed") {
 		r.ReplyTo = "" // a tag may be dropped, and a text may not
 		answer, err = s.cluster.Do(s.ctx, r)
 	}
-	switch _, why := codeOf(err); {
-	case err != nil && why == "": // the session ends
+	switch code, why := codeOf(err); {
+	case err != nil && code == "": // the session ends
 		s.notice(fold(r.Room), "Perhaps not sent to "+target+": "+r.Text)
 		return
 	case err != nil && l.Command == "NOTICE": // it may get no error, so that two programs cannot answer each other for ever
-		if !strings.HasPrefix(why, "You are not in") {
+		if code != "not in room" {
 			s.notice(fold(r.Room), "Not sent: "+why)
 		}
 		return
@@ -195,12 +197,12 @@ func partnerIn(s *session, e client.Event) (name, owner string) {
 	return e.Nick, e.Owner
 }
 
-// targetOf returns the target of a line by the user author, about a message of an event.
-func targetOf(s *session, e client.Event, author string) string {
+// targetOf returns the target of a line about a message, whose source is the user of the event.
+func targetOf(s *session, e client.Event) string {
 	switch {
 	case !e.Private:
 		return e.Room
-	case author != s.owner:
+	case e.Owner != s.owner:
 		return s.nick()
 	}
 	name, owner := partnerIn(s, e)
@@ -224,7 +226,7 @@ func showMessage(s *session, e client.Event) {
 	if e.Deleted {
 		return
 	}
-	source, target := authorOf(s, e), targetOf(s, e, e.Owner)
+	source, target := authorOf(s, e), targetOf(s, e)
 	if q := e.Quote; q != (client.Quote{}) && !s.caps[capHistory] && e.Owner != s.owner { // such a client draws no replies
 		quote := "↳ " + cmp.Or(q.Missing, toNick(q.Nick)+": "+pieces(q.Text, noticeSize/3)[0].text)
 		m := from(source, "NOTICE", target, quote)
@@ -278,7 +280,7 @@ func showDeletion(s *session, e client.Event) {
 		s.notice(e.Room, "A message of "+toNick(e.Nick)+" was deleted"+because(e))
 		return
 	}
-	source, target := actor(s, e), targetOf(s, e, e.Owner)
+	source, target := actor(s, e), targetOf(s, e)
 	if e.Private {
 		source = authorOf(s, e)
 	}
@@ -296,7 +298,7 @@ func showReaction(s *session, e client.Event) {
 		return
 	}
 	e.ReplyTo = e.Of
-	m, tag := tagged(e, about(e, authorOf(s, e), "TAGMSG", targetOf(s, e, e.Owner))), "+draft/react"
+	m, tag := tagged(e, about(e, authorOf(s, e), "TAGMSG", targetOf(s, e))), "+draft/react"
 	if e.Event == record.Unreacted {
 		tag = "+draft/unreact"
 	}

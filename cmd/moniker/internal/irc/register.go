@@ -47,7 +47,7 @@ func capabilities() map[string]string {
 	}
 }
 
-// registration is what a client has sent before its login.
+// registration collects the fields that a client sends before its login.
 type registration struct {
 	nick, password string
 	user           bool // it has sent USER
@@ -146,14 +146,13 @@ func register(s *session) {
 	}
 	r.onKnown()
 	hello, err := logIn(s, cmp.Or(s.server.Cluster.Nick, toName(r.nick)))
-	var why *client.Error
-	switch {
+	switch code, why := codeOf(err); {
 	case err == nil:
 		welcome(s, hello)
-	case s.server.Cluster.Nick == "" && errors.As(err, &why) && nickNumeric(why) != "":
-		s.reply(nickNumeric(why), r.nick, why.Text)
+	case s.server.Cluster.Nick == "" && nickNumeric(code) != "":
+		s.reply(nickNumeric(code), r.nick, why)
 		r.nick = ""
-	case errors.As(err, &why) && nickNumeric(why) != "":
+	case nickNumeric(code) != "":
 		s.notice("", "To log in under another name, start moniker irc with that before the @.")
 		fallthrough
 	default:

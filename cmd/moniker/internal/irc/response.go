@@ -26,7 +26,7 @@ func (s *session) send(m ircmsg.Message) {
 		m.SetTag("time", stamp(time.Now()))
 	}
 	for name := range m.AllTags() {
-		if name == "time" && !s.caps[capTime] || name != "time" && name != capMultiline+"-concat" && !s.caps[capTags] {
+		if name == "time" && !s.caps[capTime] || name != "time" && name != tagConcat && !s.caps[capTags] {
 			m.DeleteTag(name)
 		}
 	}
@@ -177,8 +177,8 @@ func joinNumeric(code string) string {
 }
 
 // nickNumeric returns the numeric for the refusal of a name, or "" if another name would not help.
-func nickNumeric(why *client.Error) string {
-	switch why.Code {
+func nickNumeric(code string) string {
+	switch code {
 	case "name taken":
 		return "433"
 	case "bad request", "name refused":

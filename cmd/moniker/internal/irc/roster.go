@@ -1,7 +1,7 @@
 package irc
 
-// roster is what the client believes of users. IRC knows a user by one nick, and moniker by an owner that may have
-// several names.
+// roster mirrors the client's lists of channels and users. IRC knows a user by one nick, and moniker by an owner that
+// may have several names.
 type roster struct {
 	channels map[string]map[string]bool // the owners in each of the user's channels; true for operators
 	names    map[string]string          // of those owners

@@ -21,7 +21,7 @@ const (
 type Server struct {
 	// Cluster is the configuration of each session. If it has a Nick, that replaces the one of the IRC client.
 	Cluster client.Config
-	// Password is what clients must send with PASS or SASL PLAIN. It is empty if the listener keeps other users out.
+	// Password is required of clients, by PASS or SASL PLAIN. It is empty if the listener keeps other users out.
 	Password string
 }
 

@@ -2,7 +2,6 @@ package irc
 
 import (
 	"cmp"
-	"errors"
 	"path"
 	"slices"
 	"strings"
@@ -18,9 +17,9 @@ func nick(s *session, l line) {
 	case s.cluster == nil:
 		s.registration.nick = wanted
 	default:
-		var why *client.Error
-		if _, err := s.cluster.Do(s.ctx, client.Request{Do: "nick", Nick: toName(wanted)}); errors.As(err, &why) {
-			s.reply(cmp.Or(nickNumeric(why), "432"), wanted, why.Text)
+		_, err := s.cluster.Do(s.ctx, client.Request{Do: "nick", Nick: toName(wanted)})
+		if code, why := codeOf(err); code != "" {
+			s.reply(cmp.Or(nickNumeric(code), "432"), wanted, why)
 		} else {
 			s.catchUp("")
 		}
