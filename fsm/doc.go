@@ -110,14 +110,15 @@
 // speaker. A new field of an existing command is the last one, and is coded by wire.Added
 // or a function like it, so that entries without it keep their bytes.
 //
-// To add a table to a package, write a row type with the methods Key and Code, and list it
-// in the package's Parts under a new number in table.Section, which has a feature level. A
-// new package also needs a field and a line in tables, both in state.go. If users can add
-// rows, it is Counted and part of PeopleBytes (bounds.go).
+// To add a table to a package, write a row type with the methods Key and Code, declare a type
+// for its map as package table shows, and list it in the package's Parts under a new number in
+// table.Section, which has a feature level. A new package also needs a field and a line in
+// tables, both in state.go. If users can add rows, it has a cost function and is part of
+// PeopleBytes (bounds.go).
 //
-// To add a field to the rows of a table, leave their Code alone, and list a table.Column in the
-// package's Parts under a new number. The field is zero below its level, and goes into the journal
-// where it is set.
+// To add a field to the rows of a table, leave their Code alone, and list a table.ColumnPart in
+// the package's Parts under a new number. The field is zero below its level, and goes into the
+// journal where it is set.
 //
 // To add a setting, append its name and its definition, with its feature level, to
 // setting/setting.go. The admin commands, the help and the checks read the definition.

@@ -79,7 +79,9 @@ func (r *Result) Code(x *wire.Coder) {
 
 // Table holds all acts, under one key. It has pointers, because adding a result copies the
 // list.
-type Table struct{ log boundedlog.Log[*Act] }
+type Table struct{ log actLog }
+
+type actLog boundedlog.Methods[*Act]
 
 const key = ""
 

@@ -87,14 +87,20 @@ func Network(subject string) bool {
 
 // Table holds the rows.
 type Table struct {
-	rows    table.Table[Key, Ban]
-	allowed table.Table[id.Identity, Allowance]
+	rows    banMap
+	allowed allowanceMap
 	// worked out from the rows
-	byPlace  map[string][]Key          // place -> keys, in order
-	guests   map[string][]Key          // guest -> keys, in order
-	ends     table.Queue[Key, id.Time] // rows that expire, and when
+	byPlace  map[string][]Key // place -> keys, in order
+	guests   map[string][]Key // guest -> keys, in order
+	ends     expiryQueue      // rows that expire, and when
 	networks *Networks
 }
+
+type (
+	banMap       table.Map[Key, Ban]
+	allowanceMap table.Map[id.Identity, Allowance]
+	expiryQueue  table.Ordered[Key, id.Time]
+)
 
 // Networks is an immutable list of networks. A change makes a new list.
 type Networks struct{ List []string }
@@ -102,10 +108,10 @@ type Networks struct{ List []string }
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		rows:    table.New[Key, Ban](Key.shard, Key.Compare).Counted(Ban.cost),
-		allowed: table.ByText[id.Identity, Allowance](),
+		rows:    table.NewMap[Key, Ban](Key.shard, Key.Compare, Ban.cost),
+		allowed: table.NewTextMap[id.Identity, Allowance](nil),
 		byPlace: map[string][]Key{}, guests: map[string][]Key{}, networks: &Networks{},
-		ends: table.NewQueue(cmp.Compare[id.Time], Key.Compare),
+		ends: new(table.NewQueue(cmp.Compare[id.Time], Key.Compare)),
 	}
 }
 
@@ -278,7 +284,7 @@ func (t *Table) listNetworks(k Key) {
 
 // Parts returns the sections of the table.
 func (t *Table) Parts() []table.Part {
-	bans := table.Rows(table.Bans, &t.rows, t.add)
+	bans := table.RowsPart(table.Bans, t.rows, t.add)
 	return []table.Part{
 		{
 			Section: table.Bans, Clone: bans.Clone,
@@ -288,7 +294,7 @@ func (t *Table) Parts() []table.Part {
 				}
 			},
 		},
-		table.Rows(table.Allowances, &t.allowed, nil),
+		table.RowsPart(table.Allowances, t.allowed, nil),
 	}
 }
 

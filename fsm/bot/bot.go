@@ -112,11 +112,13 @@ func (b *Bot) Code(x *wire.Coder) {
 }
 
 // Table holds all bots.
-type Table struct{ rows table.Table[id.Identity, Bot] }
+type Table struct{ rows botMap }
+
+type botMap table.Map[id.Identity, Bot]
 
 // New returns an empty table.
 func New() *Table {
-	return &Table{table.ByText[id.Identity, Bot]().Counted(Bot.cost)}
+	return &Table{table.NewTextMap[id.Identity, Bot](Bot.cost)}
 }
 
 // Get returns a bot. It reports false for an identity that is not marked as one.
@@ -176,7 +178,7 @@ func (t *Table) Drop(tn *turn.Turn, who id.Identity) {
 
 // Parts returns the sections of the table.
 func (t *Table) Parts() []table.Part {
-	return []table.Part{table.Rows(table.Bots, &t.rows, nil), table.Column(table.Offers, &t.rows, (*Bot).codeOffered, nil)}
+	return []table.Part{table.RowsPart(table.Bots, t.rows, nil), table.ColumnPart(table.Offers, t.rows, (*Bot).codeOffered, nil)}
 }
 
 // Check returns an error for the first invariant that is broken, or nil. No mark may be newer

@@ -25,7 +25,7 @@ func code(x *wire.Coder, t *entry) {
 	t.n, t.cost = int(n), int(cost)
 }
 
-func put(t *testing.T, s *Log[entry], key string, n, cost int, lim Limits) []string {
+func put(t *testing.T, s *store[entry], key string, n, cost int, lim Limits) []string {
 	t.Helper()
 	gone := s.Append(&turn.Turn{}, key, entry{n, cost}, lim)
 	if err := s.Check(id.Index(n)); err != nil {
@@ -36,25 +36,25 @@ func put(t *testing.T, s *Log[entry], key string, n, cost int, lim Limits) []str
 
 func TestBounded(t *testing.T) {
 	lim := Limits{PerKey: 3, BytesPerKey: 100, All: 5}
-	s := New(table.OwnerLog, code)
+	s := newStore(table.OwnerLog, code)
 	for n := 1; n <= 5; n++ {
-		put(t, &s, "a", n, 10, lim)
+		put(t, s, "a", n, 10, lim)
 	}
 	if got := s.Last("a", 9); fmt.Sprint(got) != "[{3 10} {4 10} {5 10}]" {
 		t.Fatalf("of one key %v", got)
 	}
-	put(t, &s, "a", 6, 95, lim)
+	put(t, s, "a", 6, 95, lim)
 	if got := s.Last("a", 9); fmt.Sprint(got) != "[{6 95}]" {
 		t.Fatalf("by bytes %v", got)
 	}
-	put(t, &s, "a", 7, 500, lim) // the newest one is always kept
+	put(t, s, "a", 7, 500, lim) // the newest one is always kept
 	if got := s.Last("a", 9); fmt.Sprint(got) != "[{7 500}]" {
 		t.Fatalf("over the limit alone %v", got)
 	}
 	for n := 8; n <= 11; n++ {
-		put(t, &s, fmt.Sprint("k", n), n, 1, lim)
+		put(t, s, fmt.Sprint("k", n), n, 1, lim)
 	}
-	if gone := put(t, &s, "z", 12, 1, lim); fmt.Sprint(gone) != "[a]" || s.Len() != 5 {
+	if gone := put(t, s, "z", 12, 1, lim); fmt.Sprint(gone) != "[a]" || s.Len() != 5 {
 		t.Fatalf("emptied %v, %d are left", gone, s.Len())
 	}
 	if got := s.After("z", id.Event{Index: 12, Sub: 0}); len(got) != 1 {
@@ -68,9 +68,9 @@ func TestBounded(t *testing.T) {
 
 // Entries that were dropped must not stay in memory behind those that are left.
 func TestDroppedEntriesAreFreed(t *testing.T) {
-	s := New(table.OwnerLog, code)
+	s := newStore(table.OwnerLog, code)
 	for n := 1; n <= 1000; n++ {
-		put(t, &s, "a", n, 1+n%7*50, Limits{PerKey: 40, All: 100})
+		put(t, s, "a", n, 1+n%7*50, Limits{PerKey: 40, All: 100})
 		if l, _ := s.logs.Get("a"); l.cut > l.bytes/4 {
 			t.Fatalf("after %d entries %d bytes are kept, and %d of dropped ones", n, l.bytes, l.cut)
 		}
@@ -78,10 +78,10 @@ func TestDroppedEntriesAreFreed(t *testing.T) {
 }
 
 func TestBytesOfAllKeysAreBounded(t *testing.T) {
-	s := New(table.OwnerLog, code)
+	s := newStore(table.OwnerLog, code)
 	lim := Limits{PerKey: 100, All: 1000, AllBytes: 4 * (KeyCost + EntryCost + 100)}
 	for n := 1; n <= 100; n++ {
-		gone := put(t, &s, fmt.Sprint("k", n), n, 100, lim)
+		gone := put(t, s, fmt.Sprint("k", n), n, 100, lim)
 		if n > 4 && fmt.Sprint(gone) != fmt.Sprintf("[k%d]", n-4) || s.Bytes() > lim.AllBytes {
 			t.Fatalf("entry %d emptied %v; %d bytes are kept", n, gone, s.Bytes())
 		}
@@ -90,12 +90,12 @@ func TestBytesOfAllKeysAreBounded(t *testing.T) {
 
 // A lower limit is reached in several steps, and never by more entries than Drops.
 func TestDropsAreBounded(t *testing.T) {
-	s := New(table.OwnerLog, code)
+	s := newStore(table.OwnerLog, code)
 	for n := 1; n <= 100; n++ {
-		put(t, &s, fmt.Sprint("k", n%2), n, 10, Limits{PerKey: 100, All: 100})
+		put(t, s, fmt.Sprint("k", n%2), n, 10, Limits{PerKey: 100, All: 100})
 	}
 	low := Limits{PerKey: 5, BytesPerKey: 1000, All: 7, Drops: 20}
-	put(t, &s, "k1", 101, 10, low)
+	put(t, s, "k1", 101, 10, low)
 	if s.Len() != 81 || !s.Over(low) {
 		t.Fatalf("%d are left of 101", s.Len())
 	}
@@ -112,15 +112,15 @@ func TestDropsAreBounded(t *testing.T) {
 
 func TestRestoredLogBehavesTheSame(t *testing.T) {
 	lim := Limits{PerKey: 4, BytesPerKey: 50, All: 10}
-	kept, other := New(table.OwnerLog, code), New(table.OwnerLog, code)
+	kept, other := newStore(table.OwnerLog, code), newStore(table.OwnerLog, code)
 	for n := 1; n <= 200; n++ {
 		key, cost := fmt.Sprint("k", n*7%5), n*11%30
-		a, b := put(t, &kept, key, n, cost, lim), put(t, &other, key, n, cost, lim)
+		a, b := put(t, kept, key, n, cost, lim), put(t, other, key, n, cost, lim)
 		if fmt.Sprint(a) != fmt.Sprint(b) {
 			t.Fatalf("step %d emptied %v and %v", n, a, b)
 		}
 		data := tabletest.Bytes(other.Parts())
-		other = New(table.OwnerLog, code)
+		other = newStore(table.OwnerLog, code)
 		tabletest.Read(t, data, other.Parts())
 		if !bytes.Equal(tabletest.Bytes(kept.Parts()), data) {
 			t.Fatalf("step %d: they differ", n)
@@ -129,16 +129,16 @@ func TestRestoredLogBehavesTheSame(t *testing.T) {
 }
 
 func TestCheckFindsFaults(t *testing.T) {
-	for what, spoil := range map[string]func(*Log[entry]){
-		"empty":    func(s *Log[entry]) { s.logs.Put(keyLog[entry]{key: "b"}) },
-		"count":    func(s *Log[entry]) { s.total++ },
-		"bytes":    func(s *Log[entry]) { s.logs.Put(keyLog[entry]{key: "b", bytes: 7, entries: []entry{{2, 1}}}) },
-		"order":    func(s *Log[entry]) { s.logs.Put(keyLog[entry]{key: "b", bytes: 2, entries: []entry{{2, 1}, {2, 1}}}) },
-		"too late": func(s *Log[entry]) { s.logs.Put(keyLog[entry]{key: "b", bytes: 1, entries: []entry{{4, 1}}}) },
+	for what, spoil := range map[string]func(*store[entry]){
+		"empty":    func(s *store[entry]) { s.logs.Put(keyLog[entry]{key: "b"}) },
+		"count":    func(s *store[entry]) { s.total++ },
+		"bytes":    func(s *store[entry]) { s.logs.Put(keyLog[entry]{key: "b", bytes: 7, entries: []entry{{2, 1}}}) },
+		"order":    func(s *store[entry]) { s.logs.Put(keyLog[entry]{key: "b", bytes: 2, entries: []entry{{2, 1}, {2, 1}}}) },
+		"too late": func(s *store[entry]) { s.logs.Put(keyLog[entry]{key: "b", bytes: 1, entries: []entry{{4, 1}}}) },
 	} {
-		s := New(table.OwnerLog, code)
-		put(t, &s, "a", 1, 1, Limits{PerKey: 2, All: 2})
-		if spoil(&s); s.Check(3) == nil {
+		s := newStore(table.OwnerLog, code)
+		put(t, s, "a", 1, 1, Limits{PerKey: 2, All: 2})
+		if spoil(s); s.Check(3) == nil {
 			t.Errorf("%s is not found", what)
 		}
 	}

@@ -114,15 +114,20 @@ func (r *row) codeEarlier(x *wire.Coder) {
 
 // Table holds all drafts.
 type Table struct {
-	drafts table.Table[id.Identity, row]
-	oldest table.Queue[id.Identity, id.Index] // worked out from the rows
+	drafts draftMap
+	oldest ageQueue // worked out from the rows
 }
+
+type (
+	draftMap table.Map[id.Identity, row]
+	ageQueue table.Ordered[id.Identity, id.Index]
+)
 
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		drafts: table.ByText[id.Identity, row]().Counted(row.cost),
-		oldest: table.NewQueue(cmp.Compare[id.Index], cmp.Compare[id.Identity]),
+		drafts: table.NewTextMap[id.Identity, row](row.cost),
+		oldest: new(table.NewQueue(cmp.Compare[id.Index], cmp.Compare[id.Identity])),
 	}
 }
 
@@ -244,8 +249,8 @@ func (t *Table) Tick(tn *turn.Turn, budget int) int {
 // Parts returns the sections of the table.
 func (t *Table) Parts() []table.Part {
 	return []table.Part{
-		table.Rows(table.Drafts, &t.drafts, t.index),
-		table.Column(table.EarlierDrafts, &t.drafts, (*row).codeEarlier, t.index),
+		table.RowsPart(table.Drafts, t.drafts, t.index),
+		table.ColumnPart(table.EarlierDrafts, t.drafts, (*row).codeEarlier, t.index),
 	}
 }
 

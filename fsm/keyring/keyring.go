@@ -72,22 +72,28 @@ func (c *Code) Code(x *wire.Coder) {
 
 // Table holds keys and codes.
 type Table struct {
-	keys  table.Table[id.Fingerprint, Key]
-	codes table.Table[id.Identity, Code]
+	keys  keyMap
+	codes codeMap
 	// worked out from the rows
 	of   map[id.Identity][]id.Fingerprint // in byte order, with removed keys
 	by   map[Proof]id.Identity
-	ends table.Queue[id.Identity, id.Time] // identities with a code, and when it expires
+	ends expiryQueue // identities with a code, and when it expires
 }
+
+type (
+	keyMap      table.Map[id.Fingerprint, Key]
+	codeMap     table.Map[id.Identity, Code]
+	expiryQueue table.Ordered[id.Identity, id.Time]
+)
 
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		keys:  table.ByText[id.Fingerprint, Key]().Counted(Key.cost),
-		codes: table.ByText[id.Identity, Code]().Counted(Code.cost),
+		keys:  table.NewTextMap[id.Fingerprint, Key](Key.cost),
+		codes: table.NewTextMap[id.Identity, Code](Code.cost),
 		of:    map[id.Identity][]id.Fingerprint{},
 		by:    map[Proof]id.Identity{},
-		ends:  table.NewQueue(cmp.Compare[id.Time], cmp.Compare[id.Identity]),
+		ends:  new(table.NewQueue(cmp.Compare[id.Time], cmp.Compare[id.Identity])),
 	}
 }
 
@@ -326,8 +332,8 @@ func (t *Table) drop(tn *turn.Turn, k Key) {
 // Parts returns the sections of the table.
 func (t *Table) Parts() []table.Part {
 	return []table.Part{
-		table.Rows(table.Keys, &t.keys, t.index),
-		table.Rows(table.Codes, &t.codes, t.indexCode),
+		table.RowsPart(table.Keys, t.keys, t.index),
+		table.RowsPart(table.Codes, t.codes, t.indexCode),
 	}
 }
 

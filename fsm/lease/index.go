@@ -14,10 +14,12 @@ type index struct {
 	namesOf    map[id.Identity][]string     // keys of names, in byte order
 	sessionsOf map[id.Identity][]id.Session // in order
 	sessionsOn map[id.Incarnation]map[uint64]struct{}
-	guests     map[id.Session]struct{}      // sessions of guests
-	ended      []ending                     // ended incarnations to clean up, in the order of their end
-	graces     table.Queue[string, id.Time] // names without sessions, and when their state ends
+	guests     map[id.Session]struct{} // sessions of guests
+	ended      []ending                // ended incarnations to clean up, in the order of their end
+	graces     graceQueue              // names without sessions, and when their state ends
 }
+
+type graceQueue table.Ordered[string, id.Time]
 
 // ending is an ended incarnation with the sessions that may be left, in order.
 type ending struct {
@@ -33,7 +35,7 @@ func newIndex() index {
 		sessionsOf: map[id.Identity][]id.Session{},
 		sessionsOn: map[id.Incarnation]map[uint64]struct{}{},
 		guests:     map[id.Session]struct{}{},
-		graces:     table.NewQueue(cmp.Compare[id.Time], cmp.Compare[string]),
+		graces:     new(table.NewQueue(cmp.Compare[id.Time], cmp.Compare[string])),
 	}
 }
 

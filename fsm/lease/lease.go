@@ -11,21 +11,27 @@ import (
 
 // Table holds node leases, sessions and names. It is not safe for concurrent use.
 type Table struct {
-	incarnations table.Table[id.Incarnation, Incarnation]
-	sessions     table.Table[id.Session, Session]
-	names        table.Table[string, row]
+	incarnations incarnationMap
+	sessions     sessionMap
+	names        nameMap
 	last         id.Token // the newest token granted
 	ix           index
 }
 
+type (
+	incarnationMap table.Map[id.Incarnation, Incarnation]
+	sessionMap     table.Map[id.Session, Session]
+	nameMap        table.Map[string, row]
+)
+
 // New returns an empty table that grants tokens above last.
 func New(last id.Token) *Table {
 	t := &Table{
-		incarnations: table.New[id.Incarnation, Incarnation](
-			func(k id.Incarnation) uint32 { return uint32(k) }, cmp.Compare[id.Incarnation]),
-		sessions: table.New[id.Session, Session](
-			func(k id.Session) uint32 { return uint32(k.Number) }, id.Session.Compare).Counted(Session.cost),
-		names: table.ByText[string, row]().Counted(row.cost),
+		incarnations: table.NewMap[id.Incarnation, Incarnation](
+			func(k id.Incarnation) uint32 { return uint32(k) }, cmp.Compare[id.Incarnation], nil),
+		sessions: table.NewMap[id.Session, Session](
+			func(k id.Session) uint32 { return uint32(k.Number) }, id.Session.Compare, Session.cost),
+		names: table.NewTextMap[string, row](row.cost),
 		last:  last,
 	}
 	t.ix = newIndex()

@@ -12,8 +12,8 @@ import (
 
 // Parts returns the sections of the table.
 func (t *Table) Parts() []table.Part {
-	incarnations := table.Rows(table.Incarnations, &t.incarnations, nil)
-	names := table.Rows(table.Names, &t.names, nil)
+	incarnations := table.RowsPart(table.Incarnations, t.incarnations, nil)
+	names := table.RowsPart(table.Names, t.names, nil)
 	return []table.Part{
 		{
 			Section: table.Incarnations,
@@ -24,7 +24,7 @@ func (t *Table) Parts() []table.Part {
 			},
 			Watch: incarnations.Watch,
 		},
-		table.Rows(table.Sessions, &t.sessions, nil),
+		table.RowsPart(table.Sessions, t.sessions, nil),
 		{
 			Section: table.Names, Clone: names.Clone, Watch: names.Watch,
 			Code: func(x *wire.Coder) { // the last section of the three
@@ -33,8 +33,8 @@ func (t *Table) Parts() []table.Part {
 				}
 			},
 		},
-		table.Column(table.Purposes, &t.sessions, (*Session).codePurpose, nil),
-		table.Column(table.SessionsBegan, &t.sessions, (*Session).codeBegan, nil),
+		table.ColumnPart(table.Purposes, t.sessions, (*Session).codePurpose, nil),
+		table.ColumnPart(table.SessionsBegan, t.sessions, (*Session).codeBegan, nil),
 	}
 }
 

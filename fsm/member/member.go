@@ -101,21 +101,29 @@ func (o *Operator) Code(x *wire.Coder) {
 
 // Table holds members, join tokens and operators.
 type Table struct {
-	members   table.Table[id.Node, Member]
-	removals  table.Table[id.Node, removal]
-	tokens    table.Table[string, Token]
-	secret    table.Table[string, Secret]
-	operators table.Table[id.Identity, Operator]
+	members   memberMap
+	removals  removalMap
+	tokens    tokenMap
+	secret    secretMap
+	operators operatorMap
 }
+
+type (
+	memberMap   table.Map[id.Node, Member]
+	removalMap  table.Map[id.Node, removal]
+	tokenMap    table.Map[string, Token]
+	secretMap   table.Map[string, Secret]
+	operatorMap table.Map[id.Identity, Operator]
+)
 
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		members:   table.ByText[id.Node, Member](),
-		removals:  table.ByText[id.Node, removal](),
-		tokens:    table.ByText[string, Token](),
-		secret:    table.ByText[string, Secret](),
-		operators: table.ByText[id.Identity, Operator](),
+		members:   table.NewTextMap[id.Node, Member](nil),
+		removals:  table.NewTextMap[id.Node, removal](nil),
+		tokens:    table.NewTextMap[string, Token](nil),
+		secret:    table.NewTextMap[string, Secret](nil),
+		operators: table.NewTextMap[id.Identity, Operator](nil),
 	}
 }
 
@@ -226,11 +234,11 @@ func (t *Table) DropOperator(tn *turn.Turn, who id.Identity) id.Event {
 // Parts returns the sections of the table.
 func (t *Table) Parts() []table.Part {
 	return []table.Part{
-		table.Rows(table.Members, &t.members, nil),
-		table.Rows(table.Tokens, &t.tokens, nil),
-		table.Rows(table.Operators, &t.operators, nil),
-		table.Rows(table.Removals, &t.removals, nil),
-		table.Rows(table.Secrets, &t.secret, nil),
+		table.RowsPart(table.Members, t.members, nil),
+		table.RowsPart(table.Tokens, t.tokens, nil),
+		table.RowsPart(table.Operators, t.operators, nil),
+		table.RowsPart(table.Removals, t.removals, nil),
+		table.RowsPart(table.Secrets, t.secret, nil),
 	}
 }
 

@@ -79,15 +79,20 @@ func (p *Person) Code(x *wire.Coder) {
 
 // Table holds the people whose address is known.
 type Table struct {
-	people table.Table[id.Identity, Person]
-	oldest table.Queue[id.Identity, id.Index] // worked out from the rows
+	people personMap
+	oldest ageQueue // worked out from the rows
 }
+
+type (
+	personMap table.Map[id.Identity, Person]
+	ageQueue  table.Ordered[id.Identity, id.Index]
+)
 
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		people: table.ByText[id.Identity, Person]().Counted(Person.cost),
-		oldest: table.NewQueue(cmp.Compare[id.Index], cmp.Compare[id.Identity]),
+		people: table.NewTextMap[id.Identity, Person](Person.cost),
+		oldest: new(table.NewQueue(cmp.Compare[id.Index], cmp.Compare[id.Identity])),
 	}
 }
 
@@ -136,7 +141,7 @@ func (t *Table) Forget(tn *turn.Turn, who id.Identity) {
 
 // Parts returns the section of the table.
 func (t *Table) Parts() []table.Part {
-	return []table.Part{table.Rows(table.Origins, &t.people, t.index)}
+	return []table.Part{table.RowsPart(table.Origins, t.people, t.index)}
 }
 
 // Check returns an error for the first invariant that is broken, or nil. known reports whether an

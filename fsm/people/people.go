@@ -99,17 +99,22 @@ func (p *Person) Code(x *wire.Coder) {
 
 // Table holds all known people.
 type Table struct {
-	rows table.Table[id.Identity, Person]
+	rows personMap
 	// worked out from the rows: the people without a name, and when each was last seen
-	gone    table.Queue[id.Identity, id.Time]
+	gone    goneQueue
 	hasName func(id.Identity) bool
 }
+
+type (
+	personMap table.Map[id.Identity, Person]
+	goneQueue table.Ordered[id.Identity, id.Time]
+)
 
 // New returns an empty table. hasName reports whether an identity has a name.
 func New(hasName func(id.Identity) bool) *Table {
 	return &Table{
-		rows:    table.ByText[id.Identity, Person]().Counted(Person.cost),
-		gone:    table.NewQueue(cmp.Compare[id.Time], cmp.Compare[id.Identity]),
+		rows:    table.NewTextMap[id.Identity, Person](Person.cost),
+		gone:    new(table.NewQueue(cmp.Compare[id.Time], cmp.Compare[id.Identity])),
 		hasName: hasName,
 	}
 }
@@ -254,7 +259,7 @@ func (t *Table) put(tn *turn.Turn, p Person) {
 
 // Parts returns the section of the table. Names must be read before it.
 func (t *Table) Parts() []table.Part {
-	return []table.Part{table.Rows(table.People, &t.rows, t.index)}
+	return []table.Part{table.RowsPart(table.People, t.rows, t.index)}
 }
 
 // Check returns an error for the first invariant that is broken, or nil.

@@ -76,15 +76,20 @@ func (i *Idle) Code(x *wire.Coder) {
 
 // Table holds away marks and idle sessions.
 type Table struct {
-	marks table.Table[id.Identity, Mark]
-	idles table.Table[id.Session, Idle]
+	marks markMap
+	idles idleMap
 }
+
+type (
+	markMap table.Map[id.Identity, Mark]
+	idleMap table.Map[id.Session, Idle]
+)
 
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		marks: table.ByText[id.Identity, Mark]().Counted(Mark.cost),
-		idles: table.New[id.Session, Idle](func(k id.Session) uint32 { return uint32(k.Number) }, id.Session.Compare).Counted(Idle.cost),
+		marks: table.NewTextMap[id.Identity, Mark](Mark.cost),
+		idles: table.NewMap[id.Session, Idle](func(k id.Session) uint32 { return uint32(k.Number) }, id.Session.Compare, Idle.cost),
 	}
 }
 
@@ -146,7 +151,7 @@ func (t *Table) ClearIdle(tn *turn.Turn, s id.Session) bool {
 
 // Parts returns the sections of the table.
 func (t *Table) Parts() []table.Part {
-	return []table.Part{table.Rows(table.Aways, &t.marks, nil), table.Rows(table.Idles, &t.idles, nil)}
+	return []table.Part{table.RowsPart(table.Aways, t.marks, nil), table.RowsPart(table.Idles, t.idles, nil)}
 }
 
 // Check returns an error for the first invariant that is broken, or nil. No mark may be

@@ -92,15 +92,17 @@ func (r Row) find(name Name) (int, bool) {
 
 // Table holds all profiles.
 type Table struct {
-	rows table.Table[id.Identity, Row]
+	rows profileMap
 	// worked out from the rows: who ignores a guest
 	against map[id.Identity]map[id.Identity]struct{}
 }
 
+type profileMap table.Map[id.Identity, Row]
+
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		rows:    table.ByText[id.Identity, Row]().Counted(Row.cost),
+		rows:    table.NewTextMap[id.Identity, Row](Row.cost),
 		against: map[id.Identity]map[id.Identity]struct{}{},
 	}
 }
@@ -218,11 +220,11 @@ func (t *Table) put(tn *turn.Turn, r Row) {
 
 // Parts returns the sections of the table.
 func (t *Table) Parts() []table.Part {
-	return []table.Part{table.Rows(table.Profiles, &t.rows, func(r Row) {
+	return []table.Part{table.RowsPart(table.Profiles, t.rows, func(r Row) {
 		for _, other := range r.Ignores {
 			t.indexIgnore(r.ID, other, true)
 		}
-	}), table.Column(table.QuietRooms, &t.rows, (*Row).codeQuiet, nil)}
+	}), table.ColumnPart(table.QuietRooms, t.rows, (*Row).codeQuiet, nil)}
 }
 
 // Check returns an error for the first invariant that is broken, or nil.

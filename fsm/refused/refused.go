@@ -60,16 +60,18 @@ func (n *Name) Code(x *wire.Coder) {
 
 // Table holds the refused names.
 type Table struct {
-	rows table.Table[ID, Name]
+	rows nameMap
 	// worked out from the rows
 	alike map[string][]ID      // skeleton -> names, in order
 	named map[string][]ID      // key -> names, in order
 	of    map[id.Identity][]ID // identity -> names that only it is refused, in order
 }
 
+type nameMap table.Map[ID, Name]
+
 // New returns an empty table.
 func New() *Table {
-	return &Table{rows: table.New[ID, Name](ID.shard, ID.Compare), alike: map[string][]ID{}, named: map[string][]ID{}, of: map[id.Identity][]ID{}}
+	return &Table{rows: table.NewMap[ID, Name](ID.shard, ID.Compare, nil), alike: map[string][]ID{}, named: map[string][]ID{}, of: map[id.Identity][]ID{}}
 }
 
 // Names returns the refused names in order.
@@ -175,7 +177,7 @@ func drop[K comparable](m map[K][]ID, k K, i ID) {
 
 // Parts returns the section of the table.
 func (t *Table) Parts() []table.Part {
-	return []table.Part{table.Rows(table.RefusedNames, &t.rows, t.list)}
+	return []table.Part{table.RowsPart(table.RefusedNames, t.rows, t.list)}
 }
 
 // Check returns an error for the first invariant that is broken, or nil.

@@ -199,13 +199,13 @@ func (r *Read) codeWrote(x *wire.Coder) { x.Bool(&r.Wrote) }
 
 // Table holds rooms, members, read positions and invitations.
 type Table struct {
-	rooms   table.Table[string, Room]
-	members table.Table[Participant, Member]
-	reads   table.Table[Participant, Read]
-	invited table.Table[Participant, Invitation]
-	closed  table.Table[string, closed]
+	rooms   roomMap
+	members memberMap
+	reads   readMap
+	invited invitationMap
+	closed  closedMap
 	// worked out from the rows
-	byRoom        map[string]*crowd        // room -> members
+	byRoom        map[string]crowd         // room -> members
 	roomsOf       map[id.Identity][]string // identity -> rooms that it is in, in byte order
 	readsOf       map[id.Identity][]string // identity -> places with a read position, in byte order
 	operators     map[string][]id.Identity // room -> its operators, in byte order
@@ -214,18 +214,26 @@ type Table struct {
 	bySkeleton    map[string]string        // skeleton -> room
 }
 
+type (
+	roomMap       table.Map[string, Room]
+	memberMap     table.Map[Participant, Member]
+	readMap       table.Map[Participant, Read]
+	invitationMap table.Map[Participant, Invitation]
+	closedMap     table.Map[string, closed]
+)
+
 // crowd holds the members of a room, and since when they are there.
-type crowd = table.Queue[id.Identity, id.Event]
+type crowd table.Ordered[id.Identity, id.Event]
 
 // New returns a table with an empty lobby.
 func New() *Table {
 	t := &Table{
-		rooms:         table.ByText[string, Room]().Counted(Room.cost),
-		members:       table.New[Participant, Member](Participant.shard, Participant.Compare).Counted(Member.cost),
-		reads:         table.New[Participant, Read](Participant.shard, Participant.Compare).Counted(Read.cost),
-		invited:       table.New[Participant, Invitation](Participant.shard, Participant.Compare).Counted(Invitation.cost),
-		closed:        table.ByText[string, closed](),
-		byRoom:        map[string]*crowd{},
+		rooms:         table.NewTextMap[string, Room](Room.cost),
+		members:       table.NewMap[Participant, Member](Participant.shard, Participant.Compare, Member.cost),
+		reads:         table.NewMap[Participant, Read](Participant.shard, Participant.Compare, Read.cost),
+		invited:       table.NewMap[Participant, Invitation](Participant.shard, Participant.Compare, Invitation.cost),
+		closed:        table.NewTextMap[string, closed](nil),
+		byRoom:        map[string]crowd{},
 		roomsOf:       map[id.Identity][]string{},
 		readsOf:       map[id.Identity][]string{},
 		operators:     map[string][]id.Identity{},
@@ -464,8 +472,7 @@ func (t *Table) removeRoom(tn *turn.Turn, name string) {
 
 func (t *Table) addMember(m Member) {
 	if t.byRoom[m.Place] == nil {
-		in := table.NewQueue(id.Event.Compare, cmp.Compare[id.Identity])
-		t.byRoom[m.Place] = &in
+		t.byRoom[m.Place] = new(table.NewQueue(id.Event.Compare, cmp.Compare[id.Identity]))
 	}
 	t.byRoom[m.Place].Set(m.Who, m.Since)
 	t.roomsOf[m.Who] = with(t.roomsOf[m.Who], m.Place)

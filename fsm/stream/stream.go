@@ -61,13 +61,15 @@ const (
 
 // Table holds the streams of live incarnations.
 type Table struct {
-	rows table.Table[id.Incarnation, Stream]
+	rows streamMap
 }
+
+type streamMap table.Map[id.Incarnation, Stream]
 
 // New returns an empty table.
 func New() *Table {
-	return &Table{rows: table.New[id.Incarnation, Stream](
-		func(k id.Incarnation) uint32 { return uint32(k) }, cmp.Compare[id.Incarnation])}
+	return &Table{rows: table.NewMap[id.Incarnation, Stream](
+		func(k id.Incarnation) uint32 { return uint32(k) }, cmp.Compare[id.Incarnation], nil)}
 }
 
 // Open starts the stream of an incarnation. Its first command has number 1.
@@ -137,7 +139,7 @@ func (s Stream) at(n uint64) (Answer, bool) {
 }
 
 // Parts returns the section of the table.
-func (t *Table) Parts() []table.Part { return []table.Part{table.Rows(table.Streams, &t.rows, nil)} }
+func (t *Table) Parts() []table.Part { return []table.Part{table.RowsPart(table.Streams, t.rows, nil)} }
 
 // Check returns an error for the first invariant that is broken, or nil. live reports
 // which incarnations are live.

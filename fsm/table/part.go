@@ -12,31 +12,28 @@ type Part struct {
 	// Clone returns a function that writes the section as it is now. The function may be
 	// called while the table changes.
 	Clone func() func(*wire.Coder)
-	Watch func(*int) // as Table.Watch; nil if the section has no rows
+	Watch func(*int) // as Map.Watch; nil if the section has no rows
 }
 
-// Rows returns the section that holds the rows of t in the order of their keys. add is
+// RowsPart returns the section that holds the rows of t in the order of their keys. add is
 // called for each row after it was read; it may be nil.
-func Rows[K comparable, R Row[K], P interface {
+func RowsPart[K comparable, R Row[K], P interface {
 	*R
 	wire.Coded
-}](s Section, t *Table[K, R], add func(R)) Part {
+}](s Section, t Map[K, R], add func(R)) Part {
 	row := func(x *wire.Coder, r *R) { P(r).Code(x) }
 	return Part{
 		Section: s,
 		Code:    func(x *wire.Coder) { t.Code(x, maxRows, row, add) },
-		Clone: func() func(*wire.Coder) {
-			clone := t.Clone()
-			return func(x *wire.Coder) { clone.Code(x, maxRows, row, nil) }
-		},
-		Watch: t.Watch,
+		Clone:   func() func(*wire.Coder) { return t.Image(row) },
+		Watch:   t.Watch,
 	}
 }
 
-// Column returns the section that holds a field which a newer feature level has added to the rows
+// ColumnPart returns the section that holds a field which a newer feature level has added to the rows
 // of t, so that the section of the rows keeps its bytes. It has the field of each row, in the
 // order of their keys. add is called for each row after its field was read; it may be nil.
-func Column[K comparable, R Row[K]](s Section, t *Table[K, R], field func(*R, *wire.Coder), add func(R)) Part {
+func ColumnPart[K comparable, R Row[K]](s Section, t Map[K, R], field func(*R, *wire.Coder), add func(R)) Part {
 	row := func(x *wire.Coder, r *R) { field(r, x) }
 	return Part{
 		Section: s,
@@ -58,10 +55,7 @@ func Column[K comparable, R Row[K]](s Section, t *Table[K, R], field func(*R, *w
 				}
 			}
 		},
-		Clone: func() func(*wire.Coder) {
-			clone := t.Clone()
-			return func(x *wire.Coder) { clone.write(x, row) }
-		},
+		Clone: func() func(*wire.Coder) { return t.Image(row) },
 	}
 }
 
@@ -92,6 +86,11 @@ func (t *shards[K, R]) Code(x *wire.Coder, limit int, row func(*wire.Coder, *R),
 	if t.Len() != n { // a row that every table has is missing
 		x.Fail(wire.ErrCanonical)
 	}
+}
+
+func (t *shards[K, R]) Image(row func(*wire.Coder, *R)) func(*wire.Coder) {
+	clone := t.clone()
+	return func(x *wire.Coder) { clone.write(x, row) }
 }
 
 func (t *shards[K, R]) write(x *wire.Coder, row func(*wire.Coder, *R)) {

@@ -12,6 +12,17 @@ type Queue[K comparable, V any] struct {
 	at            map[K]int // key -> its index in heap
 }
 
+// Ordered has the methods of a *Queue. The tables of the state hold their queues by this interface,
+// for the reason in the package comment.
+type Ordered[K comparable, V any] interface {
+	First() (k K, v V, ok bool)
+	Len() int
+	Has(k K) bool
+	All() iter.Seq2[K, V]
+	Set(k K, v V)
+	Delete(k K)
+}
+
 type queued[K comparable, V any] struct {
 	key   K
 	value V

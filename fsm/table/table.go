@@ -1,6 +1,16 @@
 // Package table is the map that the tables of the state machine are built on. Rows never
 // change once they are put. They are kept in shards, which a clone shares until the next
 // write to them, so that an image of any size costs the apply loop a few microseconds.
+//
+// # Give each map and queue a type of its own
+//
+//	type Table struct{ rows botMap }
+//	type botMap table.Map[id.Identity, Bot]
+//
+// Go compiles the methods of a generic type again in every package that can reach the type through
+// fields or signatures. Most packages can reach the whole state, which has dozens of maps. A type like
+// botMap is an ordinary interface, so only its own package compiles the generic code. For the same
+// reason, no method of Map or Ordered has a generic type with methods in its signature.
 package table
 
 import (
@@ -18,18 +28,9 @@ const Shards = 128
 // Row is immutable and knows its key.
 type Row[K comparable] interface{ Key() K }
 
-// Table maps keys to rows. It is not safe for concurrent use; a Clone may be read
-// while the original is written. A copy is the same table, and the zero value is none: use New.
-type Table[K comparable, R Row[K]] struct{ Methods[K, R] }
-
-// Methods are those of a Table, which has one implementation. Go compiles a generic type's methods again in each
-// package that can reach the type through fields, and the state has dozens of tables. Without this
-// interface, each package that imports the state takes seconds longer to build.
-type Methods[K comparable, R Row[K]] interface {
-	// Counted returns the empty table t, whose Bytes is the sum of what cost returns for each
-	// row: about how much memory it takes, with what the package keeps beside it.
-	Counted(cost func(R) int) Table[K, R]
-	// Bytes returns about how much memory the rows take, if the table is Counted.
+// Map maps keys to rows. It is not safe for concurrent use.
+type Map[K comparable, R Row[K]] interface {
+	// Bytes returns the sum of the rows' costs, or zero if the map has no cost function.
 	Bytes() int
 	// Get returns the row under k.
 	Get(k K) (R, bool)
@@ -44,8 +45,6 @@ type Methods[K comparable, R Row[K]] interface {
 	// Watch adds the number of rows that are visited one after the other from now on to n. Tests
 	// use it to find commands that walk through a whole table.
 	Watch(n *int)
-	// Clone returns a table with the same rows. Later writes to one do not affect the other.
-	Clone() Table[K, R]
 	// Sorted returns all rows in the order of their keys.
 	Sorted() []R
 	// Shard visits the rows of one group, in no particular order.
@@ -58,11 +57,15 @@ type Methods[K comparable, R Row[K]] interface {
 	// keys. row codes one of them. add is called for each row after it was read; it may be nil.
 	// Reading fails if a row is out of order or stands twice, so that a table has one form.
 	Code(x *wire.Coder, limit int, row func(*wire.Coder, *R), add func(R))
+	// Image returns a function that writes the rows as they are now, in the form that Code reads. The
+	// function may be called while the map changes.
+	Image(row func(*wire.Coder, *R)) func(*wire.Coder)
 
 	sortedKeys() []K
 	write(x *wire.Coder, row func(*wire.Coder, *R))
 }
 
+// shards is the one implementation of Map.
 type shards[K comparable, R Row[K]] struct {
 	shard   func(K) uint32
 	compare func(a, b K) int
@@ -83,20 +86,19 @@ type part[K comparable, R Row[K]] struct {
 	shared bool // shared with a clone: copy before the next write
 }
 
-// New returns an empty table. shard spreads the keys, and compare orders them.
-func New[K comparable, R Row[K]](shard func(K) uint32, compare func(a, b K) int) Table[K, R] {
-	return Table[K, R]{&shards[K, R]{shard: shard, compare: compare, ordered: true}}
+// NewMap returns an empty map. shard spreads the keys, and compare orders them. cost returns about how
+// much memory a row takes, with what its package keeps beside it. cost may be nil.
+func NewMap[K comparable, R Row[K]](shard func(K) uint32, compare func(a, b K) int, cost func(R) int) Map[K, R] {
+	return &shards[K, R]{shard: shard, compare: compare, cost: cost, ordered: true}
 }
 
-// ByText returns an empty table whose keys are texts, in the order of their bytes.
-func ByText[K ~string, R Row[K]]() Table[K, R] {
-	return New[K, R](ShardString[K], func(a, b K) int { return strings.Compare(string(a), string(b)) }) // cmp.Compare reads them twice
+// NewTextMap returns an empty map whose keys are texts, in the order of their bytes. NewMap describes cost.
+func NewTextMap[K ~string, R Row[K]](cost func(R) int) Map[K, R] {
+	return NewMap(ShardString[K], compareText[K], cost)
 }
 
-func (t *shards[K, R]) Counted(cost func(R) int) Table[K, R] {
-	t.cost = cost
-	return Table[K, R]{t}
-}
+// compareText is faster than cmp.Compare, which reads both texts twice.
+func compareText[K ~string](a, b K) int { return strings.Compare(string(a), string(b)) }
 
 func (t *shards[K, R]) Bytes() int { return t.bytes }
 
@@ -176,14 +178,15 @@ func (t *shards[K, R]) visit(rows int) {
 	}
 }
 
-func (t *shards[K, R]) Clone() Table[K, R] {
+// clone returns a map with the same rows. Later writes to one do not affect the other.
+func (t *shards[K, R]) clone() *shards[K, R] {
 	for i := range t.parts {
 		t.parts[i].shared = true
 	}
 	c := *t
 	c.visited = nil
 	c.order = slices.Clip(c.order) // appending to the clone must not write behind the original's keys
-	return Table[K, R]{&c}
+	return &c
 }
 
 func (t *shards[K, R]) Sorted() []R {

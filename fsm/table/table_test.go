@@ -172,7 +172,7 @@ func TestClonesThatGrowInOrderAreIndependent(t *testing.T) {
 	first.Put(row{10, 1})
 	second.Put(row{20, 2})
 	want[10], other[20] = 1, 2
-	if !first.Methods.(*shards[int, row]).ordered || !second.Methods.(*shards[int, row]).ordered {
+	if !first.Methods.(tableMethods[int, row]).ordered || !second.Methods.(tableMethods[int, row]).ordered {
 		t.Fatal("what came in order is sorted anew")
 	}
 	holds(t, &first, want)

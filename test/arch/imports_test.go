@@ -10,7 +10,7 @@ import (
 
 // allowedImports lists which packages the packages below each top folder may import. Imports run
 // only downward. Packages in test may import everything. No other package may import them, except
-// that tests may import test/memarchive, test/ports, test/rig and test/sources.
+// that tests may import test/long, test/memarchive, test/ports, test/rig and test/sources.
 var allowedImports = map[string][]string{
 	"fsm":       {"fsm"},
 	"transport": {"transport"},
@@ -31,10 +31,10 @@ func TestImportsRunOnlyDownward(t *testing.T) {
 			}
 			for _, imp := range f.imports() {
 				ours, ok := strings.CutPrefix(imp, "moniker/")
-				if ok && !under(ours, allowed...) && !(f.test && under(ours, "test/memarchive", "test/ports", "test/rig", "test/sources")) {
+				if ok && !under(ours, allowed...) && !(f.test && under(ours, "test/long", "test/memarchive", "test/ports", "test/rig", "test/sources")) {
 					report("%s: %s may not import %s", f.path, top, imp)
 				}
-				if ok && under(f.pkg, "test/rig") && !under(ours, "test/ports", "test/sources") {
+				if ok && under(f.pkg, "test/rig") && !under(ours, "test/long", "test/ports", "test/sources") {
 					report("%s: the tests of every package may import the rig, so it may not import %s", f.path, imp)
 				}
 				if strings.HasPrefix(imp, "github.com/hashicorp/raft") && !under(f.pkg, "cluster", "test") {

@@ -30,7 +30,9 @@ func (e Entry) Event() id.Event { return e.ID }
 func (Entry) Cost() int { return 1 }
 
 // Table holds the last erasure of each identity.
-type Table struct{ boundedlog.Log[Entry] }
+type Table struct{ entryLog }
+
+type entryLog boundedlog.Methods[Entry]
 
 // New returns an empty table.
 func New() *Table {

@@ -40,15 +40,20 @@ func (r *row) Code(x *wire.Coder) {
 
 // Table holds a host key for each login key.
 type Table struct {
-	rows   table.Table[id.Fingerprint, row]
-	oldest table.Queue[id.Fingerprint, id.Index] // worked out from the rows
+	rows   rowMap
+	oldest ageQueue // worked out from the rows
 }
+
+type (
+	rowMap   table.Map[id.Fingerprint, row]
+	ageQueue table.Ordered[id.Fingerprint, id.Index]
+)
 
 // New returns an empty table.
 func New() *Table {
 	return &Table{
-		rows:   table.ByText[id.Fingerprint, row]().Counted(func(row) int { return RowBytes }),
-		oldest: table.NewQueue(cmp.Compare[id.Index], cmp.Compare[id.Fingerprint]),
+		rows:   table.NewTextMap[id.Fingerprint, row](func(row) int { return RowBytes }),
+		oldest: new(table.NewQueue(cmp.Compare[id.Index], cmp.Compare[id.Fingerprint])),
 	}
 }
 
@@ -92,7 +97,7 @@ func (t *Table) Forget(tn *turn.Turn, login id.Fingerprint) {
 
 // Parts returns the section of the table.
 func (t *Table) Parts() []table.Part {
-	return []table.Part{table.Rows(table.LearnedHostKeys, &t.rows, t.index)}
+	return []table.Part{table.RowsPart(table.LearnedHostKeys, t.rows, t.index)}
 }
 
 // Check returns an error for the first invariant that is broken, or nil.
