@@ -6,32 +6,36 @@
 It comes back by itself when the connection or the node is lost, and misses nothing: it names the
 last event that it has seen, and sends again what was not answered, under the same id.
 """
-import collections
+from __future__ import annotations
+
 import itertools
 import json
 import secrets
 import subprocess
 import sys
 import time
+from typing import Any
 
 run = secrets.token_hex(8)  # ids of requests are never used again
 numbers = itertools.count(1)
-unanswered = collections.OrderedDict()  # requests by their id
+unanswered: dict[str, dict[str, Any]] = {}  # requests by their id, oldest first
 WINDOW = 4  # requests that are under way at a time: a node remembers the ids of at least so many
-after = None  # the last event that was seen
+after: str | None = None  # the last event that was seen
 
 
-def send(ssh, request):
+def send(ssh: subprocess.Popen[str], request: dict[str, Any]) -> None:
+    assert ssh.stdin
     ssh.stdin.write(json.dumps(request) + "\n")
     ssh.stdin.flush()
 
 
-def connection(target, options):
+def connection(target: str, options: list[str]) -> None:
     """Serves one connection until it ends."""
     global after
     always = ["-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=5", "-o", "ServerAliveInterval=5"]
     command = ["ssh", *always, *options, "-s", target, "moniker-json"]
     ssh = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, encoding="utf-8")
+    assert ssh.stdout
     try:
         send(ssh, {"do": "hello", "version": 1, **({"after": after} if after else {})})
         for line in ssh.stdout:
