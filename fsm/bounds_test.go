@@ -26,6 +26,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/fsm/stream"
 	"moniker/fsm/table"
+	"moniker/test/long"
 )
 
 var wholeCrowd = flag.Bool("whole", false, "TestStateOfAHostileCrowdIsBounded fills the state to its default limits, instead of to a 32nd of them")
@@ -282,7 +283,7 @@ func TestStateOfAHostileCrowdIsBounded(t *testing.T) {
 		scale = 1
 	}
 	for what, fill := range ways() {
-		if testing.Short() && what != "names" {
+		if !long.Enabled() && what != "names" {
 			continue
 		}
 		t.Run(what, func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/fsm/turn"
+	"moniker/test/long"
 )
 
 // leaderSim simulates leaders in real time. They change, stall or lose their majority, and
@@ -141,11 +142,7 @@ func live(t testing.TB, seed uint64, rules rules) *breach {
 // loses it.
 func TestLeasesExpireOnTimeThroughLeaderChanges(t *testing.T) {
 	t.Parallel()
-	seeds := uint64(200)
-	if testing.Short() {
-		seeds = 20
-	}
-	for seed := range seeds {
+	for seed := range long.Size[uint64](20, 50, 200) {
 		if b := live(t, seed, rules{}); b != nil {
 			t.Fatalf("seed %d: %v", seed, b)
 		}

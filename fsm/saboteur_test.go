@@ -12,6 +12,7 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
+	"moniker/test/long"
 )
 
 // fault is a deliberate fault of a replica. The product has no switch for it: the replica
@@ -181,7 +182,7 @@ func TestSaboteursAreCaught(t *testing.T) {
 	t.Parallel()
 	const logs, entries = 400, 80
 	for n, f := range faults() {
-		if testing.Short() && n%5 != 0 {
+		if !long.Enabled() && n%5 != 0 {
 			continue
 		}
 		t.Run(f.name, func(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
+	"moniker/test/long"
 	"moniker/test/ports"
 )
 
@@ -65,10 +66,13 @@ func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: scriptDir, Setup: setup, RequireUniqueNames: true,
 		Condition: func(name string) (bool, error) {
-			if name != "ci" { // there a missing tool is a failure
-				return false, fmt.Errorf("unknown condition %q", name)
+			switch name {
+			case "long":
+				return long.Enabled(), nil
+			case "ci": // there a missing tool is a failure
+				return os.Getenv("MONIKER_CI") == "1", nil
 			}
-			return os.Getenv("MONIKER_CI") == "1", nil
+			return false, fmt.Errorf("unknown condition %q", name)
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": command(2, exits), "retry": command(1, retry), "eventually": command(2, eventually),

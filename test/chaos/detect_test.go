@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"moniker/test/chaos/sabotage"
+	"moniker/test/long"
 	"moniker/test/rig"
 	"moniker/test/sources"
 )
@@ -35,7 +36,7 @@ func TestCorrectNodesHoldOneOwner(t *testing.T) {
 // clients. It also returns quickBug.
 func startRun(t *testing.T, nodes string) (*chaos, sabotage.Bug) {
 	t.Helper()
-	rig.SkipIfShort(t, "it compiles a copy of the product and runs its nodes")
+	long.Only(t, "it compiles a copy of the product and runs its nodes")
 	t.Parallel()
 	s, err := sabotage.Find(quickBug)
 	if err != nil {

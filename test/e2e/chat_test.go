@@ -58,13 +58,8 @@ func TestLoginShowsTheLobby(t *testing.T) {
 	t.Errorf("from ssh to the prompt: %v, want one under %s", took, limit)
 }
 
-// TestUsersOnDifferentNodesChat is the main path, and runs with -short, too.
 func TestUsersOnDifferentNodesChat(t *testing.T) {
-	inLane(t)
-	d := ownDemo(t)
-	if err := d.start(); err != nil {
-		t.Fatal(err)
-	}
+	d := startDemo(t)
 	alice, bob := d.person(t, "alice", "n1"), d.person(t, "bob", "n2")
 	alice.say("hello bob")
 	bob.hears("alice", "hello bob", waitMax)

@@ -11,7 +11,7 @@
 // one at a time. Then the tests of faults run side by side, because they mostly wait for leases and
 // keepalives, and beside them the tests with a demo of their own, three at a time.
 //
-// The tests are skipped with a message if ssh is missing. Those with network namespaces need
-// Linux, root, ip and nft. With MONIKER_CI=1 a missing tool is a failure. With -short only one
-// test starts nodes.
+// The test in mainpath_test.go always runs. All others that start nodes are long runs
+// (MONIKER_LONG=1), because they need OpenSSH. Those with network namespaces also need Linux, root,
+// ip and nft.
 package e2e

@@ -59,15 +59,14 @@ func startDemo(t *testing.T) *demo {
 // unstartedDemo is startDemo for a test that starts the demo itself.
 func unstartedDemo(t *testing.T) *demo {
 	t.Helper()
-	skipIfShort(t)
+	rig.RequireTools(t, "ssh", "ssh-keygen")
 	inLane(t)
-	return ownDemo(t)
+	return demoOfTest(t)
 }
 
-// ownDemo returns a demo that is not started yet, and ends with the test.
-func ownDemo(t *testing.T) *demo {
+// demoOfTest returns a demo that is not started yet, and ends with the test.
+func demoOfTest(t *testing.T) *demo {
 	t.Helper()
-	rig.RequireTools(t, "ssh", "ssh-keygen")
 	d := newDemo(t.TempDir(), false)
 	t.Cleanup(func() {
 		if err := d.end(); err != nil {
@@ -82,7 +81,6 @@ func ownDemo(t *testing.T) *demo {
 // tests run one after the other.
 func sharedDemo(t *testing.T) *demo {
 	t.Helper()
-	skipIfShort(t)
 	rig.RequireTools(t, "ssh", "ssh-keygen")
 	shared.once.Do(func() {
 		var base string

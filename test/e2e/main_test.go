@@ -39,12 +39,6 @@ func inLane(t *testing.T) {
 	t.Cleanup(func() { <-lanes })
 }
 
-// skipIfShort is called by everything that starts nodes, except for one test of the main path.
-func skipIfShort(t *testing.T) {
-	t.Helper()
-	rig.SkipIfShort(t, "it starts processes of the program")
-}
-
 func TestMain(m *testing.M) { os.Exit(runAll(m)) }
 
 func runAll(m *testing.M) int {

@@ -118,8 +118,8 @@ func startCapped(t *testing.T, d *demo, port int) *rig.Process {
 
 // The test does not run beside others, because it takes all the CPU that it gets.
 func TestCappedNodeSurvivesTheWorstInput(t *testing.T) {
-	skipIfShort(t)
-	d, port := ownDemo(t), ports.Free(t)
+	rig.RequireTools(t, "ssh", "ssh-keygen")
+	d, port := demoOfTest(t), ports.Free(t)
 	node := startCapped(t, d, port)
 	alice := newPerson(t, "alice", d.env, "ssh", "-F", "/dev/null", "-i", d.key(t, "alice"), "-o", "IdentitiesOnly=yes",
 		"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "-p", strconv.Itoa(port), "alice@127.0.0.1")

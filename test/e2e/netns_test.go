@@ -83,7 +83,6 @@ func newNetwork(t *testing.T) *network {
 
 func needsNetworks(t *testing.T) {
 	t.Helper()
-	skipIfShort(t)
 	rig.RequireTools(t, "ssh", "ssh-keygen", "sh", "ip", "nft")
 	switch {
 	case runtime.GOOS != "linux":

@@ -11,22 +11,17 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"moniker/test/long"
 )
 
-const shortSeeds = 2
-
 var (
-	seedCount  = flag.Int("seeds", 0, fmt.Sprintf("how many seeds TestSeeds runs; 0: %d, or %d with -short", fewSeeds, shortSeeds))
+	seedCount  = flag.Int("seeds", 0, "how many seeds TestSeeds runs; 0: a few, and more with MONIKER_LONG=1")
 	firstSeed  = flag.Uint64("from", 1, "the first of them")
 	rerunsFlag = flag.Int("again", 20, "how often a failing seed is run again")
 )
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	if testing.Short() {
-		*seedCount = cmp.Or(*seedCount, shortSeeds)
-	}
-	*seedCount = cmp.Or(*seedCount, fewSeeds)
 	debug.SetGCPercent(400) // a simulation allocates much and keeps little
 	os.Exit(m.Run())
 }
@@ -64,6 +59,7 @@ func planOf(seed uint64) Plan {
 }
 
 func TestSeeds(t *testing.T) {
+	*seedCount = cmp.Or(*seedCount, long.Size(1, 4, longSeeds))
 	var mu sync.Mutex
 	var sum Effort
 	var passed, done, undecided int

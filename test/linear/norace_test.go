@@ -2,6 +2,6 @@
 
 package linear
 
-const fewSeeds = 24
+const longSeeds = 24
 
 const withSQLite = true

@@ -2,6 +2,6 @@
 
 package linear
 
-const fewSeeds = 6 // each takes ten times as long
+const longSeeds = 6 // each takes ten times as long
 
 const withSQLite = false // it takes twenty times as long

@@ -6,6 +6,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"moniker/test/long"
 )
 
 // costs limits the searches. The command line can raise the limits.
@@ -25,10 +27,10 @@ const searchStates = 400_000
 
 // states returns how many states are visited to check that there is no error.
 func states() int {
-	if underRace || testing.Short() {
+	if underRace {
 		return 500
 	}
-	return 10_000
+	return long.Size(500, 2000, 10_000)
 }
 
 // TestWithout checks that every rule is needed: without it a law breaks, and with it the same

@@ -21,11 +21,9 @@ const Unoptimized = "-gcflags=moniker/...=-N -l -dwarf=false"
 
 // Build writes the program of a package to a file. flags are flags of go build. The working
 // directory must be inside the module.
-//
-// It copies the program that go run would start, because go run keeps linked programs in the build
-// cache and go build does not. So all harnesses together link a program once.
+// The program has no debug information, because that doubles the time to link it.
 func Build(ctx context.Context, file, pkg string, flags ...string) error {
-	args := slices.Concat([]string{"run", "-exec", "cp"}, flags, []string{pkg, file})
+	args := slices.Concat([]string{"build", "-buildvcs=false", "-ldflags=-s", "-o", file}, flags, []string{pkg})
 	if out, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("build %s: %w\n%s", pkg, err, out)
 	}

@@ -21,6 +21,7 @@ func TestChildEndsWhenItsParentIsKilled(t *testing.T) {
 		beParent()
 		return
 	}
+	RequireTools(t, "sleep")
 	parent := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
 	parent.Env = append(os.Environ(), helperEnv+"=1")
 	out, err := parent.StdoutPipe()

@@ -3,7 +3,10 @@ package rig
 import (
 	"os"
 	"os/exec"
+	"strings"
 	"testing"
+
+	"moniker/test/long"
 )
 
 // SkipIfShort skips the test under -short. why says what takes the time.
@@ -23,9 +26,11 @@ func Unavailable(t testing.TB, why string) {
 	t.Skip("NOT TESTED: " + why)
 }
 
-// RequireTools calls Unavailable if one of the programs is not installed.
+// RequireTools makes the test a long run, so that the other tests need only Go. It calls Unavailable
+// if one of the programs is not installed.
 func RequireTools(t testing.TB, tools ...string) {
 	t.Helper()
+	long.Only(t, "it runs "+strings.Join(tools, ", "))
 	for _, tool := range tools {
 		if _, err := exec.LookPath(tool); err != nil {
 			Unavailable(t, tool+" is not installed")

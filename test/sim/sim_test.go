@@ -9,25 +9,20 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/test/long"
 )
 
 func TestMain(m *testing.M) { Main(m) }
 
-// tries returns how often a test repeats a scenario with other timing: n times, or a quarter of
-// that with -short.
+// tries returns how often a test repeats a scenario with other timing: n times in a long run.
 func tries(n int) int {
-	if testing.Short() {
-		return (n + 3) / 4
-	}
-	return n
+	return long.Size(1, (n+3)/4, n)
 }
 
-// takesLong skips a test with -short, because it simulates minutes or many restarts.
+// takesLong marks a test as a long run.
 func takesLong(t *testing.T) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("-short: it simulates minutes or many restarts")
-	}
+	long.Only(t, "it simulates minutes or many restarts")
 }
 
 // TestNameIsFreeOnlyAfterLeaseOfIsolatedNodeEnds claims a name through the leader, isolates that

@@ -9,13 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/rig"
+	"moniker/test/long"
 )
 
 // The module of this test has a program, a package that only the program imports, and tests that
 // import neither.
 func TestChangedProgramIsNotAnsweredFromTheCache(t *testing.T) {
-	rig.SkipIfShort(t, "it runs go test three times")
+	long.Only(t, "it runs go test three times")
 	own, err := os.ReadFile("sources.go")
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"moniker/test/long"
 	"moniker/test/sim"
 )
 
@@ -24,7 +25,7 @@ func TestMain(m *testing.M) { sim.Main(m) }
 func TestYear(t *testing.T) {
 	for i := range *years {
 		o := Options{Seed: *seed + uint64(i), Acts: *acts}
-		if testing.Short() {
+		if !long.Enabled() {
 			o.Weeks = 5 // nodes fall behind, are replaced, run out of disk space and move
 		}
 		if *logs {

@@ -20,6 +20,7 @@ import (
 	"moniker/cmd/moniker/demo"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/socket"
+	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
 )
@@ -129,7 +130,7 @@ func quorum(t *testing.T, dir string) bool {
 
 // TestPromptCommands uses the prompt of a demo with real nodes.
 func TestPromptCommands(t *testing.T) {
-	rig.SkipIfShort(t, "it waits for node processes to restart and elect leaders")
+	long.Only(t, "it waits for node processes to restart and elect leaders")
 	t.Parallel()
 	dir := t.TempDir()
 	port := ports.Free(t)
@@ -201,7 +202,7 @@ func TestPromptCommands(t *testing.T) {
 // TestRemovedNodeStaysOut removes a node that is down. The node learns of it from the others
 // when it is started again.
 func TestRemovedNodeStaysOut(t *testing.T) {
-	rig.SkipIfShort(t, "it waits for node processes to restart and elect leaders")
+	long.Only(t, "it waits for node processes to restart and elect leaders")
 	t.Parallel()
 	dir := t.TempDir()
 	command := []string{os.Args[0], "demo", "--dir", dir, "--ssh-port", strconv.Itoa(ports.Free(t))}

@@ -16,10 +16,7 @@ import (
 
 // The test lets OpenSSH parse the file.
 func TestSSHAcceptsConfig(t *testing.T) {
-	client, err := exec.LookPath("ssh")
-	if err != nil {
-		rig.Unavailable(t, "ssh is not installed")
-	}
+	rig.RequireTools(t, "ssh", "ssh-keygen")
 	dir := filepath.Join(t.TempDir(), "my 100% demo")
 	f, err := folder.Open(dir, folder.Demo)
 	if err != nil {
@@ -40,7 +37,7 @@ func TestSSHAcceptsConfig(t *testing.T) {
 	}
 	ask := func(target string) map[string][]string {
 		t.Helper()
-		cmd := exec.Command(client, "-T", "-G", "-F", filepath.Join(dir, configFile), target)
+		cmd := exec.Command("ssh", "-T", "-G", "-F", filepath.Join(dir, configFile), target)
 		var errs bytes.Buffer
 		cmd.Stderr = &errs
 		out, err := cmd.Output()

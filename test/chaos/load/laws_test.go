@@ -16,6 +16,7 @@ import (
 	"moniker/test/chaos/record"
 	"moniker/test/chaos/verdict"
 	"moniker/test/ledger"
+	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
 )
@@ -24,7 +25,7 @@ import (
 // clients and one killed node. CHAOS_PROGRAM names a program that is already built, CHAOS_RECORD a
 // file for the record, and CHAOS_FOR the length of the run.
 func TestLawsHoldWhenANodeIsKilled(t *testing.T) {
-	rig.SkipIfShort(t, "ten clients use three node processes for 12 s")
+	long.Only(t, "ten clients use three node processes for 12 s")
 	dir := t.TempDir()
 	operator := ownKey(t, filepath.Join(dir, "home"))
 	program := os.Getenv("CHAOS_PROGRAM")

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"moniker/test/chaos/record"
-	"moniker/test/rig"
+	"moniker/test/long"
 )
 
 func TestFirstAnswerCounts(t *testing.T) {
@@ -28,7 +28,7 @@ func TestFirstAnswerCounts(t *testing.T) {
 }
 
 func TestRecordIsBoundedAndKeepsSpaceForTheEnd(t *testing.T) {
-	rig.SkipIfShort(t, "it records more than a million lines")
+	long.Only(t, "it records more than a million lines")
 	for _, lasts := range []time.Duration{time.Hour, 30 * time.Minute, time.Minute} {
 		b := newRecorder(time.Now().Add(-30*time.Minute), lasts)
 		for n := 0; b.hasSpace(); n++ {

@@ -9,12 +9,14 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"moniker/test/long"
 	"moniker/test/rig"
 )
 
 // TestPowerCutLosesDataWithoutFsync checks that data is kept after fsync and lost without it.
 // Otherwise the fault could not expose a missing fsync.
 func TestPowerCutLosesDataWithoutFsync(t *testing.T) {
+	long.Only(t, "it mounts a file system, as root")
 	dir := filepath.Join(t.TempDir(), "n1")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)

@@ -33,6 +33,7 @@ type node struct {
 }
 
 func startNode(t *testing.T) *node {
+	rig.SkipIfShort(t, "it waits for a real node")
 	t.Parallel()
 	n := &node{T: t, dir: t.TempDir(), address: ports.FreeAddr(t)}
 	args := []string{"serve", "--dir", n.dir, "--name", "n1", "--init", "--init-wait", "0", "--ssh", n.address, "--peer", ports.FreeAddr(t)}
