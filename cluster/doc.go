@@ -70,5 +70,6 @@
 // the answer to number 9 completes bob's post. Sessions drain the feed from their own
 // cursors and write. If n3 dies before, n2 sends 9 again to the next leader.
 //
-// DESIGN.md in this folder has the decisions and their reasons, and RAFT.md the traps of Raft.
+// docs/design.md and docs/membership.md have the decisions and their reasons, and docs/raft.md the
+// traps of Raft.
 package cluster

@@ -185,7 +185,7 @@ func TestExampleJoinsARoomToIRC(t *testing.T) {
 
 // The commands and objects in the page for authors of bots are tried out.
 func TestPageForAuthorsOfBots(t *testing.T) {
-	page, err := os.ReadFile("bot/README.md")
+	page, err := os.ReadFile("../docs/bots.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 // TestCommandsOfThePage runs the examples of "Without a terminal" in the page for users, in their
 // order, as the shell of a user passes them on.
 func TestCommandsOfThePage(t *testing.T) {
-	page, err := os.ReadFile("README.md")
+	page, err := os.ReadFile("../docs/scripts.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,12 +34,14 @@ func TestHelpAndManualsMentionOnlyListedCommands(t *testing.T) {
 		inAManual = inQuotes + "|" + atPrompt + "|" + inText
 	)
 	listed, help := helpTree(t)
-	manuals, err := filepath.Glob("*.md")
-	if err != nil {
-		t.Fatal(err)
+	manuals, err := filepath.Glob("../../docs/*.md")
+	if len(manuals) == 0 {
+		t.Fatal("no pages found:", err)
 	}
+	// The page for bots quotes values of the protocol that look like commands, such as "room deleted".
+	manuals = slices.DeleteFunc(manuals, func(page string) bool { return filepath.Base(page) == "bots.md" })
 	var pages string
-	for _, page := range append(manuals, "../../.github/SECURITY.md", "../../README.md", "../../sshfront/README.md") {
+	for _, page := range append(manuals, "../../.github/SECURITY.md", "../../README.md") {
 		pages += read(t, page) + "\n"
 	}
 	for pattern, text := range map[string]string{inText: help, inAManual: pages} {

@@ -1,5 +1,5 @@
 // Package bot serves programs that chat: the SSH subsystem moniker-json. A bot and its node send
-// each other JSON objects, one a line. README.md explains the protocol to authors of bots, and
+// each other JSON objects, one a line. docs/bots.md explains the protocol to authors of bots, and
 // schema.json describes every object. Package client is the other end, in Go.
 // Package host decides who may log in, read, and send how fast.
 //

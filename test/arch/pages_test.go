@@ -20,7 +20,7 @@ var (
 	notInSlug = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 	testName  = regexp.MustCompile(`\b(?:Test|Fuzz|Benchmark|Example)[A-Z]\w*`)
 	// sourcePath matches a path below a top folder, and the name of a Go file or a page.
-	sourcePath = regexp.MustCompile(`^(?:\./)?((?:fsm|transport|cluster|sshfront|cmd|test|internal|\.ci|\.github)/[\w./*-]*|[\w./*-]+\.(?:go|md))$`)
+	sourcePath = regexp.MustCompile(`^(?:\./)?((?:fsm|transport|cluster|sshfront|cmd|docs|test|internal|\.ci|\.github)/[\w./*-]*|[\w./*-]+\.(?:go|md))$`)
 )
 
 // manual is the Markdown pages of a repository, with all that they can refer to.
@@ -126,13 +126,26 @@ func (m manual) hasTest(name string, isPattern bool) bool {
 
 func TestPagesReferToWhatExists(t *testing.T) {
 	m := readManual(t, os.DirFS("../.."), repository(t))
-	for _, page := range []string{"README.md", ".github/SECURITY.md", "test/bench/README.md"} {
+	for _, page := range []string{"README.md", ".github/SECURITY.md", "docs/benchmarks.md"} {
 		if m.pages[page] == "" {
 			t.Errorf("%s is not among the pages", page)
 		}
 	}
 	for _, dead := range m.deadReferences() {
 		t.Error(dead)
+	}
+}
+
+func TestDocsHasOnlyPagesAndPicturesThatTheReadmeLinksTo(t *testing.T) {
+	m := readManual(t, os.DirFS("../.."), nil)
+	files, _ := fs.Glob(m.repo, "docs/[^.]*")
+	for _, name := range files {
+		if ext := path.Ext(name); ext != ".md" && ext != ".svg" {
+			t.Errorf("%s is neither a page nor a picture", name)
+		}
+		if !strings.Contains(m.pages["README.md"], "]("+name+")") {
+			t.Errorf("README.md has no link to %s", name)
+		}
 	}
 }
 

@@ -54,8 +54,14 @@ func differences(page, translation string) (all []string) {
 
 func TestChineseManualFollowsTheEnglishOne(t *testing.T) {
 	m := readManual(t, os.DirFS("../.."), nil)
-	for _, d := range differences(m.pages["sshfront/README.md"], m.pages["sshfront/README.zh.md"]) {
-		t.Errorf("sshfront/README.zh.md: %s", d)
+	for _, topic := range []string{"chat", "unread", "search", "rooms", "connect", "scripts"} {
+		page, translation := "docs/"+topic+".md", "docs/"+topic+".zh.md"
+		if m.pages[page] == "" {
+			t.Errorf("%s is not among the pages", page)
+		}
+		for _, d := range differences(m.pages[page], m.pages[translation]) {
+			t.Errorf("%s: %s", translation, d)
+		}
 	}
 }
 

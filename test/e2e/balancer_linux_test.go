@@ -15,7 +15,7 @@ import (
 )
 
 // balanced is two nodes that list 127.0.0.1 in --proxy-from. They listen on 127.0.0.2 and 127.0.0.3, and
-// stand for the second and third machine of the runbook. The first machine is down.
+// stand for the second and third machine of the manual. The first machine is down.
 type balanced struct {
 	*demo
 	ssh, peer, metrics string // ports
@@ -42,13 +42,13 @@ func startBalanced(t *testing.T) *balanced {
 	return b
 }
 
-// haproxy runs the runbook's configuration at an address, with the given replacements.
+// haproxy runs the manual's configuration at an address, with the given replacements.
 func (b *balanced) haproxy(t *testing.T, host string, changes ...string) {
 	t.Helper()
-	page, _ := os.ReadFile(filepath.Join("..", "..", "cmd", "moniker", "MAINTENANCE.md"))
+	page, _ := os.ReadFile(filepath.Join("..", "..", "docs", "deploy.md"))
 	block := regexp.MustCompile("(?s)```haproxy\n(.*?)```").FindSubmatch(page)
 	if block == nil {
-		t.Fatal("the runbook has no configuration for HAProxy")
+		t.Fatal("the manual has no configuration for HAProxy")
 	}
 	changes = append(changes, "bind :", "bind "+host+":", "10.0.0.", "127.0.0.", "2222", b.ssh, "7202", b.metrics)
 	file := filepath.Join(t.TempDir(), "haproxy.cfg")

@@ -21,7 +21,7 @@ func inParallel(t *testing.T) {
 }
 
 // faults collects the measurements. A verbose run prints them at the end in the form that
-// test/bench/README.md shows.
+// docs/benchmarks.md shows.
 var faults measurements
 
 // Columns of the table.

@@ -26,7 +26,7 @@ func (d *demo) ircClient(t *testing.T, prompt string, line ...string) *terminal 
 	})
 	rig.Eventually(t, waitMax, "moniker irc listens", func() bool { return bridge.Out.Has("Connect your IRC client to " + address) })
 	password, err := os.ReadFile(file)
-	page, err2 := os.ReadFile("../../cmd/moniker/BRIDGES.md")
+	page, err2 := os.ReadFile("../../docs/irc.md")
 	_, block, found := strings.Cut(string(page), "```"+line[0]+"\n")
 	if err != nil || err2 != nil || !found {
 		t.Fatal(err, err2, found)

@@ -24,24 +24,24 @@ type prometheus string
 
 func readShipped(t *testing.T, name string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("..", "..", "cmd", "moniker", name))
+	text, err := os.ReadFile(filepath.Join("..", "..", name))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return string(text)
 }
 
-// startPrometheus starts Prometheus with the configuration of the runbook and the shipped rules. Only
+// startPrometheus starts Prometheus with the configuration of the manual and the shipped rules. Only
 // the targets, the intervals and the waiting times differ.
 func startPrometheus(t *testing.T, d *demo, targets []string) prometheus {
 	t.Helper()
 	rig.RequireTools(t, "prometheus")
-	_, config, _ := strings.Cut(readShipped(t, "MAINTENANCE.md"), "```yaml\nrule_files")
+	_, config, _ := strings.Cut(readShipped(t, "docs/troubleshooting.md"), "```yaml\nrule_files")
 	config, _, _ = strings.Cut(config, "```")
 	config = strings.NewReplacer("15s", "1s", "chat1:7202", targets[0], "chat2:7202", targets[1], "chat3:7202", targets[2]).Replace(config)
 	for name, text := range map[string]string{
 		"prometheus.yml": "global: {evaluation_interval: 500ms}\nrule_files" + config,
-		"alerts.yml":     regexp.MustCompile(`(?m)^( +for:) \w+$`).ReplaceAllString(readShipped(t, "package/alerts.yml"), "$1 500ms"),
+		"alerts.yml":     regexp.MustCompile(`(?m)^( +for:) \w+$`).ReplaceAllString(readShipped(t, "cmd/moniker/package/alerts.yml"), "$1 500ms"),
 	} {
 		if err := os.WriteFile(filepath.Join(d.base, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -149,7 +149,7 @@ func (p panel) show(s sample) string {
 func (p prometheus) awaitPanels(t *testing.T, want map[string]string) {
 	t.Helper()
 	var dashboard struct{ Panels []panel }
-	if err := json.Unmarshal([]byte(readShipped(t, "package/grafana.json")), &dashboard); err != nil {
+	if err := json.Unmarshal([]byte(readShipped(t, "cmd/moniker/package/grafana.json")), &dashboard); err != nil {
 		t.Fatal(err)
 	}
 	for _, panel := range dashboard.Panels {

@@ -49,7 +49,7 @@ func TestReadIsReadAndMentionsReachAPhone(t *testing.T) {
 
 // phoneScript returns the script of the users' page for one round over n1 and n2. Its curl only prints.
 func phoneScript(t *testing.T, d *demo) string {
-	page, err := os.ReadFile(filepath.Join("..", "..", "sshfront", "README.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "scripts.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

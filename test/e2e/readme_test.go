@@ -155,15 +155,19 @@ func (h *handmade) run(t *testing.T, line string) {
 // readme returns the text of the README and of the manuals for users and for operators.
 func readme(t *testing.T) string {
 	t.Helper()
-	all := ""
-	for _, page := range []string{"README.md", "cmd/moniker/README.md", "cmd/moniker/REFERENCE.md", "cmd/moniker/MAINTENANCE.md", "sshfront/README.md"} {
-		text, err := os.ReadFile(filepath.Join("..", "..", page))
-		if err != nil {
-			t.Fatal(err)
-		}
-		all += string(text) + "\n"
+	all := readShipped(t, "README.md")
+	for _, topic := range []string{
+		"install", "reference", "troubleshooting", "access", "nodes", "keys", "retention", "backup", "upgrade",
+		"chat", "unread", "search", "rooms", "connect", "scripts",
+	} {
+		all += readShipped(t, "docs/"+topic+".md")
 	}
-	return all
+	// The sections before this one need Docker or Kubernetes.
+	_, balancers, found := strings.Cut(readShipped(t, "docs/deploy.md"), "\n## Load balancers\n")
+	if !found {
+		t.Fatal("docs/deploy.md has no section about load balancers")
+	}
+	return all + balancers
 }
 
 // shellLines returns the command lines in the sh blocks of a Markdown text.

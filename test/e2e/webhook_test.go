@@ -28,7 +28,7 @@ func postJSON(url, body string) int {
 // webhook's URL and the intervals differ.
 func startAlertmanager(t *testing.T, d *demo, webhook string) string {
 	t.Helper()
-	_, config, _ := strings.Cut(readShipped(t, "BRIDGES.md"), "```yaml\n")
+	_, config, _ := strings.Cut(readShipped(t, "docs/webhooks.md"), "```yaml\n")
 	config, _, _ = strings.Cut(config, "```")
 	config = strings.NewReplacer("http://127.0.0.1:8065/SECRET", webhook, "30s", "100ms", "5m", "1s").Replace(config)
 	if !strings.Contains(config, webhook) {

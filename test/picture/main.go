@@ -1,7 +1,7 @@
 // Command picture draws the picture of a chat that the README shows. From the root of
 // the repository:
 //
-//	go run ./test/picture > sshfront/chat.svg
+//	go run ./test/picture > docs/chat.svg
 //
 // It builds moniker, starts a demo of three nodes in a temporary folder, connects three
 // users with OpenSSH and lets them talk. The SVG is what alice's terminal then shows. Clock

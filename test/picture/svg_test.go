@@ -47,7 +47,7 @@ func TestDrawSVG(t *testing.T) {
 
 // The README shows this file.
 func TestPictureInRepository(t *testing.T) {
-	svg, err := os.ReadFile("../../sshfront/chat.svg")
+	svg, err := os.ReadFile("../../docs/chat.svg")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,7 @@
 // Package year runs a cluster for a year in virtual time. Users come, talk, contest names and
 // leave, while nodes restart, fall behind, are replaced, move, run out of disk space and are
 // upgraded, and while clusters are lost, restored and recovered. After each week it checks the
-// laws of cluster/DESIGN.md on everything that happened so far.
+// laws of docs/design.md on everything that happened so far.
 //
 // # How a year is shortened
 //

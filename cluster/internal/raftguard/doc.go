@@ -1,6 +1,6 @@
 // Package raftguard starts hashicorp/raft v1.7.3 and stands between it and the network. It has every
 // guard against a fault or a gap of that library, so that each can be deleted when the library is
-// mended. cluster/RAFT.md has the histories that go wrong without them.
+// mended. docs/raft.md has the histories that go wrong without them.
 //
 // # Guards for safety
 //

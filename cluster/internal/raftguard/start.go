@@ -19,7 +19,7 @@ import (
 
 const logCache = 512 // entries
 
-// raftConfig returns raft's settings. cluster/RAFT.md has the reasons for the timeouts.
+// raftConfig returns raft's settings. docs/raft.md has the reasons for the timeouts.
 func raftConfig(self id.Node, log hclog.Logger) *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(self)

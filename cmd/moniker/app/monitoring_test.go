@@ -85,7 +85,7 @@ func TestEveryAlertHasASummaryAndASectionOfTheManual(t *testing.T) {
 			t.Errorf("annotations are missing in %s", rule)
 			continue
 		}
-		if heading := "# " + strings.ReplaceAll(m[2], "-", " ") + "\n"; !strings.Contains(strings.ToLower(shipped(t, "../"+m[1])), heading) {
+		if heading := "# " + strings.ReplaceAll(m[2], "-", " ") + "\n"; !strings.Contains(strings.ToLower(shipped(t, "../../../docs/"+m[1])), heading) {
 			t.Errorf("%s has no section %s", m[1], m[2])
 		}
 	}

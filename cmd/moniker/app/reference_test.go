@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,9 +17,9 @@ import (
 	"moniker/fsm/setting"
 )
 
-var update = flag.Bool("update", false, "write the generated tables of REFERENCE.md")
+var update = flag.Bool("update", false, "write the generated tables of docs/reference.md")
 
-const referencePage = "../REFERENCE.md"
+const referencePage = "../../../docs/reference.md"
 
 func TestReferenceListsEveryCommand(t *testing.T) {
 	program := Tree()
@@ -86,13 +87,17 @@ func TestReferenceListsEveryMetric(t *testing.T) {
 	}
 	wantTable(t, "metrics", "metric | type | what it is", rows)
 
-	runbook, err := os.ReadFile("../MAINTENANCE.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range regexp.MustCompile(`\bmoniker_\w+`).FindAllString(string(runbook), -1) {
-		if !slices.Contains(names, name) {
-			t.Errorf("MAINTENANCE.md names the metric %s, which does not exist", name)
+	volumes := []string{"moniker_n2", "moniker_tokens"} // of Docker Compose
+	pages, _ := filepath.Glob("../../../docs/*.md")
+	for _, page := range pages {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range regexp.MustCompile(`\bmoniker_\w+`).FindAllString(string(text), -1) {
+			if !slices.Contains(names, name) && !slices.Contains(volumes, name) {
+				t.Errorf("%s names the metric %s, which does not exist", filepath.Base(page), name)
+			}
 		}
 	}
 }
@@ -110,7 +115,7 @@ func wantTable(t *testing.T, name, header string, rows []string) {
 	before, rest, _ := strings.Cut(string(page), begin)
 	got, after, found := strings.Cut(rest, end)
 	if !found {
-		t.Fatalf("REFERENCE.md has no table between %q and %q", begin, end)
+		t.Fatalf("docs/reference.md has no table between %q and %q", begin, end)
 	}
 	want := "| " + header + " |\n|" + strings.Repeat("---|", strings.Count(header, "|")+1) + "\n| " + strings.Join(rows, " |\n| ") + " |\n"
 	switch {
@@ -120,7 +125,7 @@ func wantTable(t *testing.T, name, header string, rows []string) {
 			t.Fatal(err)
 		}
 	default:
-		t.Errorf("the table %q of REFERENCE.md is out of date: go test ./cmd/moniker/app -run Reference -update\nonly on the page:\n%s\nonly in the program:\n%s",
+		t.Errorf("the table %q of docs/reference.md is out of date: go test ./cmd/moniker/app -run Reference -update\nonly on the page:\n%s\nonly in the program:\n%s",
 			name, linesMissingFrom(want, got), linesMissingFrom(got, want))
 	}
 }

@@ -27,7 +27,7 @@ func TestBuildFromSourceNamesTheComingRelease(t *testing.T) {
 }
 
 func TestChangelogBeginsWithTheComingRelease(t *testing.T) {
-	text, err := os.ReadFile("../CHANGELOG.md")
+	text, err := os.ReadFile("../../../docs/CHANGELOG.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. "Metrics to watch" in MAINTENANCE.md has the scrape configuration.
+# Alert rules for Prometheus. "Metrics to watch" in troubleshooting.md has the scrape configuration.
 # After a change, run: promtool test rules alerts_test.yml
 #
 # The name of the job must contain "moniker", and that of no other job may. Targets are one cluster
@@ -18,7 +18,7 @@ groups:
         annotations:
           summary: No node of {{ or $labels.cluster $labels.namespace $labels.job }} answers.
           description: Start the nodes. If they run, Prometheus cannot reach them or they wait for their peers.
-          runbook: MAINTENANCE.md#what-to-do-when
+          runbook: troubleshooting.md#what-to-do-when
 
       - alert: MonikerNotScraped
         expr: absent(up{job=~".*moniker.*"})
@@ -27,7 +27,7 @@ groups:
         annotations:
           summary: Prometheus has no target in a job with "moniker" in its name.
           description: The nodes are gone from service discovery, or the job has another name.
-          runbook: MAINTENANCE.md#metrics-to-watch
+          runbook: troubleshooting.md#metrics-to-watch
 
       # A node of release 0.2.0 does not count the voters, but it says whether it has a leader.
       - alert: MonikerNoMajority
@@ -39,7 +39,7 @@ groups:
         annotations:
           summary: No node of {{ or $labels.cluster $labels.namespace $labels.job }} reaches a majority of the voters.
           description: Start the missing nodes, or repair the network. Recover a node only if they are lost for good.
-          runbook: MAINTENANCE.md#when-the-majority-is-lost
+          runbook: backup.md#when-the-majority-is-lost
 
       - alert: MonikerNoLeader
         expr: max by (job, namespace, cluster) (moniker_has_leader) == 0
@@ -48,7 +48,7 @@ groups:
         annotations:
           summary: No node of {{ or $labels.cluster $labels.namespace $labels.job }} knows a leader, so users cannot write.
           description: moniker admin status says what the nodes wait for.
-          runbook: MAINTENANCE.md#what-to-do-when
+          runbook: troubleshooting.md#what-to-do-when
 
       - alert: MonikerSplitBrain
         expr: count by (job, namespace, cluster) (group by (job, namespace, cluster, cluster_id) (moniker_cluster_info)) > 1
@@ -57,7 +57,7 @@ groups:
         annotations:
           summary: The nodes of {{ or $labels.cluster $labels.namespace $labels.job }} belong to {{ $value }} different clusters.
           description: Stop the nodes whose cluster_id in moniker_cluster_info is wrong. If this is on purpose, give each cluster a label of its own.
-          runbook: MAINTENANCE.md#when-a-node-has-lost-its-folder
+          runbook: nodes.md#when-a-node-has-lost-its-folder
 
       # An id has appeared in the last hour, and another one of the last day is gone.
       - alert: MonikerClusterReplaced
@@ -71,7 +71,7 @@ groups:
         annotations:
           summary: The nodes of {{ or $labels.cluster $labels.namespace $labels.job }} are a new cluster, which may be empty.
           description: That is expected after restore and recover. Otherwise all nodes have lost their folders. Mount their volumes, or restore a backup.
-          runbook: MAINTENANCE.md#restore
+          runbook: backup.md#restore
 
       # Warnings: the chat continues.
 
@@ -83,7 +83,7 @@ groups:
         annotations:
           summary: The node at {{ $labels.instance }} is down.
           description: Read the end of its log, and start it again. Replace it if it is lost.
-          runbook: MAINTENANCE.md#what-to-do-when
+          runbook: troubleshooting.md#what-to-do-when
 
       # This also finds a voter that is no target. It waits longer, because the pauses of a rolling
       # restart add up.
@@ -94,7 +94,7 @@ groups:
         annotations:
           summary: A node of {{ or $labels.cluster $labels.namespace $labels.job }} does not reach {{ $value }} of the voters.
           description: moniker admin status on each node shows which. Start them, repair the network, or remove them.
-          runbook: MAINTENANCE.md#nodes
+          runbook: nodes.md#nodes
 
       - alert: MonikerNodeNotServing
         expr: moniker_standing != 0
@@ -103,7 +103,7 @@ groups:
         annotations:
           summary: The node at {{ $labels.instance }} runs, but cannot serve its users.
           description: Its page /readyz and moniker admin status say why.
-          runbook: MAINTENANCE.md#what-to-do-when
+          runbook: troubleshooting.md#what-to-do-when
 
       - alert: MonikerNodeBehind
         expr: moniker_lag_seconds >= 10
@@ -112,7 +112,7 @@ groups:
         annotations:
           summary: The node at {{ $labels.instance }} is {{ $value | humanizeDuration }} behind.
           description: Look at its disk, and at its link to the leader.
-          runbook: MAINTENANCE.md#slow-disks-and-long-distances
+          runbook: nodes.md#slow-disks-and-long-distances
 
       - alert: MonikerOtherCluster
         expr: moniker_other_cluster_addresses > 0 or increase(moniker_other_cluster_calls_total[2m]) > 0
@@ -121,7 +121,7 @@ groups:
         annotations:
           summary: The node at {{ $labels.instance }} meets another cluster, which may be a split brain.
           description: moniker admin status on that node says where the other cluster is.
-          runbook: MAINTENANCE.md#when-a-node-has-lost-its-folder
+          runbook: nodes.md#when-a-node-has-lost-its-folder
 
       # A rolling restart changes the leader at most once for each node.
       - alert: MonikerLeaderFlapping
@@ -131,7 +131,7 @@ groups:
         annotations:
           summary: The leader of {{ or $labels.cluster $labels.namespace $labels.job }} changes again and again.
           description: A disk or the network is slow.
-          runbook: MAINTENANCE.md#slow-disks-and-long-distances
+          runbook: nodes.md#slow-disks-and-long-distances
 
       # Such a node is never down for long enough for MonikerNodeDown.
       - alert: MonikerNodeFlapping
@@ -141,7 +141,7 @@ groups:
         annotations:
           summary: The node at {{ $labels.instance }} restarts or loses the others again and again.
           description: Its log says why.
-          runbook: MAINTENANCE.md#what-to-do-when
+          runbook: troubleshooting.md#what-to-do-when
 
       - alert: MonikerDiskAlmostFull
         expr: moniker_disk_free_bytes >= 0 < 1e9
@@ -150,7 +150,7 @@ groups:
         annotations:
           summary: The node at {{ $labels.instance }} has only {{ $value | humanize }}B of free disk space.
           description: Make room, because a node that cannot write stops.
-          runbook: MAINTENANCE.md#what-to-do-when
+          runbook: troubleshooting.md#what-to-do-when
 
       - alert: MonikerArchiveFails
         expr: moniker_archive_failing == 1 or moniker_archive_queue_ratio > 0.5
@@ -159,7 +159,7 @@ groups:
         annotations:
           summary: The node at {{ $labels.instance }} cannot write its archive, or does not keep up.
           description: moniker admin status says why. Lines are held back if a majority of the nodes does not keep up.
-          runbook: MAINTENANCE.md#its-size-and-its-state
+          runbook: troubleshooting.md#the-size-and-state-of-the-archive
 
       # A new node copies 10 million messages in less time.
       - alert: MonikerArchiveIncomplete
@@ -169,7 +169,7 @@ groups:
         annotations:
           summary: The archive of the node at {{ $labels.instance }} is still being filled, so its users see only the newest messages.
           description: moniker admin status says what it waits for. Keep the other nodes and their folders until it is complete.
-          runbook: MAINTENANCE.md#its-size-and-its-state
+          runbook: troubleshooting.md#the-size-and-state-of-the-archive
 
       - alert: MonikerMessagesLost
         expr: |
@@ -180,7 +180,7 @@ groups:
         annotations:
           summary: Old messages of {{ or $labels.cluster $labels.namespace $labels.job }} are lost, because no node had them any more.
           description: moniker admin status says of which time. Keep the earlier backups, because they may have them.
-          runbook: MAINTENANCE.md#its-size-and-its-state
+          runbook: troubleshooting.md#the-size-and-state-of-the-archive
 
       - alert: MonikerSnapshotsFail
         expr: moniker_log_bytes > 1e9 and delta(moniker_log_bytes[1h]) > 0 and increase(moniker_snapshots_taken_total[1h]) == 0
@@ -189,7 +189,7 @@ groups:
         annotations:
           summary: The raft log of the node at {{ $labels.instance }} grows, and the node takes no snapshots.
           description: Its log says why.
-          runbook: MAINTENANCE.md#what-to-do-when
+          runbook: troubleshooting.md#what-to-do-when
 
       - alert: MonikerSlowDisk
         expr: histogram_quantile(0.99, rate(moniker_fsync_seconds_bucket[5m])) > 1
@@ -198,7 +198,7 @@ groups:
         annotations:
           summary: Writes to the disk of the node at {{ $labels.instance }} take more than a second.
           description: The node stops if a write hangs.
-          runbook: MAINTENANCE.md#slow-disks-and-long-distances
+          runbook: nodes.md#slow-disks-and-long-distances
 
       # The short window keeps the failovers of a rolling restart from adding up.
       - alert: MonikerSlowCommits
@@ -208,7 +208,7 @@ groups:
         annotations:
           summary: Lines of the users at {{ $labels.instance }} take long to be accepted.
           description: moniker admin status names a slow disk or link. If there is none, the leader does not keep up.
-          runbook: MAINTENANCE.md#slow-disks-and-long-distances
+          runbook: nodes.md#slow-disks-and-long-distances
 
       - alert: MonikerErasedTextOverdue
         expr: moniker_erased_text_overdue == 1
@@ -217,7 +217,7 @@ groups:
         annotations:
           summary: The node at {{ $labels.instance }} has had erased text on its disk for longer than erase.within.
           description: It keeps trying. Its log and admin status say why it fails.
-          runbook: MAINTENANCE.md#when-erased-text-leaves-the-disks
+          runbook: retention.md#when-erased-text-leaves-the-disks
 
       - alert: MonikerClockWrong
         expr: abs(moniker_clock_ahead_seconds) >= 2
@@ -226,7 +226,7 @@ groups:
         annotations:
           summary: The clock of the node at {{ $labels.instance }} is {{ $value | humanizeDuration }} from the other nodes' clocks.
           description: Users see wrong times. Check the machine's time service.
-          runbook: MAINTENANCE.md#slow-disks-and-long-distances
+          runbook: nodes.md#slow-disks-and-long-distances
 
       # The limit is for a daily backup. The node that knows of the newest one may be down.
       - alert: MonikerBackupOld
@@ -236,7 +236,7 @@ groups:
         annotations:
           summary: No node of {{ or $labels.cluster $labels.namespace $labels.job }} knows of a backup in the last 26 hours.
           description: Make a backup, and see that one is made every day.
-          runbook: MAINTENANCE.md#back-up
+          runbook: backup.md#back-up
 
       # A schedule tries again at least every 15 minutes, so one failure alone raises no alert.
       - alert: MonikerBackupsFail
@@ -246,7 +246,7 @@ groups:
         annotations:
           summary: Backups keep failing on the node at {{ $labels.instance }}.
           description: Its log says why.
-          runbook: MAINTENANCE.md#back-up
+          runbook: backup.md#back-up
 
       - alert: MonikerClientsOverBudget
         expr: increase(moniker_ssh_over_budget_total[10m]) > 0
@@ -255,7 +255,7 @@ groups:
         annotations:
           summary: The node at {{ $labels.instance }} keeps ending clients that hold too much memory.
           description: moniker_ssh_client_bytes shows how much they hold. Ban them, or give the node more memory.
-          runbook: REFERENCE.md#memory
+          runbook: reference.md#memory-of-connections
 
       - alert: MonikerConnectionsRefused
         expr: rate(moniker_ssh_refused_total[2m]) > 1
@@ -264,7 +264,7 @@ groups:
         annotations:
           summary: The node at {{ $labels.instance }} refuses {{ $value | humanize }} connections a second.
           description: This is a flood, or limit.address or limit.connections is too low.
-          runbook: MAINTENANCE.md#what-to-do-when
+          runbook: troubleshooting.md#what-to-do-when
 
       - alert: MonikerAllRefused
         expr: increase(moniker_ssh_refused_total[10m]) > 3 and increase(moniker_ssh_proven_total[10m]) == 0
@@ -273,7 +273,7 @@ groups:
         annotations:
           summary: The node at {{ $labels.instance }} refuses connections, and no client logs in.
           description: Its log says why. Behind a load balancer, check that --proxy-from has the balancer's address, and that it sends the PROXY header.
-          runbook: MAINTENANCE.md#load-balancers
+          runbook: deploy.md#load-balancers
 
       - alert: MonikerCodesGuessed
         expr: sum by (job, namespace, cluster) (increase(moniker_codes_wrong_total[30m])) > 20
@@ -282,4 +282,4 @@ groups:
         annotations:
           summary: Clients of {{ or $labels.cluster $labels.namespace $labels.job }} give many wrong codes of /key add.
           description: A client may be guessing. Find it in the log, and ban it.
-          runbook: MAINTENANCE.md#users
+          runbook: access.md#users-and-access

@@ -38,7 +38,7 @@ tests:
             exp_annotations:
               summary: The node at n1 is down.
               description: Read the end of its log, and start it again. Replace it if it is lost.
-              runbook: MAINTENANCE.md#what-to-do-when
+              runbook: troubleshooting.md#what-to-do-when
 
   - name: all nodes of cluster a die, those of b vanish from the targets, and c is well
     interval: 1m
@@ -72,12 +72,12 @@ tests:
             exp_annotations:
               summary: No node of a answers.
               description: Start the nodes. If they run, Prometheus cannot reach them or they wait for their peers.
-              runbook: MAINTENANCE.md#what-to-do-when
+              runbook: troubleshooting.md#what-to-do-when
           - exp_labels: {severity: critical, job: moniker, cluster: b}
             exp_annotations:
               summary: No node of b answers.
               description: Start the nodes. If they run, Prometheus cannot reach them or they wait for their peers.
-              runbook: MAINTENANCE.md#what-to-do-when
+              runbook: troubleshooting.md#what-to-do-when
 
   - name: a node answers scrapes while it waits for its peers
     interval: 1m

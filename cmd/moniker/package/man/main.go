@@ -1,5 +1,5 @@
 // Man writes the manuals of a package: a manual page for each command of moniker into one folder, and
-// the pages for operators and users into another. It runs in the top folder of the repository.
+// the pages of docs into another. It runs in the top folder of the repository.
 package main
 
 import (
@@ -36,7 +36,7 @@ func writeMan(repo fs.FS, dir string) error {
 	if err != nil {
 		return err
 	}
-	reference, err := fs.ReadFile(repo, "cmd/moniker/REFERENCE.md")
+	reference, err := fs.ReadFile(repo, "docs/reference.md")
 	if err != nil {
 		return err
 	}

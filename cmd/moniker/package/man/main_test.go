@@ -32,12 +32,12 @@ func TestLinksOfShippedPagesLeadToShippedFiles(t *testing.T) {
 
 func TestRelink(t *testing.T) {
 	for text, want := range map[string]string{
-		"[a](../../sshfront/README.md#keys)":    "[a](USERS.md#keys)",
-		"[a\nb](package/README.md)":             "[a\nb](DEPLOYMENT.md)",
+		"[a](../.github/SECURITY.md#keys)":      "[a](SECURITY.md#keys)",
+		"[a\nb](deploy.md)":                     "[a\nb](deploy.md)",
 		"[a](#own) [b](https://example.org/#c)": "[a](#own) [b](https://example.org/#c)",
-		"[a](../../test/bench/README.md#speed)": "a (`test/bench/README.md` in the source)",
+		"[a](../.github/CONTRIBUTING.md#style)": "a (`.github/CONTRIBUTING.md` in the source)",
 	} {
-		if got := relink("cmd/moniker/README.md", text); got != want {
+		if got := relink("docs/install.md", text); got != want {
 			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}

@@ -1,34 +1,46 @@
 package main
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
-// shipped has the files of the repository that a package has in one folder, with their names there.
-var shipped = map[string]string{
-	"cmd/moniker/README.md":            "README.md",
-	"cmd/moniker/MAINTENANCE.md":       "MAINTENANCE.md",
-	"cmd/moniker/REFERENCE.md":         "REFERENCE.md",
-	"cmd/moniker/CHANGELOG.md":         "CHANGELOG.md",
-	"cmd/moniker/package/README.md":    "DEPLOYMENT.md",
-	"cmd/moniker/package/alerts.yml":   "alerts.yml",
-	"cmd/moniker/package/grafana.json": "grafana.json",
-	".github/SECURITY.md":              "SECURITY.md",
-	"sshfront/README.md":               "USERS.md",
-	"sshfront/bot/README.md":           "BOTS.md",
-	"sshfront/bot/schema.json":         "schema.json",
+// shipped has patterns for the files of the repository that a package has in one folder.
+var shipped = []string{
+	"docs/*",
+	"README.md",
+	".github/SECURITY.md",
+	"cmd/moniker/package/alerts.yml",
+	"cmd/moniker/package/grafana.json",
+	"sshfront/bot/schema.json",
+}
+
+func isShipped(file string) bool {
+	return slices.ContainsFunc(shipped, func(pattern string) bool {
+		matches, _ := path.Match(pattern, file)
+		return matches
+	})
 }
 
 // link matches a link of Markdown, with its text, its file and its anchor.
 var link = regexp.MustCompile(`\[([^\[\]]+)\]\(([^)\s#]*)(#[^)\s]*)?\)`)
 
 func writeDoc(repo fs.FS, dir string) error {
-	for source, name := range shipped {
+	var sources []string
+	for _, pattern := range shipped {
+		found, _ := fs.Glob(repo, pattern)
+		if len(found) == 0 {
+			return fmt.Errorf("no file matches %s", pattern)
+		}
+		sources = append(sources, found...)
+	}
+	for _, source := range sources {
 		text, err := fs.ReadFile(repo, source)
 		if err != nil {
 			return err
@@ -36,7 +48,7 @@ func writeDoc(repo fs.FS, dir string) error {
 		if path.Ext(source) == ".md" {
 			text = []byte(relink(source, string(text)))
 		}
-		if err := os.WriteFile(filepath.Join(dir, name), text, 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, path.Base(source)), text, 0o644); err != nil {
 			return err
 		}
 	}
@@ -53,8 +65,8 @@ func relink(page, text string) string {
 			return whole
 		}
 		source := path.Join(path.Dir(page), file)
-		if name, ok := shipped[source]; ok {
-			return "[" + words + "](" + name + anchor + ")"
+		if isShipped(source) {
+			return "[" + words + "](" + path.Base(source) + anchor + ")"
 		}
 		return words + " (`" + source + "` in the source)"
 	})
