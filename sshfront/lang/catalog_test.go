@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,61 +14,115 @@ import (
 
 var update = flag.Bool("update", false, "write the catalog, with a blank for each new text")
 
-const entriesPerFile = 750
+const catalogFile = "zh_CN.po"
 
-// catalogFiles returns the files of the catalog as they should be. A text of several packages is in the
-// file of the first.
-func catalogFiles(all []*source) map[string]string {
-	const head = "// go test -update writes the English side of this file. Only the translations are written by hand.\n\npackage lang\n\n"
-	files, seen, tables := map[string]string{}, map[string]bool{}, ""
-	for _, s := range all {
-		keys := slices.DeleteFunc(s.keys(), func(key string) bool { return seen[key] })
-		name := strings.NewReplacer("sshfront/internal/", "", "sshfront/", "", "moniker/", "", "/", "").Replace(s.dir)
-		for i, some := range slices.Collect(slices.Chunk(keys, entriesPerFile)) {
-			if i > 0 {
-				name = strings.TrimRight(name, "0123456789") + strconv.Itoa(i+1)
-			}
-			table := "chinese" + strings.ToUpper(name[:1]) + name[1:]
-			text := fmt.Sprintf("%s// %s has the texts of %s.\nvar %[2]s = []entry{\n", head, table, s.dir)
-			for _, key := range some {
-				seen[key] = true
-				text += fmt.Sprintf("\t{%q, %q},\n", key, chinese[key])
-			}
-			files["chinese_"+name+".go"] = text + "}\n"
-			tables += "\t" + table + ",\n"
+// formatPO returns the text of a PO file. Like gettext, it begins a new line after each \n.
+func formatPO(entries []entry) string {
+	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`, "\t", `\t`)
+	quote := func(text string) (quoted string) {
+		lines := slices.Collect(strings.Lines(text))
+		if len(lines) != 1 {
+			quoted = "\"\"\n"
 		}
+		for _, line := range lines {
+			quoted += `"` + escape.Replace(line) + "\"\n"
+		}
+		return quoted
 	}
-	files["chinese.go"] = "// go test -update writes this file.\n\npackage lang\n\n" +
-		"// chinese is simplified Chinese, and machine-translated. Latin words have blanks around them, except\n// beside punctuation.\n" +
-		"var chinese = index(\n" + tables + ")\n"
-	return files
+	var blocks []string
+	for _, e := range entries {
+		blocks = append(blocks, e.comments+"msgid "+quote(e.english)+"msgstr "+quote(e.translation))
+	}
+	return strings.Join(blocks, "\n")
 }
 
+// The test compares entries and not bytes, because each tool for translators has its own layout.
 func TestCatalogHasTheTextsOfTheProgram(t *testing.T) {
-	want := catalogFiles(program(t))
-	stale := maps.Clone(chinese)
+	entries, err := parsePO(chinesePO)
+	if err != nil {
+		t.Fatalf("%s: %v", catalogFile, err)
+	}
+	unused := map[string]entry{}
+	for _, e := range entries {
+		if _, twice := unused[e.english]; twice {
+			t.Fatalf("%s has %q twice", catalogFile, e.english)
+		}
+		unused[e.english] = e
+	}
+	keys := []string{""} // the header
 	for _, s := range program(t) {
-		for _, key := range s.keys() {
-			delete(stale, key)
-		}
+		keys = append(keys, s.keys()...)
 	}
-	for key, text := range stale { // with its translation, which a reworded text can use
-		t.Errorf("the program no longer says %q: %q", key, text)
-	}
-	files, _ := filepath.Glob("chinese*.go")
-	for _, file := range slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(files, maps.Keys(want))))) {
-		var err error
-		switch has, _ := os.ReadFile(file); {
-		case string(has) == want[file]:
-		case !*update:
-			t.Errorf("%s is out of date: run go test ./sshfront/lang -update, and fill in the blanks", file)
-		case want[file] == "":
-			err = os.Remove(file)
-		default:
-			err = os.WriteFile(file, []byte(want[file]), 0o644)
+	slices.Sort(keys)
+	var want []entry
+	for _, key := range slices.Compact(keys) {
+		e, found := unused[key]
+		if !found && !*update {
+			t.Errorf("%s lacks %q: run go test ./sshfront/lang -update, and fill in the blanks", catalogFile, key)
 		}
-		if err != nil {
+		e.english = key
+		want = append(want, e)
+		delete(unused, key)
+	}
+	for key, e := range unused { // with its translation, which a reworded text can use
+		t.Errorf("the program no longer says %q: %q", key, e.translation)
+	}
+	if *update {
+		if err := os.WriteFile(catalogFile, []byte(formatPO(want)), 0o644); err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+const savedByATool = `# A header.
+msgid ""
+msgstr ""
+"Language: zh_CN\n"
+
+# This is not fuzzy
+#: a.go:1
+#, no-wrap
+msgid ""
+"wrapped "
+"\"line\"\n"
+msgstr "甲\t"
+  "#乙\\\n"
+#, no-wrap, fuzzy
+#| msgid "earlier"
+msgid "unsure"
+msgstr "丙"
+
+#, fuzzy
+#~ msgid "obsolete"
+#~ msgstr "丁"
+
+msgid "kept"
+msgstr "戊"
+msgid "empty"
+msgstr ""`
+
+func TestCatalogIsReadAsToolsSaveIt(t *testing.T) {
+	want := map[string]string{"wrapped \"line\"\n": "甲\t#乙\\\n", "kept": "戊", "empty": ""}
+	for _, text := range []string{savedByATool, "\uFEFF" + strings.ReplaceAll(savedByATool, "\n", "\r\n")} {
+		entries, err := parsePO(text)
+		if got := index(entries); err != nil || !maps.Equal(got, want) {
+			t.Errorf("got %q and %v, want %q", got, err, want)
+		}
+		if again, err := parsePO(formatPO(entries)); err != nil || !slices.Equal(again, entries) {
+			t.Errorf("an update changes %q to %q: %v", entries, again, err)
+		}
+	}
+}
+
+func TestFaultsOfACatalogAreReportedWithTheirLine(t *testing.T) {
+	for _, fault := range []string{
+		`msgid "c`, `msgid 'c'`, `msgid "\q"`, `msgid "c"`, `msgstr "c"`, `msgctxt "c"`, `msgid_plural "c"`, `msgstr[0] "c"`,
+		"=======", "\"\xff\"", "# comment\n\"c\"", "msgid \"c\"\nmsgid \"d\"",
+	} {
+		_, err := parsePO("msgid \"a\"\nmsgstr \"b\"\n" + fault)
+		want := fmt.Sprintf("line %d: ", 3+strings.Count(fault, "\n"))
+		if err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%q: got %v, want an error in %s", fault, err, want)
 		}
 	}
 }
@@ -77,8 +130,8 @@ func TestCatalogHasTheTextsOfTheProgram(t *testing.T) {
 func TestEveryTextIsTranslated(t *testing.T) {
 	for _, s := range program(t) {
 		for _, key := range s.keys() {
-			if chinese[key] == "" {
-				t.Errorf("%s: no translation of %q", s.dir, key)
+			if chinese()[key] == "" {
+				t.Errorf("%s: the translation of %q is empty or marked fuzzy", s.dir, key)
 			}
 		}
 	}
@@ -111,7 +164,7 @@ func placeholders(text string) []string {
 }
 
 func TestTranslationsKeepPlaceholders(t *testing.T) {
-	for english, text := range chinese {
+	for english, text := range chinese() {
 		if has, want := placeholders(text), placeholders(english); text != "" && !slices.Equal(has, want) {
 			t.Errorf("%q has %v, but %q has %v", text, has, english, want)
 		}

@@ -3,7 +3,8 @@
 //
 // A text is a whole sentence or a whole label, because other languages order its parts differently.
 // Code that knows the reader calls Lang.Text. Code that does not, such as a parser, returns a Phrase.
-// The tests find all texts in the source, and go test -update adds the new ones to the catalog.
+// The tests find all texts in the source, and go test -update adds the new ones to the catalog,
+// which is the gettext file zh_CN.po.
 package lang
 
 import (
@@ -70,18 +71,7 @@ func (l Lang) Lookup(english string) string {
 	if l != Chinese {
 		return english
 	}
-	return cmp.Or(chinese[english], english)
-}
-
-// entry is a text and its translation, which is empty until it is written.
-type entry struct{ english, translation string }
-
-func index(tables ...[]entry) map[string]string {
-	all := map[string]string{}
-	for _, e := range slices.Concat(tables...) {
-		all[e.english] = e.translation
-	}
-	return all
+	return cmp.Or(chinese()[english], english)
 }
 
 // Error returns the text of an error in the language l. It is translated as an argument of Text is.

@@ -67,6 +67,9 @@ func root(e ast.Expr) *ast.Ident {
 	switch e := ast.Unparen(e).(type) {
 	case *ast.Ident:
 		return e
+	case *ast.CallExpr: // of a variable that returns a table
+		name, _ := e.Fun.(*ast.Ident)
+		return name
 	case *ast.StarExpr:
 		return root(e.X)
 	case *ast.IndexExpr:

@@ -28,6 +28,8 @@ func TestNoInitAndNoMutablePackageState(t *testing.T) {
 	refuses(t, r, "init functions", example("fsm/a.go", `func init() {}`))
 	for _, text := range []string{
 		`var mu sync.Mutex`,
+		`var text string`,
+		`var shared = sync.OnceValue(newCache)`,
 		`var cache = map[string]int{}`,
 		`var count = new(atomic.Int64)`,
 		`var state = struct{ n int }{1}`,
@@ -41,6 +43,13 @@ func TestNoInitAndNoMutablePackageState(t *testing.T) {
 	} {
 		refuses(t, r, "rows is written", example("fsm/a.go", table), example("fsm/a_test.go", "func f() { "+write+" }"))
 	}
+}
+
+func TestEmbeddedDataMayOnlyBeRead(t *testing.T) {
+	const data = "import _ \"embed\"\n//go:embed a.txt\nvar text string\nvar rows = sync.OnceValue(parse)\n"
+	allows(t, noMutablePackageState, example("sshfront/a.go", data+`func f() { _ = rows()[0] }`))
+	refuses(t, noMutablePackageState, "text is written", example("sshfront/a.go", data+`func f() { text = "" }`))
+	refuses(t, noMutablePackageState, "rows is written", example("sshfront/a.go", data+`func f() { rows()[0] = 1 }`))
 }
 
 // noMutablePackageState allows a package variable only if its value is constant and no file of
@@ -69,6 +78,8 @@ func noMutablePackageState(files []file, report reporter) {
 					case name.Name == "_":
 					case i < len(v.Values) && (sentinel(v.Values[i]) || constantTable(v.Values[i]) && !name.IsExported()):
 						variables[f.pkg] = append(variables[f.pkg], name)
+					case !name.IsExported() && embeddedData(f, g, v):
+						variables[f.pkg] = append(variables[f.pkg], name)
 					default:
 						report("%s: package variable %s: only sentinel errors and constant tables are allowed, and a table must not be exported", f.line(v.Pos()), name.Name)
 					}
@@ -88,7 +99,7 @@ func sentinel(value ast.Expr) bool {
 }
 
 // constantTable reports whether a value is a slice, array or map literal with elements, a regular
-// expression, a replacer, or the index of a catalog of texts.
+// expression or a replacer.
 func constantTable(value ast.Expr) bool {
 	if literal, ok := value.(*ast.CompositeLit); ok {
 		switch literal.Type.(type) {
@@ -96,7 +107,17 @@ func constantTable(value ast.Expr) bool {
 			return len(literal.Elts) > 0
 		}
 	}
-	return callee(value) == "regexp.MustCompile" || callee(value) == "strings.NewReplacer" || callee(value) == "index"
+	return callee(value) == "regexp.MustCompile" || callee(value) == "strings.NewReplacer"
+}
+
+// embeddedData reports whether a variable is an embedded text, or a table that is parsed at its first
+// use in a file that embeds one.
+func embeddedData(f file, g *ast.GenDecl, v *ast.ValueSpec) bool {
+	if len(v.Values) > 0 {
+		return len(v.Values) == 1 && callee(v.Values[0]) == "sync.OnceValue" && slices.Contains(f.imports(), "embed")
+	}
+	return g.Doc != nil && types.ExprString(v.Type) == "string" &&
+		slices.ContainsFunc(g.Doc.List, func(c *ast.Comment) bool { return strings.HasPrefix(c.Text, "//go:embed ") })
 }
 
 // callee returns the function of a call as it is written, or "" if e is not a call.
