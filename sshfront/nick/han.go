@@ -1,11 +1,44 @@
 package nick
 
 import (
+	"cmp"
+	_ "embed"
 	"iter"
 	"slices"
 	"strings"
+	"sync"
 	"unicode/utf8"
 )
+
+// hanTables is the output of makehan.go. The file names its source and its licence.
+//
+//go:embed han.txt
+var hanTables string
+
+var (
+	simplifiedForms = sync.OnceValue(func() []hanPair { return parseHan(hanTables, "[simplified]") })
+	variantForms    = sync.OnceValue(func() []hanPair { return parseHan(hanTables, "[variants]") })
+)
+
+// hanPair is a character and the form that replaces it. Tables are sorted by from.
+type hanPair struct{ from, to rune }
+
+// parseHan returns the pairs of the table that has a heading.
+func parseHan(text, heading string) (pairs []hanPair) {
+	inside := false
+	for line := range strings.Lines(text) {
+		switch {
+		case line[0] == '[':
+			inside = strings.TrimSpace(line) == heading
+		case inside && line[0] != '#':
+			for field := range strings.FieldsSeq(line) {
+				pair := []rune(field)
+				pairs = append(pairs, hanPair{pair[0], pair[1]})
+			}
+		}
+	}
+	return pairs
+}
 
 // FoldHan returns the form that a Chinese character has in skeletons. Other characters stay as they are.
 func FoldHan(r rune) rune { return commonVariant(simplify(r)) }
@@ -17,31 +50,17 @@ func simplify(r rune) rune { return lookUp(simplifiedForms, r) }
 func commonVariant(r rune) rune { return lookUp(variantForms, r) }
 
 // lookUp returns the character that a table pairs with r, or else r.
-func lookUp(table string, r rune) rune {
+func lookUp(table func() []hanPair, r rune) rune {
 	const firstHan = '\u3400'
 	if r < firstHan {
 		return r
 	}
-	// The pairs in low are before r, those from high on are not.
-	for low, high := 0, len(table); low < high; {
-		at := (low + high) / 2
-		for at > low && table[at-1] > ' ' {
-			at--
-		}
-		from, size := utf8.DecodeRuneInString(table[at:])
-		switch {
-		case from == r:
-			to, _ := utf8.DecodeRuneInString(table[at+size:])
-			return to
-		case from > r:
-			high = at
-		default:
-			for low = at + 1; table[low-1] > ' '; {
-				low++
-			}
-		}
+	pairs := table()
+	at, found := slices.BinarySearchFunc(pairs, r, func(p hanPair, r rune) int { return cmp.Compare(p.from, r) })
+	if !found {
+		return r
 	}
-	return r
+	return pairs[at].to
 }
 
 // Unfolded returns n with the skeletons of release 0.2.0, in which variants such as 靑 and 青 differ.
@@ -83,10 +102,10 @@ func spellings(skeleton string) []string {
 			continue
 		}
 		before := all
-		for pair := range strings.FieldsSeq(variantForms) {
-			if p := []rune(pair); p[1] == r {
+		for _, p := range variantForms() {
+			if p.to == r {
 				for _, s := range before[:min(len(before), maxVariants-len(all))] {
-					all = append(all, slices.Replace(slices.Clone(s), i, i+1, p[0]))
+					all = append(all, slices.Replace(slices.Clone(s), i, i+1, p.from))
 				}
 			}
 		}

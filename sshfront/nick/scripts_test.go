@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
 )
@@ -66,9 +65,9 @@ func TestVariantsOfOneCharacterAreAlike(t *testing.T) {
 			t.Errorf("%s and %s are alike", a.Display, b.Display)
 		}
 	}
-	for pair := range strings.FieldsSeq(variantForms) {
-		if p := []rune(pair); FoldHan(p[0]) != p[1] || FoldHan(p[1]) != p[1] {
-			t.Errorf("%s: %c, then %c", pair, FoldHan(p[0]), FoldHan(p[1]))
+	for _, p := range variantForms() {
+		if FoldHan(p.from) != p.to || FoldHan(p.to) != p.to {
+			t.Errorf("%c: %c, then %c", p, FoldHan(p.from), FoldHan(p.to))
 		}
 	}
 }
@@ -82,16 +81,15 @@ func TestVariantsOfANameAreBounded(t *testing.T) {
 }
 
 func TestEachPairOfTheTableIsFound(t *testing.T) {
-	pairs := strings.Fields(simplifiedForms)
+	pairs := simplifiedForms()
 	if len(pairs) < 6000 {
 		t.Fatalf("only %d pairs", len(pairs))
 	}
 	before := rune(0)
 	for _, pair := range pairs {
-		from, size := utf8.DecodeRuneInString(pair)
-		to, _ := utf8.DecodeRuneInString(pair[size:])
+		from, to := pair.from, pair.to
 		if simplify(from) != to || simplify(to) != to || from <= before {
-			t.Errorf("%s: %c, then %c; after %c", pair, simplify(from), simplify(to), before)
+			t.Errorf("%c: %c, then %c; after %c", pair, simplify(from), simplify(to), before)
 		}
 		before = from
 	}
