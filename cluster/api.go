@@ -70,7 +70,8 @@ func (n *Node) Image() *fsm.Image { return n.machine.Image() }
 // what this node knows of the cluster.
 func (n *Node) Status(ctx context.Context) Status {
 	s := n.survey.Status(ctx)
-	if s.Waits = n.search.Waits(); !n.entry.Open().IsSet() {
+	s.Waits = n.search.Waits()
+	if !n.entry.Open().IsSet() {
 		s.Awaits = n.Awaits()
 	}
 	return s
@@ -89,7 +90,8 @@ func (n *Node) Counts() Counts {
 		ClockAhead: n.survey.ClockAhead().Milliseconds(),
 	}
 	up, lag := n.survey.Recent()
-	if c.VotersUp, c.Lag = int64(up), lag.Milliseconds(); lag < 0 {
+	c.VotersUp, c.Lag = int64(up), lag.Milliseconds()
+	if lag < 0 {
 		c.Lag = -1
 	}
 	c.Applied, c.Messages, c.SnapshotsTaken, c.FeedLost = n.machine.Counts()

@@ -155,8 +155,10 @@ func (s *State) Redact(e *turn.Event) *turn.Event {
 		return e
 	}
 	now := *e
-	if now.Answers = ""; by {
-		if now.By, now.ByNick, now.Old = "", "", ""; e.Kind != turn.Cleared { // its text is a number
+	now.Answers = ""
+	if by {
+		now.By, now.ByNick, now.Old = "", "", ""
+		if e.Kind != turn.Cleared { // its text is a number
 			now.Text = ""
 		}
 	}

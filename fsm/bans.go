@@ -74,7 +74,8 @@ func (t *tx) removeFromRoom(name string, who id.Identity, why turn.Why, by room.
 // notifyOffline records a kick or ban, to be shown at the identity's next login. In a full
 // state it does not.
 func (t *tx) notifyOffline(who id.Identity, p people.PutOut) {
-	if p.Wall = t.Wall; !t.lease.Present(who) && !t.full() {
+	p.Wall = t.Wall
+	if !t.lease.Present(who) && !t.full() {
 		t.people.AddNotice(t.Turn, who, p)
 	}
 }

@@ -339,7 +339,8 @@ func (p *Proposal) code(x *wire.Coder, k Kind) {
 	x.Blob(MaxCommand, func() {
 		c := p.Command
 		if x.Reading() {
-			if c, _ = k.command(); c == nil {
+			c, _ = k.command()
+			if c == nil {
 				x.Fail(UnknownKind(k))
 				return
 			}

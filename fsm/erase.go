@@ -236,7 +236,8 @@ func (t *tx) erasePerson(all []id.Identity, e turn.Event) (at id.Event) {
 	for _, key := range t.keys.Prints(who) {
 		t.learned.Forget(t.Turn, key)
 	}
-	if t.keys.Close(t.Turn, who); !t.bans.Names(who) {
+	t.keys.Close(t.Turn, who)
+	if !t.bans.Names(who) {
 		t.keys.Erase(t.Turn, who)
 	}
 	t.profiles.Unignore(t.Turn, all)

@@ -438,7 +438,8 @@ func (c React) run(t *tx) Answer {
 		return a
 	}
 	changed, fits := false, true
-	if m.Reactions, changed, fits = m.React(s.Identity, c.Text, c.On); !fits {
+	m.Reactions, changed, fits = m.React(s.Identity, c.Text, c.On)
+	if !fits {
 		return tooMany(history.MaxReactions)
 	}
 	if !changed {

@@ -84,7 +84,8 @@ func (im *Image) write(put func([]byte) error) error {
 	if im.level > 1 {
 		version = leveledVersion
 	}
-	if wire.Byte(x, &version); im.level > 1 {
+	wire.Byte(x, &version)
+	if im.level > 1 {
 		wire.Uint(x, &im.level)
 	}
 	for _, sec := range im.sections {
@@ -101,7 +102,8 @@ func Read(next func() ([]byte, error)) (*State, error) {
 	body := checked{next: next, sum: sha256.New()}
 	x := wire.ReadStream(body.piece)
 	var magic [len(snapshotMagic)]byte
-	switch x.Raw(magic[:]); {
+	x.Raw(magic[:])
+	switch {
 	case x.Err() != nil:
 		return nil, fmt.Errorf("fsm: this is no snapshot: %w", x.Err())
 	case string(magic[:]) != snapshotMagic:
@@ -124,7 +126,8 @@ func Read(next func() ([]byte, error)) (*State, error) {
 func read(x *wire.Coder) (*State, error) {
 	s := New()
 	var version byte
-	switch wire.Byte(x, &version); version {
+	wire.Byte(x, &version)
+	switch version {
 	case snapshotVersion:
 	case leveledVersion:
 		wire.Uint(x, &s.meta.level)
@@ -140,10 +143,12 @@ func read(x *wire.Coder) (*State, error) {
 	}
 	for _, p := range s.parts() {
 		var number table.Section
-		if wire.Byte(x, &number); x.Err() == nil && number != p.Section {
+		wire.Byte(x, &number)
+		if x.Err() == nil && number != p.Section {
 			return nil, fmt.Errorf("fsm: the snapshot has section %d where %d belongs", number, p.Section)
 		}
-		if x.Section(p.Code); x.Err() != nil {
+		x.Section(p.Code)
+		if x.Err() != nil {
 			return nil, fmt.Errorf("fsm: section %d of the snapshot: %w", p.Section, x.Err())
 		}
 	}
@@ -169,7 +174,8 @@ func (c *checked) piece() ([]byte, error) {
 		piece, err := c.next()
 		held := c.buf[len(c.buf)-c.held:]
 		if err != nil || len(piece) == 0 {
-			if c.done, c.err = true, err; err == nil && string(held) != string(c.sum.Sum(nil)) {
+			c.done, c.err = true, err
+			if err == nil && string(held) != string(c.sum.Sum(nil)) {
 				c.err = errors.New("fsm: the checksum of the snapshot does not fit: it is damaged")
 			}
 			break

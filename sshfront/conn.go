@@ -136,7 +136,8 @@ func (c *conn) loop(ctx, alive context.Context, wg *sync.WaitGroup) {
 			}
 			then()
 		case <-c.closed:
-			if open--; open > 0 {
+			open--
+			if open > 0 {
 				continue
 			}
 			idle.Reset(c.srv.Limits.Idle)

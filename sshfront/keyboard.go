@@ -45,7 +45,8 @@ func (k *keyboard) watch(in io.Reader, cancel func()) {
 	for {
 		n, err := in.Read(buf)
 		for _, key := range buf[:n] {
-			if k.used.Store(true); key == ctrlC {
+			k.used.Store(true)
+			if key == ctrlC {
 				cancel()
 			}
 			select {

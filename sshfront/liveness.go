@@ -113,7 +113,8 @@ func (c *conn) ask(ctx context.Context, end time.Duration) bool {
 	}
 	ok := c.sendProbe(seen...)
 	answered()
-	if w.stop(); ok {
+	w.stop()
+	if ok {
 		c.Heard()
 	}
 	return ok

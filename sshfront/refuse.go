@@ -98,7 +98,8 @@ type lingering struct {
 func (l *lingering) add(nc net.Conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.conns = append(l.conns, nc); len(l.conns) > l.limit {
+	l.conns = append(l.conns, nc)
+	if len(l.conns) > l.limit {
 		l.conns[0].Close()
 		l.conns = l.conns[1:]
 	}

@@ -82,7 +82,8 @@ func (t *connTable) removeLocked(c *Conn) {
 		return
 	}
 	delete(t.live, c)
-	if t.perPeer[c.PeerID]--; t.perPeer[c.PeerID] == 0 {
+	t.perPeer[c.PeerID]--
+	if t.perPeer[c.PeerID] == 0 {
 		delete(t.perPeer, c.PeerID)
 	}
 }

@@ -69,7 +69,8 @@ func (f *file) nextSegment(v *view) *segment {
 	}
 	found := v.findSegments(1, marked, key(f.swept))
 	if len(found) == 0 && time.Since(f.round) >= f.pause {
-		if found = v.findSegments(1, marked, key(end())); last.rows > v.segmentRows/8 {
+		found = v.findSegments(1, marked, key(end()))
+		if last.rows > v.segmentRows/8 {
 			found = []*segment{last}
 		}
 		if len(found) > 0 {

@@ -70,7 +70,8 @@ func (c *conn) done() (err error) {
 
 // transact runs a transaction, and rolls it back after an error.
 func (c *conn) transact(begin string, body func()) error {
-	if c.exec(begin); c.err == nil {
+	c.exec(begin)
+	if c.err == nil {
 		body()
 	}
 	c.exec("COMMIT")
@@ -86,7 +87,8 @@ func (c *conn) transact(begin string, body func()) error {
 func (c *conn) prepare(query string, args []any) driver.Stmt {
 	if c.err == nil && c.stmts[query] == nil {
 		var s driver.Stmt
-		if s, c.err = c.raw.Prepare(query); c.err == nil {
+		s, c.err = c.raw.Prepare(query)
+		if c.err == nil {
 			c.stmts[query] = s
 		}
 	}
@@ -104,7 +106,8 @@ func (c *conn) prepare(query string, args []any) driver.Stmt {
 func (c *conn) exec(query string, args ...any) (changed int64) {
 	if s := c.prepare(query, args); s != nil {
 		var r driver.Result
-		if r, c.err = s.(driver.StmtExecContext).ExecContext(context.Background(), c.args); c.err == nil {
+		r, c.err = s.(driver.StmtExecContext).ExecContext(context.Background(), c.args)
+		if c.err == nil {
 			changed, c.err = r.RowsAffected()
 		}
 	}

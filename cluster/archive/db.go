@@ -292,7 +292,8 @@ func (d *DB) Scrub(ctx context.Context) error {
 		if err := d.checkpoint(true); err != nil {
 			return err
 		}
-		if f.aside = setAside(d.path); len(f.aside) > 0 {
+		f.aside = setAside(d.path)
+		if len(f.aside) > 0 {
 			return fmt.Errorf("%s was kept because it may have lost messages: delete it when you have saved them", filepath.Base(f.aside[0]))
 		}
 		return nil

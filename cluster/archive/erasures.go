@@ -156,7 +156,8 @@ func (f *file) purge() (bool, error) {
 			}
 			var purged any
 			at, left := c.purge(e, r.event(1), budget)
-			if budget = left - 4*changeCost; at != (id.Event{}) {
+			budget = left - 4*changeCost
+			if at != (id.Event{}) {
 				purged = key(at)
 			}
 			c.exec("UPDATE erasures SET purged = ? WHERE rowid = ?", purged, r.int(0))

@@ -200,7 +200,8 @@ func (f *file) checkpoint(truncate bool) error {
 	if err := f.wipe(); err != nil {
 		return err
 	}
-	if f.stamp(); !truncate {
+	f.stamp()
+	if !truncate {
 		f.exec("PRAGMA wal_checkpoint(PASSIVE)")
 	} else if f.one("PRAGMA wal_checkpoint(TRUNCATE)").int(0) != 0 {
 		f.fail(errBusy)

@@ -53,7 +53,8 @@ func (d *DB) Select(ctx context.Context, q archival.Query) (p archival.Page, err
 				w.full = len(p.Rows) >= q.Limit || q.Bytes > 0 && bytes >= q.Bytes
 			}
 		}
-		if p.Next = w.run(); p.Next != (id.Event{}) {
+		p.Next = w.run()
+		if p.Next != (id.Event{}) {
 			p.Reach = w.reach
 		}
 	})
@@ -87,7 +88,8 @@ func (d *DB) Changes(ctx context.Context, after, through id.Event, bytes int) (b
 					through = reached
 					return
 				}
-				if after, work = version, work+1; one.Len() > 0 {
+				after, work = version, work+1
+				if one.Len() > 0 {
 					b.Add(one)
 					reached, bytes = version, bytes-one.Cost()
 				}

@@ -141,7 +141,8 @@ func salvage(ctx context.Context, from *conn, to *file) error {
 	bytes := 0
 	flush := func() error {
 		err := to.write(b, archival.Coverage{})
-		if b, bytes = (archival.Batch{}), 0; err == nil {
+		b, bytes = archival.Batch{}, 0
+		if err == nil {
 			err = to.checkpoint(true)
 		}
 		return errors.Join(classify(err), ctx.Err())
@@ -153,7 +154,8 @@ func salvage(ctx context.Context, from *conn, to *file) error {
 			} else if r := (archival.Row{}); table == "messages" && from.intact(data, &r) {
 				b.Rows = append(b.Rows, r)
 			}
-			if bytes += len(data); bytes > 1<<20 {
+			bytes += len(data)
+			if bytes > 1<<20 {
 				if err := flush(); err != nil {
 					return err
 				}
@@ -172,7 +174,8 @@ func readable(c *conn, table string) iter.Seq[[]byte] {
 				if n := r.int(0); n > at && n-last <= 1<<10 { // a damaged number must not skip the rest
 					at, step = n, 1
 				}
-				if last = r.int(0); !yield(r.blob(1)) {
+				last = r.int(0)
+				if !yield(r.blob(1)) {
 					return
 				}
 			}

@@ -73,7 +73,8 @@ func (v *view) findSegments(limit int, where string, args ...any) (found []*segm
 		if v.decode(r.blob(1), s) && s.through != r.event(0) {
 			v.damaged("a segment has the wrong key")
 		}
-		if found = append(found, s); len(found) == limit {
+		found = append(found, s)
+		if len(found) == limit {
 			break
 		}
 	}
@@ -132,7 +133,8 @@ func (rs *rowSet) add(bucket []byte, t token) {
 	for posting := uint64(0); len(bucket) > 0; {
 		step, n := uint64(bucket[0]), 1
 		if step >= 0x80 {
-			if step, n = binary.Uvarint(bucket); n <= 0 {
+			step, n = binary.Uvarint(bucket)
+			if n <= 0 {
 				return
 			}
 		}
@@ -157,7 +159,8 @@ func (v *view) candidates(s *segment, clauses []clause) (rows []int, lookups int
 		for _, t := range c.tokens {
 			has.add(v.part(s, int(t>>(tokenBits-s.bucketBits))), t)
 		}
-		if lookups, left, c.rows = lookups+len(c.tokens), 0, 0; i == 0 {
+		lookups, left, c.rows = lookups+len(c.tokens), 0, 0
+		if i == 0 {
 			all = has
 		}
 		for j, word := range has {

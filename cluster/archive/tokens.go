@@ -45,7 +45,8 @@ func appendTrigrams(tokens []token, text string) []token {
 	var window uint64
 	n := 0
 	for _, r := range text {
-		if window, n = (window<<21|uint64(r))&(1<<63-1), n+1; r == ' ' {
+		window, n = (window<<21|uint64(r))&(1<<63-1), n+1
+		if r == ' ' {
 			n = 0
 		} else if n >= 3 {
 			tokens = append(tokens, tokenOf(window))

@@ -126,13 +126,16 @@ func (w *walk) passSegments() {
 		if way == sifting {
 			w.budget -= int(s.rows / 8)
 		}
-		if w.pass(after, through); s.rows > 0 && (w.after != before || w.through != was) {
-			if w.moved, w.reach = true, s.oldest; w.q.Forward {
+		w.pass(after, through)
+		if s.rows > 0 && (w.after != before || w.through != was) {
+			w.moved, w.reach = true, s.oldest
+			if w.q.Forward {
 				w.reach = s.newest
 			}
 		}
 	}
-	if w.budget -= batch / 2; len(segments) < batch {
+	w.budget -= batch / 2
+	if len(segments) < batch {
 		w.pass(id.Event{}, end())
 	}
 }
@@ -232,7 +235,8 @@ func (w *walk) fill(c *cursor) bool {
 		} else {
 			c.through = archival.Previous(e.id)
 		}
-		if c.entries, bytes = append(c.entries, e), bytes+len(e.data); len(c.entries) == c.batch || bytes > 128<<10 {
+		c.entries, bytes = append(c.entries, e), bytes+len(e.data)
+		if len(c.entries) == c.batch || bytes > 128<<10 {
 			return true
 		}
 	}
@@ -271,15 +275,18 @@ func (w *walk) scan(after, through id.Event, sift bool) bool {
 			return false
 		case e.data == nil:
 			w.pass(archival.Previous(e.id), e.id)
-			if w.moved, w.reach, skipped = true, e.wall, skipped+1; skipped%4 == 0 {
+			w.moved, w.reach, skipped = true, e.wall, skipped+1
+			if skipped%4 == 0 {
 				w.budget--
 			}
 		default:
-			if r = (archival.Row{}); w.decodeRow(e.data, e.id, &r) {
+			r = archival.Row{}
+			if w.decodeRow(e.data, e.id, &r) {
 				w.look(&r)
 			}
 		}
-		if c.entries = c.entries[1:]; len(c.entries) == 0 && !w.fill(c) {
+		c.entries = c.entries[1:]
+		if len(c.entries) == 0 && !w.fill(c) {
 			open = open[1:]
 		} else {
 			at, _ := slices.BinarySearchFunc(open[1:], c, order)

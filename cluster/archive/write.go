@@ -103,7 +103,8 @@ func (c *change) count(r *archival.Row, n int64) {
 		}
 		c.places[r.Place] = u
 	}
-	if u.Bytes += n * int64(r.Cost()); !r.Deleted() {
+	u.Bytes += n * int64(r.Cost())
+	if !r.Deleted() {
 		u.Messages += n
 		c.meta.messages += n
 	}

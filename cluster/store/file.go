@@ -217,7 +217,8 @@ func (f *file) swapClosedLocked(to *raftboltdb.BoltStore) error {
 		err = f.step("rename", func() error { return os.Rename(f.path+copySuffix, f.path) })
 	}
 	var bolt *raftboltdb.BoltStore
-	if bolt, f.broken = openBolt(f.path); f.broken == nil {
+	bolt, f.broken = openBolt(f.path)
+	if f.broken == nil {
 		f.bolt = bolt
 	}
 	return errors.Join(err, f.broken)

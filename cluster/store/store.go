@@ -53,7 +53,8 @@ func Open(dir, owner string, fresh bool, log hclog.Logger) (s Store, err error) 
 	empty, keys := false, map[string]bool{}
 	switch info, err := os.Stat(path); {
 	case errors.Is(err, os.ErrNotExist) || err == nil && info.Size() == 0:
-		if empty = true; !fresh {
+		empty = true
+		if !fresh {
 			return Store{}, lostData(path)
 		}
 	case err != nil:

@@ -111,7 +111,8 @@ func (q Query) Count(page func(Query) (Page, error), kept func() []Log) (n int, 
 				n++
 			}
 		}
-		if next = q.Continued(p); err == nil && p.Next == (id.Event{}) {
+		next = q.Continued(p)
+		if err == nil && p.Next == (id.Event{}) {
 			return n, nil
 		}
 	}

@@ -289,7 +289,8 @@ func (t *Table) Parts() []table.Part {
 		{
 			Section: table.Bans, Clone: bans.Clone,
 			Code: func(x *wire.Coder) {
-				if bans.Code(x); x.Reading() {
+				bans.Code(x)
+				if x.Reading() {
 					t.listNetworks(Key{Subject: "::/0"})
 				}
 			},

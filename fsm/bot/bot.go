@@ -149,7 +149,8 @@ func (t *Table) Bytes() int { return t.rows.Bytes() }
 
 // Put marks an identity as a bot, or replaces what is known of it. The mark keeps its age.
 func (t *Table) Put(tn *turn.Turn, b Bot) {
-	if b.Since = tn.Index; t.rows.Has(b.ID) {
+	b.Since = tn.Index
+	if t.rows.Has(b.ID) {
 		was, _ := t.rows.Get(b.ID)
 		b.Since = was.Since
 	}

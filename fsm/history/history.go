@@ -75,7 +75,8 @@ func (m *Message) Code(x *wire.Coder) {
 	})
 	if reply {
 		m.ReplyTo.Code(x)
-		if wire.String(x, &m.Answers, maxName); m.ReplyTo == (id.Event{}) {
+		wire.String(x, &m.Answers, maxName)
+		if m.ReplyTo == (id.Event{}) {
 			x.Fail(wire.ErrCanonical)
 		}
 	}
@@ -181,7 +182,8 @@ func (t *Table) Forget(tn *turn.Turn, all []id.Identity) (emptied []string) {
 		return is(m.Answers) || slices.ContainsFunc(m.Reactions, func(r Reaction) bool { return slices.ContainsFunc(r.Who, is) })
 	}
 	for _, place := range t.KeysWith(theirs) {
-		if t.Remove(tn, place, theirs); len(t.Last(place, 1)) == 0 {
+		t.Remove(tn, place, theirs)
+		if len(t.Last(place, 1)) == 0 {
 			emptied = append(emptied, place)
 		}
 	}

@@ -31,7 +31,8 @@ func (t *Table) Attach(tn *turn.Turn, seat Attachment) (id.Token, id.Event) {
 	if s.For != ForUnknown {
 		s.Began = tn.Index
 	}
-	if t.putSession(tn, s); s.For != ForUnknown {
+	t.putSession(tn, s)
+	if s.For != ForUnknown {
 		s.codePurpose(tn.Journal.Put(table.Purposes))
 		s.codeBegan(tn.Journal.Put(table.SessionsBegan))
 	}

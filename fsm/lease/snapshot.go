@@ -28,7 +28,8 @@ func (t *Table) Parts() []table.Part {
 		{
 			Section: table.Names, Clone: names.Clone, Watch: names.Watch,
 			Code: func(x *wire.Coder) { // the last section of the three
-				if names.Code(x); x.Reading() && x.Err() == nil {
+				names.Code(x)
+				if x.Reading() && x.Err() == nil {
 					t.rebuild()
 				}
 			},

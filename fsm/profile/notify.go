@@ -61,7 +61,8 @@ func (t *Table) SetNotify(tn *turn.Turn, who id.Identity, room string, level Not
 		return false
 	}
 	i, found := r.findQuiet(room)
-	if r.Quiet = slices.Clone(r.Quiet); found {
+	r.Quiet = slices.Clone(r.Quiet)
+	if found {
 		r.Quiet = slices.Delete(r.Quiet, i, i+1)
 	}
 	if level != NotifyAll {

@@ -185,7 +185,8 @@ func (t *Table) indexIgnore(who, other id.Identity, on bool) {
 	switch {
 	case !other.Guest():
 	case !on:
-		if delete(t.against[other], who); len(t.against[other]) == 0 {
+		delete(t.against[other], who)
+		if len(t.against[other]) == 0 {
 			delete(t.against, other)
 		}
 	default:

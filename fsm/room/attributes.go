@@ -53,7 +53,8 @@ func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
 		if is(r.Topic.By) {
 			r.Topic = Topic{}
 		}
-		if t.putRoom(tn, r); is(r.Awaits) {
+		t.putRoom(tn, r)
+		if is(r.Awaits) {
 			t.await(tn, r.Name, "")
 		}
 	}

@@ -65,10 +65,12 @@ func (t *Table) uninvite(tn *turn.Turn, s Participant) {
 	}
 	t.invited.Delete(s)
 	tn.Journal.Delete(table.Invitations, s.Place)
-	if t.invitedTo[s.Place] = without(t.invitedTo[s.Place], s.Who); len(t.invitedTo[s.Place]) == 0 {
+	t.invitedTo[s.Place] = without(t.invitedTo[s.Place], s.Who)
+	if len(t.invitedTo[s.Place]) == 0 {
 		delete(t.invitedTo, s.Place)
 	}
-	if t.invitationsOf[s.Who] = without(t.invitationsOf[s.Who], s.Place); len(t.invitationsOf[s.Who]) == 0 {
+	t.invitationsOf[s.Who] = without(t.invitationsOf[s.Who], s.Place)
+	if len(t.invitationsOf[s.Who]) == 0 {
 		delete(t.invitationsOf, s.Who)
 	}
 }

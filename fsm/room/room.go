@@ -363,7 +363,8 @@ func (t *Table) PartTo(tn *turn.Turn, d Departure, fit func(id.Identity) bool) (
 	t.members.Delete(s)
 	tn.Journal.Delete(table.Memberships, s.Place)
 	t.byRoom[s.Place].Delete(s.Who)
-	if t.roomsOf[s.Who] = without(t.roomsOf[s.Who], s.Place); len(t.roomsOf[s.Who]) == 0 {
+	t.roomsOf[s.Who] = without(t.roomsOf[s.Who], s.Place)
+	if len(t.roomsOf[s.Who]) == 0 {
 		delete(t.roomsOf, s.Who)
 	}
 	t.operators[s.Place] = without(t.operators[s.Place], s.Who)

@@ -23,7 +23,8 @@ func (t *Turn) Begin(index id.Index, now id.Time, wall id.Wall) {
 	t.Index, t.Now, t.Wall = index, now, wall
 	t.Journal.Reset()
 	n := len(t.Events)
-	if t.Events = nil; n > 0 {
+	t.Events = nil
+	if n > 0 {
 		t.Events = make([]Event, 0, n)
 	}
 }

@@ -66,7 +66,8 @@ func (x *Coder) Flags(flags ...*bool) {
 			b |= 1 << i
 		}
 	}
-	if Byte(x, &b); !x.reading {
+	Byte(x, &b)
+	if !x.reading {
 		return
 	}
 	if b>>len(flags) != 0 {
@@ -130,7 +131,8 @@ func Added[T ~uint16 | ~uint32 | ~uint64](x *Coder, v *T) {
 	case !x.reading && *v == 0, x.reading && len(x.b) == 0:
 		return
 	}
-	if Uint(x, v); x.reading && *v == 0 {
+	Uint(x, v)
+	if x.reading && *v == 0 {
 		x.Fail(ErrCanonical)
 	}
 }
@@ -142,7 +144,8 @@ func AddedBoth[S ~string, N ~uint16 | ~uint32 | ~uint64](x *Coder, s *S, limit i
 		return
 	}
 	String(x, s, limit)
-	if Added(x, n); x.reading && *s == "" && *n == 0 {
+	Added(x, n)
+	if x.reading && *s == "" && *n == 0 {
 		x.Fail(ErrCanonical)
 	}
 }
@@ -215,7 +218,8 @@ func (x *Coder) Blob(limit int, body func()) {
 		}
 		rest, stream := x.b, x.stream
 		x.b, x.stream = inner, nil
-		if body(); (*Decoder)(x).Done() == nil {
+		body()
+		if (*Decoder)(x).Done() == nil {
 			x.b = rest
 		}
 		x.stream = stream

@@ -92,7 +92,8 @@ func (x *Coder) readSection(body func(*Coder)) {
 	held := min(int(size), len(x.b))
 	rest, left := x.b[held:], s.left-(int(size)-held)
 	x.b, s.left = x.b[:held], int(size)-held
-	if body(x); d.Done() == nil && s.left > 0 {
+	body(x)
+	if d.Done() == nil && s.left > 0 {
 		d.Fail(ErrShort) // the stream ended first
 	}
 	if x.err == nil {

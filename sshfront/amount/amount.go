@@ -88,7 +88,8 @@ func scaled(typed string, isNot *lang.Phrase, unit int64) (int64, error) {
 	if m[1] == "-" {
 		unit = -unit
 	}
-	switch n.Mul(n, big.NewRat(unit, 1)); {
+	n.Mul(n, big.NewRat(unit, 1))
+	switch {
 	case !n.IsInt() && m[3] == "":
 		return 0, wrong(typed, isNot)
 	case !n.IsInt():

@@ -35,7 +35,8 @@ func (f *NumberFlag) Set(typed string) error {
 	if hex, notHex := strconv.ParseInt(typed, 0, 64); err != nil && notHex == nil { // 0x10, as Go's flags have it
 		n, err = hex, nil
 	}
-	if *f = NumberFlag(n); int64(*f) != n {
+	*f = NumberFlag(n)
+	if int64(*f) != n {
 		return wrong(typed, lang.New("is too large"))
 	}
 	return err

@@ -135,7 +135,8 @@ func parse(line []byte) (in input) {
 			_, err = r.decode(offered[i], r.Commands[i].fields())
 		}
 	}
-	if in.err = err; !utf8.Valid(line) {
+	in.err = err
+	if !utf8.Valid(line) {
 		in.err = errors.New("The line is not UTF-8 text.")
 	}
 	return in
@@ -182,7 +183,8 @@ func (r *request) decode(object []byte, fields []field) (given []field, err erro
 		case values[i] != nil:
 			err = cmp.Or(err, fmt.Errorf("The field %s is given twice with different values.", fields[i].name))
 		default:
-			if values[i] = value; (!empty || fields[i].is != aTime) && json.Unmarshal(value, fields[i].into) != nil {
+			values[i] = value
+			if (!empty || fields[i].is != aTime) && json.Unmarshal(value, fields[i].into) != nil {
 				err = cmp.Or(err, fmt.Errorf("The field %s must be %s.", fields[i].name, fields[i].is))
 			} else if !empty { // some languages send all fields with each request
 				given = append(given, fields[i])
@@ -194,7 +196,8 @@ func (r *request) decode(object []byte, fields []field) (given []field, err erro
 
 // ignore records a field that has no effect, for the answer.
 func (r *request) ignore(name string) {
-	if name = fmt.Sprintf("%.40s", name); len(r.ignored) < maxIgnored && !slices.Contains(r.ignored, name) {
+	name = fmt.Sprintf("%.40s", name)
+	if len(r.ignored) < maxIgnored && !slices.Contains(r.ignored, name) {
 		r.ignored = append(r.ignored, name)
 	}
 }

@@ -48,7 +48,8 @@ func (d *describer) event(e *turn.Event) (event, bool) {
 		_, out.Bot = st.Bots().Get(r.Owner)
 		switch r.Event {
 		case record.Joined, record.Left:
-			if out.Online = chat.Connected(st, r.Owner); host.Announces(st, r.Room, r.Owner) {
+			out.Online = chat.Connected(st, r.Owner)
+			if host.Announces(st, r.Room, r.Owner) {
 				out.Rooms = []string{r.Room}
 			}
 		case record.Connected, record.Disconnected, record.Renamed:

@@ -78,7 +78,8 @@ func readBacklog(j *job, open func(host.Range) *host.Backlog, omit func(chat.Sai
 	} else if !b.Done() {
 		s.found.Next = record.ID(b.Reached()).String()
 	}
-	if all = slices.DeleteFunc(all, omit); r.Backward {
+	all = slices.DeleteFunc(all, omit)
+	if r.Backward {
 		slices.Reverse(all)
 	}
 	s.found.Messages = describe(j.user.Client(), all).messages(all)
@@ -102,7 +103,8 @@ func searchMessages(j *job) (s step, err error) {
 	client := j.user.Client()
 	q, err := search.Parse(j.Text, client.Now(), func(typed string) (string, error) {
 		in := job{host: j.host, user: j.user}
-		if in.Room = typed; strings.HasPrefix(typed, "@") {
+		in.Room = typed
+		if strings.HasPrefix(typed, "@") {
 			in.Room, in.To = "", typed
 		}
 		c, err := in.inReadable()

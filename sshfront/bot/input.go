@@ -49,7 +49,8 @@ func (d *decoded) Read(p []byte) (int, error) {
 		}
 		var n int
 		n, d.err = d.from.Read(d.piece)
-		if d.ready = d.decoder.Decode(d.piece[:n]); d.err != nil {
+		d.ready = d.decoder.Decode(d.piece[:n])
+		if d.err != nil {
 			d.ready = append(d.ready, d.decoder.End()...)
 		}
 	}
@@ -64,7 +65,8 @@ func (r reader) next() (in input, ok bool) {
 		if line := bytes.TrimFunc(r.lines.Bytes(), words.IsBlank); len(line) > 0 {
 			return parse(line), true
 		}
-		if blank += len(r.lines.Bytes()) + 1; blank >= maxLine {
+		blank += len(r.lines.Bytes()) + 1
+		if blank >= maxLine {
 			return input{blank: true}, true
 		}
 	}

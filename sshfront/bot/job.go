@@ -90,7 +90,8 @@ func (j *job) inPlace() (chat.Call, error) {
 		return c, bad("%s is you.", cmp.Or(c.With, c.Nick.Display))
 	}
 	j.place = room.Conversation(c.Who, other)
-	if c.Place = j.place; c.With == "" {
+	c.Place = j.place
+	if c.With == "" {
 		c.View(func(st *fsm.State) { c.With = chat.With(st, c.Place, c.Who) })
 	}
 	return c, nil
@@ -140,7 +141,8 @@ func (j *job) onUser() (c chat.Call, who id.Identity, err error) {
 	}
 	may := false
 	c.View(func(st *fsm.State) { may = chat.Inside(st, c.Place, c.Who) })
-	switch who = id.Identity(j.Owner); {
+	who = id.Identity(j.Owner)
+	switch {
 	case (j.Nick == "") == (who == ""):
 		return c, "", bad("One of the fields nick and owner is needed.")
 	case who != "" && !isOwner(who):

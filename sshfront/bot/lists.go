@@ -49,7 +49,8 @@ func placeOf(st *fsm.State, name string, who id.Identity, read *positions) (p pl
 			Room: &listed, Made: record.Time(r.Wall), TopicNick: r.Topic.Nick, TopicTime: record.Time(r.Topic.Wall),
 			Slow: r.Slow.Milliseconds(), Registered: st.Rooms().Registered(name),
 		}
-		if _, p.Invited = st.Rooms().Invitation(seat); !listed.Joined {
+		_, p.Invited = st.Rooms().Invitation(seat)
+		if !listed.Joined {
 			return p, true
 		}
 	} else {
@@ -93,7 +94,8 @@ func listPlaces(j *job, names []string, keep func(*fsm.State, string) bool) (s s
 			if p.Room != nil {
 				p.Connected = connected[name]
 			}
-			if p.Unread, p.Mentions, p.More = counts[name].Unread, counts[name].ForUser, counts[name].Cut; sees {
+			p.Unread, p.Mentions, p.More = counts[name].Unread, counts[name].ForUser, counts[name].Cut
+			if sees {
 				s.found.Places = append(s.found.Places, p)
 			}
 		}

@@ -44,8 +44,10 @@ func say(j *job) (step, error) {
 	} else if j.Room == "" && c.With == "" {
 		return step{}, refusal{errorOf(fsm.NoSuchName), "That user has no name now."}
 	}
-	if c.Target.Pick = id.Event(j.ReplyTo); j.Verbatim {
-		if c.View(func(st *fsm.State) { c.Form = fsm.Verbatim.At(st.Level()) }); c.Form != fsm.Verbatim {
+	c.Target.Pick = id.Event(j.ReplyTo)
+	if j.Verbatim {
+		c.View(func(st *fsm.State) { c.Form = fsm.Verbatim.At(st.Level()) })
+		if c.Form != fsm.Verbatim {
 			j.ignore("verbatim")
 		}
 	}

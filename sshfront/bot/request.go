@@ -53,7 +53,8 @@ func (b *link) advance(ctx context.Context, now time.Time) error {
 	case j.phase == syncing:
 		return nil
 	case j.phase == unpaid:
-		if b.next = b.user.Wait(j.cost(), now); !b.next.IsZero() {
+		b.next = b.user.Wait(j.cost(), now)
+		if !b.next.IsZero() {
 			return nil
 		}
 		j.phase = paid
@@ -74,7 +75,8 @@ func (b *link) advance(ctx context.Context, now time.Time) error {
 func (b *link) run(ctx context.Context, j *job) (err error) {
 	b.user.Yield() // a read may take long
 	var why refusal
-	switch j.step, err = kindOf(j.Do).run(j); {
+	j.step, err = kindOf(j.Do).run(j)
+	switch {
 	case errors.As(err, &why):
 		return b.refuse(why.err, why.text, 0)
 	case j.step.propose != nil:
@@ -124,7 +126,8 @@ func (b *link) answered(r result) error {
 		j.again, b.next = j.again || unsure, time.Now().Add(host.RetryPause)
 		return nil
 	case j.step.take != nil:
-		if b.user.NameAnswered(*j.step.take, a); a.Code != fsm.OK {
+		b.user.NameAnswered(*j.step.take, a)
+		if a.Code != fsm.OK {
 			return b.refuse(errorOf(a.Code), b.user.Texts().NameRefused(*j.step.take, a), 0)
 		}
 	case a.Code == fsm.OK && j.message != nil && j.message.lostTo(b.client.Past(), j.line, a.Event):

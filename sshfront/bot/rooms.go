@@ -48,7 +48,8 @@ func invite(j *job) (step, error) {
 
 // against is onUser for a measure against a user, which has a reason. out says that it removes the user.
 func against(j *job, out bool) (c chat.Call, who id.Identity, reason string, err error) {
-	switch c, who, err = j.onUser(); {
+	c, who, err = j.onUser()
+	switch {
 	case err != nil:
 	case who == c.Who:
 		err = bad("That is you.")

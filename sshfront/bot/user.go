@@ -20,7 +20,8 @@ const doCommand = "command"
 func changeName(j *job) (step, error) {
 	var n lease.Nick
 	var err error
-	if j.host.View(func(st *fsm.State) { n, err = chat.NameFor(st, j.user.Client().Identity(), j.Nick) }); err != nil {
+	j.host.View(func(st *fsm.State) { n, err = chat.NameFor(st, j.user.Client().Identity(), j.Nick) })
+	if err != nil {
 		return step{}, bad("%v", err)
 	}
 	if n.Display == j.user.Name().Display {
@@ -66,7 +67,8 @@ func slash(j *job) (step, error) {
 		return step{}, bad("The field text must be a slash command, such as /help.")
 	}
 	c.Now, c.Leader, c.Warned, c.Searched, c.Bookmark = j.user.Client().Now(), j.host.Health().Leader, m.warned, m.searched, m.bookmark
-	if c.Seen = j.memory.positions.of; m.hostKeys != nil {
+	c.Seen = j.memory.positions.of
+	if m.hostKeys != nil {
 		c.HostKeys = m.hostKeys()
 	}
 	out := line.Run(c)

@@ -131,7 +131,8 @@ func detectUTF16(p []byte) (order binary.ByteOrder) {
 		ascii, alphabetic := 0, 0
 		for i := 0; i+1 < len(p); i += 2 {
 			u := o.Uint16(p[i:])
-			if units = append(units, u); u < utf8.RuneSelf {
+			units = append(units, u)
+			if u < utf8.RuneSelf {
 				ascii++
 			}
 			if u < 0x2000 || u>>8 == 0x30 { // all alphabets, and kana

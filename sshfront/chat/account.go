@@ -105,7 +105,8 @@ func changeNick(c Call) Outcome {
 	}
 	var n lease.Nick
 	var err error
-	if c.View(func(st *fsm.State) { n, err = NameFor(st, c.Who, c.Args) }); err != nil {
+	c.View(func(st *fsm.State) { n, err = NameFor(st, c.Who, c.Args) })
+	if err != nil {
 		return refuse(WhyNot(c.Lang, err))
 	}
 	if n.Display == c.Nick.Display {

@@ -41,7 +41,8 @@ func edit(c Call) Outcome {
 		if !strings.Contains(m.Text, was) {
 			return c.refusef("Your message does not contain that: %s", shorten(m.Text))
 		}
-		if text = strings.Replace(m.Text, was, is, times); !strings.Contains(text, "\n") { // code keeps its indent
+		text = strings.Replace(m.Text, was, is, times)
+		if !strings.Contains(text, "\n") { // code keeps its indent
 			text = strings.TrimSpace(text)
 		}
 		if strings.TrimSpace(text) == "" {
@@ -95,7 +96,8 @@ func deleteMessage(c Call) Outcome {
 	why := ""
 	switch {
 	case c.Args == "" && c.Target.Picked():
-		if m, why = picked(c); why == "" && m.From != c.Who {
+		m, why = picked(c)
+		if why == "" && m.From != c.Who {
 			why = notOperator(c)
 		}
 	case len(args) == 0:
@@ -193,7 +195,8 @@ func deleteHit(c Call, n int) Outcome {
 // Delete deletes a message of any age. The state machine decides whether the user may.
 func Delete(c Call, m Said) (out Outcome) {
 	c.View(func(st *fsm.State) {
-		if out.Propose = (fsm.Amend{Place: m.Place, Of: m.ID}).By; st.HasArchive() {
+		out.Propose = (fsm.Amend{Place: m.Place, Of: m.ID}).By
+		if st.HasArchive() {
 			out.Propose = fsm.DeleteMessage{Place: m.Place, Of: m.ID, Wall: m.Wall, From: m.From, Nick: m.Nick, To: m.To, ToNick: m.ToNick}.By
 		}
 	})

@@ -60,7 +60,8 @@ func isAway(c Call, who id.Identity) (a absence, is bool) {
 
 // absenceFor is absenceOf without a reason that the user of c is not shown.
 func absenceFor(c Call, st *fsm.State, who id.Identity) (a absence, is bool) {
-	if a, is = absenceOf(st, who); st.Hushed(c.Place, who, c.Who) {
+	a, is = absenceOf(st, who)
+	if st.Hushed(c.Place, who, c.Who) {
 		a.Text = ""
 	}
 	return a, is

@@ -177,7 +177,8 @@ func Inside(st *fsm.State, room string, who id.Identity) bool {
 // user may not list them.
 func Bans(c Call) (all []ban.Ban, now id.Time, allowed bool) {
 	c.View(func(st *fsm.State) {
-		if allowed = Inside(st, c.Place, c.Who); allowed {
+		allowed = Inside(st, c.Place, c.Who)
+		if allowed {
 			all, now = slices.Concat(bansOfRoom(st, c.Place), mutedEverywhere(st, c.Place)), st.Time()
 		}
 	})
@@ -258,7 +259,8 @@ func parseSentence(c Call, who user, args string) (d id.Duration, reason, why st
 	if why != "" {
 		return 0, "", why
 	}
-	if reason, why = parseReason(c, rest); why != "" {
+	reason, why = parseReason(c, rest)
+	if why != "" {
 		return 0, "", why
 	}
 	if named := amount.Mention(reason); long == 0 && named != "" {

@@ -367,7 +367,8 @@ func (l Line) Run(c Call) Outcome {
 // setArgs sets Args and words, or says why the command cannot take the arguments.
 func (c *Call) setArgs(args string) (why string) {
 	cmd := c.command
-	if why = pointToNotify(*c, args); why != "" {
+	why = pointToNotify(*c, args)
+	if why != "" {
 		return why
 	}
 	if word, rest := cutWord(args); cmd.OfRoom && strings.HasPrefix(word, "#") {
@@ -380,7 +381,8 @@ func (c *Call) setArgs(args string) (why string) {
 		}
 		args = rest
 	}
-	if c.Args = args; cmd.FreeText {
+	c.Args = args
+	if cmd.FreeText {
 		return ""
 	}
 	c.words = allWords(args)

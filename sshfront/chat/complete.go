@@ -200,11 +200,13 @@ func (s *nickSearch) addMembers(place string) {
 	var members []id.Identity
 	large := false
 	s.call.View(func(st *fsm.State) {
-		if large = st.Rooms().Size(place) > s.budget; !large {
+		large = st.Rooms().Size(place) > s.budget
+		if !large {
 			members = st.Rooms().Crowd(place)
 		}
 	})
-	if s.budget -= len(members); large {
+	s.budget -= len(members)
+	if large {
 		s.addConnected(place)
 		return
 	}

@@ -50,7 +50,8 @@ func hereNote(c Call, word, text string) (note string) {
 	var may fsm.Answer
 	heard := true
 	c.View(func(st *fsm.State) {
-		if may = st.MayAlert(c.Place, c.Who); m.Here && st.Rooms().Size(c.Place) <= maxAsked {
+		may = st.MayAlert(c.Place, c.Who)
+		if m.Here && st.Rooms().Size(c.Place) <= maxAsked {
 			heard = slices.ContainsFunc(st.Rooms().Crowd(c.Place), func(who id.Identity) bool { return who != c.Who && st.ConnectedSince(who, m.ID) })
 		}
 	})

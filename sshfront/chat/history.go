@@ -104,7 +104,8 @@ func historyArgs(c Call) (b Bookmark, refusal string, ok bool) {
 			return b, c.Lang.Text("Your last /history has no more pages."), false
 		}
 		n := b.n
-		if b = *was; n > 0 {
+		b = *was
+		if n > 0 {
 			b.n = n
 		}
 	}

@@ -34,7 +34,8 @@ func key(c Call) Outcome {
 
 // wrongKeyArgs says what is wrong with the arguments of /key.
 func wrongKeyArgs(c Call, word, args string) string {
-	switch word = strings.ToLower(word); word {
+	word = strings.ToLower(word)
+	switch word {
 	case "add", "list":
 		return c.Lang.Text("/key %s takes no arguments.", word)
 	case "remove":

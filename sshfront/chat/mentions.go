@@ -121,7 +121,8 @@ func findMentions(c Call, b Bookmark) (found mentions) {
 	for i := 0; continues && i < len(places); i++ {
 		p := &places[i]
 		n, _ := slices.BinarySearchFunc(p.Messages, before, func(m history.Message, at id.Event) int { return m.ID.Compare(at) })
-		if p.Messages = p.Messages[:n]; p.Rest.After(before) {
+		p.Messages = p.Messages[:n]
+		if p.Rest.After(before) {
 			p.Rest = before
 		}
 	}
@@ -150,7 +151,8 @@ func findMentions(c Call, b Bookmark) (found mentions) {
 func newest(list []Said) []Said {
 	bytes := 0
 	for i := len(list) - 1; i >= 0; i-- {
-		if bytes += len(list[i].Text); bytes > historyBytes || len(list)-i > maxHistory {
+		bytes += len(list[i].Text)
+		if bytes > historyBytes || len(list)-i > maxHistory {
 			return list[i+1:]
 		}
 	}

@@ -288,7 +288,8 @@ func conversation(c Call, typed string) (place, with, why string) {
 func backToRoom(c Call) Outcome {
 	to, in := c.Room, false
 	c.View(func(st *fsm.State) {
-		if in = st.Rooms().In(to, c.Who); !in {
+		in = st.Rooms().In(to, c.Who)
+		if !in {
 			to = nextRoom(st.Rooms().Of(c.Who))
 			in = st.Rooms().In(to, c.Who)
 		}
@@ -308,7 +309,8 @@ func Alone(c Call) string {
 	var connected bool
 	var gone *lang.Phrase
 	c.View(func(st *fsm.State) {
-		if connected = Connected(st, who); len(st.Lease().Owned(who)) == 0 {
+		connected = Connected(st, who)
+		if len(st.Lease().Owned(who)) == 0 {
 			gone = userGone(c, st, user{who, c.With})
 		}
 	})

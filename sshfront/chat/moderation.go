@@ -255,7 +255,8 @@ func withLastNames(c Call, all []id.Identity, match func(last string) bool) (fou
 // It is empty if there are none, or if the owner of the name is a member.
 func formerNote(c Call, who user) string {
 	in := false
-	if c.View(func(st *fsm.State) { in = st.Rooms().In(c.Place, who.id) }); in {
+	c.View(func(st *fsm.State) { in = st.Rooms().In(c.Place, who.id) })
+	if in {
 		return ""
 	}
 	had := formerMembers(c, who.name, who.id)

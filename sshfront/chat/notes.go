@@ -46,17 +46,20 @@ func mentionNotes(c Call, m, before history.Message) string {
 	for _, r := range readersOf(c, m) {
 		same := func(u user) bool { return u.id == r.id || u.name == r.name }
 		meant := func(m *history.Message) bool { return m.Answers == r.id || search.In(m.Text, m.Verbatim, present) }
-		if search.Name = r.name; r.id == c.Who || slices.ContainsFunc(noted, same) || !meant(&m) || meant(&before) {
+		search.Name = r.name
+		if r.id == c.Who || slices.ContainsFunc(noted, same) || !meant(&m) || meant(&before) {
 			continue
 		}
 		note, said := "", []history.Message(nil)
-		if c.View(func(st *fsm.State) { note, said = missing(c, st, c.Place, r) }); note == "" {
+		c.View(func(st *fsm.State) { note, said = missing(c, st, c.Place, r) })
+		if note == "" {
 			continue
 		}
 		if !repeats(c, said, m.ID, meant) {
 			notes = append(notes, note)
 		}
-		if noted = append(noted, r.user); len(noted) == maxNoted {
+		noted = append(noted, r.user)
+		if len(noted) == maxNoted {
 			break
 		}
 	}
@@ -117,7 +120,8 @@ func readersOf(c Call, m history.Message) (all []reader) {
 func addressedNames(text string) (all []lease.Nick) {
 	tried := 0
 	try := func(word string) {
-		if tried++; tried > maxAddressed {
+		tried++
+		if tried > maxAddressed {
 			return
 		}
 		if n, err := nick.Parse(word); err == nil {
@@ -136,7 +140,8 @@ func addressedNames(text string) (all []lease.Nick) {
 			if i > 0 && (!inName || r >= utf8.RuneSelf || last >= utf8.RuneSelf) { // some scripts have no blanks
 				try(rest[:i])
 			}
-			if last = r; !inName && !strings.ContainsRune("-_.", r) {
+			last = r
+			if !inName && !strings.ContainsRune("-_.", r) {
 				break
 			}
 		}
@@ -198,7 +203,8 @@ func partnerNote(c Call, to lease.Status) string {
 	note, said := "", []history.Message(nil)
 	place := room.Conversation(c.Who, to.Owner)
 	c.View(func(st *fsm.State) {
-		if note, said = missing(c, st, place, reader{user{to.Owner, to.Display}, true}); !Connected(st, to.Owner) {
+		note, said = missing(c, st, place, reader{user{to.Owner, to.Display}, true})
+		if !Connected(st, to.Owner) {
 			note = c.Lang.Text("%s is not connected and will see this at the next login.", to.Display)
 		}
 	})

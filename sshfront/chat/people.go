@@ -113,7 +113,8 @@ func names(c Call) Outcome {
 func ConnectedTo(c Call, place string) (all []online.Name) {
 	large := false
 	c.View(func(st *fsm.State) {
-		if large = st.Rooms().Size(place) > membersPerLock; !large {
+		large = st.Rooms().Size(place) > membersPerLock
+		if !large {
 			all = heldNames(st, place)
 		}
 	})

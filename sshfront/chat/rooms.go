@@ -604,7 +604,8 @@ func invite(c Call) Outcome {
 func invitee(c Call, typed string) (who id.Identity, display, why string) {
 	if n, err := typedName(typed); err == nil {
 		owned := false
-		if c.View(func(st *fsm.State) { _, owned = ownerOf(st, n) }); !owned {
+		c.View(func(st *fsm.State) { _, owned = ownerOf(st, n) })
+		if !owned {
 			return "", "", unreachable(c, n)
 		}
 	}

@@ -48,7 +48,8 @@ func ownPlace(c Call, typed string) (string, error) {
 		return "", err
 	}
 	in := false
-	if c.View(func(st *fsm.State) { in = st.Rooms().In(name, c.Who) }); !in {
+	c.View(func(st *fsm.State) { in = st.Rooms().In(name, c.Who) })
+	if !in {
 		return "", lang.New("You are not in %s. /rooms lists the rooms.", name)
 	}
 	return name, nil
@@ -81,7 +82,8 @@ func queriesOf(c Call, r *search.Recall) (all []search.Query, err error) {
 func runSearch(c Call) Outcome {
 	r := &search.Recall{Typed: c.Args, Place: c.Place, At: id.Wall(c.Now.UnixMicro())}
 	if c.Args == "" {
-		if r = c.Searched; r == nil {
+		r = c.Searched
+		if r == nil {
 			return usage(c)
 		} else if r.Next == (id.Event{}) {
 			return refuse(c.Lang.Text("Your last search has no more pages.") + "\n" + explain(c, c.command))

@@ -85,7 +85,8 @@ func choices(d profile.Definition) []string {
 
 // parseValue returns the value to propose, or says what is wrong with it.
 func parseValue(c Call, d profile.Definition, typed string) (value, why string) {
-	if typed = OneLine(typed); len(choices(d)) > 0 || d.Token { // it is no free text
+	typed = OneLine(typed)
+	if len(choices(d)) > 0 || d.Token { // it is no free text
 		typed = strings.Join(allWords(typed), " ")
 	}
 	if typed == defaultValue {

@@ -45,7 +45,8 @@ func nthLast(c Call, n int, match func(history.Message) bool, fewer func(found i
 		switch late := fixed && m.ID.After(shown) && (m.From != c.Who || m.ID.After(c.Sent)); {
 		case late || !match(m):
 		case !m.Deleted():
-			if found++; found == n {
+			found++
+			if found == n {
 				return m, ""
 			}
 		case fixed && c.Deleted.After(shown): // the user may have meant this one
@@ -59,7 +60,8 @@ func nthLast(c Call, n int, match func(history.Message) bool, fewer func(found i
 // picked message, or else the last one.
 func ownMessage(c Call, n int) (m history.Message, why string) {
 	if n == 0 && c.Target.Picked() {
-		if m, why = picked(c); why == "" && m.From != c.Who {
+		m, why = picked(c)
+		if why == "" && m.From != c.Who {
 			why = c.Lang.Text("That message is by %s. You can change only your own.", m.Nick)
 		}
 		return m, why

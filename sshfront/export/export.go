@@ -129,7 +129,8 @@ func (x Export) write(ctx context.Context, head any, q archival.Query, line func
 			return done, err
 		}
 		var p archival.Page
-		if err = archival.ErrNone; from != nil {
+		err = archival.ErrNone
+		if from != nil {
 			p, err = from.Select(ctx, q)
 		}
 		if first && errors.Is(err, archival.ErrNone) {
@@ -146,7 +147,8 @@ func (x Export) write(ctx context.Context, head any, q archival.Query, line func
 		if err != nil {
 			return done, err
 		}
-		if done.Messages += len(p.Rows); p.Next == (id.Event{}) {
+		done.Messages += len(p.Rows)
+		if p.Next == (id.Event{}) {
 			return done, nil
 		}
 		q = q.Continued(p)
@@ -178,7 +180,8 @@ func inState(view func(func(*fsm.State)), q archival.Query) *kept {
 	k, row := &kept{view: view}, new(archival.Row)
 	for _, l := range logs {
 		for _, m := range l.Messages {
-			if row.Place, row.Message = l.Place, m; q.Selects(row) {
+			row.Place, row.Message = l.Place, m
+			if q.Selects(row) {
 				k.rest = append(k.rest, position{l.Place, m.ID})
 			}
 		}

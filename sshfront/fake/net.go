@@ -105,7 +105,8 @@ func (c *Conn) Read(p []byte) (int, error) {
 // Write implements net.Conn.
 func (c *Conn) Write(p []byte) (n int, err error) {
 	c.out.change(func() {
-		if err = net.ErrClosed; !c.out.ended {
+		err = net.ErrClosed
+		if !c.out.ended {
 			n, err = c.out.data.Write(p)
 		}
 	})
@@ -138,7 +139,8 @@ func (c *Conn) SetReadDeadline(t time.Time) error {
 		if s.timer != nil {
 			s.timer.Stop()
 		}
-		if s.deadline = t; !t.IsZero() {
+		s.deadline = t
+		if !t.IsZero() {
 			s.timer = time.AfterFunc(time.Until(t), func() { s.change(func() {}) })
 		}
 	})

@@ -145,7 +145,8 @@ func (a *admission) admit(l Limits, from Source, c *Connection, now time.Time) (
 	c.from, c.progress, c.unauthenticated = at, now, true
 	at.unauthenticated = append(at.unauthenticated, c)
 	at.open++
-	if a.open++; c.nameless {
+	a.open++
+	if c.nameless {
 		a.nameless++
 	}
 	a.unauthenticated++
@@ -232,7 +233,8 @@ func (a *admission) enqueue(c *Connection, now time.Time) {
 	if c.gone || !c.unauthenticated {
 		return
 	}
-	if c.queued = now; c.turns >= exchangeTurn && c.turns < handshakeTurns {
+	c.queued = now
+	if c.turns >= exchangeTurn && c.turns < handshakeTurns {
 		a.begun = append(a.begun, c)
 		return
 	}
@@ -305,13 +307,15 @@ func (a *admission) authenticated(c *Connection) {
 	}
 	a.begun = without(a.begun)
 	if waited := len(at.queue) > 0; waited {
-		if at.queue = without(at.queue); len(at.queue) == 0 {
+		at.queue = without(at.queue)
+		if len(at.queue) == 0 {
 			a.waiting = slices.DeleteFunc(a.waiting, func(other *address) bool { return other == at })
 		}
 	}
 	c.unauthenticated = false
 	a.unauthenticated--
-	if at.unauthenticated = without(at.unauthenticated); len(at.unauthenticated) == 0 {
+	at.unauthenticated = without(at.unauthenticated)
+	if len(at.unauthenticated) == 0 {
 		a.crowded = slices.DeleteFunc(a.crowded, func(other *address) bool { return other == at })
 	}
 }
@@ -327,10 +331,12 @@ func (a *admission) leave(c *Connection) {
 	}
 	a.authenticated(c)
 	c.gone = true
-	if a.open--; c.nameless {
+	a.open--
+	if c.nameless {
 		a.nameless--
 	}
-	if c.from.open--; c.from.open == 0 {
+	c.from.open--
+	if c.from.open == 0 {
 		delete(a.addresses, c.from.source)
 	}
 }

@@ -189,7 +189,8 @@ func (o *opening) take(b []byte) {
 			}
 			o.line = o.line[:0]
 		case 1:
-			if o.header = append(o.header, c); len(o.header) == 4 {
+			o.header = append(o.header, c)
+			if len(o.header) == 4 {
 				o.stage, o.left = 2, int(min(binary.BigEndian.Uint32(o.header), LongestOpening))
 			}
 		default:

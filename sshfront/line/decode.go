@@ -117,7 +117,8 @@ func (e *Editor) step(b byte, emit func(Action)) {
 	case str:
 		e.stepString(b, emit)
 	case strEsc:
-		switch e.dec.state = ground; b {
+		e.dec.state = ground
+		switch b {
 		case '\\': // ESC \ ends the string, and so do Enter and another sequence
 			e.stringDone(e.dec.n, emit)
 		case '\r':
@@ -201,7 +202,8 @@ func (e *Editor) pasted(b byte, emit func(Action)) {
 
 func (e *Editor) stepEsc(b byte, emit func(Action)) {
 	d := &e.dec
-	if d.n = 0; b == 0 && d.paste { // moniker chat has marked a pause within the sequence that ends the paste
+	d.n = 0
+	if b == 0 && d.paste { // moniker chat has marked a pause within the sequence that ends the paste
 		return
 	}
 	switch b {
@@ -214,7 +216,8 @@ func (e *Editor) stepEsc(b byte, emit func(Action)) {
 	case esc:
 		d.twice = true
 	case '(', ')', '$':
-		switch d.state = ground; {
+		d.state = ground
+		switch {
 		case !e.plain && !d.paste:
 			e.escape(emit)
 			e.stepGround(b, emit)
@@ -231,7 +234,8 @@ func (e *Editor) stepEsc(b byte, emit func(Action)) {
 			e.control('\n', emit) // Alt-Enter begins a new row in the draft
 		}
 	default:
-		switch d.state = ground; {
+		d.state = ground
+		switch {
 		case b == 0 && !e.plain: // moniker chat marks the pause after Esc in this way
 			e.escape(emit)
 		case d.paste, altKey(b) == keyNone && (e.plain || control(b)):
@@ -256,7 +260,8 @@ func (e *Editor) stepCSI(b byte, emit func(Action)) {
 		if d.n < len(d.param) {
 			d.param[d.n] = b
 		}
-		if d.n++; d.n > maxSequence {
+		d.n++
+		if d.n > maxSequence {
 			d.state = ground
 		}
 	case b == '[' && d.n == 0:
@@ -299,7 +304,8 @@ func (e *Editor) stepSS3(b byte, emit func(Action)) {
 		e.stepGround(b, emit)
 	case b < 0x40:
 		d.param[0] = b
-		if d.n++; d.n > maxSequence {
+		d.n++
+		if d.n > maxSequence {
 			d.state = ground
 		}
 	default:

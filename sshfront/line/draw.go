@@ -151,7 +151,8 @@ func (e *Editor) draw(dst []byte) []byte {
 	above := l.latest + l.pending + l.status
 	row := above + l.row - l.top
 	p := pen{width: s.width, wide: s.wide, inline: s.inline, stop: above + l.draftRows, rowEnds: s.cursor.rowEnds[:0]}
-	if p.unbroken = row - 1; s.probe.known() {
+	p.unbroken = row - 1
+	if s.probe.known() {
 		p.unbroken = -1
 	}
 	if s.probe.cuts {
@@ -189,7 +190,8 @@ func (e *Editor) draw(dst []byte) []byte {
 	if s.probe.cuts {
 		dst = append(dst, wrapOn...)
 	}
-	if s.cursor.rowEnds = p.rowEnds[:row]; p.unbroken >= 0 {
+	s.cursor.rowEnds = p.rowEnds[:row]
+	if p.unbroken >= 0 {
 		s.cursor.rowEnds, s.cursor.joined = p.rowEnds[:row-1], s.width
 	}
 	s.drawn, s.probe.resized = true, false

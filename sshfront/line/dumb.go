@@ -47,7 +47,8 @@ func (e *Editor) appendEcho(dst, above []byte) []byte {
 	}
 	e.echo()
 	dst = append(dst, t.out...)
-	if t.out = t.out[:0]; cap(t.out) > maxSpare {
+	t.out = t.out[:0]
+	if cap(t.out) > maxSpare {
 		t.out = nil
 	}
 	return dst

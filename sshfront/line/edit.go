@@ -114,7 +114,8 @@ func (e *Editor) moveTo(i int) {
 func (e *Editor) next(i int) int {
 	for at := e.sync(i); at < len(e.draft); {
 		n, _ := cluster(e.draft, at, false)
-		if at += n; at > i {
+		at += n
+		if at > i {
 			return at
 		}
 	}

@@ -57,7 +57,8 @@ func (p *pen) write(dst, text []byte, from int) []byte {
 			dst = p.next(dst)
 		}
 		p.col += w
-		if dst = appendShown(dst, text[i:i+n]); p.endsRow(text[i]) {
+		dst = appendShown(dst, text[i:i+n])
+		if p.endsRow(text[i]) {
 			if p.row+1 >= p.stop {
 				return dst
 			}
@@ -156,7 +157,8 @@ func (e *Editor) findTop(l *layout) {
 	l.promptFrom, l.draftFrom = len(e.screen.prompt), len(e.draft)
 	for i := 0; i < len(e.screen.prompt); {
 		n, w := cluster(e.screen.prompt, i, e.screen.wide)
-		if p.advance(w); p.row >= l.top {
+		p.advance(w)
+		if p.row >= l.top {
 			l.promptFrom, l.draftFrom = i, 0
 			return
 		}
@@ -164,7 +166,8 @@ func (e *Editor) findTop(l *layout) {
 	}
 	for i := 0; i < len(e.draft); {
 		n, w := cluster(e.draft, i, e.screen.wide)
-		if p.advance(w); p.row >= l.top {
+		p.advance(w)
+		if p.row >= l.top {
 			l.draftFrom = i
 			return
 		}

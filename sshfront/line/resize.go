@@ -138,7 +138,8 @@ func (t *resizeProbe) question(dst []byte) []byte {
 // question.
 func (s *screen) onPosition(col int) {
 	t := &s.probe
-	if t.awaited--; t.awaited%2 == 1 {
+	t.awaited--
+	if t.awaited%2 == 1 {
 		t.firstColumn = col
 		return
 	}

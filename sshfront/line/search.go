@@ -146,7 +146,8 @@ func (e *Editor) nextMatch(dir int) {
 func (e *Editor) showMatch(back int) {
 	line := ""
 	e.history.saved = e.search.draft
-	if e.history.back = back; back > 0 {
+	e.history.back = back
+	if back > 0 {
 		line = e.history.lines[len(e.history.lines)-back]
 	}
 	e.replaceDraft(line)

@@ -22,10 +22,12 @@ func emojize(s string) string {
 		end := i + n + 2
 		if e, ok := lookupEmoji(s[i:end]); ok && (i == from || s[i-1] != ':' && !isWordOrPathByte(s[i-1])) && (end == len(s) || !isWordOrPathByte(s[end])) {
 			out = append(append(out, s[from:i]...), e...)
-			if from = end; from == len(s) {
+			from = end
+			if from == len(s) {
 				break
 			}
-			if i = strings.IndexByte(s[from:], ':'); i >= 0 {
+			i = strings.IndexByte(s[from:], ':')
+			if i >= 0 {
 				i += from
 			}
 			continue

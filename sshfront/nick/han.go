@@ -67,7 +67,8 @@ func Variants(n Name) iter.Seq[Name] {
 		for i, skeleton := range slices.Compact(slices.Clone(n.Skeletons[:])) {
 			for _, s := range spellings(skeleton)[1:] {
 				other := n
-				if other.Skeletons[i] = s; !yield(other) {
+				other.Skeletons[i] = s
+				if !yield(other) {
 					return
 				}
 			}

@@ -139,8 +139,11 @@ func checkLetters(s string) (letters int, before rune, err error) {
 		if !mark {
 			letters++
 			marks, before = 0, r
-		} else if marks++; marks > maxMarks {
-			return 0, 0, errNotAllowed(r)
+		} else {
+			marks++
+			if marks > maxMarks {
+				return 0, 0, errNotAllowed(r)
+			}
 		}
 	}
 	return letters, before, nil

@@ -49,7 +49,8 @@ func (d *Decoder) End() []byte { return d.decode(d.charset.End(), true) }
 func (d *Decoder) decode(text []byte, last bool) []byte {
 	if !d.decided {
 		hasLF := bytes.IndexByte(text[:min(len(text), maxUndecided-len(d.undecided))], '\n') >= 0
-		if d.undecided = append(d.undecided, text...); !hasLF && !last && len(d.undecided) < maxUndecided {
+		d.undecided = append(d.undecided, text...)
+		if !hasLF && !last && len(d.undecided) < maxUndecided {
 			return nil
 		}
 		isBar := len(d.undecided) >= maxUndecided && beginsWithCR(d.undecided)

@@ -64,7 +64,8 @@ func (t *terminal) write(text []byte, last bool) []byte {
 		t.step(r)
 		text = text[size:]
 	}
-	if t.partial = append([]byte(nil), text...); last {
+	t.partial = append([]byte(nil), text...)
+	if last {
 		t.flush()
 	}
 	out := t.out
@@ -87,13 +88,15 @@ func (t *terminal) step(r rune) {
 	case was == ground || was == command || !sign && !final:
 		t.print(r)
 	case was == csi && r < '@':
-		if t.state = csi; r >= '0' && r <= '9' {
+		t.state = csi
+		if r >= '0' && r <= '9' {
 			t.number = min(10*t.number+int(r-'0'), maxLine)
 		}
 	case was == csi:
 		t.control(r)
 	case sign:
-		if t.state = intermediate; was == escape && r == '$' { // ISO 2022 switches to two bytes a character
+		t.state = intermediate
+		if was == escape && r == '$' { // ISO 2022 switches to two bytes a character
 			t.put(badByte)
 		}
 	case was == escape && r == '[':
@@ -157,7 +160,8 @@ func (t *terminal) cut(n int) { t.line, t.cursor, t.joined = t.line[:n], n, nil 
 // moveTo moves the cursor. A gap after the end of the line becomes one blank, so that a short
 // sequence cannot make much text.
 func (t *terminal) moveTo(column int) {
-	if t.cursor = min(max(column, 0), len(t.line)); column > len(t.line) {
+	t.cursor = min(max(column, 0), len(t.line))
+	if column > len(t.line) {
 		t.put(' ')
 	}
 }
@@ -169,7 +173,8 @@ func (t *terminal) put(r rune) {
 		t.cut(0)
 	}
 	if t.cursor == 0 && len(t.line) > 0 {
-		if t.redraws++; t.redraws == 1 && strings.ContainsRune(" \t:,;", r) && t.line[0] != r {
+		t.redraws++
+		if t.redraws == 1 && strings.ContainsRune(" \t:,;", r) && t.line[0] != r {
 			t.joined = slices.Clone(t.line)
 		} else {
 			t.joined = nil
@@ -185,7 +190,8 @@ func (t *terminal) put(r rune) {
 	} else {
 		t.line = append(t.line, r)
 	}
-	if t.cursor++; t.cursor == maxLine {
+	t.cursor++
+	if t.cursor == maxLine {
 		t.redrawn = false
 		t.flush()
 	}

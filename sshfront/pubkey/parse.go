@@ -129,7 +129,8 @@ func next(lines []string) (keys []Key, used int, err *Error) {
 	if len(words) == 0 || words[0][0] == '#' {
 		return nil, 1, nil
 	}
-	if keys = prints(words); keys != nil {
+	keys = prints(words)
+	if keys != nil {
 		return keys, 1, nil
 	}
 	var k Key

@@ -104,7 +104,8 @@ func OfMessage(place string, m history.Message) Event {
 		Event: Message, ID: ID(m.ID), Time: Time(m.Wall), Nick: m.Nick, Owner: m.From, To: m.ToNick, ToOwner: m.To,
 		Text: m.Text, Emote: m.Emote, Here: m.Here, Edited: m.Edited && !m.Deleted(), Deleted: m.Deleted(),
 	}
-	if e.in(place); !m.Deleted() {
+	e.in(place)
+	if !m.Deleted() {
 		e.ReplyTo, e.ReplyToOwner = ID(m.ReplyTo), m.Answers
 	}
 	for _, r := range m.Reactions {

@@ -22,7 +22,8 @@ func lastBreak(s string, n int) int {
 	last := from
 	for at, state, segment := from, -1, ""; at < n; {
 		segment, _, _, state = uniseg.FirstLineSegmentInString(s[at:], state)
-		if at += len(segment); at <= n && mayBreak(s, at) {
+		at += len(segment)
+		if at <= n && mayBreak(s, at) {
 			last = at
 		}
 	}
@@ -43,7 +44,8 @@ func firstBreak(s string) int {
 	at := 0
 	for state, segment := -1, ""; at < len(s); {
 		segment, _, _, state = uniseg.FirstLineSegmentInString(s[at:], state)
-		if at += len(segment); mayBreak(s, at) {
+		at += len(segment)
+		if mayBreak(s, at) {
 			break
 		}
 	}

@@ -70,7 +70,8 @@ func (s *MentionSearch) each(name, text string, verbatim bool, present func(stri
 		return s.lookups <= maxLookups && present(name)
 	}
 	var code, links, addresses []markup.Span
-	if s.examined += len(text); !s.spent() {
+	s.examined += len(text)
+	if !s.spent() {
 		links, addresses = addressSpans(text, known)
 		if !verbatim {
 			code = markup.CodeSpans(text)
@@ -279,7 +280,8 @@ func (o occurrence) inLongerName(known func(string) bool) bool {
 			break
 		}
 		left = o.before[len(o.before)-len(left)-size:]
-		if lefts = append(lefts, left); known(left + o.name) {
+		lefts = append(lefts, left)
+		if known(left + o.name) {
 			return true
 		}
 	}

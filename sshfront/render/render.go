@@ -152,7 +152,8 @@ func (st Style) markupLines(text string, named bool) ([]markup.Line, bool) {
 	var lines []markup.Line
 	switch {
 	case st.Width > 0 && st.Reader != nil && markup.May(text, mode):
-		if lines = st.Reader.Lines(text, mode); !loud {
+		lines = st.Reader.Lines(text, mode)
+		if !loud {
 			return lines, true
 		}
 	case !loud:
@@ -256,7 +257,8 @@ func ExpandTabs(text string) string {
 	var out []byte
 	for {
 		field, rest, more := strings.Cut(text, "\t")
-		if out, text = append(out, field...), rest; !more {
+		out, text = append(out, field...), rest
+		if !more {
 			return string(out)
 		}
 		cells := displaywidth.String(field[strings.LastIndexByte(field, '\n')+1:])

@@ -129,7 +129,8 @@ func wordEnd(s string, from int) int {
 		if n < 0 {
 			return len(s)
 		}
-		if i += n; !unitFollows(s[from:i], s[i+1:]) {
+		i += n
+		if !unitFollows(s[from:i], s[i+1:]) {
 			return i
 		}
 		i++
@@ -172,7 +173,8 @@ func (w *wrapper) word(gap, from, to, left int) {
 			w.col += from - gap + cells
 			return
 		}
-		if n = lastBreak(w.src[from:to], n); n > 0 {
+		n = lastBreak(w.src[from:to], n)
+		if n > 0 {
 			w.add(gap, from+n)
 			w.nextRow(left)
 		} else {

@@ -420,7 +420,8 @@ func (c *client) tick() {
 		return
 	}
 	if !l.asked {
-		if l.rested++; l.rested < askEvery && len(c.typed) == 0 {
+		l.rested++
+		if l.rested < askEvery && len(c.typed) == 0 {
 			return
 		}
 		l.asked, l.silent, l.rested = true, 0, 0
@@ -431,7 +432,8 @@ func (c *client) tick() {
 		})
 		return
 	}
-	if l.silent++; l.silent == c.patience {
+	l.silent++
+	if l.silent == c.patience {
 		c.patience = min(2*c.patience, 8*patience) // the way may be slow, and not the node dead
 		l.conn.Close()
 	}

@@ -239,7 +239,8 @@ func notOfNetwork(err error) error {
 func reasons(l lang.Lang, err error) string {
 	var all []string
 	for line := range strings.Lines(l.Text("%v", err)) {
-		if line = strings.TrimSpace(line); !slices.Contains(all, line) {
+		line = strings.TrimSpace(line)
+		if !slices.Contains(all, line) {
 			all = append(all, line)
 		}
 	}

@@ -196,7 +196,8 @@ func (b *base) call() chat.Call {
 	c := b.timeline.Call()
 	c.Leader, c.Trouble = b.host.Health().Leader, b.trouble()
 	c.NextUnread, c.Drafts, c.Round, c.Warned = b.timeline.NextUnread, b.draftTitles, b.round, b.doomed
-	if c.Sent = b.pick.sent; b.hostKeys != nil {
+	c.Sent = b.pick.sent
+	if b.hostKeys != nil {
 		c.HostKeys = b.hostKeys()
 	}
 	return c

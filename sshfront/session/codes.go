@@ -78,7 +78,8 @@ func (c codes) use(line chat.Line, code keycode.Code) {
 }
 
 func (c codes) answered(a fsm.Answer, err error) {
-	switch c.requestDone(); {
+	c.requestDone()
+	switch {
 	case err != nil:
 		c.notDone(c.screen.Text("the code"), err)
 		c.askAgain()

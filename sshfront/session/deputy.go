@@ -32,7 +32,8 @@ func (d *deputy) write(typing bool) bool {
 	if !d.out.Claim() {
 		return true
 	}
-	if d.vacant.Store(true); d.inbox.news.Load() != 0 {
+	d.vacant.Store(true)
+	if d.inbox.news.Load() != 0 {
 		d.call()
 	}
 	d.out.Run()

@@ -44,7 +44,8 @@ func (d *drafts) leave() {
 		return
 	}
 	d.shelve(d.queue.Park(queue.Draft{Place: place, Joined: d.joined(place), Lines: lines})...)
-	if d.shelveClosed(); len(d.in(d.queue.Parked(), place)) > 0 {
+	d.shelveClosed()
+	if len(d.in(d.queue.Parked(), place)) > 0 {
 		d.screen.Answer(d.screen.Text("Your draft waits in %s.", d.timeline.Title()))
 	}
 }
@@ -58,7 +59,8 @@ func (d *drafts) follow() {
 	if slices.ContainsFunc(d.queue.Parked(), here) {
 		d.timeline.Look()
 	}
-	if d.shelveClosed(); d.user.Access.Live {
+	d.shelveClosed()
+	if d.user.Access.Live {
 		for _, p := range d.queue.Unpark(here) {
 			d.queue.Return(p.Lines...)
 			d.mayOffer = true
@@ -197,7 +199,8 @@ func (d *drafts) take() {
 			d.queue.Return(p.Lines...)
 			here = true
 		default:
-			if d.queue.Park(p); len(has) == 0 {
+			d.queue.Park(p)
+			if len(has) == 0 {
 				elsewhere = append(elsewhere, d.title(k.Place))
 			}
 		}

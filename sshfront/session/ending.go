@@ -39,7 +39,8 @@ func (f farewell) run() int {
 		return f.moveOn()
 	}
 	if f.why == inputEnds && !f.user.Named() && !(f.life.away() && f.queue.Idle()) {
-		if f.why = noName; !f.life.asks() { // the login was not answered in time
+		f.why = noName
+		if !f.life.asks() { // the login was not answered in time
 			f.why = f.nameless(f.queue.Busy())
 		}
 	}

@@ -45,7 +45,8 @@ func (i *idle) endOldAway(left id.Wall) {
 
 // keyPressed ends the pause.
 func (i *idle) keyPressed(now time.Time) {
-	if i.typed = now; i.reported && !i.inFlight {
+	i.typed = now
+	if i.reported && !i.inFlight {
 		i.report(now, false)
 	}
 }
@@ -68,7 +69,8 @@ func (i *idle) check(now time.Time) {
 	})
 	left := limit - now.Sub(i.typed)
 	isIdle := left <= 0
-	if i.next = now.Add(left); isIdle {
+	i.next = now.Add(left)
+	if isIdle {
 		i.next = now.Add(idlePause)
 	}
 	if next := time.Duration(changes) * time.Microsecond; i.away != "" && (next < left || i.reported) {
@@ -84,7 +86,8 @@ func (i *idle) report(now time.Time, isIdle bool) {
 	long := id.Duration(now.Sub(i.typed) / time.Microsecond)
 	i.user.Propose("", fsm.SetIdle{Idle: isIdle, For: long}.By, func(a fsm.Answer, err error) {
 		i.inbox.post(func() {
-			if i.inFlight = false; err == nil {
+			i.inFlight = false
+			if err == nil {
 				i.reported = isIdle && a.Code == fsm.OK
 				i.check(time.Now())
 			}

@@ -76,21 +76,24 @@ func (k *keyboard) typed(p []byte) {
 		}
 		more := n < len(p)
 		k.pick.beforeKeys()
-		if ed.Feed(p[:n], func(a line.Action) { k.act(a, more) }); ed.AtRest() {
+		ed.Feed(p[:n], func(a line.Action) { k.act(a, more) })
+		if ed.AtRest() {
 			k.partial = 0
 		}
 		p = p[n:]
 	}
 	k.pick.afterKeys()
 	k.queue.AfterTyping()
-	if k.escAt = (time.Time{}); ed.PendingEsc() {
+	k.escAt = time.Time{}
+	if ed.PendingEsc() {
 		k.escAt = time.Now().Add(escPause)
 	}
 }
 
 // end takes the end of what the client sends.
 func (k *keyboard) end() {
-	switch k.ended = true; k.kind {
+	k.ended = true
+	switch k.kind {
 	case resumable: // its client never ends the input
 		k.life.finish(linkLost)
 	case pipe: // the last line may have no newline
@@ -116,10 +119,12 @@ func (k *keyboard) act(a line.Action, more bool) {
 		k.pick.escape()
 	case line.Interrupt:
 		k.pick.interrupt()
-		if k.paste.cut = false; k.paste.offer != nil {
+		k.paste.cut = false
+		if k.paste.offer != nil {
 			k.paste.offer, k.queue.Note = nil, ""
 		}
-		if k.mayOffer = true; k.life.asks() {
+		k.mayOffer = true
+		if k.life.asks() {
 			k.life.finish(noName)
 		}
 	case line.Recall:
@@ -133,7 +138,8 @@ func (k *keyboard) act(a line.Action, more bool) {
 	case line.Clear:
 		k.screen.Clear()
 	case line.Measured:
-		if k.screen.Measured(); k.screen.Editor.NotUTF8() && !k.noUTF8 {
+		k.screen.Measured()
+		if k.screen.Editor.NotUTF8() && !k.noUTF8 {
 			k.noUTF8 = true
 			k.screen.SetPrefs(k.screen.Prefs.Row) // for the language
 			k.screen.Answer(notUTF8)
@@ -156,7 +162,8 @@ func (k *keyboard) entered(a line.Action, more bool) {
 	if a.Pasted && !answer {
 		l = chat.ParsePasted(k.call(), text)
 	}
-	if l.Target = target; k.screen.Editor.RowsTyped() {
+	l.Target = target
+	if k.screen.Editor.RowsTyped() {
 		l.Form = fsm.Markdown
 	}
 	if k.kind == resumable {
@@ -215,7 +222,8 @@ func (k *keyboard) accept(lines ...chat.Line) {
 func (k *keyboard) offerParts(text string, l chat.Line, why string, followed bool) {
 	s, n := k.screen, k.paste.makeOffer(text, l, k.host.TextLimit())
 	kept, parts, hint := s.Text("%s. It is still in your prompt.", why), lang.Count(n, "message"), "\n"+sendFileHint.In(s.Prefs.Lang)
-	switch k.queue.Note = kept; {
+	k.queue.Note = kept
+	switch {
 	case n > k.queue.Room():
 		s.Refuse(s.Text("%s It makes %s. Press Enter again when the lines before it are sent.", kept, parts))
 	case n > 0 && k.paste.cut:
@@ -312,7 +320,8 @@ func (k *keyboard) complete(a line.Action) {
 		return
 	}
 	l := chat.Parse(a.Before)
-	if l.Target = k.pick.target; l.FillsPrompt() && a.Before == k.screen.Editor.Draft() {
+	l.Target = k.pick.target
+	if l.FillsPrompt() && a.Before == k.screen.Editor.Draft() {
 		if out := l.Run(k.call()); out.Refused {
 			k.screen.Refuse(out.Answer)
 		} else {

@@ -41,7 +41,8 @@ type absence struct {
 // begin reports whether the client may ask for a name. If not, the session ends or asks for a code.
 func (l *login) begin() bool {
 	admitted := l.admitted()
-	if l.health.check(time.Now()); !admitted || l.life.closing() {
+	l.health.check(time.Now())
+	if !admitted || l.life.closing() {
 		return false
 	}
 	l.screen.Measure()
@@ -66,7 +67,8 @@ func (l *login) admitted() bool {
 func (l *login) tryName(typed string) {
 	var n lease.Nick
 	var err error
-	if l.host.View(func(st *fsm.State) { n, err = chat.NameFor(st, l.client.Identity(), typed) }); err != nil {
+	l.host.View(func(st *fsm.State) { n, err = chat.NameFor(st, l.client.Identity(), typed) })
+	if err != nil {
 		l.screen.Refuse(chat.WhyNot(l.screen.Prefs.Lang, err))
 		l.askForName(lease.Nick{})
 		return
@@ -110,7 +112,8 @@ func (l *login) answered(n lease.Nick, a fsm.Answer, err error) {
 		return
 	}
 	first := !l.user.Named()
-	switch l.user.NameAnswered(n, a); {
+	l.user.NameAnswered(n, a)
+	switch {
 	case a.Code != fsm.OK:
 		l.refused(n, a)
 	case first:
@@ -204,7 +207,8 @@ func (l *login) askForName(wanted lease.Nick) {
 func (l *login) askForCode() {
 	l.loseName("the key was removed")
 	l.screen.Refuse(l.texts().Refused(fsm.Answer{Code: fsm.KeyDenied}) + "\n" + l.screen.Text("  your key   %s", l.client.Key()))
-	if l.suggested = ""; l.kind != pipe {
+	l.suggested = ""
+	if l.kind != pipe {
 		l.screen.Answer(l.screen.Text("If you are its owner, connect with another key, or type /key add there, and its code here."))
 	}
 	l.question(needsCode)
@@ -212,7 +216,8 @@ func (l *login) askForCode() {
 
 // question makes the next line an answer. A session without a terminal ends instead.
 func (l *login) question(p phase) {
-	if l.life.enter(p); l.kind == pipe {
+	l.life.enter(p)
+	if l.kind == pipe {
 		l.life.finish(noName)
 		return
 	}
@@ -249,7 +254,8 @@ func (l *login) switchIdentity() {
 	if !l.user.Named() {
 		l.giveBack() // lines that were typed before the user had a name are not sent by themselves
 	}
-	if l.loseName("the key belongs to another user"); l.life.reached() == needsCode {
+	l.loseName("the key belongs to another user")
+	if l.life.reached() == needsCode {
 		l.life.enter(naming)
 	}
 	l.timeline.Seen = nil

@@ -71,7 +71,8 @@ func (t *paste) accepted(typed, id string) (lines []chat.Line) {
 	t.offer = nil
 	for i, part := range o.parts {
 		l := chat.Message(part)
-		if l.Form = fsm.Verbatim; id != "" {
+		l.Form = fsm.Verbatim
+		if id != "" {
 			l.ID = id + "." + strconv.FormatInt(int64(i), 36)
 		}
 		lines = append(lines, l)

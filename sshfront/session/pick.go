@@ -113,7 +113,8 @@ func (p *picker) followDraft(draft func() string, byKey bool) {
 	}
 	text := draft()
 	replaced, now := n != p.replaced, startOf(text)
-	if p.replaced = n; replaced && !byKey {
+	p.replaced = n
+	if replaced && !byKey {
 		p.begin()
 	}
 	if p.ofText && (replaced || now < p.start) {
@@ -186,11 +187,13 @@ func (p *picker) untie(text string) {
 // step picks the next older message if dir is -1, and the next newer one if it is 1. After the newest,
 // nothing is picked. away reports that the keys were typed without a node, or have come with a new one.
 func (p *picker) step(dir int, away bool) {
-	if p.afterKeys(); p.target.Whole { // the text in the prompt is of this message and no other
+	p.afterKeys()
+	if p.target.Whole { // the text in the prompt is of this message and no other
 		return
 	}
 	seen, behind := p.seen(), false
-	if p.host.View(func(st *fsm.State) { behind = away && st.Applied() < seen.Index }); behind {
+	p.host.View(func(st *fsm.State) { behind = away && st.Applied() < seen.Index })
+	if behind {
 		p.set(id.Event{Index: math.MaxInt64}, false, false) // the last node has shown more, so the line is refused
 		return
 	}
@@ -230,7 +233,8 @@ func (p *picker) readable() (said []history.Message, heard func(history.Message)
 // escape drops the pick. The text of an edit goes into the history, because it would change another message.
 func (p *picker) escape() {
 	ed := p.screen.Editor
-	if p.afterKeys(); !p.target.Picked() {
+	p.afterKeys()
+	if !p.target.Picked() {
 		return
 	}
 	if p.target.Whole {
@@ -264,7 +268,8 @@ func (p *picker) announce() {
 
 // leave is called before a key takes the draft out of the prompt to go to another place.
 func (p *picker) leave() {
-	if p.afterKeys(); p.sum != sumOf("") {
+	p.afterKeys()
+	if p.sum != sumOf("") {
 		p.park()
 	}
 }
@@ -276,15 +281,18 @@ func (p *picker) follow() {
 		p.park()
 		s.Answer(s.Text("The message is not picked any more, because it is in another place."))
 	}
-	if p.followDraft(s.Editor.Draft, false); !p.target.Picked() || p.lost {
+	p.followDraft(s.Editor.Draft, false)
+	if !p.target.Picked() || p.lost {
 		return
 	}
 	quiet := p.ofText && p.message.ID != p.target.Pick // the user may only be passing the text in the history
 	var there bool
-	if p.message, there = p.find(p.target.Pick); there {
+	p.message, there = p.find(p.target.Pick)
+	if there {
 		return
 	}
-	if p.lost = true; !quiet {
+	p.lost = true
+	if !quiet {
 		s.Answer(s.Text("The message that you picked is not here any more."))
 	}
 }

@@ -53,13 +53,15 @@ func (p places) comeBack(away time.Duration, fromLostNode bool) {
 	} else if missed {
 		p.setAsideUnaware(missedPlace.In(p.screen.Prefs.Lang))
 	}
-	if away = max(away, 1); fromLostNode && away < longAway {
+	away = max(away, 1)
+	if fromLostNode && away < longAway {
 		away = 0
 	}
 	p.whenReceived(p.pick.blindUntilInformed())
 	p.screen.Out.Again(p.timeline.Seen)
 	p.timeline.Continue(away, fromLostNode)
-	if p.drafts.forgetOwn(); fromLostNode {
+	p.drafts.forgetOwn()
+	if fromLostNode {
 		p.whenReceived(p.drafts.forgetOwn) // the client sends again what the other node has got last
 	}
 }
@@ -123,7 +125,8 @@ func (p places) enter(place, with string) bool {
 // follow enters the place that a command asks for.
 func (p places) follow(command chat.Line, place, with string) {
 	if began := cmp.Or(p.round, p.timeline.Place); p.enter(place, with) {
-		if p.queue.ReachedPlace(); !command.Next() {
+		p.queue.ReachedPlace()
+		if !command.Next() {
 			return
 		}
 		if place != began {
@@ -166,7 +169,8 @@ func (p places) leaveClosed() {
 	}
 	p.screen.Answer(p.timeline.WhyClosed(place))
 	title := p.timeline.Title()
-	if p.queue.SetAside(title); !p.screen.Plain() {
+	p.queue.SetAside(title)
+	if !p.screen.Plain() {
 		p.unlessReceived(func() { p.setAsideUnaware(title) }) // the client may have just been suspended
 	}
 	to := access.Rooms[0]

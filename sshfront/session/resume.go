@@ -41,7 +41,8 @@ type resumeState struct {
 func (r *resumeState) restore(was *resume.State) {
 	who := *cmp.Or(was.Who, &resume.Who{})
 	r.timeline.Earlier = slices.Clone(first(who.Sessions, maxEarlier))
-	if r.keyboard.stream = who.Stream; who.Stream == "" || len(who.Stream) > people.MaxLine/2 {
+	r.keyboard.stream = who.Stream
+	if who.Stream == "" || len(who.Stream) > people.MaxLine/2 {
 		r.keyboard.stream = rand.Text()[:people.MaxLine/2]
 	}
 	if t := was.Title; t != nil {
@@ -115,7 +116,8 @@ func (r *resumeState) restoreLines(was *resume.Typed) {
 		l := chat.Parse(safe.Text(waited.Text))
 		l.ID = waited.ID[:min(len(waited.ID), people.MaxLine)]
 		l.Target = chat.Target(*cmp.Or(waited.Target, &resume.Target{}))
-		if l.Form = fsm.Markdown; waited.Verbatim {
+		l.Form = fsm.Markdown
+		if waited.Verbatim {
 			l.Form = fsm.Verbatim
 		}
 		switch {

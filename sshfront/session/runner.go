@@ -33,7 +33,8 @@ func (r *runner) advance() {
 		if named && !r.mayRun(l) {
 			return
 		}
-		switch r.queue.Pop(); {
+		r.queue.Pop()
+		switch {
 		case r.queue.WrongPlace() && l.Plain():
 			r.screen.Refuse(r.screen.Text("Not sent: %s", l.Typed))
 		case !named:
@@ -55,7 +56,8 @@ func (r *runner) mayRun(l chat.Line) bool {
 // tooFast reports whether a line must wait for the rate limit. Otherwise it counts as sent.
 func (r *runner) tooFast(l chat.Line) bool {
 	now := time.Now()
-	if r.paused = r.user.Wait(costOf(l), now); r.paused.IsZero() {
+	r.paused = r.user.Wait(costOf(l), now)
+	if r.paused.IsZero() {
 		r.life.lingerFrom(now)
 		return false
 	}
@@ -265,7 +267,8 @@ func (r *runner) propose(p proposal) {
 
 // answered acts on the answer to propose.
 func (r *runner) answered(p proposal, a fsm.Answer, err error) {
-	switch r.requestDone(); {
+	r.requestDone()
+	switch {
 	case errors.Is(err, ErrUnsent):
 		r.queue.PushFront(p.line)
 		r.giveBack()
@@ -280,7 +283,8 @@ func (r *runner) answered(p proposal, a fsm.Answer, err error) {
 		p.again = true
 		r.propose(p)
 	case a.Code == fsm.OK, a.Code == fsm.NotThere && p.again:
-		if r.pick.done(p.line); p.message && a.Event.After(r.pick.sent) {
+		r.pick.done(p.line)
+		if p.message && a.Event.After(r.pick.sent) {
 			r.pick.sent = a.Event
 		}
 		r.accepted(p)

@@ -147,7 +147,8 @@ func (s *Session) Run() int {
 	defer context.AfterFunc(s.ch.Context, func() { b.inbox.notify(linkEnds) })()
 	s.alarm.timer = time.AfterFunc(time.Hour, func() { b.inbox.notify(ofTime) })
 	for s.step() {
-		if b.user.Yield(); !s.deputy.write(s.typing) {
+		b.user.Yield()
+		if !s.deputy.write(s.typing) {
 			break
 		}
 		s.wait()
@@ -176,7 +177,8 @@ func (s *Session) begin() {
 // step does one turn, and reports whether the session continues. If not, it has ended it.
 func (s *Session) step() bool {
 	b := &s.base
-	if s.suspension.follow(); b.life.reached() != suspended {
+	s.suspension.follow()
+	if b.life.reached() != suspended {
 		s.turn()
 	}
 	if b.life.closing() && (b.life.linger.IsZero() || b.queue.Idle()) {
@@ -234,7 +236,8 @@ func (s *Session) wait() {
 		s.base.user.Await()
 		<-wake
 	}
-	if s.awake(); !s.mayType() {
+	s.awake()
+	if !s.mayType() {
 		return
 	}
 	s.base.user.Yield() // a command may take long

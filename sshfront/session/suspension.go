@@ -51,7 +51,8 @@ func (s *suspension) suspend() {
 	s.ask(func(ctx context.Context) func() {
 		_, _ = seat.Leave(ctx, fsm.LinkLost) // without an answer the session ends with the node's lease
 		return func() {
-			if s.left = true; s.life.phase == reattaching {
+			s.left = true
+			if s.life.phase == reattaching {
 				s.reattach()
 			}
 		}
@@ -66,7 +67,8 @@ func (s *suspension) wake() {
 		s.login.deadline = time.Now().Add(s.host.Limits.Login)
 		return
 	}
-	if s.life.enter(reattaching); s.left {
+	s.life.enter(reattaching)
+	if s.left {
 		s.reattach()
 	}
 }
@@ -75,7 +77,8 @@ func (s *suspension) wake() {
 // has a draft here.
 func (s *suspension) reattach() {
 	away := &s.login.absence
-	if away.retry = (time.Time{}); s.life.phase != reattaching {
+	away.retry = time.Time{}
+	if s.life.phase != reattaching {
 		return
 	}
 	if s.queue.Busy() || s.host.CutOff() != "" {

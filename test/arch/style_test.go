@@ -2,6 +2,7 @@ package arch
 
 import (
 	"go/ast"
+	"go/token"
 	"go/types"
 	"slices"
 	"strings"
@@ -23,6 +24,91 @@ func TestNoTestSleepsInRealTime(t *testing.T) {
 	}
 	enforce(t, r)
 	refuses(t, r, "wait for the event", example("cluster/a_test.go", `func f() { time.Sleep(1) }`))
+}
+
+// The header of an if or a switch may declare variables. An if may also assign the err or ok that it tests.
+func TestHeadersOnlyPrepareTheirConditions(t *testing.T) {
+	r := forbid("move the statement out of the header, to a line of its own", func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.IfStmt:
+			return acts(n.Init) && !testsResult(n)
+		case *ast.SwitchStmt:
+			return acts(n.Init)
+		case *ast.TypeSwitchStmt:
+			return acts(n.Init)
+		}
+		return false
+	})
+	enforce(t, r)
+	for _, text := range []string{
+		`if a {}`,
+		`if a := f(); a {}`,
+		`if x.a, err = f(); err != nil {}`,
+		`if a, ok = m[k]; !ok {}`,
+		`switch a := f(); a {}`,
+		`switch a := x.(type) {}`,
+	} {
+		allows(t, r, statement("fsm/a.go", text))
+	}
+	for _, text := range []string{
+		`if f(); a {}`,
+		`if n++; n > 1 {}`,
+		`if n += 2; n > 1 {}`,
+		`if c <- 1; a {}`,
+		`if x.a = f(); x.a {}`,
+		`if m[k] = 1; a {}`,
+		`if a = append(a, 1); len(a) > 1 {}`,
+		`if err = f(); a {}`,
+		`if x.a, err = 1, f(); err != nil {}`,
+		`if a {} else if f(); b {}`,
+		`switch f(); {}`,
+		`switch f(); x.(type) {}`,
+	} {
+		refuses(t, r, "out of the header", statement("fsm/a.go", text))
+		refuses(t, r, "out of the header", statement("test/sim/a_test.go", text))
+	}
+}
+
+// acts reports whether a header has a statement other than a declaration.
+func acts(header ast.Stmt) bool {
+	if a, ok := header.(*ast.AssignStmt); ok {
+		return a.Tok != token.DEFINE
+	}
+	return header != nil
+}
+
+// testsResult reports whether the header assigns the last result of one expression to err or ok,
+// and the condition reads that variable.
+func testsResult(s *ast.IfStmt) bool {
+	a, ok := s.Init.(*ast.AssignStmt)
+	if !ok || len(a.Rhs) != 1 {
+		return false
+	}
+	last := types.ExprString(a.Lhs[len(a.Lhs)-1])
+	for n := range ast.Preorder(s.Cond) {
+		if name, ok := n.(*ast.Ident); ok && name.Name == last {
+			return last == "err" || last == "ok"
+		}
+	}
+	return false
+}
+
+// forbid returns a rule that reports the advice for each node of syntax that matches.
+func forbid(advice string, matches func(ast.Node) bool) rule {
+	return func(files []file, report reporter) {
+		for _, f := range files {
+			for n := range ast.Preorder(f.ast) {
+				if matches(n) {
+					report("%s: %s", f.line(n.Pos()), advice)
+				}
+			}
+		}
+	}
+}
+
+// statement returns an example file with one function, whose body is the text.
+func statement(name, text string) file {
+	return example(name, "func f() { "+text+" }")
 }
 
 // The only switch over command kinds is in the decoder.

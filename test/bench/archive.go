@@ -238,7 +238,8 @@ func watchFilling(a *cluster.Archive) func(most time.Duration) (float64, error) 
 	}()
 	return func(limit time.Duration) (float64, error) {
 		most.Store(int64(limit))
-		if <-done; began.IsZero() {
+		<-done
+		if began.IsZero() {
 			return 0, errors.New("the archive never had a gap")
 		}
 		return float64(rows) / ended.Sub(began).Seconds(), nil

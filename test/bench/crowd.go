@@ -140,7 +140,8 @@ func readUntil(out io.Reader, text string) error {
 	var screen []byte
 	for buf := make([]byte, 4<<10); !bytes.Contains(screen, []byte(text)); {
 		n, err := out.Read(buf)
-		if screen = append(screen[max(0, len(screen)-len(buf)):], buf[:n]...); err != nil {
+		screen = append(screen[max(0, len(screen)-len(buf)):], buf[:n]...)
+		if err != nil {
 			return fmt.Errorf("%w, and %q has not come: %q", err, text, screen[max(0, len(screen)-300):])
 		}
 	}
@@ -204,7 +205,8 @@ func (c *crowd) read(out io.Reader) {
 func (c *crowd) note(delay time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.delays = append(c.delays, delay); len(c.delays) == c.wanted {
+	c.delays = append(c.delays, delay)
+	if len(c.delays) == c.wanted {
 		c.reached <- struct{}{} // it has room
 	}
 }
@@ -249,7 +251,8 @@ func (c *crowd) await(deliveries int) (delays []time.Duration, err error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if delays, c.delays, c.wanted = c.delays, nil, 0; len(delays) != deliveries {
+	delays, c.delays, c.wanted = c.delays, nil, 0
+	if len(delays) != deliveries {
 		return nil, fmt.Errorf("%d lines have arrived instead of %d", len(delays), deliveries)
 	}
 	return delays, nil

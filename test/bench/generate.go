@@ -85,7 +85,8 @@ func generatedRow(i int) archival.Row {
 	row := archival.Row{Place: noisyRoom, Message: history.Message{
 		ID: generatedID(i), Wall: generatedWall(i), From: generatedAuthor(author), Nick: userName(author), Text: generatedText(r),
 	}}
-	if row.Version = row.ID; i%1000 == 0 {
+	row.Version = row.ID
+	if i%1000 == 0 {
 		row.Place = quietRoom
 	} else if i%2 == 0 {
 		row.Place = fmt.Sprint("#r", r.IntN(100))

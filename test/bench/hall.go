@@ -218,7 +218,8 @@ func runOthers(firstUser string, addrs []string) error {
 			go func() {
 				began := time.Now()
 				delays, err := others.talk(10, len(addrs), end)
-				if <-end; err != nil { // a line that never comes has waited for all this time
+				<-end
+				if err != nil { // a line that never comes has waited for all this time
 					delays = append(delays, time.Since(began))
 				}
 				longest <- slices.Max(delays)

@@ -98,7 +98,8 @@ func run(args []string, out io.Writer) error {
 	if *front > 0 {
 		*only, b.users = "front", max(*front, fewestUsers)
 	}
-	switch b.length = time.Duration(*seconds * float64(time.Second)); {
+	b.length = time.Duration(*seconds * float64(time.Second))
+	switch {
 	case flags.NArg() > 0:
 		return fmt.Errorf("unexpected argument: %s", flags.Arg(0))
 	case *format != "table" && *format != "json":

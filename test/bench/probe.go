@@ -19,7 +19,8 @@ import (
 func addProbes(all commands) {
 	var began float64
 	all["begin"] = func(file string) (float64, error) {
-		if began = cpuUsed(); file == "" {
+		began = cpuUsed()
+		if file == "" {
 			return 0, nil
 		}
 		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
@@ -88,7 +89,8 @@ func settle() {
 		began, cpu := time.Now(), cpuUsed()
 		<-time.After(step)
 		metrics.Read(s)
-		if calm++; s[0].Value.Uint64() > few || cpuUsed()-cpu > time.Since(began).Seconds()/2 {
+		calm++
+		if s[0].Value.Uint64() > few || cpuUsed()-cpu > time.Since(began).Seconds()/2 {
 			calm = 0
 		}
 	}
@@ -130,7 +132,8 @@ func readsState(stack []uintptr) bool {
 	frames := runtime.CallersFrames(stack)
 	for unlocks, more := false, true; more; {
 		var f runtime.Frame
-		if f, more = frames.Next(); !strings.HasPrefix(f.Function, "sync.") && !strings.HasPrefix(f.Function, "runtime.") {
+		f, more = frames.Next()
+		if !strings.HasPrefix(f.Function, "sync.") && !strings.HasPrefix(f.Function, "runtime.") {
 			return unlocks && strings.Contains(f.Function, "replica.(*Machine).")
 		}
 		unlocks = unlocks || strings.HasSuffix(f.Function, ".RUnlock")

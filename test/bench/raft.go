@@ -72,7 +72,8 @@ func raftCommands(r *raft.Raft) commands {
 	var last uint64
 	all["gap-begin"] = func(string) (float64, error) {
 		err := retry(func() error {
-			if last = r.LastIndex(); r.CommitIndex() < last {
+			last = r.LastIndex()
+			if r.CommitIndex() < last {
 				return errors.New("the log is not committed")
 			}
 			return nil

@@ -73,7 +73,8 @@ func (q question) ask(from selector) (found int, err error) {
 	for {
 		query.Limit = pageRows - found
 		page, err := from.Select(context.Background(), query)
-		if found += len(page.Rows); err != nil || found == pageRows || page.Next == (id.Event{}) {
+		found += len(page.Rows)
+		if err != nil || found == pageRows || page.Next == (id.Event{}) {
 			return found, err
 		}
 		query = query.Continued(page)

@@ -54,7 +54,8 @@ func startMoniker(g *group, nodes int, backup string) error {
 // startWith starts a cluster of the whole program from a state. Its users are in grace.
 func startWith(g *group, nodes int, state *builder) error {
 	file := filepath.Join(g.dir, "backup")
-	if state.apply(); state.err != nil {
+	state.apply()
+	if state.err != nil {
 		return state.err
 	}
 	if err := writeBackup(file, state.state); err != nil {

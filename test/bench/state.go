@@ -97,7 +97,8 @@ func (b *builder) do(c fsm.Command) {
 
 func (b *builder) put(p fsm.Proposal) {
 	b.body = p.Encode(b.body)
-	if b.count++; b.count == fsm.MaxBatch {
+	b.count++
+	if b.count == fsm.MaxBatch {
 		b.apply()
 	}
 }

@@ -56,7 +56,8 @@ func measureFront(b *bench) error {
 		first := newCrowd()
 		defer first.leave()
 		cost.resident, err = g.growth(b.users, func() (err error) { cost.newcomer, err = g.logins(first, b.users); return err })
-		if first.leave(); err != nil {
+		first.leave()
+		if err != nil {
 			return cost, err
 		}
 		<-time.After(b.length / 3) // their sessions end

@@ -273,7 +273,8 @@ func (c *chaos) collect(notRecovered error) {
 		c.log.debug("the remaining sessions are not known: %v", err)
 	}
 	lives := c.stage.Lives()
-	if c.run.End, err = c.stage.StopAndRead(ctx); notRecovered == nil {
+	c.run.End, err = c.stage.StopAndRead(ctx)
+	if notRecovered == nil {
 		notRecovered = err
 	}
 	c.run.End.Final = slices.DeleteFunc(c.run.End.Final, func(l record.Line) bool { return load.OfScribe(l.Place) })
@@ -293,7 +294,8 @@ func (c *chaos) findTraces() {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	traces, err := c.stage.Traces(ctx, c.run.Archives.ErasedTexts())
-	if c.run.Archives.Traces, c.run.Archives.ReadAtEnd = traces, err == nil; err != nil {
+	c.run.Archives.Traces, c.run.Archives.ReadAtEnd = traces, err == nil
+	if err != nil {
 		c.log.print("not all files can be searched for erased texts: %v", err)
 	}
 }

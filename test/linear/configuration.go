@@ -31,7 +31,8 @@ func (s Sample) newest() sim.StoredConfiguration { return s.Stored[len(s.Stored)
 // committed returns the stored configurations as far as they are known to be committed.
 func (s Sample) committed() (all []sim.StoredConfiguration) {
 	for _, c := range s.Stored {
-		if c.Through = min(c.Through, s.Applied); c.Index <= c.Through {
+		c.Through = min(c.Through, s.Applied)
+		if c.Index <= c.Through {
 			all = append(all, c)
 		}
 	}
@@ -102,7 +103,8 @@ func checkAgreement(samples []Sample) []Finding {
 			for _, o := range spans {
 				switch at := max(c.Index, o.Index); {
 				case c.Index == o.Index && slices.Equal(c.Servers, o.Servers):
-					if known = true; c.Through > o.Through {
+					known = true
+					if c.Through > o.Through {
 						o.Through, o.node = c.Through, s.Node
 					}
 				case at <= min(c.Through, o.Through):

@@ -51,7 +51,8 @@ func (b *bounds) allOverdue(op Op, s Seen) (why string, dead bool) {
 		if !known {
 			return "", false
 		}
-		if why, dead = b.isOverdue(op, l); !dead {
+		why, dead = b.isOverdue(op, l)
+		if !dead {
 			return "", false
 		}
 	}

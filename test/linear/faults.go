@@ -88,7 +88,8 @@ func (w *testCluster) cut(wires []oneWayLink) (heal func()) {
 	}
 	return func() {
 		for _, x := range wires {
-			if w.cuts[x]--; w.cuts[x] == 0 {
+			w.cuts[x]--
+			if w.cuts[x] == 0 {
 				w.c.Net.Heal(x.from, x.to)
 			}
 		}

@@ -154,7 +154,8 @@ func (m *ownershipModel) model(name string) porcupine.Model {
 			s := input.(step)
 			for _, h := range m.afterTime(state.(nameState), s.op.Done) {
 				for _, after := range m.apply(h, s) {
-					if after.earliest = max(after.earliest, s.op.At); after.earliest <= s.op.Done {
+					after.earliest = max(after.earliest, s.op.At)
+					if after.earliest <= s.op.Done {
 						next = append(next, after)
 					}
 				}

@@ -113,7 +113,8 @@ func (a *Archive) Select(_ context.Context, q archival.Query) (p archival.Page, 
 			p.Next, p.Reach = last.ID, last.Wall
 			break
 		}
-		if last, work = r, work+1; q.Selects(&r) {
+		last, work = r, work+1
+		if q.Selects(&r) {
 			p.Rows, bytes = append(p.Rows, r), bytes+len(r.Text)
 		}
 	}
@@ -157,7 +158,8 @@ func (a *Archive) Places(context.Context) ([]archival.Usage, error) {
 	all := map[string]archival.Usage{}
 	for _, r := range a.rows {
 		u := all[r.Place]
-		if u.Place, u.Bytes = r.Place, u.Bytes+int64(r.Cost()); !r.Deleted() {
+		u.Place, u.Bytes = r.Place, u.Bytes+int64(r.Cost())
+		if !r.Deleted() {
 			u.Messages++
 		}
 		all[r.Place] = u

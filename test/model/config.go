@@ -32,7 +32,8 @@ func (c *Config) Start() State {
 	s.Term, s.Incs = 1, c.Nodes
 	for k := range numMoves {
 		most, limited := c.Most[k]
-		if s.Left[k] = most; unlimited(k) && !limited {
+		s.Left[k] = most
+		if unlimited(k) && !limited {
 			s.Left[k] = none
 		}
 	}

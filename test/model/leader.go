@@ -189,7 +189,8 @@ func (w *move) proposeBatch(tickOnly bool) {
 		r.Batch[r.BatchN] = Cmd{}
 	}
 	e.Waiting = w.waiting()
-	if e.Tick = tickOnly || w.tickDue(); e.Tick {
+	e.Tick = tickOnly || w.tickDue()
+	if e.Tick {
 		w.log("with a Tick")
 	}
 	w.giveToRaft(e)

@@ -135,7 +135,8 @@ func (w *move) runPost(c Cmd) {
 	}
 	w.log("line %d is POSTED", c.Post)
 	l := &w.Lines[c.Post]
-	if l.Times++; l.Times > 1 {
+	l.Times++
+	if l.Times > 1 {
 		w.breakLaw(lawOnce)
 	}
 }

@@ -93,7 +93,8 @@ func (c *Cluster) begin(n *Node, s *fsm.State, archive ArchiveCopy, sequel clust
 	c.must(os.RemoveAll(n.Dir()))
 	c.must(os.MkdirAll(n.Dir(), 0o700))
 	c.must(cluster.WriteStore(n.Dir(), s))
-	if sequel.Extend(changes, s); s.HasArchive() {
+	sequel.Extend(changes, s)
+	if s.HasArchive() {
 		archive.Batch.Add(sequel.Batch)
 		archive.Coverage = sequel.Coverage(archive.Coverage)
 	}

@@ -149,7 +149,8 @@ func (a *archives) check() (broken []string) {
 	a.copies = map[*sim.Node]sim.ArchiveCopy{}
 	for _, n := range a.y.c.Nodes {
 		c, err := n.ArchiveFile.Copy()
-		if a.copies[n] = c; err != nil || c.Batch.Len() > most {
+		a.copies[n] = c
+		if err != nil || c.Batch.Len() > most {
 			broken = append(broken, fmt.Sprintf("the archive of %s has %d rows and erasures, and its retention allows %d: %v", n.Name, c.Batch.Len(), most, err))
 		}
 	}

@@ -72,7 +72,8 @@ func (c *conn) Read(p []byte) (int, error) {
 			return 0, nil
 		case len(c.in.received) > 0:
 			k := copy(p, c.in.received)
-			if c.in.received = c.in.received[k:]; len(c.in.received) == 0 {
+			c.in.received = c.in.received[k:]
+			if len(c.in.received) == 0 {
 				c.in.received = nil
 			}
 			return k, nil

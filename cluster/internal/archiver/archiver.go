@@ -106,10 +106,12 @@ func (a *Archiver) take(index id.Index, c archival.Changes) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	after := a.coverage.Through
-	if a.reachedLocked(index); index <= after {
+	a.reachedLocked(index)
+	if index <= after {
 		return // the log is replayed after a start
 	}
-	if a.coverage.Through = index; c.Len() == 0 && !c.Begins {
+	a.coverage.Through = index
+	if c.Len() == 0 && !c.Begins {
 		return
 	}
 	cost := c.Cost()
@@ -121,10 +123,12 @@ func (a *Archiver) take(index id.Index, c archival.Changes) {
 	if c.Revises() {
 		a.revised = index
 	}
-	if a.queued.Poke(); a.cost >= batchBytes {
+	a.queued.Poke()
+	if a.cost >= batchBytes {
 		a.hurry.Poke()
 	}
-	if a.traffic += cost; a.traffic >= queueBytes/16 {
+	a.traffic += cost
+	if a.traffic >= queueBytes/16 {
 		a.traffic = 0
 		a.busy.Poke()
 	}
@@ -134,7 +138,8 @@ func (a *Archiver) take(index id.Index, c archival.Changes) {
 func (a *Archiver) jump(index id.Index) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.reachedLocked(index); index > a.coverage.Through {
+	a.reachedLocked(index)
+	if index > a.coverage.Through {
 		a.missLocked(archival.Range{After: a.coverage.Through, Through: index})
 		a.coverage.Through = index
 	}
@@ -199,7 +204,8 @@ func (a *Archiver) await(ctx context.Context, done func() (bool, error)) error {
 // Report returns the condition of the archive. It does not block.
 func (a *Archiver) Report() (r peer.Archive) {
 	a.mu.Lock()
-	if r.Kept = a.applied > 0; r.Kept {
+	r.Kept = a.applied > 0
+	if r.Kept {
 		r.Coverage, r.Queued = a.writtenLocked(), uint64(a.cost*100/queueBytes)
 		r.Gaps, r.Sought, r.Stored = a.coverage.Gaps, a.search.sought, a.stored
 		if len(r.Gaps) > 0 {

@@ -38,7 +38,8 @@ func (f *filler) compare(ctx context.Context) {
 	if err != nil {
 		return // the archiver has noticed it if that is damage
 	}
-	if f.checked = v.Through; last {
+	f.checked = v.Through
+	if last {
 		f.checked = id.Event{}
 	}
 	if with != "" && v.Through.After(v.After) {
@@ -49,7 +50,8 @@ func (f *filler) compare(ctx context.Context) {
 // next returns the part that follows the last one, and its digest here. last is set if it ends the pass.
 func (f *filler) next(ctx context.Context, common archival.Ranges) (v versions, d digest, last bool, err error) {
 	for i, r := range common {
-		if v = versionsOf(r); !v.Through.After(f.checked) {
+		v = versionsOf(r)
+		if !v.Through.After(f.checked) {
 			continue
 		}
 		if f.checked.After(v.After) {

@@ -53,7 +53,8 @@ func (o Others) ask(ctx context.Context, self id.Node) []report {
 	nodes := slices.DeleteFunc(o.View.Nodes(), func(n id.Node) bool { return n == self || o.View.IsRemoved(n) })
 	all := make([]report, len(nodes))
 	for i, r := range o.Peers.Reports(ctx, nodes) {
-		if all[i].node = nodes[i]; r != nil {
+		all[i].node = nodes[i]
+		if r != nil {
 			all[i].Archive = r.Archive
 		}
 	}
@@ -258,7 +259,8 @@ func (f *filler) replay(ctx context.Context, gap archival.Range) error {
 			err = f.a.add(ctx, f.builds, func() error { return f.a.writeLogs(c.Seed, ownVersion) })
 		}
 		b.Add(c.Batch)
-		if cost += c.Cost(); cost >= batchBytes && err == nil {
+		cost += c.Cost()
+		if cost >= batchBytes && err == nil {
 			err = f.store(ctx, b, nil)
 			b, cost = archival.Batch{}, 0
 		}
@@ -301,7 +303,8 @@ func (f *filler) giveUp(ctx context.Context) error {
 			return err
 		}
 	}
-	if slices.Sort(waits); len(waits) > 0 {
+	slices.Sort(waits)
+	if len(waits) > 0 {
 		return fmt.Errorf("only %s may have what it lacks: start that, or remove it to accept the loss", strings.Join(waits, " or "))
 	}
 	return nil

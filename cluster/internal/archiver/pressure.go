@@ -27,12 +27,14 @@ func (a *Archiver) Throttle(ctx context.Context, others Others, hold func(bool))
 		}
 		began := time.Now()
 		for a.isBehind(ctx, others) && ctx.Err() == nil {
-			if hold(true); time.Since(began) > pageTime && logged.Begins(a.env.Clock.Boot(), false) {
+			hold(true)
+			if time.Since(began) > pageTime && logged.Begins(a.env.Clock.Boot(), false) {
 				a.env.Log.Warn("new messages are held back, because the archives of a majority do not keep up; see admin status")
 			}
 			base.Pause(ctx, pressureEvery)
 		}
-		if hold(false); logged.Ends() {
+		hold(false)
+		if logged.Ends() {
 			a.env.Log.Info("the archives keep up again")
 		}
 	}

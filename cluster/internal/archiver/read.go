@@ -32,7 +32,8 @@ func (a *Archiver) read(ctx context.Context, through id.Index, f func(archival.C
 		if err := a.refusalLocked(); err != nil {
 			return false, err
 		}
-		if c = a.writtenLocked(); c.Through < through && a.failure != nil {
+		c = a.writtenLocked()
+		if c.Through < through && a.failure != nil {
 			return false, fmt.Errorf("the archive cannot be written: %w", a.failure)
 		}
 		return c.Through >= through, nil
@@ -55,7 +56,8 @@ func (a *Archiver) Select(ctx context.Context, q archival.Query) (p archival.Pag
 		through = q.Before.Index
 	}
 	err = a.read(ctx, through, func(c archival.Coverage) (err error) {
-		if p, err = a.store.Select(ctx, q); len(c.Lost) > 0 {
+		p, err = a.store.Select(ctx, q)
+		if len(c.Lost) > 0 {
 			if floor, misses := q.Misses(archival.Erasure{Through: archival.End(c.Lost[len(c.Lost)-1].Through)}); misses {
 				p.Floors = append(p.Floors, floor)
 			}
@@ -85,7 +87,8 @@ func (a *Archiver) Places(ctx context.Context) (all []archival.Usage, err error)
 // A row that changes meanwhile gets a new version, and is passed again. So Copy follows the store until
 // little is left, and stops the writer only for that rest.
 func (a *Archiver) Copy(ctx context.Context, put func(archival.Batch) error) (image *fsm.Image, c archival.Coverage, err error) {
-	if image = a.machine.Image(); !a.Report().Kept {
+	image = a.machine.Image()
+	if !a.Report().Kept {
 		return image, c, nil
 	}
 	var at id.Event
@@ -127,7 +130,8 @@ func (a *Archiver) Copy(ctx context.Context, put func(archival.Batch) error) (im
 func (a *Archiver) changes(ctx context.Context, after, through id.Event, put func(archival.Batch) error) error {
 	for through.After(after) {
 		b, reached, err := a.store.Changes(ctx, after, through, pageBytes)
-		if after = reached; a.noticed(err) == nil && b.Len() > 0 {
+		after = reached
+		if a.noticed(err) == nil && b.Len() > 0 {
 			err = put(b)
 		}
 		if err != nil {

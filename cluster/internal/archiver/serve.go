@@ -99,7 +99,8 @@ func (a *Archiver) page(ctx context.Context, v versions) (_ *page, err error) {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if p.Newest = a.coverage.Through; builds != a.builds {
+	p.Newest = a.coverage.Through
+	if builds != a.builds {
 		return nil, errRebuilt
 	}
 	return p, nil
@@ -111,7 +112,8 @@ var errEnough = errors.New("enough was read")
 func (a *Archiver) digest(ctx context.Context, v versions) (*digest, error) {
 	d, cost := new(digest), 0
 	err := a.changes(ctx, v.After, v.Through, func(b archival.Batch) error {
-		if d.add(b); cost > 2*compareBytes {
+		d.add(b)
+		if cost > 2*compareBytes {
 			return errEnough
 		}
 		cost += b.Cost()

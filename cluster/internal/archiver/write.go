@@ -216,7 +216,8 @@ func (a *Archiver) write(b archival.Batch, through id.Index, edit func(*archival
 	if builds != a.builds {
 		return errRebuilt
 	}
-	if a.stored = c.Through; edit != nil {
+	a.stored = c.Through
+	if edit != nil {
 		edit(&a.coverage)
 	}
 	return nil

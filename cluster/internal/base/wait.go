@@ -61,7 +61,8 @@ func Pause(ctx context.Context, d time.Duration) {
 // Retry calls try until it returns true. It returns false when ctx ends.
 func Retry(ctx context.Context, try func() bool) bool {
 	for !try() {
-		if Pause(ctx, RetryInterval); ctx.Err() != nil {
+		Pause(ctx, RetryInterval)
+		if ctx.Err() != nil {
 			return false
 		}
 	}
@@ -86,7 +87,8 @@ func Agree[T any](ctx context.Context, items []T, needed int, ask func(context.C
 	defer cancel()
 	var agreed atomic.Int64
 	Each(items, func(item T) (yes bool) {
-		if yes = ask(ctx, item); yes && agreed.Add(1) == int64(needed) {
+		yes = ask(ctx, item)
+		if yes && agreed.Add(1) == int64(needed) {
 			cancel()
 		}
 		return yes

@@ -84,7 +84,8 @@ func (k *Keeper) Restored() {
 func (k *Keeper) began(inc id.Incarnation) {
 	live := false
 	k.machine.View(func(s *fsm.State) {
-		if live = s.Lease().Live(inc); live {
+		live = s.Lease().Live(inc)
+		if live {
 			k.stream.Open(inc)
 		}
 	})

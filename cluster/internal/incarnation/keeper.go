@@ -291,14 +291,16 @@ func (k *Keeper) confirm(first time.Duration) {
 // node does not have them. There should be none, but such a session would hold its name
 // for ever.
 func (k *Keeper) sweepSessions(f leaseView) {
-	if k.steps++; k.steps%sweepEvery != 0 {
+	k.steps++
+	if k.steps%sweepEvery != 0 {
 		return
 	}
 	if f.carried <= k.seats.attached(f.newest)+k.seats.endsPending() {
 		k.strays = 0
 		return
 	}
-	if k.strays++; k.strays < 2 {
+	k.strays++
+	if k.strays < 2 {
 		return // a command that attaches or detaches a session may be in flight
 	}
 	k.strays = 0

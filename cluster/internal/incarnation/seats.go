@@ -120,7 +120,8 @@ func (all *Seats) sync(s *Seat, session id.Session) {
 	there := false
 	all.machine.View(func(st *fsm.State) {
 		var row lease.Session
-		if row, there = st.Lease().Session(session); there {
+		row, there = st.Lease().Session(session)
+		if there {
 			name = st.Lease().Name(row.Nick)
 		}
 	})
@@ -172,7 +173,8 @@ func (all *Seats) reattachAll(inc id.Incarnation) {
 	var limit int64
 	sessions := map[id.Identity]int64{} // of the users of programs; empty if the state decides
 	all.machine.View(func(st *fsm.State) {
-		if limit = st.Settings().Get(setting.LimitSessions); st.Level() < 3 {
+		limit = st.Settings().Get(setting.LimitSessions)
+		if st.Level() < 3 {
 			for _, s := range programs {
 				sessions[s.who] = int64(len(st.Lease().Of(s.who)))
 			}
@@ -181,7 +183,8 @@ func (all *Seats) reattachAll(inc id.Incarnation) {
 	for i, s := range append(terminals, programs...) {
 		var refusal *fsm.Answer
 		if n, counted := sessions[s.who]; counted {
-			if sessions[s.who]++; i >= len(terminals) && n >= limit {
+			sessions[s.who]++
+			if i >= len(terminals) && n >= limit {
 				refusal = new(fsm.TooManySessions(limit))
 			}
 		}
@@ -196,7 +199,8 @@ func (s *Seat) endIfErased() {
 	s.seats.machine.View(func(st *fsm.State) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if erased = s.lastName.Key != "" && st.Forgotten(s.who, s.lastToken); erased {
+		erased = s.lastName.Key != "" && st.Forgotten(s.who, s.lastToken)
+		if erased {
 			s.holding.Token, s.holding.Refused, s.lastName = s.lastToken, &fsm.Answer{Code: fsm.NoSession}, lease.Nick{}
 		}
 	})

@@ -94,7 +94,8 @@ func (c *Comparer) Run(ctx context.Context, retire func()) {
 func majority(hashes map[id.Node]uint64, voters int) (hash uint64, ok bool) {
 	count := map[uint64]int{}
 	for _, h := range hashes {
-		if count[h]++; count[h] >= max(2, voters/2+1) {
+		count[h]++
+		if count[h] >= max(2, voters/2+1) {
 			return h, true
 		}
 	}

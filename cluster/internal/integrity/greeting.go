@@ -93,7 +93,8 @@ func (g *Greeter) Greet(_ context.Context, conn *transport.Conn) error {
 		g.env.Halt(dataError(g.env, lost, g.twinAdvice()))
 		return lost
 	}
-	switch kind, _, err = transport.ReadFrame(conn, maxGreeting, nil); {
+	kind, _, err = transport.ReadFrame(conn, maxGreeting, nil)
+	switch {
 	case err != nil:
 		return err
 	case kind == greetRolledBack:

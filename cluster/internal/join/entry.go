@@ -61,7 +61,8 @@ func NewEntry(env *base.Env, v *view.View, m *replica.Machine, c Cluster, shared
 		return nil, fmt.Errorf("record whether the node is new: %w", err)
 	}
 	mark, _ := s.Stable.GetUint64([]byte(newKey)) // most stores do not have it
-	if e.isNew = mark == 1; len(shared.Peers) == 0 {
+	e.isNew = mark == 1
+	if len(shared.Peers) == 0 {
 		e.open.Set()
 		if !e.isNew {
 			e.ready = env.Ready
@@ -98,7 +99,8 @@ func (e *Entry) Run(ctx context.Context) {
 			break
 		}
 		if why != "" && why != logged && e.env.Clock.Boot()-began >= explainAfter {
-			if logged = why; e.open.IsSet() {
+			logged = why
+			if e.open.IsSet() {
 				e.env.Log.Warn("this node is not ready yet: " + why)
 			} else {
 				e.env.Log.Warn("this node admits no users yet: " + why)

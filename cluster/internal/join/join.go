@@ -102,7 +102,8 @@ func decodeApplicant(b []byte) (a Applicant, version byte, err error) {
 		return a, version, fmt.Errorf("this node speaks up to version %d of joining, the new one version %d", joinVersion2, version)
 	}
 	a.Level = 1
-	if a.code(d.Coder(), version, func() bool { return d.Left() > 0 }); d.Err() != nil {
+	a.code(d.Coder(), version, func() bool { return d.Left() > 0 })
+	if d.Err() != nil {
 		return a, version, errors.New("the request to join is malformed")
 	}
 	return a, version, nil

@@ -234,7 +234,8 @@ func (b *batcher) nextEntry(now id.Time) (count int, body []byte, tick, ok bool)
 		}
 		return from
 	}
-	if b.urgent = fill(b.urgent, &b.urgentBytes); len(b.urgent) == 0 {
+	b.urgent = fill(b.urgent, &b.urgentBytes)
+	if len(b.urgent) == 0 {
 		b.renewWaits = false
 		b.queue = fill(b.queue, &b.queueBytes)
 	}
@@ -301,7 +302,8 @@ func (b *batcher) stalled() bool {
 
 func (b *batcher) end(err error) error {
 	b.mu.Lock()
-	if b.ended = err; err == nil {
+	b.ended = err
+	if err == nil {
 		b.ended = errors.New("ended")
 	}
 	b.urgent, b.queue = nil, nil

@@ -94,7 +94,8 @@ func (l *Leadership) Run(ctx context.Context) {
 			// The leadership ended and raft still leads, for example after a disk stalled.
 			// Start again.
 			again = true
-			if base.Pause(ctx, 100*time.Millisecond); ctx.Err() != nil {
+			base.Pause(ctx, 100*time.Millisecond)
+			if ctx.Err() != nil {
 				return
 			}
 		}

@@ -61,7 +61,8 @@ func newDepartures(env *base.Env, v *view.View, m *replica.Machine) *departures 
 func (all *departures) read() {
 	for {
 		var events []turn.Event
-		if events, all.at, _ = all.machine.Feed().Next(all.at, 1000); len(events) == 0 {
+		events, all.at, _ = all.machine.Feed().Next(all.at, 1000)
+		if len(events) == 0 {
 			return
 		}
 		for _, e := range events {
@@ -94,7 +95,8 @@ func (all *departures) log() {
 		level, what := hclog.Warn, all.view.NameOf(d.node)+" is gone: "
 		switch {
 		case d.node == all.env.Self:
-			if what = "this node's incarnation has ended: "; all.env.IsEnding() {
+			what = "this node's incarnation has ended: "
+			if all.env.IsEnding() {
 				level = hclog.Info
 			}
 		case d.reason == turn.NodeRemoved:

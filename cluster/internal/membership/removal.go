@@ -93,7 +93,8 @@ func (r *Removal) AwaitNoVote(ctx context.Context, node id.Node) error {
 	defer look.Stop()
 	looks, newest := 0, uint64(0) // looks in a row that showed no vote, and the newest entry at the second
 	for {
-		if looks++; r.hasVote(node) {
+		looks++
+		if r.hasVote(node) {
 			looks = 0
 		}
 		switch self := node == r.env.Self && r.view.IsRemoved(node); {

@@ -64,7 +64,8 @@ func (g *Gate) Hold(closed bool) {
 			g.mu.Unlock()
 			return
 		}
-		if g.held = nil; len(waiting) == 0 || closed {
+		g.held = nil
+		if len(waiting) == 0 || closed {
 			g.sessions = nil // not before, so that no command overtakes those that are proposed below
 		}
 		g.mu.Unlock()

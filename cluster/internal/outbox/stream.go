@@ -135,7 +135,8 @@ func (s *Stream) NextBundle() [][]byte {
 	size := 0
 	for n := start; n < s.next && n < first+stream.Window; n++ {
 		p := s.queue[n-first]
-		if size += len(p.body); size > base.BundleBytes && len(bundle) > 0 {
+		size += len(p.body)
+		if size > base.BundleBytes && len(bundle) > 0 {
 			break
 		}
 		if p.first < 0 {

@@ -52,7 +52,8 @@ func Decode(b []byte, m wire.Coded) error {
 func CodeSecrets(x *wire.Coder, secrets ...*[]byte) {
 	for _, b := range secrets {
 		s := string(*b)
-		if wire.String(x, &s, MaxSecret); x.Reading() {
+		wire.String(x, &s, MaxSecret)
+		if x.Reading() {
 			*b = append([]byte(nil), s...)
 		}
 	}

@@ -76,7 +76,8 @@ func (c *callers) add(node id.Node) (closed func()) {
 	return sync.OnceFunc(func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if c.open[node]--; c.open[node] == 0 {
+		c.open[node]--
+		if c.open[node] == 0 {
 			delete(c.open, node)
 			c.left.Poke()
 		}

@@ -47,7 +47,8 @@ func (c *Configuration) Applied(entries []*raft.Log) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, e := range entries {
-		if c.through = max(c.through, e.Index); e.Type == raft.LogConfiguration {
+		c.through = max(c.through, e.Index)
+		if e.Type == raft.LogConfiguration {
 			c.index = max(c.index, e.Index)
 		}
 	}

@@ -135,7 +135,8 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 // firstEntries returns as many entries as have at most limit bytes, and at least one.
 func firstEntries(entries []*raft.Log, limit int) []*raft.Log {
 	for i, e := range entries {
-		if limit -= len(e.Data); limit < 0 {
+		limit -= len(e.Data)
+		if limit < 0 {
 			return entries[:max(i, 1)]
 		}
 	}

@@ -25,7 +25,8 @@ func New(env *base.Env, name string) hclog.Logger {
 	log, seen, cut := env.Log.Named(name), newRepeats(env.Clock), newCuts(env.Clock)
 	return base.FilterLog(log, func(l *base.LogLine) bool {
 		k, leaving := kindOf(l), env.IsEnding() || env.Removed.IsSet()
-		if judge(l, leaving); k == link && !leaving && cut.lasts(l) {
+		judge(l, leaving)
+		if k == link && !leaving && cut.lasts(l) {
 			l.Level = hclog.Warn
 		}
 		outage := l.Level == hclog.Warn && (k == silence || k == quorum) // each one has its line

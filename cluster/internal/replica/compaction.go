@@ -51,7 +51,8 @@ func (m *Machine) isSnapshotDue() bool {
 // write theirs at the same time.
 func (m *Machine) TakeSnapshots(ctx context.Context, p *Pacer) {
 	for {
-		if base.Pause(ctx, snapshotInterval+rand.N(snapshotInterval)); ctx.Err() != nil {
+		base.Pause(ctx, snapshotInterval+rand.N(snapshotInterval))
+		if ctx.Err() != nil {
 			return
 		}
 		if m.isSnapshotDue() {

@@ -150,7 +150,8 @@ func (u *unfolder) copyPart() error {
 	}
 	for at := 0; ; at += identityLen {
 		next, whole := nextIdentity(b[at:])
-		if at += next; !whole {
+		at += next
+		if !whole {
 			if uint64(len(b)) < u.left {
 				b = b[:at]
 			}

@@ -285,7 +285,8 @@ func (m *Machine) Restore(rc io.ReadCloser) error {
 		m.mu.Unlock()
 		return fmt.Errorf("this replica has stopped and restores no snapshot: %w", failed)
 	}
-	if m.state = state; m.isArchivedLocked() {
+	m.state = state
+	if m.isArchivedLocked() {
 		m.Hooks.Archive.Jumped(state.Applied())
 	}
 	m.lastSeen.restore(state)

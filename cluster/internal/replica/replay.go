@@ -21,7 +21,8 @@ func Replay(ctx context.Context, log raft.LogStore, snapshots raft.SnapshotStore
 	if state == nil {
 		return had, err
 	}
-	if had = r; state.HasArchive() { // else the archive begins later, with all that there is
+	had = r
+	if state.HasArchive() { // else the archive begins later, with all that there is
 		had.After = max(r.After, from)
 	}
 	for index := from + 1; index <= r.Through; index++ {

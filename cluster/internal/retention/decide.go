@@ -72,7 +72,8 @@ func share(places []archival.Usage, limit int64) (most int64, over bool) {
 	slices.Sort(sizes)
 	left := limit - limit/margin
 	for i, size := range sizes {
-		if most = left / int64(len(sizes)-i); size > most {
+		most = left / int64(len(sizes)-i)
+		if size > most {
 			break
 		}
 		left -= size

@@ -54,7 +54,8 @@ func byAge(ctx context.Context, a Archive, now id.Wall, age id.Duration, rooms [
 		if err := walk(ctx, a, archival.Span{Place: f.Place, After: f.Made}, func(r *archival.Row) bool { return old.add(r.ID, r.Wall) }); err != nil {
 			return nil, err
 		}
-		if f.Through = old.floor(); f.Through != (id.Event{}) {
+		f.Through = old.floor()
+		if f.Through != (id.Event{}) {
 			floors = append(floors, f)
 		}
 	}

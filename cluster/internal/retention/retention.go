@@ -155,7 +155,8 @@ func (x *Expirer) propose(ctx context.Context, under fsm.Retention, floors []fsm
 		for len(some) > 0 {
 			within, cancel := x.timing.Within(ctx, answerWithin)
 			answer, err := x.hooks.Propose(within, fsm.Expire{Under: under, Floors: slices.Clone(some)})
-			if cancel(); err != nil || answer.Code != fsm.OK {
+			cancel()
+			if err != nil || answer.Code != fsm.OK {
 				return errLater
 			}
 			x.machine.View(func(s *fsm.State) { some = slices.DeleteFunc(some, func(f fsm.Floor) bool { return !s.HasBelow(f) }) })

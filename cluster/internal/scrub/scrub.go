@@ -107,7 +107,8 @@ func New(env *base.Env, m *replica.Machine, disk store.Store, hooks Hooks) (*Scr
 			return nil, fmt.Errorf("read the store: %w", err)
 		}
 		p, d := new(progress), wire.NewDecoder(b)
-		if p.code(d.Coder()); d.Err() != nil { // there is none; at worst a round is repeated
+		p.code(d.Coder())
+		if d.Err() != nil { // there is none; at worst a round is repeated
 			p = new(progress)
 		}
 		s.parts[i].progress.Store(p)

@@ -95,7 +95,8 @@ func (k *Keeper) RotateCA(ctx context.Context) (fingerprint string, missing []st
 	// one that the removed node can have, even one that this node has never seen.
 	credentials, have := k.port.Credentials()
 	for uint64(k.view.Applied()) <= have.Generation {
-		if base.Pause(ctx, spreadEvery); ctx.Err() != nil {
+		base.Pause(ctx, spreadEvery)
+		if ctx.Err() != nil {
 			return "", nil, base.ErrNoLeader
 		}
 	}

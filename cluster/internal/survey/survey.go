@@ -88,7 +88,8 @@ func (s *Survey) Recent() (votersUp int, lag time.Duration) {
 	maps.Copy(reports, s.progress.last())
 	reports[s.env.Self] = &peer.Report{Applied: applied} // also before the first round
 	up, all := Status{Nodes: s.nodes(reports, now)}.Voters()
-	if lag = s.progress.lag(applied, now); lag == 0 && up <= all/2 {
+	lag = s.progress.lag(applied, now)
+	if lag == 0 && up <= all/2 {
 		lag = -1
 	}
 	return up, lag

@@ -89,7 +89,8 @@ func (s *Survey) logBehind(was map[id.Node]int, nodes []NodeStatus) map[id.Node]
 		case !n.Reachable:
 			rounds[n.ID] = was[n.ID]
 		case n.IsBehind():
-			if rounds[n.ID] = was[n.ID] + 1; rounds[n.ID]%logBehindEvery == logBehindAt {
+			rounds[n.ID] = was[n.ID] + 1
+			if rounds[n.ID]%logBehindEvery == logBehindAt {
 				s.env.Log.Warn(n.Name+" is behind: it answers, but lacks entries that other nodes have", "for", n.Lag.Round(time.Second))
 			}
 		case was[n.ID] >= logBehindAt:

@@ -97,13 +97,15 @@ func (c *call) allowSync(cmd *cobra.Command, l keyList, args []string, dry bool)
 	var refused error
 	if err := c.read(ctx, func(s *fsm.State) {
 		answer, warnings = planSync(s, l, keys)
-		if refused = l.fits(s, answer.Changes); answer.Unchanged+len(answer.Changes) == count(answer.Changes, removed) {
+		refused = l.fits(s, answer.Changes)
+		if answer.Unchanged+len(answer.Changes) == count(answer.Changes, removed) {
 			refused = cli.Failf("Nothing was changed.", "every key of the file was removed from its person, and cannot log in.")
 		}
 	}); err != nil || refused != nil {
 		return cmp.Or(err, refused)
 	}
-	if answer.DryRun = dry; !dry && len(answer.Changes) > 0 {
+	answer.DryRun = dry
+	if !dry && len(answer.Changes) > 0 {
 		c.act.input = answer.summary() + ":"
 		for _, ch := range answer.Changes {
 			c.act.input += " " + map[string]string{removed: "-", added: "+", changed: "~"}[ch.Change] + short(ch.Key)

@@ -48,7 +48,8 @@ func (c *call) auditCommand() *cobra.Command {
 		if _, file := FileIn(Person, f.by); file {
 			return cli.UsageErrorf(cmd, "--by takes a name or a key, and no file.")
 		}
-		if f.by = strings.TrimSpace(f.by); pubkey.Resembles(f.by) && (len(strings.Fields(f.by)) > 1 || !strings.HasPrefix(f.by, "SHA256:")) { // more than a fingerprint
+		f.by = strings.TrimSpace(f.by)
+		if pubkey.Resembles(f.by) && (len(strings.Fields(f.by)) > 1 || !strings.HasPrefix(f.by, "SHA256:")) { // more than a fingerprint
 			key, err := c.key(cmd, []string{f.by})
 			if err != nil {
 				return err

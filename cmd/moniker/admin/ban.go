@@ -178,7 +178,8 @@ func (c *call) impose(ctx context.Context, what fsm.Ban, found *banTarget, netwo
 		return err
 	}
 	for _, n := range networks {
-		if what.Subject = n.Network; n.Network == found.subject {
+		what.Subject = n.Network
+		if n.Network == found.subject {
 			continue
 		}
 		if err := c.propose(ctx, what, n.Network); err != nil {

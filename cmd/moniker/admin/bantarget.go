@@ -118,7 +118,8 @@ func (w banArg) resolve(
 ) (found banTarget, err error) {
 	var missing error
 	err = view(ctx, func(s *fsm.State) {
-		if found = w.find(s); found.subject == "" {
+		found = w.find(s)
+		if found.subject == "" {
 			missing = lookUp(s, w.name).notInUse()
 			if name := w.name.Display; strings.HasSuffix(name, ".pub") {
 				missing = cli.Failf("If it is a file, write ./"+name, "%s", missing)

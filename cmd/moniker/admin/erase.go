@@ -76,7 +76,8 @@ func (c *call) messageDelete(cmd *cobra.Command, typed, only string) error {
 	for _, name := range slices.Sorted(maps.Keys(open)) {
 		for _, author := range all {
 			n, err := c.count(ctx, archival.Query{Spans: []archival.Span{{Place: name, After: open[name]}}}.From(author))
-			if unread = cmp.Or(unread, err); n > 0 {
+			unread = cmp.Or(unread, err)
+			if n > 0 {
 				if err := c.clear(ctx, fsm.Clear{Room: name, Who: author, By: c.Who}, n); err != nil {
 					return err
 				}
@@ -226,7 +227,8 @@ func (c *call) personForget(cmd *cobra.Command, args []string) error {
 		if who.key.Print != "" {
 			is = who.key.In(s).Own() // a removed key may be another person's by now
 		}
-		if all, may = s.MayForget(is); may.Code == fsm.OK {
+		all, may = s.MayForget(is)
+		if may.Code == fsm.OK {
 			out.Identity, out.Names, addresses = all[0], len(s.Lease().Owned(all[0])), len(s.Origins().Of(all[0]).Addresses())
 			former = who.key.Print == "" && s.Lease().Name(who.name.Key).State == lease.Free
 			_, known = s.People().Get(all[0])
@@ -303,7 +305,8 @@ func (c *call) roomDelete(ctx context.Context, typed string, closed bool) error 
 	var needs fsm.Answer
 	if err := c.change(ctx, func(s *fsm.State) {
 		needs, newer = fsm.RefuseNewer(command, s.Level())
-		if r, open = s.Rooms().Room(name); !closed && name != room.Lobby {
+		r, open = s.Rooms().Room(name)
+		if !closed && name != room.Lobby {
 			out.Members = s.Rooms().Size(name)
 		}
 	}); err != nil {

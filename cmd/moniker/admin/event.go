@@ -296,7 +296,8 @@ func (w *watcher) copyModeration(j *eventJSON, e *turn.Event) {
 		j.Value = text(e.Text)
 		return
 	}
-	if j.Reason = text(e.Text); e.For > 0 {
+	j.Reason = text(e.Text)
+	if e.For > 0 {
 		j.For = new(e.For.Milliseconds())
 	}
 }

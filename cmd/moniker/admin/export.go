@@ -64,7 +64,8 @@ func (c *call) parseMoment(typed string) (at id.Wall, err error) {
 		return 0, nil
 	}
 	ago, t, err := parseSince(typed)
-	if at = id.Wall(t.UnixMicro()); ago > 0 {
+	at = id.Wall(t.UnixMicro())
+	if ago > 0 {
 		c.node.View(func(s *fsm.State) { at = s.Clock() - id.Wall(ago) })
 	}
 	return max(at, 1), err

@@ -136,7 +136,8 @@ func (c *call) describeHostKeys(keys cluster.HostKeys) (hostKeysJSON, error) {
 }
 
 func (k *hostKeysJSON) setCounts(l learners) {
-	if k.Recent = &l.recent; l.known {
+	k.Recent = &l.recent
+	if l.known {
 		k.Pending = &l.behind
 	}
 }
@@ -247,7 +248,8 @@ func (c *call) setHostKeys(ctx context.Context, keys cluster.HostKeys, finish bo
 	if finish && l.known {
 		now.LockedOut = l.pending
 	}
-	switch now.setCounts(l); {
+	now.setCounts(l)
+	switch {
 	case c.json:
 		return c.showJSON(now)
 	case finish:

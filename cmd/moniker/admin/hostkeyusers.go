@@ -77,7 +77,8 @@ func (l *learners) add(s *fsm.State, p people.Person, hostKey id.Fingerprint) {
 			l.pending = append(l.pending, pendingJSON{text(p.Nick), p.ID, k.Print, online, stamp(seen), bot})
 		}
 	}
-	if l.recent++; len(l.pending) > before {
+	l.recent++
+	if len(l.pending) > before {
 		l.behind++
 	}
 }

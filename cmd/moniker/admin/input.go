@@ -73,7 +73,8 @@ func (c *call) checkTogether(operand []string) error {
 		for at > 0 && strings.TrimSuffix(before[at], "\r") != operand[i] {
 			at--
 		}
-		if before = before[:max(at, 0)]; at > 0 && strings.TrimSuffix(before[at-1], "\r") != operand[i-1] && !pubkey.Resembles(operand[i]) {
+		before = before[:max(at, 0)]
+		if at > 0 && strings.TrimSuffix(before[at-1], "\r") != operand[i-1] && !pubkey.Resembles(operand[i]) {
 			return &cli.Error{
 				Exit: cli.Usage, What: "unexpected argument after an option: " + safe.Line(operand[i]) + ".",
 				Do: `Put a text in quotes. Over SSH it needs two pairs: "'TEXT'"`,

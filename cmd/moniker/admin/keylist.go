@@ -137,7 +137,8 @@ func (c *call) addCommand(l keyList, short string, then func()) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if note = oneLine(note); len(note) > fsm.MaxNote {
+		note = oneLine(note)
+		if len(note) > fsm.MaxNote {
 			return tooLong("the note", fsm.MaxNote)
 		}
 		for i, k := range keys {

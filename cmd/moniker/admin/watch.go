@@ -157,7 +157,8 @@ func (w *watcher) drain(ctx context.Context) error {
 		check := skipped > 0 // the caller may have been removed as an operator by an event that was lost
 		for i := range events {
 			if e := &events[i]; w.wants(e) {
-				if w.node.View(func(s *fsm.State) { e = s.Redact(e) }); e != nil {
+				w.node.View(func(s *fsm.State) { e = s.Redact(e) })
+				if e != nil {
 					out = w.appendEvent(out, e)
 				}
 			}

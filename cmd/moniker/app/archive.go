@@ -53,7 +53,8 @@ func addSequel(f *folder.Folder, db cluster.ArchiveStore) error {
 	}
 	var q cluster.Sequel
 	d := wire.NewDecoder(data)
-	if q.Code(d.Coder()); d.Done() != nil {
+	q.Code(d.Coder())
+	if d.Done() != nil {
 		return folder.Damaged(f.Path(sequelFile), d.Done().Error())
 	}
 	if db.Coverage().Through < q.Entries.Through {

@@ -137,7 +137,8 @@ func ask(ctx context.Context, dir string, call socket.Call, s Streams) (exit int
 		var errs bytes.Buffer
 		exit, err = socket.Do(ctx, conn, call, socket.Streams{In: in, Out: s.Out, Err: &errs})
 		if err == nil && exit == cli.NoLeader && in.n == 0 && demo {
-			if conn, name, demo = socket.Other(dir, asked); demo {
+			conn, name, demo = socket.Other(dir, asked)
+			if demo {
 				continue
 			}
 		}

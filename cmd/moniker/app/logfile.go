@@ -50,7 +50,8 @@ func (l *logFile) full(n int) bool { return l.size > 0 && l.size+int64(n) > maxL
 // open opens the file. If it has no room for n more bytes, it is renamed first.
 func (l *logFile) open(n int) error {
 	if info, err := os.Stat(l.path); err == nil {
-		if l.size = info.Size(); l.full(n) {
+		l.size = info.Size()
+		if l.full(n) {
 			if err := os.Rename(l.path, l.path+".old"); err != nil {
 				return err
 			}

@@ -95,7 +95,8 @@ func readKeyFiles(kind admin.Operand, words []string, in io.Reader) (string, err
 		if err != nil {
 			return "", err
 		}
-		if all.WriteString(text + "\n\n"); all.Len() > pubkey.MaxInput {
+		all.WriteString(text + "\n\n")
+		if all.Len() > pubkey.MaxInput {
 			return "", cli.Failf("", "the files have more than %d bytes.", pubkey.MaxInput)
 		}
 	}

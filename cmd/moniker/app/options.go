@@ -104,7 +104,8 @@ func (c Config) checkOptions() error {
 func (c Config) applyOptions(r folder.Record) folder.Record {
 	c.Secret = c.secretOption()
 	for _, o := range options(&c, &r) {
-		if *o.kept = cmp.Or(*o.given, *o.kept); o.optional && *o.kept == unset {
+		*o.kept = cmp.Or(*o.given, *o.kept)
+		if o.optional && *o.kept == unset {
 			*o.kept = ""
 		}
 		if abs, err := filepath.Abs(*o.kept); o.path && *o.kept != "" && err == nil { // the next start may be in another folder

@@ -54,9 +54,11 @@ func (c Config) withDefaults(was folder.Record) (folder.Record, error) {
 		*o.kept = ""
 	}
 	r = c.applyOptions(r)
-	if r.Name = cmp.Or(r.Name, was.Name); r.Name == "" {
+	r.Name = cmp.Or(r.Name, was.Name)
+	if r.Name == "" {
 		host, _ := os.Hostname()
-		if r.Name, _, _ = strings.Cut(host, "."); r.Name == "" || checkName("", r.Name) != nil {
+		r.Name, _, _ = strings.Cut(host, ".")
+		if r.Name == "" || checkName("", r.Name) != nil {
 			return r, usageError("--name is missing.", "The name of this host cannot be that of a node.")
 		}
 	}
@@ -99,7 +101,8 @@ func ownEntry(r folder.Record) string {
 
 // at returns the record of a node that other nodes reach at addr.
 func at(r folder.Record, addr string) folder.Record {
-	if r.Advertise = addr; addr == r.Peer {
+	r.Advertise = addr
+	if addr == r.Peer {
 		r.Advertise = ""
 	}
 	return r

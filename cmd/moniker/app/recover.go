@@ -146,7 +146,8 @@ func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, left
 			messages++
 		}
 	}
-	if warning = gapWarning(ctx, db, left.Archive.Coverage(has).Gaps, r.Name); warning == "" {
+	warning = gapWarning(ctx, db, left.Archive.Coverage(has).Gaps, r.Name)
+	if warning == "" {
 		if err = readArchive(ctx, db, errs); errors.Is(err, archival.ErrDamaged) {
 			warning, err = "The archive of "+r.Name+" is damaged. The messages that are unreadable are lost.\n", nil
 		}

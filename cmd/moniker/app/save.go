@@ -113,7 +113,8 @@ func receive(ctx context.Context, dir string, call socket.Call, out io.Writer, c
 		finish()
 	}
 	stop()
-	if unsaved = cmp.Or(written.err, unsaved); unsaved == nil {
+	unsaved = cmp.Or(written.err, unsaved)
+	if unsaved == nil {
 		said.WriteTo(errs)
 	}
 	if committed { // also if the node has ended since

@@ -241,7 +241,8 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 		}
 	})
 	all.Go(func() {
-		if joinErr = join.run(sshCtx, node.IsOnlyMember); joinErr != nil {
+		joinErr = join.run(sshCtx, node.IsOnlyMember)
+		if joinErr != nil {
 			stopSSH()
 		}
 	})

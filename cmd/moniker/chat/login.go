@@ -36,7 +36,8 @@ func FirstLogin(ctx context.Context, nodes *sshclient.Nodes, in io.Reader, out i
 		} else if ctx.Err() != nil {
 			return nil, cli.Failf("", "%s", l.Text("interrupted."))
 		}
-		if failed = append(failed, &resume.NodeError{Node: name, Err: err}); errors.Is(err, resume.ErrKey) {
+		failed = append(failed, &resume.NodeError{Node: name, Err: err})
+		if errors.Is(err, resume.ErrKey) {
 			break // the next node would ask for the same passphrase
 		}
 	}

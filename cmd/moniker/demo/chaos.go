@@ -101,7 +101,8 @@ func (c *control) chaos(ctx context.Context, lasts time.Duration, seed uint32) {
 	apply := func(s step) {
 		c.printf("%6.1f s  %s\n", time.Since(began).Seconds(), s)
 		c.apply(ctx, s)
-		if delete(faulty, s.node); !s.undo {
+		delete(faulty, s.node)
+		if !s.undo {
 			faulty[s.node] = s.what
 		}
 	}

@@ -157,7 +157,8 @@ func readChaos(o *order, args []string, nodes int) string {
 	case len(args) > n+1:
 		return unexpected(o, args[n+1])
 	}
-	if o.lasts = d; len(args) > n {
+	o.lasts = d
+	if len(args) > n {
 		seed, err := amount.Number(args[n])
 		if err != nil || seed < 1 || seed > math.MaxUint32 {
 			return fmt.Sprintf("invalid seed: %s. It is a number. Example: %s 4711", args[n], o.example)

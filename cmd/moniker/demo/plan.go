@@ -106,7 +106,8 @@ func (p plan) otherPort() int {
 	}
 	first := p.Nodes[0].SSH
 	for range high / portStep {
-		if first += portStep; first > high {
+		first += portStep
+		if first > high {
 			first = low + first%portStep
 		}
 		if fits(first) {

@@ -73,7 +73,8 @@ func (c *conn) Close() error {
 		c.mu.Unlock()
 		c.readBy.set(time.Time{})
 		c.writeBy.set(time.Time{})
-		if err = nil; !c.board.part(c.addr, c.Conn) {
+		err = nil
+		if !c.board.part(c.addr, c.Conn) {
 			err = c.Conn.Close()
 		}
 	})
@@ -144,7 +145,8 @@ func (c *conn) takeHeld(p []byte) (int, error, bool) {
 		return 0, nil, false
 	}
 	n := copy(p, c.held)
-	if c.held = c.held[n:]; len(c.held) > 0 {
+	c.held = c.held[n:]
+	if len(c.held) > 0 {
 		return n, nil, true
 	}
 	err := c.heldErr

@@ -103,7 +103,8 @@ func (c *channel) watch(over <-chan struct{}) {
 			return
 		case <-tick.C:
 		}
-		if silent++; c.heard.Swap(false) {
+		silent++
+		if c.heard.Swap(false) {
 			silent = 0
 		}
 		if !asking.Swap(true) {

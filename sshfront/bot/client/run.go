@@ -59,7 +59,8 @@ func (c *Client) Run(ctx context.Context) error {
 				return err
 			}
 			t.report(node, err)
-			if failed = append(failed, fmt.Errorf("%s: %w", node, err)); served {
+			failed = append(failed, fmt.Errorf("%s: %w", node, err))
+			if served {
 				last = node
 				break
 			}
@@ -216,7 +217,8 @@ func (v *visit) handle(ctx context.Context, e Event) error {
 	case "named":
 		v.nick = e.Nick
 	case "cut off":
-		if v.report(v.node, errors.New(strings.TrimPrefix(e.Text, v.name+" "))); len(v.config.Nodes()) > 1 {
+		v.report(v.node, errors.New(strings.TrimPrefix(e.Text, v.name+" ")))
+		if len(v.config.Nodes()) > 1 {
 			v.giveUpIn(cutOffTime, errors.New("has no majority"))
 		}
 		return nil
@@ -267,8 +269,11 @@ func (v *visit) answered(e Event) (err error) {
 	}) {
 		if e.Event == "refused" {
 			one.done(e, errorOf(e))
-		} else if one.done(e, nil); one.Do == "quit" {
-			err = errQuit
+		} else {
+			one.done(e, nil)
+			if one.Do == "quit" {
+				err = errQuit
+			}
 		}
 	}
 	return err

@@ -76,7 +76,8 @@ func (n *Node) set(a *Account, excess int64, pardon bool) (all []eviction) {
 	if s.ceiling > 0 && (pardon || excess < s.excess) || excess == 0 {
 		n.freed.Broadcast()
 	}
-	if s.excess = excess; pardon {
+	s.excess = excess
+	if pardon {
 		s.ceiling = 0
 	}
 	n.putLocked(a, s)
@@ -100,7 +101,8 @@ func (n *Node) putLocked(a *Account, s share) {
 	old := n.shares[a]
 	*sum(old) -= old.excess
 	*sum(s) += s.excess
-	if n.shares[a] = s; s == (share{}) {
+	n.shares[a] = s
+	if s == (share{}) {
 		delete(n.shares, a)
 	}
 }

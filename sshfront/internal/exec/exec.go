@@ -160,7 +160,8 @@ func (c command) run(line string) int {
 // start runs a command with what follows its name.
 func (c command) start(e entry, text string) int {
 	var err error
-	switch c.entry, c.text = e, text; {
+	c.entry, c.text = e, text
+	switch {
 	case e.prose:
 		c.args, err = words.SplitProse(text)
 	case !e.free:

@@ -26,7 +26,8 @@ func runExport(c command) int {
 			c.Cancel(exclusion(why))
 			return errors.New(why)
 		}
-		if pages++; pages == 1 { // beginRead has counted it
+		pages++
+		if pages == 1 { // beginRead has counted it
 			return nil
 		}
 		return c.Client.Throttle(c.ctx, host.Read)

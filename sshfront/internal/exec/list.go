@@ -170,7 +170,8 @@ func (c command) whois() int {
 	if !asJSON {
 		line, call := chat.Parse("/whois "+args[0]), chat.Call{Who: c.Client.Identity(), Key: c.Client.Key(), View: c.Host.View}
 		out := line.Run(call) // in English, because it is data
-		if call.Lang = c.Client.Lang(); out.Refused {
+		call.Lang = c.Client.Lang()
+		if out.Refused {
 			return c.refuse("%s", line.Run(call).Answer)
 		}
 		_, err := c.Out.Write([]byte(out.Answer + "\n"))

@@ -322,7 +322,8 @@ func (r *reading) reportMissing(p host.Page, lost int) error {
 	missing := notice{Event: record.Skipped, Events: lost}
 	for _, gap := range p.Gaps {
 		missing.After, missing.Until = r.after, record.ID(gap.Oldest.ID)
-		if missing.says = lang.New("older messages of %s are no longer kept.", r.title()); r.after != (record.ID{}) {
+		missing.says = lang.New("older messages of %s are no longer kept.", r.title())
+		if r.after != (record.ID{}) {
 			missing.says = lang.New("messages may be missing, because the history of %s does not reach back to %s.", r.title(), r.after)
 		}
 	}
@@ -385,7 +386,8 @@ func (r *reading) appendEvent(page []byte, e record.Event) []byte {
 		place = cmp.Or(e.Room, room.Conversation(e.Owner, e.ToOwner))
 	}
 	r.quoter.Client = r.c.Client
-	switch e = r.quoter.Quoted(place, e); {
+	e = r.quoter.Quoted(place, e)
+	switch {
 	case r.mentions && e.Deleted:
 	case r.json:
 		return appendJSON(page, e)
@@ -400,7 +402,8 @@ func (r *reading) appendEvent(page []byte, e record.Event) []byte {
 }
 
 func (r *reading) write(page []byte) (err error) {
-	if r.quoter = (host.Quoter{}); len(page) > 0 {
+	r.quoter = host.Quoter{}
+	if len(page) > 0 {
 		_, err = r.c.Out.Write(page)
 	}
 	return err

@@ -85,7 +85,8 @@ func (s *searching) find(q search.Query) (search.Page, error) {
 	var why error
 	for before, most := id.Event(s.before), min(s.last, maxHits); ; {
 		page := s.finder.Find([]search.Query{q}, before, min(most-len(hits), hitsPerPage))
-		if hits, why = append(hits, page.Hits...), cmp.Or(why, page.Why); len(hits) == most || !page.More() {
+		hits, why = append(hits, page.Hits...), cmp.Or(why, page.Why)
+		if len(hits) == most || !page.More() {
 			page.Hits, page.Why = hits, why
 			return page, nil
 		}

@@ -194,7 +194,8 @@ func (s *sending) read() error {
 	case s.packer.Add(piece):
 		s.paused, s.latest = false, time.Now()
 	}
-	if s.silent += len(piece); s.silent > maxSilent {
+	s.silent += len(piece)
+	if s.silent > maxSilent {
 		s.silent = 0
 		return s.session.c.Client.Throttle(s.session.c.ctx, host.Line)
 	}
@@ -225,7 +226,8 @@ func (s *sending) say(text string) error {
 	if err != nil {
 		return err
 	}
-	if s.silent, s.since = 0, (time.Time{}); at == (id.Event{}) { // an earlier command has sent it
+	s.silent, s.since = 0, time.Time{}
+	if at == (id.Event{}) { // an earlier command has sent it
 		return nil
 	}
 	if s.text != "" || strings.Contains(text, "@here") { // piped text is a program's, in which names are not meant
@@ -235,7 +237,8 @@ func (s *sending) say(text string) error {
 			}
 		}
 	}
-	if s.sent++; !s.json {
+	s.sent++
+	if !s.json {
 		return nil
 	}
 	said, kept := c.Client.Past().Find(s.place, at)

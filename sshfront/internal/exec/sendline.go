@@ -46,7 +46,8 @@ func readSendLine(c command) (l sendLine, exit int, ok bool) {
 	case text == "" || text == "-":
 		l.text = ""
 	}
-	if l.place = args[0]; l.text == "" && c.Width > 0 {
+	l.place = args[0]
+	if l.text == "" && c.Width > 0 {
 		return l, c.misused("there is no TEXT, and a terminal passes on no piped text. To pipe it in: ssh -T HOST send ROOM"), false
 	}
 	return l, exitDone, true
@@ -61,7 +62,8 @@ func cutBeforeText(flags *pflag.FlagSet, line string) (args []string, text strin
 		if word, text, err = words.Cut(text); err != nil {
 			return nil, "", err
 		}
-		if args = append(args, word); isLast || !isValue && !strings.HasPrefix(word, "-") {
+		args = append(args, word)
+		if isLast || !isValue && !strings.HasPrefix(word, "-") {
 			break
 		}
 		option := flags.Lookup(strings.TrimPrefix(word, "--"))

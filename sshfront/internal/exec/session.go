@@ -54,7 +54,8 @@ func (s *session) keep() (err error) {
 // open waits for a suspended client, and logs it in if it has no session.
 func (s *session) open() error {
 	for {
-		if s.suspended, _ = s.c.Suspension(); !s.suspended {
+		s.suspended, _ = s.c.Suspension()
+		if !s.suspended {
 			if err := s.Open(s.c.ctx); err != nil {
 				return err
 			}

@@ -42,7 +42,8 @@ func (a *Access) load(st *fsm.State, c *Client, session id.Session) {
 	a.since, a.newest = a.since[:0], id.Event{}
 	for _, name := range a.Rooms {
 		joined := Joined(st, name, c.who)
-		if a.since = append(a.since, joined); joined.After(a.newest) {
+		a.since = append(a.since, joined)
+		if joined.After(a.newest) {
 			a.newest = joined
 		}
 	}

@@ -340,7 +340,8 @@ func (a *Attachment) WhyEnded() *End {
 // A client that comes back by itself must not make the user again.
 func (a *Attachment) ErasedSince(seen id.Event) *End {
 	erased := false
-	if a.client.host.View(func(st *fsm.State) { erased = st.ForgottenSince(a.client.who, seen) }); erased {
+	a.client.host.View(func(st *fsm.State) { erased = st.ForgottenSince(a.client.who, seen) })
+	if erased {
 		return a.erased()
 	}
 	return nil

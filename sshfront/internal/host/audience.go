@@ -110,7 +110,8 @@ func (a *audience) move(l *listener, to []group) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, g := range l.groups {
-		if delete(a.groups[g], l); len(a.groups[g]) == 0 {
+		delete(a.groups[g], l)
+		if len(a.groups[g]) == 0 {
 			delete(a.groups, g)
 		}
 	}
@@ -152,7 +153,8 @@ func (a *audience) run(at uint64, stop <-chan struct{}) {
 	for {
 		events, next, skipped := feed.Next(at, maxEvents)
 		a.sort(groups, events, span{at, next}, skipped > 0)
-		if at = next; len(events) == maxEvents {
+		at = next
+		if len(events) == maxEvents {
 			more.Raise()
 		}
 		if rest := a.wake(groups, at, time.Now()); rest > 0 {
@@ -192,7 +194,8 @@ func (a *audience) wake(groups pending, sorted uint64, now time.Time) (again tim
 		case p.events == span{} || n == 0:
 			delete(groups, g)
 		case rest > 0:
-			if sorted = min(sorted, p.events.from); again == 0 || rest < again {
+			sorted = min(sorted, p.events.from)
+			if again == 0 || rest < again {
 				again = rest
 			}
 		default:
@@ -202,7 +205,8 @@ func (a *audience) wake(groups pending, sorted uint64, now time.Time) (again tim
 				all = append(all, &l.sleeper)
 			}
 			a.waker.call(all)
-			if p.events = (span{}); n >= minResting {
+			p.events = span{}
+			if n >= minResting {
 				p.rests = now.Add(min(time.Duration(n)*restPerSession, maxRest))
 			}
 			groups[g] = p

@@ -94,7 +94,8 @@ func (c *Client) Backlog(place string, r Range) *Backlog {
 // be empty. The error is ErrClosed if the client may not stay, or if the backlog is of one place and that is
 // closed to it.
 func (b *Backlog) Next() (p Page, more bool, err error) {
-	if more = !b.done; more && b.seek > 0 {
+	more = !b.done
+	if more && b.seek > 0 {
 		b.findStart()
 	}
 	if more && b.seek == 0 {
@@ -137,12 +138,14 @@ func (b *Backlog) findStart() {
 		if b.thin && row.Deleted() {
 			b.deleted[row.ID] = true
 		}
-		if b.seek--; b.seek == 0 {
+		b.seek--
+		if b.seek == 0 {
 			b.query.After = archival.Previous(row.ID)
 			return
 		}
 	}
-	if b.seeking = p.Next; !p.More() {
+	b.seeking = p.Next
+	if !p.More() {
 		b.seek = 0
 	}
 }

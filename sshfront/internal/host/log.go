@@ -50,7 +50,8 @@ func (s *logLimiter) log(to hclog.Logger, level hclog.Level, message string, rea
 	if reason != nil {
 		line = append(line, "why", reason)
 	}
-	if line = append(line, args...); leftOut > 0 {
+	line = append(line, args...)
+	if leftOut > 0 {
 		line = append(line, "suppressed", leftOut)
 	}
 	to.Log(level, message, line...)

@@ -73,7 +73,8 @@ func (w *Weigher) IsMeant(e *turn.Event) bool {
 	}
 	var m history.Message
 	kept := false
-	if w.Client.host.View(func(st *fsm.State) { m, kept = st.History().Find(e.Place, at) }); !kept {
+	w.Client.host.View(func(st *fsm.State) { m, kept = st.History().Find(e.Place, at) })
+	if !kept {
 		m = history.Message{ID: at, Wall: e.Wall, From: e.Identity, To: e.To, Text: e.Text, Verbatim: e.Verbatim, Here: e.Here, Answers: e.Answers}
 	}
 	return w.ForUser(e.Place, &m)

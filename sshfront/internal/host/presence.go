@@ -23,7 +23,8 @@ func appendAnnounced(to []group, view func(func(*fsm.State)), e *turn.Event) []g
 		}
 		rooms := []string{e.Place}
 		if e.Place == "" {
-			if rooms = st.Rooms().Of(e.Identity); !st.Muted("", e.Identity) {
+			rooms = st.Rooms().Of(e.Identity)
+			if !st.Muted("", e.Identity) {
 				to = append(to, group{ofScreen, string(e.Identity)})
 			}
 		}

@@ -41,7 +41,8 @@ func (a *Attachment) Login(ctx context.Context, n lease.Nick) (fsm.Answer, error
 	if err != nil {
 		return answer, &End{Cause: Unreachable, Text: a.client.Lang().Text("%s has no answer from the other nodes.", h.NodeName)}
 	}
-	if a.NameAnswered(n, answer); answer.Code != fsm.OK {
+	a.NameAnswered(n, answer)
+	if answer.Code != fsm.OK {
 		return answer, a.nameRefused(n, answer)
 	}
 	a.Look()
@@ -56,7 +57,8 @@ func (a *Attachment) nameRefused(n lease.Nick, answer fsm.Answer) *End {
 // purposeLevel the node refuses it if the user has as many sessions as they may have.
 func (h *Host) takeForProgram(ctx context.Context, seat Seat, who id.Identity, n lease.Nick) (fsm.Answer, error) {
 	var level uint64
-	if h.View(func(st *fsm.State) { level = st.Level() }); level >= purposeLevel {
+	h.View(func(st *fsm.State) { level = st.Level() })
+	if level >= purposeLevel {
 		return seat.Take(ctx, n)
 	}
 	done, ok := h.logins.turn(ctx, who)

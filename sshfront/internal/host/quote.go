@@ -67,7 +67,8 @@ func (f *Quoter) older(place string, of id.Event) (m history.Message, kept bool)
 	reader := f.Client.Past()
 	reader.Ignored = true
 	p := reader.Collect(archival.Query{Spans: past.In(place), After: archival.Previous(of), Before: past.Next(of), Limit: 1})
-	if f.StateOnly = p.Partial(); len(p.Rows) == 0 {
+	f.StateOnly = p.Partial()
+	if len(p.Rows) == 0 {
 		return m, false
 	}
 	return p.Rows[0].Message, true

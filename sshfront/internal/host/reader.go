@@ -112,7 +112,8 @@ func (r *Reader) Next(head uint64) (b Batch, more bool) {
 		b.Lost += len(events)
 		r.heard, events = r.heard[:0], nil
 	}
-	if r.at.Cursor = next; len(events) > 0 {
+	r.at.Cursor = next
+	if len(events) > 0 {
 		b.Until = events[0].ID
 		if last := events[len(events)-1].ID; last.After(r.at.Event) {
 			r.at.Event = last

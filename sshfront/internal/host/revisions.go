@@ -38,7 +38,8 @@ func (r *Reader) refresh(from uint64) (known bool) {
 		head = r.feed.Head()
 		for i, e := range r.heard {
 			if e.Kind != turn.Said || e.Answers != "" { // the history decides about other messages, and they are many
-				if e = st.Redact(e); e == nil {
+				e = st.Redact(e)
+				if e == nil {
 					r.heard[i] = nil
 					continue
 				}

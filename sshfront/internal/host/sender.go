@@ -102,7 +102,8 @@ func (s *Sender) Send(ctx context.Context, place, text string) (id.Event, error)
 		return id.Event{}, err
 	}
 	call := s.user.Call(place)
-	if call.Form = s.Form; s.series.number == 1 {
+	call.Form = s.Form
+	if s.series.number == 1 {
 		call.Target.Pick = s.ReplyTo
 	}
 	call.View(func(st *fsm.State) { call.With = chat.With(st, place, call.Who) })

@@ -57,7 +57,8 @@ func newSeries(again, place string, remembered []people.Line, ahead iter.Seq[str
 	}
 	head, chain, n, size := digest(), "", 0, 0
 	for text := range ahead {
-		if chain, n = digest(chain, text), n+1; n == before.sent && strings.HasPrefix(chain, before.sentChain) {
+		chain, n = digest(chain, text), n+1
+		if n == before.sent && strings.HasPrefix(chain, before.sentChain) {
 			return &before
 		}
 		if size < headBytes {

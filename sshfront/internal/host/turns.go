@@ -29,7 +29,8 @@ func (t *turns) count(who id.Identity, add int) *userTurn {
 		t.reading[who] = &userTurn{taken: make(chan struct{}, 1)}
 	}
 	own := t.reading[who]
-	if own.callers += add; own.callers == 0 {
+	own.callers += add
+	if own.callers == 0 {
 		delete(t.reading, who)
 	}
 	return own

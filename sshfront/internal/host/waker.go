@@ -47,7 +47,8 @@ func (w *waker) call(all []*sleeper) {
 	defer w.unlockAndWake()
 	queue := all[:0]
 	for _, s := range all {
-		if s.due = true; s.ready && (s.queued == 0 || s.queued > len(all)) {
+		s.due = true
+		if s.ready && (s.queued == 0 || s.queued > len(all)) {
 			s.queued, queue = len(all), append(queue, s)
 		}
 	}
@@ -65,7 +66,8 @@ func (w *waker) seatChanged(s *sleeper) {
 		s.seat = true
 		w.enqueueLocked(s)
 	}
-	if w.unlockAndWake(); !ready {
+	w.unlockAndWake()
+	if !ready {
 		s.onSeat()
 	}
 }
@@ -75,7 +77,8 @@ func (w *waker) release(s *sleeper, ready bool) {
 	w.mu.Lock()
 	defer w.unlockAndWake()
 	w.takeBackLocked(s)
-	if s.ready = ready; ready && s.due {
+	s.ready = ready
+	if ready && s.due {
 		w.enqueueLocked(s)
 	}
 }
@@ -114,7 +117,8 @@ func (w *waker) unlockAndWake() {
 		default:
 			continue
 		}
-		if s.seat = false; s.ready {
+		s.seat = false
+		if s.ready {
 			s.ready, s.due, s.holds, s.round = false, false, true, w.round
 			w.taken++
 		}
@@ -132,8 +136,10 @@ func (w *waker) unlockAndWake() {
 // nextLocked takes a session from the queue whose turn it is.
 func (w *waker) nextLocked() *sleeper {
 	s, rest := w.queues[0][0], w.queues[0][1:]
-	if w.queues[0] = rest; len(rest) == 0 || len(w.queues) > 1 {
-		if w.queues[0], w.queues = nil, w.queues[1:]; len(rest) > 0 {
+	w.queues[0] = rest
+	if len(rest) == 0 || len(w.queues) > 1 {
+		w.queues[0], w.queues = nil, w.queues[1:]
+		if len(rest) > 0 {
 			w.queues = append(w.queues, rest)
 		}
 	}
@@ -145,7 +151,8 @@ func (w *waker) nextLocked() *sleeper {
 func (w *waker) watch() {
 	w.mu.Lock()
 	defer w.unlockAndWake()
-	if w.watching = false; !w.returned {
+	w.watching = false
+	if !w.returned {
 		w.taken, w.round = 0, w.round+1
 	}
 }

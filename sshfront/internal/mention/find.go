@@ -94,7 +94,8 @@ func Extend(r past.Reader, places []Place) (trouble *lang.Phrase) {
 			q.Spans, byName[p.Name] = append(q.Spans, archival.Span{Place: p.Name, After: p.After}), p
 		}
 		page := r.Select(q)
-		if trouble = page.Note(); trouble != nil {
+		trouble = page.Note()
+		if trouble != nil {
 			break
 		} else if page.Why == nil {
 			work += queryWork

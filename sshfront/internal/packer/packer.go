@@ -176,10 +176,12 @@ func (p *Packer) cutLine() {
 	end, chars, blank := 0, 0, 0
 	for letters := graphemes.FromString(p.line); letters.Next(); {
 		letter := letters.Value()
-		if chars += utf8.RuneCountInString(letter); chars > p.MaxChars {
+		chars += utf8.RuneCountInString(letter)
+		if chars > p.MaxChars {
 			break
 		}
-		if end += len(letter); letter == " " {
+		end += len(letter)
+		if letter == " " {
 			blank = end
 		}
 	}

@@ -96,7 +96,8 @@ func (k *kept) add(st *fsm.State, s archival.Span) {
 	case before.Index > st.Applied():
 		k.lacks(st, after)
 	default:
-		if k.wholeFrom = Later(k.wholeFrom, before); st.HistoryCut(s.Place, after) {
+		k.wholeFrom = Later(k.wholeFrom, before)
+		if st.HistoryCut(s.Place, after) {
 			k.floors = append(k.floors, archival.Floor{Place: s.Place, Through: archival.Previous(before)})
 		}
 	}
@@ -137,7 +138,8 @@ func (k *kept) scan() (p archival.Page) {
 	for work, bytes := 0, 0; rest.Len() > 0; last = row {
 		row = rest.pop()
 		hit := (q.Since == 0 || row.Wall >= q.Since) && (q.Until == 0 || row.Wall < q.Until) && (q.Match == nil || q.Match(&row))
-		if work += row.Cost(); work > pageWork || hit && (len(p.Rows) >= max(q.Limit, 1) || q.Bytes > 0 && bytes >= q.Bytes) {
+		work += row.Cost()
+		if work > pageWork || hit && (len(p.Rows) >= max(q.Limit, 1) || q.Bytes > 0 && bytes >= q.Bytes) {
 			p.Next, p.Reach = last.ID, last.Wall
 			break
 		}

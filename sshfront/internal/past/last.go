@@ -25,7 +25,8 @@ type Thinner struct {
 // Keeps reports whether the next message of a list is shown.
 func (t *Thinner) Keeps(m *history.Message) bool {
 	keeps := !m.Deleted() || !t.deleted && !t.authors[m.From]
-	if t.deleted = m.Deleted(); t.deleted {
+	t.deleted = m.Deleted()
+	if t.deleted {
 		if t.authors == nil {
 			t.authors = map[id.Identity]bool{}
 		}
@@ -46,8 +47,10 @@ func (r Reader) Listing(q archival.Query) (all Page) {
 			if !thinner.Keeps(&row.Message) {
 				continue
 			}
-			if bytes += len(row.Text); len(all.Rows) == limit || q.Bytes > 0 && bytes > q.Bytes {
-				if all.Next, full = q.Before, true; i > 0 {
+			bytes += len(row.Text)
+			if len(all.Rows) == limit || q.Bytes > 0 && bytes > q.Bytes {
+				all.Next, full = q.Before, true
+				if i > 0 {
 					all.Next = p.Rows[i-1].ID
 				} else if q.Forward {
 					all.Next = q.After
@@ -80,10 +83,12 @@ func (r Reader) Begins(after id.Event, since id.Wall) (oldest history.Message, c
 		defer cancel()
 		q := archival.Query{Everywhere: true, After: after, Forward: true, Limit: 1}
 		p, _ := r.Archive.Select(ctx, q) // the readers of places report a failure
-		if q.After, cut = (Page{Page: p}).Floor(""); cut && len(p.Rows) > 0 && !p.Rows[0].ID.After(q.After) {
+		q.After, cut = (Page{Page: p}).Floor("")
+		if cut && len(p.Rows) > 0 && !p.Rows[0].ID.After(q.After) {
 			p, _ = r.Archive.Select(ctx, q) // a lost range has older messages before it
 		}
-		if oldest = (history.Message{}); len(p.Rows) > 0 {
+		oldest = history.Message{}
+		if len(p.Rows) > 0 {
 			oldest = p.Rows[0].Message
 		}
 	}

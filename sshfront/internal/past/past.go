@@ -83,7 +83,8 @@ func (p Page) Floor(place string) (through id.Event, cut bool) {
 
 // join takes all but the rows of the next page.
 func (p *Page) join(next Page) {
-	if p.Next, p.Reach = next.Next, next.Reach; p.Why == nil {
+	p.Next, p.Reach = next.Next, next.Reach
+	if p.Why == nil {
 		p.Why = next.Why
 	}
 	for _, f := range next.Floors {
@@ -111,15 +112,18 @@ func (r Reader) Select(q archival.Query) Page {
 	var p Page
 	scanned := k.mayBeWhole()
 	if scanned {
-		if p.Page = k.scan(); k.whole(p.Next) {
+		p.Page = k.scan()
+		if k.whole(p.Next) {
 			return r.checked(p)
 		}
 	}
-	if p.Why = archival.ErrNone; k.archived {
+	p.Why = archival.ErrNone
+	if k.archived {
 		ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 		defer cancel()
 		var all archival.Page
-		if all, p.Why = r.Archive.Select(ctx, k.query); p.Why == nil {
+		all, p.Why = r.Archive.Select(ctx, k.query)
+		if p.Why == nil {
 			return r.checked(Page{Page: all})
 		}
 	}
@@ -141,10 +145,12 @@ func (r Reader) Collect(q archival.Query) (all Page) {
 		for i := range p.Rows {
 			q.Bytes -= len(p.Rows[i].Text)
 		}
-		if q.Limit -= len(p.Rows); !p.More() || q.Limit <= 0 || bounded && q.Bytes <= 0 || n == maxPages || time.Since(began) > collectTime {
+		q.Limit -= len(p.Rows)
+		if !p.More() || q.Limit <= 0 || bounded && q.Bytes <= 0 || n == maxPages || time.Since(began) > collectTime {
 			return all
 		}
-		if q = q.Continued(p.Page); !bounded {
+		q = q.Continued(p.Page)
+		if !bounded {
 			q.Bytes = 0
 		}
 	}

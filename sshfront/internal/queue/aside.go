@@ -42,7 +42,8 @@ type ahead struct {
 // has to leave the place. Nothing of it may be said elsewhere.
 func (q *Queue) SetAside(title string) {
 	typed, ed := q.Drop(), q.screen.Editor
-	if q.wrongPlace = q.screen.Plain(); q.wrongPlace {
+	q.wrongPlace = q.screen.Plain()
+	if q.wrongPlace {
 		for _, text := range typed {
 			q.screen.Refuse(q.screen.Text("Not sent: %s", text))
 		}
@@ -62,7 +63,8 @@ func (q *Queue) SetAside(title string) {
 // SetAsideUnaware is SetAside for a user whose client was away. It also holds for all that arrives
 // until a moment after Informed.
 func (q *Queue) SetAsideUnaware(title string) {
-	if q.SetAside(title); !q.screen.Plain() {
+	q.SetAside(title)
+	if !q.screen.Plain() {
 		q.unaware, q.ahead = unaware{title: title}, ahead{}
 	}
 }
@@ -81,7 +83,8 @@ func (q *Queue) Shelve(title string, lines ...string) {
 // MissedPlace takes the lines that wait out of the queue, because the command before them was to go
 // to another place and did not. The lines of a program are refused one by one, until ReachedPlace.
 func (q *Queue) MissedPlace() {
-	if q.wrongPlace, q.missed = q.screen.Plain(), true; !q.wrongPlace {
+	q.wrongPlace, q.missed = q.screen.Plain(), true
+	if !q.wrongPlace {
 		q.ReturnWaiting()
 		q.Stayed()
 	}
@@ -96,7 +99,8 @@ func (q *Queue) Stayed() {
 // not reached. Lines after another attempt to go somewhere depend on that attempt.
 func (q *Queue) TypedAhead(l chat.Line, now time.Time) bool {
 	early := q.ahead.begun || now.Before(q.ahead.until)
-	if q.ahead.begun = false; l.Moves() {
+	q.ahead.begun = false
+	if l.Moves() {
 		q.ahead = ahead{}
 	}
 	return early && l.Plain()

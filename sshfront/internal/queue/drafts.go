@@ -39,7 +39,8 @@ func (q *Queue) Parked() []Draft { return q.parked }
 func (q *Queue) Fits(d Draft) bool {
 	n, places := d.bytes(), 1
 	for _, other := range q.parked {
-		if n += other.bytes(); other.Place != d.Place {
+		n += other.bytes()
+		if other.Place != d.Place {
 			places++
 		}
 	}
@@ -94,7 +95,8 @@ func (q *Queue) Drafts(here string) []Draft {
 		}
 	}
 	for _, l := range q.waiting {
-		if add(0, l.Draft); l.Says() {
+		add(0, l.Draft)
+		if l.Says() {
 			add(len(to.Lines), l.Typed)
 		} else if l.Moves() {
 			to = &later
@@ -109,7 +111,8 @@ func (q *Queue) Drafts(here string) []Draft {
 func (q *Queue) PushKey(key string) {
 	ed := q.screen.Editor
 	l, _ := chat.ParseKey(key, ed.Typed())
-	if ed.SetDraft(""); strings.TrimSpace(l.Draft) == "" {
+	ed.SetDraft("")
+	if strings.TrimSpace(l.Draft) == "" {
 		l.Draft = ""
 	}
 	q.Push(l)

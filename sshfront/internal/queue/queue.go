@@ -75,7 +75,8 @@ func (q *Queue) Waiting() []chat.Line { return q.waiting }
 func (q *Queue) Pop() {
 	q.returnDraft(q.waiting[0])
 	q.waiting[0] = chat.Line{}
-	if q.waiting = q.waiting[1:]; len(q.waiting) == 0 {
+	q.waiting = q.waiting[1:]
+	if len(q.waiting) == 0 {
 		q.waiting = nil
 	}
 }

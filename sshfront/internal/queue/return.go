@@ -25,7 +25,8 @@ func (q *Queue) Return(lines ...string) { q.returned = append(q.returned, lines.
 // refused.
 func (q *Queue) ReturnWaiting() {
 	for _, l := range q.waiting {
-		if q.returnDraft(l); l.Says() {
+		q.returnDraft(l)
+		if l.Says() {
 			q.Return(l.Typed)
 		} else {
 			q.screen.Refuse(q.screen.Text("Not done: %s", l.Typed))
@@ -50,7 +51,8 @@ func (q *Queue) ReturnAfterOutage(node, elsewhere string) {
 			later, l.Draft = append(later, l.Draft), ""
 		}
 		moved = moved || l.Key != ""
-		switch q.returnDraft(l); {
+		q.returnDraft(l)
+		switch {
 		case !l.Says() || q.screen.Plain():
 			q.screen.Refuse(q.screen.Text("Not sent: %s", l.Typed))
 			q.wrongPlace = q.wrongPlace || q.screen.Plain() && l.Moves()

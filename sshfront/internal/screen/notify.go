@@ -168,7 +168,8 @@ func noticeText(text string, ascii bool) string {
 	var b strings.Builder
 	n := 0
 	for _, r := range safe.Line(text) {
-		if n++; n > maxNotice {
+		n++
+		if n > maxNotice {
 			return b.String() + "..."
 		}
 		switch {

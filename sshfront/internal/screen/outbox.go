@@ -172,8 +172,9 @@ func (o *Outbox) take(b *batch) bool {
 	o.mu.Lock()
 	o.written = o.written.merge(b.marks)
 	b.bufs, o.waiting = o.waiting, [2][]byte{}
-	b.marks, o.marks = o.marks, b.marks[:0]                  // the two slices take turns
-	if o.busy = len(b.bufs[0])+len(b.bufs[1]) > 0; !o.busy { // marks of Again, which have no bytes
+	b.marks, o.marks = o.marks, b.marks[:0] // the two slices take turns
+	o.busy = len(b.bufs[0])+len(b.bufs[1]) > 0
+	if !o.busy { // marks of Again, which have no bytes
 		o.written, b.marks = o.written.merge(b.marks), b.marks[:0]
 	}
 	if !o.busy && o.settled != nil {

@@ -44,7 +44,8 @@ func (s *Screen) SetPrefs(row profile.Row) {
 	}
 	if !s.Plain() { // a program reads English
 		own, _ := row.Own(profile.Lang)
-		if p.Lang = lang.Choose(own, term.Env); own == "" && (term.Term == "linux" || s.Editor.NotUTF8()) { // it cannot draw Chinese
+		p.Lang = lang.Choose(own, term.Env)
+		if own == "" && (term.Term == "linux" || s.Editor.NotUTF8()) { // it cannot draw Chinese
 			p.Lang = lang.English
 		}
 	}

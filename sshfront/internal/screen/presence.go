@@ -145,7 +145,8 @@ func (s *Screen) showPresenceLine() {
 // finishGathered makes finished lines of the reactions, joins and leaves that have gathered, before
 // anything else is shown.
 func (s *Screen) finishGathered() {
-	if s.FinishReactions(); !s.presence.until.IsZero() {
+	s.FinishReactions()
+	if !s.presence.until.IsZero() {
 		s.above = s.appendPresenceLine(s.above)
 		s.presence = presenceLine{}
 		s.showPresenceLine()

@@ -37,7 +37,8 @@ func (p Period) empty() bool { return p.Since >= p.end() }
 
 // within returns the time that is part of both periods.
 func (p Period) within(other Period) Period {
-	if p.Since = max(p.Since, other.Since); other.end() < p.end() {
+	p.Since = max(p.Since, other.Since)
+	if other.end() < p.end() {
 		p.Until = other.Until
 	}
 	return p

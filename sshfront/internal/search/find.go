@@ -34,11 +34,13 @@ func (f Finder) Find(queries []Query, before id.Event, limit int) (page Page) {
 	var floors []archival.Floor
 	for i, q := range slices.CompactFunc(slices.Clone(queries), Query.same) {
 		ask := f.asking(q)
-		if ask.Before, ask.Limit, ask.Bytes = before, limit+1, PageBytes+1; page.More() {
+		ask.Before, ask.Limit, ask.Bytes = before, limit+1, PageBytes+1
+		if page.More() {
 			ask.After = archival.Previous(page.Next)
 		}
 		p := f.Collect(ask)
-		if rows, page.Why = append(rows, p.Rows...), cmp.Or(page.Why, p.Why); p.More() {
+		rows, page.Why = append(rows, p.Rows...), cmp.Or(page.Why, p.Why)
+		if p.More() {
 			page.Next, page.Reach = p.Next, p.Reach
 		} else if i == 0 {
 			floors = p.Floors
@@ -47,7 +49,8 @@ func (f Finder) Find(queries []Query, before id.Event, limit int) (page Page) {
 	slices.SortFunc(rows, func(a, b archival.Row) int { return b.ID.Compare(a.ID) })
 	rows = slices.CompactFunc(rows, func(a, b archival.Row) bool { return a.ID == b.ID })
 	for i, bytes := 0, 0; i < len(rows) && !page.Next.After(rows[i].ID); i++ {
-		if bytes += len(rows[i].Text); i == limit || bytes > PageBytes {
+		bytes += len(rows[i].Text)
+		if i == limit || bytes > PageBytes {
 			page.Next, page.Reach = rows[i-1].ID, rows[i-1].Wall
 			break
 		}
@@ -139,7 +142,8 @@ func (f Finder) Read(hits []Hit) (all []Said, missing Missing) {
 			Spans: past.In(h.Place), Everywhere: h.Place == allPlaces,
 			After: archival.Previous(h.ID), Before: past.Next(h.ID), Match: undeleted, Limit: 1,
 		})
-		if all = appendRows(all, p.Rows); p.Partial() && len(p.Rows) == 0 {
+		all = appendRows(all, p.Rows)
+		if p.Partial() && len(p.Rows) == 0 {
 			missing.Why, f.Archive = p.Why, nil // each further hit could wait for the archive again
 		}
 	}
@@ -164,7 +168,8 @@ func (f Finder) ReadFirst(q Query, hits []Hit) (all []Said, done int, missing Mi
 	ask.After, ask.Before = archival.Previous(hits[0].ID), past.Next(hits[len(hits)-1].ID)
 	ask.Forward, ask.Limit, ask.Bytes = true, len(hits), pageBytes
 	p := f.Select(ask)
-	if done = len(hits); p.More() {
+	done = len(hits)
+	if p.More() {
 		done, _ = find(past.Next(p.Next))
 	}
 	if p.Partial() {

@@ -97,7 +97,8 @@ func Parse(typed string, now time.Time, place func(typed string) (string, error)
 				return Query{}, err
 			}
 			if taken {
-				if filters++; filters > maxFilters {
+				filters++
+				if filters > maxFilters {
 					return Query{}, lang.New("A search can have at most %d filters.", maxFilters)
 				}
 				continue

@@ -147,7 +147,8 @@ func (u User) banned(b ban.Ban) string {
 		return u.Lang.Text("You are banned from %s%s.", place, because)
 	}
 	runs := false
-	if u.View(func(st *fsm.State) { runs = st.Runs(b.ID.Place, u.Who) }); runs {
+	u.View(func(st *fsm.State) { runs = st.Runs(b.ID.Place, u.Who) })
+	if runs {
 		return u.Lang.Text("%s is banned from %s%s. /unban %s first.", b.Nick, place, because, b.Nick)
 	}
 	return u.Lang.Text("%s is banned from %s%s.", b.Nick, place, because)
@@ -176,7 +177,8 @@ func (u User) RoomClosed(place string, left bool) string {
 func (u User) BannedFrom(place string) string {
 	var b ban.Ban
 	banned := false
-	if u.View(func(st *fsm.State) { b, banned = st.Barred(place, ban.Out, u.Who) }); !banned {
+	u.View(func(st *fsm.State) { b, banned = st.Barred(place, ban.Out, u.Who) })
+	if !banned {
 		return ""
 	}
 	return u.banned(b)

@@ -43,7 +43,8 @@ func (a *alerter) alert(p *post, forUser, counted bool) {
 	if !isNew || prefs.Notify(p.place) == profile.NotifyNothing {
 		return
 	}
-	if a.screen.Ring(true); !counted {
+	a.screen.Ring(true)
+	if !counted {
 		a.screen.Title.Shown++
 	}
 	if a.screen.Notifies() {

@@ -68,7 +68,8 @@ func (t *Timeline) gather(place string, why occasion) (a arrival) {
 		if st.Lease().Row(t.user.Name().Key).Registered {
 			a.kept = st.Settings().Span(setting.RegistrationTTL)
 		}
-		switch a.motd = st.Settings().Motd(); why {
+		a.motd = st.Settings().Motd()
+		switch why {
 		case login:
 			a.news = slices.Concat(chat.NewsIn(l, st, who), chat.InvitationsIn(l, st, who))
 		case returned:
@@ -205,7 +206,8 @@ func (t *Timeline) Continue(absence time.Duration, fromLostNode bool) {
 // place ends the focus.
 func (t *Timeline) Enter(place, with string, leaving func()) bool {
 	a := t.gather(place, moved)
-	if t.Look(); !t.user.Access.Reads(place) {
+	t.Look()
+	if !t.user.Access.Reads(place) {
 		return false
 	}
 	leaving()
@@ -221,9 +223,12 @@ func (t *Timeline) Enter(place, with string, leaving func()) bool {
 	printed := t.shown(place)
 	if with == "" {
 		t.Where = InRoom(place)
-	} else if t.Where = (Where{Place: place, Room: t.Room, With: with}); !slices.Contains(t.conversed, place) {
-		printed = id.Event{} // its messages were scattered among those of rooms
-		t.conversed = append(t.conversed[max(0, len(t.conversed)-maxConversed+1):], place)
+	} else {
+		t.Where = Where{Place: place, Room: t.Room, With: with}
+		if !slices.Contains(t.conversed, place) {
+			printed = id.Event{} // its messages were scattered among those of rooms
+			t.conversed = append(t.conversed[max(0, len(t.conversed)-maxConversed+1):], place)
+		}
 	}
 	t.screen.Answer(t.heading(&a))
 	r := t.recapOf(a.backlog, printed, nil)

@@ -263,7 +263,8 @@ func (t *Timeline) cleared(e *turn.Event) {
 // erased follows the erasure of a person or a room, which may have taken unread messages and an ignored user.
 func (t *Timeline) erased(e *turn.Event) {
 	t.LoadPrefs()
-	if t.unread.erased(e.Place); e.Place == "" || e.Place == t.Place {
+	t.unread.erased(e.Place)
+	if e.Place == "" || e.Place == t.Place {
 		t.Deleted = e.ID
 	}
 }

@@ -32,7 +32,8 @@ func (o *older) add(h *host.Host, rule *mention.Rule, p mention.Place) {
 	if !p.Open() || o.holds(p.Name) || !rule.Wants(p.Name) {
 		return
 	}
-	if p.Messages = nil; len(o.places) == 0 {
+	p.Messages = nil
+	if len(o.places) == 0 {
 		o.due = h.ScanTurn()
 	}
 	o.places = append(o.places, p)
@@ -53,8 +54,11 @@ func (o *older) step(h *host.Host, c *host.Client, rule *mention.Rule) (done scr
 	open := slices.ContainsFunc(o.places, mention.Place.Open)
 	if !open && o.refresh(c, rule) {
 		done, o.places, o.held, o.due = o.held, nil, nil, time.Time{}
-	} else if o.due = h.ScanTurn(); trouble != nil || !open {
-		o.due = o.due.Add(retryOlder)
+	} else {
+		o.due = h.ScanTurn()
+		if trouble != nil || !open {
+			o.due = o.due.Add(retryOlder)
+		}
 	}
 	return done
 }

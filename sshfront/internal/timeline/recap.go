@@ -47,10 +47,12 @@ func (t *Timeline) backlogOf(st *fsm.State, place string, why occasion) backlog 
 	if b.remind { // only the state knows what the client had confirmed when it went silent
 		shown = nil
 	}
-	if b.place = mention.UnreadIn(st, who, place, shown); b.place.Read == (id.Event{}) { // the user has never been there
+	b.place = mention.UnreadIn(st, who, place, shown)
+	if b.place.Read == (id.Event{}) { // the user has never been there
 		b.place = mention.Place{Name: place}
 	}
-	if b.all = []mention.Place{b.place}; why != moved {
+	b.all = []mention.Place{b.place}
+	if why != moved {
 		b.all = append(b.all, slices.DeleteFunc(mention.Unread(st, who, shown), func(p mention.Place) bool { return p.Name == place })...)
 	}
 	if why != continued && why != returned {
@@ -59,7 +61,8 @@ func (t *Timeline) backlogOf(st *fsm.State, place string, why occasion) backlog 
 	r, _ := st.Rooms().Room(place)
 	b.unkept = r.Keeps == room.KeepsNothing
 	b.past, b.limit = t.Past(), maxMissed // what was read at another terminal is missing at this one
-	if b.place = b.place.From(st, b.past); !b.alone {
+	b.place = b.place.From(st, b.past)
+	if !b.alone {
 		for _, p := range b.all[1:] {
 			b.others = append(b.others, p.From(st, b.past))
 		}
@@ -69,14 +72,16 @@ func (t *Timeline) backlogOf(st *fsm.State, place string, why occasion) backlog 
 
 // extend adds what the state does not have, up to the event end. Its work is bounded.
 func (b *backlog) extend(r past.Reader, end id.Event) {
-	if b.trouble = mention.Extend(r, b.all); b.trouble != nil {
+	b.trouble = mention.Extend(r, b.all)
+	if b.trouble != nil {
 		r.Archive = nil // it would only keep the user waiting
 	}
 	here, others := b.all[0], b.all[1:]
 	if b.alone {
 		others = nil
 	}
-	if b.unread = slices.Clone(others); !here.Private() {
+	b.unread = slices.Clone(others)
+	if !here.Private() {
 		b.unread = append(b.unread, here)
 	}
 	if b.limit == maxMissed {
@@ -85,12 +90,14 @@ func (b *backlog) extend(r past.Reader, end id.Event) {
 		for i := range since { // those are not gone
 			since[i].Cut = since[i].Cut && b.trouble == nil
 		}
-		if b.place, b.others = since[0], since[1:]; b.unkept {
+		b.place, b.others = since[0], since[1:]
+		if b.unkept {
 			b.place.Cut = unkeptAfter(r, here.Name, b.past)
 		}
 		return
 	}
-	if b.place, b.others = here, others; here.Private() {
+	b.place, b.others = here, others
+	if here.Private() {
 		b.limit = min(max(len(here.Messages), maxRecap), maxForUser)
 	}
 	b.before = past.Messages(r.Listing(archival.Query{Spans: past.In(here.Name), Before: past.Next(end), Limit: b.limit}).Rows)

@@ -57,7 +57,8 @@ func (t *terminals) nodeDown(e *turn.Event) {
 
 // returned records whether the user came because their node was lost.
 func (t *terminals) returned(lost bool) {
-	if t.back = (time.Time{}); lost {
+	t.back = time.Time{}
+	if lost {
 		t.back = time.Now().Add(t.host.Limits.Return)
 	}
 }

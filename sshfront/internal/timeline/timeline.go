@@ -193,7 +193,8 @@ func (t *Timeline) follow(head uint64) bool {
 	if b.Lost > 0 {
 		t.fellBehind(b.After, b.Until)
 	}
-	if t.show(b.Events); t.unread.stale {
+	t.show(b.Events)
+	if t.unread.stale {
 		t.count(t.passed())
 	} else if t.unread.edited {
 		t.FollowReads()
@@ -208,7 +209,8 @@ func (t *Timeline) fellBehind(after, until id.Event) {
 	var places []mention.Place
 	g := gap{t: t, after: past.Later(after, t.lost)}
 	t.host.View(func(st *fsm.State) {
-		if t.lost = t.host.PositionOf(st).Event; until != (id.Event{}) {
+		t.lost = t.host.PositionOf(st).Event
+		if until != (id.Event{}) {
 			t.lost = id.Event{Index: until.Index, Sub: until.Sub - 1}
 		}
 		places = mention.Unread(st, t.who(), t.shown)

@@ -68,7 +68,8 @@ func (p *unreadPlace) add(m *history.Message, w mention.Weight) {
 	if p.n == 0 {
 		p.first = m.ID
 	}
-	if p.n, p.last = p.n+1, m.ID; w == mention.ForUser {
+	p.n, p.last = p.n+1, m.ID
+	if w == mention.ForUser {
 		p.forUser++
 		p.mayBeForUser(m.ID)
 	}
@@ -81,7 +82,8 @@ func (p *unreadPlace) add(m *history.Message, w mention.Weight) {
 // counting again needs no archive.
 func (p *unreadPlace) keep(was unreadPlace, of mention.Place) {
 	dropped := func(m id.Event) bool { return m.After(of.Read) && of.Rest.After(m) }
-	if p.cut = p.cut || was.cut && was.read == of.Read; !dropped(was.first) {
+	p.cut = p.cut || was.cut && was.read == of.Read
+	if !dropped(was.first) {
 		return
 	}
 	p.n, p.cut, p.first, p.last, p.with = p.n+1, true, was.first, past.Later(p.last, was.last), cmp.Or(p.with, was.with)
@@ -120,7 +122,8 @@ func (u *unread) set(places []mention.Place, rule *mention.Rule, upTo id.Event) 
 			}
 		}
 		p.keep(was, of)
-		if u.places[of.Name] = p; p.n == 0 && isConversation(of.Name) {
+		u.places[of.Name] = p
+		if p.n == 0 && isConversation(of.Name) {
 			delete(u.places, of.Name)
 		}
 	}
@@ -136,7 +139,8 @@ func isConversation(place string) bool {
 // the new text mentions the user.
 func (u *unread) amended(e *turn.Event, mentions bool) {
 	if p := u.places[e.Place]; e.Of.After(p.read) && (mentions || p.n > 0 && (e.Text == "" || p.forUser > 0)) {
-		if p.stale, u.edited = true, true; mentions {
+		p.stale, u.edited = true, true
+		if mentions {
 			p.mayBeForUser(e.Of)
 		}
 		u.places[e.Place] = p
@@ -180,7 +184,8 @@ func (u *unread) update() {
 	var places []string
 	u.first, u.forUser = "", 0
 	for place, p := range u.places {
-		if u.forUser += p.forUser; p.n > 0 {
+		u.forUser += p.forUser
+		if p.n > 0 {
 			places = append(places, place)
 		}
 	}
@@ -222,7 +227,8 @@ func (t *Timeline) NextUnread() (place, with string) {
 // FollowReads counts again the places that the user has read further at another terminal, or in which
 // a message was changed. It costs little if there are none.
 func (t *Timeline) FollowReads() {
-	if t.unread.edited = false; !t.live {
+	t.unread.edited = false
+	if !t.live {
 		return
 	}
 	var moved []mention.Place

@@ -99,8 +99,10 @@ scan:
 		}
 		i += size
 	}
-	if word = b.String(); closers != "" {
-		if i = strings.IndexFunc(s, IsBlank); i < 0 {
+	word = b.String()
+	if closers != "" {
+		i = strings.IndexFunc(s, IsBlank)
+		if i < 0 {
 			i = len(s)
 		}
 		word, err = s[:i], ErrQuote

@@ -20,7 +20,8 @@ func configurations(dir string, at uint64) ([]record.Configuration, error) {
 	var all []record.Configuration
 	var replaced uint64
 	for _, meta := range snapshots { // the newest comes first
-		if replaced = meta.Index; meta.ConfigurationIndex <= at {
+		replaced = meta.Index
+		if meta.ConfigurationIndex <= at {
 			all = append(all, configuration(meta.Configuration, meta.ConfigurationIndex, min(meta.Index, at)))
 		}
 	}

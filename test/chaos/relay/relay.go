@@ -57,7 +57,8 @@ func Holder(path string) string {
 // Release withdraws the order and lets held data continue. It returns what Holder returned before.
 func Release(path string) (holder string) {
 	_ = os.Remove(path) // it is gone if a node has taken it
-	if holder = Holder(path); holder != "" {
+	holder = Holder(path)
+	if holder != "" {
 		_ = os.Remove(path + takenBy + holder)
 	}
 	return holder

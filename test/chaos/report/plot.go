@@ -211,7 +211,8 @@ func (p *picture) trace(samples []record.Sample, l line, y func(float64) float64
 func (p *picture) axis(top float64) {
 	step := time.Second
 	for _, s := range []time.Duration{1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200} {
-		if step = s * time.Second; p.span/step <= 14 {
+		step = s * time.Second
+		if p.span/step <= 14 {
 			break
 		}
 	}

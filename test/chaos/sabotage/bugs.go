@@ -87,7 +87,7 @@ func All() []Bug {
 			Faults: "client-kill,client-cable", Duration: 30 * time.Second, Laws: []string{"Everything is bounded", "Never late"},
 			replacements: []replacement{
 				{file: "cluster/internal/incarnation/seat.go", old: "if again || !proposed {", new: "if again || !proposed || how != fsm.GaveUp {"},
-				{file: "cluster/internal/incarnation/keeper.go", old: "if k.steps++; k.steps%sweepEvery != 0 {", new: "if k.steps++; k.steps > 0 {"},
+				{file: "cluster/internal/incarnation/keeper.go", old: "if k.steps%sweepEvery != 0 {", new: "if k.steps > 0 {"},
 			},
 		},
 	}

@@ -34,7 +34,8 @@ func pollAgreement(ctx context.Context, look func(context.Context) (uint64, erro
 	why = errors.New("there was no time to ask the nodes")
 	if poll(ctx, func(ctx context.Context) bool {
 		var err error
-		if index, err = look(ctx); ctx.Err() == nil {
+		index, err = look(ctx)
+		if ctx.Err() == nil {
 			why = err
 		}
 		return err == nil
@@ -84,7 +85,8 @@ func agreedIndex(members []string, all map[string]status) (uint64, error) {
 	}
 	last, newest := lead.Nodes[0], uint64(0)
 	for _, row := range lead.Nodes {
-		if newest = max(newest, *row.Applied); *row.Applied < *last.Applied {
+		newest = max(newest, *row.Applied)
+		if *row.Applied < *last.Applied {
 			last = row
 		}
 	}

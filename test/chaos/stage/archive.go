@@ -45,7 +45,8 @@ func harmArchive(begin, end func(*node, *random) (string, error)) func(context.C
 				return
 			}
 			did, err := do(n, d)
-			if b.What += ": " + did; err != nil {
+			b.What += ": " + did
+			if err != nil {
 				b.What, b.effect = fmt.Sprintf("%s: %v", b.What, err), record.NoEffect
 			}
 		}

@@ -142,7 +142,8 @@ func (s *Stage) build() error {
 // records why if power failures cannot be simulated.
 func (s *Stage) mountDataDir(n *node) error {
 	if s.powerUnavailable == nil {
-		if s.powerUnavailable = makeDisk(n.dir); s.powerUnavailable == nil {
+		s.powerUnavailable = makeDisk(n.dir)
+		if s.powerUnavailable == nil {
 			return nil
 		}
 		s.powerUnavailable = fmt.Errorf("a disk for simulated power failures cannot be created: %w", s.powerUnavailable)

@@ -199,7 +199,8 @@ func (w *runView) sort(first map[string]time.Duration, after map[string]map[stri
 		}
 		w.rank[d.text] = len(w.rank)
 		for next := range after[d.text] {
-			if before[next]--; before[next] == 0 {
+			before[next]--
+			if before[next] == 0 {
 				heap.Push(&ready, timedText{first[next], next})
 			}
 		}

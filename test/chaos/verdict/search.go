@@ -87,7 +87,8 @@ func (s *search) run() result {
 		f := stack[len(stack)-1]
 		stack = stack[:len(stack)-1]
 		furthest = max(furthest, f.stepEnd)
-		if s.visited++; s.visited%256 == 0 && time.Now().After(s.until) || s.visited > visitedMax {
+		s.visited++
+		if s.visited%256 == 0 && time.Now().After(s.until) || s.visited > visitedMax {
 			return result{outcome: undecided, first: s.steps[s.stepEnds[furthest].step]}
 		}
 		next, done := s.next(f)
@@ -157,7 +158,8 @@ func (s *search) prepare() *step {
 func (s *search) next(f branch) (next []branch, done bool) {
 	m := &s.stepEnds[f.stepEnd]
 	past := func(p candidate) {
-		if p.taken.clear(m.slot); f.stepEnd+1 == len(s.stepEnds) {
+		p.taken.clear(m.slot)
+		if f.stepEnd+1 == len(s.stepEnds) {
 			done = true
 		} else if o := &s.stepEnds[f.stepEnd+1]; o.visited.addUnless(p, o.optional) {
 			next = append(next, branch{f.stepEnd + 1, p, false})

@@ -174,12 +174,14 @@ func (w *Writer) post() {
 	} else {
 		m.partner, post.Room = person{}, m.place
 		in := false
-		if w.node.View(func(s *fsm.State) { in = s.Rooms().In(m.place, w.who) }); !in {
+		w.node.View(func(s *fsm.State) { in = s.Rooms().In(m.place, w.who) })
+		if !in {
 			w.send(fsm.Join{Session: h.Session, Token: h.Token, Room: m.place, Skeletons: [2]string{m.place, m.place}})
 		}
 	}
 	act := ledger.Act{Kind: ledger.Post, Who: string(w.who), Partner: string(m.partner.who), Place: m.place, Text: m.text}
-	if m.id = w.propose(&act, post); act.Outcome == ledger.Done {
+	m.id = w.propose(&act, post)
+	if act.Outcome == ledger.Done {
 		w.said = append(w.said, m)
 	}
 }
@@ -190,7 +192,8 @@ func (w *Writer) propose(act *ledger.Act, cmd fsm.Command) id.Event {
 	var i int
 	w.book.locked(func() { i, w.book.ledger.Acts = len(w.book.ledger.Acts), append(w.book.ledger.Acts, *act) })
 	at, outcome := w.send(cmd)
-	switch act.Outcome = outcome; {
+	act.Outcome = outcome
+	switch {
 	case outcome != ledger.Done:
 		if w.node.Health().Standing != cluster.Serving || outcome == ledger.Unknown {
 			defer w.Leave()

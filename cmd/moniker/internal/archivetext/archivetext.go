@@ -27,7 +27,8 @@ type Archive interface {
 func When(ctx context.Context, a Archive, ranges archival.Ranges) string {
 	first, last := ranges[0].After, ranges[len(ranges)-1].Through
 	date := func(q archival.Query) string {
-		if q.Everywhere, q.Limit = true, 1; a != nil {
+		q.Everywhere, q.Limit = true, 1
+		if a != nil {
 			if p, _ := a.Select(ctx, q); len(p.Rows) > 0 { // the entries do without a date
 				return time.UnixMicro(int64(p.Rows[0].Wall)).UTC().Format("2 Jan 2006 15:04 UTC")
 			}

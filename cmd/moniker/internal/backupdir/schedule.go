@@ -75,7 +75,8 @@ func (s *Schedule) loop(ctx context.Context) {
 		case err == nil:
 			retry, filling = 0, false
 		case errors.Is(err, archival.ErrIncomplete): // no failure, because it ends by itself
-			if wait = min(fillRetry, s.Every); !filling {
+			wait = min(fillRetry, s.Every)
+			if !filling {
 				s.Log.Warn("a backup is due, and waits until the archive of this node is complete")
 			}
 			filling = true
@@ -123,7 +124,8 @@ func (s *Schedule) look(ctx context.Context) (wait time.Duration, err error) {
 	if _, wait, err = s.turn(ctx, ""); wait > 0 || err != nil {
 		return wait, err
 	}
-	if wait = time.Until(s.earliest); wait > 0 {
+	wait = time.Until(s.earliest)
+	if wait > 0 {
 		s.Log.Info("a backup is due", "begins_in", wait.Round(time.Second).String())
 		return wait, nil
 	}
@@ -169,7 +171,8 @@ func (s *Schedule) turn(ctx context.Context, claim string) (l listing, wait time
 			}
 			continue
 		}
-		if grown[e] = s.grown[e]; grown[e].IsZero() {
+		grown[e] = s.grown[e]
+		if grown[e].IsZero() {
 			grown[e] = time.Now()
 		}
 		busy = busy || time.Since(grown[e]) < abandonAfter

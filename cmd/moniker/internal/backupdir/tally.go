@@ -49,7 +49,8 @@ func (t *Tally) Failed() { t.failures.Add(1) }
 // Counts returns the Unix time of the newest good backup, or 0, and the number of failures. A time in the
 // future is not returned, because it would silence an alert.
 func (t *Tally) Counts() (last, failures int64) {
-	if last = t.last.Load(); last > t.now().Add(maxAhead).Unix() {
+	last = t.last.Load()
+	if last > t.now().Add(maxAhead).Unix() {
 		last = 0
 	}
 	return last, t.failures.Load()

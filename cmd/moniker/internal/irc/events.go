@@ -45,7 +45,8 @@ func show(s *session, e client.Event) {
 	case record.RoomGiven, record.RoomTaken:
 		showOperator(s, e, e.Event == record.RoomGiven)
 	case "hello", "named":
-		if s.node = cmp.Or(e.Node, s.node); e.Nick != s.name {
+		s.node = cmp.Or(e.Node, s.node)
+		if e.Nick != s.name {
 			evict(s, e, e.Nick, s.owner)
 			s.send(from(s.self(), "NICK", toNick(e.Nick)))
 			s.name = e.Nick
@@ -202,7 +203,8 @@ func showOperator(s *session, e client.Event, is bool) {
 	if !s.roster.has(e.Room, e.Owner) || s.roster.channels[e.Room][e.Owner] == is {
 		return
 	}
-	if s.roster.channels[e.Room][e.Owner] = is; is {
+	s.roster.channels[e.Room][e.Owner] = is
+	if is {
 		change = "+o"
 	}
 	s.send(about(e, sourceOf(s, e.ByNick, e.By), "MODE", e.Room, change, nickIn(listedAs(s, e.Owner))))

@@ -30,7 +30,8 @@ func messages(s *session, r client.Request, limit int) (all []client.Event, last
 			break
 		}
 		all = append(all, slices.DeleteFunc(last.Messages, func(m client.Event) bool { return m.Deleted })...)
-		if r.Page = last.Next; r.Page == "" || last.Incomplete {
+		r.Page = last.Next
+		if r.Page == "" || last.Incomplete {
 			break
 		}
 	}
@@ -55,7 +56,8 @@ func showUnread(s *session, rooms []client.Place, login string) {
 			continue
 		}
 		some, last, _ := messages(s, client.Request{Do: "history", Room: p.Room, ToOwner: p.ToOwner, After: p.Read, Before: login}, unreadShown)
-		if all = append(all, some...); last.Incomplete || last.Missing {
+		all = append(all, some...)
+		if last.Incomplete || last.Missing {
 			s.notice(p.Room, "Unread messages of "+cmp.Or(p.Room, toNick(p.To))+" may be missing, because "+s.node+" does not have them.")
 		} else if last.Next != "" && p.Room != "" {
 			s.notice(p.Room, "Of the unread messages, the last "+number(len(some))+" follow, and those for you. For others: /quote MONIKER "+p.Room+" history 500")
@@ -82,7 +84,8 @@ func parseBound(param string) (b bound, ok bool) {
 
 // after returns a request for the messages after a bound. A time stands for its whole millisecond, as in server-time.
 func after(r client.Request, b bound) client.Request {
-	if r.After = b.id; !b.at.IsZero() {
+	r.After = b.id
+	if !b.at.IsZero() {
 		r.Since = b.at.Add(time.Millisecond)
 	}
 	return r
@@ -137,7 +140,8 @@ func selectMessages(s *session, subcommand string, r client.Request, a, b bound,
 		add(before(after(r, b), a), limit)
 	case "AROUND":
 		add(before(r, a), limit/2)
-		if r.Since = a.at; a.id != "" {
+		r.Since = a.at
+		if a.id != "" {
 			r.After = record.ID(archival.Previous(eventID(a.id))).String()
 		}
 		add(oldest(r), limit-len(all))

@@ -22,7 +22,8 @@ func in(s *session, do, target string) client.Request {
 		return client.Request{Do: do, Room: target}
 	}
 	r := client.Request{Do: do, To: nameIn(target)}
-	if r.ToOwner = s.roster.partners[fold(r.To)]; r.ToOwner != "" && strings.HasSuffix(r.To, "]") { // see roster.apart
+	r.ToOwner = s.roster.partners[fold(r.To)]
+	if r.ToOwner != "" && strings.HasSuffix(r.To, "]") { // see roster.apart
 		r.To = ""
 	}
 	return r
@@ -91,7 +92,8 @@ func answered(l line) string {
 func tagmsg(s *session, l line) {
 	for _, do := range []string{"react", "unreact"} {
 		r := in(s, do, l.param(0))
-		if r.Text, r.Of = l.tag("+draft/"+do), answered(l); r.Text == "" {
+		r.Text, r.Of = l.tag("+draft/"+do), answered(l)
+		if r.Text == "" {
 			continue
 		}
 		if answer, ok := s.ask(l, r); ok && s.caps[capEcho] {
@@ -142,7 +144,8 @@ func batch(s *session, l line) {
 	case d == nil && strings.HasPrefix(l.param(0), "+") && l.param(1) == capMultiline && l.param(2) != "":
 		s.draft, s.out.label = &draft{open: l}, "" // the end of the batch is answered
 	case d != nil && l.param(0) == "-"+d.open.param(0)[1:]:
-		if s.draft = nil; s.caps[capLabels] {
+		s.draft = nil
+		if s.caps[capLabels] {
 			s.out.label = d.open.tag("label")
 		}
 		if !d.spoiled {
@@ -169,10 +172,12 @@ func addToDraft(s *session, l line) {
 	case d.lines == maxBatchLines:
 		why = []string{"MULTILINE_MAX_LINES", number(maxBatchLines), "Not sent, because the message has too many lines."}
 	default:
-		if d.lines++; d.lines > 1 && !l.HasTag(tagConcat) {
+		d.lines++
+		if d.lines > 1 && !l.HasTag(tagConcat) {
 			d.text += "\n"
 		}
-		if d.text += text; len(d.text) <= maxBatchBytes {
+		d.text += text
+		if len(d.text) <= maxBatchBytes {
 			return
 		}
 		why = []string{"MULTILINE_MAX_BYTES", number(maxBatchBytes), "Not sent, because the message is too long."}
@@ -242,7 +247,8 @@ func showMessage(s *session, e client.Event) {
 		s.inBatch(tagged(e, about(e, source, "BATCH", capMultiline, target)), func() {
 			for _, p := range all {
 				m := from(source, "PRIVMSG", target, p.text)
-				if m.SetTag("time", stamp(e.At())); p.continues {
+				m.SetTag("time", stamp(e.At()))
+				if p.continues {
 					m.SetTag(tagConcat, "")
 				}
 				s.send(m)

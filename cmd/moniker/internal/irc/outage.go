@@ -29,8 +29,11 @@ func (o *outage) report(node string, why error) {
 	shown, w := false, o.wire
 	if why == nil {
 		shown, o.timer = o.timer != nil && !o.timer.Stop(), nil
-	} else if o.why = node + ": " + why.Error(); o.timer == nil && w != nil {
-		o.timer = time.AfterFunc(quietTime, o.show)
+	} else {
+		o.why = node + ": " + why.Error()
+		if o.timer == nil && w != nil {
+			o.timer = time.AfterFunc(quietTime, o.show)
+		}
 	}
 	o.mu.Unlock()
 	if shown {

@@ -78,7 +78,9 @@ func negotiate(s *session, l line) {
 			if _, is := offered[name]; !is {
 				s.reply("CAP", "NAK", l.param(1))
 				return
-			} else if caps[name] = true; off {
+			}
+			caps[name] = true
+			if off {
 				delete(caps, name)
 			}
 		}
@@ -93,7 +95,8 @@ func negotiate(s *session, l line) {
 func pass(s *session, l line) { s.registration.password = l.param(0) }
 
 func user(s *session, l line) {
-	if s.registration.user = l.param(3) != ""; !s.registration.user {
+	s.registration.user = l.param(3) != ""
+	if !s.registration.user {
 		s.reply("461", "USER", "Not enough parameters")
 	}
 }

@@ -63,7 +63,8 @@ func (s *session) inBatch(open ircmsg.Message, f func()) {
 // finishResponse sends the answer to a labeled command as one line or as one batch.
 func (s *session) finishResponse() {
 	label, all := s.out.label, s.out.lines
-	if s.out.label, s.out.lines = "", nil; label == "" {
+	s.out.label, s.out.lines = "", nil
+	if label == "" {
 		return
 	}
 	outermost := 0

@@ -29,7 +29,8 @@ func (r *roster) has(channel, owner string) bool {
 
 // add lists a user in a channel of the user. One who is listed elsewhere keeps that name.
 func (r *roster) add(channel, owner, name string, operator bool) {
-	if r.channels[channel][owner] = operator; r.names[owner] == "" {
+	r.channels[channel][owner] = operator
+	if r.names[owner] == "" {
 		r.rename(owner, name)
 	}
 }

@@ -205,7 +205,8 @@ func (s *session) handle(table map[string]command, l line) {
 	case l.HasTag("batch"):
 		addToDraft(s, l)
 	default:
-		if c.run(s, l); !loggedIn {
+		c.run(s, l)
+		if !loggedIn {
 			register(s)
 		}
 	}

@@ -122,7 +122,8 @@ func (s Seeker) probe(ctx context.Context, foundSelf func(addr string)) []sighti
 	for i, addr := range s.Peers {
 		all.Go(func() {
 			node, cluster, err := transport.NodeAt(ctx, s.Network, addr, s.Key)
-			if seen[i] = (sighting{addr: addr, node: node, cluster: cluster}); err != nil {
+			seen[i] = sighting{addr: addr, node: node, cluster: cluster}
+			if err != nil {
 				seen[i] = sighting{addr: addr, trouble: s.explain(err)}
 			} else if node == s.Key.ID() {
 				foundSelf(addr)

@@ -179,7 +179,8 @@ func (d *Dialer) logIn(h *host, nc net.Conn) (*ssh.Client, error) {
 			}
 			wait()
 			defer extend()
-			if wrongKey = d.known.judge(h, remote, key); wrongKey == nil {
+			wrongKey = d.known.judge(h, remote, key)
+			if wrongKey == nil {
 				shown = key
 			}
 			return wrongKey
@@ -192,7 +193,8 @@ func (d *Dialer) logIn(h *host, nc net.Conn) (*ssh.Client, error) {
 		return nil, &resume.RefusedError{Err: wrongKey}
 	case notSigned != nil: // also without an error, because the user would be a guest
 		_ = d.keepBanner("") // it is the node's answer to a guest
-		if err = lang.New("%s: %s", resume.ErrKey, notSigned); d.user.settled.Load() {
+		err = lang.New("%s: %s", resume.ErrKey, notSigned)
+		if d.user.settled.Load() {
 			return nil, err // no refusal, because the agent may sign the next time
 		}
 		return nil, &resume.RefusedError{Err: lang.New("%s. -i KEY selects another one", err)}

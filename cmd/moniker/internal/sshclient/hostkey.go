@@ -71,7 +71,8 @@ func (k *hostKeys) checkOthers(h *host, key ssh.PublicKey, listed, vouched bool)
 		found, _, err := o.find(key)
 		err = cmp.Or(o.checkRevoked(key), err)
 		lax := err == nil && (vouched && found.status == changed || h.config.off("stricthostkeychecking") && o.config.off("stricthostkeychecking"))
-		switch err = cmp.Or(err, found.objection(key)); {
+		err = cmp.Or(err, found.objection(key))
+		switch {
 		case err == nil:
 		case listed || lax:
 			k.user.warn("%s: %s.", o.typed, err)
@@ -167,7 +168,8 @@ func (k *hostKeys) confirm(question, print string) error {
 	k.user.showRefusals()
 	for question += " (yes/no) "; ; question = k.user.lang.Text("Type yes, no or the fingerprint: ") {
 		answer, err := k.user.Ask(question)
-		switch answer = strings.TrimSpace(answer); {
+		answer = strings.TrimSpace(answer)
+		switch {
 		case err != nil, strings.EqualFold(answer, "yes"), answer == print:
 			return err
 		case strings.EqualFold(answer, "no"), answer == "":

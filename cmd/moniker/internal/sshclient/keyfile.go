@@ -38,7 +38,8 @@ type keyFile struct {
 // loadKeyFile reads a key file. As with ssh, the public key is that of the file itself, of FILE.pub, or of the private key.
 func loadKeyFile(path string, user *prompter) *keyFile {
 	f := &keyFile{path: path, user: user}
-	if f.public = publicIn(path); f.public == nil {
+	f.public = publicIn(path)
+	if f.public == nil {
 		f.public = publicIn(path + ".pub")
 	}
 	var readErr, err error

@@ -80,7 +80,8 @@ func (h *Handler) Serve(ctx context.Context, l net.Listener) (err error) {
 	_ = server.Shutdown(grace)
 	server.Close()
 	stopSaying()
-	if running.Wait(); err == http.ErrServerClosed {
+	running.Wait()
+	if err == http.ErrServerClosed {
 		return nil
 	}
 	return err

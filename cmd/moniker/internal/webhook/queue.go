@@ -137,7 +137,8 @@ func (q *queue) run(ctx context.Context) {
 		case p := <-q.posts:
 			for p.err == nil && p.said < len(p.messages) {
 				r := client.Request{Do: "say", ID: fmt.Sprint(p.id, "-", p.said), Room: p.room, Text: p.messages[p.said], Verbatim: true}
-				if _, p.err = q.client.Do(ctx, r); q.halve(p) {
+				_, p.err = q.client.Do(ctx, r)
+				if q.halve(p) {
 					p.err = nil
 				} else if p.err != nil {
 					q.release(len(p.messages) - p.said)

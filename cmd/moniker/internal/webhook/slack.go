@@ -39,7 +39,8 @@ func translate(body []byte) (channel, text string, _ error) {
 	for _, a := range objects(m["attachments"]) {
 		parts = append(parts, attachment(a))
 	}
-	if text = strings.Trim(join("\n", parts...), "\n"); text == "" {
+	text = strings.Trim(join("\n", parts...), "\n")
+	if text == "" {
 		return "", "", errors.New("there is nothing to show in text, blocks or attachments")
 	}
 	return str(m["channel"]), strings.ReplaceAll(defuse(text), alert, "@here"), nil
@@ -60,7 +61,8 @@ func decode(body []byte) (m object, _ error) {
 			body = []byte(form.Get("payload"))
 		}
 	}
-	if body = bytes.TrimLeft(body, "\ufeff \t\r\n"); !bytes.HasPrefix(body, []byte("{")) {
+	body = bytes.TrimLeft(body, "\ufeff \t\r\n")
+	if !bytes.HasPrefix(body, []byte("{")) {
 		return nil, errors.New(`the body must be a JSON object such as {"text":"hello"}, or a form with one as payload`)
 	}
 	if err := json.Unmarshal(body, new(json.RawMessage)); err != nil { // a Decoder would ignore what follows the object
@@ -98,7 +100,8 @@ func str(v any) string {
 // mrkdwn returns a string or a text object with its references and entities resolved.
 func mrkdwn(v any) string {
 	if o, is := v.(object); is {
-		if v = o["text"]; o["type"] == "plain_text" {
+		v = o["text"]
+		if o["type"] == "plain_text" {
 			return entities.Replace(str(v))
 		}
 	}

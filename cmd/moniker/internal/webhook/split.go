@@ -23,7 +23,8 @@ func (l limits) split(text string) (messages []string) {
 			head, rest = limits{l.text - len(fmt.Sprintf(leftOut, len(text))), l.lines - 1}.cut(text)
 			return append(messages, head+fmt.Sprintf(leftOut, utf8.RuneCountInString(rest)))
 		}
-		if text = rest; strings.TrimSpace(head) != "" {
+		text = rest
+		if strings.TrimSpace(head) != "" {
 			messages = append(messages, head)
 		}
 	}
@@ -34,7 +35,8 @@ func (l limits) split(text string) (messages []string) {
 func (l limits) cut(text string) (head, rest string) {
 	characters, lines := 0, 1
 	for i, r := range text {
-		if characters++; r == '\n' {
+		characters++
+		if r == '\n' {
 			lines++
 		}
 		if characters > l.text || lines > l.lines {

@@ -36,7 +36,8 @@ func main() {
 	c := client.New(config)
 	far := &link{address: *server, nick: *nick, channel: *channel, up: make(chan struct{})}
 	far.heard = func(who, text string, emote bool) {
-		if text = fromIRC(text); text != "" {
+		text = fromIRC(text)
+		if text != "" {
 			c.Send(client.Request{Do: "say", Room: *room, Text: attributed(who, text, emote)}, report)
 		}
 	}
