@@ -139,7 +139,7 @@ func (c RoomBan) run(t *tx) Answer {
 		By: by.Who, ByNick: by.Nick, Reason: c.Reason,
 	}
 	switch {
-	case c.Who == by.Who || ban.Network(string(c.Who)) || c.Room == room.Lobby && c.What == ban.Out:
+	case c.Who == by.Who || ban.Network(string(c.Who)) || (c.Room == room.Lobby && c.What == ban.Out):
 		return refuse(BadName)
 	case c.Who.Guest() && c.What == ban.Out: // the next guest of this name is somebody else
 		return refuse(NoKey)
@@ -164,7 +164,7 @@ func (c RoomBan) run(t *tx) Answer {
 
 // ban adds or replaces a row, within the limit of its place.
 func (t *tx) ban(b ban.Ban, span id.Duration, limit setting.Name) (id.Event, Answer, bool) {
-	if b.ID.Kind != ban.Out && b.ID.Kind != ban.Mute || span < 0 || span > MaxBan {
+	if (b.ID.Kind != ban.Out && b.ID.Kind != ban.Mute) || span < 0 || span > MaxBan {
 		return id.Event{}, refuse(BadName), false
 	}
 	if _, replaces := t.bans.Get(b.ID); !replaces && int64(t.bans.Size(b.ID.Place)) >= t.setting.Get(limit) {
@@ -243,7 +243,7 @@ func (c Ban) fields(x *wire.Coder) Command {
 
 func (c Ban) run(t *tx) Answer {
 	who, network := id.Identity(c.Subject), ban.Network(c.Subject)
-	if network && c.What != ban.Out || !network && !room.Sound(who) {
+	if (network && c.What != ban.Out) || (!network && !room.Sound(who)) {
 		return refuse(BadName)
 	}
 	if !network {

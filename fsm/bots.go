@@ -48,7 +48,7 @@ func (c SetBot) run(t *tx) Answer {
 	switch {
 	case s.Identity.Guest():
 		return refuse(NoKey)
-	case !bot.Whole(c.Commands) || !c.Bot && len(c.Commands) > 0:
+	case !bot.Whole(c.Commands) || (!c.Bot && len(c.Commands) > 0):
 		return refuse(BadName)
 	case !c.Bot && was.Marked:
 		return refuse(NotOperator)
@@ -155,7 +155,7 @@ func (c CallBot) run(t *tx) Answer {
 		return refuse(NotInRoom)
 	}
 	b, _ := t.bots.Get(c.Bot)
-	if _, offered := b.Offers(c.Name); !offered || !t.lease.Present(c.Bot) || t.meta.level >= 3 && t.Muted(c.Place, c.Bot) {
+	if _, offered := b.Offers(c.Name); !offered || !t.lease.Present(c.Bot) || (t.meta.level >= 3 && t.Muted(c.Place, c.Bot)) {
 		return refuse(NotThere)
 	}
 	if t.muted(c.Place, s.Identity, &a) {

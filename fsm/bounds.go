@@ -104,7 +104,7 @@ func (s *State) crowded() bool {
 // overLimits reports whether trim has something to remove.
 func (s *State) overLimits() bool {
 	_, gone := s.people.LongestGone()
-	return gone && s.crowded() || s.history.Over(s.historyLimits()) || s.ownerLog.Over(s.ownerLogLimits()) ||
+	return (gone && s.crowded()) || s.history.Over(s.historyLimits()) || s.ownerLog.Over(s.ownerLogLimits()) ||
 		s.learned.Bytes() > s.learnedLimit()
 }
 

@@ -297,7 +297,7 @@ type Proposal struct {
 }
 
 // outside reports whether k is proposed without a stream.
-func (k Kind) outside() bool { return k >= KindLeaderStart && k <= KindExit || k == KindRaiseLevel }
+func (k Kind) outside() bool { return (k >= KindLeaderStart && k <= KindExit) || k == KindRaiseLevel }
 
 // Encode appends the canonical form of p to dst: kind, stream, length, payload.
 func (p Proposal) Encode(dst []byte) []byte {

@@ -120,7 +120,7 @@ func (t *tx) mayHaveKey(who id.Identity, key id.Fingerprint) (Answer, bool) {
 	_, known := t.keys.Key(key)
 	_, operator := t.members.Operator(key.Own())
 	_, already := t.members.Operator(who)
-	if known && is != who || !known && operator && !already {
+	if (known && is != who) || (!known && operator && !already) {
 		return refuse(KeyTaken), false
 	}
 	if b, barred := t.Barred("", ban.Out, key.Own()); barred {

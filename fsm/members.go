@@ -154,7 +154,7 @@ func (c AddMember) run(t *tx) Answer {
 		return refuse(BadName)
 	}
 	k, ok := t.members.Token(c.Token)
-	if !ok || k.Expires <= t.Now || k.Used != "" && k.Used != c.Node {
+	if !ok || k.Expires <= t.Now || (k.Used != "" && k.Used != c.Node) {
 		return refuse(NoSuchToken)
 	}
 	m, known := t.members.Member(c.Node)

@@ -357,7 +357,7 @@ func (t *tx) deleteMessage(c Amend, s lease.Session, archived history.Message) A
 		return t.amend(c, s, m, 0)
 	}
 	kept := t.history.After(c.Place, id.Event{})
-	if archived.From == "" || !c.Of.After(span.After) || c.Of.Index >= t.Index || len(kept) > 0 && !kept[0].ID.After(c.Of) {
+	if archived.From == "" || !c.Of.After(span.After) || c.Of.Index >= t.Index || (len(kept) > 0 && !kept[0].ID.After(c.Of)) {
 		return refuse(NotThere)
 	}
 	return t.amend(c, s, archived, 0)
@@ -434,7 +434,7 @@ func (c React) run(t *tx) Answer {
 		return refuse(BadName)
 	}
 	m, _, a, ok := t.message(c.Place, c.Of, s.Identity)
-	if !ok || c.On && t.muted(c.Place, s.Identity, &a) {
+	if !ok || (c.On && t.muted(c.Place, s.Identity, &a)) {
 		return a
 	}
 	changed, fits := false, true

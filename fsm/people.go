@@ -186,7 +186,7 @@ func (c SetIdle) run(t *tx) Answer {
 	if !ok {
 		return refuse(NoSession)
 	}
-	changed := c.Idle && t.presence.SetIdle(t.Turn, s.ID, c.For) || !c.Idle && t.presence.ClearIdle(t.Turn, s.ID)
+	changed := (c.Idle && t.presence.SetIdle(t.Turn, s.ID, c.For)) || (!c.Idle && t.presence.ClearIdle(t.Turn, s.ID))
 	if !changed {
 		return Answer{Code: OK}
 	}

@@ -170,7 +170,7 @@ func (r Retention) Longest() id.Duration {
 
 // Allows reports whether room.Room.Keeps may be set to a value.
 func (r Retention) Allows(keeps id.Duration) bool {
-	return keeps == 0 || keeps == room.KeepsNothing || keeps >= MinKeeps && keeps <= r.Longest()
+	return keeps == 0 || keeps == room.KeepsNothing || (keeps >= MinKeeps && keeps <= r.Longest())
 }
 
 func (t *tx) retain(name string, keeps id.Duration, by room.Actor) Answer {

@@ -163,7 +163,7 @@ func (s *State) silenced(place string, who id.Identity, a *Answer) bool {
 func (s *State) unwelcome(from, to id.Identity, a *Answer) bool {
 	takes, set := s.profiles.Of(to).Own(profile.Private)
 	if !set || takes == profile.Everyone || from == to || s.operator(from) ||
-		takes == profile.Registered && s.registered(from) || s.acquainted(to, from) {
+		(takes == profile.Registered && s.registered(from)) || s.acquainted(to, from) {
 		return false
 	}
 	*a = Answer{Code: Unwelcome, Refusal: &Refusal{Why: takes}}

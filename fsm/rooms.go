@@ -468,7 +468,7 @@ func (c RoomOperator) run(t *tx) Answer {
 		return Answer{Code: OK}
 	case c.On && int64(len(operators)) >= limit:
 		return tooMany(limit)
-	case !c.On && (len(operators) == 1 || fit(c.Who) && !otherIsFit):
+	case !c.On && (len(operators) == 1 || (fit(c.Who) && !otherIsFit)):
 		return refuse(LastOperator)
 	}
 	return done(t.rooms.SetOperator(t.Turn, seat, c.On, t.nickOf(c.Who), by))

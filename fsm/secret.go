@@ -110,7 +110,7 @@ func (c AdmitMember) Check(s *State) (a Answer, other member.Member) {
 	}
 	for _, m := range s.members.Members() {
 		switch {
-		case m.Role == member.Removed || m.Name != c.Name && m.Peer != c.Peer:
+		case m.Role == member.Removed || (m.Name != c.Name && m.Peer != c.Peer):
 		case m.Name != c.Name || m.Peer != c.Peer:
 			return refuse(Exists), m
 		default:

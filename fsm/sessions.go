@@ -41,7 +41,7 @@ const (
 
 // At returns the purpose that an Attach can state at a feature level.
 func (p Purpose) At(level uint64) Purpose {
-	if level < 2 || level < 3 && p > ForCommand {
+	if level < 2 || (level < 3 && p > ForCommand) {
 		return ForUser
 	}
 	return p
@@ -168,7 +168,7 @@ func (t *tx) displaced(who id.Identity, by lease.Purpose) ([]lease.Session, bool
 		return nil, false
 	case lease.ForBot, lease.ForPipe:
 		all = slices.DeleteFunc(all, func(s lease.Session) bool {
-			return !s.For.Program() || !t.silent(s) && (by != lease.ForBot || s.For != lease.ForBot)
+			return !s.For.Program() || (!t.silent(s) && (by != lease.ForBot || s.For != lease.ForBot))
 		})
 	}
 	rank := func(s lease.Session) (n int) {

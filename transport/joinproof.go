@@ -127,7 +127,7 @@ func cleanText(s string, max int) string {
 		switch {
 		case r == '\n' || r == '\t':
 			return ' '
-		case r < ' ' || 0x7f <= r && r < 0xa0:
+		case r < ' ' || (0x7f <= r && r < 0xa0):
 			return -1
 		}
 		return r

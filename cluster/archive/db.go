@@ -192,7 +192,7 @@ func (d *DB) Size() archival.Size {
 func (d *DB) modify(create bool, change func(*file) error) error {
 	d.writing.Lock()
 	defer d.writing.Unlock()
-	if err := d.failure(); err != nil || d.file == nil && !create {
+	if err := d.failure(); err != nil || (d.file == nil && !create) {
 		return err
 	}
 	if d.file == nil {
@@ -201,7 +201,7 @@ func (d *DB) modify(create bool, change func(*file) error) error {
 		}
 	}
 	_, wal, err := d.file.sizes()
-	if short := d.short(); err == nil && (wal-d.file.wiped > walBytes || short && wal > 0) {
+	if short := d.short(); err == nil && (wal-d.file.wiped > walBytes || (short && wal > 0)) {
 		// Only a WAL that has grown too large for the disk makes the writer wait for readers.
 		if err = classify(d.checkpoint(short || wal > 8*walBytes)); errors.Is(err, errFull) || errors.Is(err, errBusy) {
 			err = nil // the change may still fit
@@ -233,7 +233,7 @@ func (d *DB) lacks(bytes, size int64) bool {
 
 // checkpoint empties the WAL if no reader is active. With wait, it waits for them, which takes the time of one page.
 func (d *DB) checkpoint(wait bool) error {
-	if err := d.file.checkpoint(false); err != nil || !wait && len(d.readers) < maxReaders {
+	if err := d.file.checkpoint(false); err != nil || (!wait && len(d.readers) < maxReaders) {
 		return err
 	}
 	for range maxReaders {

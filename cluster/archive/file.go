@@ -162,7 +162,7 @@ func (f *file) sizes() (db, wal int64, err error) {
 	var sizes [2]int64
 	for i, was := range []fs.FileInfo{f.db, f.wal} {
 		is, err := os.Stat(f.path + []string{"", "-wal"}[i])
-		if errors.Is(err, fs.ErrNotExist) || err == nil && (!os.SameFile(is, was) || is.Size() < was.Size()) {
+		if errors.Is(err, fs.ErrNotExist) || (err == nil && (!os.SameFile(is, was) || is.Size() < was.Size())) {
 			err = fmt.Errorf("%w: another program has deleted, replaced or truncated %s", archival.ErrDamaged, was.Name())
 		}
 		if err == nil && i == 0 && !is.ModTime().Equal(was.ModTime()) { // only checkpoints write the file

@@ -50,7 +50,7 @@ func (d *DB) Select(ctx context.Context, q archival.Query) (p archival.Page, err
 		w.visit = func(r *archival.Row) {
 			if v.stays(r) && q.Selects(r) {
 				p.Rows, bytes = append(p.Rows, *r), bytes+len(r.Text)
-				w.full = len(p.Rows) >= q.Limit || q.Bytes > 0 && bytes >= q.Bytes
+				w.full = len(p.Rows) >= q.Limit || (q.Bytes > 0 && bytes >= q.Bytes)
 			}
 		}
 		p.Next = w.run()

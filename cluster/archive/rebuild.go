@@ -40,7 +40,7 @@ func setAside(path string) (all []string) {
 func (d *DB) Rebuild(ctx context.Context) error {
 	d.writing.Lock()
 	defer d.writing.Unlock()
-	if err := d.failure(); errors.Is(err, fs.ErrClosed) || err == nil && d.file == nil {
+	if err := d.failure(); errors.Is(err, fs.ErrClosed) || (err == nil && d.file == nil) {
 		return err
 	}
 	if size := d.fileSize(); d.lacks(size, size) { // a copy that fills the disk would stop raft

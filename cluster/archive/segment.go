@@ -57,7 +57,7 @@ func (s *segment) note(r *archival.Row, rows int64, to state) {
 
 // backlog returns how many rows of a segment wait for an index. The last segment counts when it is full.
 func (x *indexer) backlog(s *segment) int64 {
-	if s.state != incomplete || s.through == end() && s.rows < x.segmentRows {
+	if s.state != incomplete || (s.through == end() && s.rows < x.segmentRows) {
 		return 0
 	}
 	return s.rows

@@ -59,7 +59,7 @@ func (w *walk) run() (next id.Event) {
 }
 
 // spent reports whether the walk must end. It always makes progress first.
-func (w *walk) spent() bool { return w.err != nil || w.full || w.moved && w.budget <= 0 }
+func (w *walk) spent() bool { return w.err != nil || w.full || (w.moved && w.budget <= 0) }
 
 func (w *walk) left(at id.Event) bool { return at.After(w.after) && !at.After(w.through) }
 
@@ -120,7 +120,7 @@ func (w *walk) passSegments() {
 			after, through = earlier(after, s.after), later(through, s.through)
 		}
 		before, was := w.after, w.through
-		if way == searching && !w.search(s) || way >= scanning && !w.scan(after, through, way == sifting) {
+		if (way == searching && !w.search(s)) || (way >= scanning && !w.scan(after, through, way == sifting)) {
 			return
 		}
 		if way == sifting {
@@ -226,7 +226,7 @@ func (w *walk) fill(c *cursor) bool {
 	bytes := 0
 	for r := range w.each(c.query, int64(since), int64(last), c.hash, key(c.after), key(c.through)) {
 		e := entry{r.event(0), id.Wall(r.int(1)), r.blob(2)}
-		if !e.id.After(c.after) || e.id.After(c.through) || e.data == nil && r.int(2) != 1 {
+		if !e.id.After(c.after) || e.id.After(c.through) || (e.data == nil && r.int(2) != 1) {
 			w.damaged("an index is out of order")
 			return false
 		}

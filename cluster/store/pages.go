@@ -67,7 +67,7 @@ func checkPages(r io.ReaderAt, pageSize int) error {
 		sum.Write(m[:56])
 		txid := binary.NativeEndian.Uint64(m[48:])
 		pages := binary.NativeEndian.Uint64(m[40:])
-		if binary.NativeEndian.Uint32(m) != metaMagic || sum.Sum64() != binary.NativeEndian.Uint64(m[56:]) || w.pages > 0 && txid < newest || pages > math.MaxInt64/w.size {
+		if binary.NativeEndian.Uint32(m) != metaMagic || sum.Sum64() != binary.NativeEndian.Uint64(m[56:]) || (w.pages > 0 && txid < newest) || pages > math.MaxInt64/w.size {
 			continue
 		}
 		root, w.pages, newest = binary.NativeEndian.Uint64(m[16:]), pages, txid
@@ -153,7 +153,7 @@ func (w *walk) page(id uint64) ([]byte, error) {
 // keysOf returns the keys of a page. It returns an error if a key or value is not within the page.
 func keysOf(p []byte) (keys [][]byte, err error) {
 	flags, count := binary.NativeEndian.Uint16(p[8:]), int(binary.NativeEndian.Uint16(p[10:]))
-	if flags != isBranch && flags != isLeaf || flags == isBranch && count == 0 {
+	if (flags != isBranch && flags != isLeaf) || (flags == isBranch && count == 0) {
 		return nil, fmt.Errorf("it has kind %d and %d entries", flags, count)
 	}
 	for i := range count {

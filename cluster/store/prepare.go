@@ -122,7 +122,7 @@ func (c contents) missing() string {
 // there are none. Such entries are older than the snapshot, or were never committed.
 func (c contents) replaced() uint64 {
 	switch {
-	case c.newest != nil && (c.last < c.newest.Index || c.term != 0 && c.term != c.newest.Term):
+	case c.newest != nil && (c.last < c.newest.Index || (c.term != 0 && c.term != c.newest.Term)):
 		return c.last
 	case c.unbroken > c.first:
 		return c.unbroken - 1

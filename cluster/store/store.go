@@ -52,7 +52,7 @@ func Open(dir, owner string, fresh bool, log hclog.Logger) (s Store, err error) 
 	path := filepath.Join(dir, "raft.db")
 	empty, keys := false, map[string]bool{}
 	switch info, err := os.Stat(path); {
-	case errors.Is(err, os.ErrNotExist) || err == nil && info.Size() == 0:
+	case errors.Is(err, os.ErrNotExist) || (err == nil && info.Size() == 0):
 		empty = true
 		if !fresh {
 			return Store{}, lostData(path)

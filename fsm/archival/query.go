@@ -51,8 +51,8 @@ type Query struct {
 
 // Bounds reports whether a row is in the places, events and times of the query.
 func (q *Query) Bounds(r *Row) bool {
-	if !r.ID.After(q.After) || q.Before != (id.Event{}) && !q.Before.After(r.ID) ||
-		q.Since != 0 && r.Wall < q.Since || q.Until != 0 && r.Wall >= q.Until {
+	if !r.ID.After(q.After) || (q.Before != (id.Event{}) && !q.Before.After(r.ID)) ||
+		(q.Since != 0 && r.Wall < q.Since) || (q.Until != 0 && r.Wall >= q.Until) {
 		return false
 	}
 	after, in := q.start(r.Place)
@@ -64,7 +64,7 @@ func (q *Query) Selects(r *Row) bool { return q.Bounds(r) && (q.Match == nil || 
 
 // start returns after which event a place is asked for, and whether it is.
 func (q *Query) start(place string) (after id.Event, in bool) {
-	if q.Everywhere || q.Partner != "" && IsPartner(q.Partner, place) {
+	if q.Everywhere || (q.Partner != "" && IsPartner(q.Partner, place)) {
 		return after, true
 	}
 	if i := slices.IndexFunc(q.Spans, func(s Span) bool { return s.Place == place }); i >= 0 {

@@ -57,10 +57,10 @@ func (e Erasure) OfPerson() bool { return e.Place == "" && e.Who != "" }
 
 // Covers reports whether the erasure removes a row.
 func (e Erasure) Covers(r *Row) bool {
-	if !r.ID.After(e.After) || r.ID.After(e.Through) || e.Place != "" && e.Place != r.Place {
+	if !r.ID.After(e.After) || r.ID.After(e.Through) || (e.Place != "" && e.Place != r.Place) {
 		return false
 	}
-	return e.Who == "" || e.Who == r.From || e.OfPerson() && IsPartner(e.Who, r.Place)
+	return e.Who == "" || e.Who == r.From || (e.OfPerson() && IsPartner(e.Who, r.Place))
 }
 
 // Apply reports whether a row stays. A row that is older than the erasure of a person loses that person's

@@ -305,7 +305,7 @@ func (t *Table) Check() error {
 	for _, b := range t.rows.Sorted() {
 		network := Network(b.ID.Subject)
 		switch {
-		case b.ID.Kind != Out && b.ID.Kind != Mute || b.ID.Subject == "" || b.Until < 0:
+		case (b.ID.Kind != Out && b.ID.Kind != Mute) || b.ID.Subject == "" || b.Until < 0:
 			return fmt.Errorf("ban: %+v is none", b)
 		case network && (b.ID.Place != "" || b.ID.Kind != Out):
 			return fmt.Errorf("ban: %s is a network, and %s is of people", b.ID.Subject, b.ID.Place)

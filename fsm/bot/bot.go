@@ -52,7 +52,7 @@ func sound(name string) bool {
 	for i := range len(name) {
 		switch c := name[i]; {
 		case c >= 'a' && c <= 'z':
-		case i > 0 && (c >= '0' && c <= '9' || c == '-'):
+		case i > 0 && ((c >= '0' && c <= '9') || c == '-'):
 		default:
 			return false
 		}
@@ -186,7 +186,7 @@ func (t *Table) Parts() []table.Part {
 // than the newest entry.
 func (t *Table) Check(applied id.Index) error {
 	for _, b := range t.rows.Sorted() {
-		if b.Since > applied || b.ID.Guest() || !Whole(b.Commands) || len(b.Offered) > 0 && len(b.Offered) != len(b.Commands) {
+		if b.Since > applied || b.ID.Guest() || !Whole(b.Commands) || (len(b.Offered) > 0 && len(b.Offered) != len(b.Commands)) {
 			return fmt.Errorf("bot: %s was marked by entry %d after entry %d, and offers %+v", b.ID, b.Since, applied, b.Commands)
 		}
 	}

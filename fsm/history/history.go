@@ -126,7 +126,7 @@ func (t *Table) Cut(place string, after id.Event, lim Limits) bool {
 		return false
 	}
 	oldest, full := t.Begins(lim)
-	return t.Full(place, lim.log(), lim.maxCost()) || full && oldest.ID.After(after)
+	return t.Full(place, lim.log(), lim.maxCost()) || (full && oldest.ID.After(after))
 }
 
 // Begins returns the oldest message of all places, and whether the limits for all places may have dropped

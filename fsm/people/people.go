@@ -153,7 +153,7 @@ func (t *Table) Use(tn *turn.Turn, who id.Identity, nick string) {
 // Left records that an identity was online until now, and removes its notices.
 func (t *Table) Left(tn *turn.Turn, who id.Identity) {
 	p, ok := t.rows.Get(who)
-	if !ok || p.Seen == tn.Now && p.Wall == tn.Wall && len(p.News) == 0 {
+	if !ok || (p.Seen == tn.Now && p.Wall == tn.Wall && len(p.News) == 0) {
 		return
 	}
 	p.Seen, p.Wall, p.News = tn.Now, tn.Wall, nil

@@ -244,12 +244,12 @@ func (t *Table) Check() error {
 			}
 		}
 		for i, q := range r.Quiet {
-			if q.Level == NotifyAll || q.Level > NotifyNothing || i > 0 && r.Quiet[i-1].Room >= q.Room {
+			if q.Level == NotifyAll || q.Level > NotifyNothing || (i > 0 && r.Quiet[i-1].Room >= q.Room) {
 				return fmt.Errorf("profile: %s has level %d in %s, as number %d", r.ID, q.Level, q.Room, i+1)
 			}
 		}
 		for i, who := range r.Ignores {
-			if who == "" || who == r.ID || i > 0 && r.Ignores[i-1] >= who {
+			if who == "" || who == r.ID || (i > 0 && r.Ignores[i-1] >= who) {
 				return fmt.Errorf("profile: %s ignores %q, as number %d", r.ID, who, i+1)
 			}
 		}

@@ -17,7 +17,7 @@ func (t *Table) Check() error {
 	}
 	for _, r := range t.reads.Sorted() {
 		a, b, private := Partners(r.Place)
-		if private && r.Who != a && r.Who != b || !private && !t.In(r.Place, r.Who) {
+		if (private && r.Who != a && r.Who != b) || (!private && !t.In(r.Place, r.Who)) {
 			return fmt.Errorf("room: %s has read %s and does not belong there", r.Who, r.Place)
 		}
 	}

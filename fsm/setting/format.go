@@ -61,7 +61,7 @@ func Parse(u Unit, s string) (int64, error) {
 		size := unitSize(unit)
 		count, err := strconv.ParseInt(n, 10, 64)
 		switch {
-		case size == 0 || err != nil && !errors.Is(err, strconv.ErrRange):
+		case size == 0 || (err != nil && !errors.Is(err, strconv.ErrRange)):
 			return 0, fmt.Errorf("%q is no duration: write 10s, 5m, 1h30m or 7d", s)
 		case err != nil || count > int64(century)/int64(size):
 			return 0, LongError(s)

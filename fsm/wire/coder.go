@@ -159,7 +159,7 @@ func AddedPair[N ~uint16 | ~uint32 | ~uint64, V comparable](x *Coder, n *N, v *V
 		return
 	}
 	Uint(x, n)
-	second := !x.reading && *v != none || x.reading && len(x.b) > 0
+	second := (!x.reading && *v != none) || (x.reading && len(x.b) > 0)
 	if second {
 		code(x)
 	}

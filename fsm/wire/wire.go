@@ -109,7 +109,7 @@ func (d *Decoder) Fail(err error) {
 // Raw reads n bytes. They alias the input, and those of a stream are valid until the next
 // call.
 func (d *Decoder) Raw(n int) []byte {
-	if n < 0 || n > len(d.b) && !d.more(n) {
+	if n < 0 || (n > len(d.b) && !d.more(n)) {
 		d.Fail(ErrShort)
 		return nil
 	}

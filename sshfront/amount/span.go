@@ -81,7 +81,7 @@ func Span(typed string) (time.Duration, error) {
 		}
 		n, unit, why := term(m)
 		switch {
-		case n == nil || apart && unit >= before: // "10m 2h" is two spans
+		case n == nil || (apart && unit >= before): // "10m 2h" is two spans
 			return 0, wrong(typed, cmp.Or(why, noSpan))
 		case m[3] == "M" && before != time.Hour:
 			return 0, wrong(typed, lang.New("can mean minutes or months: write min or months"))

@@ -87,7 +87,7 @@ type requestID struct {
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (id *requestID) UnmarshalJSON(data []byte) error {
-	if data[0] == '-' || data[0] >= '0' && data[0] <= '9' {
+	if data[0] == '-' || (data[0] >= '0' && data[0] <= '9') {
 		*id = requestID{string(data), true}
 		return nil
 	}
@@ -123,7 +123,7 @@ func parse(line []byte) (in input) {
 	}
 	given, err := r.decode(line, fields)
 	for _, f := range given {
-		if !k.takes(f.name) || f.name == "to_owner" && r.To == "" && r.Room != "" {
+		if !k.takes(f.name) || (f.name == "to_owner" && r.To == "" && r.Room != "") {
 			r.ignore(f.name)
 		}
 	}

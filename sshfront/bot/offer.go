@@ -28,7 +28,7 @@ func offer(r *job) (step, error) {
 		}
 		c.Commands = append(c.Commands, o)
 	}
-	if !bot.Whole(c.Commands) || !c.Bot && len(c.Commands) > 0 {
+	if !bot.Whole(c.Commands) || (!c.Bot && len(c.Commands) > 0) {
 		return step{}, refusal{badRequest, "A bot offers at most 16 commands. Their names differ, and have up to 24 of a-z, 0-9 and -, a letter first."}
 	}
 	return step{propose: c.By}, nil

@@ -58,7 +58,7 @@ func (m *message) line(r past.Reader) string {
 	if hashed || len(m.id) > people.MaxLine {
 		return hash
 	}
-	if row, kept := r.Find(m.place, at); used && kept && m.is(row.Message) || !used && level < hashedLevel {
+	if row, kept := r.Find(m.place, at); (used && kept && m.is(row.Message)) || (!used && level < hashedLevel) {
 		return m.id
 	}
 	return hash
@@ -76,5 +76,5 @@ func (m *message) lostTo(r past.Reader, line string, at id.Event) bool {
 		return false
 	}
 	row, kept := r.Find(m.place, at)
-	return !kept || !row.Deleted() && !row.Edited && !m.is(row.Message)
+	return !kept || (!row.Deleted() && !row.Edited && !m.is(row.Message))
 }

@@ -82,7 +82,7 @@ func (c *Decoder) End() []byte {
 		return append(bytes.Clone(c.Decode(all)), c.End()...)
 	}
 	left := c.rest
-	if c.order != nil && len(left) > 0 || c.surrogate != 0 {
+	if (c.order != nil && len(left) > 0) || c.surrogate != 0 {
 		left = []byte{invalidByte}
 	}
 	*c = Decoder{detected: true}
@@ -106,7 +106,7 @@ func detectable(p []byte) bool {
 		return bytes.ContainsAny(p, "\r\n")
 	}
 	for ; len(p) > 1; p = p[2:] {
-		if p[0] == '\n' && p[1] == 0 || p[0] == 0 && p[1] == '\n' {
+		if (p[0] == '\n' && p[1] == 0) || (p[0] == 0 && p[1] == '\n') {
 			return true
 		}
 	}
@@ -172,7 +172,7 @@ func withoutZeros(p []byte) string {
 // isText reports whether text has only characters that occur in text files.
 func isText(text string) bool {
 	for _, r := range text {
-		if r == utf8.RuneError || !unicode.In(r, unicode.L, unicode.M, unicode.N, unicode.P, unicode.S, unicode.Zs, unicode.Cf) && r != '\t' && r != '\n' && r != '\r' && r != '\f' && r != '\x1b' && r != byteOrderMark {
+		if r == utf8.RuneError || (!unicode.In(r, unicode.L, unicode.M, unicode.N, unicode.P, unicode.S, unicode.Zs, unicode.Cf) && r != '\t' && r != '\n' && r != '\r' && r != '\f' && r != '\x1b' && r != byteOrderMark) {
 			return false
 		}
 	}

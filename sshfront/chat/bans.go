@@ -139,8 +139,8 @@ func findBanned(c Call, kind ban.Kind, bans func(*fsm.State, string) []ban.Ban) 
 		var since id.Wall
 		for _, b := range bans(st, c.Place) {
 			owner := unknown == "" && b.ID.Subject == string(now)
-			named := strings.EqualFold(b.Nick, typed) || strings.HasPrefix(typed, keyPrefix) && strings.HasPrefix(b.ID.Subject, typed)
-			if b.ID.Kind != kind || !owner && (!named || ok && b.Wall < since) {
+			named := strings.EqualFold(b.Nick, typed) || (strings.HasPrefix(typed, keyPrefix) && strings.HasPrefix(b.ID.Subject, typed))
+			if b.ID.Kind != kind || (!owner && (!named || (ok && b.Wall < since))) {
 				continue
 			}
 			who, ok, since = user{id.Identity(b.ID.Subject), ToldApart(st, id.Identity(b.ID.Subject), b.Nick)}, true, b.Wall
@@ -302,7 +302,7 @@ func cutSpan(c Call, args string) (d time.Duration, rest, why string) {
 	if long, _ := amount.Span(args); long == amount.Forever { // "for good"
 		return long, "", ""
 	}
-	meant := option || startsWith(strings.TrimLeft(first, "+-−"), digits) && !strings.HasPrefix(amount.Mention(args), first+" ")
+	meant := option || (startsWith(strings.TrimLeft(first, "+-−"), digits) && !strings.HasPrefix(amount.Mention(args), first+" "))
 	if _, err := amount.Span(first); err != nil && meant {
 		return 0, "", c.Lang.Text("%s.", err)
 	}

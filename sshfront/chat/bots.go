@@ -34,7 +34,7 @@ func offersOf(c Call, passes func(*fsm.State, id.Identity) bool) (all []offer) {
 		partner, private := Partner(c.Place, c.Who)
 		own := st.Profiles().Of(c.Who)
 		heard := func(who id.Identity) bool {
-			in := private && who == partner || !private && st.Rooms().In(c.Place, who)
+			in := (private && who == partner) || (!private && st.Rooms().In(c.Place, who))
 			return in && !own.Ignoring(who) && passes(st, who)
 		}
 		for _, b := range st.Bots().Offering(heard) {

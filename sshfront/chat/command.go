@@ -279,7 +279,7 @@ func isCommandWithoutSlash(text string) bool {
 // it names a command. Of several lines, only a private command is one.
 func parseIndented(typed, rest string) Line {
 	l := parseLine(rest, true)
-	if !l.Command || strings.Contains(rest, "\n") && l.known && !l.command.Private {
+	if !l.Command || (strings.Contains(rest, "\n") && l.known && !l.command.Private) {
 		return Line{Typed: typed, Text: typed, Form: FormOf(typed)}
 	}
 	l.Typed, l.indented = typed, strings.ContainsFunc(typed[:len(typed)-len(rest)], unicode.IsSpace)
@@ -297,14 +297,14 @@ func isMeant(text string) bool {
 		return near || isPrivateSynonym(name)
 	}
 	parting := cmd.Name == "quit" || cmd.Name == "part" // their text goes nowhere
-	return cmd.FreeText && !parting || cmd.Name == "key" || !strings.Contains(text, "\n")
+	return (cmd.FreeText && !parting) || cmd.Name == "key" || !strings.Contains(text, "\n")
 }
 
 // Says reports whether the line writes or changes a message: it is text, or a command such
 // as /me with a text. Such a line waits for its turn, goes back to its author if it cannot
 // be sent, and is seen once it is committed. Other commands run at once.
 func (l Line) Says() bool {
-	return !l.Command || l.command.Posts != nil && l.command.Posts(l.args)
+	return !l.Command || (l.command.Posts != nil && l.command.Posts(l.args))
 }
 
 // Reads reports whether the line is a command that only shows something.

@@ -63,7 +63,7 @@ func nameGone(c Call, n lease.Nick) (why *lang.Phrase) {
 func userGone(c Call, st *fsm.State, was user) *lang.Phrase {
 	p, known := st.People().Get(was.id)
 	shares, shared := sharedRoom(c, st, was.id)
-	if !known || was.id == c.Who || !shares && !slices.Contains(st.Rooms().Reads(c.Who), room.Conversation(c.Who, was.id)) {
+	if !known || was.id == c.Who || (!shares && !slices.Contains(st.Rooms().Reads(c.Who), room.Conversation(c.Who, was.id))) {
 		return nil
 	}
 	n, _ := nick.Parse(p.Nick)
@@ -90,7 +90,7 @@ func sharedRoom(c Call, st *fsm.State, other id.Identity) (shares bool, writable
 		}
 		shares = true
 		r, _ := st.Rooms().Room(name)
-		if (!r.ReadOnly || st.Runs(name, c.Who)) && (writable == "" || name == c.Room || writable == room.Lobby && writable != c.Room) {
+		if (!r.ReadOnly || st.Runs(name, c.Who)) && (writable == "" || name == c.Room || (writable == room.Lobby && writable != c.Room)) {
 			writable = name
 		}
 	}

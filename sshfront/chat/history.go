@@ -89,7 +89,7 @@ func historyArgs(c Call) (b Bookmark, refusal string, ok bool) {
 			b.n = n
 		case strings.EqualFold(word, moreWord):
 			more = true
-		case notNumber == nil || startsWith(word, "#@") || dated && b.period != search.Period{}:
+		case notNumber == nil || startsWith(word, "#@") || (dated && b.period != search.Period{}):
 			return b, "", false
 		case dated && notDate == nil:
 			b.period = period
@@ -162,7 +162,7 @@ func (b *Bookmark) missing(c Call, page past.Page, first bool) *lang.Phrase {
 	floor, cut := b.floor(c, page)
 	dated := b.period != search.Period{}
 	switch {
-	case dated && !first || !dated && page.More():
+	case (dated && !first) || (!dated && page.More()):
 		return nil
 	case page.Partial():
 		return page.Note()

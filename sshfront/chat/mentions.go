@@ -61,7 +61,7 @@ func showMentions(c Call) Outcome {
 		if hit.Unread {
 			unread++
 		}
-		if i >= len(found.hits)-int(b.n) || hit.Unread && c.Args == "" {
+		if i >= len(found.hits)-int(b.n) || (hit.Unread && c.Args == "") {
 			all = append(all, Said{hit.Place, hit.Message})
 		}
 	}

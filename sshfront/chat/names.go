@@ -190,7 +190,7 @@ func nameOf(st *fsm.State, who id.Identity, lastKnown string) (lease.Status, boo
 		if n.Display == lastKnown {
 			return n, true
 		}
-		if best.State == lease.Free || !InUse(st, best.Name) && InUse(st, n.Name) {
+		if best.State == lease.Free || (!InUse(st, best.Name) && InUse(st, n.Name)) {
 			best = n
 		}
 	}

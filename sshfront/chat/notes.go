@@ -166,7 +166,7 @@ func missing(c Call, st *fsm.State, place string, r reader) (note string, said [
 	}
 	if len(st.Lease().Owned(r.id)) == 0 {
 		n, _ := nick.Parse(r.name)
-		if st.Lease().Name(n.Key).State != lease.Free || !r.addressed && st.Time().Sub(p.Seen) > longGone {
+		if st.Lease().Name(n.Key).State != lease.Free || (!r.addressed && st.Time().Sub(p.Seen) > longGone) {
 			return "", nil
 		}
 	}

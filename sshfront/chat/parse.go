@@ -43,7 +43,7 @@ func withSlash(line string) string {
 // writes to one person. It does not exist here, but its text must not be sent to a room.
 func isPrivateSynonym(name string) bool {
 	cmd, ok := synonym(name)
-	return ok && (cmd == "msg" || cmd == "reply") || habitOf(name).private
+	return (ok && (cmd == "msg" || cmd == "reply")) || habitOf(name).private
 }
 
 // parse splits the line of a command into the command's name and its arguments.

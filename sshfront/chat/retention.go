@@ -96,6 +96,6 @@ func wouldErase(c Call, keeps id.Duration, now id.Wall) bool {
 	reader := c.past()
 	reader.Ignored = true
 	oldest := reader.Collect(archival.Query{Spans: past.In(c.Place), Forward: true, Limit: 20, Match: func(r *archival.Row) bool { return !r.Deleted() }})
-	return oldest.Partial() || len(oldest.Rows) == 0 && oldest.More() ||
+	return oldest.Partial() || (len(oldest.Rows) == 0 && oldest.More()) ||
 		slices.ContainsFunc(oldest.Rows, func(r archival.Row) bool { return keeps == room.KeepsNothing || r.Wall < now-id.Wall(keeps) })
 }

@@ -135,7 +135,7 @@ func newRoomNote(c Call, name string) func() string {
 		c.View(func(st *fsm.State) {
 			r, _ := st.Rooms().Room(name)
 			m, in := st.Rooms().Member(room.Participant{Place: name, Who: c.Who})
-			made = in && (r.Made == m.Since || r.Made == id.Event{} && !existed && st.Rooms().Runs(m.Participant)) // Made needs level 3
+			made = in && (r.Made == m.Since || (r.Made == id.Event{} && !existed && st.Rooms().Runs(m.Participant))) // Made needs level 3
 		})
 		if !made || was || name == room.Lobby {
 			return ""
@@ -161,7 +161,7 @@ func meantRoom(c Call, typed string) string {
 	})
 	for _, name := range all {
 		_, near := typoOf(typed, []string{name})
-		if name != typed && (strings.HasPrefix(name, typed) || near && len(name) > len("#ab")) { // shorter names are all near each other
+		if name != typed && (strings.HasPrefix(name, typed) || (near && len(name) > len("#ab"))) { // shorter names are all near each other
 			return name
 		}
 	}
@@ -267,7 +267,7 @@ func part(c Call) Outcome {
 	word, parting := cutWord(c.Args)
 	name, err := Room(word)
 	switch {
-	case !strings.HasPrefix(word, "#") && (err != nil || parting != "" || name != c.Place && !isIn(c, name)):
+	case !strings.HasPrefix(word, "#") && (err != nil || parting != "" || (name != c.Place && !isIn(c, name))):
 		return c.refusef("%s is not a room of yours, and moniker shows no parting words. To leave %s: /part", shorten(c.Args), c.title())
 	case err != nil:
 		return refuse(c.Lang.Error(err))
@@ -485,7 +485,7 @@ func topicOfRoom(c Call) Outcome {
 		c.View(func(st *fsm.State) { _, exists := st.Rooms().Room(name); sees = exists && st.Sees(name, c.Who) })
 		switch {
 		case err != nil:
-		case name == c.Place || rest == "" && isIn(c, name):
+		case name == c.Place || (rest == "" && isIn(c, name)):
 			c.Place, c.With, c.Args = name, "", rest
 		case rest == "":
 			return refuse(notIn(c, name))

@@ -141,7 +141,7 @@ func noHits(c Call, q search.Query, page search.Page) string {
 		return c.Lang.Text("No older message matches.")
 	case q.Filtered() && here:
 		return c.Lang.Text("No message in %s matches. To search all your rooms and conversations: /search all WORDS", c.title())
-	case q.Filtered() || !here && q.Places != nil:
+	case q.Filtered() || (!here && q.Places != nil):
 		return c.Lang.Text("No message matches.")
 	case here && len(q.Terms) == 1 && !strings.Contains(q.Terms[0], " "):
 		return c.Lang.Text("No message in %s has that word. To search all your rooms and conversations: /search all WORDS", c.title())

@@ -123,7 +123,7 @@ func tooLong(c Call, what any, has, limit int) string {
 func shorten(line string) string {
 	const limit = 60
 	short, rest, more := strings.Cut(line, "\n")
-	if displaywidth.String(short) > limit || more && strings.TrimSpace(rest) != "" {
+	if displaywidth.String(short) > limit || (more && strings.TrimSpace(rest) != "") {
 		return strings.TrimRight(displaywidth.TruncateString(short, limit, ""), " ") + " ..."
 	}
 	return short

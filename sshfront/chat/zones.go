@@ -117,7 +117,7 @@ func parseOffset(typed string) (minutes int, ok bool) {
 	const farthest = 14 * 60 // of all zones
 	s := strings.ToUpper(typed)
 	s = strings.TrimPrefix(strings.TrimPrefix(s, "UTC"), "GMT")
-	if len(s) < 2 || s[0] != '+' && s[0] != '-' {
+	if len(s) < 2 || (s[0] != '+' && s[0] != '-') {
 		return 0, false
 	}
 	hours, rest, colon := strings.Cut(s[1:], ":")
@@ -129,7 +129,7 @@ func parseOffset(typed string) (minutes int, ok bool) {
 	if colon && err == nil {
 		m, err = strconv.ParseUint(rest, 10, 8)
 	}
-	if err != nil || m > 59 || len(hours) > 2 || colon && len(rest) != 2 || h*60+m > farthest {
+	if err != nil || m > 59 || len(hours) > 2 || (colon && len(rest) != 2) || h*60+m > farthest {
 		return 0, false
 	}
 	minutes = int(h*60 + m)

@@ -162,7 +162,7 @@ func (a *admission) judge(l Limits, at *address, now time.Time) (Refusal, *Conne
 		return closeOr(TooManyUnauthenticatedFromAddress, at.quietest(now, false))
 	case at.open >= l.Address:
 		return closeOr(TooManyFromAddress, at.quietest(now, true))
-	case a.open-a.nameless >= l.Connections || l.Sockets > 0 && a.open >= l.Sockets:
+	case a.open-a.nameless >= l.Connections || (l.Sockets > 0 && a.open >= l.Sockets):
 		return closeOr(TooMany, a.expendable(at, now, true))
 	case a.unauthenticated >= l.Unauthenticated():
 		return closeOr(TooManyUnauthenticated, a.expendable(at, now, false))
@@ -222,7 +222,7 @@ func (at *address) quietest(now time.Time, full bool) (quiet *Connection) {
 
 // quieter returns the connection whose last progress is older. Each may be nil.
 func quieter(x, y *Connection) *Connection {
-	if x == nil || y != nil && y.progress.Before(x.progress) {
+	if x == nil || (y != nil && y.progress.Before(x.progress)) {
 		return y
 	}
 	return x

@@ -124,7 +124,7 @@ func In(text string) []Code {
 		add(line)
 	}
 	words := strings.FieldsFunc(text, func(r rune) bool {
-		return r >= utf8.RuneSelf || !unicode.IsLetter(r) && !unicode.IsDigit(r)
+		return r >= utf8.RuneSelf || (!unicode.IsLetter(r) && !unicode.IsDigit(r))
 	})
 	for i := range words {
 		row := ""
@@ -186,8 +186,8 @@ func Said(line string) (Code, bool) {
 			l++
 			small = small || g[i] >= 'a'
 		}
-		mixed = mixed || d > 0 && l > 0
+		mixed = mixed || (d > 0 && l > 0)
 		letters += l
 	}
-	return c, mixed || letters > 0 && !small
+	return c, mixed || (letters > 0 && !small)
 }

@@ -71,7 +71,7 @@ func standsAlone(r rune) bool {
 	case r >= 0x3041 && r <= 0x3096, r >= 0x30a1 && r <= 0x30fa, r >= 0x4e00 && r <= 0x9fff, r >= 0xac00 && r <= 0xd7a3:
 		return true
 	}
-	return r >= 0x1f300 && r < 0x1f3fb || r >= 0x1f400 && r < 0x1fb00
+	return (r >= 0x1f300 && r < 0x1f3fb) || (r >= 0x1f400 && r < 0x1fb00)
 }
 
 // sequence returns the length of the control sequence at the start of b.

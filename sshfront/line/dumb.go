@@ -41,7 +41,7 @@ func (e *Editor) endLine(sign string) {
 // appendEcho is AppendRedraw for a dumb terminal.
 func (e *Editor) appendEcho(dst, above []byte) []byte {
 	t := e.dumb
-	if len(above) > 0 || t.open && !bytes.Equal(t.prompt, e.screen.prompt) {
+	if len(above) > 0 || (t.open && !bytes.Equal(t.prompt, e.screen.prompt)) {
 		e.startLine()
 		t.out = append(t.out, above...)
 	}

@@ -31,7 +31,7 @@ func (e *Editor) insert(r rune, emit func(Action)) {
 	if size == 0 {
 		before = '\n'
 	}
-	if r != '\n' && r != '\t' && (!safe.Visible(r) || safe.Joiner(r) && !safe.Joins(before, r)) {
+	if r != '\n' && r != '\t' && (!safe.Visible(r) || (safe.Joiner(r) && !safe.Joins(before, r))) {
 		return
 	}
 	if e.overflowed {

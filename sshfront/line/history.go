@@ -29,7 +29,7 @@ func (e *Editor) SetHistory(lines []string) {
 
 // add appends s as the newest line. It skips empty lines and repetitions of the newest line.
 func (h *history) add(s string) {
-	if s == "" || len(s) > historyBytes || len(h.lines) > 0 && h.lines[len(h.lines)-1] == s {
+	if s == "" || len(s) > historyBytes || (len(h.lines) > 0 && h.lines[len(h.lines)-1] == s) {
 		return
 	}
 	h.lines = append(h.lines, s)

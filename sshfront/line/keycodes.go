@@ -92,8 +92,8 @@ func altKey(b byte) key {
 // csiKey returns the key of ESC [ first ; mod final, as sent by xterm, tmux, rxvt, PuTTY,
 // screen and the Linux console.
 func csiKey(first, mod int, final byte) key {
-	word := modifiers(mod)&(modAlt|modCtrl) != 0 || mod == 0 && (first == 5 || first == 3)
-	alt := modifiers(mod)&(modAlt|modSuper|modMeta) != 0 || mod == 0 && first == 3 // xterm's Meta has the bit of kitty's Super
+	word := modifiers(mod)&(modAlt|modCtrl) != 0 || (mod == 0 && (first == 5 || first == 3))
+	alt := modifiers(mod)&(modAlt|modSuper|modMeta) != 0 || (mod == 0 && first == 3) // xterm's Meta has the bit of kitty's Super
 	switch final {
 	case 'A':
 		return either(alt, keyPickOlder, keyUp)

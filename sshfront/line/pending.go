@@ -55,7 +55,7 @@ func liveRows(height int) int { return max(min(height, 10), 2*height/5) }
 // which is shown only if all of it fits.
 func (s *screen) shareRows(l *layout, need int) {
 	l.draftRows = liveRows(s.height)
-	if len(s.status) > 0 && (l.draftRows > 2 || l.draftRows == 2 && need < 2) {
+	if len(s.status) > 0 && (l.draftRows > 2 || (l.draftRows == 2 && need < 2)) {
 		l.draftRows--
 		l.status = 1
 	}

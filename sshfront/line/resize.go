@@ -151,8 +151,8 @@ func (s *screen) onPosition(col int) {
 	cut := col == t.ifCut.col
 	back := (t.ifWrapped.col - col + t.width) % t.width
 	wrap := waits || back <= t.blanks || t.width-back <= t.widePadding
-	t.cuts = t.cuts || cut && !wrap
-	t.wraps = t.wraps || wrap && !cut
+	t.cuts = t.cuts || (cut && !wrap)
+	t.wraps = t.wraps || (wrap && !cut)
 	stale := 0
 	switch {
 	case t.cuts:

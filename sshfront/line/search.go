@@ -97,7 +97,7 @@ func (e *Editor) searchKey(k key) bool {
 func (e *Editor) extendQuery(r rune) {
 	f := &e.search
 	before, _ := utf8.DecodeLastRune(f.query)
-	if !safe.Visible(r) || safe.Joiner(r) && !safe.Joins(before, r) || len(f.query)+utf8.RuneLen(r) > maxWord {
+	if !safe.Visible(r) || (safe.Joiner(r) && !safe.Joins(before, r)) || len(f.query)+utf8.RuneLen(r) > maxWord {
 		return
 	}
 	f.query = utf8.AppendRune(f.query, r)

@@ -29,7 +29,7 @@ type change struct {
 // newest change if they directly follow its text. A paste is one change, however long it is.
 func (e *Editor) recordTyped(size int) {
 	u := &e.undoLog
-	if u.run == 0 || u.next != e.cursor || u.run == undoRun && !e.dec.paste {
+	if u.run == 0 || u.next != e.cursor || (u.run == undoRun && !e.dec.paste) {
 		u.add(change{at: e.cursor, cursor: e.cursor})
 	}
 	u.changes[len(u.changes)-1].n += size

@@ -20,7 +20,7 @@ func emojize(s string) string {
 			break
 		}
 		end := i + n + 2
-		if e, ok := lookupEmoji(s[i:end]); ok && (i == from || s[i-1] != ':' && !isWordOrPathByte(s[i-1])) && (end == len(s) || !isWordOrPathByte(s[end])) {
+		if e, ok := lookupEmoji(s[i:end]); ok && (i == from || (s[i-1] != ':' && !isWordOrPathByte(s[i-1]))) && (end == len(s) || !isWordOrPathByte(s[end])) {
 			out = append(append(out, s[from:i]...), e...)
 			from = end
 			if from == len(s) {
@@ -69,7 +69,7 @@ func isCodeName(s string) bool {
 
 // isWordOrPathByte reports whether a colon next to b belongs to a word or an address.
 func isWordOrPathByte(b byte) bool {
-	return b >= 'a' && b <= 'z' || b >= 'A' && b <= 'Z' || b >= '0' && b <= '9' || b == '/' || b == '\\'
+	return (b >= 'a' && b <= 'z') || (b >= 'A' && b <= 'Z') || (b >= '0' && b <= '9') || b == '/' || b == '\\'
 }
 
 // Codes returns up to limit short codes that start with prefix, including colons. The

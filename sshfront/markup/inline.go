@@ -314,7 +314,7 @@ func overwrite(b []byte) {
 }
 
 func isWordByte(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c >= utf8.RuneSelf || c == '_'
+	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c >= utf8.RuneSelf || c == '_'
 }
 
 // startsLink reports whether the bracket at the start of s belongs to a link.
@@ -336,7 +336,7 @@ func canOpen(s string, i, n int, inside bool) bool {
 	}
 	before, _ := utf8.DecodeLastRuneInString(s[:i])
 	after, _ := utf8.DecodeRuneInString(s[i+n:])
-	start := i == 0 || strings.ContainsRune(" ([{\"'-", before) || !inside && (isWidePunct(before) || isUnspaced(s[i:i+n], before))
+	start := i == 0 || strings.ContainsRune(" ([{\"'-", before) || (!inside && (isWidePunct(before) || isUnspaced(s[i:i+n], before)))
 	return start && i+n < len(s) && !(isQuote(before) && isQuote(after)) &&
 		(isLetter(after) || strings.ContainsRune("\"'`[#@:(", after) || after > 0x2000)
 }
@@ -356,7 +356,7 @@ func canClose(s string, i, n, from int) bool {
 	before, _ := utf8.DecodeLastRuneInString(s[:i])
 	after, _ := utf8.DecodeRuneInString(s[i+n:])
 	ends := isLetter(before) || strings.ContainsRune("\"'`)]!?:+%", before) || before > 0x2000 ||
-		strings.ContainsRune(".,", before) && words
+		(strings.ContainsRune(".,", before) && words)
 	return ends && !(isQuote(before) && isQuote(after)) && (i+n == len(s) || strings.ContainsRune(" .,;:!?)]}\"'-…", after) || isWidePunct(after) || isUnspaced(s[i:i+n], after))
 }
 

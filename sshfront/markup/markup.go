@@ -59,7 +59,7 @@ const codeIndent = 4
 // May reports whether text may contain markup. It is fast. It may return true for text without
 // markup, but never false for text with markup. Most messages have none.
 func May(text string, m Mode) bool {
-	return m.Emoji && strings.Count(text, ":") > 1 || !m.AsTyped && (strings.ContainsAny(text, "*_`[") || hasBlockMarker(text))
+	return (m.Emoji && strings.Count(text, ":") > 1) || (!m.AsTyped && (strings.ContainsAny(text, "*_`[") || hasBlockMarker(text)))
 }
 
 // hasBlockMarker reports whether a line may start a quote or a list item.

@@ -28,7 +28,7 @@ func isSeparator(r rune) bool { return r == '-' || r == '_' || r == '.' }
 // have letters that look like the server's signs: Coptic ⲻⲻ, Lisu ꓺ.
 func script(r rune) *unicode.RangeTable {
 	switch {
-	case 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z': // by far the most common
+	case ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z'): // by far the most common
 		return unicode.Latin
 	case r == '〆': // a Japanese letter without a script in Unicode
 		return unicode.Han

@@ -163,7 +163,7 @@ func (db unihan) sameOutline(a, b rune) bool {
 	for x != "" && y != "" && x[len(x)-1] == y[len(y)-1] {
 		x, y = x[:len(x)-1], y[:len(y)-1]
 	}
-	return db.same("kFourCornerCode", a, b) || known && len(x) <= 1 && len(y) <= 1
+	return db.same("kFourCornerCode", a, b) || (known && len(x) <= 1 && len(y) <= 1)
 }
 
 func (db unihan) same(field string, a, b rune) bool {

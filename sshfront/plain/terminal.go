@@ -58,7 +58,7 @@ func (t *terminal) write(text []byte, last bool) []byte {
 	}
 	for len(text) > 0 && (last || utf8.FullRune(text)) {
 		r, size := utf8.DecodeRune(text)
-		if r == 0 || r == utf8.RuneError && size == 1 {
+		if r == 0 || (r == utf8.RuneError && size == 1) {
 			r = badByte
 		}
 		t.step(r)
@@ -85,7 +85,7 @@ func (t *terminal) step(r rune) {
 		if r != '\a' {
 			t.state = command
 		}
-	case was == ground || was == command || !sign && !final:
+	case was == ground || was == command || (!sign && !final):
 		t.print(r)
 	case was == csi && r < '@':
 		t.state = csi

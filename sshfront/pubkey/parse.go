@@ -93,13 +93,13 @@ func ParseWords(args []string) ([]Key, error) {
 			continue
 		}
 		whole := len(words) > 1 && Resembles(arg) // it was in quotes, so a line begins and ends with it
-		print := printLine.MatchString(words[0]) || i+1 < len(args) && printLine.MatchString(arg+" "+clean(args[i+1]))
-		if hasKey && !doubtful && (whole || keyType.MatchString(words[0]) || print && !split) {
+		print := printLine.MatchString(words[0]) || (i+1 < len(args) && printLine.MatchString(arg+" "+clean(args[i+1])))
+		if hasKey && !doubtful && (whole || keyType.MatchString(words[0]) || (print && !split)) {
 			text.WriteString("\n")
 			hasKey = false
 		}
 		text.WriteString(arg + " ")
-		doubtful = !whole && (doubtful || hasKey && !print && mayLimit(arg))
+		doubtful = !whole && (doubtful || (hasKey && !print && mayLimit(arg)))
 		split = !whole && (split || keyType.MatchString(words[0]))
 		hasKey = hasKey || keyPart.MatchString(arg)
 		if strings.Contains(arg, "\n") { // it is a file's text, whose last line has ended

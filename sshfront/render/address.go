@@ -51,7 +51,7 @@ func (o occurrence) signIsOfAddress(known func(string) bool) bool {
 	lead := strings.TrimSuffix(o.before[max(0, len(o.before)-reach):], "@")
 	lead = lead[len(strings.TrimRightFunc(lead, func(r rune) bool { return r < utf8.RuneSelf && inAddress(r) })):]
 	host := domain.FindString(lead)
-	return strings.HasPrefix(lead[len(host):], "/") && isHost(host) || inWord(lastRune(lead)) && strings.HasPrefix(o.after, ":/")
+	return (strings.HasPrefix(lead[len(host):], "/") && isHost(host)) || (inWord(lastRune(lead)) && strings.HasPrefix(o.after, ":/"))
 }
 
 // inAddress reports whether r is common in paths and addresses.
@@ -79,7 +79,7 @@ func linkLen(s string) int {
 		case ')', ']':
 			depth--
 		}
-		if depth < 0 || unicode.IsSpace(r) || strings.ContainsRune(`"<>`+"`", r) || r >= utf8.RuneSelf && !inWord(r) {
+		if depth < 0 || unicode.IsSpace(r) || strings.ContainsRune(`"<>`+"`", r) || (r >= utf8.RuneSelf && !inWord(r)) {
 			return i
 		}
 	}
@@ -106,7 +106,7 @@ func addressIn(word string, known func(string) bool) (from, to int) {
 		first = strings.IndexAny(rest, `/\`)
 	}
 	start := len(strings.TrimRightFunc(rest[:first], isSpaced)) // in 请小青看src/main.go, the path begins at src
-	if start < first || rest[first] != '@' && isASCIILetter(firstRune(rest[first+1:])) {
+	if start < first || (rest[first] != '@' && isASCIILetter(firstRune(rest[first+1:]))) {
 		from += start
 	}
 	if last := strings.LastIndexAny(word, `/\@`); isASCIILetter(firstRune(word[last+1:])) { // and it ends at go
@@ -141,10 +141,10 @@ func isPath(word string, known func(string) bool) bool {
 // part, and follow the last.
 func isListed(part string, first, last bool, known func(string) bool) bool {
 	for i, r := range part {
-		if i == 0 || isSpaced(r) && isSpaced(lastRune(part[:i])) {
+		if i == 0 || (isSpaced(r) && isSpaced(lastRune(part[:i]))) {
 			continue
 		}
-		if first && len(part)-i <= nick.MaxBytes && known(strings.TrimPrefix(part[i:], "@")) || last && i <= nick.MaxBytes && known(part[:i]) {
+		if (first && len(part)-i <= nick.MaxBytes && known(strings.TrimPrefix(part[i:], "@"))) || (last && i <= nick.MaxBytes && known(part[:i])) {
 			return true
 		}
 	}

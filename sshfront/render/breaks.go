@@ -78,7 +78,7 @@ func isWide(r rune) bool { return r >= 0x1100 && displaywidth.Rune(r) == 2 }
 func isWhole(word string) bool {
 	word = strings.TrimFunc(word, func(r rune) bool { return isWide(r) && unicode.IsPunct(r) })
 	for i := range len(word) {
-		if word[i] <= ' ' || word[i] >= 0x7f || word[i] == '>' || word[i] == ':' && isClock(word, i) {
+		if word[i] <= ' ' || word[i] >= 0x7f || word[i] == '>' || (word[i] == ':' && isClock(word, i)) {
 			return false
 		}
 	}

@@ -13,7 +13,7 @@ func (st Style) appendFace(dst []byte, f markup.Face) []byte {
 		return dst
 	}
 	mono := st.Theme == Mono
-	if f&markup.Bold != 0 || mono && f&(markup.Keyword|markup.Name) != 0 {
+	if f&markup.Bold != 0 || (mono && f&(markup.Keyword|markup.Name) != 0) {
 		dst = st.appendSGR(dst, 1)
 	}
 	if f&markup.Faint != 0 {

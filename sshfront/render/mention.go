@@ -112,7 +112,7 @@ func find(text, name string, at int) (from, to int) {
 	}
 	first = foldLetter(first)
 	for i, r := range text[at:] {
-		if r < utf8.RuneSelf && r|0x20 != first|0x20 || first < firstWide && r >= firstWide && r < firstFullWidth {
+		if (r < utf8.RuneSelf && r|0x20 != first|0x20) || (first < firstWide && r >= firstWide && r < firstFullWidth) {
 			continue // true for most letters, and cheaper than folding them
 		}
 		if foldLetter(r) == first {
@@ -165,7 +165,7 @@ func prefixLen(text, name string) int {
 	n := 0
 	for _, r := range name {
 		have, size := utf8.DecodeRuneInString(text[n:])
-		if size == 0 || have != r && foldLetter(have) != foldLetter(r) {
+		if size == 0 || (have != r && foldLetter(have) != foldLetter(r)) {
 			return 0
 		}
 		n += size
@@ -215,7 +215,7 @@ func (o occurrence) mayStartAfter(r rune) bool {
 	case own != other:
 		return !o.isShort() || o.hasHonorific()
 	case own == hiragana:
-		return o.hasHonorific() || !o.isShort() && strings.ContainsRune(kanaParticles, r)
+		return o.hasHonorific() || (!o.isShort() && strings.ContainsRune(kanaParticles, r))
 	}
 	return o.standsOut(own)
 }
@@ -266,7 +266,7 @@ func (o occurrence) isShort() bool {
 // standsOut reports whether the name is long enough to be recognised between letters of its own script.
 func (o occurrence) standsOut(s script) bool {
 	const syllables = 5 // letters of Thai and its neighbours that make two
-	return s == han && !o.isShort() || s == unspaced && utf8.RuneCountInString(o.name) >= syllables
+	return (s == han && !o.isShort()) || (s == unspaced && utf8.RuneCountInString(o.name) >= syllables)
 }
 
 // inLongerName reports whether the name and some letters next to it are the name of another user.
@@ -292,7 +292,7 @@ func (o occurrence) inLongerName(known func(string) bool) bool {
 		}
 		right = o.after[:len(right)+size]
 		both := func(left string) bool { return known(left + o.name + right) }
-		if both("") || i < around && slices.ContainsFunc(lefts[:min(len(lefts), around)], both) {
+		if both("") || (i < around && slices.ContainsFunc(lefts[:min(len(lefts), around)], both)) {
 			return true
 		}
 	}
@@ -331,7 +331,7 @@ func scriptOf(r rune) script {
 
 func inWord(r rune) bool {
 	if r < utf8.RuneSelf {
-		return r|0x20 >= 'a' && r|0x20 <= 'z' || r >= '0' && r <= '9'
+		return (r|0x20 >= 'a' && r|0x20 <= 'z') || (r >= '0' && r <= '9')
 	}
 	return unicode.In(r, unicode.L, unicode.N, unicode.M)
 }

@@ -148,7 +148,7 @@ func (st Style) Excerpt(text string, cells int) string {
 // false if text is to be shown as it is.
 func (st Style) markupLines(text string, named bool) ([]markup.Line, bool) {
 	mode := markup.Mode{AsTyped: st.NoMarkdown, Emoji: !st.NoEmoji, Marks: !st.Color}
-	loud := st.Color && (named && st.Name != "" || len(st.Words) > 0)
+	loud := st.Color && ((named && st.Name != "") || len(st.Words) > 0)
 	var lines []markup.Line
 	switch {
 	case st.Width > 0 && st.Reader != nil && markup.May(text, mode):

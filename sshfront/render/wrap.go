@@ -144,7 +144,7 @@ func unitFollows(word, rest string) bool {
 		return false
 	}
 	n := 0
-	for n < len(rest) && (rest[n] == '%' || rest[n]|0x20 >= 'a' && rest[n]|0x20 <= 'z') {
+	for n < len(rest) && (rest[n] == '%' || (rest[n]|0x20 >= 'a' && rest[n]|0x20 <= 'z')) {
 		n++
 	}
 	if n < len(rest) && (digit(rest[n]) || rest[n] >= utf8.RuneSelf) {

@@ -156,7 +156,7 @@ func isSkinTone(r rune) bool { return r >= 0x1f3fb && r <= 0x1f3ff }
 
 // isBlank reports whether r looks like a blank of about one cell.
 func isBlank(r rune) bool {
-	return r == ' ' || r == 0xa0 || r == 0x1680 || r >= 0x2000 && r <= 0x200a || r == 0x202f || r == 0x205f || r == 0x2800
+	return r == ' ' || r == 0xa0 || r == 0x1680 || (r >= 0x2000 && r <= 0x200a) || r == 0x202f || r == 0x205f || r == 0x2800
 }
 
 // Visible reports whether r is visible or changes the shape of its neighbours. It returns
@@ -183,7 +183,7 @@ func Visible(r rune) bool {
 // Joiner reports whether r has no width of its own but changes a neighbouring character.
 func Joiner(r rune) bool { return r == zwj || r == zwnj || isSelector(r) || isTag(r) }
 
-func isSelector(r rune) bool { return r >= 0xfe00 && r <= 0xfe0f || r >= 0xe0100 && r <= 0xe01ef }
+func isSelector(r rune) bool { return (r >= 0xfe00 && r <= 0xfe0f) || (r >= 0xe0100 && r <= 0xe01ef) }
 
 func isTag(r rune) bool { return r >= 0xe0020 && r <= 0xe007f }
 
@@ -193,7 +193,7 @@ func Joins(before, r rune) bool {
 	case before == utf8.RuneError || before <= ' ':
 		return false
 	case isTag(r):
-		return before == 0x1f3f4 || isTag(before) && before != 0xe007f
+		return before == 0x1f3f4 || (isTag(before) && before != 0xe007f)
 	case isSelector(r):
 		return !Joiner(before) && hasVariants(before, r)
 	}
@@ -208,7 +208,7 @@ func hasVariants(base, r rune) bool {
 	case r >= 0xe0100:
 		return unicode.Is(unicode.Han, base)
 	case base < 0x80:
-		return base >= '0' && base <= '9' || base == '#' || base == '*'
+		return (base >= '0' && base <= '9') || base == '#' || base == '*'
 	}
 	return !unicode.In(base, unicode.Latin, unicode.Greek, unicode.Cyrillic, unicode.White_Space)
 }

@@ -89,10 +89,10 @@ func (f *farewell) showDrafts() {
 // showUnsent shows what was typed and will never be sent.
 func (f *farewell) showUnsent() {
 	q, named, stopped := f.queue, f.user.Named(), f.why == serverStops && f.kind == pipe
-	if f.why == linkLost || !named && !f.life.away() && len(q.Returned()) == 0 && !stopped {
+	if f.why == linkLost || (!named && !f.life.away() && len(q.Returned()) == 0 && !stopped) {
 		return
 	}
-	busy := q.Busy() && (named || !stopped && !f.life.away()) // else it is the login, and no command
+	busy := q.Busy() && (named || (!stopped && !f.life.away())) // else it is the login, and no command
 	if q.Sending() != "" {
 		f.screen.Refuse(f.screen.Text("It is not known whether this was sent: %s", q.Sending()))
 	} else if busy {

@@ -155,7 +155,7 @@ func (k *keyboard) act(a line.Action, more bool) {
 // entered puts a line into the queue. A line that cannot be taken stays in the prompt.
 func (k *keyboard) entered(a line.Action, more bool) {
 	text, answer, target := a.Text, k.life.asks(), k.pick.entered(a.Text)
-	if k.queue.EndsInterrupted(text) || k.life.closing() || strings.TrimSpace(text) == "" && !answer {
+	if k.queue.EndsInterrupted(text) || k.life.closing() || (strings.TrimSpace(text) == "" && !answer) {
 		return
 	}
 	l := chat.Parse(text)
@@ -197,7 +197,7 @@ func (k *keyboard) entered(a line.Action, more bool) {
 func (k *keyboard) goKey(key string) {
 	switch {
 	case k.life.asks() || k.life.closing():
-	case len(k.queue.Waiting()) >= queue.MaxLines || k.queue.Full() && k.screen.Editor.Typed() != "":
+	case len(k.queue.Waiting()) >= queue.MaxLines || (k.queue.Full() && k.screen.Editor.Typed() != ""):
 		k.queue.Note = k.screen.Text("no more than %d lines wait; you stay here", queue.MaxLines)
 		k.queue.Stayed()
 	default:

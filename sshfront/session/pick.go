@@ -120,7 +120,7 @@ func (p *picker) followDraft(draft func() string, byKey bool) {
 	if p.ofText && (replaced || now < p.start) {
 		p.park()
 	}
-	if replaced || now == startsEdit && p.start != now && len(text) > len(chat.EditPrefix) {
+	if replaced || (now == startsEdit && p.start != now && len(text) > len(chat.EditPrefix)) {
 		if t, is := p.tieOf(p.timeline.Place, text); is && (t.Whole || !p.target.Picked()) {
 			if !amends(text) {
 				p.untie(text)

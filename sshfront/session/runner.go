@@ -320,7 +320,7 @@ func mayNotWrite(c fsm.Code) bool {
 
 func (r *runner) refused(p proposal, a fsm.Answer) {
 	plain := p.message && p.line.Plain()
-	if a.Code == fsm.NoSession || a.Code == fsm.NotInRoom && plain {
+	if a.Code == fsm.NoSession || (a.Code == fsm.NotInRoom && plain) {
 		r.queue.PushFront(p.line) // its author has lost the session or the room meanwhile, and the keeper deals with it
 		if a.Code == fsm.NotInRoom || r.keeper.endedMeanwhile() {
 			return

@@ -93,6 +93,29 @@ func testsResult(s *ast.IfStmt) bool {
 	return false
 }
 
+func TestAndWithinOrHasBrackets(t *testing.T) {
+	isAnd := func(e ast.Expr) bool {
+		b, ok := e.(*ast.BinaryExpr)
+		return ok && b.Op == token.LAND
+	}
+	r := inProduct(forbid("put brackets around && within ||", func(n ast.Node) bool {
+		b, ok := n.(*ast.BinaryExpr)
+		return ok && b.Op == token.LOR && (isAnd(b.X) || isAnd(b.Y))
+	}))
+	enforce(t, r)
+	allows(t, r, statement("fsm/a.go", `x = a || b || (c && d && e)`))
+	allows(t, r, statement("fsm/a_test.go", `x = a || b && c`), statement("test/sim/a.go", `x = a || b && c`))
+	refuses(t, r, "put brackets", statement("fsm/a.go", `x = a || b && c`))
+	refuses(t, r, "put brackets", statement("fsm/a.go", `x = a && b || c`))
+}
+
+// inProduct returns a rule that applies r to all files except tests and the folder test.
+func inProduct(r rule) rule {
+	return func(files []file, report reporter) {
+		r(slices.DeleteFunc(slices.Clone(files), func(f file) bool { return f.test || under(f.pkg, "test") }), report)
+	}
+}
+
 // forbid returns a rule that reports the advice for each node of syntax that matches.
 func forbid(advice string, matches func(ast.Node) bool) rule {
 	return func(files []file, report reporter) {

@@ -230,7 +230,7 @@ func watchFilling(a *cluster.Archive) func(most time.Duration) (float64, error) 
 			if began.IsZero() && len(r.Gaps) > 0 {
 				began = now
 			}
-			if limit := most.Load(); r.Complete() && r.Messages > 0 || limit > 0 && !began.IsZero() && now.Sub(began) > time.Duration(limit) {
+			if limit := most.Load(); (r.Complete() && r.Messages > 0) || (limit > 0 && !began.IsZero() && now.Sub(began) > time.Duration(limit)) {
 				rows, ended = r.Messages, now
 				return
 			}

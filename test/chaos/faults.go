@@ -58,8 +58,8 @@ func selectFaults(from []fault, wanted string) ([]fault, error) {
 		word, exclude := strings.CutPrefix(strings.TrimSpace(word), "-")
 		found := false
 		for _, f := range from {
-			if i == 0 && exclude || word == "all" && !exclude || word == f.name || strings.HasPrefix(f.name, word+"-") {
-				in[f.name] = !exclude || word != f.name && !strings.HasPrefix(f.name, word+"-")
+			if (i == 0 && exclude) || (word == "all" && !exclude) || word == f.name || strings.HasPrefix(f.name, word+"-") {
+				in[f.name] = !exclude || (word != f.name && !strings.HasPrefix(f.name, word+"-"))
 				found = true
 			}
 		}

@@ -205,7 +205,7 @@ func (m *ownershipModel) expire(h nameState, op Op) (nameState, time.Duration) {
 	var stay []int
 	low := time.Duration(0)
 	for _, seat := range h.holders.ids() {
-		if o := m.ops[seat]; seat == op.ID || op.Inc != 0 && o.Inc == op.Inc {
+		if o := m.ops[seat]; seat == op.ID || (op.Inc != 0 && o.Inc == op.Inc) {
 			low = max(low, m.b.earliestEnd(o))
 			continue
 		}
@@ -308,7 +308,7 @@ func (m *ownershipModel) applyLeave(h nameState, op Op) []nameState {
 			}
 		}
 	}
-	sure := op.Sure || op.Kind == Leave && len(op.From) == 1
+	sure := op.Sure || (op.Kind == Leave && len(op.From) == 1)
 	switch {
 	case op.Outcome == Unknown && there:
 		return []nameState{h, after}

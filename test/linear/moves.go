@@ -102,7 +102,7 @@ func (w *testCluster) introduce(hosts []*hostNode) {
 	found := []*hostNode{newest}
 	for i := 0; i < len(found); i++ {
 		for _, h := range hosts {
-			if !slices.Contains(found, h) && (finds(h, found[i]) || finds(found[i], h) && !missedJoin(h)) {
+			if !slices.Contains(found, h) && (finds(h, found[i]) || (finds(found[i], h) && !missedJoin(h))) {
 				found = append(found, h)
 			}
 		}

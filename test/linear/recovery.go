@@ -24,7 +24,7 @@ func (w *testCluster) heal() bool {
 	}
 	w.introduce(w.working())
 	for _, h := range w.all() {
-		if !w.await(recoveryMax, func() bool { w.restartStopped(); return w.wasRemoved(h) || h.Running() && h.Serves() }) {
+		if !w.await(recoveryMax, func() bool { w.restartStopped(); return w.wasRemoved(h) || (h.Running() && h.Serves()) }) {
 			w.addProblem("%s/%d does not serve %v after all faults ended: running %v, %v; %+v", h.Name, h.process, recoveryMax, h.Running(), h.Err, h.Health())
 			return false
 		}
@@ -47,7 +47,7 @@ func (w *testCluster) wasRemoved(h *hostNode) (gone bool) {
 		}
 		o.View(func(s *fsm.State) {
 			m, ok := s.Members().Member(h.ID)
-			gone = gone || ok && m.Role == member.Removed
+			gone = gone || (ok && m.Role == member.Removed)
 		})
 	}
 	return gone

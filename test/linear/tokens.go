@@ -29,7 +29,7 @@ func checkTokens(h *History) []Finding {
 		}
 		for _, g := range grants {
 			mine := op.Name == g.name && op.Who == g.who
-			if mine && (op.Outcome == OK && op.Token == g.token || op.Outcome == Unknown) {
+			if mine && ((op.Outcome == OK && op.Token == g.token) || op.Outcome == Unknown) {
 				g.first = min(g.first, op.Call)
 			}
 		}

@@ -109,7 +109,7 @@ func (a *Archive) Select(_ context.Context, q archival.Query) (p archival.Page, 
 		if !q.Bounds(&r) {
 			continue
 		}
-		if len(p.Rows) == q.Limit || q.Bytes > 0 && bytes >= q.Bytes || a.PageWork > 0 && work == a.PageWork {
+		if len(p.Rows) == q.Limit || (q.Bytes > 0 && bytes >= q.Bytes) || (a.PageWork > 0 && work == a.PageWork) {
 			p.Next, p.Reach = last.ID, last.Wall
 			break
 		}

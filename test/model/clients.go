@@ -24,7 +24,7 @@ func (w *move) updateSeats(n uint8) {
 		if s.Asking {
 			s.Asking = false
 			for _, c := range node.Out[:node.OutN] {
-				s.Asking = s.Asking || c.Sess == s.Sess && (c.Verb == attach || c.Verb == claim)
+				s.Asking = s.Asking || (c.Sess == s.Sess && (c.Verb == attach || c.Verb == claim))
 			}
 		}
 		k := node.Sees.On[s.Sess]

@@ -74,7 +74,7 @@ func (w *move) checkExpiry(i uint8) {
 	}
 	waiting := w.entry.Waiting&(1<<i) != 0
 	for _, c := range w.afterTick() {
-		waiting = waiting || c.Verb == renew && c.Inc == i && c.Num > w.Committed.Inc[i].Counter
+		waiting = waiting || (c.Verb == renew && c.Inc == i && c.Num > w.Committed.Inc[i].Counter)
 	}
 	if waiting {
 		w.breakLaw(lawInTime)

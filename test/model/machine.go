@@ -153,7 +153,7 @@ func (w *move) runLeaderStart() {
 	t := &w.Committed
 	for i := uint8(1); i <= w.Incs; i++ {
 		inc := &t.Inc[i]
-		if inc.Status != live || inc.Extended && w.on(OncePerRenewal) || !w.on(LeaderStartExtends) {
+		if inc.Status != live || (inc.Extended && w.on(OncePerRenewal)) || !w.on(LeaderStartExtends) {
 			continue
 		}
 		if !inc.Extended {

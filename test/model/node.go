@@ -30,7 +30,7 @@ func (w *move) believes(n uint8) bool {
 func (w *move) replicate() {
 	for n := range w.cfg.Nodes {
 		leads := w.Leader.Node == n && w.Leader.Phase >= starting
-		if leads || !w.cfg.Lag && w.running(n) && !w.Nodes[n].Cut {
+		if leads || (!w.cfg.Lag && w.running(n) && !w.Nodes[n].Cut) {
 			w.applyAll(n)
 		}
 	}

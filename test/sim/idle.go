@@ -58,7 +58,7 @@ func (c *Cluster) newestLog() *Node {
 		s := n.offline()
 		l := c.lastEntry(s)
 		c.must(s.Close())
-		if l.Term > term || l.Term == term && l.Index > index {
+		if l.Term > term || (l.Term == term && l.Index > index) {
 			newest, term, index = n, l.Term, l.Index
 		}
 	}

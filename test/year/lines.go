@@ -28,7 +28,7 @@ func (l *line) accepted() bool { return l.done && l.err == nil && l.answer.Code 
 
 // without reports whether the author was told that this attempt has had no effect.
 func (l *line) without() bool {
-	return l.done && (l.err == nil && l.answer.Code != fsm.OK || l.err != nil && !errors.Is(l.err, cluster.ErrUnknown))
+	return l.done && ((l.err == nil && l.answer.Code != fsm.OK) || (l.err != nil && !errors.Is(l.err, cluster.ErrUnknown)))
 }
 
 // checkLines compares what authors were told with the messages in the log.

@@ -83,7 +83,7 @@ func (n *names) begin(e epoch) {
 		if !was.reserved {
 			was.token = s.Token
 		}
-		if was.lost < e.at || !was.reserved && (s.Token <= last || granted[s.Token]) || was.token != s.Token {
+		if was.lost < e.at || (!was.reserved && (s.Token <= last || granted[s.Token])) || was.token != s.Token {
 			n.broken = append(n.broken, fmt.Sprintf("a new epoch has %+v, its time was %v, and the last token %d", s, e.at, last))
 		}
 		granted[s.Token] = true

@@ -16,7 +16,7 @@ type Trouble struct {
 // Begins reports whether to log the trouble now. changed means that its cause is another one.
 func (t *Trouble) Begins(now time.Duration, changed bool) bool {
 	since := now - t.loggedAt
-	if t.loggedAt != 0 && since < remindEvery && (since < warnAgain || t.on && !changed) {
+	if t.loggedAt != 0 && since < remindEvery && (since < warnAgain || (t.on && !changed)) {
 		return false
 	}
 	t.on, t.loggedAt = true, now

@@ -301,7 +301,7 @@ func (j *Judge) logStanding(t loggedStanding, now verdict) loggedStanding {
 	if now.standing != Serving {
 		t.lastServing = now.lastServing
 	}
-	if now.standing == t.logged || now.standing == Starting || now.standing == Waiting && now.at-now.since < logWaitingAfter {
+	if now.standing == t.logged || now.standing == Starting || (now.standing == Waiting && now.at-now.since < logWaitingAfter) {
 		return t
 	}
 	switch now.standing {

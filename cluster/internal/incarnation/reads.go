@@ -33,7 +33,7 @@ type readQueue struct {
 // next returns the positions for the next renewals of inc, when all earlier ones are applied. It collects
 // again only when none waits, so that each seat gets its turn.
 func (q *readQueue) next(inc id.Incarnation, period, now time.Duration) [][]fsm.Position {
-	if q.inc != inc || len(q.waiting) == 0 && now-q.collected >= period/readRounds {
+	if q.inc != inc || (len(q.waiting) == 0 && now-q.collected >= period/readRounds) {
 		q.inc, q.waiting, q.collected = inc, nil, now
 		for _, s := range q.seats.list() {
 			if h := s.Holds(); h.Attached && h.Session.Incarnation == inc {

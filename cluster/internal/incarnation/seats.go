@@ -137,7 +137,7 @@ func (s *Seat) update(session id.Session, name lease.Status, there bool) bool {
 	defer s.mu.Unlock()
 	h := &s.holding
 	switch {
-	case s.left || h.Session != session || !there && !h.Attached:
+	case s.left || h.Session != session || (!there && !h.Attached):
 		return false
 	case !there:
 		h.Attached, h.Refused = false, &fsm.Answer{Code: fsm.NoSession}

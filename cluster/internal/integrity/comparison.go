@@ -69,7 +69,7 @@ func (c *Comparer) Run(ctx context.Context, retire func()) {
 		case <-look.C:
 		}
 		mine := c.machine.Summary().Check
-		if confirmed := c.confirmed.Load(); mine.Index == 0 || confirmed != nil && *confirmed == mine {
+		if confirmed := c.confirmed.Load(); mine.Index == 0 || (confirmed != nil && *confirmed == mine) {
 			continue
 		}
 		hashes, voters := c.askHashes(ctx, mine)

@@ -107,7 +107,7 @@ func (e *Entry) Run(ctx context.Context) {
 			}
 		}
 	}
-	if ctx.Err() != nil || e.isNew && e.store.Write("record that the node is ready", func() error { return e.store.Stable.SetUint64([]byte(newKey), 0) }) != nil {
+	if ctx.Err() != nil || (e.isNew && e.store.Write("record that the node is ready", func() error { return e.store.Stable.SetUint64([]byte(newKey), 0) }) != nil) {
 		return
 	}
 	e.open.Set()
@@ -190,7 +190,7 @@ func (e *Entry) compareSecret(ctx context.Context) (warning string) {
 	e.machine.View(func(s *fsm.State) { secret, had = s.Members().Secret() })
 	own := e.shared.Secret.Fingerprint()
 	switch {
-	case own == "" || secret.Fingerprint == own && !secret.Inherited:
+	case own == "" || (secret.Fingerprint == own && !secret.Inherited):
 	case e.view.Level() < fsm.KindSetSecret.Level():
 		return "no node can join by the secret before 'moniker admin upgrade'"
 	case had && !secret.Inherited:

@@ -74,7 +74,7 @@ func (r *Reconciler) Run(ctx context.Context) {
 // step takes one step, and reports whether another may follow at once.
 func (r *Reconciler) step(ctx context.Context) bool {
 	term, open := r.hooks.OpenTerm()
-	if !open || r.view.IsRemoved(r.env.Self) && r.hooks.HandOver(ctx) == nil {
+	if !open || (r.view.IsRemoved(r.env.Self) && r.hooks.HandOver(ctx) == nil) {
 		return false
 	}
 	members, servers := r.view.Members(), r.view.Servers()

@@ -314,7 +314,7 @@ func (s *Search) whoAnswered(answers []whereabouts) (answered map[id.Node]bool, 
 // nodes that wait for each other at their start, are no error at first.
 func (s *Search) levelOf(answers []whereabouts, waited time.Duration) hclog.Level {
 	_, majority := s.whoAnswered(answers)
-	if waited >= explainAgain || !majority && s.env.Ready.IsSet() {
+	if waited >= explainAgain || (!majority && s.env.Ready.IsSet()) {
 		return hclog.Error
 	}
 	return hclog.Warn

@@ -32,7 +32,7 @@ type held struct {
 // MaxQueued others, gets ErrBusy.
 func (g *Gate) Propose(s *Stream, session id.Session, c fsm.Command, done func(fsm.Answer, error)) {
 	g.mu.Lock()
-	holds, full := g.sessions[session] || g.closed && fillsArchive(c), len(g.held) >= MaxQueued
+	holds, full := g.sessions[session] || (g.closed && fillsArchive(c)), len(g.held) >= MaxQueued
 	if holds && !full {
 		if g.sessions == nil {
 			g.sessions, g.since = map[id.Session]bool{}, time.Now()
@@ -51,7 +51,7 @@ func (g *Gate) Propose(s *Stream, session id.Session, c fsm.Command, done func(f
 
 func fillsArchive(c fsm.Command) bool {
 	amend, amends := c.(fsm.Amend)
-	return c.Kind() == fsm.KindPost || c.Kind() == fsm.KindReact || amends && amend.Text != ""
+	return c.Kind() == fsm.KindPost || c.Kind() == fsm.KindReact || (amends && amend.Text != "")
 }
 
 // Hold closes or opens the gate. One goroutine calls it, and again and again while the gate is closed.

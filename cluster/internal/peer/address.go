@@ -82,7 +82,7 @@ func (b *addressBook) answeredAt(node id.Node, addr string) (moved bool) {
 	moved = b.likeliest(node) != addr
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if _, known := b.found[node]; len(addr) > member.MaxAddr || !known && len(b.found) >= MaxNodes {
+	if _, known := b.found[node]; len(addr) > member.MaxAddr || (!known && len(b.found) >= MaxNodes) {
 		return false
 	}
 	if b.found[node] != addr {

@@ -140,7 +140,7 @@ func judge(l *base.LogLine, leaving bool) {
 func isAway(err error) bool {
 	err = cause(err)
 	var op *net.OpError
-	return errors.As(err, &op) && op.Op == "dial" || isCut(err) || slices.ContainsFunc([]error{
+	return (errors.As(err, &op) && op.Op == "dial") || isCut(err) || slices.ContainsFunc([]error{
 		net.ErrClosed, context.Canceled, context.DeadlineExceeded,
 		raft.ErrTransportShutdown, transport.ErrStranger, base.ErrNoAddress,
 	}, func(away error) bool { return errors.Is(err, away) })

@@ -31,7 +31,7 @@ func New(v *view.View, joined []id.Node) *Roster {
 // Knows implements transport.Roster.
 func (r *Roster) Knows(nodeID string) bool {
 	node := id.Node(nodeID)
-	return r.view.IsMember(node) || r.isAccepted(node) || slices.Contains(r.joined, node) && !r.view.HasJoined()
+	return r.view.IsMember(node) || r.isAccepted(node) || (slices.Contains(r.joined, node) && !r.view.HasJoined())
 }
 
 // AbsentAt implements transport.Roster. The version is the applied index.

@@ -57,7 +57,7 @@ func (k *Keeper) takeGrant(g Grant) error {
 	}
 	had, _ := k.Get()
 	getsKey := had == nil && authority != nil
-	if have.After(version) || have == version && !getsKey {
+	if have.After(version) || (have == version && !getsKey) {
 		return nil
 	}
 	if k.hooks.KeepCA != nil {

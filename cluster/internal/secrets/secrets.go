@@ -155,7 +155,7 @@ func (k *Keeper) fetch(ctx context.Context) error {
 // this one would pass its secrets on to all others.
 func (k *Keeper) take(ctx context.Context, from id.Node, payload []byte) error {
 	var a answer
-	if err := peer.Decode(payload, &a); err != nil || a.host.Version == 0 && len(a.grant.CA) == 0 {
+	if err := peer.Decode(payload, &a); err != nil || (a.host.Version == 0 && len(a.grant.CA) == 0) {
 		return err
 	}
 	if _, err := k.readMember(ctx, from); err != nil {
@@ -215,7 +215,7 @@ func (k *Keeper) serve(ctx context.Context, node id.Node, payload []byte) ([]byt
 	if host.Version > theirs.hostKeys {
 		a.host = host
 	}
-	grants := authority != nil && (ca.After(theirs.ca) || ca == theirs.ca && theirs.wantsKey)
+	grants := authority != nil && (ca.After(theirs.ca) || (ca == theirs.ca && theirs.wantsKey))
 	if a.host.Version > 0 || grants {
 		m, err := k.readMember(ctx, node)
 		if err == nil && grants {

@@ -190,7 +190,7 @@ func (v *View) IsRemoved(node id.Node) bool {
 // the state does not have yet.
 func (v *View) IsMember(node id.Node) bool {
 	m, known := v.Member(node)
-	return known && m.Role != member.Removed || v.IsServer(node)
+	return (known && m.Role != member.Removed) || v.IsServer(node)
 }
 
 // Nodes returns all nodes of which IsMember is true.

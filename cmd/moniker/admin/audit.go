@@ -157,7 +157,7 @@ func (f actFilter) operator(s *fsm.State) func(audit.Act) bool {
 				return a.Name == f.by
 			}
 			had, err := nick.Parse(a.Name)
-			return a.Who == owner || err == nil && had.Key == name.Key
+			return a.Who == owner || (err == nil && had.Key == name.Key)
 		}
 	}
 	who, _ := s.Keys().Who(id.Fingerprint(f.by))

@@ -49,7 +49,7 @@ func Known(args []string) (l List, ok bool) {
 	}
 	given := slices.DeleteFunc(slices.Clone(rest), func(a string) bool { return strings.HasPrefix(a, "-") })
 	wants := strings.Fields(cmd.Use)[1:]
-	if len(wants) == 0 || len(given) >= len(wants) && !strings.HasSuffix(wants[len(wants)-1], "...]") {
+	if len(wants) == 0 || (len(given) >= len(wants) && !strings.HasSuffix(wants[len(wants)-1], "...]")) {
 		return List{}, false
 	}
 	group, field := "nick", "nick"

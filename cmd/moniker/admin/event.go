@@ -104,7 +104,7 @@ func watchedAs(k turn.Kind) watched {
 // subjectOf returns the subject of an event. A user who leaves a room or changes their own message
 // is not moderated, so that is not shown.
 func subjectOf(e *turn.Event) subject {
-	if e.Kind == turn.RoomParted && e.Why != turn.Kicked && e.Why != turn.Barred || e.Kind == turn.Amended && e.By == "" {
+	if (e.Kind == turn.RoomParted && e.Why != turn.Kicked && e.Why != turn.Barred) || (e.Kind == turn.Amended && e.By == "") {
 		return notShown
 	}
 	return watchedAs(e.Kind).subject

@@ -58,7 +58,7 @@ func countLearners(node Node, hostKey id.Fingerprint) learners {
 func (l *learners) add(s *fsm.State, p people.Person, hostKey id.Fingerprint) {
 	const recent = recentDays * 24 * 60 * id.Minute
 	sessions := s.Lease().Of(p.ID)
-	if p.ID.Guest() || len(sessions) == 0 && s.Time().Sub(p.Seen) > recent {
+	if p.ID.Guest() || (len(sessions) == 0 && s.Time().Sub(p.Seen) > recent) {
 		return
 	}
 	keys, before := s.Keys().Of(p.ID), len(l.pending)
@@ -70,7 +70,7 @@ func (l *learners) add(s *fsm.State, p people.Person, hostKey id.Fingerprint) {
 			return row.Print() == k.Print
 		})
 		seen := k.Used
-		if seen == 0 && k.First() || len(keys) == 1 { // logins are recorded only once a user has a second key
+		if (seen == 0 && k.First()) || len(keys) == 1 { // logins are recorded only once a user has a second key
 			seen = p.Wall
 		}
 		if (online || k == last || id.Duration(s.Clock()-max(seen, k.Wall)) <= recent) && !s.KnowsHostKey(k.Print, hostKey) {

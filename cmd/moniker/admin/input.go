@@ -134,7 +134,7 @@ func FileIn(kind Operand, word string) (path string, sure bool) {
 		return path, marked || inFolder || pub || strings.HasPrefix(path, "authorized_keys") || strings.HasSuffix(path, ".keys")
 	}
 	// A name may end in .pub, and a network has a slash.
-	if pub && (marked || inFolder) || inFolder && path[0] == '.' || filepath.IsAbs(path) {
+	if (pub && (marked || inFolder)) || (inFolder && path[0] == '.') || filepath.IsAbs(path) {
 		return path, true
 	}
 	return "", false
@@ -186,7 +186,7 @@ func oneLine(typed string) string { return strings.TrimSpace(safe.Line(plain.Tex
 // "-" does, because the client of 0.2.0 would wait at a terminal without a word. A newer client
 // adds it.
 func (c *call) piped(words []string) bool {
-	return len(words) == 0 && !c.local || len(words) == 1 && words[0] == "-"
+	return (len(words) == 0 && !c.local) || (len(words) == 1 && words[0] == "-")
 }
 
 // missing returns the error for an operand that is not there.

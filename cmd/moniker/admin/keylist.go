@@ -216,7 +216,7 @@ func (c *call) apply(ctx context.Context, l keyList, changes []changeJSON) (made
 				var e *cli.Error
 				if failure == nil {
 					done[batch[i].Identity] = true
-				} else if err == nil || errors.As(failure, &e) && e.Exit == cli.Unknown {
+				} else if err == nil || (errors.As(failure, &e) && e.Exit == cli.Unknown) {
 					err = failure
 				}
 			}

@@ -235,7 +235,7 @@ func authorityStays(s cluster.Status, node id.Node) error {
 	for _, n := range s.Nodes {
 		if n.ID == node && n.Admits {
 			only = n.Name
-		} else if n.Admits || n.Voter && n.Reachable && n.Release == "" {
+		} else if n.Admits || (n.Voter && n.Reachable && n.Release == "") {
 			return nil
 		}
 	}
@@ -251,7 +251,7 @@ func authorityStays(s cluster.Status, node id.Node) error {
 // other one could never commit again. A leader that is demoted hands over first.
 func (c *call) refuseLeader(s cluster.Status, name string) error {
 	for _, n := range s.Nodes {
-		if !n.Leader || n.Name != name && string(n.ID) != name {
+		if !n.Leader || (n.Name != name && string(n.ID) != name) {
 			continue
 		}
 		switch _, all := s.Voters(); {

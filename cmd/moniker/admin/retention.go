@@ -82,7 +82,7 @@ func (c *call) confirmRetention(ctx context.Context, name setting.Name, value in
 	var was int64
 	c.node.View(func(s *fsm.State) { was = s.Settings().Get(name) })
 	switch {
-	case value <= 0 || was > 0 && value >= was: // a script may repeat a limit
+	case value <= 0 || (was > 0 && value >= was): // a script may repeat a limit
 	case name == setting.RetentionAge && id.Duration(value) < fsm.MinKeeps:
 		return &cli.Error{Exit: cli.Usage, What: "retention.age is a minute at least.", Do: "Write a span such as 90d, or 0 for no limit."}
 	case name == setting.RetentionAge:
@@ -110,7 +110,7 @@ func (c *call) confirmAge(ctx context.Context, in archival.Span, keeps id.Durati
 	c.node.View(func(s *fsm.State) { now = s.Clock() })
 	oldest, err := c.config.Archive.Select(ctx, archival.Query{Spans: []archival.Span{in}, Everywhere: in.Place == "", Forward: true, Limit: 20})
 	old := func(r archival.Row) bool { return keeps == room.KeepsNothing || r.Wall < now-id.Wall(keeps) }
-	if keeps == 0 || err == nil && !slices.ContainsFunc(oldest.Rows, old) {
+	if keeps == 0 || (err == nil && !slices.ContainsFunc(oldest.Rows, old)) {
 		return nil
 	}
 	what := "all messages"

@@ -155,7 +155,7 @@ func (c *call) findSessions(typed string) (found []lease.Session, near []string)
 				switch {
 				case full == typed:
 					found = append(found, row)
-				case row.ID.Short() == typed || err == nil && row.Nick == name.Key:
+				case row.ID.Short() == typed || (err == nil && row.Nick == name.Key):
 					near = append(near, full)
 				}
 			}

@@ -163,7 +163,7 @@ func (w *watcher) drain(ctx context.Context) error {
 				}
 			}
 			w.followNodes(&events[i])
-			check = check || events[i].Kind == turn.OperatorRemoved && events[i].Identity == w.Who
+			check = check || (events[i].Kind == turn.OperatorRemoved && events[i].Identity == w.Who)
 		}
 		if len(out) > 0 {
 			w.write(string(out))
@@ -184,7 +184,7 @@ func (w *watcher) drain(ctx context.Context) error {
 func (w *watcher) wants(e *turn.Event) bool {
 	switch subjectOf(e) {
 	case ofName:
-		return w.keys == nil || w.keys[e.Key] || e.Kind == turn.Renamed && w.wantsName(e.Old)
+		return w.keys == nil || w.keys[e.Key] || (e.Kind == turn.Renamed && w.wantsName(e.Old))
 	case ofUser, ofModeration:
 		return w.keys == nil || w.wantsName(w.nickOf(e))
 	case ofCluster:

@@ -129,7 +129,7 @@ func notInCluster(r folder.Record) error {
 // isWildcard reports whether a listener on host accepts connections to every address.
 func isWildcard(host string) bool {
 	ip := net.ParseIP(host)
-	return host == "" || ip != nil && ip.IsUnspecified()
+	return host == "" || (ip != nil && ip.IsUnspecified())
 }
 
 // reach returns the address at which others reach a listener on addr. If addr has no host,

@@ -30,7 +30,7 @@ func readEnvironment(flags *pflag.FlagSet, except ...string) (err error) {
 	except = append(except, "help", "token", "secret")
 	flags.VisitAll(func(f *pflag.Flag) {
 		value := variable(variableOf(f.Name))
-		if err != nil || value == "" || f.Hidden || f.Changed && f.Value.String() != "" || slices.Contains(except, f.Name) {
+		if err != nil || value == "" || f.Hidden || (f.Changed && f.Value.String() != "") || slices.Contains(except, f.Name) {
 			return
 		}
 		if wrong := setOption(f, value); wrong != nil {

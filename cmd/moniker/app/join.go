@@ -41,7 +41,7 @@ func (e enrolment) enrol(ctx context.Context, r folder.Record) (folder.Record, f
 	if err != nil {
 		return r, keys, err
 	}
-	if keys.Node.IsZero() || e.config.isComplete() && r.Node == "" && isNew(r) && keys.Cert == nil { // machines may be clones of one that has waited
+	if keys.Node.IsZero() || (e.config.isComplete() && r.Node == "" && isNew(r) && keys.Cert == nil) { // machines may be clones of one that has waited
 		if r.Initialised {
 			return r, keys, folder.Damaged(f.Path("node.key"), "it is missing, and the cluster identifies "+r.Name+" by it")
 		}

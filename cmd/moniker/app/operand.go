@@ -76,13 +76,13 @@ func explainUnread(s Streams, exit int) {
 
 // areFiles reports whether the words of an operand are meant as files.
 func areFiles(kind admin.Operand, words []string) bool {
-	if kind == admin.Person && len(words) > 1 || pubkey.Resembles(strings.Join(words, " ")) {
+	if (kind == admin.Person && len(words) > 1) || pubkey.Resembles(strings.Join(words, " ")) {
 		return false
 	}
 	return slices.ContainsFunc(words, func(word string) bool {
 		path, sure := admin.FileIn(kind, word)
 		info, err := os.Stat(path)
-		return sure || err == nil && !info.IsDir()
+		return sure || (err == nil && !info.IsDir())
 	})
 }
 

@@ -90,7 +90,7 @@ func (c *Config) defineOptions(flags *pflag.FlagSet, names ...string) {
 // checkOptions returns an error for the first option that has an impossible value.
 func (c Config) checkOptions() error {
 	for _, o := range options(&c, new(folder.Record)) {
-		if *o.given == "" || o.check == nil || o.optional && *o.given == unset {
+		if *o.given == "" || o.check == nil || (o.optional && *o.given == unset) {
 			continue
 		}
 		if err := o.check("--"+o.flag, *o.given); err != nil {

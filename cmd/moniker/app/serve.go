@@ -141,7 +141,7 @@ func serveFolder(ctx context.Context, c Config, f *folder.Folder, was, r folder.
 		p.record, p.keys, err = enrolment{config: c, folder: f, was: was, network: network, secret: secret, standby: waiting}.enrol(ctx, r)
 		return err
 	}
-	if isNew(r) && (c.isComplete() || c.Init && c.InitWait > 0) {
+	if isNew(r) && (c.isComplete() || (c.Init && c.InitWait > 0)) {
 		if err = waiting.during(ctx, f, scrape, enrol); err == nil {
 			scrape, err = listenForMetrics(r)
 			defer closeIfOpen(scrape)

@@ -59,7 +59,7 @@ func IRC(in io.Reader, out, errs io.Writer) *cobra.Command {
 // check refuses options that exclude each other, and an address that other machines can reach.
 func (o *ircOptions) check(cmd *cobra.Command) error {
 	tcp := cmd.Flags().Changed("listen") || o.passwordFile != ""
-	if o.stdio && o.socket != "" || tcp && (o.stdio || o.socket != "") {
+	if (o.stdio && o.socket != "") || (tcp && (o.stdio || o.socket != "")) {
 		return cli.UsageErrorf(cmd, "--stdio, --socket, and --listen with --password-file exclude each other.")
 	}
 	if _, err := net.LookupPort("tcp", o.listen); err == nil { // a port alone

@@ -68,7 +68,7 @@ func Path(p string) string {
 // QuoteArg returns p as an argument for a shell, in quotes if it needs them.
 func QuoteArg(p string) string {
 	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_./:@%+=,", r)
+		return (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9') || strings.ContainsRune("-_./:@%+=,", r)
 	}
 	if p != "" && strings.IndexFunc(p, func(r rune) bool { return !plain(r) }) < 0 {
 		return p

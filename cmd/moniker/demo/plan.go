@@ -169,7 +169,7 @@ func (p *plan) grow(c Config, f *folder.Folder) error {
 	}
 	for i := range p.Nodes {
 		n := &p.Nodes[i]
-		if isOut(f.Path(n.Name)) || n.Peer != 0 && !p.used(i, n.Peer) && free(n.Peer) == nil {
+		if isOut(f.Path(n.Name)) || (n.Peer != 0 && !p.used(i, n.Peer) && free(n.Peer) == nil) {
 			continue
 		}
 		port, err := p.peerPort(i, first+peerOffset+i)
@@ -184,7 +184,7 @@ func (p *plan) grow(c Config, f *folder.Folder) error {
 // used reports whether the plan has a port for anything but the peer port of node i.
 func (p plan) used(i, port int) bool {
 	for j, n := range p.Nodes {
-		if n.SSH == port || n.Peer == port && j != i {
+		if n.SSH == port || (n.Peer == port && j != i) {
 			return true
 		}
 	}

@@ -30,7 +30,7 @@ func isOut(dir string) bool {
 
 // removed reports whether the node has ended because it was removed from the cluster.
 func (p *process) removed() bool {
-	return p.out || p.ended() && isOut(p.dir)
+	return p.out || (p.ended() && isOut(p.dir))
 }
 
 // endText returns the message about a node that ended by itself.

@@ -25,7 +25,7 @@ func CheckUser(dir, command, input string) error {
 			owner, usable = uid, may
 		}
 	}
-	if owner == self || usable && self != 0 {
+	if owner == self || (usable && self != 0) {
 		return nil
 	}
 	line := "sudo -u " + cli.QuoteArg(userName(owner)) + " moniker " + command

@@ -159,7 +159,7 @@ func (c *Client) forgetConnection() {
 	for _, one := range c.take(func(one *call) bool {
 		written := one.written
 		one.written = false
-		return one.cancelled || written && one.Do == "command"
+		return one.cancelled || (written && one.Do == "command")
 	}) {
 		one.done(Event{}, &Error{Code: "unknown", Text: "It is not known whether the command was done."})
 	}

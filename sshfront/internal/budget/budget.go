@@ -73,7 +73,7 @@ func (n *Node) set(a *Account, excess int64, pardon bool) (all []eviction) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s := n.shares[a]
-	if s.ceiling > 0 && (pardon || excess < s.excess) || excess == 0 {
+	if (s.ceiling > 0 && (pardon || excess < s.excess)) || excess == 0 {
 		n.freed.Broadcast()
 	}
 	s.excess = excess
@@ -133,7 +133,7 @@ func (n *Node) wait(a *Account) {
 	defer n.mu.Unlock()
 	for {
 		s := n.shares[a]
-		if s.excess <= s.ceiling || s.ceiling == 0 && n.evicted <= n.limit {
+		if s.excess <= s.ceiling || (s.ceiling == 0 && n.evicted <= n.limit) {
 			return
 		}
 		n.freed.Wait()

@@ -63,7 +63,7 @@ func cutBeforeText(flags *pflag.FlagSet, line string) (args []string, text strin
 			return nil, "", err
 		}
 		args = append(args, word)
-		if isLast || !isValue && !strings.HasPrefix(word, "-") {
+		if isLast || (!isValue && !strings.HasPrefix(word, "-")) {
 			break
 		}
 		option := flags.Lookup(strings.TrimPrefix(word, "--"))
@@ -82,5 +82,5 @@ func misplacesOption(flags *pflag.FlagSet, text string) bool {
 	word := words.Trim(strings.TrimPrefix(strings.TrimPrefix(text, "-- "), "- "))
 	word = word[:strings.IndexFunc(word+"=", func(r rune) bool { return r == '=' || words.IsBlank(r) })]
 	name, is := strings.CutPrefix(word, "--")
-	return is && flags.Lookup(name) != nil || text == "-h" || text == "--help"
+	return (is && flags.Lookup(name) != nil) || text == "-h" || text == "--help"
 }

@@ -71,7 +71,7 @@ func (s *session) open() error {
 
 // restOn blocks until keep is due, until a time that is not zero, or until it receives from a channel.
 func restOn[T any](s *session, from <-chan T, until time.Time) (v T, received bool) {
-	if until.IsZero() || !s.due.IsZero() && s.due.Before(until) {
+	if until.IsZero() || (!s.due.IsZero() && s.due.Before(until)) {
 		until = s.due
 	}
 	var timer <-chan time.Time

@@ -92,7 +92,7 @@ func (a *Access) Hears(e *turn.Event) bool {
 	switch {
 	case e.Kind == turn.BotCalled:
 		return mine
-	case e.Place == "" || a.Reads(e.Place) && !a.beforeJoining(e):
+	case e.Place == "" || (a.Reads(e.Place) && !a.beforeJoining(e)):
 		return true
 	}
 	return mine && e.Kind != turn.Amended && e.Kind != turn.Reacted && e.Kind != turn.Unreacted

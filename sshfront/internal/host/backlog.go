@@ -103,7 +103,7 @@ func (b *Backlog) Next() (p Page, more bool, err error) {
 	}
 	c := b.client
 	c.host.View(func(st *fsm.State) {
-		if v := c.judge(st); !v.stays() || v.who != c.who || b.place != "" && !c.Reads(st, b.place) {
+		if v := c.judge(st); !v.stays() || v.who != c.who || (b.place != "" && !c.Reads(st, b.place)) {
 			p, more, err = Page{}, false, ErrClosed
 		}
 	})
@@ -132,7 +132,7 @@ func (b *Backlog) findStart() {
 	p := b.client.Past().Collect(q)
 	for i := range p.Rows {
 		row := &p.Rows[i]
-		if b.thin && !b.thinner.Keeps(&row.Message) || b.sieve != nil && !b.sieve(row) {
+		if (b.thin && !b.thinner.Keeps(&row.Message)) || (b.sieve != nil && !b.sieve(row)) {
 			continue
 		}
 		if b.thin && row.Deleted() {

@@ -20,7 +20,7 @@ const (
 
 // outage returns the standing that users learn of, or zero if there is nothing to report.
 func (h Health) outage() Standing {
-	if h.Standing == ReadOnly || h.Standing == Lost || h.Standing == Waiting && h.For >= electing {
+	if h.Standing == ReadOnly || h.Standing == Lost || (h.Standing == Waiting && h.For >= electing) {
 		return h.Standing
 	}
 	return 0

@@ -104,7 +104,7 @@ func mayEndPresence(e *turn.Event) bool {
 	case e.Identity.Guest():
 		return e.Why != turn.Nick && e.Why != turn.Moved
 	}
-	return e.Why == turn.Quit || e.Why == turn.GraceOver || e.Why == turn.ByOperator && e.Kind == turn.Freed
+	return e.Why == turn.Quit || e.Why == turn.GraceOver || (e.Why == turn.ByOperator && e.Kind == turn.Freed)
 }
 
 // LastVisit returns the newest change of a name that no command has caused, or zero if none is known.

@@ -147,7 +147,7 @@ func (r *Reader) filter(events []turn.Event, from uint64) (revised bool) {
 		routed := e.Kind == turn.Said || r.user.listener.inAny(routes.of(e, from+uint64(i))) // access alone decides about a message
 		if routed && e.ID.After(r.at.Event) && access.Hears(e) {
 			r.heard = append(r.heard, e)
-			revised = revised || e.Kind == turn.Said && (e.For == room.KeepsNothing || access.beforeJoining(e))
+			revised = revised || (e.Kind == turn.Said && (e.For == room.KeepsNothing || access.beforeJoining(e)))
 		}
 	}
 	return revised

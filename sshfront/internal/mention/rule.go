@@ -83,7 +83,7 @@ func (r *Rule) Heard(m *history.Message) bool {
 // Mentions reports whether a message mentions the user, whatever the level of its room: by one of their names,
 // by one of their keywords, as a reply to them, or by an @here since which they have been connected.
 func (r *Rule) Mentions(place string, m *history.Message) bool {
-	if m.Answers == r.who && !m.Deleted() || m.Here && r.connectedSince(m.ID) {
+	if (m.Answers == r.who && !m.Deleted()) || (m.Here && r.connectedSince(m.ID)) {
 		return true
 	}
 	if place != r.place { // so that a noisy room does not use up the bounds of the next

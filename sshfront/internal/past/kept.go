@@ -123,7 +123,7 @@ func (k *kept) lacks(st *fsm.State, after id.Event) {
 
 // mayBeWhole reports whether a scan can give a page that needs no archive.
 func (k *kept) mayBeWhole() bool {
-	return k.wholeFrom == id.Event{} || !k.query.Forward && k.wholeFrom != never()
+	return k.wholeFrom == id.Event{} || (!k.query.Forward && k.wholeFrom != never())
 }
 
 // whole reports whether the state has all messages of a page that a scan has ended at next.
@@ -139,7 +139,7 @@ func (k *kept) scan() (p archival.Page) {
 		row = rest.pop()
 		hit := (q.Since == 0 || row.Wall >= q.Since) && (q.Until == 0 || row.Wall < q.Until) && (q.Match == nil || q.Match(&row))
 		work += row.Cost()
-		if work > pageWork || hit && (len(p.Rows) >= max(q.Limit, 1) || q.Bytes > 0 && bytes >= q.Bytes) {
+		if work > pageWork || (hit && (len(p.Rows) >= max(q.Limit, 1) || (q.Bytes > 0 && bytes >= q.Bytes))) {
 			p.Next, p.Reach = last.ID, last.Wall
 			break
 		}

@@ -24,7 +24,7 @@ type Thinner struct {
 
 // Keeps reports whether the next message of a list is shown.
 func (t *Thinner) Keeps(m *history.Message) bool {
-	keeps := !m.Deleted() || !t.deleted && !t.authors[m.From]
+	keeps := !m.Deleted() || (!t.deleted && !t.authors[m.From])
 	t.deleted = m.Deleted()
 	if t.deleted {
 		if t.authors == nil {
@@ -48,7 +48,7 @@ func (r Reader) Listing(q archival.Query) (all Page) {
 				continue
 			}
 			bytes += len(row.Text)
-			if len(all.Rows) == limit || q.Bytes > 0 && bytes > q.Bytes {
+			if len(all.Rows) == limit || (q.Bytes > 0 && bytes > q.Bytes) {
 				all.Next, full = q.Before, true
 				if i > 0 {
 					all.Next = p.Rows[i-1].ID

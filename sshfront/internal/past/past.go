@@ -146,7 +146,7 @@ func (r Reader) Collect(q archival.Query) (all Page) {
 			q.Bytes -= len(p.Rows[i].Text)
 		}
 		q.Limit -= len(p.Rows)
-		if !p.More() || q.Limit <= 0 || bounded && q.Bytes <= 0 || n == maxPages || time.Since(began) > collectTime {
+		if !p.More() || q.Limit <= 0 || (bounded && q.Bytes <= 0) || n == maxPages || time.Since(began) > collectTime {
 			return all
 		}
 		q = q.Continued(p.Page)

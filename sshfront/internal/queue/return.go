@@ -55,7 +55,7 @@ func (q *Queue) ReturnAfterOutage(node, elsewhere string) {
 		switch {
 		case !l.Says() || q.screen.Plain():
 			q.screen.Refuse(q.screen.Text("Not sent: %s", l.Typed))
-			q.wrongPlace = q.wrongPlace || q.screen.Plain() && l.Moves()
+			q.wrongPlace = q.wrongPlace || (q.screen.Plain() && l.Moves())
 			q.missed = q.missed || l.Moves()
 			continue
 		case len(q.returned) > 0:
@@ -93,7 +93,7 @@ func (q *Queue) withdraw(p []byte, now time.Time) {
 	r, ed := q.restored, q.screen.Editor
 	q.restored = restored{}
 	typed, pasted := bytes.CutPrefix(p, []byte(pasteBegins))
-	text := pasted || len(p) > 0 && p[0] >= ' ' && p[0] != 0x7f
+	text := pasted || (len(p) > 0 && p[0] >= ' ' && p[0] != 0x7f)
 	unseen := text && now.Sub(r.at) < q.glance
 	if r.text != "" && r.text == ed.Draft() && (unseen || bytes.HasPrefix(typed, []byte("/"))) {
 		ed.SetDraft("")

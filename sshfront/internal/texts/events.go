@@ -146,7 +146,7 @@ func (u User) nameIn(e *turn.Event) string {
 // KeyNotice says that another of the user's keys was added or removed, in case they did
 // not do it themselves. It returns "" if the event is not about that, or was done in session.
 func (u User) KeyNotice(e *turn.Event, session id.Session) string {
-	if e.Identity != u.Who || e.Session == session || e.Kind == turn.KeyRemoved && e.Key == string(u.Key) {
+	if e.Identity != u.Who || e.Session == session || (e.Kind == turn.KeyRemoved && e.Key == string(u.Key)) {
 		return ""
 	}
 	key := Short(id.Fingerprint(e.Key))

@@ -39,7 +39,7 @@ func (a *alerter) alert(p *post, forUser, counted bool) {
 		}
 		return
 	}
-	isNew := a.add(p.ID) && (p.fresh || p.missed || p.edited != "" && p.To == "")
+	isNew := a.add(p.ID) && (p.fresh || p.missed || (p.edited != "" && p.To == ""))
 	if !isNew || prefs.Notify(p.place) == profile.NotifyNothing {
 		return
 	}

@@ -58,7 +58,7 @@ func (t *Timeline) show(events []*turn.Event) {
 // whether they are away.
 func (t *Timeline) followOwn(e *turn.Event) {
 	switch mine := e.Identity == t.who(); {
-	case mine && (e.Kind == turn.IgnoresChanged || e.Kind == turn.ProfileChanged && (e.Key == string(profile.Keywords) || room.Valid(e.Key))):
+	case mine && (e.Kind == turn.IgnoresChanged || (e.Kind == turn.ProfileChanged && (e.Key == string(profile.Keywords) || room.Valid(e.Key)))):
 		t.LoadPrefs()
 		t.recount()
 	case mine && (e.Kind == turn.ProfileChanged || e.Kind == turn.RoomParted): // the level of a room ends with the membership
@@ -99,7 +99,7 @@ func (t *Timeline) showMove(events []*turn.Event, i int, session id.Session) {
 		case e.Why == turn.Moved && mine && e.Session == session:
 			t.screen.System(t.screen.Text("An operator has renamed you: you are %s now.", e.Nick), true)
 		case e.Why == turn.Moved && (mine || renamedBefore(events[:i], e)): // there is one event for each of their sessions
-		case !mine || e.Session != session && t.With == "":
+		case !mine || (e.Session != session && t.With == ""):
 			t.screen.SystemAt(e.Wall, t.renamed(e), false)
 		}
 		if e.Key == t.user.Name().Key && e.Session != session {

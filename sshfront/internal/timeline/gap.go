@@ -42,7 +42,7 @@ func (g *gap) show(history past.Reader, searched bool) {
 	t := g.t
 	missed, open, cut := 0, false, g.unkept && unkeptAfter(history, t.Place, g.after)
 	for _, p := range g.places {
-		open, cut = open || p.Open() && searched, cut || p.Cut
+		open, cut = open || (p.Open() && searched), cut || p.Cut
 		for _, m := range p.Messages {
 			if !m.ID.After(t.lost) && !t.screen.Prefs.Row.Ignoring(m.From) {
 				missed++

@@ -52,11 +52,11 @@ func (t *Timeline) said(e *turn.Event) {
 	var p post
 	p.set(e)
 	mine, private := e.Identity == t.who(), e.To != ""
-	if e.Place == t.Place || private && mine {
+	if e.Place == t.Place || (private && mine) {
 		t.message(&p)
 		return
 	}
-	if mine || !private && !t.unread.counts(e.Place) {
+	if mine || (!private && !t.unread.counts(e.Place)) {
 		return
 	}
 	rule := t.rule()
@@ -178,7 +178,7 @@ func (t *Timeline) mentioned(p *post) bool {
 // it, or it is a conversation and they have no focus.
 func (t *Timeline) inView(place string) bool {
 	_, private := chat.Partner(place, t.who())
-	return place == t.Place || private && !t.Focus
+	return place == t.Place || (private && !t.Focus)
 }
 
 // original returns the message that an event is about, or zero if it is not kept.
@@ -198,7 +198,7 @@ func (t *Timeline) amended(e *turn.Event) {
 	mentions := t.unread.counts(e.Place) && e.To == "" && rule.Weigh(e.Place, &p.Message) == mention.ForUser
 	t.unread.amended(e, mentions)
 	added := mentions && !t.Focus && !slices.Contains(t.alerter.last, e.Of)
-	if !added && (!t.inView(e.Place) || e.Place != t.Place && t.unread.of(e.Place) > 0) {
+	if !added && (!t.inView(e.Place) || (e.Place != t.Place && t.unread.of(e.Place) > 0)) {
 		return // the user reads the new text when they go there
 	}
 	if e.Text == "" && e.Place == t.Place && e.Session != t.user.Seat().Holds().Session {
@@ -238,7 +238,7 @@ func (t *Timeline) locate(e *turn.Event) {
 	})
 	at := slices.IndexFunc(all, func(m history.Message) bool { return m.ID == e.Of })
 	newer := func(m history.Message) bool { return m.From == e.Identity && !m.Deleted() && e.ID.After(m.ID) }
-	if at < 0 || e.Text != "" && !slices.ContainsFunc(all[at+1:], newer) {
+	if at < 0 || (e.Text != "" && !slices.ContainsFunc(all[at+1:], newer)) {
 		return
 	}
 	for _, m := range slices.Backward(all[:at]) {

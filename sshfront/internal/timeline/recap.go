@@ -43,7 +43,7 @@ type backlog struct {
 // backlogOf finds where the new messages begin. Its work does not grow with their number. place is ""
 // if the user may not read theirs.
 func (t *Timeline) backlogOf(st *fsm.State, place string, why occasion) backlog {
-	who, b, shown := t.who(), backlog{limit: maxRecap, remind: why == returned, alone: why == moved || why != login && t.Focus}, t.shown
+	who, b, shown := t.who(), backlog{limit: maxRecap, remind: why == returned, alone: why == moved || (why != login && t.Focus)}, t.shown
 	if b.remind { // only the state knows what the client had confirmed when it went silent
 		shown = nil
 	}
@@ -170,7 +170,7 @@ func (t *Timeline) recapOf(b backlog, printed id.Event, notes []string) recap {
 	}
 	r.cut, r.open, r.notes, r.trouble = b.place.Cut, b.place.Open(), notes, b.trouble
 	for _, p := range b.all {
-		if p.Name == b.place.Name || p.Private() && len(p.Messages) == 0 {
+		if p.Name == b.place.Name || (p.Private() && len(p.Messages) == 0) {
 			t.older.add(t.host, &rule, p)
 		}
 	}
@@ -330,7 +330,7 @@ func (t *Timeline) holdBack(b backlog, r recap) {
 	t.unread = unread{places: map[string]unreadPlace{}}
 	older := func(m history.Message) bool { return rule.Heard(&m) && !shown[m.ID] }
 	for _, p := range b.unread {
-		if isConversation(p.Name) && (p.Cut || p.Open() && len(p.Messages) > 0 || slices.ContainsFunc(p.Messages, older)) {
+		if isConversation(p.Name) && (p.Cut || (p.Open() && len(p.Messages) > 0) || slices.ContainsFunc(p.Messages, older)) {
 			t.unread.places[p.Name] = unreadPlace{n: 1}
 		}
 	}

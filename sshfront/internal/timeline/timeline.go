@@ -119,7 +119,7 @@ func (t *Timeline) Reconnected() bool { return !t.terminals.back.IsZero() }
 
 // Due returns when Tick must be called, or zero.
 func (t *Timeline) Due() time.Time {
-	if at := t.older.due; t.terminals.back.IsZero() || !at.IsZero() && at.Before(t.terminals.back) {
+	if at := t.older.due; t.terminals.back.IsZero() || (!at.IsZero() && at.Before(t.terminals.back)) {
 		return at
 	}
 	return t.terminals.back

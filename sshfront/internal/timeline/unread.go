@@ -82,7 +82,7 @@ func (p *unreadPlace) add(m *history.Message, w mention.Weight) {
 // counting again needs no archive.
 func (p *unreadPlace) keep(was unreadPlace, of mention.Place) {
 	dropped := func(m id.Event) bool { return m.After(of.Read) && of.Rest.After(m) }
-	p.cut = p.cut || was.cut && was.read == of.Read
+	p.cut = p.cut || (was.cut && was.read == of.Read)
 	if !dropped(was.first) {
 		return
 	}
@@ -115,7 +115,7 @@ func (u *unread) set(places []mention.Place, rule *mention.Rule, upTo id.Event) 
 	for _, of := range places {
 		was, p := u.places[of.Name], unreadPlace{read: of.Read, cut: of.Cut}
 		for i := 0; i < len(of.Messages) && !of.Messages[i].ID.After(upTo); i++ {
-			if m := &of.Messages[i]; m.ID.After(was.weighed) || !was.from.After(m.ID) && !m.ID.After(was.to) {
+			if m := &of.Messages[i]; m.ID.After(was.weighed) || (!was.from.After(m.ID) && !m.ID.After(was.to)) {
 				p.add(m, rule.Weigh(of.Name, m))
 			} else {
 				p.add(m, rule.WeighAs(of.Name, m, false))
@@ -138,7 +138,7 @@ func isConversation(place string) bool {
 // amended marks a place as stale if an edit or a deletion may change its count. mentions reports that
 // the new text mentions the user.
 func (u *unread) amended(e *turn.Event, mentions bool) {
-	if p := u.places[e.Place]; e.Of.After(p.read) && (mentions || p.n > 0 && (e.Text == "" || p.forUser > 0)) {
+	if p := u.places[e.Place]; e.Of.After(p.read) && (mentions || (p.n > 0 && (e.Text == "" || p.forUser > 0))) {
 		p.stale, u.edited = true, true
 		if mentions {
 			p.mayBeForUser(e.Of)

@@ -116,7 +116,7 @@ func escapes(closers string, next rune) bool {
 	if closers != "" {
 		return closers == `"` && (next == '"' || next == '\\')
 	}
-	return next >= utf8.RuneSelf || next != '_' && !unicode.IsLetter(next) && !unicode.IsDigit(next)
+	return next >= utf8.RuneSelf || (next != '_' && !unicode.IsLetter(next) && !unicode.IsDigit(next))
 }
 
 // closersOf returns the signs that close a typographic quote, or "" if r opens none.

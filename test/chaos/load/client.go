@@ -126,7 +126,7 @@ func (c *client) runSession(ctx context.Context, rng *rand.Rand, name string) bo
 		return false // the session never started
 	}
 	s.leave(end)
-	return end == silent || end == byClose || end == ended && rng.IntN(2) == 0
+	return end == silent || end == byClose || (end == ended && rng.IntN(2) == 0)
 }
 
 func (c *client) setLive(s *session, in bool) {

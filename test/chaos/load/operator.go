@@ -57,7 +57,7 @@ func (c *Crowd) set(all map[string]string) error {
 			if err == nil && exit == 0 {
 				break
 			}
-			if ctx.Err() != nil || err == nil && (exit == 1 || exit == 2) {
+			if ctx.Err() != nil || (err == nil && (exit == 1 || exit == 2)) {
 				return fmt.Errorf("load: set %s: exit status %d, %s %w", name, exit, out, errors.Join(err, ctx.Err()))
 			}
 			select {

@@ -226,7 +226,7 @@ func (s *Scribe) look(ctx context.Context, way, room string) (lacks string) {
 			look.Texts = append(look.Texts, e.Text)
 		}
 	}
-	if err == nil && r.exit == 0 || len(look.Texts) > 0 {
+	if (err == nil && r.exit == 0) || len(look.Texts) > 0 {
 		s.ledger.Looks = append(s.ledger.Looks, look)
 	} else {
 		by.close()

@@ -149,7 +149,7 @@ func (s *Stage) lockNodes(d *random, why string, count int, first *node) ([]*nod
 		}
 		n.mu.Unlock()
 	}
-	if len(taken) < count || first != nil && taken[0] != first {
+	if len(taken) < count || (first != nil && taken[0] != first) {
 		for _, n := range taken {
 			s.unlockNode(n)
 		}

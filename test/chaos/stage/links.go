@@ -22,7 +22,7 @@ func (l linkState) combine(m linkState) linkState {
 	l.delay += m.delay
 	l.jitter += m.jitter
 	l.loss = max(l.loss, m.loss)
-	if l.rate == 0 || m.rate > 0 && m.rate < l.rate {
+	if l.rate == 0 || (m.rate > 0 && m.rate < l.rate) {
 		l.rate = m.rate
 	}
 	return l

@@ -186,7 +186,7 @@ func (p *nsMachine) forward() {
 			continue
 		}
 		l := p.network.links.state(p.name, to.name)
-		if l.cut || l.loss > 0 && rand.IntN(100) < l.loss {
+		if l.cut || (l.loss > 0 && rand.IntN(100) < l.loss) {
 			continue
 		}
 		p.send(to, l, buf[:n])

@@ -51,7 +51,7 @@ func newClock(run *record.Run) clock {
 	for _, s := range run.Samples {
 		// Cluster time may have stopped since the last sample if no leader is known, or if no post
 		// was accepted during a fault.
-		if s.Leader == "" && leadersKnown(run) || s.Accepted == 0 && c.nodeFault(last, s.At) {
+		if (s.Leader == "" && leadersKnown(run)) || (s.Accepted == 0 && c.nodeFault(last, s.At)) {
 			c.stopped = append(c.stopped, span{last, s.At})
 		}
 		last = s.At

@@ -81,7 +81,7 @@ func (w *runView) repeats() []string {
 		}
 		shown := map[string]bool{}
 		for _, l := range s.lines {
-			if shown[l.Text] || !l.Old && live[s.session][l.Text] {
+			if shown[l.Text] || (!l.Old && live[s.session][l.Text]) {
 				all = append(all, fmt.Sprintf("%s was shown %s twice, at %s", s.session, l.Text, roundMS(l.At)))
 			}
 			shown[l.Text] = true

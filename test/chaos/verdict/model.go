@@ -272,7 +272,7 @@ func (m model) applyRead(h nameState, t *step) []nameState {
 func (m model) stateMatches(h nameState, t *step) bool {
 	switch t.op.State {
 	case "held":
-		return len(h.holds) == 0 && !m.rules.checksLate() || slices.ContainsFunc(h.holds, func(s *hold) bool { return !m.mustHaveEnded(s, t) })
+		return (len(h.holds) == 0 && !m.rules.checksLate()) || slices.ContainsFunc(h.holds, func(s *hold) bool { return !m.mustHaveEnded(s, t) })
 	case "grace":
 		return !slices.ContainsFunc(h.holds, func(s *hold) bool { return !m.mayHaveEnded(s, t) })
 	}

@@ -24,7 +24,7 @@ func exactlyOnce(w *runView) Finding {
 	}
 	for i := range w.run.Ops {
 		op := &w.run.Ops[i]
-		if op.Text == "" || op.Outcome != record.Refused && op.Outcome != record.Unsent {
+		if op.Text == "" || (op.Outcome != record.Refused && op.Outcome != record.Unsent) {
 			continue
 		}
 		if kept[op.Text] || shown[op.Text] {

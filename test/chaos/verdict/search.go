@@ -88,7 +88,7 @@ func (s *search) run() result {
 		stack = stack[:len(stack)-1]
 		furthest = max(furthest, f.stepEnd)
 		s.visited++
-		if s.visited%256 == 0 && time.Now().After(s.until) || s.visited > visitedMax {
+		if (s.visited%256 == 0 && time.Now().After(s.until)) || s.visited > visitedMax {
 			return result{outcome: undecided, first: s.steps[s.stepEnds[furthest].step]}
 		}
 		next, done := s.next(f)

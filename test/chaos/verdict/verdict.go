@@ -161,7 +161,7 @@ func hadEffect(run *record.Run, f record.Fault) bool {
 	}
 	leader := ""
 	for _, s := range run.Samples {
-		if within(s.At) && (s.Failed > 0 || leader != "" && s.Leader != leader) {
+		if within(s.At) && (s.Failed > 0 || (leader != "" && s.Leader != leader)) {
 			return true
 		}
 		if s.At <= end {

@@ -185,7 +185,7 @@ func showQuit(s *session, e client.Event, owner, why string) {
 // showRename follows the name of a partner, and that of a listed user if the change is announced.
 func showRename(s *session, e client.Event, announced bool) {
 	listed, partner := s.roster.names[e.Owner], s.roster.partners[fold(e.Old)] == e.Owner
-	if e.Owner == s.owner || listed == e.Nick || !partner && (listed == "" || !announced) {
+	if e.Owner == s.owner || listed == e.Nick || (!partner && (listed == "" || !announced)) {
 		return
 	}
 	evict(s, e, e.Nick, e.Owner)

@@ -161,7 +161,7 @@ func addToDraft(s *session, l line) {
 	d, text := s.draft, l.param(1)
 	var why []string
 	switch {
-	case d == nil || "+"+l.tag("batch") != d.open.param(0) || l.Command != "PRIVMSG" && l.Command != "NOTICE":
+	case d == nil || "+"+l.tag("batch") != d.open.param(0) || (l.Command != "PRIVMSG" && l.Command != "NOTICE"):
 		why = []string{"MULTILINE_INVALID", "Not sent, because the line belongs to no open batch."}
 	case d.spoiled:
 		return
@@ -300,7 +300,7 @@ func showDeletion(s *session, e client.Event) {
 
 // showReaction needs no notice for other clients, because a reaction is meant to be quiet.
 func showReaction(s *session, e client.Event) {
-	if isEcho(s, e) || !s.caps[capTags] || e.Private && e.Owner == s.owner && e.ToOwner == s.owner { // the last does not name its conversation
+	if isEcho(s, e) || !s.caps[capTags] || (e.Private && e.Owner == s.owner && e.ToOwner == s.owner) { // the last does not name its conversation
 		return
 	}
 	e.ReplyTo = e.Of

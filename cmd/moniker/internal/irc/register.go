@@ -59,7 +59,7 @@ type registration struct {
 
 func negotiate(s *session, l line) {
 	subcommand := strings.ToUpper(l.param(0))
-	s.registration.negotiating = subcommand == "LS" || subcommand == "REQ" || s.registration.negotiating && subcommand != "END"
+	s.registration.negotiating = subcommand == "LS" || subcommand == "REQ" || (s.registration.negotiating && subcommand != "END")
 	switch offered := capabilities(); subcommand {
 	case "LS":
 		names := slices.Sorted(maps.Keys(offered))

@@ -26,14 +26,14 @@ func (s *session) send(m ircmsg.Message) {
 		m.SetTag("time", stamp(time.Now()))
 	}
 	for name := range m.AllTags() {
-		if name == "time" && !s.caps[capTime] || name != "time" && name != tagConcat && !s.caps[capTags] {
+		if (name == "time" && !s.caps[capTime]) || (name != "time" && name != tagConcat && !s.caps[capTags]) {
 			m.DeleteTag(name)
 		}
 	}
 	if s.out.batch != "" {
 		m.SetTag("batch", s.out.batch)
 	}
-	if s.out.label == "" || s.out.foreign && len(s.out.lines) == 0 { // later ones stay after the response
+	if s.out.label == "" || (s.out.foreign && len(s.out.lines) == 0) { // later ones stay after the response
 		s.wire.write(m)
 	} else {
 		s.out.lines = append(s.out.lines, m)

@@ -70,7 +70,7 @@ func (k *hostKeys) checkOthers(h *host, key ssh.PublicKey, listed, vouched bool)
 		}
 		found, _, err := o.find(key)
 		err = cmp.Or(o.checkRevoked(key), err)
-		lax := err == nil && (vouched && found.status == changed || h.config.off("stricthostkeychecking") && o.config.off("stricthostkeychecking"))
+		lax := err == nil && ((vouched && found.status == changed) || (h.config.off("stricthostkeychecking") && o.config.off("stricthostkeychecking")))
 		err = cmp.Or(err, found.objection(key))
 		switch {
 		case err == nil:

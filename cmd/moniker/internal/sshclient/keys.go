@@ -180,7 +180,7 @@ func (k *keyring) offerFor(h *host) (o *offer, done func(), err error) {
 		h = last.host
 	}
 	o = &offer{host: h}
-	if h.config.off("pubkeyauthentication") || settled && last.key == nil {
+	if h.config.off("pubkeyauthentication") || (settled && last.key == nil) {
 		return o, func() {}, nil
 	}
 	inAgent, done := agentKeys(h.agent)

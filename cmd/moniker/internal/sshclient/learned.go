@@ -88,7 +88,7 @@ func (v *voucher) hostAt(address string) *host {
 	name, port, err := net.SplitHostPort(address)
 	number, portErr := strconv.ParseUint(port, 10, 16)
 	ip, ipErr := netip.ParseAddr(name)
-	if err != nil || portErr != nil || number == 0 || ipErr == nil && !v.reaches(ip) || ipErr != nil && !hostName.MatchString(name) {
+	if err != nil || portErr != nil || number == 0 || (ipErr == nil && !v.reaches(ip)) || (ipErr != nil && !hostName.MatchString(name)) {
 		return nil
 	}
 	h := *v.host
@@ -100,7 +100,7 @@ func (v *voucher) hostAt(address string) *host {
 // reaches reports whether an IP address can be a node's for this client. A loopback address of a
 // remote node would lead to the user's own machine.
 func (v *voucher) reaches(ip netip.Addr) bool {
-	return ip.Zone() == "" && (ip.Unmap().IsGlobalUnicast() || ip.Unmap().IsLoopback() && v.local)
+	return ip.Zone() == "" && (ip.Unmap().IsGlobalUnicast() || (ip.Unmap().IsLoopback() && v.local))
 }
 
 // control is a net.Dialer's Control. It applies reaches to what a name resolves to.

@@ -145,7 +145,7 @@ func splitCommand(command string) ([]string, error) {
 			args, between = append(args, ""), false
 		}
 		switch next := command[i+1 : min(i+2, len(command))]; {
-		case c == '\\' && (strings.ContainsAny(next, `'"\`) || quote == 0 && next == " "):
+		case c == '\\' && (strings.ContainsAny(next, `'"\`) || (quote == 0 && next == " ")):
 			args[len(args)-1] += next
 			i++
 		case quote == 0 && (c == '"' || c == '\''):

@@ -74,7 +74,7 @@ func (q *queue) say(ctx context.Context, room, text string, l limits) error {
 		p = &post{hash: hash, id: rand.Text(), room: room, messages: l.split(text)}
 	}
 	var err error
-	if p.done == nil || p.finished() && p.err != nil {
+	if p.done == nil || (p.finished() && p.err != nil) {
 		err = q.add(p)
 	}
 	if err == nil {
