@@ -84,7 +84,9 @@ func (s *State) apply(index id.Index, term uint64, data []byte, check bool) (Out
 	for i, p := range e.Proposals {
 		out.Answers[i] = s.execute(t, p)
 	}
-	out.Events, out.Overtaken, out.Archive = s.turn.Events, t.overtaken, t.changes
+	out.Events = s.turn.Events
+	out.Overtaken = t.overtaken
+	out.Archive = t.changes
 	s.roll(data, out)
 	return out, nil
 }
@@ -96,7 +98,9 @@ func (s *State) takeStamp(st Stamp, term uint64) {
 	if st.Term != term || st.Now < s.meta.now {
 		return
 	}
-	s.meta.term, s.meta.now, s.meta.wall = max(s.meta.term, term), st.Now, st.Wall
+	s.meta.term = max(s.meta.term, term)
+	s.meta.now = st.Now
+	s.meta.wall = st.Wall
 }
 
 // execute runs a proposal, unless its stream says that it ran before or is out of turn.
@@ -123,7 +127,9 @@ func (s *State) execute(t *tx, p Proposal) Answer {
 	r := p.Command.run(t)
 	s.streams.Note(t.Turn, p.From, stream.Answer{Code: uint16(r.Code), Event: r.Event, Token: r.Token})
 	t.followUp(before)
-	r.From, r.Number, r.Verdict = p.From, p.Number, stream.Next
+	r.From = p.From
+	r.Number = p.Number
+	r.Verdict = stream.Next
 	return r
 }
 

@@ -157,7 +157,9 @@ func (s *State) Redact(e *turn.Event) *turn.Event {
 	now := *e
 	now.Answers = ""
 	if by {
-		now.By, now.ByNick, now.Old = "", "", ""
+		now.By = ""
+		now.ByNick = ""
+		now.Old = ""
 		if e.Kind != turn.Cleared { // its text is a number
 			now.Text = ""
 		}

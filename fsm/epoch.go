@@ -47,7 +47,9 @@ func (s *State) NextEpoch(cluster string, self member.Member) (b archival.Batch,
 	for names := range slices.Chunk(s.lease.Names(), TickBudget) {
 		b.Add(s.step(func(t *tx) { t.lease.Regrant(t.Turn, names, t.keep()) }))
 	}
-	self.Role, self.Version, self.Incarnation = member.Voter, s.meta.level, 0
+	self.Role = member.Voter
+	self.Version = s.meta.level
+	self.Incarnation = 0
 	b.Add(s.step(func(t *tx) { t.members.Replace(t.Turn, self) }))
 	return b, s.Invariants()
 }

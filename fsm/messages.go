@@ -124,7 +124,9 @@ func (t *tx) resolvePlace(e *turn.Event, c Post) (Answer, bool) {
 	if c.Owner != "" && c.Owner != to.Owner {
 		return refuse(NotTheirs), false
 	}
-	e.To, e.ToNick, e.Place = to.Owner, to.Display, room.Conversation(e.Identity, to.Owner)
+	e.To = to.Owner
+	e.ToNick = to.Display
+	e.Place = room.Conversation(e.Identity, to.Owner)
 	return Answer{}, true
 }
 

@@ -74,7 +74,10 @@ func (c Register) run(t *tx) Answer {
 	t.lease.End(t.Turn, c.Replaces, t.grace(), turn.NodeReplaced)
 	t.lease.Begin(t.Turn, c.Incarnation, c.Node, t.ttl())
 	t.streams.Open(t.Turn, c.Incarnation)
-	m.Incarnation, m.Peer, m.SSH, m.Version = c.Incarnation, c.Peer, c.SSH, c.Version
+	m.Incarnation = c.Incarnation
+	m.Peer = c.Peer
+	m.SSH = c.SSH
+	m.Version = c.Version
 	t.members.NoteIncarnation(t.Turn, m)
 	return done(id.Event{Index: t.Index, Sub: uint32(len(t.Events))})
 }

@@ -42,8 +42,12 @@ func (h *channel) admin(ctx context.Context, ch exec.Channel, r AdminRequest) in
 	if ip, ok := gate.AddressOf(h.conn.net.RemoteAddr()); ok {
 		r.Address = ip.String()
 	}
-	r.Stdin, r.Stdout, r.Stderr = wholeInput{ch.In, h}, ch.Out, ch.Err
-	r.Who, r.Width, r.Color = h.client.Identity(), ch.Width, h.term.Color()
+	r.Stdin = wholeInput{ch.In, h}
+	r.Stdout = ch.Out
+	r.Stderr = ch.Err
+	r.Who = h.client.Identity()
+	r.Width = ch.Width
+	r.Color = h.term.Color()
 	return h.conn.srv.admin(ctx, r)
 }
 

@@ -81,7 +81,9 @@ func (o *keyOffers) offer(alive context.Context, wg *sync.WaitGroup) {
 		return
 	}
 	o.mu.Lock()
-	o.newest, o.settled, o.proven = newest, false, false
+	o.newest = newest
+	o.settled = false
+	o.proven = false
 	o.mu.Unlock()
 	if !o.announce(keys) {
 		o.settle(newest)

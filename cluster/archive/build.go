@@ -144,7 +144,9 @@ func (b *builder) store(c *change) {
 	}
 	if b.rows > 0 {
 		c.meta.indexes++
-		b.index, b.postings, c.segments[b.through] = c.meta.indexes, int64(len(b.list)), &b.segment
+		b.index = c.meta.indexes
+		b.postings = int64(len(b.list))
+		c.segments[b.through] = &b.segment
 		b.writeParts(c.conn)
 	}
 }

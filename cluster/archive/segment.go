@@ -51,7 +51,9 @@ func (s *segment) Code(x *wire.Coder) {
 
 // note records that a row was added (1), changed (0) or removed (-1).
 func (s *segment) note(r *archival.Row, rows int64, to state) {
-	s.after, s.oldest, s.newest = earlier(s.after, archival.Previous(r.ID)), min(s.oldest, r.Wall), max(s.newest, r.Wall)
+	s.after = earlier(s.after, archival.Previous(r.ID))
+	s.oldest = min(s.oldest, r.Wall)
+	s.newest = max(s.newest, r.Wall)
 	s.rows, s.state = s.rows+rows, max(s.state, to)
 }
 
@@ -159,7 +161,9 @@ func (v *view) candidates(s *segment, clauses []clause) (rows []int, lookups int
 		for _, t := range c.tokens {
 			has.add(v.part(s, int(t>>(tokenBits-s.bucketBits))), t)
 		}
-		lookups, left, c.rows = lookups+len(c.tokens), 0, 0
+		lookups = lookups + len(c.tokens)
+		left = 0
+		c.rows = 0
 		if i == 0 {
 			all = has
 		}

@@ -275,7 +275,9 @@ func (w *walk) scan(after, through id.Event, sift bool) bool {
 			return false
 		case e.data == nil:
 			w.pass(archival.Previous(e.id), e.id)
-			w.moved, w.reach, skipped = true, e.wall, skipped+1
+			w.moved = true
+			w.reach = e.wall
+			skipped = skipped + 1
 			if skipped%4 == 0 {
 				w.budget--
 			}

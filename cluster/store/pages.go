@@ -70,7 +70,9 @@ func checkPages(r io.ReaderAt, pageSize int) error {
 		if binary.NativeEndian.Uint32(m) != metaMagic || sum.Sum64() != binary.NativeEndian.Uint64(m[56:]) || (w.pages > 0 && txid < newest) || pages > math.MaxInt64/w.size {
 			continue
 		}
-		root, w.pages, newest = binary.NativeEndian.Uint64(m[16:]), pages, txid
+		root = binary.NativeEndian.Uint64(m[16:])
+		w.pages = pages
+		newest = txid
 	}
 	if w.pages == 0 {
 		return errors.New("neither of its first two pages is valid")
@@ -162,9 +164,13 @@ func keysOf(p []byte) (keys [][]byte, err error) {
 			return nil, fmt.Errorf("%d entries are too many for it", count)
 		}
 		e := p[off:]
-		pos, key, value := uint64(binary.NativeEndian.Uint32(e)), uint64(binary.NativeEndian.Uint32(e[4:])), uint64(0)
+		pos := uint64(binary.NativeEndian.Uint32(e))
+		key := uint64(binary.NativeEndian.Uint32(e[4:]))
+		value := uint64(0)
 		if flags == isLeaf {
-			pos, key, value = uint64(binary.NativeEndian.Uint32(e[4:])), uint64(binary.NativeEndian.Uint32(e[8:])), uint64(binary.NativeEndian.Uint32(e[12:]))
+			pos = uint64(binary.NativeEndian.Uint32(e[4:]))
+			key = uint64(binary.NativeEndian.Uint32(e[8:]))
+			value = uint64(binary.NativeEndian.Uint32(e[12:]))
 		}
 		if pos < element || pos+key+value > uint64(len(e)) {
 			return nil, fmt.Errorf("entry %d is not within the page", i)
@@ -180,7 +186,9 @@ func (w *walk) bucket(e []byte) error {
 	if binary.NativeEndian.Uint32(e)&isBucket == 0 {
 		return nil
 	}
-	pos, key, size := binary.NativeEndian.Uint32(e[4:]), binary.NativeEndian.Uint32(e[8:]), binary.NativeEndian.Uint32(e[12:])
+	pos := binary.NativeEndian.Uint32(e[4:])
+	key := binary.NativeEndian.Uint32(e[8:])
+	size := binary.NativeEndian.Uint32(e[12:])
 	value := e[pos+key:][:size]
 	if len(value) < 16 {
 		return errors.New("a bucket without a root")

@@ -155,7 +155,9 @@ func (t *Table) Put(tn *turn.Turn, b Ban) id.Event {
 	if b.Until > 0 {
 		e.For = b.Until.Sub(tn.Now)
 	}
-	e.By, e.ByNick, e.Text = b.By, b.ByNick, b.Reason
+	e.By = b.By
+	e.ByNick = b.ByNick
+	e.Text = b.Reason
 	return tn.Emit(e)
 }
 
@@ -166,7 +168,9 @@ func (t *Table) End(tn *turn.Turn, b Ban, why turn.Why, by id.Identity, byNick s
 	t.listNetworks(b.ID)
 	tn.Journal.Delete(table.Bans, b.ID.Place+" "+b.ID.Subject)
 	e := b.event(turn.Unbanned, turn.Unmuted)
-	e.Why, e.By, e.ByNick = why, by, byNick
+	e.Why = why
+	e.By = by
+	e.ByNick = byNick
 	return tn.Emit(e)
 }
 
@@ -203,7 +207,9 @@ func (t *Table) Names(who id.Identity) bool {
 // Unsign removes the names and reasons of some identities from the rows of rooms. The rows stay.
 func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
 	for _, b := range t.rows.Where(func(b Ban) bool { return b.ID.Place != "" && slices.Contains(all, b.By) }) {
-		b.By, b.ByNick, b.Reason = "", "", ""
+		b.By = ""
+		b.ByNick = ""
+		b.Reason = ""
 		t.rows.Put(b)
 		b.Code(tn.Journal.Put(table.Bans))
 	}

@@ -168,7 +168,9 @@ func (t *Table) Clear(tn *turn.Turn, place string, who id.Identity, most int) in
 		if m.From != who || m.Deleted() {
 			return false
 		}
-		m.Text, m.Edited, m.Reactions = "", true, nil
+		m.Text = ""
+		m.Edited = true
+		m.Reactions = nil
 		return true
 	})
 }

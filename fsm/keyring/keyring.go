@@ -245,7 +245,9 @@ func (t *Table) Add(tn *turn.Turn, who id.Identity, print id.Fingerprint, by Cha
 		t.put(tn, Key{Print: who.First(), Who: who})
 	}
 	k, _ := t.keys.Get(print)
-	k.Print, k.Who, k.Removed = print, who, false
+	k.Print = print
+	k.Who = who
+	k.Removed = false
 	if !k.First() {
 		k.Since, k.Wall = tn.Now, tn.Wall
 	}

@@ -155,18 +155,27 @@ func (t *Table) Expel(tn *turn.Turn, key string, why turn.Why, by id.Identity) (
 	for _, sid := range n.Sessions {
 		s, _ := t.sessions.Get(sid)
 		t.deleteSession(tn, s)
-		e.Kind, e.Session, e.Node, e.Command = turn.Detached, sid, t.node(sid), s.For == ForCommand
+		e.Kind = turn.Detached
+		e.Session = sid
+		e.Node = t.node(sid)
+		e.Command = s.For == ForCommand
 		tn.Emit(e)
 	}
 	t.deleteName(tn, n)
-	e.Kind, e.Session, e.Node, e.Command = turn.Freed, id.Session{}, "", false
+	e.Kind = turn.Freed
+	e.Session = id.Session{}
+	e.Node = ""
+	e.Command = false
 	return tn.Emit(e), true
 }
 
 // grant returns the name under a new token.
 func (t *Table) grant(tn *turn.Turn, n Name) Name {
 	t.last++
-	n.Token, n.Since, n.Wall, n.ReservedUntil = t.last, tn.Now, tn.Wall, 0
+	n.Token = t.last
+	n.Since = tn.Now
+	n.Wall = tn.Wall
+	n.ReservedUntil = 0
 	return n
 }
 

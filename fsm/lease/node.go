@@ -69,7 +69,10 @@ func (t *Table) End(tn *turn.Turn, inc id.Incarnation, grace id.Duration, why tu
 		s, _ := t.sessions.Get(sid)
 		t.Release(tn, s, Keep{}, why)
 	}
-	i.Ended, i.EndedAt, i.Grace, i.Why = true, tn.Now, grace, why
+	i.Ended = true
+	i.EndedAt = tn.Now
+	i.Grace = grace
+	i.Why = why
 	tn.Emit(turn.Event{Kind: turn.NodeDown, Node: i.Node, Why: why, Session: id.Session{Incarnation: inc}})
 	if t.Carried(inc) == 0 {
 		t.forget(tn, inc)

@@ -46,7 +46,10 @@ func (t *Table) Secret() (s Secret, ok bool) { return t.secret.Get(SecretKey) }
 // SetSecret stores another fingerprint, and emits an event.
 func (t *Table) SetSecret(tn *turn.Turn, fingerprint string, by id.Identity) id.Event {
 	s, _ := t.Secret()
-	s.Fingerprint, s.By, s.Wall, s.Inherited = fingerprint, by, tn.Wall, false
+	s.Fingerprint = fingerprint
+	s.By = by
+	s.Wall = tn.Wall
+	s.Inherited = false
 	t.putSecret(tn, s)
 	kind := turn.TokenMade
 	if fingerprint == "" {

@@ -134,7 +134,10 @@ func (t *Table) In(group int) iter.Seq[Person] { return t.rows.Shard(group) }
 // See records that an identity is online, with its name.
 func (t *Table) See(tn *turn.Turn, who id.Identity, nick string) {
 	p, _ := t.rows.Get(who)
-	p.ID, p.Nick, p.Seen, p.Wall = who, nick, tn.Now, tn.Wall
+	p.ID = who
+	p.Nick = nick
+	p.Seen = tn.Now
+	p.Wall = tn.Wall
 	t.put(tn, p)
 }
 
@@ -156,7 +159,9 @@ func (t *Table) Left(tn *turn.Turn, who id.Identity) {
 	if !ok || (p.Seen == tn.Now && p.Wall == tn.Wall && len(p.News) == 0) {
 		return
 	}
-	p.Seen, p.Wall, p.News = tn.Now, tn.Wall, nil
+	p.Seen = tn.Now
+	p.Wall = tn.Wall
+	p.News = nil
 	t.put(tn, p)
 }
 
@@ -178,7 +183,9 @@ func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
 		p.News = slices.Clone(p.News)
 		for i := range p.News {
 			if n := &p.News[i]; signed(*n) {
-				n.By, n.ByNick, n.Reason = "", "", ""
+				n.By = ""
+				n.ByNick = ""
+				n.Reason = ""
 			}
 		}
 		t.put(tn, p)

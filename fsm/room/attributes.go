@@ -174,7 +174,9 @@ func (t *Table) longest(name string, fit func(id.Identity) bool) (heir id.Identi
 	var earliest id.Event
 	for who, since := range t.byRoom[name].All() {
 		if (!some || cmp.Or(since.Compare(earliest), cmp.Compare(who, heir)) < 0) && fit(who) {
-			heir, earliest, some = who, since, true
+			heir = who
+			earliest = since
+			some = true
 		}
 	}
 	return heir, some

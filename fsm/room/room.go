@@ -320,7 +320,9 @@ func (t *Table) Join(tn *turn.Turn, m Member, skeletons [2]string, nick string) 
 	}
 	t.uninvite(tn, m.Participant)
 	at := tn.Emit(turn.Event{Kind: turn.RoomJoined, Place: m.Place, Identity: m.Who, Nick: nick})
-	m.Wall, m.Since, m.Operator = tn.Wall, at, !exists
+	m.Wall = tn.Wall
+	m.Since = at
+	m.Operator = !exists
 	if r.Slow > 0 {
 		m.Spoke = tn.Now // so that joining again does not get around slow mode
 	}

@@ -20,7 +20,9 @@ type Turn struct {
 // Begin starts the next entry. It makes new room for events, because callers keep those of
 // the last entry.
 func (t *Turn) Begin(index id.Index, now id.Time, wall id.Wall) {
-	t.Index, t.Now, t.Wall = index, now, wall
+	t.Index = index
+	t.Now = now
+	t.Wall = wall
 	t.Journal.Reset()
 	n := len(t.Events)
 	t.Events = nil

@@ -135,7 +135,9 @@ func (d *Decoder) more(n int) bool {
 			}
 		}
 		k := min(len(s.ahead), s.left)
-		s.buf, s.ahead, s.left = append(s.buf, s.ahead[:k]...), s.ahead[k:], s.left-k
+		s.buf = append(s.buf, s.ahead[:k]...)
+		s.ahead = s.ahead[k:]
+		s.left = s.left - k
 	}
 	d.b = s.buf
 	return len(d.b) >= n

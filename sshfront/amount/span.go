@@ -87,7 +87,9 @@ func Span(typed string) (time.Duration, error) {
 			return 0, wrong(typed, lang.New("can mean minutes or months: write min or months"))
 		}
 		total.Add(total, n.Mul(n, big.NewRat(int64(unit), 1)))
-		s, before, apart = s[len(m[0]):], unit, strings.HasSuffix(m[0], " ")
+		s = s[len(m[0]):]
+		before = unit
+		apart = strings.HasSuffix(m[0], " ")
 	}
 	if total.Cmp(big.NewRat(int64(longest), 1)) > 0 {
 		return longest, nil

@@ -94,7 +94,9 @@ func listPlaces(j *job, names []string, keep func(*fsm.State, string) bool) (s s
 			if p.Room != nil {
 				p.Connected = connected[name]
 			}
-			p.Unread, p.Mentions, p.More = counts[name].Unread, counts[name].ForUser, counts[name].Cut
+			p.Unread = counts[name].Unread
+			p.Mentions = counts[name].ForUser
+			p.More = counts[name].Cut
 			if sees {
 				s.found.Places = append(s.found.Places, p)
 			}

@@ -49,7 +49,10 @@ func (m *message) line(r past.Reader) string {
 		return rand.Text()
 	}
 	var at id.Event
-	hash, hashed, used, level := m.hash(), false, false, uint64(0)
+	hash := m.hash()
+	hashed := false
+	used := false
+	level := uint64(0)
 	r.View(func(st *fsm.State) {
 		_, hashed = st.People().Said(m.who, hash)
 		at, used = st.People().Said(m.who, m.id)

@@ -73,7 +73,11 @@ type position struct {
 func positionOf(c *host.Client, place string, at id.Event) position {
 	p := position{Room: place, Read: record.ID(at)}
 	if other, private := chat.Partner(place, c.Identity()); private {
-		c.Past().View(func(st *fsm.State) { p.Room, p.To, p.ToOwner = "", chat.With(st, place, c.Identity()), other })
+		c.Past().View(func(st *fsm.State) {
+			p.Room = ""
+			p.To = chat.With(st, place, c.Identity())
+			p.ToOwner = other
+		})
 	}
 	if last := c.Past().Collect(archival.Query{Spans: past.In(place), Before: past.Next(at), Limit: 1}); len(last.Rows) > 0 {
 		p.Micros = int64(last.Rows[0].Wall)
@@ -87,7 +91,9 @@ func markRead(j *job) (s step, err error) {
 	if err != nil {
 		return s, err
 	}
-	p, client, at := &j.memory.positions, j.user.Client(), id.Event(j.Of)
+	p := &j.memory.positions
+	client := j.user.Client()
+	at := id.Event(j.Of)
 	if p.known == nil {
 		p.known = map[string]id.Event{}
 		p.update(client, time.Now())

@@ -66,13 +66,19 @@ func slash(j *job) (step, error) {
 	if !line.Command {
 		return step{}, bad("The field text must be a slash command, such as /help.")
 	}
-	c.Now, c.Leader, c.Warned, c.Searched, c.Bookmark = j.user.Client().Now(), j.host.Health().Leader, m.warned, m.searched, m.bookmark
+	c.Now = j.user.Client().Now()
+	c.Leader = j.host.Health().Leader
+	c.Warned = m.warned
+	c.Searched = m.searched
+	c.Bookmark = m.bookmark
 	c.Seen = j.memory.positions.of
 	if m.hostKeys != nil {
 		c.HostKeys = m.hostKeys()
 	}
 	out := line.Run(c)
-	m.warned, m.searched, m.bookmark = out.Warned, cmp.Or(out.Search, m.searched), cmp.Or(out.Bookmark, m.bookmark)
+	m.warned = out.Warned
+	m.searched = cmp.Or(out.Search, m.searched)
+	m.bookmark = cmp.Or(out.Bookmark, m.bookmark)
 	switch {
 	case out.Refused:
 		return step{}, refusal{refused, out.Answer}

@@ -78,7 +78,9 @@ func (c *Decoder) decodeUnit(dst []byte, u rune) []byte {
 func (c *Decoder) End() []byte {
 	if !c.detected && len(c.rest) > 1 {
 		all := c.rest
-		c.rest, c.detected, c.order = nil, true, detectUTF16(all)
+		c.rest = nil
+		c.detected = true
+		c.order = detectUTF16(all)
 		return append(bytes.Clone(c.Decode(all)), c.End()...)
 	}
 	left := c.rest
@@ -143,7 +145,9 @@ func detectUTF16(p []byte) (order binary.ByteOrder) {
 			units = units[:len(units)-1] // its second half is in the next piece
 		}
 		if ascii+alphabetic > most && isText(string(utf16.Decode(units))) {
-			order, most, letters = o, ascii+alphabetic, alphabetic
+			order = o
+			most = ascii + alphabetic
+			letters = alphabetic
 		}
 	}
 	switch {

@@ -143,7 +143,9 @@ func findBanned(c Call, kind ban.Kind, bans func(*fsm.State, string) []ban.Ban) 
 			if b.ID.Kind != kind || (!owner && (!named || (ok && b.Wall < since))) {
 				continue
 			}
-			who, ok, since = user{id.Identity(b.ID.Subject), ToldApart(st, id.Identity(b.ID.Subject), b.Nick)}, true, b.Wall
+			who = user{id.Identity(b.ID.Subject), ToldApart(st, id.Identity(b.ID.Subject), b.Nick)}
+			ok = true
+			since = b.Wall
 			if owner {
 				return
 			}

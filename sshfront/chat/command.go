@@ -354,7 +354,9 @@ func (l Line) Run(c Call) Outcome {
 	if cmd.Name == "quit" && args != "" && !strings.EqualFold(l.name, "quit") { // /logout and /exit are paths, too
 		return c.refusef("/%s takes no arguments. To send it as a message, type two slashes: /%s", l.name, shorten(l.Text))
 	}
-	c.command, c.Form, c.Target = cmd, l.Form, l.Target
+	c.command = cmd
+	c.Form = l.Form
+	c.Target = l.Target
 	if text, is := strings.CutPrefix(l.Text, EditPrefix); is && l.Target.Whole && args != "" {
 		args = text // code keeps its indent
 	}

@@ -84,7 +84,9 @@ func historyArgs(c Call) (b Bookmark, refusal string, ok bool) {
 		case !named && startsWith(word, "#@") && notOwn != nil:
 			return b, c.Lang.Error(notOwn), false
 		case !named && notNumber != nil && notOwn == nil:
-			b.place, b.private, named = place, false, true
+			b.place = place
+			b.private = false
+			named = true
 		case notNumber == nil && b.n == 0 && n > 0:
 			b.n = n
 		case strings.EqualFold(word, moreWord):

@@ -162,7 +162,10 @@ func reply(c Call) Outcome {
 		}
 		if w := c.Wrote; w.At.After(last.ID) && w.From.Guest() { // the state forgets guests who have left
 			if _, here := nameOf(st, w.From, w.Nick); !here {
-				last.From, last.Nick, wrote, named = w.From, w.Nick, true, false
+				last.From = w.From
+				last.Nick = w.Nick
+				wrote = true
+				named = false
 			}
 		}
 	})

@@ -15,7 +15,9 @@ const NextKey = "a"
 // was pressed. ParseKey reports false if there is no such key.
 func ParseKey(key, draft string) (Line, bool) {
 	l := Parse("/next")
-	l.Typed, l.Key, l.Draft = "Alt-A", key, draft
+	l.Typed = "Alt-A"
+	l.Key = key
+	l.Draft = draft
 	if len(key) == 1 && key[0] >= '1' && key[0] <= '9' {
 		l.Typed = "Alt-" + key
 		l.command = Command{Moves: true, Reads: always, Run: func(c Call) Outcome { return goToNumber(c, int(key[0]-'0')) }}

@@ -275,7 +275,9 @@ func whois(c Call) Outcome {
 // copy takes what /whois shows from the state.
 func (n *nameInfo) copy(c Call, st *fsm.State) {
 	asker := c.Who
-	n.profile, n.clock, n.ignored = st.Profiles().Of(n.Owner), st.Clock(), st.Profiles().Of(asker).Ignoring(n.Owner)
+	n.profile = st.Profiles().Of(n.Owner)
+	n.clock = st.Clock()
+	n.ignored = st.Profiles().Of(asker).Ignoring(n.Owner)
 	n.away, n.isAway = absenceFor(c, st, n.Owner)
 	n.hushed = st.Hushed(c.Place, n.Owner, asker)
 	n.now, n.present = st.Time(), Connected(st, n.Owner)

@@ -61,7 +61,9 @@ func keep(c Call) Outcome {
 	var archived bool
 	c.View(func(st *fsm.State) {
 		r, _ = st.Rooms().Room(c.Place)
-		cluster, now, archived = st.Retention(), st.Clock(), st.HasArchive()
+		cluster = st.Retention()
+		now = st.Clock()
+		archived = st.HasArchive()
 	})
 	if c.Args == "" && isIn(c, c.Place) {
 		return Outcome{Answer: keepsIn(c.Lang, r, cluster)}

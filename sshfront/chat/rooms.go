@@ -236,7 +236,9 @@ func roomLimit(c Call, name string) string {
 	var in, exists bool
 	c.View(func(st *fsm.State) {
 		of := st.Rooms().Of(c.Who)
-		in, own, all = slices.Contains(of, name), len(of), st.Rooms().Len()
+		in = slices.Contains(of, name)
+		own = len(of)
+		all = st.Rooms().Len()
 		_, exists = st.Rooms().Room(name)
 		limit, maxAllRooms = st.Settings().Get(setting.LimitRooms), st.Settings().Get(setting.LimitAllRooms)
 	})
@@ -282,7 +284,9 @@ func leave(c Call, name, parting string) Outcome {
 	var closes bool   // the room, whose messages are in the archive
 	var archived bool // they stay there then
 	c.View(func(st *fsm.State) {
-		of, deleted, level = slices.Clone(st.Rooms().Of(c.Who)), st.PartDeletes(name, c.Who), st.Level()
+		of = slices.Clone(st.Rooms().Of(c.Who))
+		deleted = st.PartDeletes(name, c.Who)
+		level = st.Level()
 		closes = st.HasArchive() && name != room.Lobby && st.Rooms().Size(name) == 1
 		r, _ := st.Rooms().Room(name)
 		archived = st.HasArchive() && r.Keeps == 0
@@ -382,7 +386,9 @@ func listRooms(c Call) Outcome {
 	var keys []string
 	var own profile.Row
 	c.View(func(st *fsm.State) {
-		rooms, keys, own = st.Rooms().Rooms(), numbered(st, c.Who), st.Profiles().Of(c.Who)
+		rooms = st.Rooms().Rooms()
+		keys = numbered(st, c.Who)
+		own = st.Profiles().Of(c.Who)
 	})
 	all := make([]roomRow, 0, len(rooms))
 	viewSome(c, rooms, func(st *fsm.State, some []room.Room) {
@@ -486,7 +492,9 @@ func topicOfRoom(c Call) Outcome {
 		switch {
 		case err != nil:
 		case name == c.Place || (rest == "" && isIn(c, name)):
-			c.Place, c.With, c.Args = name, "", rest
+			c.Place = name
+			c.With = ""
+			c.Args = rest
 		case rest == "":
 			return refuse(notIn(c, name))
 		case sees && c.With == "":
@@ -582,7 +590,9 @@ func invite(c Call) Outcome {
 	var in, invited, private, operator bool
 	c.View(func(st *fsm.State) {
 		r, _ := st.Rooms().Room(place)
-		in, private, operator = st.Rooms().In(place, who), r.Private, st.Runs(place, c.Who)
+		in = st.Rooms().In(place, who)
+		private = r.Private
+		operator = st.Runs(place, c.Who)
 		_, invited = st.Rooms().Invitation(room.Participant{Place: place, Who: who})
 	})
 	switch {
@@ -659,7 +669,9 @@ func focus(c Call) Outcome {
 	case isSwitch:
 		return Outcome{Focus: FocusOff, Answer: c.Lang.Text("Messages elsewhere are shown again.")}
 	}
-	place, with, why := c.Place, c.With, ""
+	place := c.Place
+	with := c.With
+	why := ""
 	if name, ok := strings.CutPrefix(c.Args, "@"); ok {
 		place, with, why = conversation(c, name)
 	} else if c.Args != "" {

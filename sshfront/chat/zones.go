@@ -122,7 +122,8 @@ func parseOffset(typed string) (minutes int, ok bool) {
 	}
 	hours, rest, colon := strings.Cut(s[1:], ":")
 	if !colon && len(hours) == 4 {
-		hours, rest, colon = hours[:2], hours[2:], true
+		hours, rest = hours[:2], hours[2:]
+		colon = true
 	}
 	h, err := strconv.ParseUint(hours, 10, 8)
 	m := uint64(0)

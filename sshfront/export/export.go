@@ -115,7 +115,11 @@ func (x Export) Person(ctx context.Context, who id.Identity) (Result, error) {
 func (x Export) write(ctx context.Context, head any, q archival.Query, line func(*archival.Row) message) (done Result, err error) {
 	match := q.Match
 	q.Match = func(r *archival.Row) bool { return !r.Deleted() && (match == nil || match(r)) }
-	q.Since, q.Until, q.Forward, q.Limit, q.Bytes = x.Since, x.Until, true, pageRows, pageBytes
+	q.Since = x.Since
+	q.Until = x.Until
+	q.Forward = true
+	q.Limit = pageRows
+	q.Bytes = pageBytes
 	x.View(func(s *fsm.State) { q.Before = id.Event{Index: s.Applied() + 1} })
 	var out bytes.Buffer
 	lines := json.NewEncoder(&out)

@@ -142,7 +142,9 @@ func (a *admission) admit(l Limits, from Source, c *Connection, now time.Time) (
 	if len(at.unauthenticated) == 0 {
 		a.crowded = append(a.crowded, at)
 	}
-	c.from, c.progress, c.unauthenticated = at, now, true
+	c.from = at
+	c.progress = now
+	c.unauthenticated = true
 	at.unauthenticated = append(at.unauthenticated, c)
 	at.open++
 	a.open++

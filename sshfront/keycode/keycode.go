@@ -175,7 +175,9 @@ func Said(line string) (Code, bool) {
 	if !ok {
 		return "", false
 	}
-	letters, mixed, small := 0, false, false
+	letters := 0
+	mixed := false
+	small := false
 	for _, g := range strings.FieldsFunc(trim(line), separator) {
 		d, l := 0, 0
 		for i := range len(g) {

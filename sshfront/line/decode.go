@@ -365,7 +365,9 @@ type params struct {
 // returns the first. ok is false if there are private or intermediate bytes, because no
 // supported key has them.
 func parseParams(param []byte) (p params, ok bool) {
-	i, part, event := 0, 0, 0
+	i := 0
+	part := 0
+	event := 0
 	for _, b := range param {
 		switch {
 		case b >= '0' && b <= '9':

@@ -201,7 +201,9 @@ func (e *Editor) draw(dst []byte) []byte {
 
 // markClean records that the screen shows the current contents.
 func (s *screen) markClean() {
-	s.dirty, s.added, s.rowsToErase = clean, s.added[:0], s.cursor.row
+	s.dirty = clean
+	s.added = s.added[:0]
+	s.rowsToErase = s.cursor.row
 }
 
 // markDirty records that at least d of the live area changed.

@@ -176,7 +176,9 @@ func (e *Editor) replaceDraft(s string) {
 	e.replaced++
 	e.replace(0, len(e.draft), cut(s, e.limit))
 	e.cursor = len(e.draft)
-	e.overflowed, e.pastedHead, e.rows = false, false, 0
+	e.overflowed = false
+	e.pastedHead = false
+	e.rows = 0
 }
 
 // enter emits the draft as one line and adds it to the history.

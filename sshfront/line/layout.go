@@ -128,7 +128,9 @@ func (e *Editor) measure() layout {
 		n, w := cluster(e.draft, i, e.screen.wide)
 		p.advance(w)
 		if i >= e.cursor && !found {
-			found, l.row, l.col = true, p.row, p.col-w
+			found = true
+			l.row = p.row
+			l.col = p.col - w
 		}
 		if p.endsRow(e.draft[i]) {
 			p.row, p.col = p.row+1, 0

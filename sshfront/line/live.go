@@ -50,7 +50,10 @@ func (e *Editor) GoOn(l Live) {
 	if l.Draft == e.Draft() {
 		e.cursor = min(max(0, l.Cursor), len(e.draft))
 	}
-	e.dec.paste, e.dec.cr, e.dec.invalid, e.pastedHead = l.Paste, l.CR, l.Garbled, l.Head
+	e.dec.paste = l.Paste
+	e.dec.cr = l.CR
+	e.dec.invalid = l.Garbled
+	e.pastedHead = l.Head
 }
 
 // Follow returns an editor for a terminal that shows l, which another editor has drawn.

@@ -77,7 +77,9 @@ func (t *resizeProbe) onResize(m *drawnCursor, width int) int {
 	if !t.resized || width < t.narrowest {
 		t.narrowest = width
 	}
-	t.resized, t.width, t.mustAsk = true, width, true
+	t.resized = true
+	t.width = width
+	t.mustAsk = true
 	off := m.joined + m.col
 	least, exact := m.minRowsAbove(width), m.rowsAbove(width)+off/width
 	if m.blanks > 0 {
@@ -121,7 +123,9 @@ func (m *drawnCursor) typed(b []byte) {
 	if m.atEnd && n == len(b) {
 		n += m.blanks
 	}
-	m.col, m.blanks, m.atEnd = m.col+len(b), n, true
+	m.col = m.col + len(b)
+	m.blanks = n
+	m.atEnd = true
 }
 
 // question appends the question about the cursor's position. It must be sent before any output

@@ -31,7 +31,9 @@ func (e *Editor) SetStatusItems(items []string, keep int) { e.SetStatusHinted(it
 // leave room for it.
 func (e *Editor) SetStatusHinted(items []string, keep int, hint string) {
 	s := &e.screen
-	s.items, s.keep, s.hinted = append(s.items[:0:0], items...), keep, hint != "" && len(items) > 0
+	s.items = append(s.items[:0:0], items...)
+	s.keep = keep
+	s.hinted = hint != "" && len(items) > 0
 	if s.hinted {
 		s.items = append(s.items, hint)
 	}

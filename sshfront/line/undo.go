@@ -56,7 +56,9 @@ func (e *Editor) undo() {
 		return
 	}
 	c := u.changes[n]
-	u.changes[n], u.changes, u.run = change{}, u.changes[:n], 0
+	u.changes[n] = change{}
+	u.changes = u.changes[:n]
+	u.run = 0
 	u.bytes -= len(c.old)
 	if len(e.draft)-c.n+len(c.old) > e.limit {
 		*u = undoLog{} // SetLimit has lowered the limit since

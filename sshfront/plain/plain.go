@@ -54,7 +54,10 @@ func (d *Decoder) decode(text []byte, last bool) []byte {
 			return nil
 		}
 		isBar := len(d.undecided) >= maxUndecided && beginsWithCR(d.undecided)
-		text, d.undecided, d.decided, d.terminal.crEndsLine = d.undecided, nil, true, !hasLF && !isBar
+		text = d.undecided
+		d.undecided = nil
+		d.decided = true
+		d.terminal.crEndsLine = !hasLF && !isBar
 	}
 	return d.terminal.write(text, last)
 }

@@ -155,7 +155,11 @@ func (t *terminal) erase(inLine bool) {
 }
 
 // cut shortens the line to n characters, and puts the cursor after them.
-func (t *terminal) cut(n int) { t.line, t.cursor, t.joined = t.line[:n], n, nil }
+func (t *terminal) cut(n int) {
+	t.line = t.line[:n]
+	t.cursor = n
+	t.joined = nil
+}
 
 // moveTo moves the cursor. A gap after the end of the line becomes one blank, so that a short
 // sequence cannot make much text.
@@ -213,5 +217,8 @@ func (t *terminal) flush() {
 			t.out = utf8.AppendRune(t.out, r)
 		}
 	}
-	t.line, t.cursor, t.redrawn, t.erased = t.line[:0], 0, false, false
+	t.line = t.line[:0]
+	t.cursor = 0
+	t.redrawn = false
+	t.erased = false
 }

@@ -85,7 +85,9 @@ func Parse(text string) ([]Key, error) {
 // Parse refuses these lines.
 func ParseWords(args []string) ([]Key, error) {
 	var text strings.Builder
-	hasKey, doubtful, split := false, false, false // split: the line is that of a .pub file, without quotes
+	hasKey := false
+	doubtful := false
+	split := false // the line is that of a .pub file, without quotes
 	for i, arg := range args {
 		arg = clean(arg)
 		words := strings.Fields(arg)
@@ -104,7 +106,9 @@ func ParseWords(args []string) ([]Key, error) {
 		hasKey = hasKey || keyPart.MatchString(arg)
 		if strings.Contains(arg, "\n") { // it is a file's text, whose last line has ended
 			text.WriteString("\n")
-			hasKey, doubtful, split = false, false, false
+			hasKey = false
+			doubtful = false
+			split = false
 		}
 	}
 	joined := text.String()

@@ -129,7 +129,9 @@ func OfEvent(e *turn.Event, reader id.Identity) (Event, bool) {
 	r.in(e.Place)
 	switch e.Kind {
 	case turn.Said:
-		r.Of, r.ReplyTo, r.ReplyToOwner = ID{}, r.Of, e.Answers
+		r.ReplyTo = r.Of
+		r.ReplyToOwner = e.Answers
+		r.Of = ID{}
 	case turn.Renamed:
 		r.Old = e.Old
 	case turn.RoomRetained:

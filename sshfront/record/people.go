@@ -60,7 +60,9 @@ func OfPerson(st *fsm.State, n lease.Status, reader id.Identity) Person {
 	own := st.Profiles().Of(n.Owner)
 	if !st.Hushed("", n.Owner, reader) {
 		away, _ := st.Away(n.Owner)
-		p.AwayText, p.Pronouns, p.Bio = away.Text, own.Get(profile.Pronouns), own.Get(profile.Bio)
+		p.AwayText = away.Text
+		p.Pronouns = own.Get(profile.Pronouns)
+		p.Bio = own.Get(profile.Bio)
 	}
 	p.Zone, _ = own.Own(profile.Zone)
 	for _, room := range st.Rooms().Of(n.Owner) {

@@ -20,7 +20,9 @@ func lastBreak(s string, n int) int {
 		from--
 	}
 	last := from
-	for at, state, segment := from, -1, ""; at < n; {
+	state := -1
+	for at := from; at < n; {
+		var segment string
 		segment, _, _, state = uniseg.FirstLineSegmentInString(s[at:], state)
 		at += len(segment)
 		if at <= n && mayBreak(s, at) {

@@ -65,7 +65,9 @@ func (st Style) textCol() int { return st.Stamps.cells() + 1 + nameCells + 2 }
 // imitate it, and in a row of its own if text has several lines. color is the result of
 // ColorOf for the author, or negative for none. own reports that the reader is the author.
 func Message(dst []byte, st Style, clock string, mark byte, name string, color int, text, note string, own bool) []byte {
-	name, text, note = safe.Line(name), ExpandTabs(safe.Text(text)), safe.Line(note)
+	name = safe.Line(name)
+	text = ExpandTabs(safe.Text(text))
+	note = safe.Line(note)
 	bold := own || mark == '>'
 	dst = st.appendSGR(dst, 2)
 	dst, used := head(dst, st, clock)
@@ -289,7 +291,9 @@ func head(dst []byte, st Style, clock string) ([]byte, int) {
 // startText moves to the position where text starts: after the name, or in a new row on a
 // narrow terminal.
 func (w *wrapper) startText(text string) {
-	w.src, w.runs, w.hang = "", nil, w.st.textCol()
+	w.src = ""
+	w.runs = nil
+	w.hang = w.st.textCol()
 	switch {
 	case text == "":
 	case w.st.Width > 0 && w.st.Width < narrowWidth:

@@ -169,7 +169,11 @@ func (c *client) post(ctx context.Context, f func()) bool {
 	}
 }
 
-func (c *client) finish(status int, err error) { c.over, c.status, c.err = true, status, err }
+func (c *client) finish(status int, err error) {
+	c.over = true
+	c.status = status
+	c.err = err
+}
 
 // leave ends the program while there is no node, and shows what was not sent.
 func (c *client) leave(status int, err error) {
@@ -242,7 +246,9 @@ func (c *client) takes(f frame) {
 		var typed Typed
 		_ = c.state.field("typed", &typed)
 		if n := int(typed.Taken - c.from); n > 0 && n <= c.sent {
-			c.typed, c.sent, c.from = c.typed[n:], c.sent-n, typed.Taken
+			c.typed = c.typed[n:]
+			c.sent = c.sent - n
+			c.from = typed.Taken
 		}
 		c.sendTyped()
 		c.heedTrouble()
@@ -281,7 +287,9 @@ func (c *client) beginSearch(last string) {
 	ctx, cancel := context.WithCancel(c.ctx)
 	c.stopSearch = cancel
 	learned := spread(c.learned(), last)
-	c.refusal, c.learnedErr, c.hopeful = nil, nil, len(learned) > 0
+	c.refusal = nil
+	c.learnedErr = nil
+	c.hopeful = len(learned) > 0
 	headStart, endHeadStart := context.WithTimeout(ctx, stagger)
 	c.running.Go(func() {
 		defer endHeadStart()
@@ -312,7 +320,9 @@ func (c *client) lost() {
 		c.finish(e.Status, nil)
 		return
 	}
-	c.drawn, c.sent, c.ending = c.drawn[:0], 0, nil
+	c.drawn = c.drawn[:0]
+	c.sent = 0
+	c.ending = nil
 	if c.next == nil && c.stopSearch == nil {
 		c.beginSearch(was.address)
 	}
@@ -424,7 +434,9 @@ func (c *client) tick() {
 		if l.rested < askEvery && len(c.typed) == 0 {
 			return
 		}
-		l.asked, l.silent, l.rested = true, 0, 0
+		l.asked = true
+		l.silent = 0
+		l.rested = 0
 		c.running.Go(func() {
 			if _, _, err := l.conn.SendRequest("keepalive@openssh.com", true, nil); err == nil {
 				c.post(c.ctx, func() { l.asked, c.patience = false, patience })

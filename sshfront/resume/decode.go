@@ -60,7 +60,12 @@ func (s State) oversized() string {
 	longRead := func(r Read) bool { return longer(maxName, r.Place) }
 	longLine := func(l Line) bool { return longer(maxName, l.ID, l.Key) || longer(maxText, l.Text) }
 	longDraft := func(d Draft) bool { return longer(maxName, d.Place) || exceeds(maxRows, d.Lines) }
-	switch who, where, shown, typed, live := s.Who, s.Where, s.Shown, s.Typed, s.Live; {
+	who := s.Who
+	where := s.Where
+	shown := s.Shown
+	typed := s.Typed
+	live := s.Live
+	switch {
 	case who != nil && (longer(maxName, who.Name, who.Stream) || len(who.Sessions) > maxLines):
 		return "who"
 	case where != nil && longer(maxName, where.Place, where.Room, where.With, where.Round):

@@ -133,7 +133,9 @@ type Draft struct {
 // Since returns the fields that differ from those of before, and reports whether there are any
 // beside Shown.
 func (s State) Since(before State) (changed State, more bool) {
-	now, was, out := reflect.ValueOf(s), reflect.ValueOf(before), reflect.ValueOf(&changed).Elem()
+	now := reflect.ValueOf(s)
+	was := reflect.ValueOf(before)
+	out := reflect.ValueOf(&changed).Elem()
 	for i := range now.NumField() {
 		if !reflect.DeepEqual(now.Field(i).Interface(), was.Field(i).Interface()) {
 			out.Field(i).Set(now.Field(i))

@@ -195,7 +195,10 @@ func (b *base) texts() texts.User {
 func (b *base) call() chat.Call {
 	c := b.timeline.Call()
 	c.Leader, c.Trouble = b.host.Health().Leader, b.trouble()
-	c.NextUnread, c.Drafts, c.Round, c.Warned = b.timeline.NextUnread, b.draftTitles, b.round, b.doomed
+	c.NextUnread = b.timeline.NextUnread
+	c.Drafts = b.draftTitles
+	c.Round = b.round
+	c.Warned = b.doomed
 	c.Sent = b.pick.sent
 	if b.hostKeys != nil {
 		c.HostKeys = b.hostKeys()

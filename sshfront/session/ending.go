@@ -88,7 +88,9 @@ func (f *farewell) showDrafts() {
 
 // showUnsent shows what was typed and will never be sent.
 func (f *farewell) showUnsent() {
-	q, named, stopped := f.queue, f.user.Named(), f.why == serverStops && f.kind == pipe
+	q := f.queue
+	named := f.user.Named()
+	stopped := f.why == serverStops && f.kind == pipe
 	if f.why == linkLost || (!named && !f.life.away() && len(q.Returned()) == 0 && !stopped) {
 		return
 	}

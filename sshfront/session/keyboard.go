@@ -154,7 +154,9 @@ func (k *keyboard) act(a line.Action, more bool) {
 
 // entered puts a line into the queue. A line that cannot be taken stays in the prompt.
 func (k *keyboard) entered(a line.Action, more bool) {
-	text, answer, target := a.Text, k.life.asks(), k.pick.entered(a.Text)
+	text := a.Text
+	answer := k.life.asks()
+	target := k.pick.entered(a.Text)
 	if k.queue.EndsInterrupted(text) || k.life.closing() || (strings.TrimSpace(text) == "" && !answer) {
 		return
 	}
@@ -213,7 +215,9 @@ func (k *keyboard) accept(lines ...chat.Line) {
 		k.pick.taken(l)
 		k.queue.Push(l)
 	}
-	k.queue.Note, k.mayOffer, k.paste.cut = "", true, false
+	k.queue.Note = ""
+	k.mayOffer = true
+	k.paste.cut = false
 }
 
 // offerParts puts a line that is too long back into the prompt, and offers to send it as several
@@ -221,7 +225,9 @@ func (k *keyboard) accept(lines ...chat.Line) {
 // line waits until the prompt is empty, so that the next lines do not become a part of it.
 func (k *keyboard) offerParts(text string, l chat.Line, why string, followed bool) {
 	s, n := k.screen, k.paste.makeOffer(text, l, k.host.TextLimit())
-	kept, parts, hint := s.Text("%s. It is still in your prompt.", why), lang.Count(n, "message"), "\n"+sendFileHint.In(s.Prefs.Lang)
+	kept := s.Text("%s. It is still in your prompt.", why)
+	parts := lang.Count(n, "message")
+	hint := "\n" + sendFileHint.In(s.Prefs.Lang)
 	k.queue.Note = kept
 	switch {
 	case n > k.queue.Room():

@@ -138,7 +138,9 @@ func (l *login) unanswered(n lease.Nick, err error) {
 func (l *login) granted() {
 	was, away := l.life.reached(), l.absence
 	l.life.enter(attached)
-	l.id, l.deadline, l.absence = l.user.Seat().Holds().Session, time.Time{}, absence{}
+	l.id = l.user.Seat().Holds().Session
+	l.deadline = time.Time{}
+	l.absence = absence{}
 	if why := l.client.Banned(); why != "" { // the node has applied a ban together with the login
 		l.turnAway(why)
 		return

@@ -142,8 +142,12 @@ func amends(text string) bool {
 }
 
 func (p *picker) set(pick id.Event, whole, ofText bool) {
-	p.target.Pick, p.target.Whole, p.ofText = pick, whole, ofText
-	p.place, p.message, p.lost = p.timeline.Place, history.Message{}, false
+	p.target.Pick = pick
+	p.target.Whole = whole
+	p.ofText = ofText
+	p.place = p.timeline.Place
+	p.message = history.Message{}
+	p.lost = false
 }
 
 func (p *picker) drop() { p.set(id.Event{}, false, false) }
@@ -389,9 +393,13 @@ func (p *picker) state() resume.Pick {
 // restore continues from the state of another node. The draft is in the prompt already.
 func (p *picker) restore(was resume.Pick) {
 	p.set(was.Pick, was.Whole, was.OfText)
-	p.target.Shown, p.sent, p.tied = was.Shown, was.Sent, slices.Clone(first(was.Tied, maxTied))
+	p.target.Shown = was.Shown
+	p.sent = was.Sent
+	p.tied = slices.Clone(first(was.Tied, maxTied))
 	ed := p.screen.Editor
-	p.replaced, p.sum, p.start = ed.Replaced(), sumOf(ed.Draft()), startOf(ed.Draft())
+	p.replaced = ed.Replaced()
+	p.sum = sumOf(ed.Draft())
+	p.start = startOf(ed.Draft())
 }
 
 // The cluster keeps a draft as text. A line with a pick begins with one of these signs, which cannot be

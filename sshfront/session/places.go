@@ -87,7 +87,9 @@ func (p places) stillThere() (open, same bool) {
 // last, so that a user who was cut off continues where they were. A program begins in the lobby,
 // if it is in it.
 func (p places) firstRoom() string {
-	who, first, newest := p.client.Identity(), room.Lobby, id.Event{}
+	who := p.client.Identity()
+	first := room.Lobby
+	newest := id.Event{}
 	p.host.View(func(st *fsm.State) {
 		if p.kind == pipe && st.Rooms().In(room.Lobby, who) {
 			return

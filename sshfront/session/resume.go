@@ -78,7 +78,9 @@ func (r *resumeState) restore(was *resume.State) {
 	r.timeline.Where = timeline.Where{Place: safe.Line(w.Place), Room: safe.Line(w.Room), With: safe.Line(w.With), Focus: w.Focus}
 	r.round = safe.Line(w.Round)
 	if s := was.Search; s != nil && len(s.Typed) <= search.MaxTyped {
-		s.Typed, s.Place, s.Hits = safe.Text(s.Typed), safe.Line(s.Place), slices.Clone(first(s.Hits, search.MaxRecalled))
+		s.Typed = safe.Text(s.Typed)
+		s.Place = safe.Line(s.Place)
+		s.Hits = slices.Clone(first(s.Hits, search.MaxRecalled))
 		r.timeline.Searched = (*search.Recall)(s)
 	}
 	r.timeline.SetPast(was.Shown.Past)
@@ -164,7 +166,9 @@ func (r *resumeState) state() resume.State {
 	for _, m := range t.Seen {
 		shown.Reads = append(shown.Reads, resume.Read{Place: m.Place, At: m.At})
 	}
-	typed, live, trouble := r.typed(), ed.Live(), ""
+	typed := r.typed()
+	live := ed.Live()
+	trouble := ""
 	if r.outage.Level > 0 {
 		trouble = r.host.NoMajority()
 	}

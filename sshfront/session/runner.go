@@ -134,7 +134,9 @@ func (r *runner) changes(l chat.Line) bool {
 // say sends a message to the place that the user looks at.
 func (r *runner) say(l chat.Line) {
 	call := r.call()
-	call.Form, call.Target, r.doomed = l.Form, l.Target, ""
+	call.Form = l.Form
+	call.Target = l.Target
+	r.doomed = ""
 	out := chat.Say(call, l.Text, false)
 	if out.Refused {
 		r.comesBack(l, out.Answer)

@@ -68,7 +68,11 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 	ch.Resume = nil // it may be large, and the session keeps only what it needs
 	s := &Session{ch: ch, in: make(chan []byte, 1), quit: make(chan struct{})}
 	b := &s.base
-	b.host, b.client, b.conn, b.ctx, b.hostKeys = h.Host, client, conn, ch.Context, ch.HostKeys
+	b.host = h.Host
+	b.client = client
+	b.conn = conn
+	b.ctx = ch.Context
+	b.hostKeys = ch.HostKeys
 	b.inbox.wake, b.inbox.urgent = host.NewSignal(), s.deputy.call
 	s.deputy = deputy{inbox: &b.inbox, wait: s.wait, step: s.step, done: make(chan bool)}
 
@@ -87,7 +91,9 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 
 	b.pick = picker{host: h.Host, client: client, screen: b.screen, timeline: b.timeline}
 
-	s.drafts, s.idle, s.health = drafts{base: b}, idle{base: b}, health{b}
+	s.drafts = drafts{base: b}
+	s.idle = idle{base: b}
+	s.health = health{b}
 	places := places{b, &s.drafts}
 	s.login = login{base: b, health: s.health, idle: &s.idle, places: places}
 	s.codes = codes{b, &s.login}

@@ -52,7 +52,9 @@ func (s *status) update() {
 			others = append(others, item)
 		}
 	}
-	ed, q, hint := s.screen.Editor, s.queue, ""
+	ed := s.screen.Editor
+	q := s.queue
+	hint := ""
 	if unread != "" {
 		hint = s.hint
 	}

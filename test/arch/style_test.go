@@ -93,6 +93,17 @@ func testsResult(s *ast.IfStmt) bool {
 	return false
 }
 
+func TestAssignmentsHaveAtMostTwoValues(t *testing.T) {
+	r := inProduct(forbid("assign each value on a line of its own", func(n ast.Node) bool {
+		a, ok := n.(*ast.AssignStmt)
+		return ok && len(a.Rhs) > 2
+	}))
+	enforce(t, r)
+	allows(t, r, statement("fsm/a.go", `a, b = b, a`), statement("fsm/b.go", `a, b, c := f()`))
+	refuses(t, r, "assign each value", statement("fsm/a.go", `a, b, c := 1, 2, 3`))
+	refuses(t, r, "assign each value", statement("fsm/a.go", `x.a, x.b, x.c = 1, 2, 3`))
+}
+
 func TestAndWithinOrHasBrackets(t *testing.T) {
 	isAnd := func(e ast.Expr) bool {
 		b, ok := e.(*ast.BinaryExpr)

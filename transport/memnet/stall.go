@@ -56,7 +56,9 @@ func (h *stream) catchLocked() {
 		if size < s.burst {
 			continue
 		}
-		s.stream, h.stall, h.passing = h, s, 0
+		s.stream = h
+		h.stall = s
+		h.passing = 0
 		if s.halfway {
 			h.passing = len(h.inFlight) - 1
 		}

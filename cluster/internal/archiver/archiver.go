@@ -207,7 +207,9 @@ func (a *Archiver) Report() (r peer.Archive) {
 	r.Kept = a.applied > 0
 	if r.Kept {
 		r.Coverage, r.Queued = a.writtenLocked(), uint64(a.cost*100/queueBytes)
-		r.Gaps, r.Sought, r.Stored = a.coverage.Gaps, a.search.sought, a.stored
+		r.Gaps = a.coverage.Gaps
+		r.Sought = a.search.sought
+		r.Stored = a.stored
 		if len(r.Gaps) > 0 {
 			r.Waits = a.search.waits
 		}

@@ -41,7 +41,9 @@ func (a *Archiver) Throttle(ctx context.Context, others Others, hold func(bool))
 }
 
 func (a *Archiver) isBehind(ctx context.Context, others Others) bool {
-	voters, full, free := others.View.Voters(), 0, 0
+	voters := others.View.Voters()
+	full := 0
+	free := 0
 	for _, r := range append(others.ask(ctx, a.env.Self), report{a.env.Self, a.Report()}) {
 		switch {
 		case !r.Kept || !slices.Contains(voters, r.node):

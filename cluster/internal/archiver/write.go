@@ -119,7 +119,11 @@ func (a *Archiver) noticed(err error) error {
 	a.mu.Lock()
 	first := !a.damaged
 	if first {
-		a.damaged, a.builds, a.stored, a.search, a.coverage.Lost = true, a.builds+1, 0, search{}, nil
+		a.damaged = true
+		a.builds = a.builds + 1
+		a.stored = 0
+		a.search = search{}
+		a.coverage.Lost = nil
 		a.missLocked(archival.Range{Through: a.coverage.Through})
 		a.notifyLocked()
 	}
@@ -143,7 +147,9 @@ func (a *Archiver) rebuild(ctx context.Context) error {
 		return fmt.Errorf("rebuild it: %v", err) // not ErrDamaged, so that it is logged
 	}
 	a.mu.Lock()
-	a.damaged, a.builds, a.stored = false, a.builds+1, 0
+	a.damaged = false
+	a.builds = a.builds + 1
+	a.stored = 0
 	a.mu.Unlock()
 	return nil
 }

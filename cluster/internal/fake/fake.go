@@ -145,8 +145,13 @@ func Nick(s string) lease.Nick {
 // Raft returns a raft of its own for a node, whose configuration has these voters. It is connected to
 // no other, and never stands for election.
 func Raft(t testing.TB, self id.Node, voters ...id.Node) *raft.Raft {
-	c, log, snapshots := raft.DefaultConfig(), raft.NewInmemStore(), raft.NewInmemSnapshotStore()
-	c.LocalID, c.Logger, c.HeartbeatTimeout, c.ElectionTimeout = raft.ServerID(self), hclog.NewNullLogger(), 1000*time.Hour, 1000*time.Hour
+	c := raft.DefaultConfig()
+	log := raft.NewInmemStore()
+	snapshots := raft.NewInmemSnapshotStore()
+	c.LocalID = raft.ServerID(self)
+	c.Logger = hclog.NewNullLogger()
+	c.HeartbeatTimeout = 1000 * time.Hour
+	c.ElectionTimeout = 1000 * time.Hour
 	_, trans := raft.NewInmemTransport(raft.ServerAddress(self))
 	var first raft.Configuration
 	for _, v := range voters {

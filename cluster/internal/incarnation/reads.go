@@ -34,7 +34,9 @@ type readQueue struct {
 // again only when none waits, so that each seat gets its turn.
 func (q *readQueue) next(inc id.Incarnation, period, now time.Duration) [][]fsm.Position {
 	if q.inc != inc || (len(q.waiting) == 0 && now-q.collected >= period/readRounds) {
-		q.inc, q.waiting, q.collected = inc, nil, now
+		q.inc = inc
+		q.waiting = nil
+		q.collected = now
 		for _, s := range q.seats.list() {
 			if h := s.Holds(); h.Attached && h.Session.Incarnation == inc {
 				q.waiting = append(q.waiting, s.positions()...)

@@ -245,7 +245,9 @@ func (s *Seat) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
 	all, reads := s.seats, s.lastPositions(ctx)
 	all.mu.Lock()
 	s.mu.Lock()
-	session, proposed, again := s.holding.Session, s.proposed, s.left
+	session := s.holding.Session
+	proposed := s.proposed
+	again := s.left
 	s.left = true
 	s.holding.Attached = false
 	delete(all.all, s)

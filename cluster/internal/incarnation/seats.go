@@ -201,7 +201,9 @@ func (s *Seat) endIfErased() {
 		defer s.mu.Unlock()
 		erased = s.lastName.Key != "" && st.Forgotten(s.who, s.lastToken)
 		if erased {
-			s.holding.Token, s.holding.Refused, s.lastName = s.lastToken, &fsm.Answer{Code: fsm.NoSession}, lease.Nick{}
+			s.holding.Token = s.lastToken
+			s.holding.Refused = &fsm.Answer{Code: fsm.NoSession}
+			s.lastName = lease.Nick{}
 		}
 	})
 	if erased {

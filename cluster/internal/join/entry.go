@@ -91,7 +91,9 @@ func (e *Entry) Copies() bool {
 
 // Run opens the entry and makes it ready as soon as it may. It returns then, or when ctx ends.
 func (e *Entry) Run(ctx context.Context) {
-	voted, began, logged := e.view.HasVote(e.env.Self), e.env.Clock.Boot(), ""
+	voted := e.view.HasVote(e.env.Self)
+	began := e.env.Clock.Boot()
+	logged := ""
 	for ; ctx.Err() == nil; base.Pause(ctx, lookEvery) {
 		why := e.missing()
 		e.awaits.Store(why)

@@ -141,9 +141,13 @@ func (b *batcher) hasOpened() bool {
 // proposals are dropped, and their stream sends them again.
 func (b *batcher) enqueue(bundle [][]byte, urgent, renews bool) {
 	b.mu.Lock()
-	into, bytes, limit := &b.queue, &b.queueBytes, maxQueueBytes
+	into := &b.queue
+	bytes := &b.queueBytes
+	limit := maxQueueBytes
 	if urgent {
-		into, bytes, limit = &b.urgent, &b.urgentBytes, maxUrgentBytes
+		into = &b.urgent
+		bytes = &b.urgentBytes
+		limit = maxUrgentBytes
 	}
 	for _, p := range bundle {
 		if *bytes+len(p) > limit || b.ended != nil {
@@ -323,7 +327,9 @@ func (b *batcher) awaitApplied(ctx context.Context) error {
 	}
 	for {
 		b.mu.Lock()
-		reached, changed, over := b.finished >= target, b.changed, b.ended
+		reached := b.finished >= target
+		changed := b.changed
+		over := b.ended
 		b.mu.Unlock()
 		if over != nil {
 			return base.ErrNoLeader

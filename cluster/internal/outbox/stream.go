@@ -53,7 +53,11 @@ func New(clock base.Clock, t *timing.Timing, level func() uint64) *Stream {
 // the end of inc finds the stream open and closes it.
 func (s *Stream) Open(inc id.Incarnation) {
 	s.mu.Lock()
-	s.inc, s.next, s.sent, s.progress, s.afterGap = inc, 1, 0, s.clock.Boot(), false
+	s.inc = inc
+	s.next = 1
+	s.sent = 0
+	s.progress = s.clock.Boot()
+	s.afterGap = false
 	s.mu.Unlock()
 }
 

@@ -65,7 +65,9 @@ func (c *Configuration) Restored() {
 	}
 	c.mu.Lock()
 	had := max(c.index, c.lost)
-	c.index, c.through, c.lost = kept[0].ConfigurationIndex, kept[0].Index, 0
+	c.index = kept[0].ConfigurationIndex
+	c.through = kept[0].Index
+	c.lost = 0
 	c.mu.Unlock()
 	c.Compare(had, 0) // the leader may have a stale one
 }

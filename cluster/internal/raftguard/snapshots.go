@@ -65,9 +65,15 @@ func (in *inbox) offerSnapshot(ctx context.Context, rpc raft.RPC) {
 func skipApplied(req *raft.AppendEntriesRequest, applied uint64) {
 	switch {
 	case req.PrevLogEntry+uint64(len(req.Entries)) <= applied:
-		req.PrevLogEntry, req.PrevLogTerm, req.Entries, req.LeaderCommitIndex = 0, 0, nil, 0 // a heartbeat: raft only checks the term
+		// The request becomes a heartbeat, of which raft only checks the term.
+		req.PrevLogEntry = 0
+		req.PrevLogTerm = 0
+		req.Entries = nil
+		req.LeaderCommitIndex = 0
 	case req.PrevLogEntry < applied:
 		skip := applied - req.PrevLogEntry
-		req.PrevLogEntry, req.PrevLogTerm, req.Entries = applied, req.Entries[skip-1].Term, req.Entries[skip:]
+		req.PrevLogEntry = applied
+		req.PrevLogTerm = req.Entries[skip-1].Term
+		req.Entries = req.Entries[skip:]
 	}
 }

@@ -22,7 +22,9 @@ import (
 
 // New returns the logger for a part of raft. It applies the table, and limits repeated lines.
 func New(env *base.Env, name string) hclog.Logger {
-	log, seen, cut := env.Log.Named(name), newRepeats(env.Clock), newCuts(env.Clock)
+	log := env.Log.Named(name)
+	seen := newRepeats(env.Clock)
+	cut := newCuts(env.Clock)
 	return base.FilterLog(log, func(l *base.LogLine) bool {
 		k, leaving := kindOf(l), env.IsEnding() || env.Removed.IsSet()
 		judge(l, leaving)
@@ -123,7 +125,9 @@ func judge(l *base.LogLine, leaving bool) {
 	case k == chatter, leaving, k == link && isAway(err), k == silence && leader == "":
 		l.Level = hclog.Debug
 	case k == silence:
-		l.Level, l.Text, l.Args = hclog.Warn, "lost the leader, which sends no heartbeats", []any{"leader", leader}
+		l.Level = hclog.Warn
+		l.Text = "lost the leader, which sends no heartbeats"
+		l.Args = []any{"leader", leader}
 	case k == quorum:
 		l.Level, l.Text = hclog.Warn, "lost the majority, so this node no longer leads"
 	default:

@@ -95,7 +95,9 @@ func (f *folder) end(distance uint64) error {
 	f.w.Write(binary.AppendUvarint(f.w.AvailableBuffer(), uint64(f.searched)))
 	f.w.Write(f.part[:f.searched])
 	_, err := f.w.Write(binary.AppendUvarint(f.w.AvailableBuffer(), distance)) // or an earlier error
-	f.part, f.begin, f.searched = f.part[f.searched:], f.begin+int64(f.searched), 0
+	f.part = f.part[f.searched:]
+	f.begin = f.begin + int64(f.searched)
+	f.searched = 0
 	return err
 }
 

@@ -259,7 +259,9 @@ func (m *Machine) Snapshot() (raft.FSMSnapshot, error) {
 	if m.failed != nil {
 		return nil, fmt.Errorf("this replica has stopped and takes no snapshot: %w", m.failed)
 	}
-	length, index, sync := m.growth.length, m.state.Applied(), func() error { return nil }
+	length := m.growth.length
+	index := m.state.Applied()
+	sync := func() error { return nil }
 	if m.isArchivedLocked() {
 		sync = func() error { return m.Hooks.Archive.Sync(index) }
 	}

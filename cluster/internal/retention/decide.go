@@ -47,7 +47,9 @@ func (a *ageing) add(at id.Event, stamp id.Wall) (more bool) {
 	case stamp >= a.cutoff:
 		return false
 	default:
-		a.sure, a.last, a.latest = a.last, at, max(a.latest, stamp)
+		a.sure = a.last
+		a.last = at
+		a.latest = max(a.latest, stamp)
 	}
 	return true
 }

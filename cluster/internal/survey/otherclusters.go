@@ -101,7 +101,9 @@ func (o *Observer) Called(c transport.Caller) {
 	now := o.env.Clock.Boot()
 	o.mu.Lock()
 	log := o.called.Begins(now, now-o.calledAt > callsLast)
-	o.calls, o.caller, o.calledAt = o.calls+1, c, now
+	o.calls = o.calls + 1
+	o.caller = c
+	o.calledAt = now
 	o.mu.Unlock()
 	if log {
 		o.warn(callWarning(c, o.env.Name))

@@ -124,7 +124,9 @@ func (s Status) OnlyOn(node id.Node) archival.Ranges {
 			if n.Archive.Trouble == "" { // it is about to write its queue
 				c.Through = max(c.Through, n.Applied)
 			}
-			has, lost, newest = append(has, c.Has()...), append(lost, c.Lost...), max(newest, n.Applied)
+			has = append(has, c.Has()...)
+			lost = append(lost, c.Lost...)
+			newest = max(newest, n.Applied)
 		}
 	}
 	lacked := archival.Ranges{}.With(archival.Range{Through: newest}).Without(has...)

@@ -106,7 +106,9 @@ func (s *Survey) Status(ctx context.Context) Status {
 	defer cancel()
 	asked := s.env.Clock.Boot()
 	nodes := s.nodes(s.ask(ctx), asked)
-	sum, seen, clocks := s.machine.Summary(), s.machine.SinceSeen(), s.timing.Clocks(s.env.Self)
+	sum := s.machine.Summary()
+	seen := s.machine.SinceSeen()
+	clocks := s.timing.Clocks(s.env.Self)
 	st := Status{Self: s.env.Name, Cluster: s.env.Cluster, Term: s.view.Term(), Time: sum.Time, Level: sum.Level, Nodes: nodes}
 	for i := range nodes {
 		n := &nodes[i]
@@ -138,8 +140,14 @@ func (s *Survey) nodes(reports map[id.Node]*peer.Report, asked time.Duration) []
 			n.Leader = false
 			continue
 		}
-		n.Reachable, n.Applied, n.Lag, n.Sessions = true, r.Applied, s.progress.lag(r.Applied, asked), int(r.Sessions)
-		n.Admits, n.HostKeys, n.CA, n.Stale = r.Admits, r.HostKeys, r.CA, r.LostConfiguration != 0
+		n.Reachable = true
+		n.Applied = r.Applied
+		n.Lag = s.progress.lag(r.Applied, asked)
+		n.Sessions = int(r.Sessions)
+		n.Admits = r.Admits
+		n.HostKeys = r.HostKeys
+		n.CA = r.CA
+		n.Stale = r.LostConfiguration != 0
 		if u := r.Unscrubbed; u.Since != 0 {
 			n.ErasedSince, n.ErasedOverdue = time.UnixMilli(u.Since), u.Overdue
 		}

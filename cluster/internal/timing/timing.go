@@ -106,7 +106,9 @@ func (t *Timing) Answered(node id.Node, a Answer) {
 		t.nodes[node] = m
 	}
 	m.roundTrip.add(a.RoundTrip)
-	m.write, m.reportsWrite, m.silent = a.Write, a.ReportsWrite, false
+	m.write = a.Write
+	m.reportsWrite = a.ReportsWrite
+	m.silent = false
 	if a.ReportsClock {
 		m.clock.add(a.Ahead)
 	}
@@ -207,7 +209,9 @@ func (t *Timing) Within(ctx context.Context, limit time.Duration) (context.Conte
 func (t *Timing) FasterMajority(self id.Node, voters []id.Node) (fastest id.Node, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	own, others, last := t.writes.typical(), t.rankedLocked(self, voters), len(voters)/2
+	own := t.writes.typical()
+	others := t.rankedLocked(self, voters)
+	last := len(voters) / 2
 	others = slices.DeleteFunc(others, func(v id.Node) bool { return !t.nodes[v].reportsWrite })
 	if own < SlowStep || len(others) <= last || muchFaster*t.nodes[others[last]].rank() > own {
 		return "", false

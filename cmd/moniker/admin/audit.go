@@ -177,7 +177,9 @@ func copyAct(a audit.Act) actJSON {
 	case a.Who == "" && a.Address != "": // audit.BySecret
 		j.User, j.ByNick = text(a.Name), ""
 	case a.Who == "":
-		j.UID, j.User, j.ByNick = &a.UID, text(a.Name), ""
+		j.UID = &a.UID
+		j.User = text(a.Name)
+		j.ByNick = ""
 	}
 	if a.Ended {
 		j.Exit = &a.Exit

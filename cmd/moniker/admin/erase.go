@@ -222,14 +222,18 @@ func (c *call) personForget(cmd *cobra.Command, args []string) error {
 	var all []id.Identity
 	var may fsm.Answer
 	var emptied []string
-	addresses, former, known := 0, false, false
+	addresses := 0
+	former := false
+	known := false
 	found, err := who.resolve(ctx, c.change, func(s *fsm.State, is id.Identity) {
 		if who.key.Print != "" {
 			is = who.key.In(s).Own() // a removed key may be another person's by now
 		}
 		all, may = s.MayForget(is)
 		if may.Code == fsm.OK {
-			out.Identity, out.Names, addresses = all[0], len(s.Lease().Owned(all[0])), len(s.Origins().Of(all[0]).Addresses())
+			out.Identity = all[0]
+			out.Names = len(s.Lease().Owned(all[0]))
+			addresses = len(s.Origins().Of(all[0]).Addresses())
 			former = who.key.Print == "" && s.Lease().Name(who.name.Key).State == lease.Free
 			_, known = s.People().Get(all[0])
 			emptied = chat.EmptiedBy(s, all[0])

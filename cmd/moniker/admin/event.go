@@ -146,7 +146,9 @@ func (w *watcher) appendEvent(out []byte, e *turn.Event) []byte {
 func (w *watcher) copyEvent(e *turn.Event) eventJSON {
 	j := eventJSON{Time: stamp(e.Wall), Index: e.ID.Index, Event: watchedAs(e.Kind).name, Why: text(record.Cause(e.Why))}
 	if e.Kind == turn.SettingSet {
-		j.Setting, j.Value, j.By = text(e.Key), text(e.Text), text(e.Identity)
+		j.Setting = text(e.Key)
+		j.Value = text(e.Text)
+		j.By = text(e.Identity)
 		return j
 	}
 	if e.Kind == turn.LevelRaised {
@@ -157,7 +159,10 @@ func (w *watcher) copyEvent(e *turn.Event) eventJSON {
 		w.copyModeration(&j, e)
 		return j
 	}
-	j.Nick, j.Old, j.Owner, j.By = text(e.Nick), text(e.Old), text(e.Identity), text(e.By)
+	j.Nick = text(e.Nick)
+	j.Old = text(e.Old)
+	j.Owner = text(e.Identity)
+	j.By = text(e.By)
 	if e.Token != 0 {
 		j.Token = text(e.Token.String())
 	}
@@ -286,7 +291,10 @@ func (w *watcher) nickOf(e *turn.Event) string {
 }
 
 func (w *watcher) copyModeration(j *eventJSON, e *turn.Event) {
-	j.Nick, j.Owner, j.By, j.Room = text(w.nickOf(e)), text(e.Identity), text(e.By), text(e.Place)
+	j.Nick = text(w.nickOf(e))
+	j.Owner = text(e.Identity)
+	j.By = text(e.By)
+	j.Room = text(e.Place)
 	switch e.Kind {
 	case turn.Banned, turn.Unbanned:
 		if e.Identity == "" {

@@ -102,9 +102,13 @@ func (c *call) bystanders(of banTarget, networks []network) (warning *cli.Error,
 		return nil, ""
 	}
 	slices.Sort(names)
-	are, users, question := "is also the address of", "other user", "Ban the address all the same?"
+	are := "is also the address of"
+	users := "other user"
+	question = "Ban the address all the same?"
 	if of.network() {
-		are, users, question = "is the address of", "user", "Ban it all the same?"
+		are = "is the address of"
+		users = "user"
+		question = "Ban it all the same?"
 	} else if len(addresses) > 1 {
 		are, question = "are also the addresses of", "Ban the addresses all the same?"
 	}

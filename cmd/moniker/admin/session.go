@@ -120,7 +120,9 @@ func (c *call) kick(cmd *cobra.Command, args []string) error {
 			return
 		}
 		copied := copyName(s, now)
-		on, out.State, out.Expires = copied.nodes(), copied.State, copied.Expires
+		on = copied.nodes()
+		out.State = copied.State
+		out.Expires = copied.Expires
 		registered = copied.Registered
 	})
 	if c.json {

@@ -290,7 +290,9 @@ func statusTable(s cluster.Status) render.Table {
 		return col == stateColumn && (!s.Nodes[row].Reachable || s.Nodes[row].IsBehind())
 	}
 	for _, n := range s.Nodes {
-		voter, applied, sessions := "no", "-", "-"
+		voter := "no"
+		applied := "-"
+		sessions := "-"
 		if n.Voter {
 			voter = "yes"
 		}

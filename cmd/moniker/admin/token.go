@@ -162,7 +162,10 @@ func (c *call) secretShow(cmd *cobra.Command, _ []string) error {
 	j := secretJSON{State: "none", OfNode: text(c.config.Secret), Barred: []string{}}
 	err := c.read(cmd.Context(), func(s *fsm.State) {
 		if secret, had := s.Members().Secret(); had {
-			j.State, j.Fingerprint, j.Since, j.Barred = "registered", text(secret.Fingerprint), new(stamp(secret.Wall)), append(j.Barred, secret.Barred...)
+			j.State = "registered"
+			j.Fingerprint = text(secret.Fingerprint)
+			j.Since = new(stamp(secret.Wall))
+			j.Barred = append(j.Barred, secret.Barred...)
 			if secret.Fingerprint == "" {
 				j.State = "revoked"
 			}

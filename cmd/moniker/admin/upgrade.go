@@ -59,7 +59,9 @@ func (c *call) retentionLines(was uint64) string {
 	var age, bytes int64
 	begun := false
 	c.node.View(func(s *fsm.State) {
-		begun, age, bytes = was < archiveLevel && s.HasArchive(), s.Settings().Get(setting.RetentionAge), s.Settings().Get(setting.RetentionBytes)
+		begun = was < archiveLevel && s.HasArchive()
+		age = s.Settings().Get(setting.RetentionAge)
+		bytes = s.Settings().Get(setting.RetentionBytes)
 	})
 	if !begun {
 		return ""

@@ -44,7 +44,10 @@ type epoch struct {
 // is interrupted. The new ones are read back before they count. Gaps of the archive stay gaps: the
 // node gives them up when it starts, because it is the only member.
 func beginEpoch(f *folder.Folder, e epoch, errs io.Writer) error {
-	began, r, state, host := time.Now(), e.record, e.state, e.host
+	began := time.Now()
+	r := e.record
+	state := e.state
+	host := e.host
 	defer cli.Progress(errs, func() string { return "writing the new cluster: " + render.Ago(time.Since(began)) + " so far" })()
 	signers, err := parseHostKeys(host)
 	if err != nil {
@@ -57,7 +60,9 @@ func beginEpoch(f *folder.Folder, e epoch, errs io.Writer) error {
 	if keys.Node, err = transport.NewNodeKey(rand.Reader); err != nil {
 		return err
 	}
-	r.Node, r.Initialised, r.Level = keys.Node.ID(), true, state.Level()
+	r.Node = keys.Node.ID()
+	r.Initialised = true
+	r.Level = state.Level()
 	if r, keys, err = newCluster(r, keys); err != nil {
 		return err
 	}

@@ -144,7 +144,10 @@ func applicant(r folder.Record, answers bool) cluster.Applicant {
 
 // joined adds what the node at addr has answered to the record and the keys.
 func joined(addr string, j cluster.Joined, r folder.Record, keys folder.Keys) (_ folder.Record, _ folder.Keys, err error) {
-	keys.CA, keys.Cert, keys.HostPEM, keys.Members = j.CA, j.Cert, j.Secrets, j.Members
+	keys.CA = j.CA
+	keys.Cert = j.Cert
+	keys.HostPEM = j.Secrets
+	keys.Members = j.Members
 	if keys.Host, err = ssh.ParsePrivateKey(j.Secrets); err != nil {
 		return r, keys, cli.Failf("", "%s sent an invalid SSH host key.", addr)
 	}

@@ -214,7 +214,10 @@ func lastMessage(s *fsm.State) (who, place string, at time.Time) {
 	for _, room := range s.Rooms().Rooms() {
 		for _, m := range s.History().Last(room.Name, 1) {
 			if m.ID.After(newest) {
-				newest, who, place, at = m.ID, m.Nick, room.Name, time.UnixMicro(int64(m.Wall))
+				newest = m.ID
+				who = m.Nick
+				place = room.Name
+				at = time.UnixMicro(int64(m.Wall))
 			}
 		}
 	}

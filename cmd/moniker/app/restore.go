@@ -215,7 +215,9 @@ func expiryWarning(s *fsm.State) string {
 // will start with --peers, it finds its address in that list, so --peer need not have a host.
 func onHost(c Config, host string, withPeers bool) Config {
 	name, _, _ := strings.Cut(host, ".")
-	c.Name, c.SSH, c.Peer = cmp.Or(c.Name, name), cmp.Or(c.SSH, defaultSSH), cmp.Or(c.Peer, net.JoinHostPort(host, "7201"))
+	c.Name = cmp.Or(c.Name, name)
+	c.SSH = cmp.Or(c.SSH, defaultSSH)
+	c.Peer = cmp.Or(c.Peer, net.JoinHostPort(host, "7201"))
 	if listens, port, err := net.SplitHostPort(c.Peer); err == nil && isWildcard(listens) && withPeers {
 		c.AdvertisePeer = cmp.Or(c.AdvertisePeer, net.JoinHostPort(host, port))
 	}

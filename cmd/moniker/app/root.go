@@ -90,7 +90,9 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 		defer signal.Stop(hangup)
 		style := styleOfConfig(c)
 		out, errs := newOutput(s.Out, style), newOutput(s.Err, style)
-		c.Hangup, c.Stdout, c.Stderr = hangup, out, errs
+		c.Hangup = hangup
+		c.Stdout = out
+		c.Stderr = errs
 		for _, warning := range unusedOptions(cmd.Flags()) {
 			errs.Write(style.warning(warning))
 		}

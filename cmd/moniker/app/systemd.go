@@ -42,7 +42,9 @@ func (m serviceManager) follow(n probed, stopping, ended <-chan struct{}) {
 	late, look := time.NewTimer(readyWithin), time.NewTicker(statusEvery)
 	defer late.Stop()
 	defer look.Stop()
-	ready, stops, shown := n.Ready(), stopping, ""
+	ready := n.Ready()
+	stops := stopping
+	shown := ""
 	for {
 		if status := cmp.Or(notReady(n, stopping), "serving"); status != shown {
 			shown = status

@@ -15,7 +15,9 @@ func termName(name string) string { return name }
 // watchSize returns a channel that has a value when the window's size may have changed. A program
 // that was stopped and continues sets raw mode again.
 func (t *terminal) watchSize() (resized <-chan struct{}, stop func()) {
-	signals, out, over := make(chan os.Signal, 4), make(chan struct{}, 1), make(chan struct{})
+	signals := make(chan os.Signal, 4)
+	out := make(chan struct{}, 1)
+	over := make(chan struct{})
 	signal.Notify(signals, syscall.SIGWINCH, syscall.SIGCONT)
 	go func() {
 		for {

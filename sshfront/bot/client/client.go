@@ -216,7 +216,9 @@ func (c *Client) Poll() (e Event, err error) {
 	defer c.mu.Unlock()
 	switch {
 	case len(c.events) > 0:
-		e, c.events[0], c.events = c.events[0], Event{}, c.events[1:]
+		e = c.events[0]
+		c.events[0] = Event{}
+		c.events = c.events[1:]
 		return e, nil
 	case c.stopped:
 		return e, ErrClosed

@@ -246,7 +246,10 @@ func (v *visit) greet(e Event) error {
 	}
 	v.stay()
 	v.name = e.Node
-	v.nick, v.after, v.admitted, v.served = e.Nick, cmp.Or(v.after, e.ID), true, true
+	v.nick = e.Nick
+	v.after = cmp.Or(v.after, e.ID)
+	v.admitted = true
+	v.served = true
 	v.report(v.node, nil)
 	close(v.greeted)
 	return nil

@@ -49,7 +49,9 @@ func (in *Input) read(b []byte) (int, error) {
 	a.change(false, func() { in.reading = true })
 	n, err := in.stream.Read(b)
 	a.change(false, func() {
-		in.reading, in.behind, in.ended = false, n == len(b), err != nil
+		in.reading = false
+		in.behind = n == len(b)
+		in.ended = err != nil
 		in.wasEmpty = !in.behind
 		a.queued = max(0, a.queued-int64(n))
 	})

@@ -159,7 +159,9 @@ func (c command) options(define func(*pflag.FlagSet), minimum, maximum int) (arg
 
 // flagError returns an error of pflag as a text that can be translated.
 func flagError(err error) error {
-	unknown, lacking, invalid := new(*pflag.NotExistError), new(*pflag.ValueRequiredError), new(*pflag.InvalidValueError)
+	unknown := new(*pflag.NotExistError)
+	lacking := new(*pflag.ValueRequiredError)
+	invalid := new(*pflag.InvalidValueError)
 	_, flag, _ := strings.Cut(err.Error(), ": ")
 	switch {
 	case errors.As(err, unknown):

@@ -132,7 +132,9 @@ func (c command) rooms() int {
 		counts := mention.Counts(c.Client.Past(), c.Client.DefaultName().Display, nil)
 		return c.objects(len(all), func(i int) any {
 			r := all[i]
-			r.Unread, r.Mentions, r.More = counts[r.Room].Unread, counts[r.Room].ForUser, counts[r.Room].Cut
+			r.Unread = counts[r.Room].Unread
+			r.Mentions = counts[r.Room].ForUser
+			r.More = counts[r.Room].Cut
 			return r
 		})
 	}

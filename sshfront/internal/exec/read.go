@@ -75,7 +75,10 @@ func (c command) tail() int { return (&reading{c: c}).run(tailed, true) }
 
 // run reads the options and shows the messages. last is how many it shows without -n.
 func (r *reading) run(last int, mayFollow bool) int {
-	c, after, follow, places := r.c, "", false, 1
+	c := r.c
+	after := ""
+	follow := false
+	places := 1
 	var before, since, until string
 	if r.mentions {
 		places = 0
@@ -329,7 +332,9 @@ func (r *reading) reportMissing(p host.Page, lost int) error {
 	}
 	switch {
 	case p.Partial != nil:
-		missing.After, missing.Incomplete, missing.says = r.after, true, p.Partial
+		missing.After = r.after
+		missing.Incomplete = true
+		missing.says = p.Partial
 	case r.mentions: // the history has replaced the lost events, unless it has gaps
 		return r.reportGaps(p.Gaps)
 	case lost == 0 && len(p.Gaps) == 0:

@@ -61,7 +61,9 @@ func (c command) send() int {
 		if err := session.open(); err != nil {
 			return err
 		}
-		s.session, s.to, s.in = session, session.NewSender(s.id, s.waitInSlowMode), c.pieces()
+		s.session = session
+		s.to = session.NewSender(s.id, s.waitInSlowMode)
+		s.in = c.pieces()
 		s.to.ReplyTo = id.Event(s.reply)
 		if err := s.enter(); err != nil {
 			return err
@@ -243,7 +245,10 @@ func (s *sending) say(text string) error {
 	}
 	said, kept := c.Client.Past().Find(s.place, at)
 	if !kept { // the room keeps nothing, or little
-		said.ID, said.From, said.Nick, said.Text = at, c.Client.Identity(), s.to.Name(), text
+		said.ID = at
+		said.From = c.Client.Identity()
+		said.Nick = s.to.Name()
+		said.Text = text
 		c.Host.View(func(st *fsm.State) { said.Wall = st.Clock() })
 	}
 	return c.writeJSON(host.Quoted(c.Client, s.place, record.OfMessage(s.place, said.Message)))

@@ -35,7 +35,9 @@ func (a *Access) load(st *fsm.State, c *Client, session id.Session) {
 	v := c.judge(st)
 	_, exists := st.Lease().Session(session)
 	a.Live = exists && v.stays() && v.who == c.who
-	a.at, a.who, a.profile = c.host.Cluster.Feed().Head(), c.who, st.Profiles().Of(c.who)
+	a.at = c.host.Cluster.Feed().Head()
+	a.who = c.who
+	a.profile = st.Profiles().Of(c.who)
 	if rooms := st.Rooms().Of(c.who); !slices.Equal(rooms, a.Rooms) {
 		a.Rooms = slices.Clone(rooms)
 	}

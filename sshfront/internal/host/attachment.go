@@ -112,7 +112,10 @@ func (a *Attachment) SetName(n lease.Nick) {
 // NameRequest returns a function that asks the present seat for a name. Any goroutine may call that,
 // and the owner of the attachment then calls NameAnswered.
 func (a *Attachment) NameRequest(n lease.Nick) func(context.Context) (fsm.Answer, error) {
-	h, who, seat, program := a.client.host, a.client.who, a.Seat(), a.way != Terminal && !a.Named()
+	h := a.client.host
+	who := a.client.who
+	seat := a.Seat()
+	program := a.way != Terminal && !a.Named()
 	return func(ctx context.Context) (fsm.Answer, error) {
 		if program {
 			return h.takeForProgram(ctx, seat, who, n)
@@ -316,7 +319,9 @@ func (a *Attachment) WhyEnded() *End {
 	var why turn.Why
 	open, erased := false, false
 	c.host.View(func(st *fsm.State) {
-		v, why, erased = c.judge(st), endOf(st, c.who, holds.Session, a.name.Key), st.Forgotten(c.who, holds.Token)
+		v = c.judge(st)
+		why = endOf(st, c.who, holds.Session, a.name.Key)
+		erased = st.Forgotten(c.who, holds.Token)
 		_, open = st.Lease().Session(holds.Session)
 	})
 	switch {

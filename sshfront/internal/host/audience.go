@@ -146,7 +146,9 @@ func (p pending) add(g group, events span) {
 
 // run sorts the events after a cursor, until stop is closed.
 func (a *audience) run(at uint64, stop <-chan struct{}) {
-	feed, more, groups := a.cluster.Feed(), NewSignal(), pending{}
+	feed := a.cluster.Feed()
+	more := NewSignal()
+	groups := pending{}
 	defer feed.Watch(more.Raise)()
 	rested := time.AfterFunc(maxRest, more.Raise)
 	defer rested.Stop()

@@ -85,7 +85,9 @@ func (c *Client) Backlog(place string, r Range) *Backlog {
 		Forward: !r.Backward, Limit: maxEvents, Bytes: pageBytes,
 	}
 	if r.Last != math.MaxInt {
-		b.seek, b.seeking, b.deleted = r.Last, r.Before, map[id.Event]bool{}
+		b.seek = r.Last
+		b.seeking = r.Before
+		b.deleted = map[id.Event]bool{}
 	}
 	return b
 }
@@ -104,7 +106,9 @@ func (b *Backlog) Next() (p Page, more bool, err error) {
 	c := b.client
 	c.host.View(func(st *fsm.State) {
 		if v := c.judge(st); !v.stays() || v.who != c.who || (b.place != "" && !c.Reads(st, b.place)) {
-			p, more, err = Page{}, false, ErrClosed
+			p = Page{}
+			more = false
+			err = ErrClosed
 		}
 	})
 	return p, more, err
@@ -125,7 +129,10 @@ func (b *Backlog) Reached() id.Event {
 // findStart looks at a page of messages for the first of the last ones.
 func (b *Backlog) findStart() {
 	q := b.query
-	q.Forward, q.Before, q.Limit, q.Bytes = false, b.seeking, scanRows, scanBytes
+	q.Forward = false
+	q.Before = b.seeking
+	q.Limit = scanRows
+	q.Bytes = scanBytes
 	if b.sieve == nil {
 		q.Limit = min(scanRows, b.seek+len(b.deleted)*maxEvents)
 	}
@@ -183,7 +190,9 @@ func (b *Backlog) read() (p Page) {
 			p.Messages, size = append(p.Messages, chat.Said{Place: row.Place, Message: row.Message}), size+len(row.Text)
 		}
 	}
-	b.query, b.done, b.dense = b.query.Continued(found.Page), !found.More(), len(p.Messages)*8 > i
+	b.query = b.query.Continued(found.Page)
+	b.done = !found.More()
+	b.dense = len(p.Messages)*8 > i
 	b.gaps = b.gaps || !b.done // what expires from here on is missing in the middle
 	return p
 }

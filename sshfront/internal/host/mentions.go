@@ -23,7 +23,9 @@ func ruleOf(c *Client) (r mention.Rule) {
 // Mentions returns a backlog of the messages in all places that are meant for the user: the unread ones if
 // r.After is zero, and else all after that event.
 func Mentions(c *Client, r Range) *Backlog {
-	b, rule, unread := c.Backlog("", r), ruleOf(c), r.After == id.Event{}
+	b := c.Backlog("", r)
+	rule := ruleOf(c)
+	unread := r.After == id.Event{}
 	var places []mention.Place
 	c.host.View(func(st *fsm.State) {
 		if unread {
@@ -32,7 +34,10 @@ func Mentions(c *Client, r Range) *Backlog {
 			places, b.query.Partner = mention.Since(st, c.who, r.After, nil), c.who
 		}
 	})
-	b.query.Spans, b.query.Everywhere, b.thin, b.gaps = nil, false, false, true
+	b.query.Spans = nil
+	b.query.Everywhere = false
+	b.thin = false
+	b.gaps = true
 	for _, p := range places {
 		if unread { // a quiet place has an old position, although the user has missed nothing
 			b.reported[""] = past.Later(b.reported[""], p.Read)

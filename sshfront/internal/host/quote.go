@@ -33,7 +33,9 @@ func (f *Quoter) Quote(place string, of id.Event) (q record.Quote) {
 		return q
 	}
 	var m history.Message
-	c, kept, may := f.Client, false, false
+	c := f.Client
+	kept := false
+	may := false
 	c.host.View(func(st *fsm.State) { m, kept = st.History().Find(place, of) })
 	if !kept {
 		m, kept = f.older(place, of)

@@ -55,7 +55,10 @@ func newSeries(again, place string, remembered []people.Line, ahead iter.Seq[str
 			break
 		}
 	}
-	head, chain, n, size := digest(), "", 0, 0
+	head := digest()
+	chain := ""
+	n := 0
+	size := 0
 	for text := range ahead {
 		chain, n = digest(chain, text), n+1
 		if n == before.sent && strings.HasPrefix(chain, before.sentChain) {

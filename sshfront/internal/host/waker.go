@@ -119,7 +119,10 @@ func (w *waker) unlockAndWake() {
 		}
 		s.seat = false
 		if s.ready {
-			s.ready, s.due, s.holds, s.round = false, false, true, w.round
+			s.ready = false
+			s.due = false
+			s.holds = true
+			s.round = w.round
 			w.taken++
 		}
 	}

@@ -44,7 +44,10 @@ func (p Place) Private() bool {
 
 // From returns the place with the messages that the state has after an event.
 func (p Place) From(st *fsm.State, after id.Event) Place {
-	p.After, p.Messages, p.Rest, p.Cut = after, st.History().After(p.Name, after), past.Lacks(st, p.Name, after), false
+	p.After = after
+	p.Messages = st.History().After(p.Name, after)
+	p.Rest = past.Lacks(st, p.Name, after)
+	p.Cut = false
 	return p
 }
 

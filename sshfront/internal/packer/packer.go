@@ -99,7 +99,11 @@ func (p *Packer) store(text []byte) {
 }
 
 // fail ends the text, and drops what is left of it.
-func (p *Packer) fail(err error) { p.buf, p.ended, p.err = nil, true, err }
+func (p *Packer) fail(err error) {
+	p.buf = nil
+	p.ended = true
+	p.err = err
+}
 
 // Ahead returns the messages that Next would return now, and leaves them to it.
 func (p *Packer) Ahead() iter.Seq[string] {
@@ -137,7 +141,9 @@ func (p *Packer) Next(flush bool) (text string, ok bool) {
 			p.cutLine()
 		default:
 			p.open = append(append(p.open, p.line...), '\n')
-			p.size, p.rows, p.hasLine = p.size+p.chars+1, p.rows+1, false
+			p.size = p.size + p.chars + 1
+			p.rows = p.rows + 1
+			p.hasLine = false
 		}
 	}
 	if flush || p.ended {
@@ -173,7 +179,9 @@ func (p *Packer) takeLine() bool {
 
 // cutLine makes a full message of the beginning of a line that is too long for one.
 func (p *Packer) cutLine() {
-	end, chars, blank := 0, 0, 0
+	end := 0
+	chars := 0
+	blank := 0
 	for letters := graphemes.FromString(p.line); letters.Next(); {
 		letter := letters.Value()
 		chars += utf8.RuneCountInString(letter)
@@ -202,6 +210,8 @@ func (p *Packer) close() (text string, ok bool) {
 	if ok = len(bytes.TrimSpace(p.open)) > 0; ok {
 		text, p.blank = string(p.open[:len(p.open)-1]), 0
 	}
-	p.open, p.size, p.rows = p.open[:0], 0, 0
+	p.open = p.open[:0]
+	p.size = 0
+	p.rows = 0
 	return text, ok
 }

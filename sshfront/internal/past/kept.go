@@ -34,7 +34,9 @@ func never() id.Event { return archival.End(math.MaxUint64) }
 // places only.
 func (r Reader) look(q archival.Query) *kept {
 	k, asked := &kept{query: q}, slices.Clone(q.Spans)
-	k.query.Spans, k.query.Partner, k.query.Everywhere = nil, "", false
+	k.query.Spans = nil
+	k.query.Partner = ""
+	k.query.Everywhere = false
 	r.View(func(st *fsm.State) {
 		k.archived = r.Archive != nil && st.HasArchive()
 		if prefs := st.Profiles().Of(r.Who); !r.Ignored && len(prefs.Ignores) > 0 {

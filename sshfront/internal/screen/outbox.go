@@ -194,7 +194,10 @@ func (o *Outbox) take(b *batch) bool {
 func (o *Outbox) breaks(b *batch) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.broken, o.waiting, o.marks, b.marks = true, [2][]byte{}, nil, nil
+	o.broken = true
+	o.waiting = [2][]byte{}
+	o.marks = nil
+	b.marks = nil
 }
 
 func (o *Outbox) write(w io.Writer, b []byte) bool {
@@ -223,7 +226,9 @@ type stall struct {
 }
 
 func (s *stall) init(limit time.Duration, evict func()) {
-	s.limit, s.evict, s.born = limit, evict, time.Now()
+	s.limit = limit
+	s.evict = evict
+	s.born = time.Now()
 	s.timer = time.AfterFunc(time.Hour, s.look)
 	s.timer.Stop()
 }

@@ -28,8 +28,12 @@ type Prefs struct {
 // SetPrefs makes the screen draw as the settings of a user say.
 func (s *Screen) SetPrefs(row profile.Row) {
 	s.finishGathered() // in the style that it began with
-	p, style, term := &s.Prefs, &s.style, s.term
-	p.Row, p.bell, p.joins = row, row.Get(profile.Bell), row.Get(profile.Joins) != profile.Off
+	p := &s.Prefs
+	style := &s.style
+	term := s.term
+	p.Row = row
+	p.bell = row.Get(profile.Bell)
+	p.joins = row.Get(profile.Joins) != profile.Off
 	p.desktop, p.title = desktopForm(term, row), term.takesCommands() && row.Get(profile.Title) == profile.On
 	style.Keywords = row.Get(profile.Keywords)
 	style.Color = term.Color() && row.Get(profile.Colour) != profile.Off

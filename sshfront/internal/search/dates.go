@@ -56,7 +56,9 @@ func periodOf(filter, value string, now time.Time) (p Period, is bool, err error
 	begin, end, named := namedTime(value, now)
 	if m := wholeDays.FindStringSubmatch(value); m != nil && filter == "on" {
 		n, _ := strconv.Atoi(m[1])
-		begin, end, named = dayStart(now, -n), dayStart(now, 1-n), true
+		begin = dayStart(now, -n)
+		end = dayStart(now, 1-n)
+		named = true
 	}
 	switch d, err := amount.Span(value); {
 	case named:

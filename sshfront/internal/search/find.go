@@ -34,7 +34,9 @@ func (f Finder) Find(queries []Query, before id.Event, limit int) (page Page) {
 	var floors []archival.Floor
 	for i, q := range slices.CompactFunc(slices.Clone(queries), Query.same) {
 		ask := f.asking(q)
-		ask.Before, ask.Limit, ask.Bytes = before, limit+1, PageBytes+1
+		ask.Before = before
+		ask.Limit = limit + 1
+		ask.Bytes = PageBytes + 1
 		if page.More() {
 			ask.After = archival.Previous(page.Next)
 		}
@@ -69,7 +71,10 @@ func (f Finder) Find(queries []Query, before id.Event, limit int) (page Page) {
 // asking returns a query in the words of the archive.
 func (f Finder) asking(q Query) archival.Query {
 	ask := q.everything()
-	ask.Since, ask.Until, ask.Names, ask.Authors = q.Period.Since, q.Period.Until, q.From, f.owners(q.From)
+	ask.Since = q.Period.Since
+	ask.Until = q.Period.Until
+	ask.Names = q.From
+	ask.Authors = f.owners(q.From)
 	ask.Terms = strings.FieldsFunc(strings.Join(q.Terms, " "), words.IsBlank)
 	ask.Match = func(r *archival.Row) bool { return q.matches(&r.Message, ask.Authors) }
 	return ask
@@ -166,7 +171,9 @@ func (f Finder) ReadFirst(q Query, hits []Hit) (all []Said, done int, missing Mi
 	}
 	ask := f.asking(q)
 	ask.After, ask.Before = archival.Previous(hits[0].ID), past.Next(hits[len(hits)-1].ID)
-	ask.Forward, ask.Limit, ask.Bytes = true, len(hits), pageBytes
+	ask.Forward = true
+	ask.Limit = len(hits)
+	ask.Bytes = pageBytes
 	p := f.Select(ask)
 	done = len(hits)
 	if p.More() {

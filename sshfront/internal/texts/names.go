@@ -41,7 +41,9 @@ func (u User) nameTaken(n lease.Nick, refusal *fsm.Refusal) string {
 	var grace id.Duration
 	here := false
 	u.View(func(st *fsm.State) {
-		now, grace, here = st.Time(), st.Settings().Span(setting.LeaseGrace), chat.Connected(st, rival.Owner)
+		now = st.Time()
+		grace = st.Settings().Span(setting.LeaseGrace)
+		here = chat.Connected(st, rival.Owner)
 	})
 	gone := rival.Until.Add(-grace)
 	text := u.Lang.Text("%s belongs to another key, and its owner is here.", n.Display)

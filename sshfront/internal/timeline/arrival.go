@@ -62,7 +62,9 @@ type otherTerminal struct {
 
 // gather looks at a place as it is now.
 func (t *Timeline) gather(place string, why occasion) (a arrival) {
-	who, mine, l := t.who(), t.user.Seat().Holds().Session, t.screen.Prefs.Lang
+	who := t.who()
+	mine := t.user.Seat().Holds().Session
+	l := t.screen.Prefs.Lang
 	t.host.View(func(st *fsm.State) {
 		a.at, a.grace = t.host.PositionOf(st), st.Settings().Span(setting.LeaseGrace)
 		if st.Lease().Row(t.user.Name().Key).Registered {
@@ -149,7 +151,9 @@ func (t *Timeline) Welcome(before Visit) {
 }
 
 func (t *Timeline) greeting(a *arrival, before Visit) string {
-	s, name, here := t.screen, t.user.Name().Display, t.heading(a)
+	s := t.screen
+	name := t.user.Name().Display
+	here := t.heading(a)
 	switch {
 	case len(a.others) == 1 && a.others[0].silent > 0:
 		o := a.others[0]
@@ -181,9 +185,13 @@ func (t *Timeline) greeting(a *arrival, before Visit) string {
 // has come from another node.
 func (t *Timeline) Continue(absence time.Duration, fromLostNode bool) {
 	t.terminals.returned(fromLostNode)
-	why, away, left := continued, "", id.Wall(0)
+	why := continued
+	away := ""
+	left := id.Wall(0)
 	if absence > 0 {
-		why, away, left = returned, render.Ago(absence), id.Wall(t.screen.Now().Add(-absence).UnixMicro())
+		why = returned
+		away = render.Ago(absence)
+		left = id.Wall(t.screen.Now().Add(-absence).UnixMicro())
 	}
 	a, r := t.arrive(why, left)
 	for i := range r.last[:r.old] { // the user's own, from another terminal
@@ -245,17 +253,24 @@ func (t *Timeline) Call() chat.Call {
 	if !t.user.Access.Reads(t.Place) {
 		c.Place = "" // so that no command reads anything there
 	}
-	c.Room, c.With, c.Focus, c.Wrote = t.Room, t.With, t.Focus, t.Wrote
+	c.Room = t.Room
+	c.With = t.With
+	c.Focus = t.Focus
+	c.Wrote = t.Wrote
 	c.Seen = t.shown
 	c.Now, c.Searched = t.screen.Now(), t.Searched
 	c.Deleted, c.Bookmark = t.Deleted, t.bookmark
-	c.Lang, c.Width, c.Clock = t.screen.Prefs.Lang, t.screen.Columns(), t.screen.Clock
+	c.Lang = t.screen.Prefs.Lang
+	c.Width = t.screen.Columns()
+	c.Clock = t.screen.Clock
 	return c
 }
 
 // heading says who is in the user's place, and what a room is about.
 func (t *Timeline) heading(a *arrival) string {
-	s, place, node := t.screen, t.Place, t.host.NodeName
+	s := t.screen
+	place := t.Place
+	node := t.host.NodeName
 	if t.With != "" {
 		return s.Text("%s /query goes back to %s.", chat.Alone(t.Call()), t.Room)
 	}

@@ -40,7 +40,9 @@ func (g *gap) find(st *fsm.State) {
 // show shows a marker in place of the messages. searched reports that the archive could be read.
 func (g *gap) show(history past.Reader, searched bool) {
 	t := g.t
-	missed, open, cut := 0, false, g.unkept && unkeptAfter(history, t.Place, g.after)
+	missed := 0
+	open := false
+	cut := g.unkept && unkeptAfter(history, t.Place, g.after)
 	for _, p := range g.places {
 		open, cut = open || (p.Open() && searched), cut || p.Cut
 		for _, m := range p.Messages {

@@ -38,7 +38,14 @@ type post struct {
 // set makes p the message of an event.
 func (p *post) set(e *turn.Event) {
 	p.place, p.fresh = e.Place, e.Kind == turn.Said
-	p.ID, p.Wall, p.From, p.Nick, p.To, p.ToNick, p.Emote, p.Text = e.ID, e.Wall, e.Identity, e.Nick, e.To, e.ToNick, e.Emote, e.Text
+	p.ID = e.ID
+	p.Wall = e.Wall
+	p.From = e.Identity
+	p.Nick = e.Nick
+	p.To = e.To
+	p.ToNick = e.ToNick
+	p.Emote = e.Emote
+	p.Text = e.Text
 	p.Verbatim, p.Here = e.Verbatim, e.Here
 	if p.fresh {
 		p.ReplyTo, p.Answers = e.Of, e.Answers
@@ -95,8 +102,13 @@ func (t *Timeline) message(p *post) {
 	}
 	own, private := p.From == t.who(), p.To != ""
 	var m screen.Message // it is filled in place, because this runs for each reader of each message
-	m.Name, m.By, m.At, m.Bold = p.Nick, string(p.From), p.Wall, p.bold
-	m.Reader, m.Own, m.Mentioned = t.user.Name().Display, own, !own && t.mentioned(p)
+	m.Name = p.Nick
+	m.By = string(p.From)
+	m.At = p.Wall
+	m.Bold = p.bold
+	m.Reader = t.user.Name().Display
+	m.Own = own
+	m.Mentioned = !own && t.mentioned(p)
 	m.Text, m.Note = p.textAndNote(t.screen.Prefs.Lang)
 	if p.number > 0 && !t.screen.Plain() {
 		m.Note = strings.TrimSpace(m.Note + " [" + strconv.Itoa(p.number) + "]")
@@ -193,7 +205,9 @@ func (t *Timeline) amended(e *turn.Event) {
 	var p post
 	p.set(e)
 	m := t.original(e)
-	p.ID, p.ReplyTo, p.Answers = e.Of, m.ReplyTo, m.Answers
+	p.ID = e.Of
+	p.ReplyTo = m.ReplyTo
+	p.Answers = m.Answers
 	rule := t.rule()
 	mentions := t.unread.counts(e.Place) && e.To == "" && rule.Weigh(e.Place, &p.Message) == mention.ForUser
 	t.unread.amended(e, mentions)

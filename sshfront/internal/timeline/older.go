@@ -53,7 +53,10 @@ func (o *older) step(h *host.Host, c *host.Client, rule *mention.Rule) (done scr
 	}
 	open := slices.ContainsFunc(o.places, mention.Place.Open)
 	if !open && o.refresh(c, rule) {
-		done, o.places, o.held, o.due = o.held, nil, nil, time.Time{}
+		done = o.held
+		o.places = nil
+		o.held = nil
+		o.due = time.Time{}
 	} else {
 		o.due = h.ScanTurn()
 		if trouble != nil || !open {

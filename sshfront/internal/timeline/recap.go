@@ -43,7 +43,9 @@ type backlog struct {
 // backlogOf finds where the new messages begin. Its work does not grow with their number. place is ""
 // if the user may not read theirs.
 func (t *Timeline) backlogOf(st *fsm.State, place string, why occasion) backlog {
-	who, b, shown := t.who(), backlog{limit: maxRecap, remind: why == returned, alone: why == moved || (why != login && t.Focus)}, t.shown
+	who := t.who()
+	b := backlog{limit: maxRecap, remind: why == returned, alone: why == moved || (why != login && t.Focus)}
+	shown := t.shown
 	if b.remind { // only the state knows what the client had confirmed when it went silent
 		shown = nil
 	}
@@ -168,7 +170,10 @@ func (t *Timeline) recapOf(b backlog, printed id.Event, notes []string) recap {
 		r = t.lastOf(old, news, b.limit)
 		r.forUser = forUser
 	}
-	r.cut, r.open, r.notes, r.trouble = b.place.Cut, b.place.Open(), notes, b.trouble
+	r.cut = b.place.Cut
+	r.open = b.place.Open()
+	r.notes = notes
+	r.trouble = b.trouble
 	for _, p := range b.all {
 		if p.Name == b.place.Name || (p.Private() && len(p.Messages) == 0) {
 			t.older.add(t.host, &rule, p)

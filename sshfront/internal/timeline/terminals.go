@@ -67,7 +67,9 @@ func (t *terminals) returned(lost bool) {
 // session of this terminal. If it began after the last renewal of that node's lease, the user may
 // have come because of the loss, which was not known then.
 func (t *terminals) lost(l lang.Lang, e *turn.Event, mine id.Session) string {
-	node, late, here := l.Text("another node"), false, false
+	node := l.Text("another node")
+	late := false
+	here := false
 	at := t.down[e.Session.Incarnation]
 	t.host.View(func(st *fsm.State) {
 		if m, ok := st.Members().Member(at); ok {

@@ -86,7 +86,11 @@ func (p *unreadPlace) keep(was unreadPlace, of mention.Place) {
 	if !dropped(was.first) {
 		return
 	}
-	p.n, p.cut, p.first, p.last, p.with = p.n+1, true, was.first, past.Later(p.last, was.last), cmp.Or(p.with, was.with)
+	p.n = p.n + 1
+	p.cut = true
+	p.first = was.first
+	p.last = past.Later(p.last, was.last)
+	p.with = cmp.Or(p.with, was.with)
 	if was.forUser > 0 && dropped(was.from) {
 		p.forUser++
 		p.mayBeForUser(was.from)

@@ -45,7 +45,10 @@ func list(dir, cluster string, horizon time.Time) (l listing, err error) {
 			continue
 		}
 		e := entry{name: file.Name(), node: m[4], made: made, size: info.Size()}
-		switch hidden, numbered, ours := m[1] != "", m[5] != "", m[3] == cluster; {
+		hidden := m[1] != ""
+		numbered := m[5] != ""
+		ours := m[3] == cluster
+		switch {
 		case hidden && numbered && ours:
 			l.unfinished = append(l.unfinished, e)
 		case hidden || numbered || e.size == 0:

@@ -107,7 +107,9 @@ func listNames(s *session, channel string, private bool) {
 	found, _ := s.cluster.All(s.ctx, client.Request{Do: "members", Room: channel})
 	matchNames(s, found.Users)
 	users := append(found.Users, client.User{Nick: s.name, Owner: s.owner})
-	listed, kind, row := map[string]bool{}, "=", ""
+	listed := map[string]bool{}
+	kind := "="
+	row := ""
 	if private {
 		kind = "@"
 	}

@@ -126,7 +126,9 @@ func chatHistory(s *session, l line) {
 func selectMessages(s *session, subcommand string, r client.Request, a, b bound, limit int) (all []client.Event, incomplete bool, err error) {
 	add := func(r client.Request, limit int) {
 		some, last, failed := messages(s, r, limit)
-		all, incomplete, err = append(all, some...), incomplete || last.Incomplete, cmp.Or(err, failed)
+		all = append(all, some...)
+		incomplete = incomplete || last.Incomplete
+		err = cmp.Or(err, failed)
 	}
 	switch subcommand {
 	case "LATEST":

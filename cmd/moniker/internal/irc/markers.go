@@ -52,7 +52,9 @@ func (m *markers) token() string { return "read-" + number(m.pings) }
 // tick asks whether the client has got what was sent, and reports some of what it has.
 func (m *markers) tick(s *session) {
 	if len(m.sent) > 0 && len(m.pinged) == 0 {
-		m.pinged, m.sent, m.pings = m.sent, nil, m.pings+1
+		m.pinged = m.sent
+		m.sent = nil
+		m.pings = m.pings + 1
 		s.send(from("", "PING", m.token()))
 	}
 	n := min(len(m.confirmed), maxMarks)

@@ -43,7 +43,9 @@ func mode(s *session, l line) {
 		showModes(s, p)
 		return
 	}
-	sign, args, listed := "+", l.Params[2:], ""
+	sign := "+"
+	args := l.Params[2:]
+	listed := ""
 	for _, r := range l.param(1) {
 		switch letter := string(r); {
 		case r == '+' || r == '-':

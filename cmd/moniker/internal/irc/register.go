@@ -166,7 +166,9 @@ func register(s *session) {
 // logIn starts a client, and waits for its first hello.
 func logIn(s *session, name string) (client.Event, error) {
 	config := s.server.Cluster
-	config.Nick, config.Needs, config.Trouble = name, "sync", s.outage.report
+	config.Nick = name
+	config.Needs = "sync"
+	config.Trouble = s.outage.report
 	c, ended := client.New(config), make(chan error, 1)
 	s.running.Go(func() { ended <- c.Run(s.lasting) })
 	for hello := range c.Events(s.ctx) {
@@ -180,7 +182,10 @@ func logIn(s *session, name string) (client.Event, error) {
 }
 
 func welcome(s *session, hello client.Event) {
-	s.name, s.owner, s.motd, s.node = hello.Nick, hello.Owner, hello.Motd, hello.Node
+	s.name = hello.Nick
+	s.owner = hello.Owner
+	s.motd = hello.Motd
+	s.node = hello.Node
 	s.reply("001", "Welcome to moniker, "+s.self())
 	s.reply("002", "Your host is "+serverName+", a bridge to the node "+hello.Node)
 	s.reply("003", "Slash commands of moniker: /quote MONIKER help")

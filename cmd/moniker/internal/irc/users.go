@@ -27,9 +27,13 @@ func nick(s *session, l line) {
 }
 
 func away(s *session, l line) {
-	r, numeric, text := client.Request{Do: "back"}, "305", "You are no longer marked as being away"
+	r := client.Request{Do: "back"}
+	numeric := "305"
+	text := "You are no longer marked as being away"
 	if l.param(0) != "" {
-		r.Do, numeric, text = "away", "306", "You have been marked as being away"
+		r.Do = "away"
+		numeric = "306"
+		text = "You have been marked as being away"
 		r.Text, _, _ = toText(l.param(0))
 	}
 	if _, ok := s.ask(l, r); ok {
@@ -111,9 +115,13 @@ func matches(mask, name string) bool {
 }
 
 func who(s *session, l line) {
-	mask, channel, r := cmp.Or(l.param(0), "*"), "*", client.Request{Do: "who"}
+	mask := cmp.Or(l.param(0), "*")
+	channel := "*"
+	r := client.Request{Do: "who"}
 	if isChannel(mask) {
-		mask, channel, r = "*", fold(mask), client.Request{Do: "members", Room: mask}
+		channel = fold(mask)
+		r = client.Request{Do: "members", Room: mask}
+		mask = "*"
 	}
 	found, _ := s.cluster.All(s.ctx, r)
 	for _, u := range found.Users {

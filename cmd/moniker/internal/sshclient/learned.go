@@ -92,7 +92,9 @@ func (v *voucher) hostAt(address string) *host {
 		return nil
 	}
 	h := *v.host
-	h.name, h.port, h.voucher = name, strconv.FormatUint(number, 10), v
+	h.name = name
+	h.port = strconv.FormatUint(number, 10)
+	h.voucher = v
 	h.typed = h.address()
 	return &h
 }

@@ -48,7 +48,9 @@ func writeDoc(repo fs.FS, dir string) error {
 func relink(page, text string) string {
 	return link.ReplaceAllStringFunc(text, func(whole string) string {
 		parts := link.FindStringSubmatch(whole)
-		words, file, anchor := parts[1], parts[2], parts[3]
+		words := parts[1]
+		file := parts[2]
+		anchor := parts[3]
 		if file == "" || strings.Contains(file, "://") {
 			return whole
 		}
