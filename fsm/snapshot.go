@@ -63,7 +63,10 @@ func (im *Image) Level() uint64 { return im.level }
 // that applied the same entries.
 func (s *State) Digest() [32]byte {
 	sum := sha256.New()
-	_ = s.Image().write(func(b []byte) error { sum.Write(b); return nil }) // no step fails
+	_ = s.Image().write(func(b []byte) error {
+		sum.Write(b)
+		return nil
+	}) // no step fails
 	return [32]byte(sum.Sum(nil))
 }
 
@@ -71,7 +74,10 @@ func (s *State) Digest() [32]byte {
 // the bytes to put, in pieces that put may not keep, and returns the first error of put.
 func (im *Image) Write(put func([]byte) error) error {
 	sum := sha256.New()
-	if err := im.write(func(b []byte) error { sum.Write(b); return put(b) }); err != nil {
+	if err := im.write(func(b []byte) error {
+		sum.Write(b)
+		return put(b)
+	}); err != nil {
 		return err
 	}
 	return put(sum.Sum(nil))
@@ -215,9 +221,15 @@ func (m *meta) codeErased(x *wire.Coder) { wire.Fixed64(x, &m.erased) }
 func (m *meta) parts() []table.Part {
 	return []table.Part{{
 		Section: table.Meta, Code: m.code,
-		Clone: func() func(*wire.Coder) { clone := *m; return clone.code },
+		Clone: func() func(*wire.Coder) {
+			clone := *m
+			return clone.code
+		},
 	}, {
 		Section: table.Erased, Code: m.codeErased,
-		Clone: func() func(*wire.Coder) { clone := *m; return clone.codeErased },
+		Clone: func() func(*wire.Coder) {
+			clone := *m
+			return clone.codeErased
+		},
 	}}
 }

@@ -93,7 +93,10 @@ func (o *keyOffers) offer(alive context.Context, wg *sync.WaitGroup) {
 	wg.Go(func() {
 		if o.roundTrip() {
 			select {
-			case o.answered <- func() { o.settle(newest); close(done) }:
+			case o.answered <- func() {
+				o.settle(newest)
+				close(done)
+			}:
 				return
 			case <-alive.Done():
 			}

@@ -181,7 +181,10 @@ func (f *file) sizes() (db, wal int64, err error) {
 func (f *file) stamp() {
 	m := f.meta
 	m.generation++
-	if f.transact("BEGIN IMMEDIATE", func() { writeMeta(f.conn, m); f.exec("UPDATE generation SET n = ?", m.generation) }) == nil {
+	if f.transact("BEGIN IMMEDIATE", func() {
+		writeMeta(f.conn, m)
+		f.exec("UPDATE generation SET n = ?", m.generation)
+	}) == nil {
 		f.meta = m // else the disk is full, and the checkpoint must make room
 	}
 }

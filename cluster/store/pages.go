@@ -50,7 +50,10 @@ func inspect(path string, keys map[string]bool) (err error) {
 		if stable == nil {
 			return nil
 		}
-		return stable.ForEach(func(key, _ []byte) error { keys[string(key)] = true; return nil })
+		return stable.ForEach(func(key, _ []byte) error {
+			keys[string(key)] = true
+			return nil
+		})
 	})
 }
 

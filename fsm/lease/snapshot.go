@@ -17,10 +17,16 @@ func (t *Table) Parts() []table.Part {
 	return []table.Part{
 		{
 			Section: table.Incarnations,
-			Code:    func(x *wire.Coder) { wire.Uint(x, &t.last); incarnations.Code(x) },
+			Code: func(x *wire.Coder) {
+				wire.Uint(x, &t.last)
+				incarnations.Code(x)
+			},
 			Clone: func() func(*wire.Coder) {
 				last, rows := t.last, incarnations.Clone()
-				return func(x *wire.Coder) { wire.Uint(x, &last); rows(x) }
+				return func(x *wire.Coder) {
+					wire.Uint(x, &last)
+					rows(x)
+				}
 			},
 			Watch: incarnations.Watch,
 		},

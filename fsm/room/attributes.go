@@ -61,7 +61,10 @@ func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
 	for _, i := range t.invited.Where(func(i Invitation) bool { return is(i.By) }) {
 		t.uninvite(tn, i.Participant)
 	}
-	for _, r := range t.reads.Where(func(r Read) bool { one, other, _ := Partners(r.Place); return is(one) || is(other) }) {
+	for _, r := range t.reads.Where(func(r Read) bool {
+		one, other, _ := Partners(r.Place)
+		return is(one) || is(other)
+	}) {
 		t.forget(tn, r.Participant)
 	}
 }

@@ -73,7 +73,10 @@ func (x *Coder) Section(body func(*Coder)) {
 		return
 	}
 	size := 0
-	measure := Coder{stream: &stream{measuring: true, put: func(b []byte) error { size += len(b); return nil }}}
+	measure := Coder{stream: &stream{measuring: true, put: func(b []byte) error {
+		size += len(b)
+		return nil
+	}}}
 	body(&measure)
 	_ = measure.Flush() // put does not fail
 	x.b = binary.AppendUvarint(x.b, uint64(size+measure.stream.leftOut))

@@ -153,7 +153,10 @@ func deleteAll(c Call, name string) Outcome {
 	}
 	var span archival.Span
 	archived := false
-	c.View(func(st *fsm.State) { span, _ = st.Readable(c.Who, c.Place); archived = st.HasArchive() })
+	c.View(func(st *fsm.State) {
+		span, _ = st.Readable(c.Who, c.Place)
+		archived = st.HasArchive()
+	})
 	n, exact := c.past().Count(archival.Query{Spans: []archival.Span{span}}.From(who))
 	switch {
 	case n == 0 && exact:

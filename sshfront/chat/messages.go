@@ -25,7 +25,10 @@ func messageCommands() []Command {
 		},
 		{
 			Name: "msg", Usage: "NAME [TEXT]", FreeText: true, Private: true,
-			Posts: func(args string) bool { _, text := cutWord(args); return text != "" },
+			Posts: func(args string) bool {
+				_, text := cutWord(args)
+				return text != ""
+			},
 			Help: "write TEXT to NAME in private. A user who is not connected sees it at the next login, but can be written to only " +
 				"while the name is theirs: for {lease.grace}, or {registration.ttl} if it is registered. Without TEXT, the same as /query. At " +
 				"most {limit.text} characters",

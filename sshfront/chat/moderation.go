@@ -430,7 +430,10 @@ func setPrivate(c Call, on bool) Outcome {
 	}
 	place := c.Place
 	var private bool
-	c.View(func(st *fsm.State) { r, _ := st.Rooms().Room(place); private = r.Private })
+	c.View(func(st *fsm.State) {
+		r, _ := st.Rooms().Room(place)
+		private = r.Private
+	})
 	switch {
 	case on && private:
 		return c.answerf("%s is already private.", place)
@@ -498,7 +501,10 @@ func slow(c Call) Outcome {
 	}
 	place := c.Place
 	var now id.Duration
-	c.View(func(st *fsm.State) { r, _ := st.Rooms().Room(place); now = r.Slow })
+	c.View(func(st *fsm.State) {
+		r, _ := st.Rooms().Room(place)
+		now = r.Slow
+	})
 	switch {
 	case d == now && d == 0:
 		return c.answerf("%s is not in slow mode.", place)

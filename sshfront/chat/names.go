@@ -50,7 +50,10 @@ func NameFor(st *fsm.State, who id.Identity, typed string) (lease.Nick, error) {
 // name keeps those while another user has a name that looks like it only by now. Any other user gets
 // those by which the state finds a look-alike, or a name that operators refuse.
 func Comparable(st *fsm.State, who id.Identity, n nick.Name) lease.Nick {
-	taken := func(n nick.Name) bool { _, is := st.Lease().Rival(lease.Nick(n), who); return is }
+	taken := func(n nick.Name) bool {
+		_, is := st.Lease().Rival(lease.Nick(n), who)
+		return is
+	}
 	has := st.Lease().Name(n.Key)
 	switch {
 	case has.State == lease.Free || has.Owner != who:

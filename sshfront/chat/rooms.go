@@ -129,7 +129,10 @@ func join(c Call) Outcome {
 // newRoomNote returns a function that says, after a join, that it has created the room.
 func newRoomNote(c Call, name string) func() string {
 	var existed, was bool
-	c.View(func(st *fsm.State) { _, existed = st.Rooms().Room(name); was = st.Rooms().In(name, c.Who) })
+	c.View(func(st *fsm.State) {
+		_, existed = st.Rooms().Room(name)
+		was = st.Rooms().In(name, c.Who)
+	})
 	return func() string {
 		made := false
 		c.View(func(st *fsm.State) {
@@ -488,7 +491,10 @@ func topicOfRoom(c Call) Outcome {
 	if word, rest := cutWord(c.Args); startsWith(c.Args, "#") { // a room, as IRC has it, or a text such as "#1 is speed"
 		name, err := Room(word)
 		sees := false
-		c.View(func(st *fsm.State) { _, exists := st.Rooms().Room(name); sees = exists && st.Sees(name, c.Who) })
+		c.View(func(st *fsm.State) {
+			_, exists := st.Rooms().Room(name)
+			sees = exists && st.Sees(name, c.Who)
+		})
 		switch {
 		case err != nil:
 		case name == c.Place || (rest == "" && isIn(c, name)):

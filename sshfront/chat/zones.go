@@ -109,7 +109,10 @@ func Location(name string) (*time.Location, error) {
 }
 
 // IsOffset reports whether a zone is an offset from UTC such as UTC+8.
-func IsOffset(zone string) bool { _, ok := parseOffset(zone); return ok }
+func IsOffset(zone string) bool {
+	_, ok := parseOffset(zone)
+	return ok
+}
 
 // parseOffset reads an offset from UTC, as people write it: UTC+8, GMT-3, UTC+5:30 or +0530. It
 // returns the minutes east of UTC.

@@ -144,8 +144,14 @@ func (db unihan) newAndOldForms() (pairs [][2]rune) {
 // nearlyTheSame reports whether two characters have one reading and one radical, and differ by one
 // stroke at most.
 func (db unihan) nearlyTheSame(a, b rune) bool {
-	strokes := func(r rune) int { n, _ := strconv.Atoi(db.first("kTotalStrokes", r)); return n }
-	radical := func(r rune) string { number, _, _ := strings.Cut(db.first("kRSUnicode", r), "."); return number }
+	strokes := func(r rune) int {
+		n, _ := strconv.Atoi(db.first("kTotalStrokes", r))
+		return n
+	}
+	radical := func(r rune) string {
+		number, _, _ := strings.Cut(db.first("kRSUnicode", r), ".")
+		return number
+	}
 	return db.same("kMandarin", a, b) && radical(a) == radical(b) && max(strokes(a)-strokes(b), strokes(b)-strokes(a)) <= 1
 }
 

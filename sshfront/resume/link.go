@@ -102,7 +102,10 @@ func (l *link) do(f func()) {
 // send sends what is to be sent, until the connection is closed.
 func (l *link) send() {
 	over := make(chan struct{})
-	go func() { l.conn.Wait(); close(over) }()
+	go func() {
+		l.conn.Wait()
+		close(over)
+	}()
 	for {
 		select {
 		case <-over:

@@ -95,11 +95,17 @@ func (a *Archiver) Copy(ctx context.Context, put func(archival.Batch) error) (im
 	builds := a.build()
 	for pages := 2; pages > 1; {
 		var end id.Event
-		if err := a.read(ctx, everything, func(c archival.Coverage) error { end = archival.End(c.Through); return nil }); err != nil {
+		if err := a.read(ctx, everything, func(c archival.Coverage) error {
+			end = archival.End(c.Through)
+			return nil
+		}); err != nil {
 			return nil, c, err
 		}
 		pages = 0
-		if err := a.changes(ctx, at, end, func(b archival.Batch) error { pages++; return put(b) }); err != nil {
+		if err := a.changes(ctx, at, end, func(b archival.Batch) error {
+			pages++
+			return put(b)
+		}); err != nil {
 			return nil, c, err
 		}
 		at = end
@@ -115,7 +121,10 @@ func (a *Archiver) Copy(ctx context.Context, put func(archival.Batch) error) (im
 		a.mu.Lock()
 		c, refusal = upTo(a.coverage, index), a.refusalLocked()
 		a.mu.Unlock()
-		return a.changes(ctx, at, archival.End(index), func(b archival.Batch) error { rest = append(rest, b); return nil })
+		return a.changes(ctx, at, archival.End(index), func(b archival.Batch) error {
+			rest = append(rest, b)
+			return nil
+		})
 	})
 	if err == nil {
 		err = refusal

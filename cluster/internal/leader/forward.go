@@ -154,5 +154,8 @@ func (c *leaderContext) with(ctx context.Context, limit time.Duration) (context.
 	c.mu.Lock()
 	stop := context.AfterFunc(c.ctx, cancel)
 	c.mu.Unlock()
-	return ctx, func() { stop(); cancel() }
+	return ctx, func() {
+		stop()
+		cancel()
+	}
 }

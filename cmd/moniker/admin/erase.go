@@ -320,7 +320,10 @@ func (c *call) roomDelete(ctx context.Context, typed string, closed bool) error 
 		return refusal(needs, name)
 	}
 	rows := false // deleted messages leave rows, too
-	q := archival.Query{Spans: []archival.Span{{Place: name}}, Match: func(*archival.Row) bool { rows = true; return true }}
+	q := archival.Query{Spans: []archival.Span{{Place: name}}, Match: func(*archival.Row) bool {
+		rows = true
+		return true
+	}}
 	if closed && open {
 		q.Before = r.Made
 	}

@@ -148,11 +148,14 @@ func (c Config) asCommand() string {
 // listValue is an option that may be repeated. It joins its values with commas.
 type listValue string
 
-func (l *listValue) String() string             { return string(*l) }
-func (l *listValue) Type() string               { return "list" }
-func (l *listValue) Set(value string) error     { return l.Append(value) }
-func (l *listValue) GetSlice() []string         { return splitList(string(*l)) }
-func (l *listValue) Replace(all []string) error { *l = listValue(strings.Join(all, ",")); return nil }
+func (l *listValue) String() string         { return string(*l) }
+func (l *listValue) Type() string           { return "list" }
+func (l *listValue) Set(value string) error { return l.Append(value) }
+func (l *listValue) GetSlice() []string     { return splitList(string(*l)) }
+func (l *listValue) Replace(all []string) error {
+	*l = listValue(strings.Join(all, ","))
+	return nil
+}
 
 func (l *listValue) Append(value string) error {
 	if *l != "" {

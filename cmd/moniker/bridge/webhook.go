@@ -94,7 +94,10 @@ func (h *hook) run(ctx context.Context, nodes *sshclient.Nodes) (err error) {
 	defer endSession()
 	ctx, stop := context.WithCancel(ctx)
 	ended := make(chan error, 1)
-	go func() { ended <- c.Run(session); stop() }()
+	go func() {
+		ended <- c.Run(session)
+		stop()
+	}()
 	err = h.serve(ctx, c, l)
 	defer time.AfterFunc(time.Second, endSession).Stop()
 	c.Send(client.Request{Do: "quit"}, nil)

@@ -35,7 +35,10 @@ func (t *terminal) watchSize() (resized <-chan struct{}, stop func()) {
 			}
 		}
 	}()
-	return out, func() { signal.Stop(signals); over <- struct{}{} }
+	return out, func() {
+		signal.Stop(signals)
+		over <- struct{}{}
+	}
 }
 
 // takeColours does nothing, because terminals understand control sequences here.

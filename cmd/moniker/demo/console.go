@@ -42,7 +42,10 @@ func newConsole(d *demo) *console {
 		tty: t, dumb: term == "" || term == "dumb",
 		keys: make(chan []byte), said: make(chan string), todo: make(chan string, maxWaiting), done: make(chan struct{}),
 	}
-	c.control = newControl(d, func() int { w, _ := t.size(); return w }, os.Getenv("NO_COLOR") == "" && !c.dumb)
+	c.control = newControl(d, func() int {
+		w, _ := t.size()
+		return w
+	}, os.Getenv("NO_COLOR") == "" && !c.dumb)
 	c.ed = line.New(t.size())
 	if c.dumb {
 		c.ed = line.NewDumb()

@@ -61,12 +61,28 @@ func (f *Folder) Keys() (Keys, error) {
 		name string
 		take func([]byte) error
 	}{
-		{nodeKeyFile, func(b []byte) (err error) { k.Node, err = transport.ParseNodeKey(b); return err }},
-		{nodeCertFile, func(b []byte) (err error) { k.Cert, err = certificate(b); return err }},
-		{caCertFile, func(b []byte) (err error) { k.CA, err = certificate(b); return err }},
-		{caKeyFile, func(b []byte) (err error) { k.Authority, err = transport.ParseAuthority(b); return err }},
+		{nodeKeyFile, func(b []byte) (err error) {
+			k.Node, err = transport.ParseNodeKey(b)
+			return err
+		}},
+		{nodeCertFile, func(b []byte) (err error) {
+			k.Cert, err = certificate(b)
+			return err
+		}},
+		{caCertFile, func(b []byte) (err error) {
+			k.CA, err = certificate(b)
+			return err
+		}},
+		{caKeyFile, func(b []byte) (err error) {
+			k.Authority, err = transport.ParseAuthority(b)
+			return err
+		}},
 		{membersFile, func(b []byte) error { return Strict(b, &k.Members) }},
-		{HostKeyFile, func(b []byte) (err error) { k.HostPEM = b; k.Host, err = ssh.ParsePrivateKey(b); return err }},
+		{HostKeyFile, func(b []byte) (err error) {
+			k.HostPEM = b
+			k.Host, err = ssh.ParsePrivateKey(b)
+			return err
+		}},
 		{nextHostKeyFile, func(b []byte) error {
 			var next nextHostKey
 			err := Strict(b, &next)

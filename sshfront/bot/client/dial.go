@@ -74,7 +74,10 @@ type channel struct {
 func Open(conn ssh.Conn) (io.ReadWriteCloser, error) {
 	c := &channel{conn: conn}
 	over := make(chan struct{})
-	c.running.Go(func() { _ = conn.Wait(); close(over) })
+	c.running.Go(func() {
+		_ = conn.Wait()
+		close(over)
+	})
 	c.running.Go(func() { c.watch(over) })
 	ch, requests, err := conn.OpenChannel("session", nil)
 	if err == nil {

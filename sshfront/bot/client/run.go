@@ -120,7 +120,10 @@ func (t *trip) visit(ctx context.Context, node string) (served bool, err error) 
 	defer t.forgetConnection()
 	defer running.Wait()
 	defer end(nil)
-	running.Go(func() { <-ctx.Done(); conn.Close() })
+	running.Go(func() {
+		<-ctx.Done()
+		conn.Close()
+	})
 
 	v := visit{trip: t, node: node, end: end, greeted: make(chan struct{})}
 	v.giveUpIn(helloTime, errors.New("does not answer"))

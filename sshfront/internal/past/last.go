@@ -74,7 +74,10 @@ func (r Reader) Listing(q archival.Query) (all Page) {
 // are zero if no message is kept.
 func (r Reader) Begins(after id.Event, since id.Wall) (oldest history.Message, cut bool) {
 	archived := false
-	r.View(func(st *fsm.State) { oldest, cut = st.HistoryBegins(); archived = r.Archive != nil && st.HasArchive() })
+	r.View(func(st *fsm.State) {
+		oldest, cut = st.HistoryBegins()
+		archived = r.Archive != nil && st.HasArchive()
+	})
 	if oldest.ID != (id.Event{}) && (!oldest.ID.After(after) || oldest.Wall <= since) {
 		return history.Message{}, false
 	}

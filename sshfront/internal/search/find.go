@@ -182,7 +182,10 @@ func (f Finder) ReadFirst(q Query, hits []Hit) (all []Said, done int, missing Mi
 	if p.Partial() {
 		missing.Why = p.Why
 	}
-	return appendRows(nil, slices.DeleteFunc(p.Rows, func(r archival.Row) bool { _, is := find(r.ID); return !is })), done, missing
+	return appendRows(nil, slices.DeleteFunc(p.Rows, func(r archival.Row) bool {
+		_, is := find(r.ID)
+		return !is
+	})), done, missing
 }
 
 func appendRows(all []Said, rows []archival.Row) []Said {

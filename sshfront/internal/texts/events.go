@@ -138,7 +138,10 @@ func (u User) detailsWith(length id.Duration, endless bool, e *turn.Event, row p
 func (u User) nameIn(e *turn.Event) string {
 	name := e.Nick
 	if name == "" {
-		u.View(func(st *fsm.State) { p, _ := st.People().Get(e.Identity); name = p.Nick })
+		u.View(func(st *fsm.State) {
+			p, _ := st.People().Get(e.Identity)
+			name = p.Nick
+		})
 	}
 	return name
 }

@@ -90,7 +90,10 @@ func commands() map[string]command {
 func (srv *Server) serve(ctx context.Context, conn io.ReadWriteCloser, known func()) error {
 	s := &session{server: srv, wire: &wire{conn: conn, known: make(chan struct{})}, caps: map[string]bool{}, roster: newRoster(), markers: newMarkers()}
 	s.ctx, s.end = context.WithCancelCause(ctx)
-	s.registration.onKnown = sync.OnceFunc(func() { close(s.wire.known); known() })
+	s.registration.onKnown = sync.OnceFunc(func() {
+		close(s.wire.known)
+		known()
+	})
 	defer s.running.Wait()
 	defer s.end(nil)
 	var stopClient func()

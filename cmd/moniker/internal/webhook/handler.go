@@ -72,7 +72,10 @@ func (h *Handler) Serve(ctx context.Context, l net.Listener) (err error) {
 	saying, stopSaying := context.WithCancel(context.WithoutCancel(ctx))
 	running.Go(func() { h.queue.run(saying) })
 	ctx, stop := context.WithCancel(ctx)
-	running.Go(func() { err = server.Serve(l); stop() })
+	running.Go(func() {
+		err = server.Serve(l)
+		stop()
+	})
 	<-ctx.Done()
 
 	grace, cancel := context.WithTimeout(saying, answerTime+time.Second)
