@@ -1,8 +1,8 @@
 // Package arch checks the structure of the repository: which packages may import which, what the
-// state machine may not use, which package variables are allowed, over how many files the methods
-// of a type may be spread, and other rules of style that a program can check.
+// state machine may not use, which package variables are allowed, how long files and functions
+// may be, and other rules of style that a program can check.
 //
 // A rule is a function of the parsed files. Its test runs the rule on the repository (enforce) and
 // on small examples that the rule must refuse (refuses) or allow (allows). With -v, the tests print
-// the largest types, files and functions.
+// the largest files and functions.
 package arch
