@@ -22,7 +22,7 @@ const (
 )
 
 // bounds returns how many messages a request asks for, and the event at which its page begins.
-func bounds(j *job) (limit int, from id.Event, err error) {
+func (j *job) bounds() (limit int, from id.Event, err error) {
 	if j.Limit < 0 || j.Limit > maxMessages {
 		return 0, from, bad("The field limit must be from 1 to %d.", maxMessages)
 	}
@@ -32,26 +32,26 @@ func bounds(j *job) (limit int, from id.Event, err error) {
 	return cmp.Or(j.Limit, search.PageHits), from, nil
 }
 
-func readHistory(j *job) (step, error) {
+func (j *job) readHistory() (step, error) {
 	c, err := j.inReadable()
 	if err != nil {
 		return step{}, err
 	}
-	return readBacklog(j, func(r host.Range) *host.Backlog { return j.user.Client().Backlog(c.Place, r) }, func(chat.Said) bool { return false })
+	return j.readBacklog(func(r host.Range) *host.Backlog { return j.user.Client().Backlog(c.Place, r) }, func(chat.Said) bool { return false })
 }
 
-// readMentions applies the read positions itself, too. host.Mentions does not know those that the state has not got
+// readMentions applies the read positions itself, too. Client.Mentions does not know those that the state has not got
 // yet, and applies none to a page that begins after an event.
-func readMentions(j *job) (step, error) {
+func (j *job) readMentions() (step, error) {
 	client := j.user.Client()
-	return readBacklog(j, func(r host.Range) *host.Backlog { return host.Mentions(client, r) }, func(m chat.Said) bool {
+	return j.readBacklog(func(r host.Range) *host.Backlog { return client.Mentions(r) }, func(m chat.Said) bool {
 		return j.After == record.ID{} && !m.ID.After(j.memory.positions.latest(client, m.Place))
 	})
 }
 
 // readBacklog answers with the newest or the oldest messages of a range. The messages that it omits count for the limit.
-func readBacklog(j *job, open func(host.Range) *host.Backlog, omit func(chat.Said) bool) (s step, err error) {
-	limit, from, err := bounds(j)
+func (j *job) readBacklog(open func(host.Range) *host.Backlog, omit func(chat.Said) bool) (s step, err error) {
+	limit, from, err := j.bounds()
 	if err != nil {
 		return s, err
 	}
@@ -95,8 +95,8 @@ func fitting(all []chat.Said, limit int) (n int) {
 }
 
 // searchMessages answers with a page of /search, of one place or of all.
-func searchMessages(j *job) (s step, err error) {
-	limit, before, err := bounds(j)
+func (j *job) searchMessages() (s step, err error) {
+	limit, before, err := j.bounds()
 	if err != nil {
 		return s, err
 	}

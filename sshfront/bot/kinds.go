@@ -24,30 +24,30 @@ func kinds() []kind {
 		onUser  = "room nick owner "
 	)
 	return []kind{
-		{doHello, "version after nick", host.Line, helloAgain},
-		{doSay, inPlace + "text emote verbatim reply_to", host.Line, say},
-		{"edit", inPlace + "of text", host.Line, edit},
-		{"delete", inPlace + "of", host.Line, deleteMessage},
+		{doHello, "version after nick", host.Line, (*job).helloAgain},
+		{doSay, inPlace + "text emote verbatim reply_to", host.Line, (*job).say},
+		{"edit", inPlace + "of text", host.Line, (*job).edit},
+		{"delete", inPlace + "of", host.Line, (*job).deleteMessage},
 		{"react", inPlace + "of text", host.Line, react(true)},
 		{"unreact", inPlace + "of text", host.Line, react(false)},
-		{"read", inPlace + "of", host.Read, markRead},
+		{"read", inPlace + "of", host.Read, (*job).markRead},
 
-		{"history", inPlace + "after before since until limit first page", host.Read, readHistory},
-		{"mentions", "after before limit first page", host.Read, readMentions},
-		{"search", inPlace + "text limit page", host.Read, searchMessages},
+		{"history", inPlace + "after before since until limit first page", host.Read, (*job).readHistory},
+		{"mentions", "after before limit first page", host.Read, (*job).readMentions},
+		{"search", inPlace + "text limit page", host.Read, (*job).searchMessages},
 
-		{"rooms", "room joined page", host.Read, listRooms},
-		{"conversations", "page", host.Read, listConversations},
-		{"members", "room page", host.Read, listMembers},
-		{"who", "page", host.Read, listWho},
-		{"whois", "nick", host.Read, whois},
-		{"bans", "room", host.Read, listBans},
+		{"rooms", "room joined page", host.Read, (*job).listRooms},
+		{"conversations", "page", host.Read, (*job).listConversations},
+		{"members", "room page", host.Read, (*job).listMembers},
+		{"who", "page", host.Read, (*job).listWho},
+		{"whois", "nick", host.Read, (*job).whois},
+		{"bans", "room", host.Read, (*job).listBans},
 
-		{"join", "room", host.Line, join},
-		{doLeave, "room", host.Line, leave},
-		{"topic", "room text", host.Line, setTopic},
-		{"invite", onUser, host.Line, invite},
-		{"kick", onUser + "reason", host.Line, kick},
+		{"join", "room", host.Line, (*job).join},
+		{doLeave, "room", host.Line, (*job).leave},
+		{"topic", "room text", host.Line, (*job).setTopic},
+		{"invite", onUser, host.Line, (*job).invite},
+		{"kick", onUser + "reason", host.Line, (*job).kick},
 		{"ban", onUser + "reason for_ms", host.Line, addBan(ban.Out)},
 		{"unban", onUser, host.Line, removeBan(ban.Out)},
 		{"mute", onUser + "reason for_ms", host.Line, addBan(ban.Mute)},
@@ -55,11 +55,11 @@ func kinds() []kind {
 		{"op", onUser, host.Line, setOperator(true)},
 		{"deop", onUser, host.Line, setOperator(false)},
 
-		{"nick", "nick", host.Line, changeName},
+		{"nick", "nick", host.Line, (*job).changeName},
 		{"away", "text", host.Line, setAway(true)},
 		{"back", "", host.Line, setAway(false)},
-		{"offer", "bot commands", host.Line, offer},
-		{doCommand, inPlace + "text", host.Line, slash},
+		{"offer", "bot commands", host.Line, (*job).offer},
+		{doCommand, inPlace + "text", host.Line, (*job).slash},
 		{"sync", "", host.Read, func(*job) (step, error) { return step{sync: true}, nil }},
 		{"quit", "", host.Read, func(*job) (step, error) { return step{quit: true}, nil }},
 	}
@@ -72,7 +72,7 @@ func kindOf(name string) kind {
 			return k
 		}
 	}
-	return kind{run: noSuchRequest}
+	return kind{run: (*job).noSuchRequest}
 }
 
 func kindNames() (names []string) {
@@ -87,9 +87,9 @@ func (k kind) takes(field string) bool {
 	return k.name == "" || field == "do" || field == "id" || slices.Contains(strings.Fields(k.fields), field)
 }
 
-func helloAgain(*job) (step, error) { return step{}, bad("Only the first request is a hello.") }
+func (*job) helloAgain() (step, error) { return step{}, bad("Only the first request is a hello.") }
 
-func noSuchRequest(j *job) (step, error) {
+func (j *job) noSuchRequest() (step, error) {
 	all := strings.Join(kindNames()[1:], ", ")
 	if j.Do == "" {
 		return step{}, bad("The field do is missing. It is one of %s.", all)

@@ -73,7 +73,7 @@ func pageOf[T any](all []T, page string, key func(T) string) (some []T, next str
 }
 
 // listPlaces answers with a page of those places for which keep is true.
-func listPlaces(j *job, names []string, keep func(*fsm.State, string) bool) (s step) {
+func (j *job) listPlaces(names []string, keep func(*fsm.State, string) bool) (s step) {
 	client := j.user.Client()
 	j.host.View(func(st *fsm.State) {
 		names = slices.DeleteFunc(names, func(name string) bool { return !keep(st, name) })
@@ -105,7 +105,7 @@ func listPlaces(j *job, names []string, keep func(*fsm.State, string) bool) (s s
 	return s
 }
 
-func listRooms(j *job) (step, error) {
+func (j *job) listRooms() (step, error) {
 	var names []string
 	if j.Room == "" {
 		j.host.View(func(st *fsm.State) {
@@ -119,16 +119,16 @@ func listRooms(j *job) (step, error) {
 		return step{}, err
 	}
 	who := j.user.Client().Identity()
-	return listPlaces(j, names, func(st *fsm.State, name string) bool {
+	return j.listPlaces(names, func(st *fsm.State, name string) bool {
 		return st.Sees(name, who) && (!j.Joined || st.Rooms().In(name, who))
 	}), nil
 }
 
-func listConversations(j *job) (step, error) {
+func (j *job) listConversations() (step, error) {
 	var names []string
 	who := j.user.Client().Identity()
 	j.host.View(func(st *fsm.State) { names = slices.Clone(st.Rooms().Reads(who)) })
-	return listPlaces(j, names, func(st *fsm.State, name string) bool {
+	return j.listPlaces(names, func(st *fsm.State, name string) bool {
 		other, private := chat.Partner(name, who)
 		return private && !st.Profiles().Of(who).Ignoring(other)
 	}), nil
@@ -141,7 +141,7 @@ type member struct {
 }
 
 // listNames answers with a page of names. in is their room, or "".
-func listNames(j *job, names []online.Name, in string) (s step) {
+func (j *job) listNames(names []online.Name, in string) (s step) {
 	names, s.found.Next = pageOf(names, j.Page, func(n online.Name) string { return n.Key })
 	j.host.View(func(st *fsm.State) {
 		for _, listed := range names {
@@ -153,19 +153,19 @@ func listNames(j *job, names []online.Name, in string) (s step) {
 	return s
 }
 
-func listMembers(j *job) (step, error) {
+func (j *job) listMembers() (step, error) {
 	c, err := j.inRoom()
 	if err != nil {
 		return step{}, err
 	} else if !j.reads(c.Place) {
 		return step{}, notIn(c.Place)
 	}
-	return listNames(j, chat.ConnectedTo(c, c.Place), c.Place), nil
+	return j.listNames(chat.ConnectedTo(c, c.Place), c.Place), nil
 }
 
-func listWho(j *job) (step, error) { return listNames(j, online.Names(j.host.View, nil), ""), nil }
+func (j *job) listWho() (step, error) { return j.listNames(online.Names(j.host.View, nil), ""), nil }
 
-func whois(j *job) (s step, err error) {
+func (j *job) whois() (s step, err error) {
 	c := j.user.Call("")
 	n, err := chat.OwnerFor(c, j.Nick)
 	if err != nil {
@@ -187,7 +187,7 @@ type bar struct {
 	For        int64       `json:"for_ms,omitempty"` // how much longer; absent: without an end
 }
 
-func listBans(j *job) (s step, err error) {
+func (j *job) listBans() (s step, err error) {
 	c, err := j.inRoom()
 	if err != nil {
 		return s, err

@@ -19,7 +19,7 @@ import (
 func shown(text string) string { return strings.Trim(safe.Text(plain.Text(text)), "\n") }
 
 // messageText returns the shown text of a request, if that can be a message.
-func messageText(j *job) (string, error) {
+func (j *job) messageText() (string, error) {
 	text := shown(j.Text)
 	switch limit := j.host.TextLimit(); {
 	case strings.TrimSpace(text) == "":
@@ -33,8 +33,8 @@ func messageText(j *job) (string, error) {
 }
 
 // say sends a message, even if it begins with a slash.
-func say(j *job) (step, error) {
-	text, err := messageText(j)
+func (j *job) say() (step, error) {
+	text, err := j.messageText()
 	if err != nil {
 		return step{}, err
 	}
@@ -64,7 +64,7 @@ func say(j *job) (step, error) {
 }
 
 // onMessage returns the user as a caller in the place of the message that a request is about.
-func onMessage(j *job) (chat.Call, id.Event, error) {
+func (j *job) onMessage() (chat.Call, id.Event, error) {
 	if j.Of == (record.ID{}) {
 		return chat.Call{}, id.Event{}, bad("The field of is missing. It is the id of a message.")
 	}
@@ -72,20 +72,20 @@ func onMessage(j *job) (chat.Call, id.Event, error) {
 	return c, id.Event(j.Of), err
 }
 
-func edit(j *job) (step, error) {
-	c, of, err := onMessage(j)
+func (j *job) edit() (step, error) {
+	c, of, err := j.onMessage()
 	if err != nil {
 		return step{}, err
 	}
-	text, err := messageText(j)
+	text, err := j.messageText()
 	if err != nil {
 		return step{}, err
 	}
 	return step{propose: fsm.Amend{Place: c.Place, Of: of, Text: text}.By}, withoutCode(c, text)
 }
 
-func deleteMessage(j *job) (step, error) {
-	c, of, err := onMessage(j)
+func (j *job) deleteMessage() (step, error) {
+	c, of, err := j.onMessage()
 	if err != nil {
 		return step{}, err
 	}
@@ -98,7 +98,7 @@ func deleteMessage(j *job) (step, error) {
 
 func react(on bool) func(*job) (step, error) {
 	return func(j *job) (step, error) {
-		c, of, err := onMessage(j)
+		c, of, err := j.onMessage()
 		if err != nil {
 			return step{}, err
 		}

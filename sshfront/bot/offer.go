@@ -11,9 +11,9 @@ import (
 )
 
 // offer marks the bot as one, with the slash commands that it offers.
-func offer(r *job) (step, error) {
-	c := fsm.SetBot{Bot: r.Bot == nil || *r.Bot}
-	for _, one := range r.Commands {
+func (j *job) offer() (step, error) {
+	c := fsm.SetBot{Bot: j.Bot == nil || *j.Bot}
+	for _, one := range j.Commands {
 		o := bot.Command{Name: one.Name, Usage: oneLine(one.Usage), Help: oneLine(one.Help)}
 		switch why := chat.OfferRefusal(o.Name); {
 		case o.Name == "":
@@ -23,7 +23,7 @@ func offer(r *job) (step, error) {
 		case len(o.Usage) > bot.MaxUsage || len(o.Help) > bot.MaxHelp:
 			return step{}, refusal{tooLong, "The usage of a command has at most 160 bytes, and its help 480."}
 		}
-		if err := withoutCode(r.user.Call(""), o.Name+" "+o.Usage+" "+o.Help); err != nil {
+		if err := withoutCode(j.user.Call(""), o.Name+" "+o.Usage+" "+o.Help); err != nil {
 			return step{}, err
 		}
 		c.Commands = append(c.Commands, o)

@@ -86,7 +86,7 @@ func positionOf(c *host.Client, place string, at id.Event) position {
 }
 
 // markRead moves the position of a place forward, if the request has one, and answers with it.
-func markRead(j *job) (s step, err error) {
+func (j *job) markRead() (s step, err error) {
 	c, err := j.inReadable()
 	if err != nil {
 		return s, err

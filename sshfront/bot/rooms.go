@@ -14,7 +14,7 @@ import (
 
 const notAMember = "That user is not in the room."
 
-func join(j *job) (step, error) {
+func (j *job) join() (step, error) {
 	c, err := j.inRoom()
 	if err != nil {
 		return step{}, err
@@ -22,12 +22,12 @@ func join(j *job) (step, error) {
 	return step{propose: chat.JoinOrMake(c.View, c.Place).By}, withoutCode(c, strings.TrimPrefix(c.Place, "#"))
 }
 
-func leave(j *job) (step, error) {
+func (j *job) leave() (step, error) {
 	c, err := j.inRoom()
 	return step{propose: fsm.Part{Room: c.Place}.By}, err
 }
 
-func setTopic(j *job) (step, error) {
+func (j *job) setTopic() (step, error) {
 	c, err := j.inRoom()
 	if err != nil {
 		return step{}, err
@@ -36,7 +36,7 @@ func setTopic(j *job) (step, error) {
 	return step{propose: fsm.SetTopic{Room: c.Place, Text: text}.By}, err
 }
 
-func invite(j *job) (step, error) {
+func (j *job) invite() (step, error) {
 	c, who, err := j.onUser()
 	if err == nil && j.Nick != "" { // an invitation never goes to the last owner of a name
 		if _, gone := chat.OwnerFor(c, j.Nick); gone != nil {
@@ -47,7 +47,7 @@ func invite(j *job) (step, error) {
 }
 
 // against is onUser for a measure against a user, which has a reason. out says that it removes the user.
-func against(j *job, out bool) (c chat.Call, who id.Identity, reason string, err error) {
+func (j *job) against(out bool) (c chat.Call, who id.Identity, reason string, err error) {
 	c, who, err = j.onUser()
 	switch {
 	case err != nil:
@@ -61,14 +61,14 @@ func against(j *job, out bool) (c chat.Call, who id.Identity, reason string, err
 	return c, who, reason, err
 }
 
-func kick(j *job) (step, error) {
-	c, who, reason, err := against(j, true)
+func (j *job) kick() (step, error) {
+	c, who, reason, err := j.against(true)
 	return step{propose: fsm.RoomKick{Room: c.Place, Who: who, Reason: reason}.By, already: fsm.NotThere, missing: notAMember}, err
 }
 
 func addBan(what ban.Kind) func(*job) (step, error) {
 	return func(j *job) (step, error) {
-		c, who, reason, err := against(j, what == ban.Out)
+		c, who, reason, err := j.against(what == ban.Out)
 		switch longest := fsm.MaxBan.Milliseconds(); {
 		case err != nil:
 		case j.For < 0 || j.For > longest:

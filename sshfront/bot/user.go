@@ -17,7 +17,7 @@ import (
 // doCommand is the request for a slash command.
 const doCommand = "command"
 
-func changeName(j *job) (step, error) {
+func (j *job) changeName() (step, error) {
 	var n lease.Nick
 	var err error
 	j.host.View(func(st *fsm.State) { n, err = chat.NameFor(st, j.user.Client().Identity(), j.Nick) })
@@ -46,8 +46,8 @@ type slashMemory struct {
 }
 
 // slash runs a slash command as if it was typed in a place, or else in the lobby.
-func slash(j *job) (step, error) {
-	text, err := messageText(j)
+func (j *job) slash() (step, error) {
+	text, err := j.messageText()
 	if err != nil {
 		return step{}, err
 	}
@@ -87,11 +87,11 @@ func slash(j *job) (step, error) {
 	case out.Raw != nil:
 		out.Shown = []chat.Said{{Place: c.Place, Message: *out.Raw}}
 	}
-	return stepOf(j, out), nil
+	return j.stepOf(out), nil
 }
 
 // stepOf returns the step for a slash command that is not refused.
-func stepOf(j *job, out chat.Outcome) step {
+func (j *job) stepOf(out chat.Outcome) step {
 	s := step{propose: out.Propose, take: out.Take, once: out.Take != nil, repeat: out.Repeat, quit: out.Quit, giveUp: out.GiveUp}
 	if out.Repeat {
 		s.already = fsm.NotThere

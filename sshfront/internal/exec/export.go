@@ -12,8 +12,8 @@ import (
 const exportHelp = `The first line has your names, keys, addresses, preferences and rooms. Each further line is a message
 of yours, private ones too, oldest first. What others wrote is left out. The export is whole if the exit status is 0.`
 
-// runExport writes the user's own export. Each page counts as a read in the rate limit.
-func runExport(c command) int {
+// export writes the user's own export. Each page counts as a read in the rate limit.
+func (c command) export() int {
 	if _, exit, ok := c.options(nil, 0, 0); !ok {
 		return exit
 	}

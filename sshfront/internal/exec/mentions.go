@@ -20,8 +20,8 @@ const mentionsHelp = `Shows the unread private messages and mentions of all your
 those after ID, read or not. A line has the ID, the time in UTC, the room or "private", the author and the text.
 It does not make you look connected.`
 
-// runMentions is tail for what is meant for the user in all places.
-func runMentions(c command) int {
+// mentions is tail for what is meant for the user in all places.
+func (c command) mentions() int {
 	return (&reading{c: c, mentions: true}).run(math.MaxInt, true)
 }
 

@@ -198,7 +198,7 @@ func (r *reading) showKept(args []string) error {
 func (r *reading) backlog() *host.Backlog {
 	asked := host.Range{After: id.Event(r.after), Before: id.Event(r.before), Since: r.period.Since, Until: r.period.Until, Last: r.last}
 	if r.mentions {
-		return host.Mentions(r.c.Client, asked)
+		return r.c.Client.Mentions(asked)
 	}
 	return r.c.Client.Backlog(r.place, asked)
 }
@@ -254,7 +254,7 @@ func (r *reading) showNext(s *session, reader *host.Reader) error {
 		return r.showBacklog(backlog, batch.Lost)
 	}
 	if r.mentions {
-		batch.Events = host.Meant(r.c.Client, batch.Events)
+		batch.Events = r.c.Client.Meant(batch.Events)
 	}
 	var page []byte
 	for _, e := range batch.Events {

@@ -35,7 +35,7 @@ type searching struct {
 	before record.ID
 }
 
-func runSearch(c command) int {
+func (c command) search() int {
 	c.args = search.Split(c.text)
 	s := searching{reading: reading{c: c, last: search.PageHits}, finder: search.Finder{Reader: c.Client.Past()}}
 	if len(c.args) > maxArgs {
@@ -125,7 +125,7 @@ func (s *searching) show(q search.Query, page search.Page) error {
 		}
 		var out []byte
 		for _, m := range found {
-			e := host.Quoted(s.c.Client, m.Place, record.OfMessage(m.Place, m.Message))
+			e := s.c.Client.Quoted(m.Place, record.OfMessage(m.Place, m.Message))
 			if s.json {
 				out = appendJSON(out, e)
 			} else { // the place follows the time

@@ -46,7 +46,7 @@ type sending struct {
 }
 
 func (c command) send() int {
-	line, exit, ok := readSendLine(c)
+	line, exit, ok := c.readSendLine()
 	if !ok {
 		return exit
 	}
@@ -251,7 +251,7 @@ func (s *sending) say(text string) error {
 		said.Text = text
 		c.Host.View(func(st *fsm.State) { said.Wall = st.Clock() })
 	}
-	return c.writeJSON(host.Quoted(c.Client, s.place, record.OfMessage(s.place, said.Message)))
+	return c.writeJSON(c.Client.Quoted(s.place, record.OfMessage(s.place, said.Message)))
 }
 
 // warn writes a warning, once for the command.

@@ -29,7 +29,7 @@ func (l *sendLine) define(f *pflag.FlagSet) {
 }
 
 // readSendLine reads the command line of send. ok is false if the command ends here.
-func readSendLine(c command) (l sendLine, exit int, ok bool) {
+func (c command) readSendLine() (l sendLine, exit int, ok bool) {
 	var err error
 	if c.args, l.text, err = cutBeforeText(c.flags(l.define), c.text); err != nil {
 		return l, c.misused("%v.", err), false

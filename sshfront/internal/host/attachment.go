@@ -249,7 +249,7 @@ func (a *Attachment) Call(place string) chat.Call {
 	c := a.client
 	return chat.Call{
 		Who: c.who, Key: c.key, Nick: a.name, Place: place, Room: place, Lang: c.Lang(),
-		View: c.host.Cluster.View, Archive: archiveOf(c.host, c.who), Self: c.host.NodeName,
+		View: c.host.Cluster.View, Archive: c.host.archiveOf(c.who), Self: c.host.NodeName,
 	}
 }
 

@@ -63,7 +63,7 @@ func (c *Client) Identity() id.Identity { return c.who }
 
 // Past returns the reader of the user's old messages.
 func (c *Client) Past() past.Reader {
-	return past.Reader{View: c.host.View, Archive: archiveOf(c.host, c.who), Who: c.who}
+	return past.Reader{View: c.host.View, Archive: c.host.archiveOf(c.who), Who: c.who}
 }
 
 // Now returns the time in the zone that the user has set, or else in UTC.

@@ -12,9 +12,9 @@ import (
 	"moniker/sshfront/internal/past"
 )
 
-// ruleOf returns the rule of a command. It runs for days, and its user may change their name at a terminal
+// mentionRule returns the rule of a command. It runs for days, and its user may change their name at a terminal
 // meanwhile.
-func ruleOf(c *Client) (r mention.Rule) {
+func (c *Client) mentionRule() (r mention.Rule) {
 	name := c.DefaultName().Display
 	c.host.View(func(st *fsm.State) { r = mention.NewRule(c.host.View, st, c.who, name) })
 	return r
@@ -22,9 +22,9 @@ func ruleOf(c *Client) (r mention.Rule) {
 
 // Mentions returns a backlog of the messages in all places that are meant for the user: the unread ones if
 // r.After is zero, and else all after that event.
-func Mentions(c *Client, r Range) *Backlog {
+func (c *Client) Mentions(r Range) *Backlog {
 	b := c.Backlog("", r)
-	rule := ruleOf(c)
+	rule := c.mentionRule()
 	unread := r.After == id.Event{}
 	var places []mention.Place
 	c.host.View(func(st *fsm.State) {
@@ -51,7 +51,7 @@ func Mentions(c *Client, r Range) *Backlog {
 }
 
 // Meant returns those of a Reader's events that are new messages meant for the user.
-func Meant(c *Client, events []*turn.Event) []*turn.Event {
+func (c *Client) Meant(events []*turn.Event) []*turn.Event {
 	w := Weigher{Client: c}
 	return slices.DeleteFunc(slices.Clone(events), func(e *turn.Event) bool { return e.Kind != turn.Said || !w.IsMeant(e) })
 }
@@ -65,7 +65,7 @@ type Weigher struct {
 // ForUser reports whether a message of a place is meant for the user.
 func (w *Weigher) ForUser(place string, m *history.Message) bool {
 	if w.rule == nil {
-		w.rule = new(ruleOf(w.Client))
+		w.rule = new(w.Client.mentionRule())
 	}
 	return w.rule.Weigh(place, m) == mention.ForUser
 }

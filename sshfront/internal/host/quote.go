@@ -83,6 +83,6 @@ func (f *Quoter) Quoted(place string, e record.Event) record.Event {
 }
 
 // Quoted is Quoter.Quoted for one event.
-func Quoted(c *Client, place string, e record.Event) record.Event {
+func (c *Client) Quoted(place string, e record.Event) record.Event {
 	return (&Quoter{Client: c}).Quoted(place, e)
 }

@@ -43,7 +43,7 @@ type inTurn struct {
 }
 
 // archiveOf returns the archive for a user, or nil if the node has none.
-func archiveOf(h *Host, who id.Identity) Archive {
+func (h *Host) archiveOf(who id.Identity) Archive {
 	if h.Archive == nil {
 		return nil
 	}

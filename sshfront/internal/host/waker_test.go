@@ -111,7 +111,7 @@ func TestSessionHoldsNoSlotWhileItReadsTheArchive(t *testing.T) {
 	defer h.audience.leave(l)
 	h.audience.waker.release(&l.sleeper, true)
 	held := l.holds
-	if _, _ = archiveOf(h, "zoe").Select(t.Context(), archival.Query{}); !held || taken != 0 {
+	if _, _ = h.archiveOf("zoe").Select(t.Context(), archival.Query{}); !held || taken != 0 {
 		t.Errorf("it had a slot: %v; %d are taken during the read", held, taken)
 	}
 }

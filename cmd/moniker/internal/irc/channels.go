@@ -12,7 +12,7 @@ import (
 )
 
 // placeOf returns a room. Its Room is "" if the user knows of no such room.
-func placeOf(s *session, room string) client.Place {
+func (s *session) placeOf(room string) client.Place {
 	if !isChannel(room) {
 		return client.Place{}
 	}
@@ -22,10 +22,10 @@ func placeOf(s *session, room string) client.Place {
 	return client.Place{}
 }
 
-func exists(s *session, room string) bool { return placeOf(s, room).Room != "" }
+func (s *session) exists(room string) bool { return s.placeOf(room).Room != "" }
 
 // matchChannels puts the client into exactly the user's rooms, with fresh lists. It returns all rooms.
-func matchChannels(s *session) []client.Place {
+func (s *session) matchChannels() []client.Place {
 	found, err := s.cluster.All(s.ctx, client.Request{Do: "rooms"})
 	if err != nil {
 		return nil
@@ -38,9 +38,9 @@ func matchChannels(s *session) []client.Place {
 	}
 	for _, p := range found.Places {
 		if p.Joined && s.roster.channels[p.Room] == nil {
-			enter(s, from(s.self(), "JOIN", p.Room), p)
+			s.enter(from(s.self(), "JOIN", p.Room), p)
 		} else if p.Joined {
-			matchMembers(s, p.Room)
+			s.matchMembers(p.Room)
 		} else if p.Invited {
 			s.notice("", "You are invited to "+p.Room+".")
 		}
@@ -53,59 +53,59 @@ func matchChannels(s *session) []client.Place {
 }
 
 // matchMembers sends the lines that make the client's list of a channel right.
-func matchMembers(s *session, channel string) {
+func (s *session) matchMembers(channel string) {
 	found, err := s.cluster.All(s.ctx, client.Request{Do: "members", Room: channel})
 	gone := maps.Clone(s.roster.channels[channel])
-	matchNames(s, found.Users)
+	s.matchNames(found.Users)
 	for _, u := range found.Users {
 		delete(gone, u.Owner)
 		e := client.Event{Event: "connected", Nick: u.Nick, Owner: u.Owner, Online: true, Rooms: []string{channel}}
-		showArrival(s, e)
-		showOperator(s, client.Event{Room: channel, Owner: u.Owner}, u.Operator)
+		s.showArrival(e)
+		s.showOperator(client.Event{Room: channel, Owner: u.Owner}, u.Operator)
 	}
 	for _, owner := range slices.Sorted(maps.Keys(gone)) {
 		if err == nil && owner != s.owner {
-			showLeave(s, client.Event{Room: channel, Owner: owner})
+			s.showLeave(client.Event{Room: channel, Owner: owner})
 		}
 	}
 }
 
 // matchNames renames the users of a fresh list whom the client knows by a name that they do not use any more.
-func matchNames(s *session, users []client.User) {
+func (s *session) matchNames(users []client.User) {
 	right := map[string]bool{}
 	for _, u := range users {
 		right[u.Owner] = right[u.Owner] || u.Nick == s.roster.names[u.Owner]
 	}
 	for _, u := range users {
 		if old := s.roster.names[u.Owner]; old != "" && !right[u.Owner] {
-			showRename(s, client.Event{Owner: u.Owner, Old: old, Nick: u.Nick}, true)
+			s.showRename(client.Event{Owner: u.Owner, Old: old, Nick: u.Nick}, true)
 			right[u.Owner] = true
 		}
 	}
 }
 
 // enter shows the client that it is in a channel.
-func enter(s *session, joined ircmsg.Message, p client.Place) {
+func (s *session) enter(joined ircmsg.Message, p client.Place) {
 	channel := joined.Params[0]
 	s.send(joined)
 	s.roster.channels[channel], s.roster.topics[channel] = map[string]bool{}, p.Topic
 	if p.Topic != "" {
-		showTopic(s, p)
+		s.showTopic(p)
 	}
 	if s.caps[capMarker] {
 		s.markers.show(s, channel)
 	}
-	listNames(s, channel, p.Private)
+	s.listNames(channel, p.Private)
 	s.reply("366", channel, "End of /NAMES list")
 }
 
 // listNames sends the connected members of a channel, which replace those that the client knows.
-func listNames(s *session, channel string, private bool) {
+func (s *session) listNames(channel string, private bool) {
 	if s.roster.channels[channel] == nil {
 		return
 	}
 	found, _ := s.cluster.All(s.ctx, client.Request{Do: "members", Room: channel})
-	matchNames(s, found.Users)
+	s.matchNames(found.Users)
 	users := append(found.Users, client.User{Nick: s.name, Owner: s.owner})
 	listed := map[string]bool{}
 	kind := "="
@@ -118,9 +118,9 @@ func listNames(s *session, channel string, private bool) {
 			continue
 		}
 		listed[u.Owner] = true
-		evict(s, client.Event{}, u.Nick, u.Owner)
+		s.evict(client.Event{}, u.Nick, u.Owner)
 		s.roster.add(channel, u.Owner, u.Nick, u.Operator)
-		entry := listedAs(s, u.Owner)
+		entry := s.listedAs(u.Owner)
 		if !s.caps[capHosts] {
 			entry = nickIn(entry)
 		}
@@ -141,13 +141,13 @@ func listNames(s *session, channel string, private bool) {
 	}
 }
 
-func showTopic(s *session, p client.Place) {
+func (s *session) showTopic(p client.Place) {
 	s.reply("332", p.Room, p.Topic)
 	s.reply("333", p.Room, cmp.Or(toNick(p.TopicNick), serverName), number(p.TopicTime.Unix()))
 }
 
 // eachChannel calls f for the channels of a list, and answers for other words.
-func eachChannel(s *session, list string, f func(channel string)) {
+func (s *session) eachChannel(list string, f func(channel string)) {
 	for channel := range strings.SplitSeq(list, ",") {
 		if isChannel(channel) {
 			f(channel)
@@ -157,54 +157,54 @@ func eachChannel(s *session, list string, f func(channel string)) {
 	}
 }
 
-func join(s *session, l line) {
+func (s *session) join(l line) {
 	if l.param(0) == "0" {
 		for _, channel := range slices.Sorted(maps.Keys(s.roster.channels)) {
 			s.change(l, client.Request{Do: "leave", Room: channel})
 		}
 		return
 	}
-	eachChannel(s, l.param(0), func(channel string) {
+	s.eachChannel(l.param(0), func(channel string) {
 		if s.roster.channels[fold(channel)] == nil { // a client joins all its channels again at each start
 			s.change(l, client.Request{Do: "join", Room: channel})
 		}
 	})
 }
 
-func part(s *session, l line) {
-	eachChannel(s, l.param(0), func(channel string) {
+func (s *session) part(l line) {
+	s.eachChannel(l.param(0), func(channel string) {
 		r := client.Request{Do: "leave", Room: channel}
 		if answer, ok := s.change(l, r); ok && answer.ID == "" {
-			refused(s, l, r, &client.Error{Code: "not in room"})
+			s.refused(l, r, &client.Error{Code: "not in room"})
 		}
 	})
 }
 
-func topic(s *session, l line) {
+func (s *session) topic(l line) {
 	if len(l.Params) > 1 {
 		text, _, _ := toText(l.param(1))
-		eachChannel(s, l.param(0), func(channel string) { s.change(l, client.Request{Do: "topic", Room: channel, Text: text}) })
+		s.eachChannel(l.param(0), func(channel string) { s.change(l, client.Request{Do: "topic", Room: channel, Text: text}) })
 		return
 	}
-	switch p := placeOf(s, l.param(0)); {
+	switch p := s.placeOf(l.param(0)); {
 	case p.Room == "":
 		s.reply("403", l.param(0), "No such channel")
 	case p.Topic == "":
 		s.reply("331", p.Room, "No topic is set")
 	default:
-		showTopic(s, p)
+		s.showTopic(p)
 	}
 }
 
-func names(s *session, l line) {
+func (s *session) names(l line) {
 	for channel := range strings.SplitSeq(l.param(0), ",") {
-		p := placeOf(s, channel)
-		listNames(s, p.Room, p.Private)
+		p := s.placeOf(channel)
+		s.listNames(p.Room, p.Private)
 	}
 	s.reply("366", l.param(0), "End of /NAMES list")
 }
 
-func list(s *session, l line) {
+func (s *session) list(l line) {
 	found, _ := s.cluster.All(s.ctx, client.Request{Do: "rooms"})
 	wanted := strings.Split(cmp.Or(l.param(0), "*"), ",")
 	s.reply("321", "Channel", "Users  Name")
@@ -216,8 +216,8 @@ func list(s *session, l line) {
 	s.reply("323", "End of /LIST")
 }
 
-func invite(s *session, l line) {
-	eachChannel(s, l.param(1), func(channel string) {
+func (s *session) invite(l line) {
+	s.eachChannel(l.param(1), func(channel string) {
 		if _, ok := s.ask(l, client.Request{Do: "invite", Room: channel, Nick: toName(l.param(0))}); ok {
 			s.reply("341", l.param(0), channel)
 		}
@@ -225,7 +225,7 @@ func invite(s *session, l line) {
 }
 
 // kick takes one channel, or one for each user.
-func kick(s *session, l line) {
+func (s *session) kick(l line) {
 	channels, users := strings.Split(l.param(0), ","), strings.Split(l.param(1), ",")
 	if len(channels) > 1 && len(channels) != len(users) {
 		s.reply("461", "KICK", "Name one channel, or one for each user")
@@ -233,9 +233,9 @@ func kick(s *session, l line) {
 	}
 	reason, _, _ := toText(l.param(2))
 	for i, user := range users {
-		eachChannel(s, channels[min(i, len(channels)-1)], func(channel string) {
+		s.eachChannel(channels[min(i, len(channels)-1)], func(channel string) {
 			if _, ok := s.change(l, client.Request{Do: "kick", Room: channel, Nick: toName(user), Reason: reason}); ok {
-				matchMembers(s, fold(channel)) // no event comes of a user who is ignored
+				s.matchMembers(fold(channel)) // no event comes of a user who is ignored
 			}
 		})
 	}

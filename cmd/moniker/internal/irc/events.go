@@ -13,41 +13,41 @@ import (
 )
 
 // show sends the lines for an event, if IRC has any.
-func show(s *session, e client.Event) {
+func (s *session) show(e client.Event) {
 	switch e.Event {
 	case record.Message:
-		showNew(s, e)
+		s.showNew(e)
 	case record.Edited:
 		e.Text, e.ReplyTo = e.Text+" (edited)", e.Of
 		s.edits = append(s.edits[max(0, len(s.edits)-maxEdits):], edit{e.Of, e.ID})
-		showMessage(s, e)
+		s.showMessage(e)
 	case record.Deleted:
-		showDeletion(s, e)
+		s.showDeletion(e)
 	case record.Reacted, record.Unreacted:
-		showReaction(s, e)
+		s.showReaction(e)
 	case record.Joined, record.Connected:
-		showArrival(s, e)
+		s.showArrival(e)
 	case record.Left:
-		showLeave(s, e)
+		s.showLeave(e)
 	case record.Disconnected:
 		if !e.Online && e.Owner != s.owner {
-			showQuit(s, e, e.Owner, e.Why)
+			s.showQuit(e, e.Owner, e.Why)
 		}
 	case record.Renamed:
-		showRename(s, e, len(e.Rooms) > 0)
+		s.showRename(e, len(e.Rooms) > 0)
 	case record.Topic:
 		s.roster.topics[e.Room] = e.Text
-		s.send(about(e, actor(s, e), "TOPIC", e.Room, e.Text))
+		s.send(about(e, s.actor(e), "TOPIC", e.Room, e.Text))
 	case record.Invited:
 		if e.ToOwner == s.owner {
-			s.send(about(e, actor(s, e), "INVITE", s.nick(), e.Room))
+			s.send(about(e, s.actor(e), "INVITE", s.nick(), e.Room))
 		}
 	case record.RoomGiven, record.RoomTaken:
-		showOperator(s, e, e.Event == record.RoomGiven)
+		s.showOperator(e, e.Event == record.RoomGiven)
 	case "hello", "named":
 		s.node = cmp.Or(e.Node, s.node)
 		if e.Nick != s.name {
-			evict(s, e, e.Nick, s.owner)
+			s.evict(e, e.Nick, s.owner)
 			s.send(from(s.self(), "NICK", toNick(e.Nick)))
 			s.name = e.Nick
 		}
@@ -56,11 +56,11 @@ func show(s *session, e client.Event) {
 			s.markers.moved(s, p)
 		}
 	case record.Skipped:
-		showGap(s, e)
+		s.showGap(e)
 	default:
 		if change := modeOf(e.Event); change != "" {
-			s.send(about(e, actor(s, e), "MODE", e.Room, change))
-		} else if text := describe(s, e); text != "" {
+			s.send(about(e, s.actor(e), "MODE", e.Room, change))
+		} else if text := s.describe(e); text != "" {
 			s.notice(e.Room, text)
 		}
 	}
@@ -76,7 +76,7 @@ func about(e client.Event, source, command string, params ...string) ircmsg.Mess
 }
 
 // sourceOf returns a user as the source of a line. If the client knows the name as another user's, the key follows it.
-func sourceOf(s *session, name, owner string) string {
+func (s *session) sourceOf(name, owner string) string {
 	switch listed := s.roster.owners[fold(name)]; {
 	case owner == s.owner:
 		return s.self()
@@ -89,7 +89,7 @@ func sourceOf(s *session, name, owner string) string {
 }
 
 // partnerOf is sourceOf for a private conversation, in which a name stays with the user who had it first.
-func partnerOf(s *session, name, owner string) string {
+func (s *session) partnerOf(name, owner string) string {
 	switch pinned := s.roster.partners[fold(name)]; {
 	case owner == s.owner || name == "":
 	case pinned == "":
@@ -97,19 +97,19 @@ func partnerOf(s *session, name, owner string) string {
 	case pinned != owner:
 		return maskOf(s.roster.apart(name, owner), owner)
 	}
-	return sourceOf(s, name, owner)
+	return s.sourceOf(name, owner)
 }
 
 // authorOf returns the user of an event about a message.
-func authorOf(s *session, e client.Event) string {
+func (s *session) authorOf(e client.Event) string {
 	if e.Private {
-		return partnerOf(s, e.Nick, e.Owner)
+		return s.partnerOf(e.Nick, e.Owner)
 	}
-	return sourceOf(s, e.Nick, e.Owner)
+	return s.sourceOf(e.Nick, e.Owner)
 }
 
 // listedAs returns a user of the roster as the client knows them.
-func listedAs(s *session, owner string) string {
+func (s *session) listedAs(owner string) string {
 	if owner == s.owner {
 		return s.self()
 	}
@@ -122,51 +122,51 @@ func nickIn(source string) string {
 }
 
 // actor returns who has caused an event.
-func actor(s *session, e client.Event) string {
+func (s *session) actor(e client.Event) string {
 	if e.By != "" || e.ByNick != "" {
-		return sourceOf(s, e.ByNick, e.By)
+		return s.sourceOf(e.ByNick, e.By)
 	}
-	return sourceOf(s, e.Nick, e.Owner)
+	return s.sourceOf(e.Nick, e.Owner)
 }
 
 // evict takes a user off the lists whose name has another owner now. The node announces no logout in some rooms.
-func evict(s *session, e client.Event, name, owner string) {
+func (s *session) evict(e client.Event, name, owner string) {
 	if was := s.roster.owners[fold(name)]; was != "" && was != owner && was != s.owner {
-		showQuit(s, e, was, "the name has another owner now")
+		s.showQuit(e, was, "the name has another owner now")
 	}
 }
 
-func showArrival(s *session, e client.Event) {
+func (s *session) showArrival(e client.Event) {
 	if e.Owner == s.owner {
 		if e.Event == record.Joined && s.roster.channels[e.Room] == nil {
-			enter(s, about(e, s.self(), "JOIN", e.Room), placeOf(s, e.Room))
+			s.enter(about(e, s.self(), "JOIN", e.Room), s.placeOf(e.Room))
 		}
 		return
 	}
-	evict(s, e, e.Nick, e.Owner)
+	s.evict(e, e.Nick, e.Owner)
 	for _, channel := range e.Rooms {
 		if e.Online && s.roster.channels[channel] != nil && !s.roster.has(channel, e.Owner) && fold(e.Nick) != fold(s.name) {
 			s.roster.add(channel, e.Owner, e.Nick, false)
-			s.send(about(e, listedAs(s, e.Owner), "JOIN", channel))
-			showOperator(s, client.Event{Room: channel, Owner: e.Owner}, slices.Contains(e.Runs, channel))
+			s.send(about(e, s.listedAs(e.Owner), "JOIN", channel))
+			s.showOperator(client.Event{Room: channel, Owner: e.Owner}, slices.Contains(e.Runs, channel))
 		}
 	}
 }
 
-func showLeave(s *session, e client.Event) {
+func (s *session) showLeave(e client.Event) {
 	listed := s.roster.has(e.Room, e.Owner)
 	reason := e.Reason
 	if e.Why != "put out" {
 		reason = strings.TrimSuffix(e.Why+": "+reason, ": ")
 	}
-	switch by := sourceOf(s, e.ByNick, e.By); {
+	switch by := s.sourceOf(e.ByNick, e.By); {
 	case !listed && e.Why != "" && e.Owner != s.owner:
 		s.notice(e.Room, toNick(e.Nick)+" was removed from "+e.Room+because(e))
 	case !listed:
 	case e.Why == "":
-		s.send(about(e, listedAs(s, e.Owner), "PART", e.Room))
+		s.send(about(e, s.listedAs(e.Owner), "PART", e.Room))
 	default:
-		s.send(about(e, by, "KICK", e.Room, nickIn(listedAs(s, e.Owner)), cmp.Or(reason, nickIn(by))))
+		s.send(about(e, by, "KICK", e.Room, nickIn(s.listedAs(e.Owner)), cmp.Or(reason, nickIn(by))))
 	}
 	if e.Owner == s.owner {
 		s.roster.drop(e.Room)
@@ -175,30 +175,30 @@ func showLeave(s *session, e client.Event) {
 	}
 }
 
-func showQuit(s *session, e client.Event, owner, why string) {
+func (s *session) showQuit(e client.Event, owner, why string) {
 	if s.roster.names[owner] != "" {
-		s.send(about(e, listedAs(s, owner), "QUIT", strings.Replace(why, "/quit", "Quit", 1)))
+		s.send(about(e, s.listedAs(owner), "QUIT", strings.Replace(why, "/quit", "Quit", 1)))
 		s.roster.remove("", owner)
 	}
 }
 
 // showRename follows the name of a partner, and that of a listed user if the change is announced.
-func showRename(s *session, e client.Event, announced bool) {
+func (s *session) showRename(e client.Event, announced bool) {
 	listed, partner := s.roster.names[e.Owner], s.roster.partners[fold(e.Old)] == e.Owner
 	if e.Owner == s.owner || listed == e.Nick || (!partner && (listed == "" || !announced)) {
 		return
 	}
-	evict(s, e, e.Nick, e.Owner)
-	s.send(about(e, sourceOf(s, cmp.Or(listed, e.Old), e.Owner), "NICK", toNick(e.Nick)))
+	s.evict(e, e.Nick, e.Owner)
+	s.send(about(e, s.sourceOf(cmp.Or(listed, e.Old), e.Owner), "NICK", toNick(e.Nick)))
 	if listed != "" {
 		s.roster.rename(e.Owner, e.Nick)
 	}
 	if partner {
-		partnerOf(s, e.Nick, e.Owner)
+		s.partnerOf(e.Nick, e.Owner)
 	}
 }
 
-func showOperator(s *session, e client.Event, is bool) {
+func (s *session) showOperator(e client.Event, is bool) {
 	change := "-o"
 	if !s.roster.has(e.Room, e.Owner) || s.roster.channels[e.Room][e.Owner] == is {
 		return
@@ -207,13 +207,13 @@ func showOperator(s *session, e client.Event, is bool) {
 	if is {
 		change = "+o"
 	}
-	s.send(about(e, sourceOf(s, e.ByNick, e.By), "MODE", e.Room, change, nickIn(listedAs(s, e.Owner))))
+	s.send(about(e, s.sourceOf(e.ByNick, e.By), "MODE", e.Room, change, nickIn(s.listedAs(e.Owner))))
 }
 
 // showGap follows lost events. Messages come all the same, but channels and their lists may have changed.
-func showGap(s *session, e client.Event) {
+func (s *session) showGap(e client.Event) {
 	s.notice("", "You were away for long, so edits, deletions and reactions of that time are not shown.")
-	matchChannels(s)
+	s.matchChannels()
 	if e.Incomplete {
 		s.notice("", "Messages may be missing here, because no node can read the older ones now.")
 	}
@@ -223,7 +223,7 @@ func showGap(s *session, e client.Event) {
 }
 
 // describe returns a text for an event that IRC has no line for, or "".
-func describe(s *session, e client.Event) string {
+func (s *session) describe(e client.Event) string {
 	span := (time.Duration(e.ForMS) * time.Millisecond).Round(time.Second).String()
 	where, forHowLong := cmp.Or(e.Room, "all rooms"), ""
 	if e.ForMS > 0 {

@@ -23,7 +23,7 @@ const (
 
 // messages returns up to limit messages of a request, oldest first, and the answer for its last page. A client takes
 // a short answer for the end of the history, so it follows pages that are short because of long texts.
-func messages(s *session, r client.Request, limit int) (all []client.Event, last client.Event, err error) {
+func (s *session) messages(r client.Request, limit int) (all []client.Event, last client.Event, err error) {
 	for pages := 0; len(all) < limit && pages < maxPages; pages++ {
 		r.Limit = min(limit-len(all), maxHistory)
 		if last, err = s.cluster.Do(s.ctx, r); err != nil {
@@ -45,9 +45,9 @@ func inOrder(all []client.Event) []client.Event {
 }
 
 // showUnread shows what was unread at the login, to a client that cannot ask for it.
-func showUnread(s *session, rooms []client.Place, login string) {
+func (s *session) showUnread(rooms []client.Place, login string) {
 	conversations, _ := s.cluster.All(s.ctx, client.Request{Do: "conversations"})
-	all, last, _ := messages(s, client.Request{Do: "mentions", Before: login}, unreadForYou)
+	all, last, _ := s.messages(client.Request{Do: "mentions", Before: login}, unreadForYou)
 	if last.Next != "" || last.Incomplete {
 		s.notice("", "There may be more messages for you than are shown. To look further back: /quote MONIKER history 500")
 	}
@@ -55,7 +55,7 @@ func showUnread(s *session, rooms []client.Place, login string) {
 		if p.Unread == 0 && !p.More {
 			continue
 		}
-		some, last, _ := messages(s, client.Request{Do: "history", Room: p.Room, ToOwner: p.ToOwner, After: p.Read, Before: login}, unreadShown)
+		some, last, _ := s.messages(client.Request{Do: "history", Room: p.Room, ToOwner: p.ToOwner, After: p.Read, Before: login}, unreadShown)
 		all = append(all, some...)
 		if last.Incomplete || last.Missing {
 			s.notice(p.Room, "Unread messages of "+cmp.Or(p.Room, toNick(p.To))+" may be missing, because "+s.node+" does not have them.")
@@ -64,7 +64,7 @@ func showUnread(s *session, rooms []client.Place, login string) {
 		}
 	}
 	for _, m := range inOrder(all) {
-		showNew(s, m)
+		s.showNew(m)
 	}
 }
 
@@ -101,7 +101,7 @@ func oldest(r client.Request) client.Request {
 	return r
 }
 
-func chatHistory(s *session, l line) {
+func (s *session) chatHistory(l line) {
 	subcommand, target := strings.ToUpper(l.param(0)), l.param(1)
 	words := map[string]int{"LATEST": 4, "BEFORE": 4, "AFTER": 4, "AROUND": 4, "TARGETS": 4, "BETWEEN": 5}[subcommand]
 	limit, err := strconv.Atoi(l.param(max(words, 1) - 1))
@@ -116,16 +116,16 @@ func chatHistory(s *session, l line) {
 	case len(l.Params) != words, err != nil, limit < 0, !ok && (subcommand != "LATEST" || l.param(2) != "*"), !also && (words == 5 || subcommand == "TARGETS"):
 		s.fail("CHATHISTORY", "INVALID_PARAMS", subcommand, "The bounds are msgid=ID or timestamp=TIME, and the limit is a number.")
 	case subcommand == "TARGETS":
-		showTargets(s, second.at, first.at, limit)
+		s.showTargets(second.at, first.at, limit)
 	default:
-		all, incomplete, err := selectMessages(s, subcommand, in(s, "history", target), first, second, min(cmp.Or(limit, maxHistory), maxHistory))
-		showHistory(s, subcommand, target, all, incomplete, err)
+		all, incomplete, err := s.selectMessages(subcommand, s.requestIn("history", target), first, second, min(cmp.Or(limit, maxHistory), maxHistory))
+		s.showHistory(subcommand, target, all, incomplete, err)
 	}
 }
 
-func selectMessages(s *session, subcommand string, r client.Request, a, b bound, limit int) (all []client.Event, incomplete bool, err error) {
+func (s *session) selectMessages(subcommand string, r client.Request, a, b bound, limit int) (all []client.Event, incomplete bool, err error) {
 	add := func(r client.Request, limit int) {
-		some, last, failed := messages(s, r, limit)
+		some, last, failed := s.messages(r, limit)
 		all = append(all, some...)
 		incomplete = incomplete || last.Incomplete
 		err = cmp.Or(err, failed)
@@ -151,7 +151,7 @@ func selectMessages(s *session, subcommand string, r client.Request, a, b bound,
 	return all, incomplete, err
 }
 
-func showHistory(s *session, subcommand, target string, all []client.Event, incomplete bool, err error) {
+func (s *session) showHistory(subcommand, target string, all []client.Event, incomplete bool, err error) {
 	switch code, text := codeOf(err); {
 	case code != "" && (isChannel(target) || code == "other owner"):
 		s.fail("CHATHISTORY", "INVALID_TARGET", subcommand, target, "You cannot read the messages of "+target+".")
@@ -163,27 +163,27 @@ func showHistory(s *session, subcommand, target string, all []client.Event, inco
 		name := nameIn(target)
 		s.inBatch(fromServer("BATCH", "chathistory", target), func() {
 			for _, m := range all {
-				switch then, _ := partnerIn(s, m); {
+				switch then, _ := s.partnerIn(m); {
 				case !m.Private || fold(then) == fold(name) || len(name) > rules.MaxBytes:
 				case m.Owner == s.owner: // the client files a message under the name in it
 					m.To = name
 				default:
 					m.Nick = name
 				}
-				showMessage(s, m)
+				s.showMessage(m)
 			}
 		})
 	}
 }
 
 // showTargets lists the places whose last message is between two times.
-func showTargets(s *session, a, b time.Time, limit int) {
+func (s *session) showTargets(a, b time.Time, limit int) {
 	rooms, _ := s.cluster.All(s.ctx, client.Request{Do: "rooms", Joined: true})
 	conversations, _ := s.cluster.All(s.ctx, client.Request{Do: "conversations"})
 	all := slices.Concat(rooms.Places, conversations.Places)
 	for i, p := range all {
 		if p.LastUS == 0 && p.Unread > 0 { // only the archive has its messages
-			if last, _, _ := messages(s, client.Request{Do: "history", Room: p.Room, ToOwner: p.ToOwner}, 1); len(last) > 0 {
+			if last, _, _ := s.messages(client.Request{Do: "history", Room: p.Room, ToOwner: p.ToOwner}, 1); len(last) > 0 {
 				all[i].LastUS = last[0].TimeUS
 			}
 		}

@@ -40,7 +40,7 @@ func (p *positions) set(r client.Request) {
 func (m *markers) shown(s *session, e client.Event) {
 	r := client.Request{Do: "read", Room: e.Room, Of: e.ID}
 	if e.Private {
-		_, r.ToOwner = partnerIn(s, e)
+		_, r.ToOwner = s.partnerIn(e)
 	}
 	if !s.caps[capMarker] {
 		m.sent.set(r)
@@ -103,7 +103,7 @@ func (m *markers) send(s *session, target string) {
 
 // show sends the marker of a target, as the cluster or this connection has it.
 func (m *markers) show(s *session, target string) {
-	if found, _ := s.cluster.Do(s.ctx, in(s, "read", target)); len(found.Positions) > 0 {
+	if found, _ := s.cluster.Do(s.ctx, s.requestIn("read", target)); len(found.Positions) > 0 {
 		m.advance(target, time.UnixMicro(found.Positions[0].TimeUS))
 	}
 	m.send(s, target)
@@ -116,7 +116,7 @@ func (m *markers) moved(s *session, p client.Position) {
 	}
 }
 
-func markRead(s *session, l line) {
+func (s *session) markRead(l line) {
 	target := l.param(0)
 	switch at, ok := parseStamp(l.param(1)); {
 	case target == "":
@@ -126,8 +126,8 @@ func markRead(s *session, l line) {
 		s.fail("MARKREAD", "INVALID_PARAMS", "The marker is timestamp=TIME.")
 		return
 	case ok && s.markers.advance(target, at):
-		last, _, _ := messages(s, before(in(s, "history", target), bound{at: at.Add(time.Millisecond)}), 1)
-		if r := in(s, "read", target); len(last) > 0 {
+		last, _, _ := s.messages(before(s.requestIn("history", target), bound{at: at.Add(time.Millisecond)}), 1)
+		if r := s.requestIn("read", target); len(last) > 0 {
 			r.Of = last[0].ID
 			s.cluster.Send(r, nil)
 		}

@@ -16,8 +16,8 @@ import (
 
 const tagConcat = capMultiline + "-concat"
 
-// in returns a request for the place that a target names.
-func in(s *session, do, target string) client.Request {
+// requestIn returns a request for the place that a target names.
+func (s *session) requestIn(do, target string) client.Request {
 	if isChannel(target) {
 		return client.Request{Do: do, Room: target}
 	}
@@ -29,7 +29,7 @@ func in(s *session, do, target string) client.Request {
 	return r
 }
 
-func privmsg(s *session, l line) {
+func (s *session) privmsg(l line) {
 	switch {
 	case l.param(0) == "":
 		s.reply("411", "No recipient given ("+l.Command+")")
@@ -37,14 +37,14 @@ func privmsg(s *session, l line) {
 		s.reply("412", "No text to send")
 	default:
 		for target := range strings.SplitSeq(l.param(0), ",") {
-			say(s, l, target, l.param(1))
+			s.say(l, target, l.param(1))
 		}
 	}
 }
 
 // say sends a message. Several lines are code or output, as they are when a terminal pastes them.
-func say(s *session, l line, target, body string) {
-	r, ok := in(s, "say", target), false
+func (s *session) say(l line, target, body string) {
+	r, ok := s.requestIn("say", target), false
 	if r.Text, r.Emote, ok = toText(body); !ok {
 		if l.Command != "NOTICE" {
 			s.reply("404", target, "Not sent, because moniker has no CTCP but ACTION.")
@@ -71,14 +71,14 @@ func say(s *session, l line, target, body string) {
 		}
 		return
 	case err != nil:
-		refused(s, l, r, err)
+		s.refused(l, r, err)
 		return
 	case !s.caps[capEcho]:
 		s.sent = append(s.sent, eventID(answer.ID))
 	case s.out.label != "":
 		s.catchUp(answer.ID)
 	}
-	if answer.Text != "" && l.Command != "NOTICE" && (r.To == "" || !showAway(s, r.To)) {
+	if answer.Text != "" && l.Command != "NOTICE" && (r.To == "" || !s.showAway(r.To)) {
 		s.notice(fold(r.Room), answer.Text)
 	}
 }
@@ -89,9 +89,9 @@ func answered(l line) string {
 }
 
 // tagmsg passes reactions on. CLIENTTAGDENY says that other tags are dropped.
-func tagmsg(s *session, l line) {
+func (s *session) tagmsg(l line) {
 	for _, do := range []string{"react", "unreact"} {
-		r := in(s, do, l.param(0))
+		r := s.requestIn(do, l.param(0))
 		r.Text, r.Of = l.tag("+draft/"+do), answered(l)
 		if r.Text == "" {
 			continue
@@ -104,8 +104,8 @@ func tagmsg(s *session, l line) {
 	}
 }
 
-func redact(s *session, l line) {
-	r := in(s, "delete", l.param(0))
+func (s *session) redact(l line) {
+	r := s.requestIn("delete", l.param(0))
 	r.Of = l.param(1)
 	if i := slices.IndexFunc(s.edits, func(e edit) bool { return e.id == r.Of }); i >= 0 {
 		r.Of = s.edits[i].of
@@ -139,7 +139,7 @@ func (d *draft) spoil() {
 	}
 }
 
-func batch(s *session, l line) {
+func (s *session) batch(l line) {
 	switch d := s.draft; {
 	case d == nil && strings.HasPrefix(l.param(0), "+") && l.param(1) == capMultiline && l.param(2) != "":
 		s.draft, s.out.label = &draft{open: l}, "" // the end of the batch is answered
@@ -149,7 +149,7 @@ func batch(s *session, l line) {
 			s.out.label = d.open.tag("label")
 		}
 		if !d.spoiled {
-			say(s, d.open, d.open.param(2), d.text)
+			s.say(d.open, d.open.param(2), d.text)
 		}
 	default:
 		d.spoil()
@@ -157,7 +157,7 @@ func batch(s *session, l line) {
 	}
 }
 
-func addToDraft(s *session, l line) {
+func (s *session) addToDraft(l line) {
 	d, text := s.draft, l.param(1)
 	var why []string
 	switch {
@@ -187,7 +187,7 @@ func addToDraft(s *session, l line) {
 }
 
 // isEcho reports whether the client has shown an event itself when it sent it.
-func isEcho(s *session, e client.Event) bool {
+func (s *session) isEcho(e client.Event) bool {
 	at := eventID(e.ID)
 	is := slices.Contains(s.sent, at)
 	s.sent = slices.DeleteFunc(s.sent, func(sent id.Event) bool { return !sent.After(at) })
@@ -195,7 +195,7 @@ func isEcho(s *session, e client.Event) bool {
 }
 
 // partnerIn returns the other user of a private event.
-func partnerIn(s *session, e client.Event) (name, owner string) {
+func (s *session) partnerIn(e client.Event) (name, owner string) {
 	if e.Owner == s.owner {
 		return e.To, e.ToOwner
 	}
@@ -203,35 +203,35 @@ func partnerIn(s *session, e client.Event) (name, owner string) {
 }
 
 // targetOf returns the target of a line about a message, whose source is the user of the event.
-func targetOf(s *session, e client.Event) string {
+func (s *session) targetOf(e client.Event) string {
 	switch {
 	case !e.Private:
 		return e.Room
 	case e.Owner != s.owner:
 		return s.nick()
 	}
-	name, owner := partnerIn(s, e)
-	return nickIn(partnerOf(s, name, owner))
+	name, owner := s.partnerIn(e)
+	return nickIn(s.partnerOf(name, owner))
 }
 
 // showNew shows a message that the client has not asked for.
-func showNew(s *session, e client.Event) {
+func (s *session) showNew(e client.Event) {
 	if e.Private {
-		name, owner := partnerIn(s, e)
-		partnerOf(s, name, owner) // also if it is an echo
+		name, owner := s.partnerIn(e)
+		s.partnerOf(name, owner) // also if it is an echo
 	}
-	if !isEcho(s, e) {
-		showMessage(s, e)
+	if !s.isEcho(e) {
+		s.showMessage(e)
 	}
 	s.markers.shown(s, e)
 }
 
 // showMessage sends a message as one batch, or else as lines of which the first has its id.
-func showMessage(s *session, e client.Event) {
+func (s *session) showMessage(e client.Event) {
 	if e.Deleted {
 		return
 	}
-	source, target := authorOf(s, e), targetOf(s, e)
+	source, target := s.authorOf(e), s.targetOf(e)
 	if q := e.Quote; q != (client.Quote{}) && !s.caps[capHistory] && e.Owner != s.owner { // such a client draws no replies
 		quote := "↳ " + cmp.Or(q.Missing, toNick(q.Nick)+": "+pieces(q.Text, noticeSize/3)[0].text)
 		m := from(source, "NOTICE", target, quote)
@@ -281,14 +281,14 @@ type edit struct{ of, id string }
 
 const maxEdits = 1000
 
-func showDeletion(s *session, e client.Event) {
+func (s *session) showDeletion(e client.Event) {
 	if !s.caps[capRedaction] {
 		s.notice(e.Room, "A message of "+toNick(e.Nick)+" was deleted"+because(e))
 		return
 	}
-	source, target := actor(s, e), targetOf(s, e)
+	source, target := s.actor(e), s.targetOf(e)
 	if e.Private {
-		source = authorOf(s, e)
+		source = s.authorOf(e)
 	}
 	s.send(about(e, source, "REDACT", target, e.Of))
 	for _, shown := range s.edits {
@@ -299,12 +299,12 @@ func showDeletion(s *session, e client.Event) {
 }
 
 // showReaction needs no notice for other clients, because a reaction is meant to be quiet.
-func showReaction(s *session, e client.Event) {
-	if isEcho(s, e) || !s.caps[capTags] || (e.Private && e.Owner == s.owner && e.ToOwner == s.owner) { // the last does not name its conversation
+func (s *session) showReaction(e client.Event) {
+	if s.isEcho(e) || !s.caps[capTags] || (e.Private && e.Owner == s.owner && e.ToOwner == s.owner) { // the last does not name its conversation
 		return
 	}
 	e.ReplyTo = e.Of
-	m, tag := tagged(e, about(e, authorOf(s, e), "TAGMSG", targetOf(s, e))), "+draft/react"
+	m, tag := tagged(e, about(e, s.authorOf(e), "TAGMSG", s.targetOf(e))), "+draft/react"
 	if e.Event == record.Unreacted {
 		tag = "+draft/unreact"
 	}

@@ -29,18 +29,18 @@ func requestFor(change string) string {
 	return map[string]string{"+o": "op", "-o": "deop", "+b": "ban", "-b": "unban", "+q": "mute", "-q": "unmute"}[change]
 }
 
-func mode(s *session, l line) {
+func (s *session) mode(l line) {
 	if !isChannel(l.param(0)) {
-		userMode(s, l)
+		s.userMode(l)
 		return
 	}
-	p := placeOf(s, l.param(0))
+	p := s.placeOf(l.param(0))
 	switch {
 	case p.Room == "":
 		s.reply("403", l.param(0), "No such channel")
 		return
 	case len(l.Params) == 1:
-		showModes(s, p)
+		s.showModes(p)
 		return
 	}
 	sign := "+"
@@ -51,17 +51,17 @@ func mode(s *session, l line) {
 		case r == '+' || r == '-':
 			sign = letter
 		case requestFor(sign+letter) != "" && len(args) > 0:
-			changeUser(s, l, p.Room, sign+letter, args[0])
+			s.changeUser(l, p.Room, sign+letter, args[0])
 			args = args[1:]
 		case r == 'b' || r == 'q':
 			if !strings.Contains(listed, letter) {
 				listed += letter
-				listBans(s, l, p.Room, r == 'q')
+				s.listBans(l, p.Room, r == 'q')
 			}
 		case r == 'o':
 			s.reply("461", "MODE", "Not enough parameters")
 		case slashFor(sign+letter) != "":
-			changeRoom(s, p, slashFor(sign+letter))
+			s.changeRoom(p, slashFor(sign+letter))
 		case sign == "+" && (r == 'n' || r == 't'): // they always hold
 		default:
 			s.reply("472", letter, "is no mode that can be changed here")
@@ -70,7 +70,7 @@ func mode(s *session, l line) {
 	}
 }
 
-func showModes(s *session, p client.Place) {
+func (s *session) showModes(p client.Place) {
 	modes := "+nt"
 	for _, m := range []struct {
 		letter string
@@ -86,7 +86,7 @@ func showModes(s *session, p client.Place) {
 	}
 }
 
-func changeRoom(s *session, p client.Place, command string) {
+func (s *session) changeRoom(p client.Place, command string) {
 	answer, err := s.cluster.Do(s.ctx, client.Request{Do: "command", Room: p.Room, Text: command})
 	switch code, text := codeOf(err); code {
 	case "":
@@ -99,7 +99,7 @@ func changeRoom(s *session, p client.Place, command string) {
 }
 
 // changeUser makes an operator, a ban or a mute, or ends that.
-func changeUser(s *session, l line, channel, change, mask string) {
+func (s *session) changeUser(l line, channel, change, mask string) {
 	user, one := userInMask(mask)
 	if !one {
 		s.reply("696", channel, change[1:], mask, "Name one user, by their nick or their host. moniker has no patterns.")
@@ -113,7 +113,7 @@ func changeUser(s *session, l line, channel, change, mask string) {
 	}
 }
 
-func listBans(s *session, l line, channel string, mutes bool) {
+func (s *session) listBans(l line, channel string, mutes bool) {
 	found, ok := s.ask(l, client.Request{Do: "bans", Room: channel})
 	for _, b := range found.Bans {
 		entry := []string{toNick(b.Nick) + "!*@" + hostOf(b.Owner), cmp.Or(toNick(b.ByNick), serverName), number(b.Time.Unix())}
@@ -131,8 +131,8 @@ func listBans(s *session, l line, channel string, mutes bool) {
 }
 
 // userMode knows B for bots. Clients set i by themselves, and it changes nothing.
-func userMode(s *session, l line) {
-	u, found := lookUp(s, toName(l.param(0)))
+func (s *session) userMode(l line) {
+	u, found := s.lookUp(toName(l.param(0)))
 	switch change := l.param(1); {
 	case !found:
 		s.reply("401", l.param(0), "No such nick")

@@ -57,7 +57,7 @@ type registration struct {
 	onKnown        func() // called when the password is right
 }
 
-func negotiate(s *session, l line) {
+func (s *session) negotiate(l line) {
 	subcommand := strings.ToUpper(l.param(0))
 	s.registration.negotiating = subcommand == "LS" || subcommand == "REQ" || (s.registration.negotiating && subcommand != "END")
 	switch offered := capabilities(); subcommand {
@@ -92,9 +92,9 @@ func negotiate(s *session, l line) {
 	}
 }
 
-func pass(s *session, l line) { s.registration.password = l.param(0) }
+func (s *session) pass(l line) { s.registration.password = l.param(0) }
 
-func user(s *session, l line) {
+func (s *session) user(l line) {
 	s.registration.user = l.param(3) != ""
 	if !s.registration.user {
 		s.reply("461", "USER", "Not enough parameters")
@@ -102,7 +102,7 @@ func user(s *session, l line) {
 }
 
 // authenticate takes the password by SASL PLAIN. The account is ignored, because the SSH key says who the user is.
-func authenticate(s *session, l line) {
+func (s *session) authenticate(l line) {
 	const chunk = 400
 	r, word := &s.registration, l.param(0)
 	switch {
@@ -137,7 +137,7 @@ func (srv *Server) accepts(password string) bool {
 }
 
 // register logs the user in, if the client has sent all that is needed.
-func register(s *session) {
+func (s *session) register() {
 	r := &s.registration
 	if r.nick == "" || !r.user || r.negotiating {
 		return
@@ -148,10 +148,10 @@ func register(s *session) {
 		return
 	}
 	r.onKnown()
-	hello, err := logIn(s, cmp.Or(s.server.Cluster.Nick, toName(r.nick)))
+	hello, err := s.logIn(cmp.Or(s.server.Cluster.Nick, toName(r.nick)))
 	switch code, why := codeOf(err); {
 	case err == nil:
-		welcome(s, hello)
+		s.welcome(hello)
 	case s.server.Cluster.Nick == "" && nickNumeric(code) != "":
 		s.reply(nickNumeric(code), r.nick, why)
 		r.nick = ""
@@ -164,7 +164,7 @@ func register(s *session) {
 }
 
 // logIn starts a client, and waits for its first hello.
-func logIn(s *session, name string) (client.Event, error) {
+func (s *session) logIn(name string) (client.Event, error) {
 	config := s.server.Cluster
 	config.Nick = name
 	config.Needs = "sync"
@@ -181,7 +181,7 @@ func logIn(s *session, name string) (client.Event, error) {
 	return client.Event{}, <-ended
 }
 
-func welcome(s *session, hello client.Event) {
+func (s *session) welcome(hello client.Event) {
 	s.name = hello.Nick
 	s.owner = hello.Owner
 	s.motd = hello.Motd
@@ -195,15 +195,15 @@ func welcome(s *session, hello client.Event) {
 		fmt.Sprint("CHATHISTORY=", maxHistory), "MODES=4", "MSGREFTYPES=msgid,timestamp", supported)
 	s.reply("005", "CLIENTTAGDENY=*,-reply,-draft/reply,-draft/react,-draft/unreact", "NETWORK=moniker", "NICKLEN=128", "PREFIX=(o)@", "TOPICLEN=300",
 		"TARGMAX=JOIN:,KICK:,LIST:,NAMES:,NOTICE:,PART:,PRIVMSG:,WHOIS:1", "UTF8ONLY", supported)
-	motd(s, line{})
-	places := matchChannels(s)
+	s.showMotd(line{})
+	places := s.matchChannels()
 	if !s.caps[capHistory] {
-		showUnread(s, places, hello.ID)
+		s.showUnread(places, hello.ID)
 	}
 	s.outage.begin(s.wire)
 }
 
-func motd(s *session, _ line) {
+func (s *session) showMotd(_ line) {
 	if s.motd == "" {
 		s.reply("422", "There is no message of the day")
 		return

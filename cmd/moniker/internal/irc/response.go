@@ -126,7 +126,7 @@ func codeOf(err error) (code, text string) {
 }
 
 // refused answers a line with the numeric that fits a refusal, and with the text of the cluster.
-func refused(s *session, l line, r client.Request, err error) {
+func (s *session) refused(l line, r client.Request, err error) {
 	code, text := codeOf(err)
 	target, user := cmp.Or(r.Room, toNick(r.To), l.param(0)), toNick(r.Nick)
 	writes := r.Do == "say" || r.Do == "react" || r.Do == "unreact"
@@ -141,7 +141,7 @@ func refused(s *session, l line, r client.Request, err error) {
 		s.reply("401", cmp.Or(user, target), text)
 	case r.Do == "join":
 		s.reply(joinNumeric(code), target, text)
-	case (code == "not in room" || code == "bad request") && r.Room != "" && !exists(s, r.Room):
+	case (code == "not in room" || code == "bad request") && r.Room != "" && !s.exists(r.Room):
 		s.reply("403", target, "No such channel")
 	case code == "too long" && writes:
 		s.reply("417", "Not sent. "+text)

@@ -71,18 +71,39 @@ const (
 
 func commands() map[string]command {
 	return map[string]command{
-		"PASS": {pass, 1, beforeLogin}, "USER": {user, 4, beforeLogin}, "AUTHENTICATE": {authenticate, 1, beforeLogin},
-		"CAP": {negotiate, 1, anyTime}, "NICK": {nick, 0, anyTime}, "QUIT": {quit, 0, anyTime},
-		"PING": {ping, 0, anyTime}, "PONG": {pong, 0, anyTime},
+		"PASS":         {(*session).pass, 1, beforeLogin},
+		"USER":         {(*session).user, 4, beforeLogin},
+		"AUTHENTICATE": {(*session).authenticate, 1, beforeLogin},
+		"CAP":          {(*session).negotiate, 1, anyTime},
+		"NICK":         {(*session).changeNick, 0, anyTime},
+		"QUIT":         {(*session).quit, 0, anyTime},
+		"PING":         {(*session).ping, 0, anyTime},
+		"PONG":         {(*session).pong, 0, anyTime},
 
-		"PRIVMSG": {run: privmsg}, "NOTICE": {run: privmsg}, "TAGMSG": {run: tagmsg, params: 1}, "BATCH": {run: batch, params: 1},
-		"REDACT": {run: redact, params: 2}, "CHATHISTORY": {run: chatHistory}, "MARKREAD": {run: markRead},
+		"PRIVMSG":     {run: (*session).privmsg},
+		"NOTICE":      {run: (*session).privmsg},
+		"TAGMSG":      {run: (*session).tagmsg, params: 1},
+		"BATCH":       {run: (*session).batch, params: 1},
+		"REDACT":      {run: (*session).redact, params: 2},
+		"CHATHISTORY": {run: (*session).chatHistory},
+		"MARKREAD":    {run: (*session).markRead},
 
-		"JOIN": {run: join, params: 1}, "PART": {run: part, params: 1}, "TOPIC": {run: topic, params: 1}, "NAMES": {run: names},
-		"LIST": {run: list}, "INVITE": {run: invite, params: 2}, "KICK": {run: kick, params: 2}, "MODE": {run: mode, params: 1},
+		"JOIN":   {run: (*session).join, params: 1},
+		"PART":   {run: (*session).part, params: 1},
+		"TOPIC":  {run: (*session).topic, params: 1},
+		"NAMES":  {run: (*session).names},
+		"LIST":   {run: (*session).list},
+		"INVITE": {run: (*session).invite, params: 2},
+		"KICK":   {run: (*session).kick, params: 2},
+		"MODE":   {run: (*session).mode, params: 1},
 
-		"AWAY": {run: away}, "WHO": {run: who}, "WHOIS": {run: whois}, "ISON": {run: isOn, params: 1}, "USERHOST": {run: isOn, params: 1},
-		"MOTD": {run: motd}, "MONIKER": {run: slash},
+		"AWAY":     {run: (*session).away},
+		"WHO":      {run: (*session).who},
+		"WHOIS":    {run: (*session).whois},
+		"ISON":     {run: (*session).isOn, params: 1},
+		"USERHOST": {run: (*session).isOn, params: 1},
+		"MOTD":     {run: (*session).showMotd},
+		"MONIKER":  {run: (*session).slash},
 	}
 }
 
@@ -206,11 +227,11 @@ func (s *session) handle(table map[string]command, l line) {
 	case len(l.Params) < c.params:
 		s.reply("461", l.Command, "Not enough parameters")
 	case l.HasTag("batch"):
-		addToDraft(s, l)
+		s.addToDraft(l)
 	default:
 		c.run(s, l)
 		if !loggedIn {
-			register(s)
+			s.register()
 		}
 	}
 }
@@ -229,7 +250,7 @@ func (s *session) showEvents(own id.Event) {
 			return
 		}
 		s.out.foreign = e.Event != "named" && (own == id.Event{} || eventID(e.ID).Index != own.Index)
-		show(s, e)
+		s.show(e)
 		s.out.foreign = false
 	}
 }
@@ -238,7 +259,7 @@ func (s *session) showEvents(own id.Event) {
 func (s *session) ask(l line, r client.Request) (client.Event, bool) {
 	answer, err := s.cluster.Do(s.ctx, r)
 	if err != nil {
-		refused(s, l, r, err)
+		s.refused(l, r, err)
 	}
 	return answer, err == nil
 }
@@ -264,7 +285,7 @@ func eventID(text string) id.Event {
 	return id.Event(at)
 }
 
-func ping(s *session, l line) {
+func (s *session) ping(l line) {
 	if len(l.Params) == 0 {
 		s.reply("409", "No origin specified")
 		return
@@ -279,9 +300,9 @@ func ping(s *session, l line) {
 	}
 }
 
-func pong(s *session, l line) { s.markers.confirm(l.Params) }
+func (s *session) pong(l line) { s.markers.confirm(l.Params) }
 
-func quit(s *session, _ line) {
+func (s *session) quit(_ line) {
 	if s.cluster != nil {
 		s.markers.flush(s)
 		ctx, cancel := context.WithTimeout(s.ctx, goodbyeTime)

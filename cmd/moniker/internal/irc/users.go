@@ -10,7 +10,7 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
-func nick(s *session, l line) {
+func (s *session) changeNick(l line) {
 	switch wanted := l.param(0); {
 	case wanted == "":
 		s.reply("431", "No nickname given")
@@ -26,7 +26,7 @@ func nick(s *session, l line) {
 	}
 }
 
-func away(s *session, l line) {
+func (s *session) away(l line) {
 	r := client.Request{Do: "back"}
 	numeric := "305"
 	text := "You are no longer marked as being away"
@@ -42,7 +42,7 @@ func away(s *session, l line) {
 }
 
 // lookUp returns the owner of a name.
-func lookUp(s *session, name string) (client.User, bool) {
+func (s *session) lookUp(name string) (client.User, bool) {
 	if found, _ := s.cluster.Do(s.ctx, client.Request{Do: "whois", Nick: name}); len(found.Users) > 0 {
 		return found.Users[0], true
 	}
@@ -50,8 +50,8 @@ func lookUp(s *session, name string) (client.User, bool) {
 }
 
 // showAway reports whether the owner of a name is away, and shows it.
-func showAway(s *session, name string) bool {
-	u, _ := lookUp(s, name)
+func (s *session) showAway(name string) bool {
+	u, _ := s.lookUp(name)
 	if u.AwayMS != nil {
 		s.reply("301", toNick(u.Nick), cmp.Or(u.Away, "away"))
 	}
@@ -59,14 +59,14 @@ func showAway(s *session, name string) bool {
 }
 
 // whois also lets private messages go to the user whom it shows, if the name had another owner before.
-func whois(s *session, l line) {
+func (s *session) whois(l line) {
 	if len(l.Params) == 0 {
 		s.reply("431", "No nickname given")
 		return
 	}
 	asked := l.Params[len(l.Params)-1]
 	defer s.reply("318", asked, "End of /WHOIS list")
-	if r := in(s, "whois", asked); r.To == "" && r.ToOwner != "" {
+	if r := s.requestIn("whois", asked); r.To == "" && r.ToOwner != "" {
 		s.reply("311", asked, userName, hostOf(r.ToOwner), "*", "is known by the key "+r.ToOwner)
 		return
 	}
@@ -114,7 +114,7 @@ func matches(mask, name string) bool {
 	return is
 }
 
-func who(s *session, l line) {
+func (s *session) who(l line) {
 	mask := cmp.Or(l.param(0), "*")
 	channel := "*"
 	r := client.Request{Do: "who"}
@@ -143,7 +143,7 @@ func who(s *session, l line) {
 }
 
 // isOn answers ISON and USERHOST.
-func isOn(s *session, l line) {
+func (s *session) isOn(l line) {
 	found, _ := s.cluster.All(s.ctx, client.Request{Do: "who"})
 	asked, numeric := strings.Fields(fold(strings.Join(l.Params, " "))), "303"
 	var entries []string
@@ -166,7 +166,7 @@ func isOn(s *session, l line) {
 }
 
 // slash runs MONIKER [#ROOM] COMMAND, which is a slash command of moniker, and shows the answer as notices.
-func slash(s *session, l line) {
+func (s *session) slash(l line) {
 	r, text := client.Request{Do: "command"}, l.rest
 	if isChannel(text) {
 		r.Room, text, _ = strings.Cut(text, " ")
@@ -174,7 +174,7 @@ func slash(s *session, l line) {
 	r.Text = "/" + strings.TrimPrefix(cmp.Or(strings.TrimSpace(text), "help"), "/")
 	answer, err := s.cluster.Do(s.ctx, r)
 	if code, why := codeOf(err); code == "not in room" {
-		refused(s, l, r, err)
+		s.refused(l, r, err)
 	} else if code != "" {
 		s.notice(fold(r.Room), why)
 	}
@@ -184,7 +184,7 @@ func slash(s *session, l line) {
 	s.catchUp(answer.ID)
 	for _, m := range answer.Messages {
 		if !m.Deleted {
-			s.notice(fold(r.Room), m.At().Local().Format("2006-01-02 15:04 ")+cmp.Or(m.Room, "private")+" <"+nickIn(sourceOf(s, m.Nick, m.Owner))+"> "+strings.ReplaceAll(m.Text, "\n", "\n    "))
+			s.notice(fold(r.Room), m.At().Local().Format("2006-01-02 15:04 ")+cmp.Or(m.Room, "private")+" <"+nickIn(s.sourceOf(m.Nick, m.Owner))+"> "+strings.ReplaceAll(m.Text, "\n", "\n    "))
 		}
 	}
 	if answer.Text != "" {

@@ -35,7 +35,7 @@ func (k *hostKeys) judge(h *host, remote netip.Addr, key ssh.PublicKey) error {
 		return err
 	}
 	if h.voucher != nil {
-		return judgeLearned(h, key)
+		return h.judgeLearned(key)
 	}
 	if h.config.on("nohostauthenticationforlocalhost") && remote.IsLoopback() && h.alias() == "" {
 		return nil

@@ -115,7 +115,7 @@ func (v *voucher) control(_, address string, _ syscall.RawConn) error {
 
 // judgeLearned accepts the key of a learned node if it is the one that was verified, or the next one that was
 // recorded since. Nothing is asked or recorded, and no option relaxes this.
-func judgeLearned(h *host, key ssh.PublicKey) error {
+func (h *host) judgeLearned(key ssh.PublicKey) error {
 	found, _, err := h.find(key)
 	if err == nil {
 		err = found.objection(key)
