@@ -74,7 +74,8 @@ func (t *tx) removeFromRoom(name string, who id.Identity, why turn.Why, by room.
 // notifyOffline records a kick or ban, to be shown at the identity's next login. In a full
 // state it does not.
 func (t *tx) notifyOffline(who id.Identity, p people.PutOut) {
-	if p.Wall = t.Wall; !t.lease.Present(who) && !t.full() {
+	p.Wall = t.Wall
+	if !t.lease.Present(who) && !t.full() {
 		t.people.AddNotice(t.Turn, who, p)
 	}
 }
@@ -138,7 +139,7 @@ func (c RoomBan) run(t *tx) Answer {
 		By: by.Who, ByNick: by.Nick, Reason: c.Reason,
 	}
 	switch {
-	case c.Who == by.Who || ban.Network(string(c.Who)) || c.Room == room.Lobby && c.What == ban.Out:
+	case c.Who == by.Who || ban.Network(string(c.Who)) || (c.Room == room.Lobby && c.What == ban.Out):
 		return refuse(BadName)
 	case c.Who.Guest() && c.What == ban.Out: // the next guest of this name is somebody else
 		return refuse(NoKey)
@@ -163,7 +164,7 @@ func (c RoomBan) run(t *tx) Answer {
 
 // ban adds or replaces a row, within the limit of its place.
 func (t *tx) ban(b ban.Ban, span id.Duration, limit setting.Name) (id.Event, Answer, bool) {
-	if b.ID.Kind != ban.Out && b.ID.Kind != ban.Mute || span < 0 || span > MaxBan {
+	if (b.ID.Kind != ban.Out && b.ID.Kind != ban.Mute) || span < 0 || span > MaxBan {
 		return id.Event{}, refuse(BadName), false
 	}
 	if _, replaces := t.bans.Get(b.ID); !replaces && int64(t.bans.Size(b.ID.Place)) >= t.setting.Get(limit) {
@@ -242,7 +243,7 @@ func (c Ban) fields(x *wire.Coder) Command {
 
 func (c Ban) run(t *tx) Answer {
 	who, network := id.Identity(c.Subject), ban.Network(c.Subject)
-	if network && c.What != ban.Out || !network && !room.Sound(who) {
+	if (network && c.What != ban.Out) || (!network && !room.Sound(who)) {
 		return refuse(BadName)
 	}
 	if !network {

@@ -124,7 +124,9 @@ func (t *tx) resolvePlace(e *turn.Event, c Post) (Answer, bool) {
 	if c.Owner != "" && c.Owner != to.Owner {
 		return refuse(NotTheirs), false
 	}
-	e.To, e.ToNick, e.Place = to.Owner, to.Display, room.Conversation(e.Identity, to.Owner)
+	e.To = to.Owner
+	e.ToNick = to.Display
+	e.Place = room.Conversation(e.Identity, to.Owner)
 	return Answer{}, true
 }
 
@@ -357,7 +359,7 @@ func (t *tx) deleteMessage(c Amend, s lease.Session, archived history.Message) A
 		return t.amend(c, s, m, 0)
 	}
 	kept := t.history.After(c.Place, id.Event{})
-	if archived.From == "" || !c.Of.After(span.After) || c.Of.Index >= t.Index || len(kept) > 0 && !kept[0].ID.After(c.Of) {
+	if archived.From == "" || !c.Of.After(span.After) || c.Of.Index >= t.Index || (len(kept) > 0 && !kept[0].ID.After(c.Of)) {
 		return refuse(NotThere)
 	}
 	return t.amend(c, s, archived, 0)
@@ -434,11 +436,12 @@ func (c React) run(t *tx) Answer {
 		return refuse(BadName)
 	}
 	m, _, a, ok := t.message(c.Place, c.Of, s.Identity)
-	if !ok || c.On && t.muted(c.Place, s.Identity, &a) {
+	if !ok || (c.On && t.muted(c.Place, s.Identity, &a)) {
 		return a
 	}
 	changed, fits := false, true
-	if m.Reactions, changed, fits = m.React(s.Identity, c.Text, c.On); !fits {
+	m.Reactions, changed, fits = m.React(s.Identity, c.Text, c.On)
+	if !fits {
 		return tooMany(history.MaxReactions)
 	}
 	if !changed {

@@ -69,7 +69,8 @@ func (f *file) nextSegment(v *view) *segment {
 	}
 	found := v.findSegments(1, marked, key(f.swept))
 	if len(found) == 0 && time.Since(f.round) >= f.pause {
-		if found = v.findSegments(1, marked, key(end())); last.rows > v.segmentRows/8 {
+		found = v.findSegments(1, marked, key(end()))
+		if last.rows > v.segmentRows/8 {
 			found = []*segment{last}
 		}
 		if len(found) > 0 {
@@ -143,7 +144,9 @@ func (b *builder) store(c *change) {
 	}
 	if b.rows > 0 {
 		c.meta.indexes++
-		b.index, b.postings, c.segments[b.through] = c.meta.indexes, int64(len(b.list)), &b.segment
+		b.index = c.meta.indexes
+		b.postings = int64(len(b.list))
+		c.segments[b.through] = &b.segment
 		b.writeParts(c.conn)
 	}
 }

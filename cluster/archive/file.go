@@ -162,7 +162,7 @@ func (f *file) sizes() (db, wal int64, err error) {
 	var sizes [2]int64
 	for i, was := range []fs.FileInfo{f.db, f.wal} {
 		is, err := os.Stat(f.path + []string{"", "-wal"}[i])
-		if errors.Is(err, fs.ErrNotExist) || err == nil && (!os.SameFile(is, was) || is.Size() < was.Size()) {
+		if errors.Is(err, fs.ErrNotExist) || (err == nil && (!os.SameFile(is, was) || is.Size() < was.Size())) {
 			err = fmt.Errorf("%w: another program has deleted, replaced or truncated %s", archival.ErrDamaged, was.Name())
 		}
 		if err == nil && i == 0 && !is.ModTime().Equal(was.ModTime()) { // only checkpoints write the file
@@ -181,7 +181,10 @@ func (f *file) sizes() (db, wal int64, err error) {
 func (f *file) stamp() {
 	m := f.meta
 	m.generation++
-	if f.transact("BEGIN IMMEDIATE", func() { writeMeta(f.conn, m); f.exec("UPDATE generation SET n = ?", m.generation) }) == nil {
+	if f.transact("BEGIN IMMEDIATE", func() {
+		writeMeta(f.conn, m)
+		f.exec("UPDATE generation SET n = ?", m.generation)
+	}) == nil {
 		f.meta = m // else the disk is full, and the checkpoint must make room
 	}
 }
@@ -200,7 +203,8 @@ func (f *file) checkpoint(truncate bool) error {
 	if err := f.wipe(); err != nil {
 		return err
 	}
-	if f.stamp(); !truncate {
+	f.stamp()
+	if !truncate {
 		f.exec("PRAGMA wal_checkpoint(PASSIVE)")
 	} else if f.one("PRAGMA wal_checkpoint(TRUNCATE)").int(0) != 0 {
 		f.fail(errBusy)

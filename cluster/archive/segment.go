@@ -51,13 +51,15 @@ func (s *segment) Code(x *wire.Coder) {
 
 // note records that a row was added (1), changed (0) or removed (-1).
 func (s *segment) note(r *archival.Row, rows int64, to state) {
-	s.after, s.oldest, s.newest = earlier(s.after, archival.Previous(r.ID)), min(s.oldest, r.Wall), max(s.newest, r.Wall)
+	s.after = earlier(s.after, archival.Previous(r.ID))
+	s.oldest = min(s.oldest, r.Wall)
+	s.newest = max(s.newest, r.Wall)
 	s.rows, s.state = s.rows+rows, max(s.state, to)
 }
 
 // backlog returns how many rows of a segment wait for an index. The last segment counts when it is full.
 func (x *indexer) backlog(s *segment) int64 {
-	if s.state != incomplete || s.through == end() && s.rows < x.segmentRows {
+	if s.state != incomplete || (s.through == end() && s.rows < x.segmentRows) {
 		return 0
 	}
 	return s.rows
@@ -73,7 +75,8 @@ func (v *view) findSegments(limit int, where string, args ...any) (found []*segm
 		if v.decode(r.blob(1), s) && s.through != r.event(0) {
 			v.damaged("a segment has the wrong key")
 		}
-		if found = append(found, s); len(found) == limit {
+		found = append(found, s)
+		if len(found) == limit {
 			break
 		}
 	}
@@ -132,7 +135,8 @@ func (rs *rowSet) add(bucket []byte, t token) {
 	for posting := uint64(0); len(bucket) > 0; {
 		step, n := uint64(bucket[0]), 1
 		if step >= 0x80 {
-			if step, n = binary.Uvarint(bucket); n <= 0 {
+			step, n = binary.Uvarint(bucket)
+			if n <= 0 {
 				return
 			}
 		}
@@ -157,7 +161,10 @@ func (v *view) candidates(s *segment, clauses []clause) (rows []int, lookups int
 		for _, t := range c.tokens {
 			has.add(v.part(s, int(t>>(tokenBits-s.bucketBits))), t)
 		}
-		if lookups, left, c.rows = lookups+len(c.tokens), 0, 0; i == 0 {
+		lookups = lookups + len(c.tokens)
+		left = 0
+		c.rows = 0
+		if i == 0 {
 			all = has
 		}
 		for j, word := range has {

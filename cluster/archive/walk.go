@@ -59,7 +59,7 @@ func (w *walk) run() (next id.Event) {
 }
 
 // spent reports whether the walk must end. It always makes progress first.
-func (w *walk) spent() bool { return w.err != nil || w.full || w.moved && w.budget <= 0 }
+func (w *walk) spent() bool { return w.err != nil || w.full || (w.moved && w.budget <= 0) }
 
 func (w *walk) left(at id.Event) bool { return at.After(w.after) && !at.After(w.through) }
 
@@ -120,19 +120,22 @@ func (w *walk) passSegments() {
 			after, through = earlier(after, s.after), later(through, s.through)
 		}
 		before, was := w.after, w.through
-		if way == searching && !w.search(s) || way >= scanning && !w.scan(after, through, way == sifting) {
+		if (way == searching && !w.search(s)) || (way >= scanning && !w.scan(after, through, way == sifting)) {
 			return
 		}
 		if way == sifting {
 			w.budget -= int(s.rows / 8)
 		}
-		if w.pass(after, through); s.rows > 0 && (w.after != before || w.through != was) {
-			if w.moved, w.reach = true, s.oldest; w.q.Forward {
+		w.pass(after, through)
+		if s.rows > 0 && (w.after != before || w.through != was) {
+			w.moved, w.reach = true, s.oldest
+			if w.q.Forward {
 				w.reach = s.newest
 			}
 		}
 	}
-	if w.budget -= batch / 2; len(segments) < batch {
+	w.budget -= batch / 2
+	if len(segments) < batch {
 		w.pass(id.Event{}, end())
 	}
 }
@@ -223,7 +226,7 @@ func (w *walk) fill(c *cursor) bool {
 	bytes := 0
 	for r := range w.each(c.query, int64(since), int64(last), c.hash, key(c.after), key(c.through)) {
 		e := entry{r.event(0), id.Wall(r.int(1)), r.blob(2)}
-		if !e.id.After(c.after) || e.id.After(c.through) || e.data == nil && r.int(2) != 1 {
+		if !e.id.After(c.after) || e.id.After(c.through) || (e.data == nil && r.int(2) != 1) {
 			w.damaged("an index is out of order")
 			return false
 		}
@@ -232,7 +235,8 @@ func (w *walk) fill(c *cursor) bool {
 		} else {
 			c.through = archival.Previous(e.id)
 		}
-		if c.entries, bytes = append(c.entries, e), bytes+len(e.data); len(c.entries) == c.batch || bytes > 128<<10 {
+		c.entries, bytes = append(c.entries, e), bytes+len(e.data)
+		if len(c.entries) == c.batch || bytes > 128<<10 {
 			return true
 		}
 	}
@@ -271,15 +275,20 @@ func (w *walk) scan(after, through id.Event, sift bool) bool {
 			return false
 		case e.data == nil:
 			w.pass(archival.Previous(e.id), e.id)
-			if w.moved, w.reach, skipped = true, e.wall, skipped+1; skipped%4 == 0 {
+			w.moved = true
+			w.reach = e.wall
+			skipped = skipped + 1
+			if skipped%4 == 0 {
 				w.budget--
 			}
 		default:
-			if r = (archival.Row{}); w.decodeRow(e.data, e.id, &r) {
+			r = archival.Row{}
+			if w.decodeRow(e.data, e.id, &r) {
 				w.look(&r)
 			}
 		}
-		if c.entries = c.entries[1:]; len(c.entries) == 0 && !w.fill(c) {
+		c.entries = c.entries[1:]
+		if len(c.entries) == 0 && !w.fill(c) {
 			open = open[1:]
 		} else {
 			at, _ := slices.BinarySearchFunc(open[1:], c, order)

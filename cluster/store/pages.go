@@ -50,7 +50,10 @@ func inspect(path string, keys map[string]bool) (err error) {
 		if stable == nil {
 			return nil
 		}
-		return stable.ForEach(func(key, _ []byte) error { keys[string(key)] = true; return nil })
+		return stable.ForEach(func(key, _ []byte) error {
+			keys[string(key)] = true
+			return nil
+		})
 	})
 }
 
@@ -67,10 +70,12 @@ func checkPages(r io.ReaderAt, pageSize int) error {
 		sum.Write(m[:56])
 		txid := binary.NativeEndian.Uint64(m[48:])
 		pages := binary.NativeEndian.Uint64(m[40:])
-		if binary.NativeEndian.Uint32(m) != metaMagic || sum.Sum64() != binary.NativeEndian.Uint64(m[56:]) || w.pages > 0 && txid < newest || pages > math.MaxInt64/w.size {
+		if binary.NativeEndian.Uint32(m) != metaMagic || sum.Sum64() != binary.NativeEndian.Uint64(m[56:]) || (w.pages > 0 && txid < newest) || pages > math.MaxInt64/w.size {
 			continue
 		}
-		root, w.pages, newest = binary.NativeEndian.Uint64(m[16:]), pages, txid
+		root = binary.NativeEndian.Uint64(m[16:])
+		w.pages = pages
+		newest = txid
 	}
 	if w.pages == 0 {
 		return errors.New("neither of its first two pages is valid")
@@ -153,7 +158,7 @@ func (w *walk) page(id uint64) ([]byte, error) {
 // keysOf returns the keys of a page. It returns an error if a key or value is not within the page.
 func keysOf(p []byte) (keys [][]byte, err error) {
 	flags, count := binary.NativeEndian.Uint16(p[8:]), int(binary.NativeEndian.Uint16(p[10:]))
-	if flags != isBranch && flags != isLeaf || flags == isBranch && count == 0 {
+	if (flags != isBranch && flags != isLeaf) || (flags == isBranch && count == 0) {
 		return nil, fmt.Errorf("it has kind %d and %d entries", flags, count)
 	}
 	for i := range count {
@@ -162,9 +167,13 @@ func keysOf(p []byte) (keys [][]byte, err error) {
 			return nil, fmt.Errorf("%d entries are too many for it", count)
 		}
 		e := p[off:]
-		pos, key, value := uint64(binary.NativeEndian.Uint32(e)), uint64(binary.NativeEndian.Uint32(e[4:])), uint64(0)
+		pos := uint64(binary.NativeEndian.Uint32(e))
+		key := uint64(binary.NativeEndian.Uint32(e[4:]))
+		value := uint64(0)
 		if flags == isLeaf {
-			pos, key, value = uint64(binary.NativeEndian.Uint32(e[4:])), uint64(binary.NativeEndian.Uint32(e[8:])), uint64(binary.NativeEndian.Uint32(e[12:]))
+			pos = uint64(binary.NativeEndian.Uint32(e[4:]))
+			key = uint64(binary.NativeEndian.Uint32(e[8:]))
+			value = uint64(binary.NativeEndian.Uint32(e[12:]))
 		}
 		if pos < element || pos+key+value > uint64(len(e)) {
 			return nil, fmt.Errorf("entry %d is not within the page", i)
@@ -180,7 +189,9 @@ func (w *walk) bucket(e []byte) error {
 	if binary.NativeEndian.Uint32(e)&isBucket == 0 {
 		return nil
 	}
-	pos, key, size := binary.NativeEndian.Uint32(e[4:]), binary.NativeEndian.Uint32(e[8:]), binary.NativeEndian.Uint32(e[12:])
+	pos := binary.NativeEndian.Uint32(e[4:])
+	key := binary.NativeEndian.Uint32(e[8:])
+	size := binary.NativeEndian.Uint32(e[12:])
 	value := e[pos+key:][:size]
 	if len(value) < 16 {
 		return errors.New("a bucket without a root")

@@ -52,7 +52,7 @@ func sound(name string) bool {
 	for i := range len(name) {
 		switch c := name[i]; {
 		case c >= 'a' && c <= 'z':
-		case i > 0 && (c >= '0' && c <= '9' || c == '-'):
+		case i > 0 && ((c >= '0' && c <= '9') || c == '-'):
 		default:
 			return false
 		}
@@ -149,7 +149,8 @@ func (t *Table) Bytes() int { return t.rows.Bytes() }
 
 // Put marks an identity as a bot, or replaces what is known of it. The mark keeps its age.
 func (t *Table) Put(tn *turn.Turn, b Bot) {
-	if b.Since = tn.Index; t.rows.Has(b.ID) {
+	b.Since = tn.Index
+	if t.rows.Has(b.ID) {
 		was, _ := t.rows.Get(b.ID)
 		b.Since = was.Since
 	}
@@ -185,7 +186,7 @@ func (t *Table) Parts() []table.Part {
 // than the newest entry.
 func (t *Table) Check(applied id.Index) error {
 	for _, b := range t.rows.Sorted() {
-		if b.Since > applied || b.ID.Guest() || !Whole(b.Commands) || len(b.Offered) > 0 && len(b.Offered) != len(b.Commands) {
+		if b.Since > applied || b.ID.Guest() || !Whole(b.Commands) || (len(b.Offered) > 0 && len(b.Offered) != len(b.Commands)) {
 			return fmt.Errorf("bot: %s was marked by entry %d after entry %d, and offers %+v", b.ID, b.Since, applied, b.Commands)
 		}
 	}

@@ -75,7 +75,8 @@ func (m *Message) Code(x *wire.Coder) {
 	})
 	if reply {
 		m.ReplyTo.Code(x)
-		if wire.String(x, &m.Answers, maxName); m.ReplyTo == (id.Event{}) {
+		wire.String(x, &m.Answers, maxName)
+		if m.ReplyTo == (id.Event{}) {
 			x.Fail(wire.ErrCanonical)
 		}
 	}
@@ -125,7 +126,7 @@ func (t *Table) Cut(place string, after id.Event, lim Limits) bool {
 		return false
 	}
 	oldest, full := t.Begins(lim)
-	return t.Full(place, lim.log(), lim.maxCost()) || full && oldest.ID.After(after)
+	return t.Full(place, lim.log(), lim.maxCost()) || (full && oldest.ID.After(after))
 }
 
 // Begins returns the oldest message of all places, and whether the limits for all places may have dropped
@@ -167,7 +168,9 @@ func (t *Table) Clear(tn *turn.Turn, place string, who id.Identity, most int) in
 		if m.From != who || m.Deleted() {
 			return false
 		}
-		m.Text, m.Edited, m.Reactions = "", true, nil
+		m.Text = ""
+		m.Edited = true
+		m.Reactions = nil
 		return true
 	})
 }
@@ -181,7 +184,8 @@ func (t *Table) Forget(tn *turn.Turn, all []id.Identity) (emptied []string) {
 		return is(m.Answers) || slices.ContainsFunc(m.Reactions, func(r Reaction) bool { return slices.ContainsFunc(r.Who, is) })
 	}
 	for _, place := range t.KeysWith(theirs) {
-		if t.Remove(tn, place, theirs); len(t.Last(place, 1)) == 0 {
+		t.Remove(tn, place, theirs)
+		if len(t.Last(place, 1)) == 0 {
 			emptied = append(emptied, place)
 		}
 	}

@@ -134,7 +134,10 @@ func (t *Table) In(group int) iter.Seq[Person] { return t.rows.Shard(group) }
 // See records that an identity is online, with its name.
 func (t *Table) See(tn *turn.Turn, who id.Identity, nick string) {
 	p, _ := t.rows.Get(who)
-	p.ID, p.Nick, p.Seen, p.Wall = who, nick, tn.Now, tn.Wall
+	p.ID = who
+	p.Nick = nick
+	p.Seen = tn.Now
+	p.Wall = tn.Wall
 	t.put(tn, p)
 }
 
@@ -153,10 +156,12 @@ func (t *Table) Use(tn *turn.Turn, who id.Identity, nick string) {
 // Left records that an identity was online until now, and removes its notices.
 func (t *Table) Left(tn *turn.Turn, who id.Identity) {
 	p, ok := t.rows.Get(who)
-	if !ok || p.Seen == tn.Now && p.Wall == tn.Wall && len(p.News) == 0 {
+	if !ok || (p.Seen == tn.Now && p.Wall == tn.Wall && len(p.News) == 0) {
 		return
 	}
-	p.Seen, p.Wall, p.News = tn.Now, tn.Wall, nil
+	p.Seen = tn.Now
+	p.Wall = tn.Wall
+	p.News = nil
 	t.put(tn, p)
 }
 
@@ -178,7 +183,9 @@ func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
 		p.News = slices.Clone(p.News)
 		for i := range p.News {
 			if n := &p.News[i]; signed(*n) {
-				n.By, n.ByNick, n.Reason = "", "", ""
+				n.By = ""
+				n.ByNick = ""
+				n.Reason = ""
 			}
 		}
 		t.put(tn, p)

@@ -53,14 +53,18 @@ func (t *Table) Unsign(tn *turn.Turn, all []id.Identity) {
 		if is(r.Topic.By) {
 			r.Topic = Topic{}
 		}
-		if t.putRoom(tn, r); is(r.Awaits) {
+		t.putRoom(tn, r)
+		if is(r.Awaits) {
 			t.await(tn, r.Name, "")
 		}
 	}
 	for _, i := range t.invited.Where(func(i Invitation) bool { return is(i.By) }) {
 		t.uninvite(tn, i.Participant)
 	}
-	for _, r := range t.reads.Where(func(r Read) bool { one, other, _ := Partners(r.Place); return is(one) || is(other) }) {
+	for _, r := range t.reads.Where(func(r Read) bool {
+		one, other, _ := Partners(r.Place)
+		return is(one) || is(other)
+	}) {
 		t.forget(tn, r.Participant)
 	}
 }
@@ -173,7 +177,9 @@ func (t *Table) longest(name string, fit func(id.Identity) bool) (heir id.Identi
 	var earliest id.Event
 	for who, since := range t.byRoom[name].All() {
 		if (!some || cmp.Or(since.Compare(earliest), cmp.Compare(who, heir)) < 0) && fit(who) {
-			heir, earliest, some = who, since, true
+			heir = who
+			earliest = since
+			some = true
 		}
 	}
 	return heir, some

@@ -320,7 +320,9 @@ func (t *Table) Join(tn *turn.Turn, m Member, skeletons [2]string, nick string) 
 	}
 	t.uninvite(tn, m.Participant)
 	at := tn.Emit(turn.Event{Kind: turn.RoomJoined, Place: m.Place, Identity: m.Who, Nick: nick})
-	m.Wall, m.Since, m.Operator = tn.Wall, at, !exists
+	m.Wall = tn.Wall
+	m.Since = at
+	m.Operator = !exists
 	if r.Slow > 0 {
 		m.Spoke = tn.Now // so that joining again does not get around slow mode
 	}
@@ -363,7 +365,8 @@ func (t *Table) PartTo(tn *turn.Turn, d Departure, fit func(id.Identity) bool) (
 	t.members.Delete(s)
 	tn.Journal.Delete(table.Memberships, s.Place)
 	t.byRoom[s.Place].Delete(s.Who)
-	if t.roomsOf[s.Who] = without(t.roomsOf[s.Who], s.Place); len(t.roomsOf[s.Who]) == 0 {
+	t.roomsOf[s.Who] = without(t.roomsOf[s.Who], s.Place)
+	if len(t.roomsOf[s.Who]) == 0 {
 		delete(t.roomsOf, s.Who)
 	}
 	t.operators[s.Place] = without(t.operators[s.Place], s.Who)

@@ -73,7 +73,10 @@ func (x *Coder) Section(body func(*Coder)) {
 		return
 	}
 	size := 0
-	measure := Coder{stream: &stream{measuring: true, put: func(b []byte) error { size += len(b); return nil }}}
+	measure := Coder{stream: &stream{measuring: true, put: func(b []byte) error {
+		size += len(b)
+		return nil
+	}}}
 	body(&measure)
 	_ = measure.Flush() // put does not fail
 	x.b = binary.AppendUvarint(x.b, uint64(size+measure.stream.leftOut))
@@ -92,7 +95,8 @@ func (x *Coder) readSection(body func(*Coder)) {
 	held := min(int(size), len(x.b))
 	rest, left := x.b[held:], s.left-(int(size)-held)
 	x.b, s.left = x.b[:held], int(size)-held
-	if body(x); d.Done() == nil && s.left > 0 {
+	body(x)
+	if d.Done() == nil && s.left > 0 {
 		d.Fail(ErrShort) // the stream ended first
 	}
 	if x.err == nil {
@@ -134,7 +138,9 @@ func (d *Decoder) more(n int) bool {
 			}
 		}
 		k := min(len(s.ahead), s.left)
-		s.buf, s.ahead, s.left = append(s.buf, s.ahead[:k]...), s.ahead[k:], s.left-k
+		s.buf = append(s.buf, s.ahead[:k]...)
+		s.ahead = s.ahead[k:]
+		s.left = s.left - k
 	}
 	d.b = s.buf
 	return len(d.b) >= n

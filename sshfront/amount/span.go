@@ -81,13 +81,15 @@ func Span(typed string) (time.Duration, error) {
 		}
 		n, unit, why := term(m)
 		switch {
-		case n == nil || apart && unit >= before: // "10m 2h" is two spans
+		case n == nil || (apart && unit >= before): // "10m 2h" is two spans
 			return 0, wrong(typed, cmp.Or(why, noSpan))
 		case m[3] == "M" && before != time.Hour:
 			return 0, wrong(typed, lang.New("can mean minutes or months: write min or months"))
 		}
 		total.Add(total, n.Mul(n, big.NewRat(int64(unit), 1)))
-		s, before, apart = s[len(m[0]):], unit, strings.HasSuffix(m[0], " ")
+		s = s[len(m[0]):]
+		before = unit
+		apart = strings.HasSuffix(m[0], " ")
 	}
 	if total.Cmp(big.NewRat(int64(longest), 1)) > 0 {
 		return longest, nil

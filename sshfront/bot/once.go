@@ -49,7 +49,10 @@ func (m *message) line(r past.Reader) string {
 		return rand.Text()
 	}
 	var at id.Event
-	hash, hashed, used, level := m.hash(), false, false, uint64(0)
+	hash := m.hash()
+	hashed := false
+	used := false
+	level := uint64(0)
 	r.View(func(st *fsm.State) {
 		_, hashed = st.People().Said(m.who, hash)
 		at, used = st.People().Said(m.who, m.id)
@@ -58,7 +61,7 @@ func (m *message) line(r past.Reader) string {
 	if hashed || len(m.id) > people.MaxLine {
 		return hash
 	}
-	if row, kept := r.Find(m.place, at); used && kept && m.is(row.Message) || !used && level < hashedLevel {
+	if row, kept := r.Find(m.place, at); (used && kept && m.is(row.Message)) || (!used && level < hashedLevel) {
 		return m.id
 	}
 	return hash
@@ -76,5 +79,5 @@ func (m *message) lostTo(r past.Reader, line string, at id.Event) bool {
 		return false
 	}
 	row, kept := r.Find(m.place, at)
-	return !kept || !row.Deleted() && !row.Edited && !m.is(row.Message)
+	return !kept || (!row.Deleted() && !row.Edited && !m.is(row.Message))
 }

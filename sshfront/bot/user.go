@@ -17,10 +17,11 @@ import (
 // doCommand is the request for a slash command.
 const doCommand = "command"
 
-func changeName(j *job) (step, error) {
+func (j *job) changeName() (step, error) {
 	var n lease.Nick
 	var err error
-	if j.host.View(func(st *fsm.State) { n, err = chat.NameFor(st, j.user.Client().Identity(), j.Nick) }); err != nil {
+	j.host.View(func(st *fsm.State) { n, err = chat.NameFor(st, j.user.Client().Identity(), j.Nick) })
+	if err != nil {
 		return step{}, bad("%v", err)
 	}
 	if n.Display == j.user.Name().Display {
@@ -45,8 +46,8 @@ type slashMemory struct {
 }
 
 // slash runs a slash command as if it was typed in a place, or else in the lobby.
-func slash(j *job) (step, error) {
-	text, err := messageText(j)
+func (j *job) slash() (step, error) {
+	text, err := j.messageText()
 	if err != nil {
 		return step{}, err
 	}
@@ -65,12 +66,19 @@ func slash(j *job) (step, error) {
 	if !line.Command {
 		return step{}, bad("The field text must be a slash command, such as /help.")
 	}
-	c.Now, c.Leader, c.Warned, c.Searched, c.Bookmark = j.user.Client().Now(), j.host.Health().Leader, m.warned, m.searched, m.bookmark
-	if c.Seen = j.memory.positions.of; m.hostKeys != nil {
+	c.Now = j.user.Client().Now()
+	c.Leader = j.host.Health().Leader
+	c.Warned = m.warned
+	c.Searched = m.searched
+	c.Bookmark = m.bookmark
+	c.Seen = j.memory.positions.of
+	if m.hostKeys != nil {
 		c.HostKeys = m.hostKeys()
 	}
 	out := line.Run(c)
-	m.warned, m.searched, m.bookmark = out.Warned, cmp.Or(out.Search, m.searched), cmp.Or(out.Bookmark, m.bookmark)
+	m.warned = out.Warned
+	m.searched = cmp.Or(out.Search, m.searched)
+	m.bookmark = cmp.Or(out.Bookmark, m.bookmark)
 	switch {
 	case out.Refused:
 		return step{}, refusal{refused, out.Answer}
@@ -79,11 +87,11 @@ func slash(j *job) (step, error) {
 	case out.Raw != nil:
 		out.Shown = []chat.Said{{Place: c.Place, Message: *out.Raw}}
 	}
-	return stepOf(j, out), nil
+	return j.stepOf(out), nil
 }
 
 // stepOf returns the step for a slash command that is not refused.
-func stepOf(j *job, out chat.Outcome) step {
+func (j *job) stepOf(out chat.Outcome) step {
 	s := step{propose: out.Propose, take: out.Take, once: out.Take != nil, repeat: out.Repeat, quit: out.Quit, giveUp: out.GiveUp}
 	if out.Repeat {
 		s.already = fsm.NotThere

@@ -78,11 +78,13 @@ func (c *Decoder) decodeUnit(dst []byte, u rune) []byte {
 func (c *Decoder) End() []byte {
 	if !c.detected && len(c.rest) > 1 {
 		all := c.rest
-		c.rest, c.detected, c.order = nil, true, detectUTF16(all)
+		c.rest = nil
+		c.detected = true
+		c.order = detectUTF16(all)
 		return append(bytes.Clone(c.Decode(all)), c.End()...)
 	}
 	left := c.rest
-	if c.order != nil && len(left) > 0 || c.surrogate != 0 {
+	if (c.order != nil && len(left) > 0) || c.surrogate != 0 {
 		left = []byte{invalidByte}
 	}
 	*c = Decoder{detected: true}
@@ -106,7 +108,7 @@ func detectable(p []byte) bool {
 		return bytes.ContainsAny(p, "\r\n")
 	}
 	for ; len(p) > 1; p = p[2:] {
-		if p[0] == '\n' && p[1] == 0 || p[0] == 0 && p[1] == '\n' {
+		if (p[0] == '\n' && p[1] == 0) || (p[0] == 0 && p[1] == '\n') {
 			return true
 		}
 	}
@@ -131,7 +133,8 @@ func detectUTF16(p []byte) (order binary.ByteOrder) {
 		ascii, alphabetic := 0, 0
 		for i := 0; i+1 < len(p); i += 2 {
 			u := o.Uint16(p[i:])
-			if units = append(units, u); u < utf8.RuneSelf {
+			units = append(units, u)
+			if u < utf8.RuneSelf {
 				ascii++
 			}
 			if u < 0x2000 || u>>8 == 0x30 { // all alphabets, and kana
@@ -142,7 +145,9 @@ func detectUTF16(p []byte) (order binary.ByteOrder) {
 			units = units[:len(units)-1] // its second half is in the next piece
 		}
 		if ascii+alphabetic > most && isText(string(utf16.Decode(units))) {
-			order, most, letters = o, ascii+alphabetic, alphabetic
+			order = o
+			most = ascii + alphabetic
+			letters = alphabetic
 		}
 	}
 	switch {
@@ -171,7 +176,7 @@ func withoutZeros(p []byte) string {
 // isText reports whether text has only characters that occur in text files.
 func isText(text string) bool {
 	for _, r := range text {
-		if r == utf8.RuneError || !unicode.In(r, unicode.L, unicode.M, unicode.N, unicode.P, unicode.S, unicode.Zs, unicode.Cf) && r != '\t' && r != '\n' && r != '\r' && r != '\f' && r != '\x1b' && r != byteOrderMark {
+		if r == utf8.RuneError || (!unicode.In(r, unicode.L, unicode.M, unicode.N, unicode.P, unicode.S, unicode.Zs, unicode.Cf) && r != '\t' && r != '\n' && r != '\r' && r != '\f' && r != '\x1b' && r != byteOrderMark) {
 			return false
 		}
 	}

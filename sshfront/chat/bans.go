@@ -139,11 +139,13 @@ func findBanned(c Call, kind ban.Kind, bans func(*fsm.State, string) []ban.Ban) 
 		var since id.Wall
 		for _, b := range bans(st, c.Place) {
 			owner := unknown == "" && b.ID.Subject == string(now)
-			named := strings.EqualFold(b.Nick, typed) || strings.HasPrefix(typed, keyPrefix) && strings.HasPrefix(b.ID.Subject, typed)
-			if b.ID.Kind != kind || !owner && (!named || ok && b.Wall < since) {
+			named := strings.EqualFold(b.Nick, typed) || (strings.HasPrefix(typed, keyPrefix) && strings.HasPrefix(b.ID.Subject, typed))
+			if b.ID.Kind != kind || (!owner && (!named || (ok && b.Wall < since))) {
 				continue
 			}
-			who, ok, since = user{id.Identity(b.ID.Subject), ToldApart(st, id.Identity(b.ID.Subject), b.Nick)}, true, b.Wall
+			who = user{id.Identity(b.ID.Subject), ToldApart(st, id.Identity(b.ID.Subject), b.Nick)}
+			ok = true
+			since = b.Wall
 			if owner {
 				return
 			}
@@ -177,7 +179,8 @@ func Inside(st *fsm.State, room string, who id.Identity) bool {
 // user may not list them.
 func Bans(c Call) (all []ban.Ban, now id.Time, allowed bool) {
 	c.View(func(st *fsm.State) {
-		if allowed = Inside(st, c.Place, c.Who); allowed {
+		allowed = Inside(st, c.Place, c.Who)
+		if allowed {
 			all, now = slices.Concat(bansOfRoom(st, c.Place), mutedEverywhere(st, c.Place)), st.Time()
 		}
 	})
@@ -258,7 +261,8 @@ func parseSentence(c Call, who user, args string) (d id.Duration, reason, why st
 	if why != "" {
 		return 0, "", why
 	}
-	if reason, why = parseReason(c, rest); why != "" {
+	reason, why = parseReason(c, rest)
+	if why != "" {
 		return 0, "", why
 	}
 	if named := amount.Mention(reason); long == 0 && named != "" {
@@ -300,7 +304,7 @@ func cutSpan(c Call, args string) (d time.Duration, rest, why string) {
 	if long, _ := amount.Span(args); long == amount.Forever { // "for good"
 		return long, "", ""
 	}
-	meant := option || startsWith(strings.TrimLeft(first, "+-−"), digits) && !strings.HasPrefix(amount.Mention(args), first+" ")
+	meant := option || (startsWith(strings.TrimLeft(first, "+-−"), digits) && !strings.HasPrefix(amount.Mention(args), first+" "))
 	if _, err := amount.Span(first); err != nil && meant {
 		return 0, "", c.Lang.Text("%s.", err)
 	}

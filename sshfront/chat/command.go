@@ -279,7 +279,7 @@ func isCommandWithoutSlash(text string) bool {
 // it names a command. Of several lines, only a private command is one.
 func parseIndented(typed, rest string) Line {
 	l := parseLine(rest, true)
-	if !l.Command || strings.Contains(rest, "\n") && l.known && !l.command.Private {
+	if !l.Command || (strings.Contains(rest, "\n") && l.known && !l.command.Private) {
 		return Line{Typed: typed, Text: typed, Form: FormOf(typed)}
 	}
 	l.Typed, l.indented = typed, strings.ContainsFunc(typed[:len(typed)-len(rest)], unicode.IsSpace)
@@ -297,14 +297,14 @@ func isMeant(text string) bool {
 		return near || isPrivateSynonym(name)
 	}
 	parting := cmd.Name == "quit" || cmd.Name == "part" // their text goes nowhere
-	return cmd.FreeText && !parting || cmd.Name == "key" || !strings.Contains(text, "\n")
+	return (cmd.FreeText && !parting) || cmd.Name == "key" || !strings.Contains(text, "\n")
 }
 
 // Says reports whether the line writes or changes a message: it is text, or a command such
 // as /me with a text. Such a line waits for its turn, goes back to its author if it cannot
 // be sent, and is seen once it is committed. Other commands run at once.
 func (l Line) Says() bool {
-	return !l.Command || l.command.Posts != nil && l.command.Posts(l.args)
+	return !l.Command || (l.command.Posts != nil && l.command.Posts(l.args))
 }
 
 // Reads reports whether the line is a command that only shows something.
@@ -354,7 +354,9 @@ func (l Line) Run(c Call) Outcome {
 	if cmd.Name == "quit" && args != "" && !strings.EqualFold(l.name, "quit") { // /logout and /exit are paths, too
 		return c.refusef("/%s takes no arguments. To send it as a message, type two slashes: /%s", l.name, shorten(l.Text))
 	}
-	c.command, c.Form, c.Target = cmd, l.Form, l.Target
+	c.command = cmd
+	c.Form = l.Form
+	c.Target = l.Target
 	if text, is := strings.CutPrefix(l.Text, EditPrefix); is && l.Target.Whole && args != "" {
 		args = text // code keeps its indent
 	}
@@ -367,7 +369,8 @@ func (l Line) Run(c Call) Outcome {
 // setArgs sets Args and words, or says why the command cannot take the arguments.
 func (c *Call) setArgs(args string) (why string) {
 	cmd := c.command
-	if why = pointToNotify(*c, args); why != "" {
+	why = pointToNotify(*c, args)
+	if why != "" {
 		return why
 	}
 	if word, rest := cutWord(args); cmd.OfRoom && strings.HasPrefix(word, "#") {
@@ -380,7 +383,8 @@ func (c *Call) setArgs(args string) (why string) {
 		}
 		args = rest
 	}
-	if c.Args = args; cmd.FreeText {
+	c.Args = args
+	if cmd.FreeText {
 		return ""
 	}
 	c.words = allWords(args)

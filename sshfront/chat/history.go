@@ -84,12 +84,14 @@ func historyArgs(c Call) (b Bookmark, refusal string, ok bool) {
 		case !named && startsWith(word, "#@") && notOwn != nil:
 			return b, c.Lang.Error(notOwn), false
 		case !named && notNumber != nil && notOwn == nil:
-			b.place, b.private, named = place, false, true
+			b.place = place
+			b.private = false
+			named = true
 		case notNumber == nil && b.n == 0 && n > 0:
 			b.n = n
 		case strings.EqualFold(word, moreWord):
 			more = true
-		case notNumber == nil || startsWith(word, "#@") || dated && b.period != search.Period{}:
+		case notNumber == nil || startsWith(word, "#@") || (dated && b.period != search.Period{}):
 			return b, "", false
 		case dated && notDate == nil:
 			b.period = period
@@ -104,7 +106,8 @@ func historyArgs(c Call) (b Bookmark, refusal string, ok bool) {
 			return b, c.Lang.Text("Your last /history has no more pages."), false
 		}
 		n := b.n
-		if b = *was; n > 0 {
+		b = *was
+		if n > 0 {
 			b.n = n
 		}
 	}
@@ -161,7 +164,7 @@ func (b *Bookmark) missing(c Call, page past.Page, first bool) *lang.Phrase {
 	floor, cut := b.floor(c, page)
 	dated := b.period != search.Period{}
 	switch {
-	case dated && !first || !dated && page.More():
+	case (dated && !first) || (!dated && page.More()):
 		return nil
 	case page.Partial():
 		return page.Note()

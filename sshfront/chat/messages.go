@@ -25,7 +25,10 @@ func messageCommands() []Command {
 		},
 		{
 			Name: "msg", Usage: "NAME [TEXT]", FreeText: true, Private: true,
-			Posts: func(args string) bool { _, text := cutWord(args); return text != "" },
+			Posts: func(args string) bool {
+				_, text := cutWord(args)
+				return text != ""
+			},
 			Help: "write TEXT to NAME in private. A user who is not connected sees it at the next login, but can be written to only " +
 				"while the name is theirs: for {lease.grace}, or {registration.ttl} if it is registered. Without TEXT, the same as /query. At " +
 				"most {limit.text} characters",
@@ -162,7 +165,10 @@ func reply(c Call) Outcome {
 		}
 		if w := c.Wrote; w.At.After(last.ID) && w.From.Guest() { // the state forgets guests who have left
 			if _, here := nameOf(st, w.From, w.Nick); !here {
-				last.From, last.Nick, wrote, named = w.From, w.Nick, true, false
+				last.From = w.From
+				last.Nick = w.Nick
+				wrote = true
+				named = false
 			}
 		}
 	})
@@ -288,7 +294,8 @@ func conversation(c Call, typed string) (place, with, why string) {
 func backToRoom(c Call) Outcome {
 	to, in := c.Room, false
 	c.View(func(st *fsm.State) {
-		if in = st.Rooms().In(to, c.Who); !in {
+		in = st.Rooms().In(to, c.Who)
+		if !in {
 			to = nextRoom(st.Rooms().Of(c.Who))
 			in = st.Rooms().In(to, c.Who)
 		}
@@ -308,7 +315,8 @@ func Alone(c Call) string {
 	var connected bool
 	var gone *lang.Phrase
 	c.View(func(st *fsm.State) {
-		if connected = Connected(st, who); len(st.Lease().Owned(who)) == 0 {
+		connected = Connected(st, who)
+		if len(st.Lease().Owned(who)) == 0 {
 			gone = userGone(c, st, user{who, c.With})
 		}
 	})

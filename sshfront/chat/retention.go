@@ -61,7 +61,9 @@ func keep(c Call) Outcome {
 	var archived bool
 	c.View(func(st *fsm.State) {
 		r, _ = st.Rooms().Room(c.Place)
-		cluster, now, archived = st.Retention(), st.Clock(), st.HasArchive()
+		cluster = st.Retention()
+		now = st.Clock()
+		archived = st.HasArchive()
 	})
 	if c.Args == "" && isIn(c, c.Place) {
 		return Outcome{Answer: keepsIn(c.Lang, r, cluster)}
@@ -96,6 +98,6 @@ func wouldErase(c Call, keeps id.Duration, now id.Wall) bool {
 	reader := c.past()
 	reader.Ignored = true
 	oldest := reader.Collect(archival.Query{Spans: past.In(c.Place), Forward: true, Limit: 20, Match: func(r *archival.Row) bool { return !r.Deleted() }})
-	return oldest.Partial() || len(oldest.Rows) == 0 && oldest.More() ||
+	return oldest.Partial() || (len(oldest.Rows) == 0 && oldest.More()) ||
 		slices.ContainsFunc(oldest.Rows, func(r archival.Row) bool { return keeps == room.KeepsNothing || r.Wall < now-id.Wall(keeps) })
 }

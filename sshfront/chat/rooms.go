@@ -129,13 +129,16 @@ func join(c Call) Outcome {
 // newRoomNote returns a function that says, after a join, that it has created the room.
 func newRoomNote(c Call, name string) func() string {
 	var existed, was bool
-	c.View(func(st *fsm.State) { _, existed = st.Rooms().Room(name); was = st.Rooms().In(name, c.Who) })
+	c.View(func(st *fsm.State) {
+		_, existed = st.Rooms().Room(name)
+		was = st.Rooms().In(name, c.Who)
+	})
 	return func() string {
 		made := false
 		c.View(func(st *fsm.State) {
 			r, _ := st.Rooms().Room(name)
 			m, in := st.Rooms().Member(room.Participant{Place: name, Who: c.Who})
-			made = in && (r.Made == m.Since || r.Made == id.Event{} && !existed && st.Rooms().Runs(m.Participant)) // Made needs level 3
+			made = in && (r.Made == m.Since || (r.Made == id.Event{} && !existed && st.Rooms().Runs(m.Participant))) // Made needs level 3
 		})
 		if !made || was || name == room.Lobby {
 			return ""
@@ -161,7 +164,7 @@ func meantRoom(c Call, typed string) string {
 	})
 	for _, name := range all {
 		_, near := typoOf(typed, []string{name})
-		if name != typed && (strings.HasPrefix(name, typed) || near && len(name) > len("#ab")) { // shorter names are all near each other
+		if name != typed && (strings.HasPrefix(name, typed) || (near && len(name) > len("#ab"))) { // shorter names are all near each other
 			return name
 		}
 	}
@@ -236,7 +239,9 @@ func roomLimit(c Call, name string) string {
 	var in, exists bool
 	c.View(func(st *fsm.State) {
 		of := st.Rooms().Of(c.Who)
-		in, own, all = slices.Contains(of, name), len(of), st.Rooms().Len()
+		in = slices.Contains(of, name)
+		own = len(of)
+		all = st.Rooms().Len()
 		_, exists = st.Rooms().Room(name)
 		limit, maxAllRooms = st.Settings().Get(setting.LimitRooms), st.Settings().Get(setting.LimitAllRooms)
 	})
@@ -267,7 +272,7 @@ func part(c Call) Outcome {
 	word, parting := cutWord(c.Args)
 	name, err := Room(word)
 	switch {
-	case !strings.HasPrefix(word, "#") && (err != nil || parting != "" || name != c.Place && !isIn(c, name)):
+	case !strings.HasPrefix(word, "#") && (err != nil || parting != "" || (name != c.Place && !isIn(c, name))):
 		return c.refusef("%s is not a room of yours, and moniker shows no parting words. To leave %s: /part", shorten(c.Args), c.title())
 	case err != nil:
 		return refuse(c.Lang.Error(err))
@@ -282,7 +287,9 @@ func leave(c Call, name, parting string) Outcome {
 	var closes bool   // the room, whose messages are in the archive
 	var archived bool // they stay there then
 	c.View(func(st *fsm.State) {
-		of, deleted, level = slices.Clone(st.Rooms().Of(c.Who)), st.PartDeletes(name, c.Who), st.Level()
+		of = slices.Clone(st.Rooms().Of(c.Who))
+		deleted = st.PartDeletes(name, c.Who)
+		level = st.Level()
 		closes = st.HasArchive() && name != room.Lobby && st.Rooms().Size(name) == 1
 		r, _ := st.Rooms().Room(name)
 		archived = st.HasArchive() && r.Keeps == 0
@@ -382,7 +389,9 @@ func listRooms(c Call) Outcome {
 	var keys []string
 	var own profile.Row
 	c.View(func(st *fsm.State) {
-		rooms, keys, own = st.Rooms().Rooms(), numbered(st, c.Who), st.Profiles().Of(c.Who)
+		rooms = st.Rooms().Rooms()
+		keys = numbered(st, c.Who)
+		own = st.Profiles().Of(c.Who)
 	})
 	all := make([]roomRow, 0, len(rooms))
 	viewSome(c, rooms, func(st *fsm.State, some []room.Room) {
@@ -482,11 +491,16 @@ func topicOfRoom(c Call) Outcome {
 	if word, rest := cutWord(c.Args); startsWith(c.Args, "#") { // a room, as IRC has it, or a text such as "#1 is speed"
 		name, err := Room(word)
 		sees := false
-		c.View(func(st *fsm.State) { _, exists := st.Rooms().Room(name); sees = exists && st.Sees(name, c.Who) })
+		c.View(func(st *fsm.State) {
+			_, exists := st.Rooms().Room(name)
+			sees = exists && st.Sees(name, c.Who)
+		})
 		switch {
 		case err != nil:
-		case name == c.Place || rest == "" && isIn(c, name):
-			c.Place, c.With, c.Args = name, "", rest
+		case name == c.Place || (rest == "" && isIn(c, name)):
+			c.Place = name
+			c.With = ""
+			c.Args = rest
 		case rest == "":
 			return refuse(notIn(c, name))
 		case sees && c.With == "":
@@ -582,7 +596,9 @@ func invite(c Call) Outcome {
 	var in, invited, private, operator bool
 	c.View(func(st *fsm.State) {
 		r, _ := st.Rooms().Room(place)
-		in, private, operator = st.Rooms().In(place, who), r.Private, st.Runs(place, c.Who)
+		in = st.Rooms().In(place, who)
+		private = r.Private
+		operator = st.Runs(place, c.Who)
 		_, invited = st.Rooms().Invitation(room.Participant{Place: place, Who: who})
 	})
 	switch {
@@ -604,7 +620,8 @@ func invite(c Call) Outcome {
 func invitee(c Call, typed string) (who id.Identity, display, why string) {
 	if n, err := typedName(typed); err == nil {
 		owned := false
-		if c.View(func(st *fsm.State) { _, owned = ownerOf(st, n) }); !owned {
+		c.View(func(st *fsm.State) { _, owned = ownerOf(st, n) })
+		if !owned {
 			return "", "", unreachable(c, n)
 		}
 	}
@@ -658,7 +675,9 @@ func focus(c Call) Outcome {
 	case isSwitch:
 		return Outcome{Focus: FocusOff, Answer: c.Lang.Text("Messages elsewhere are shown again.")}
 	}
-	place, with, why := c.Place, c.With, ""
+	place := c.Place
+	with := c.With
+	why := ""
 	if name, ok := strings.CutPrefix(c.Args, "@"); ok {
 		place, with, why = conversation(c, name)
 	} else if c.Args != "" {

@@ -109,7 +109,10 @@ func Location(name string) (*time.Location, error) {
 }
 
 // IsOffset reports whether a zone is an offset from UTC such as UTC+8.
-func IsOffset(zone string) bool { _, ok := parseOffset(zone); return ok }
+func IsOffset(zone string) bool {
+	_, ok := parseOffset(zone)
+	return ok
+}
 
 // parseOffset reads an offset from UTC, as people write it: UTC+8, GMT-3, UTC+5:30 or +0530. It
 // returns the minutes east of UTC.
@@ -117,19 +120,20 @@ func parseOffset(typed string) (minutes int, ok bool) {
 	const farthest = 14 * 60 // of all zones
 	s := strings.ToUpper(typed)
 	s = strings.TrimPrefix(strings.TrimPrefix(s, "UTC"), "GMT")
-	if len(s) < 2 || s[0] != '+' && s[0] != '-' {
+	if len(s) < 2 || (s[0] != '+' && s[0] != '-') {
 		return 0, false
 	}
 	hours, rest, colon := strings.Cut(s[1:], ":")
 	if !colon && len(hours) == 4 {
-		hours, rest, colon = hours[:2], hours[2:], true
+		hours, rest = hours[:2], hours[2:]
+		colon = true
 	}
 	h, err := strconv.ParseUint(hours, 10, 8)
 	m := uint64(0)
 	if colon && err == nil {
 		m, err = strconv.ParseUint(rest, 10, 8)
 	}
-	if err != nil || m > 59 || len(hours) > 2 || colon && len(rest) != 2 || h*60+m > farthest {
+	if err != nil || m > 59 || len(hours) > 2 || (colon && len(rest) != 2) || h*60+m > farthest {
 		return 0, false
 	}
 	minutes = int(h*60 + m)

@@ -142,10 +142,13 @@ func (a *admission) admit(l Limits, from Source, c *Connection, now time.Time) (
 	if len(at.unauthenticated) == 0 {
 		a.crowded = append(a.crowded, at)
 	}
-	c.from, c.progress, c.unauthenticated = at, now, true
+	c.from = at
+	c.progress = now
+	c.unauthenticated = true
 	at.unauthenticated = append(at.unauthenticated, c)
 	at.open++
-	if a.open++; c.nameless {
+	a.open++
+	if c.nameless {
 		a.nameless++
 	}
 	a.unauthenticated++
@@ -161,7 +164,7 @@ func (a *admission) judge(l Limits, at *address, now time.Time) (Refusal, *Conne
 		return closeOr(TooManyUnauthenticatedFromAddress, at.quietest(now, false))
 	case at.open >= l.Address:
 		return closeOr(TooManyFromAddress, at.quietest(now, true))
-	case a.open-a.nameless >= l.Connections || l.Sockets > 0 && a.open >= l.Sockets:
+	case a.open-a.nameless >= l.Connections || (l.Sockets > 0 && a.open >= l.Sockets):
 		return closeOr(TooMany, a.expendable(at, now, true))
 	case a.unauthenticated >= l.Unauthenticated():
 		return closeOr(TooManyUnauthenticated, a.expendable(at, now, false))
@@ -221,7 +224,7 @@ func (at *address) quietest(now time.Time, full bool) (quiet *Connection) {
 
 // quieter returns the connection whose last progress is older. Each may be nil.
 func quieter(x, y *Connection) *Connection {
-	if x == nil || y != nil && y.progress.Before(x.progress) {
+	if x == nil || (y != nil && y.progress.Before(x.progress)) {
 		return y
 	}
 	return x
@@ -232,7 +235,8 @@ func (a *admission) enqueue(c *Connection, now time.Time) {
 	if c.gone || !c.unauthenticated {
 		return
 	}
-	if c.queued = now; c.turns >= exchangeTurn && c.turns < handshakeTurns {
+	c.queued = now
+	if c.turns >= exchangeTurn && c.turns < handshakeTurns {
 		a.begun = append(a.begun, c)
 		return
 	}
@@ -305,13 +309,15 @@ func (a *admission) authenticated(c *Connection) {
 	}
 	a.begun = without(a.begun)
 	if waited := len(at.queue) > 0; waited {
-		if at.queue = without(at.queue); len(at.queue) == 0 {
+		at.queue = without(at.queue)
+		if len(at.queue) == 0 {
 			a.waiting = slices.DeleteFunc(a.waiting, func(other *address) bool { return other == at })
 		}
 	}
 	c.unauthenticated = false
 	a.unauthenticated--
-	if at.unauthenticated = without(at.unauthenticated); len(at.unauthenticated) == 0 {
+	at.unauthenticated = without(at.unauthenticated)
+	if len(at.unauthenticated) == 0 {
 		a.crowded = slices.DeleteFunc(a.crowded, func(other *address) bool { return other == at })
 	}
 }
@@ -327,10 +333,12 @@ func (a *admission) leave(c *Connection) {
 	}
 	a.authenticated(c)
 	c.gone = true
-	if a.open--; c.nameless {
+	a.open--
+	if c.nameless {
 		a.nameless--
 	}
-	if c.from.open--; c.from.open == 0 {
+	c.from.open--
+	if c.from.open == 0 {
 		delete(a.addresses, c.from.source)
 	}
 }

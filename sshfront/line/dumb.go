@@ -41,13 +41,14 @@ func (e *Editor) endLine(sign string) {
 // appendEcho is AppendRedraw for a dumb terminal.
 func (e *Editor) appendEcho(dst, above []byte) []byte {
 	t := e.dumb
-	if len(above) > 0 || t.open && !bytes.Equal(t.prompt, e.screen.prompt) {
+	if len(above) > 0 || (t.open && !bytes.Equal(t.prompt, e.screen.prompt)) {
 		e.startLine()
 		t.out = append(t.out, above...)
 	}
 	e.echo()
 	dst = append(dst, t.out...)
-	if t.out = t.out[:0]; cap(t.out) > maxSpare {
+	t.out = t.out[:0]
+	if cap(t.out) > maxSpare {
 		t.out = nil
 	}
 	return dst

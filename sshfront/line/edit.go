@@ -31,7 +31,7 @@ func (e *Editor) insert(r rune, emit func(Action)) {
 	if size == 0 {
 		before = '\n'
 	}
-	if r != '\n' && r != '\t' && (!safe.Visible(r) || safe.Joiner(r) && !safe.Joins(before, r)) {
+	if r != '\n' && r != '\t' && (!safe.Visible(r) || (safe.Joiner(r) && !safe.Joins(before, r))) {
 		return
 	}
 	if e.overflowed {
@@ -114,7 +114,8 @@ func (e *Editor) moveTo(i int) {
 func (e *Editor) next(i int) int {
 	for at := e.sync(i); at < len(e.draft); {
 		n, _ := cluster(e.draft, at, false)
-		if at += n; at > i {
+		at += n
+		if at > i {
 			return at
 		}
 	}

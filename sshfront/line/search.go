@@ -97,7 +97,7 @@ func (e *Editor) searchKey(k key) bool {
 func (e *Editor) extendQuery(r rune) {
 	f := &e.search
 	before, _ := utf8.DecodeLastRune(f.query)
-	if !safe.Visible(r) || safe.Joiner(r) && !safe.Joins(before, r) || len(f.query)+utf8.RuneLen(r) > maxWord {
+	if !safe.Visible(r) || (safe.Joiner(r) && !safe.Joins(before, r)) || len(f.query)+utf8.RuneLen(r) > maxWord {
 		return
 	}
 	f.query = utf8.AppendRune(f.query, r)
@@ -146,7 +146,8 @@ func (e *Editor) nextMatch(dir int) {
 func (e *Editor) showMatch(back int) {
 	line := ""
 	e.history.saved = e.search.draft
-	if e.history.back = back; back > 0 {
+	e.history.back = back
+	if back > 0 {
 		line = e.history.lines[len(e.history.lines)-back]
 	}
 	e.replaceDraft(line)

@@ -29,7 +29,7 @@ type change struct {
 // newest change if they directly follow its text. A paste is one change, however long it is.
 func (e *Editor) recordTyped(size int) {
 	u := &e.undoLog
-	if u.run == 0 || u.next != e.cursor || u.run == undoRun && !e.dec.paste {
+	if u.run == 0 || u.next != e.cursor || (u.run == undoRun && !e.dec.paste) {
 		u.add(change{at: e.cursor, cursor: e.cursor})
 	}
 	u.changes[len(u.changes)-1].n += size
@@ -56,7 +56,9 @@ func (e *Editor) undo() {
 		return
 	}
 	c := u.changes[n]
-	u.changes[n], u.changes, u.run = change{}, u.changes[:n], 0
+	u.changes[n] = change{}
+	u.changes = u.changes[:n]
+	u.run = 0
 	u.bytes -= len(c.old)
 	if len(e.draft)-c.n+len(c.old) > e.limit {
 		*u = undoLog{} // SetLimit has lowered the limit since

@@ -141,8 +141,14 @@ func (db unihan) newAndOldForms() (pairs [][2]rune) {
 // nearlyTheSame reports whether two characters have one reading and one radical, and differ by one
 // stroke at most.
 func (db unihan) nearlyTheSame(a, b rune) bool {
-	strokes := func(r rune) int { n, _ := strconv.Atoi(db.first("kTotalStrokes", r)); return n }
-	radical := func(r rune) string { number, _, _ := strings.Cut(db.first("kRSUnicode", r), "."); return number }
+	strokes := func(r rune) int {
+		n, _ := strconv.Atoi(db.first("kTotalStrokes", r))
+		return n
+	}
+	radical := func(r rune) string {
+		number, _, _ := strings.Cut(db.first("kRSUnicode", r), ".")
+		return number
+	}
 	return db.same("kMandarin", a, b) && radical(a) == radical(b) && max(strokes(a)-strokes(b), strokes(b)-strokes(a)) <= 1
 }
 
@@ -160,7 +166,7 @@ func (db unihan) sameOutline(a, b rune) bool {
 	for x != "" && y != "" && x[len(x)-1] == y[len(y)-1] {
 		x, y = x[:len(x)-1], y[:len(y)-1]
 	}
-	return db.same("kFourCornerCode", a, b) || known && len(x) <= 1 && len(y) <= 1
+	return db.same("kFourCornerCode", a, b) || (known && len(x) <= 1 && len(y) <= 1)
 }
 
 func (db unihan) same(field string, a, b rune) bool {

@@ -58,13 +58,14 @@ func (t *terminal) write(text []byte, last bool) []byte {
 	}
 	for len(text) > 0 && (last || utf8.FullRune(text)) {
 		r, size := utf8.DecodeRune(text)
-		if r == 0 || r == utf8.RuneError && size == 1 {
+		if r == 0 || (r == utf8.RuneError && size == 1) {
 			r = badByte
 		}
 		t.step(r)
 		text = text[size:]
 	}
-	if t.partial = append([]byte(nil), text...); last {
+	t.partial = append([]byte(nil), text...)
+	if last {
 		t.flush()
 	}
 	out := t.out
@@ -84,16 +85,18 @@ func (t *terminal) step(r rune) {
 		if r != '\a' {
 			t.state = command
 		}
-	case was == ground || was == command || !sign && !final:
+	case was == ground || was == command || (!sign && !final):
 		t.print(r)
 	case was == csi && r < '@':
-		if t.state = csi; r >= '0' && r <= '9' {
+		t.state = csi
+		if r >= '0' && r <= '9' {
 			t.number = min(10*t.number+int(r-'0'), maxLine)
 		}
 	case was == csi:
 		t.control(r)
 	case sign:
-		if t.state = intermediate; was == escape && r == '$' { // ISO 2022 switches to two bytes a character
+		t.state = intermediate
+		if was == escape && r == '$' { // ISO 2022 switches to two bytes a character
 			t.put(badByte)
 		}
 	case was == escape && r == '[':
@@ -152,12 +155,17 @@ func (t *terminal) erase(inLine bool) {
 }
 
 // cut shortens the line to n characters, and puts the cursor after them.
-func (t *terminal) cut(n int) { t.line, t.cursor, t.joined = t.line[:n], n, nil }
+func (t *terminal) cut(n int) {
+	t.line = t.line[:n]
+	t.cursor = n
+	t.joined = nil
+}
 
 // moveTo moves the cursor. A gap after the end of the line becomes one blank, so that a short
 // sequence cannot make much text.
 func (t *terminal) moveTo(column int) {
-	if t.cursor = min(max(column, 0), len(t.line)); column > len(t.line) {
+	t.cursor = min(max(column, 0), len(t.line))
+	if column > len(t.line) {
 		t.put(' ')
 	}
 }
@@ -169,7 +177,8 @@ func (t *terminal) put(r rune) {
 		t.cut(0)
 	}
 	if t.cursor == 0 && len(t.line) > 0 {
-		if t.redraws++; t.redraws == 1 && strings.ContainsRune(" \t:,;", r) && t.line[0] != r {
+		t.redraws++
+		if t.redraws == 1 && strings.ContainsRune(" \t:,;", r) && t.line[0] != r {
 			t.joined = slices.Clone(t.line)
 		} else {
 			t.joined = nil
@@ -185,7 +194,8 @@ func (t *terminal) put(r rune) {
 	} else {
 		t.line = append(t.line, r)
 	}
-	if t.cursor++; t.cursor == maxLine {
+	t.cursor++
+	if t.cursor == maxLine {
 		t.redrawn = false
 		t.flush()
 	}
@@ -207,5 +217,8 @@ func (t *terminal) flush() {
 			t.out = utf8.AppendRune(t.out, r)
 		}
 	}
-	t.line, t.cursor, t.redrawn, t.erased = t.line[:0], 0, false, false
+	t.line = t.line[:0]
+	t.cursor = 0
+	t.redrawn = false
+	t.erased = false
 }

@@ -85,7 +85,9 @@ func Parse(text string) ([]Key, error) {
 // Parse refuses these lines.
 func ParseWords(args []string) ([]Key, error) {
 	var text strings.Builder
-	hasKey, doubtful, split := false, false, false // split: the line is that of a .pub file, without quotes
+	hasKey := false
+	doubtful := false
+	split := false // the line is that of a .pub file, without quotes
 	for i, arg := range args {
 		arg = clean(arg)
 		words := strings.Fields(arg)
@@ -93,18 +95,20 @@ func ParseWords(args []string) ([]Key, error) {
 			continue
 		}
 		whole := len(words) > 1 && Resembles(arg) // it was in quotes, so a line begins and ends with it
-		print := printLine.MatchString(words[0]) || i+1 < len(args) && printLine.MatchString(arg+" "+clean(args[i+1]))
-		if hasKey && !doubtful && (whole || keyType.MatchString(words[0]) || print && !split) {
+		print := printLine.MatchString(words[0]) || (i+1 < len(args) && printLine.MatchString(arg+" "+clean(args[i+1])))
+		if hasKey && !doubtful && (whole || keyType.MatchString(words[0]) || (print && !split)) {
 			text.WriteString("\n")
 			hasKey = false
 		}
 		text.WriteString(arg + " ")
-		doubtful = !whole && (doubtful || hasKey && !print && mayLimit(arg))
+		doubtful = !whole && (doubtful || (hasKey && !print && mayLimit(arg)))
 		split = !whole && (split || keyType.MatchString(words[0]))
 		hasKey = hasKey || keyPart.MatchString(arg)
 		if strings.Contains(arg, "\n") { // it is a file's text, whose last line has ended
 			text.WriteString("\n")
-			hasKey, doubtful, split = false, false, false
+			hasKey = false
+			doubtful = false
+			split = false
 		}
 	}
 	joined := text.String()
@@ -129,7 +133,8 @@ func next(lines []string) (keys []Key, used int, err *Error) {
 	if len(words) == 0 || words[0][0] == '#' {
 		return nil, 1, nil
 	}
-	if keys = prints(words); keys != nil {
+	keys = prints(words)
+	if keys != nil {
 		return keys, 1, nil
 	}
 	var k Key

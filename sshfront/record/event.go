@@ -104,7 +104,8 @@ func OfMessage(place string, m history.Message) Event {
 		Event: Message, ID: ID(m.ID), Time: Time(m.Wall), Nick: m.Nick, Owner: m.From, To: m.ToNick, ToOwner: m.To,
 		Text: m.Text, Emote: m.Emote, Here: m.Here, Edited: m.Edited && !m.Deleted(), Deleted: m.Deleted(),
 	}
-	if e.in(place); !m.Deleted() {
+	e.in(place)
+	if !m.Deleted() {
 		e.ReplyTo, e.ReplyToOwner = ID(m.ReplyTo), m.Answers
 	}
 	for _, r := range m.Reactions {
@@ -128,7 +129,9 @@ func OfEvent(e *turn.Event, reader id.Identity) (Event, bool) {
 	r.in(e.Place)
 	switch e.Kind {
 	case turn.Said:
-		r.Of, r.ReplyTo, r.ReplyToOwner = ID{}, r.Of, e.Answers
+		r.ReplyTo = r.Of
+		r.ReplyToOwner = e.Answers
+		r.Of = ID{}
 	case turn.Renamed:
 		r.Old = e.Old
 	case turn.RoomRetained:

@@ -20,9 +20,12 @@ func lastBreak(s string, n int) int {
 		from--
 	}
 	last := from
-	for at, state, segment := from, -1, ""; at < n; {
+	state := -1
+	for at := from; at < n; {
+		var segment string
 		segment, _, _, state = uniseg.FirstLineSegmentInString(s[at:], state)
-		if at += len(segment); at <= n && mayBreak(s, at) {
+		at += len(segment)
+		if at <= n && mayBreak(s, at) {
 			last = at
 		}
 	}
@@ -43,7 +46,8 @@ func firstBreak(s string) int {
 	at := 0
 	for state, segment := -1, ""; at < len(s); {
 		segment, _, _, state = uniseg.FirstLineSegmentInString(s[at:], state)
-		if at += len(segment); mayBreak(s, at) {
+		at += len(segment)
+		if mayBreak(s, at) {
 			break
 		}
 	}
@@ -76,7 +80,7 @@ func isWide(r rune) bool { return r >= 0x1100 && displaywidth.Rune(r) == 2 }
 func isWhole(word string) bool {
 	word = strings.TrimFunc(word, func(r rune) bool { return isWide(r) && unicode.IsPunct(r) })
 	for i := range len(word) {
-		if word[i] <= ' ' || word[i] >= 0x7f || word[i] == '>' || word[i] == ':' && isClock(word, i) {
+		if word[i] <= ' ' || word[i] >= 0x7f || word[i] == '>' || (word[i] == ':' && isClock(word, i)) {
 			return false
 		}
 	}

@@ -65,7 +65,9 @@ func (st Style) textCol() int { return st.Stamps.cells() + 1 + nameCells + 2 }
 // imitate it, and in a row of its own if text has several lines. color is the result of
 // ColorOf for the author, or negative for none. own reports that the reader is the author.
 func Message(dst []byte, st Style, clock string, mark byte, name string, color int, text, note string, own bool) []byte {
-	name, text, note = safe.Line(name), ExpandTabs(safe.Text(text)), safe.Line(note)
+	name = safe.Line(name)
+	text = ExpandTabs(safe.Text(text))
+	note = safe.Line(note)
 	bold := own || mark == '>'
 	dst = st.appendSGR(dst, 2)
 	dst, used := head(dst, st, clock)
@@ -148,11 +150,12 @@ func (st Style) Excerpt(text string, cells int) string {
 // false if text is to be shown as it is.
 func (st Style) markupLines(text string, named bool) ([]markup.Line, bool) {
 	mode := markup.Mode{AsTyped: st.NoMarkdown, Emoji: !st.NoEmoji, Marks: !st.Color}
-	loud := st.Color && (named && st.Name != "" || len(st.Words) > 0)
+	loud := st.Color && ((named && st.Name != "") || len(st.Words) > 0)
 	var lines []markup.Line
 	switch {
 	case st.Width > 0 && st.Reader != nil && markup.May(text, mode):
-		if lines = st.Reader.Lines(text, mode); !loud {
+		lines = st.Reader.Lines(text, mode)
+		if !loud {
 			return lines, true
 		}
 	case !loud:
@@ -256,7 +259,8 @@ func ExpandTabs(text string) string {
 	var out []byte
 	for {
 		field, rest, more := strings.Cut(text, "\t")
-		if out, text = append(out, field...), rest; !more {
+		out, text = append(out, field...), rest
+		if !more {
 			return string(out)
 		}
 		cells := displaywidth.String(field[strings.LastIndexByte(field, '\n')+1:])
@@ -287,7 +291,9 @@ func head(dst []byte, st Style, clock string) ([]byte, int) {
 // startText moves to the position where text starts: after the name, or in a new row on a
 // narrow terminal.
 func (w *wrapper) startText(text string) {
-	w.src, w.runs, w.hang = "", nil, w.st.textCol()
+	w.src = ""
+	w.runs = nil
+	w.hang = w.st.textCol()
 	switch {
 	case text == "":
 	case w.st.Width > 0 && w.st.Width < narrowWidth:

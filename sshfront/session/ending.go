@@ -39,7 +39,8 @@ func (f farewell) run() int {
 		return f.moveOn()
 	}
 	if f.why == inputEnds && !f.user.Named() && !(f.life.away() && f.queue.Idle()) {
-		if f.why = noName; !f.life.asks() { // the login was not answered in time
+		f.why = noName
+		if !f.life.asks() { // the login was not answered in time
 			f.why = f.nameless(f.queue.Busy())
 		}
 	}
@@ -87,11 +88,13 @@ func (f *farewell) showDrafts() {
 
 // showUnsent shows what was typed and will never be sent.
 func (f *farewell) showUnsent() {
-	q, named, stopped := f.queue, f.user.Named(), f.why == serverStops && f.kind == pipe
-	if f.why == linkLost || !named && !f.life.away() && len(q.Returned()) == 0 && !stopped {
+	q := f.queue
+	named := f.user.Named()
+	stopped := f.why == serverStops && f.kind == pipe
+	if f.why == linkLost || (!named && !f.life.away() && len(q.Returned()) == 0 && !stopped) {
 		return
 	}
-	busy := q.Busy() && (named || !stopped && !f.life.away()) // else it is the login, and no command
+	busy := q.Busy() && (named || (!stopped && !f.life.away())) // else it is the login, and no command
 	if q.Sending() != "" {
 		f.screen.Refuse(f.screen.Text("It is not known whether this was sent: %s", q.Sending()))
 	} else if busy {

@@ -41,7 +41,8 @@ type resumeState struct {
 func (r *resumeState) restore(was *resume.State) {
 	who := *cmp.Or(was.Who, &resume.Who{})
 	r.timeline.Earlier = slices.Clone(first(who.Sessions, maxEarlier))
-	if r.keyboard.stream = who.Stream; who.Stream == "" || len(who.Stream) > people.MaxLine/2 {
+	r.keyboard.stream = who.Stream
+	if who.Stream == "" || len(who.Stream) > people.MaxLine/2 {
 		r.keyboard.stream = rand.Text()[:people.MaxLine/2]
 	}
 	if t := was.Title; t != nil {
@@ -77,7 +78,9 @@ func (r *resumeState) restore(was *resume.State) {
 	r.timeline.Where = timeline.Where{Place: safe.Line(w.Place), Room: safe.Line(w.Room), With: safe.Line(w.With), Focus: w.Focus}
 	r.round = safe.Line(w.Round)
 	if s := was.Search; s != nil && len(s.Typed) <= search.MaxTyped {
-		s.Typed, s.Place, s.Hits = safe.Text(s.Typed), safe.Line(s.Place), slices.Clone(first(s.Hits, search.MaxRecalled))
+		s.Typed = safe.Text(s.Typed)
+		s.Place = safe.Line(s.Place)
+		s.Hits = slices.Clone(first(s.Hits, search.MaxRecalled))
 		r.timeline.Searched = (*search.Recall)(s)
 	}
 	r.timeline.SetPast(was.Shown.Past)
@@ -115,7 +118,8 @@ func (r *resumeState) restoreLines(was *resume.Typed) {
 		l := chat.Parse(safe.Text(waited.Text))
 		l.ID = waited.ID[:min(len(waited.ID), people.MaxLine)]
 		l.Target = chat.Target(*cmp.Or(waited.Target, &resume.Target{}))
-		if l.Form = fsm.Markdown; waited.Verbatim {
+		l.Form = fsm.Markdown
+		if waited.Verbatim {
 			l.Form = fsm.Verbatim
 		}
 		switch {
@@ -162,7 +166,9 @@ func (r *resumeState) state() resume.State {
 	for _, m := range t.Seen {
 		shown.Reads = append(shown.Reads, resume.Read{Place: m.Place, At: m.At})
 	}
-	typed, live, trouble := r.typed(), ed.Live(), ""
+	typed := r.typed()
+	live := ed.Live()
+	trouble := ""
 	if r.outage.Level > 0 {
 		trouble = r.host.NoMajority()
 	}

@@ -33,7 +33,8 @@ func (r *runner) advance() {
 		if named && !r.mayRun(l) {
 			return
 		}
-		switch r.queue.Pop(); {
+		r.queue.Pop()
+		switch {
 		case r.queue.WrongPlace() && l.Plain():
 			r.screen.Refuse(r.screen.Text("Not sent: %s", l.Typed))
 		case !named:
@@ -55,7 +56,8 @@ func (r *runner) mayRun(l chat.Line) bool {
 // tooFast reports whether a line must wait for the rate limit. Otherwise it counts as sent.
 func (r *runner) tooFast(l chat.Line) bool {
 	now := time.Now()
-	if r.paused = r.user.Wait(costOf(l), now); r.paused.IsZero() {
+	r.paused = r.user.Wait(costOf(l), now)
+	if r.paused.IsZero() {
 		r.life.lingerFrom(now)
 		return false
 	}
@@ -132,7 +134,9 @@ func (r *runner) changes(l chat.Line) bool {
 // say sends a message to the place that the user looks at.
 func (r *runner) say(l chat.Line) {
 	call := r.call()
-	call.Form, call.Target, r.doomed = l.Form, l.Target, ""
+	call.Form = l.Form
+	call.Target = l.Target
+	r.doomed = ""
 	out := chat.Say(call, l.Text, false)
 	if out.Refused {
 		r.comesBack(l, out.Answer)
@@ -265,7 +269,8 @@ func (r *runner) propose(p proposal) {
 
 // answered acts on the answer to propose.
 func (r *runner) answered(p proposal, a fsm.Answer, err error) {
-	switch r.requestDone(); {
+	r.requestDone()
+	switch {
 	case errors.Is(err, ErrUnsent):
 		r.queue.PushFront(p.line)
 		r.giveBack()
@@ -280,7 +285,8 @@ func (r *runner) answered(p proposal, a fsm.Answer, err error) {
 		p.again = true
 		r.propose(p)
 	case a.Code == fsm.OK, a.Code == fsm.NotThere && p.again:
-		if r.pick.done(p.line); p.message && a.Event.After(r.pick.sent) {
+		r.pick.done(p.line)
+		if p.message && a.Event.After(r.pick.sent) {
 			r.pick.sent = a.Event
 		}
 		r.accepted(p)
@@ -316,7 +322,7 @@ func mayNotWrite(c fsm.Code) bool {
 
 func (r *runner) refused(p proposal, a fsm.Answer) {
 	plain := p.message && p.line.Plain()
-	if a.Code == fsm.NoSession || a.Code == fsm.NotInRoom && plain {
+	if a.Code == fsm.NoSession || (a.Code == fsm.NotInRoom && plain) {
 		r.queue.PushFront(p.line) // its author has lost the session or the room meanwhile, and the keeper deals with it
 		if a.Code == fsm.NotInRoom || r.keeper.endedMeanwhile() {
 			return

@@ -27,19 +27,23 @@ func (a *Archiver) Throttle(ctx context.Context, others Others, hold func(bool))
 		}
 		began := time.Now()
 		for a.isBehind(ctx, others) && ctx.Err() == nil {
-			if hold(true); time.Since(began) > pageTime && logged.Begins(a.env.Clock.Boot(), false) {
+			hold(true)
+			if time.Since(began) > pageTime && logged.Begins(a.env.Clock.Boot(), false) {
 				a.env.Log.Warn("new messages are held back, because the archives of a majority do not keep up; see admin status")
 			}
 			base.Pause(ctx, pressureEvery)
 		}
-		if hold(false); logged.Ends() {
+		hold(false)
+		if logged.Ends() {
 			a.env.Log.Info("the archives keep up again")
 		}
 	}
 }
 
 func (a *Archiver) isBehind(ctx context.Context, others Others) bool {
-	voters, full, free := others.View.Voters(), 0, 0
+	voters := others.View.Voters()
+	full := 0
+	free := 0
 	for _, r := range append(others.ask(ctx, a.env.Self), report{a.env.Self, a.Report()}) {
 		switch {
 		case !r.Kept || !slices.Contains(voters, r.node):

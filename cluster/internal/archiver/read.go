@@ -32,7 +32,8 @@ func (a *Archiver) read(ctx context.Context, through id.Index, f func(archival.C
 		if err := a.refusalLocked(); err != nil {
 			return false, err
 		}
-		if c = a.writtenLocked(); c.Through < through && a.failure != nil {
+		c = a.writtenLocked()
+		if c.Through < through && a.failure != nil {
 			return false, fmt.Errorf("the archive cannot be written: %w", a.failure)
 		}
 		return c.Through >= through, nil
@@ -55,7 +56,8 @@ func (a *Archiver) Select(ctx context.Context, q archival.Query) (p archival.Pag
 		through = q.Before.Index
 	}
 	err = a.read(ctx, through, func(c archival.Coverage) (err error) {
-		if p, err = a.store.Select(ctx, q); len(c.Lost) > 0 {
+		p, err = a.store.Select(ctx, q)
+		if len(c.Lost) > 0 {
 			if floor, misses := q.Misses(archival.Erasure{Through: archival.End(c.Lost[len(c.Lost)-1].Through)}); misses {
 				p.Floors = append(p.Floors, floor)
 			}
@@ -85,18 +87,25 @@ func (a *Archiver) Places(ctx context.Context) (all []archival.Usage, err error)
 // A row that changes meanwhile gets a new version, and is passed again. So Copy follows the store until
 // little is left, and stops the writer only for that rest.
 func (a *Archiver) Copy(ctx context.Context, put func(archival.Batch) error) (image *fsm.Image, c archival.Coverage, err error) {
-	if image = a.machine.Image(); !a.Report().Kept {
+	image = a.machine.Image()
+	if !a.Report().Kept {
 		return image, c, nil
 	}
 	var at id.Event
 	builds := a.build()
 	for pages := 2; pages > 1; {
 		var end id.Event
-		if err := a.read(ctx, everything, func(c archival.Coverage) error { end = archival.End(c.Through); return nil }); err != nil {
+		if err := a.read(ctx, everything, func(c archival.Coverage) error {
+			end = archival.End(c.Through)
+			return nil
+		}); err != nil {
 			return nil, c, err
 		}
 		pages = 0
-		if err := a.changes(ctx, at, end, func(b archival.Batch) error { pages++; return put(b) }); err != nil {
+		if err := a.changes(ctx, at, end, func(b archival.Batch) error {
+			pages++
+			return put(b)
+		}); err != nil {
 			return nil, c, err
 		}
 		at = end
@@ -112,7 +121,10 @@ func (a *Archiver) Copy(ctx context.Context, put func(archival.Batch) error) (im
 		a.mu.Lock()
 		c, refusal = upTo(a.coverage, index), a.refusalLocked()
 		a.mu.Unlock()
-		return a.changes(ctx, at, archival.End(index), func(b archival.Batch) error { rest = append(rest, b); return nil })
+		return a.changes(ctx, at, archival.End(index), func(b archival.Batch) error {
+			rest = append(rest, b)
+			return nil
+		})
 	})
 	if err == nil {
 		err = refusal
@@ -127,7 +139,8 @@ func (a *Archiver) Copy(ctx context.Context, put func(archival.Batch) error) (im
 func (a *Archiver) changes(ctx context.Context, after, through id.Event, put func(archival.Batch) error) error {
 	for through.After(after) {
 		b, reached, err := a.store.Changes(ctx, after, through, pageBytes)
-		if after = reached; a.noticed(err) == nil && b.Len() > 0 {
+		after = reached
+		if a.noticed(err) == nil && b.Len() > 0 {
 			err = put(b)
 		}
 		if err != nil {

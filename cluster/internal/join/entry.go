@@ -61,7 +61,8 @@ func NewEntry(env *base.Env, v *view.View, m *replica.Machine, c Cluster, shared
 		return nil, fmt.Errorf("record whether the node is new: %w", err)
 	}
 	mark, _ := s.Stable.GetUint64([]byte(newKey)) // most stores do not have it
-	if e.isNew = mark == 1; len(shared.Peers) == 0 {
+	e.isNew = mark == 1
+	if len(shared.Peers) == 0 {
 		e.open.Set()
 		if !e.isNew {
 			e.ready = env.Ready
@@ -90,7 +91,9 @@ func (e *Entry) Copies() bool {
 
 // Run opens the entry and makes it ready as soon as it may. It returns then, or when ctx ends.
 func (e *Entry) Run(ctx context.Context) {
-	voted, began, logged := e.view.HasVote(e.env.Self), e.env.Clock.Boot(), ""
+	voted := e.view.HasVote(e.env.Self)
+	began := e.env.Clock.Boot()
+	logged := ""
 	for ; ctx.Err() == nil; base.Pause(ctx, lookEvery) {
 		why := e.missing()
 		e.awaits.Store(why)
@@ -98,14 +101,15 @@ func (e *Entry) Run(ctx context.Context) {
 			break
 		}
 		if why != "" && why != logged && e.env.Clock.Boot()-began >= explainAfter {
-			if logged = why; e.open.IsSet() {
+			logged = why
+			if e.open.IsSet() {
 				e.env.Log.Warn("this node is not ready yet: " + why)
 			} else {
 				e.env.Log.Warn("this node admits no users yet: " + why)
 			}
 		}
 	}
-	if ctx.Err() != nil || e.isNew && e.store.Write("record that the node is ready", func() error { return e.store.Stable.SetUint64([]byte(newKey), 0) }) != nil {
+	if ctx.Err() != nil || (e.isNew && e.store.Write("record that the node is ready", func() error { return e.store.Stable.SetUint64([]byte(newKey), 0) }) != nil) {
 		return
 	}
 	e.open.Set()
@@ -188,7 +192,7 @@ func (e *Entry) compareSecret(ctx context.Context) (warning string) {
 	e.machine.View(func(s *fsm.State) { secret, had = s.Members().Secret() })
 	own := e.shared.Secret.Fingerprint()
 	switch {
-	case own == "" || secret.Fingerprint == own && !secret.Inherited:
+	case own == "" || (secret.Fingerprint == own && !secret.Inherited):
 	case e.view.Level() < fsm.KindSetSecret.Level():
 		return "no node can join by the secret before 'moniker admin upgrade'"
 	case had && !secret.Inherited:

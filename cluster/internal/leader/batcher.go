@@ -141,9 +141,13 @@ func (b *batcher) hasOpened() bool {
 // proposals are dropped, and their stream sends them again.
 func (b *batcher) enqueue(bundle [][]byte, urgent, renews bool) {
 	b.mu.Lock()
-	into, bytes, limit := &b.queue, &b.queueBytes, maxQueueBytes
+	into := &b.queue
+	bytes := &b.queueBytes
+	limit := maxQueueBytes
 	if urgent {
-		into, bytes, limit = &b.urgent, &b.urgentBytes, maxUrgentBytes
+		into = &b.urgent
+		bytes = &b.urgentBytes
+		limit = maxUrgentBytes
 	}
 	for _, p := range bundle {
 		if *bytes+len(p) > limit || b.ended != nil {
@@ -234,7 +238,8 @@ func (b *batcher) nextEntry(now id.Time) (count int, body []byte, tick, ok bool)
 		}
 		return from
 	}
-	if b.urgent = fill(b.urgent, &b.urgentBytes); len(b.urgent) == 0 {
+	b.urgent = fill(b.urgent, &b.urgentBytes)
+	if len(b.urgent) == 0 {
 		b.renewWaits = false
 		b.queue = fill(b.queue, &b.queueBytes)
 	}
@@ -301,7 +306,8 @@ func (b *batcher) stalled() bool {
 
 func (b *batcher) end(err error) error {
 	b.mu.Lock()
-	if b.ended = err; err == nil {
+	b.ended = err
+	if err == nil {
 		b.ended = errors.New("ended")
 	}
 	b.urgent, b.queue = nil, nil
@@ -321,7 +327,9 @@ func (b *batcher) awaitApplied(ctx context.Context) error {
 	}
 	for {
 		b.mu.Lock()
-		reached, changed, over := b.finished >= target, b.changed, b.ended
+		reached := b.finished >= target
+		changed := b.changed
+		over := b.ended
 		b.mu.Unlock()
 		if over != nil {
 			return base.ErrNoLeader

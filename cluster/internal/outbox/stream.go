@@ -53,7 +53,11 @@ func New(clock base.Clock, t *timing.Timing, level func() uint64) *Stream {
 // the end of inc finds the stream open and closes it.
 func (s *Stream) Open(inc id.Incarnation) {
 	s.mu.Lock()
-	s.inc, s.next, s.sent, s.progress, s.afterGap = inc, 1, 0, s.clock.Boot(), false
+	s.inc = inc
+	s.next = 1
+	s.sent = 0
+	s.progress = s.clock.Boot()
+	s.afterGap = false
 	s.mu.Unlock()
 }
 
@@ -135,7 +139,8 @@ func (s *Stream) NextBundle() [][]byte {
 	size := 0
 	for n := start; n < s.next && n < first+stream.Window; n++ {
 		p := s.queue[n-first]
-		if size += len(p.body); size > base.BundleBytes && len(bundle) > 0 {
+		size += len(p.body)
+		if size > base.BundleBytes && len(bundle) > 0 {
 			break
 		}
 		if p.first < 0 {

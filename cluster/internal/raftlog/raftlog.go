@@ -22,10 +22,13 @@ import (
 
 // New returns the logger for a part of raft. It applies the table, and limits repeated lines.
 func New(env *base.Env, name string) hclog.Logger {
-	log, seen, cut := env.Log.Named(name), newRepeats(env.Clock), newCuts(env.Clock)
+	log := env.Log.Named(name)
+	seen := newRepeats(env.Clock)
+	cut := newCuts(env.Clock)
 	return base.FilterLog(log, func(l *base.LogLine) bool {
 		k, leaving := kindOf(l), env.IsEnding() || env.Removed.IsSet()
-		if judge(l, leaving); k == link && !leaving && cut.lasts(l) {
+		judge(l, leaving)
+		if k == link && !leaving && cut.lasts(l) {
 			l.Level = hclog.Warn
 		}
 		outage := l.Level == hclog.Warn && (k == silence || k == quorum) // each one has its line
@@ -122,7 +125,9 @@ func judge(l *base.LogLine, leaving bool) {
 	case k == chatter, leaving, k == link && isAway(err), k == silence && leader == "":
 		l.Level = hclog.Debug
 	case k == silence:
-		l.Level, l.Text, l.Args = hclog.Warn, "lost the leader, which sends no heartbeats", []any{"leader", leader}
+		l.Level = hclog.Warn
+		l.Text = "lost the leader, which sends no heartbeats"
+		l.Args = []any{"leader", leader}
 	case k == quorum:
 		l.Level, l.Text = hclog.Warn, "lost the majority, so this node no longer leads"
 	default:
@@ -139,7 +144,7 @@ func judge(l *base.LogLine, leaving bool) {
 func isAway(err error) bool {
 	err = cause(err)
 	var op *net.OpError
-	return errors.As(err, &op) && op.Op == "dial" || isCut(err) || slices.ContainsFunc([]error{
+	return (errors.As(err, &op) && op.Op == "dial") || isCut(err) || slices.ContainsFunc([]error{
 		net.ErrClosed, context.Canceled, context.DeadlineExceeded,
 		raft.ErrTransportShutdown, transport.ErrStranger, base.ErrNoAddress,
 	}, func(away error) bool { return errors.Is(err, away) })

@@ -47,7 +47,9 @@ func (a *ageing) add(at id.Event, stamp id.Wall) (more bool) {
 	case stamp >= a.cutoff:
 		return false
 	default:
-		a.sure, a.last, a.latest = a.last, at, max(a.latest, stamp)
+		a.sure = a.last
+		a.last = at
+		a.latest = max(a.latest, stamp)
 	}
 	return true
 }
@@ -72,7 +74,8 @@ func share(places []archival.Usage, limit int64) (most int64, over bool) {
 	slices.Sort(sizes)
 	left := limit - limit/margin
 	for i, size := range sizes {
-		if most = left / int64(len(sizes)-i); size > most {
+		most = left / int64(len(sizes)-i)
+		if size > most {
 			break
 		}
 		left -= size

@@ -57,7 +57,7 @@ func (k *Keeper) takeGrant(g Grant) error {
 	}
 	had, _ := k.Get()
 	getsKey := had == nil && authority != nil
-	if have.After(version) || have == version && !getsKey {
+	if have.After(version) || (have == version && !getsKey) {
 		return nil
 	}
 	if k.hooks.KeepCA != nil {
@@ -95,7 +95,8 @@ func (k *Keeper) RotateCA(ctx context.Context) (fingerprint string, missing []st
 	// one that the removed node can have, even one that this node has never seen.
 	credentials, have := k.port.Credentials()
 	for uint64(k.view.Applied()) <= have.Generation {
-		if base.Pause(ctx, spreadEvery); ctx.Err() != nil {
+		base.Pause(ctx, spreadEvery)
+		if ctx.Err() != nil {
 			return "", nil, base.ErrNoLeader
 		}
 	}

@@ -88,7 +88,8 @@ func (s *Survey) Recent() (votersUp int, lag time.Duration) {
 	maps.Copy(reports, s.progress.last())
 	reports[s.env.Self] = &peer.Report{Applied: applied} // also before the first round
 	up, all := Status{Nodes: s.nodes(reports, now)}.Voters()
-	if lag = s.progress.lag(applied, now); lag == 0 && up <= all/2 {
+	lag = s.progress.lag(applied, now)
+	if lag == 0 && up <= all/2 {
 		lag = -1
 	}
 	return up, lag
@@ -105,7 +106,9 @@ func (s *Survey) Status(ctx context.Context) Status {
 	defer cancel()
 	asked := s.env.Clock.Boot()
 	nodes := s.nodes(s.ask(ctx), asked)
-	sum, seen, clocks := s.machine.Summary(), s.machine.SinceSeen(), s.timing.Clocks(s.env.Self)
+	sum := s.machine.Summary()
+	seen := s.machine.SinceSeen()
+	clocks := s.timing.Clocks(s.env.Self)
 	st := Status{Self: s.env.Name, Cluster: s.env.Cluster, Term: s.view.Term(), Time: sum.Time, Level: sum.Level, Nodes: nodes}
 	for i := range nodes {
 		n := &nodes[i]
@@ -137,8 +140,14 @@ func (s *Survey) nodes(reports map[id.Node]*peer.Report, asked time.Duration) []
 			n.Leader = false
 			continue
 		}
-		n.Reachable, n.Applied, n.Lag, n.Sessions = true, r.Applied, s.progress.lag(r.Applied, asked), int(r.Sessions)
-		n.Admits, n.HostKeys, n.CA, n.Stale = r.Admits, r.HostKeys, r.CA, r.LostConfiguration != 0
+		n.Reachable = true
+		n.Applied = r.Applied
+		n.Lag = s.progress.lag(r.Applied, asked)
+		n.Sessions = int(r.Sessions)
+		n.Admits = r.Admits
+		n.HostKeys = r.HostKeys
+		n.CA = r.CA
+		n.Stale = r.LostConfiguration != 0
 		if u := r.Unscrubbed; u.Since != 0 {
 			n.ErasedSince, n.ErasedOverdue = time.UnixMilli(u.Since), u.Overdue
 		}

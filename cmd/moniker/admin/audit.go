@@ -48,7 +48,8 @@ func (c *call) auditCommand() *cobra.Command {
 		if _, file := FileIn(Person, f.by); file {
 			return cli.UsageErrorf(cmd, "--by takes a name or a key, and no file.")
 		}
-		if f.by = strings.TrimSpace(f.by); pubkey.Resembles(f.by) && (len(strings.Fields(f.by)) > 1 || !strings.HasPrefix(f.by, "SHA256:")) { // more than a fingerprint
+		f.by = strings.TrimSpace(f.by)
+		if pubkey.Resembles(f.by) && (len(strings.Fields(f.by)) > 1 || !strings.HasPrefix(f.by, "SHA256:")) { // more than a fingerprint
 			key, err := c.key(cmd, []string{f.by})
 			if err != nil {
 				return err
@@ -156,7 +157,7 @@ func (f actFilter) operator(s *fsm.State) func(audit.Act) bool {
 				return a.Name == f.by
 			}
 			had, err := nick.Parse(a.Name)
-			return a.Who == owner || err == nil && had.Key == name.Key
+			return a.Who == owner || (err == nil && had.Key == name.Key)
 		}
 	}
 	who, _ := s.Keys().Who(id.Fingerprint(f.by))
@@ -176,7 +177,9 @@ func copyAct(a audit.Act) actJSON {
 	case a.Who == "" && a.Address != "": // audit.BySecret
 		j.User, j.ByNick = text(a.Name), ""
 	case a.Who == "":
-		j.UID, j.User, j.ByNick = &a.UID, text(a.Name), ""
+		j.UID = &a.UID
+		j.User = text(a.Name)
+		j.ByNick = ""
 	}
 	if a.Ended {
 		j.Exit = &a.Exit

@@ -76,7 +76,8 @@ func (c *call) messageDelete(cmd *cobra.Command, typed, only string) error {
 	for _, name := range slices.Sorted(maps.Keys(open)) {
 		for _, author := range all {
 			n, err := c.count(ctx, archival.Query{Spans: []archival.Span{{Place: name, After: open[name]}}}.From(author))
-			if unread = cmp.Or(unread, err); n > 0 {
+			unread = cmp.Or(unread, err)
+			if n > 0 {
 				if err := c.clear(ctx, fsm.Clear{Room: name, Who: author, By: c.Who}, n); err != nil {
 					return err
 				}
@@ -221,13 +222,18 @@ func (c *call) personForget(cmd *cobra.Command, args []string) error {
 	var all []id.Identity
 	var may fsm.Answer
 	var emptied []string
-	addresses, former, known := 0, false, false
+	addresses := 0
+	former := false
+	known := false
 	found, err := who.resolve(ctx, c.change, func(s *fsm.State, is id.Identity) {
 		if who.key.Print != "" {
 			is = who.key.In(s).Own() // a removed key may be another person's by now
 		}
-		if all, may = s.MayForget(is); may.Code == fsm.OK {
-			out.Identity, out.Names, addresses = all[0], len(s.Lease().Owned(all[0])), len(s.Origins().Of(all[0]).Addresses())
+		all, may = s.MayForget(is)
+		if may.Code == fsm.OK {
+			out.Identity = all[0]
+			out.Names = len(s.Lease().Owned(all[0]))
+			addresses = len(s.Origins().Of(all[0]).Addresses())
 			former = who.key.Print == "" && s.Lease().Name(who.name.Key).State == lease.Free
 			_, known = s.People().Get(all[0])
 			emptied = chat.EmptiedBy(s, all[0])
@@ -303,7 +309,8 @@ func (c *call) roomDelete(ctx context.Context, typed string, closed bool) error 
 	var needs fsm.Answer
 	if err := c.change(ctx, func(s *fsm.State) {
 		needs, newer = fsm.RefuseNewer(command, s.Level())
-		if r, open = s.Rooms().Room(name); !closed && name != room.Lobby {
+		r, open = s.Rooms().Room(name)
+		if !closed && name != room.Lobby {
 			out.Members = s.Rooms().Size(name)
 		}
 	}); err != nil {
@@ -313,7 +320,10 @@ func (c *call) roomDelete(ctx context.Context, typed string, closed bool) error 
 		return refusal(needs, name)
 	}
 	rows := false // deleted messages leave rows, too
-	q := archival.Query{Spans: []archival.Span{{Place: name}}, Match: func(*archival.Row) bool { rows = true; return true }}
+	q := archival.Query{Spans: []archival.Span{{Place: name}}, Match: func(*archival.Row) bool {
+		rows = true
+		return true
+	}}
 	if closed && open {
 		q.Before = r.Made
 	}

@@ -137,7 +137,8 @@ func (c *call) addCommand(l keyList, short string, then func()) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if note = oneLine(note); len(note) > fsm.MaxNote {
+		note = oneLine(note)
+		if len(note) > fsm.MaxNote {
 			return tooLong("the note", fsm.MaxNote)
 		}
 		for i, k := range keys {
@@ -215,7 +216,7 @@ func (c *call) apply(ctx context.Context, l keyList, changes []changeJSON) (made
 				var e *cli.Error
 				if failure == nil {
 					done[batch[i].Identity] = true
-				} else if err == nil || errors.As(failure, &e) && e.Exit == cli.Unknown {
+				} else if err == nil || (errors.As(failure, &e) && e.Exit == cli.Unknown) {
 					err = failure
 				}
 			}

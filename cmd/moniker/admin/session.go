@@ -120,7 +120,9 @@ func (c *call) kick(cmd *cobra.Command, args []string) error {
 			return
 		}
 		copied := copyName(s, now)
-		on, out.State, out.Expires = copied.nodes(), copied.State, copied.Expires
+		on = copied.nodes()
+		out.State = copied.State
+		out.Expires = copied.Expires
 		registered = copied.Registered
 	})
 	if c.json {
@@ -155,7 +157,7 @@ func (c *call) findSessions(typed string) (found []lease.Session, near []string)
 				switch {
 				case full == typed:
 					found = append(found, row)
-				case row.ID.Short() == typed || err == nil && row.Nick == name.Key:
+				case row.ID.Short() == typed || (err == nil && row.Nick == name.Key):
 					near = append(near, full)
 				}
 			}

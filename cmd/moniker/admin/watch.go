@@ -157,12 +157,13 @@ func (w *watcher) drain(ctx context.Context) error {
 		check := skipped > 0 // the caller may have been removed as an operator by an event that was lost
 		for i := range events {
 			if e := &events[i]; w.wants(e) {
-				if w.node.View(func(s *fsm.State) { e = s.Redact(e) }); e != nil {
+				w.node.View(func(s *fsm.State) { e = s.Redact(e) })
+				if e != nil {
 					out = w.appendEvent(out, e)
 				}
 			}
 			w.followNodes(&events[i])
-			check = check || events[i].Kind == turn.OperatorRemoved && events[i].Identity == w.Who
+			check = check || (events[i].Kind == turn.OperatorRemoved && events[i].Identity == w.Who)
 		}
 		if len(out) > 0 {
 			w.write(string(out))
@@ -183,7 +184,7 @@ func (w *watcher) drain(ctx context.Context) error {
 func (w *watcher) wants(e *turn.Event) bool {
 	switch subjectOf(e) {
 	case ofName:
-		return w.keys == nil || w.keys[e.Key] || e.Kind == turn.Renamed && w.wantsName(e.Old)
+		return w.keys == nil || w.keys[e.Key] || (e.Kind == turn.Renamed && w.wantsName(e.Old))
 	case ofUser, ofModeration:
 		return w.keys == nil || w.wantsName(w.nickOf(e))
 	case ofCluster:

@@ -90,7 +90,7 @@ func (c *Config) defineOptions(flags *pflag.FlagSet, names ...string) {
 // checkOptions returns an error for the first option that has an impossible value.
 func (c Config) checkOptions() error {
 	for _, o := range options(&c, new(folder.Record)) {
-		if *o.given == "" || o.check == nil || o.optional && *o.given == unset {
+		if *o.given == "" || o.check == nil || (o.optional && *o.given == unset) {
 			continue
 		}
 		if err := o.check("--"+o.flag, *o.given); err != nil {
@@ -104,7 +104,8 @@ func (c Config) checkOptions() error {
 func (c Config) applyOptions(r folder.Record) folder.Record {
 	c.Secret = c.secretOption()
 	for _, o := range options(&c, &r) {
-		if *o.kept = cmp.Or(*o.given, *o.kept); o.optional && *o.kept == unset {
+		*o.kept = cmp.Or(*o.given, *o.kept)
+		if o.optional && *o.kept == unset {
 			*o.kept = ""
 		}
 		if abs, err := filepath.Abs(*o.kept); o.path && *o.kept != "" && err == nil { // the next start may be in another folder
@@ -147,11 +148,14 @@ func (c Config) asCommand() string {
 // listValue is an option that may be repeated. It joins its values with commas.
 type listValue string
 
-func (l *listValue) String() string             { return string(*l) }
-func (l *listValue) Type() string               { return "list" }
-func (l *listValue) Set(value string) error     { return l.Append(value) }
-func (l *listValue) GetSlice() []string         { return splitList(string(*l)) }
-func (l *listValue) Replace(all []string) error { *l = listValue(strings.Join(all, ",")); return nil }
+func (l *listValue) String() string         { return string(*l) }
+func (l *listValue) Type() string           { return "list" }
+func (l *listValue) Set(value string) error { return l.Append(value) }
+func (l *listValue) GetSlice() []string     { return splitList(string(*l)) }
+func (l *listValue) Replace(all []string) error {
+	*l = listValue(strings.Join(all, ","))
+	return nil
+}
 
 func (l *listValue) Append(value string) error {
 	if *l != "" {

@@ -146,7 +146,8 @@ func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, left
 			messages++
 		}
 	}
-	if warning = gapWarning(ctx, db, left.Archive.Coverage(has).Gaps, r.Name); warning == "" {
+	warning = gapWarning(ctx, db, left.Archive.Coverage(has).Gaps, r.Name)
+	if warning == "" {
 		if err = readArchive(ctx, db, errs); errors.Is(err, archival.ErrDamaged) {
 			warning, err = "The archive of "+r.Name+" is damaged. The messages that are unreadable are lost.\n", nil
 		}
@@ -213,7 +214,10 @@ func lastMessage(s *fsm.State) (who, place string, at time.Time) {
 	for _, room := range s.Rooms().Rooms() {
 		for _, m := range s.History().Last(room.Name, 1) {
 			if m.ID.After(newest) {
-				newest, who, place, at = m.ID, m.Nick, room.Name, time.UnixMicro(int64(m.Wall))
+				newest = m.ID
+				who = m.Nick
+				place = room.Name
+				at = time.UnixMicro(int64(m.Wall))
 			}
 		}
 	}

@@ -104,7 +104,8 @@ func (c *Client) All(ctx context.Context, r Request) (all Event, err error) {
 	for {
 		page, err := c.Do(ctx, r)
 		all.Places, all.Users = append(all.Places, page.Places...), append(all.Users, page.Users...)
-		if r.Page = page.Next; err != nil || r.Page == "" {
+		r.Page = page.Next
+		if err != nil || r.Page == "" {
 			return all, err
 		}
 	}
@@ -215,7 +216,9 @@ func (c *Client) Poll() (e Event, err error) {
 	defer c.mu.Unlock()
 	switch {
 	case len(c.events) > 0:
-		e, c.events[0], c.events = c.events[0], Event{}, c.events[1:]
+		e = c.events[0]
+		c.events[0] = Event{}
+		c.events = c.events[1:]
 		return e, nil
 	case c.stopped:
 		return e, ErrClosed

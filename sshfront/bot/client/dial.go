@@ -74,7 +74,10 @@ type channel struct {
 func Open(conn ssh.Conn) (io.ReadWriteCloser, error) {
 	c := &channel{conn: conn}
 	over := make(chan struct{})
-	c.running.Go(func() { _ = conn.Wait(); close(over) })
+	c.running.Go(func() {
+		_ = conn.Wait()
+		close(over)
+	})
 	c.running.Go(func() { c.watch(over) })
 	ch, requests, err := conn.OpenChannel("session", nil)
 	if err == nil {
@@ -103,7 +106,8 @@ func (c *channel) watch(over <-chan struct{}) {
 			return
 		case <-tick.C:
 		}
-		if silent++; c.heard.Swap(false) {
+		silent++
+		if c.heard.Swap(false) {
 			silent = 0
 		}
 		if !asking.Swap(true) {

@@ -59,7 +59,8 @@ func (c *Client) Run(ctx context.Context) error {
 				return err
 			}
 			t.report(node, err)
-			if failed = append(failed, fmt.Errorf("%s: %w", node, err)); served {
+			failed = append(failed, fmt.Errorf("%s: %w", node, err))
+			if served {
 				last = node
 				break
 			}
@@ -119,7 +120,10 @@ func (t *trip) visit(ctx context.Context, node string) (served bool, err error) 
 	defer t.forgetConnection()
 	defer running.Wait()
 	defer end(nil)
-	running.Go(func() { <-ctx.Done(); conn.Close() })
+	running.Go(func() {
+		<-ctx.Done()
+		conn.Close()
+	})
 
 	v := visit{trip: t, node: node, end: end, greeted: make(chan struct{})}
 	v.giveUpIn(helloTime, errors.New("does not answer"))
@@ -158,7 +162,7 @@ func (c *Client) forgetConnection() {
 	for _, one := range c.take(func(one *call) bool {
 		written := one.written
 		one.written = false
-		return one.cancelled || written && one.Do == "command"
+		return one.cancelled || (written && one.Do == "command")
 	}) {
 		one.done(Event{}, &Error{Code: "unknown", Text: "It is not known whether the command was done."})
 	}
@@ -216,7 +220,8 @@ func (v *visit) handle(ctx context.Context, e Event) error {
 	case "named":
 		v.nick = e.Nick
 	case "cut off":
-		if v.report(v.node, errors.New(strings.TrimPrefix(e.Text, v.name+" "))); len(v.config.Nodes()) > 1 {
+		v.report(v.node, errors.New(strings.TrimPrefix(e.Text, v.name+" ")))
+		if len(v.config.Nodes()) > 1 {
 			v.giveUpIn(cutOffTime, errors.New("has no majority"))
 		}
 		return nil
@@ -244,7 +249,10 @@ func (v *visit) greet(e Event) error {
 	}
 	v.stay()
 	v.name = e.Node
-	v.nick, v.after, v.admitted, v.served = e.Nick, cmp.Or(v.after, e.ID), true, true
+	v.nick = e.Nick
+	v.after = cmp.Or(v.after, e.ID)
+	v.admitted = true
+	v.served = true
 	v.report(v.node, nil)
 	close(v.greeted)
 	return nil
@@ -267,8 +275,11 @@ func (v *visit) answered(e Event) (err error) {
 	}) {
 		if e.Event == "refused" {
 			one.done(e, errorOf(e))
-		} else if one.done(e, nil); one.Do == "quit" {
-			err = errQuit
+		} else {
+			one.done(e, nil)
+			if one.Do == "quit" {
+				err = errQuit
+			}
 		}
 	}
 	return err

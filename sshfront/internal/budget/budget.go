@@ -73,10 +73,11 @@ func (n *Node) set(a *Account, excess int64, pardon bool) (all []eviction) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s := n.shares[a]
-	if s.ceiling > 0 && (pardon || excess < s.excess) || excess == 0 {
+	if (s.ceiling > 0 && (pardon || excess < s.excess)) || excess == 0 {
 		n.freed.Broadcast()
 	}
-	if s.excess = excess; pardon {
+	s.excess = excess
+	if pardon {
 		s.ceiling = 0
 	}
 	n.putLocked(a, s)
@@ -100,7 +101,8 @@ func (n *Node) putLocked(a *Account, s share) {
 	old := n.shares[a]
 	*sum(old) -= old.excess
 	*sum(s) += s.excess
-	if n.shares[a] = s; s == (share{}) {
+	n.shares[a] = s
+	if s == (share{}) {
 		delete(n.shares, a)
 	}
 }
@@ -131,7 +133,7 @@ func (n *Node) wait(a *Account) {
 	defer n.mu.Unlock()
 	for {
 		s := n.shares[a]
-		if s.excess <= s.ceiling || s.ceiling == 0 && n.evicted <= n.limit {
+		if s.excess <= s.ceiling || (s.ceiling == 0 && n.evicted <= n.limit) {
 			return
 		}
 		n.freed.Wait()

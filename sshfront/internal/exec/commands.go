@@ -43,11 +43,11 @@ A room that is open to you is joined at the first message.`,
 		},
 		{
 			name: "search", args: "[-n N] QUERY", does: "the last messages that match", free: true,
-			help: searchHelp, run: runSearch,
+			help: searchHelp, run: command.search,
 		},
 		{
 			name: "mentions", args: "[-f] [--json]", does: "unread messages for you, and with -f all that follow",
-			help: mentionsHelp, run: runMentions,
+			help: mentionsHelp, run: command.mentions,
 		},
 		{name: "join", args: "ROOM", does: "join a room, to read there", run: func(c command) int { return c.enters("/join") }},
 		{name: "part", args: "ROOM", does: "leave a room", run: func(c command) int { return c.enters("/part") }},
@@ -57,7 +57,7 @@ A room that is open to you is joined at the first message.`,
 			help: "--json prints one array, and --jsonl one object a line.",
 		},
 		{name: "whois", args: "[--json] NAME", does: "who has a name", run: command.whois},
-		{name: "export", does: "all that is stored about you, as JSON lines", help: exportHelp, run: runExport},
+		{name: "export", does: "all that is stored about you, as JSON lines", help: exportHelp, run: command.export},
 		{name: "admin", args: "...", does: "for operators", prose: true, run: command.admin},
 		{name: "help", args: "[COMMAND]", does: "explains a command", run: command.help},
 	}
@@ -159,7 +159,9 @@ func (c command) options(define func(*pflag.FlagSet), minimum, maximum int) (arg
 
 // flagError returns an error of pflag as a text that can be translated.
 func flagError(err error) error {
-	unknown, lacking, invalid := new(*pflag.NotExistError), new(*pflag.ValueRequiredError), new(*pflag.InvalidValueError)
+	unknown := new(*pflag.NotExistError)
+	lacking := new(*pflag.ValueRequiredError)
+	invalid := new(*pflag.InvalidValueError)
 	_, flag, _ := strings.Cut(err.Error(), ": ")
 	switch {
 	case errors.As(err, unknown):

@@ -132,7 +132,9 @@ func (c command) rooms() int {
 		counts := mention.Counts(c.Client.Past(), c.Client.DefaultName().Display, nil)
 		return c.objects(len(all), func(i int) any {
 			r := all[i]
-			r.Unread, r.Mentions, r.More = counts[r.Room].Unread, counts[r.Room].ForUser, counts[r.Room].Cut
+			r.Unread = counts[r.Room].Unread
+			r.Mentions = counts[r.Room].ForUser
+			r.More = counts[r.Room].Cut
 			return r
 		})
 	}
@@ -170,7 +172,8 @@ func (c command) whois() int {
 	if !asJSON {
 		line, call := chat.Parse("/whois "+args[0]), chat.Call{Who: c.Client.Identity(), Key: c.Client.Key(), View: c.Host.View}
 		out := line.Run(call) // in English, because it is data
-		if call.Lang = c.Client.Lang(); out.Refused {
+		call.Lang = c.Client.Lang()
+		if out.Refused {
 			return c.refuse("%s", line.Run(call).Answer)
 		}
 		_, err := c.Out.Write([]byte(out.Answer + "\n"))

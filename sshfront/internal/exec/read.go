@@ -75,7 +75,10 @@ func (c command) tail() int { return (&reading{c: c}).run(tailed, true) }
 
 // run reads the options and shows the messages. last is how many it shows without -n.
 func (r *reading) run(last int, mayFollow bool) int {
-	c, after, follow, places := r.c, "", false, 1
+	c := r.c
+	after := ""
+	follow := false
+	places := 1
 	var before, since, until string
 	if r.mentions {
 		places = 0
@@ -195,7 +198,7 @@ func (r *reading) showKept(args []string) error {
 func (r *reading) backlog() *host.Backlog {
 	asked := host.Range{After: id.Event(r.after), Before: id.Event(r.before), Since: r.period.Since, Until: r.period.Until, Last: r.last}
 	if r.mentions {
-		return host.Mentions(r.c.Client, asked)
+		return r.c.Client.Mentions(asked)
 	}
 	return r.c.Client.Backlog(r.place, asked)
 }
@@ -251,7 +254,7 @@ func (r *reading) showNext(s *session, reader *host.Reader) error {
 		return r.showBacklog(backlog, batch.Lost)
 	}
 	if r.mentions {
-		batch.Events = host.Meant(r.c.Client, batch.Events)
+		batch.Events = r.c.Client.Meant(batch.Events)
 	}
 	var page []byte
 	for _, e := range batch.Events {
@@ -322,13 +325,16 @@ func (r *reading) reportMissing(p host.Page, lost int) error {
 	missing := notice{Event: record.Skipped, Events: lost}
 	for _, gap := range p.Gaps {
 		missing.After, missing.Until = r.after, record.ID(gap.Oldest.ID)
-		if missing.says = lang.New("older messages of %s are no longer kept.", r.title()); r.after != (record.ID{}) {
+		missing.says = lang.New("older messages of %s are no longer kept.", r.title())
+		if r.after != (record.ID{}) {
 			missing.says = lang.New("messages may be missing, because the history of %s does not reach back to %s.", r.title(), r.after)
 		}
 	}
 	switch {
 	case p.Partial != nil:
-		missing.After, missing.Incomplete, missing.says = r.after, true, p.Partial
+		missing.After = r.after
+		missing.Incomplete = true
+		missing.says = p.Partial
 	case r.mentions: // the history has replaced the lost events, unless it has gaps
 		return r.reportGaps(p.Gaps)
 	case lost == 0 && len(p.Gaps) == 0:
@@ -385,7 +391,8 @@ func (r *reading) appendEvent(page []byte, e record.Event) []byte {
 		place = cmp.Or(e.Room, room.Conversation(e.Owner, e.ToOwner))
 	}
 	r.quoter.Client = r.c.Client
-	switch e = r.quoter.Quoted(place, e); {
+	e = r.quoter.Quoted(place, e)
+	switch {
 	case r.mentions && e.Deleted:
 	case r.json:
 		return appendJSON(page, e)
@@ -400,7 +407,8 @@ func (r *reading) appendEvent(page []byte, e record.Event) []byte {
 }
 
 func (r *reading) write(page []byte) (err error) {
-	if r.quoter = (host.Quoter{}); len(page) > 0 {
+	r.quoter = host.Quoter{}
+	if len(page) > 0 {
 		_, err = r.c.Out.Write(page)
 	}
 	return err

@@ -46,7 +46,7 @@ type sending struct {
 }
 
 func (c command) send() int {
-	line, exit, ok := readSendLine(c)
+	line, exit, ok := c.readSendLine()
 	if !ok {
 		return exit
 	}
@@ -61,7 +61,9 @@ func (c command) send() int {
 		if err := session.open(); err != nil {
 			return err
 		}
-		s.session, s.to, s.in = session, session.NewSender(s.id, s.waitInSlowMode), c.pieces()
+		s.session = session
+		s.to = session.NewSender(s.id, s.waitInSlowMode)
+		s.in = c.pieces()
 		s.to.ReplyTo = id.Event(s.reply)
 		if err := s.enter(); err != nil {
 			return err
@@ -194,7 +196,8 @@ func (s *sending) read() error {
 	case s.packer.Add(piece):
 		s.paused, s.latest = false, time.Now()
 	}
-	if s.silent += len(piece); s.silent > maxSilent {
+	s.silent += len(piece)
+	if s.silent > maxSilent {
 		s.silent = 0
 		return s.session.c.Client.Throttle(s.session.c.ctx, host.Line)
 	}
@@ -225,7 +228,8 @@ func (s *sending) say(text string) error {
 	if err != nil {
 		return err
 	}
-	if s.silent, s.since = 0, (time.Time{}); at == (id.Event{}) { // an earlier command has sent it
+	s.silent, s.since = 0, time.Time{}
+	if at == (id.Event{}) { // an earlier command has sent it
 		return nil
 	}
 	if s.text != "" || strings.Contains(text, "@here") { // piped text is a program's, in which names are not meant
@@ -235,15 +239,19 @@ func (s *sending) say(text string) error {
 			}
 		}
 	}
-	if s.sent++; !s.json {
+	s.sent++
+	if !s.json {
 		return nil
 	}
 	said, kept := c.Client.Past().Find(s.place, at)
 	if !kept { // the room keeps nothing, or little
-		said.ID, said.From, said.Nick, said.Text = at, c.Client.Identity(), s.to.Name(), text
+		said.ID = at
+		said.From = c.Client.Identity()
+		said.Nick = s.to.Name()
+		said.Text = text
 		c.Host.View(func(st *fsm.State) { said.Wall = st.Clock() })
 	}
-	return c.writeJSON(host.Quoted(c.Client, s.place, record.OfMessage(s.place, said.Message)))
+	return c.writeJSON(c.Client.Quoted(s.place, record.OfMessage(s.place, said.Message)))
 }
 
 // warn writes a warning, once for the command.

@@ -35,14 +35,17 @@ func (a *Access) load(st *fsm.State, c *Client, session id.Session) {
 	v := c.judge(st)
 	_, exists := st.Lease().Session(session)
 	a.Live = exists && v.stays() && v.who == c.who
-	a.at, a.who, a.profile = c.host.Cluster.Feed().Head(), c.who, st.Profiles().Of(c.who)
+	a.at = c.host.Cluster.Feed().Head()
+	a.who = c.who
+	a.profile = st.Profiles().Of(c.who)
 	if rooms := st.Rooms().Of(c.who); !slices.Equal(rooms, a.Rooms) {
 		a.Rooms = slices.Clone(rooms)
 	}
 	a.since, a.newest = a.since[:0], id.Event{}
 	for _, name := range a.Rooms {
 		joined := Joined(st, name, c.who)
-		if a.since = append(a.since, joined); joined.After(a.newest) {
+		a.since = append(a.since, joined)
+		if joined.After(a.newest) {
 			a.newest = joined
 		}
 	}
@@ -91,7 +94,7 @@ func (a *Access) Hears(e *turn.Event) bool {
 	switch {
 	case e.Kind == turn.BotCalled:
 		return mine
-	case e.Place == "" || a.Reads(e.Place) && !a.beforeJoining(e):
+	case e.Place == "" || (a.Reads(e.Place) && !a.beforeJoining(e)):
 		return true
 	}
 	return mine && e.Kind != turn.Amended && e.Kind != turn.Reacted && e.Kind != turn.Unreacted

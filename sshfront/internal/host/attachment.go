@@ -112,7 +112,10 @@ func (a *Attachment) SetName(n lease.Nick) {
 // NameRequest returns a function that asks the present seat for a name. Any goroutine may call that,
 // and the owner of the attachment then calls NameAnswered.
 func (a *Attachment) NameRequest(n lease.Nick) func(context.Context) (fsm.Answer, error) {
-	h, who, seat, program := a.client.host, a.client.who, a.Seat(), a.way != Terminal && !a.Named()
+	h := a.client.host
+	who := a.client.who
+	seat := a.Seat()
+	program := a.way != Terminal && !a.Named()
 	return func(ctx context.Context) (fsm.Answer, error) {
 		if program {
 			return h.takeForProgram(ctx, seat, who, n)
@@ -246,7 +249,7 @@ func (a *Attachment) Call(place string) chat.Call {
 	c := a.client
 	return chat.Call{
 		Who: c.who, Key: c.key, Nick: a.name, Place: place, Room: place, Lang: c.Lang(),
-		View: c.host.Cluster.View, Archive: archiveOf(c.host, c.who), Self: c.host.NodeName,
+		View: c.host.Cluster.View, Archive: c.host.archiveOf(c.who), Self: c.host.NodeName,
 	}
 }
 
@@ -316,7 +319,9 @@ func (a *Attachment) WhyEnded() *End {
 	var why turn.Why
 	open, erased := false, false
 	c.host.View(func(st *fsm.State) {
-		v, why, erased = c.judge(st), endOf(st, c.who, holds.Session, a.name.Key), st.Forgotten(c.who, holds.Token)
+		v = c.judge(st)
+		why = endOf(st, c.who, holds.Session, a.name.Key)
+		erased = st.Forgotten(c.who, holds.Token)
 		_, open = st.Lease().Session(holds.Session)
 	})
 	switch {
@@ -340,7 +345,8 @@ func (a *Attachment) WhyEnded() *End {
 // A client that comes back by itself must not make the user again.
 func (a *Attachment) ErasedSince(seen id.Event) *End {
 	erased := false
-	if a.client.host.View(func(st *fsm.State) { erased = st.ForgottenSince(a.client.who, seen) }); erased {
+	a.client.host.View(func(st *fsm.State) { erased = st.ForgottenSince(a.client.who, seen) })
+	if erased {
 		return a.erased()
 	}
 	return nil

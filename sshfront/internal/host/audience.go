@@ -110,7 +110,8 @@ func (a *audience) move(l *listener, to []group) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, g := range l.groups {
-		if delete(a.groups[g], l); len(a.groups[g]) == 0 {
+		delete(a.groups[g], l)
+		if len(a.groups[g]) == 0 {
 			delete(a.groups, g)
 		}
 	}
@@ -145,14 +146,17 @@ func (p pending) add(g group, events span) {
 
 // run sorts the events after a cursor, until stop is closed.
 func (a *audience) run(at uint64, stop <-chan struct{}) {
-	feed, more, groups := a.cluster.Feed(), NewSignal(), pending{}
+	feed := a.cluster.Feed()
+	more := NewSignal()
+	groups := pending{}
 	defer feed.Watch(more.Raise)()
 	rested := time.AfterFunc(maxRest, more.Raise)
 	defer rested.Stop()
 	for {
 		events, next, skipped := feed.Next(at, maxEvents)
 		a.sort(groups, events, span{at, next}, skipped > 0)
-		if at = next; len(events) == maxEvents {
+		at = next
+		if len(events) == maxEvents {
 			more.Raise()
 		}
 		if rest := a.wake(groups, at, time.Now()); rest > 0 {
@@ -192,7 +196,8 @@ func (a *audience) wake(groups pending, sorted uint64, now time.Time) (again tim
 		case p.events == span{} || n == 0:
 			delete(groups, g)
 		case rest > 0:
-			if sorted = min(sorted, p.events.from); again == 0 || rest < again {
+			sorted = min(sorted, p.events.from)
+			if again == 0 || rest < again {
 				again = rest
 			}
 		default:
@@ -202,7 +207,8 @@ func (a *audience) wake(groups pending, sorted uint64, now time.Time) (again tim
 				all = append(all, &l.sleeper)
 			}
 			a.waker.call(all)
-			if p.events = (span{}); n >= minResting {
+			p.events = span{}
+			if n >= minResting {
 				p.rests = now.Add(min(time.Duration(n)*restPerSession, maxRest))
 			}
 			groups[g] = p

@@ -33,7 +33,9 @@ func (f *Quoter) Quote(place string, of id.Event) (q record.Quote) {
 		return q
 	}
 	var m history.Message
-	c, kept, may := f.Client, false, false
+	c := f.Client
+	kept := false
+	may := false
 	c.host.View(func(st *fsm.State) { m, kept = st.History().Find(place, of) })
 	if !kept {
 		m, kept = f.older(place, of)
@@ -67,7 +69,8 @@ func (f *Quoter) older(place string, of id.Event) (m history.Message, kept bool)
 	reader := f.Client.Past()
 	reader.Ignored = true
 	p := reader.Collect(archival.Query{Spans: past.In(place), After: archival.Previous(of), Before: past.Next(of), Limit: 1})
-	if f.StateOnly = p.Partial(); len(p.Rows) == 0 {
+	f.StateOnly = p.Partial()
+	if len(p.Rows) == 0 {
 		return m, false
 	}
 	return p.Rows[0].Message, true
@@ -80,6 +83,6 @@ func (f *Quoter) Quoted(place string, e record.Event) record.Event {
 }
 
 // Quoted is Quoter.Quoted for one event.
-func Quoted(c *Client, place string, e record.Event) record.Event {
+func (c *Client) Quoted(place string, e record.Event) record.Event {
 	return (&Quoter{Client: c}).Quoted(place, e)
 }

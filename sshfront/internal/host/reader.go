@@ -112,7 +112,8 @@ func (r *Reader) Next(head uint64) (b Batch, more bool) {
 		b.Lost += len(events)
 		r.heard, events = r.heard[:0], nil
 	}
-	if r.at.Cursor = next; len(events) > 0 {
+	r.at.Cursor = next
+	if len(events) > 0 {
 		b.Until = events[0].ID
 		if last := events[len(events)-1].ID; last.After(r.at.Event) {
 			r.at.Event = last
@@ -146,7 +147,7 @@ func (r *Reader) filter(events []turn.Event, from uint64) (revised bool) {
 		routed := e.Kind == turn.Said || r.user.listener.inAny(routes.of(e, from+uint64(i))) // access alone decides about a message
 		if routed && e.ID.After(r.at.Event) && access.Hears(e) {
 			r.heard = append(r.heard, e)
-			revised = revised || e.Kind == turn.Said && (e.For == room.KeepsNothing || access.beforeJoining(e))
+			revised = revised || (e.Kind == turn.Said && (e.For == room.KeepsNothing || access.beforeJoining(e)))
 		}
 	}
 	return revised

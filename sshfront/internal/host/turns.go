@@ -29,7 +29,8 @@ func (t *turns) count(who id.Identity, add int) *userTurn {
 		t.reading[who] = &userTurn{taken: make(chan struct{}, 1)}
 	}
 	own := t.reading[who]
-	if own.callers += add; own.callers == 0 {
+	own.callers += add
+	if own.callers == 0 {
 		delete(t.reading, who)
 	}
 	return own
@@ -42,7 +43,7 @@ type inTurn struct {
 }
 
 // archiveOf returns the archive for a user, or nil if the node has none.
-func archiveOf(h *Host, who id.Identity) Archive {
+func (h *Host) archiveOf(who id.Identity) Archive {
 	if h.Archive == nil {
 		return nil
 	}

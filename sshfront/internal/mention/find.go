@@ -44,7 +44,10 @@ func (p Place) Private() bool {
 
 // From returns the place with the messages that the state has after an event.
 func (p Place) From(st *fsm.State, after id.Event) Place {
-	p.After, p.Messages, p.Rest, p.Cut = after, st.History().After(p.Name, after), past.Lacks(st, p.Name, after), false
+	p.After = after
+	p.Messages = st.History().After(p.Name, after)
+	p.Rest = past.Lacks(st, p.Name, after)
+	p.Cut = false
 	return p
 }
 
@@ -94,7 +97,8 @@ func Extend(r past.Reader, places []Place) (trouble *lang.Phrase) {
 			q.Spans, byName[p.Name] = append(q.Spans, archival.Span{Place: p.Name, After: p.After}), p
 		}
 		page := r.Select(q)
-		if trouble = page.Note(); trouble != nil {
+		trouble = page.Note()
+		if trouble != nil {
 			break
 		} else if page.Why == nil {
 			work += queryWork

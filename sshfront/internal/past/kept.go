@@ -34,7 +34,9 @@ func never() id.Event { return archival.End(math.MaxUint64) }
 // places only.
 func (r Reader) look(q archival.Query) *kept {
 	k, asked := &kept{query: q}, slices.Clone(q.Spans)
-	k.query.Spans, k.query.Partner, k.query.Everywhere = nil, "", false
+	k.query.Spans = nil
+	k.query.Partner = ""
+	k.query.Everywhere = false
 	r.View(func(st *fsm.State) {
 		k.archived = r.Archive != nil && st.HasArchive()
 		if prefs := st.Profiles().Of(r.Who); !r.Ignored && len(prefs.Ignores) > 0 {
@@ -96,7 +98,8 @@ func (k *kept) add(st *fsm.State, s archival.Span) {
 	case before.Index > st.Applied():
 		k.lacks(st, after)
 	default:
-		if k.wholeFrom = Later(k.wholeFrom, before); st.HistoryCut(s.Place, after) {
+		k.wholeFrom = Later(k.wholeFrom, before)
+		if st.HistoryCut(s.Place, after) {
 			k.floors = append(k.floors, archival.Floor{Place: s.Place, Through: archival.Previous(before)})
 		}
 	}
@@ -122,7 +125,7 @@ func (k *kept) lacks(st *fsm.State, after id.Event) {
 
 // mayBeWhole reports whether a scan can give a page that needs no archive.
 func (k *kept) mayBeWhole() bool {
-	return k.wholeFrom == id.Event{} || !k.query.Forward && k.wholeFrom != never()
+	return k.wholeFrom == id.Event{} || (!k.query.Forward && k.wholeFrom != never())
 }
 
 // whole reports whether the state has all messages of a page that a scan has ended at next.
@@ -137,7 +140,8 @@ func (k *kept) scan() (p archival.Page) {
 	for work, bytes := 0, 0; rest.Len() > 0; last = row {
 		row = rest.pop()
 		hit := (q.Since == 0 || row.Wall >= q.Since) && (q.Until == 0 || row.Wall < q.Until) && (q.Match == nil || q.Match(&row))
-		if work += row.Cost(); work > pageWork || hit && (len(p.Rows) >= max(q.Limit, 1) || q.Bytes > 0 && bytes >= q.Bytes) {
+		work += row.Cost()
+		if work > pageWork || (hit && (len(p.Rows) >= max(q.Limit, 1) || (q.Bytes > 0 && bytes >= q.Bytes))) {
 			p.Next, p.Reach = last.ID, last.Wall
 			break
 		}

@@ -25,7 +25,8 @@ func (q *Queue) Return(lines ...string) { q.returned = append(q.returned, lines.
 // refused.
 func (q *Queue) ReturnWaiting() {
 	for _, l := range q.waiting {
-		if q.returnDraft(l); l.Says() {
+		q.returnDraft(l)
+		if l.Says() {
 			q.Return(l.Typed)
 		} else {
 			q.screen.Refuse(q.screen.Text("Not done: %s", l.Typed))
@@ -50,10 +51,11 @@ func (q *Queue) ReturnAfterOutage(node, elsewhere string) {
 			later, l.Draft = append(later, l.Draft), ""
 		}
 		moved = moved || l.Key != ""
-		switch q.returnDraft(l); {
+		q.returnDraft(l)
+		switch {
 		case !l.Says() || q.screen.Plain():
 			q.screen.Refuse(q.screen.Text("Not sent: %s", l.Typed))
-			q.wrongPlace = q.wrongPlace || q.screen.Plain() && l.Moves()
+			q.wrongPlace = q.wrongPlace || (q.screen.Plain() && l.Moves())
 			q.missed = q.missed || l.Moves()
 			continue
 		case len(q.returned) > 0:
@@ -91,7 +93,7 @@ func (q *Queue) withdraw(p []byte, now time.Time) {
 	r, ed := q.restored, q.screen.Editor
 	q.restored = restored{}
 	typed, pasted := bytes.CutPrefix(p, []byte(pasteBegins))
-	text := pasted || len(p) > 0 && p[0] >= ' ' && p[0] != 0x7f
+	text := pasted || (len(p) > 0 && p[0] >= ' ' && p[0] != 0x7f)
 	unseen := text && now.Sub(r.at) < q.glance
 	if r.text != "" && r.text == ed.Draft() && (unseen || bytes.HasPrefix(typed, []byte("/"))) {
 		ed.SetDraft("")

@@ -172,8 +172,9 @@ func (o *Outbox) take(b *batch) bool {
 	o.mu.Lock()
 	o.written = o.written.merge(b.marks)
 	b.bufs, o.waiting = o.waiting, [2][]byte{}
-	b.marks, o.marks = o.marks, b.marks[:0]                  // the two slices take turns
-	if o.busy = len(b.bufs[0])+len(b.bufs[1]) > 0; !o.busy { // marks of Again, which have no bytes
+	b.marks, o.marks = o.marks, b.marks[:0] // the two slices take turns
+	o.busy = len(b.bufs[0])+len(b.bufs[1]) > 0
+	if !o.busy { // marks of Again, which have no bytes
 		o.written, b.marks = o.written.merge(b.marks), b.marks[:0]
 	}
 	if !o.busy && o.settled != nil {
@@ -193,7 +194,10 @@ func (o *Outbox) take(b *batch) bool {
 func (o *Outbox) breaks(b *batch) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.broken, o.waiting, o.marks, b.marks = true, [2][]byte{}, nil, nil
+	o.broken = true
+	o.waiting = [2][]byte{}
+	o.marks = nil
+	b.marks = nil
 }
 
 func (o *Outbox) write(w io.Writer, b []byte) bool {
@@ -222,7 +226,9 @@ type stall struct {
 }
 
 func (s *stall) init(limit time.Duration, evict func()) {
-	s.limit, s.evict, s.born = limit, evict, time.Now()
+	s.limit = limit
+	s.evict = evict
+	s.born = time.Now()
 	s.timer = time.AfterFunc(time.Hour, s.look)
 	s.timer.Stop()
 }

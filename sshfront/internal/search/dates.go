@@ -37,7 +37,8 @@ func (p Period) empty() bool { return p.Since >= p.end() }
 
 // within returns the time that is part of both periods.
 func (p Period) within(other Period) Period {
-	if p.Since = max(p.Since, other.Since); other.end() < p.end() {
+	p.Since = max(p.Since, other.Since)
+	if other.end() < p.end() {
 		p.Until = other.Until
 	}
 	return p
@@ -55,7 +56,9 @@ func periodOf(filter, value string, now time.Time) (p Period, is bool, err error
 	begin, end, named := namedTime(value, now)
 	if m := wholeDays.FindStringSubmatch(value); m != nil && filter == "on" {
 		n, _ := strconv.Atoi(m[1])
-		begin, end, named = dayStart(now, -n), dayStart(now, 1-n), true
+		begin = dayStart(now, -n)
+		end = dayStart(now, 1-n)
+		named = true
 	}
 	switch d, err := amount.Span(value); {
 	case named:

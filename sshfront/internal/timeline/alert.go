@@ -39,11 +39,12 @@ func (a *alerter) alert(p *post, forUser, counted bool) {
 		}
 		return
 	}
-	isNew := a.add(p.ID) && (p.fresh || p.missed || p.edited != "" && p.To == "")
+	isNew := a.add(p.ID) && (p.fresh || p.missed || (p.edited != "" && p.To == ""))
 	if !isNew || prefs.Notify(p.place) == profile.NotifyNothing {
 		return
 	}
-	if a.screen.Ring(true); !counted {
+	a.screen.Ring(true)
+	if !counted {
 		a.screen.Title.Shown++
 	}
 	if a.screen.Notifies() {

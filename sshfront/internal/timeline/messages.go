@@ -38,7 +38,14 @@ type post struct {
 // set makes p the message of an event.
 func (p *post) set(e *turn.Event) {
 	p.place, p.fresh = e.Place, e.Kind == turn.Said
-	p.ID, p.Wall, p.From, p.Nick, p.To, p.ToNick, p.Emote, p.Text = e.ID, e.Wall, e.Identity, e.Nick, e.To, e.ToNick, e.Emote, e.Text
+	p.ID = e.ID
+	p.Wall = e.Wall
+	p.From = e.Identity
+	p.Nick = e.Nick
+	p.To = e.To
+	p.ToNick = e.ToNick
+	p.Emote = e.Emote
+	p.Text = e.Text
 	p.Verbatim, p.Here = e.Verbatim, e.Here
 	if p.fresh {
 		p.ReplyTo, p.Answers = e.Of, e.Answers
@@ -52,11 +59,11 @@ func (t *Timeline) said(e *turn.Event) {
 	var p post
 	p.set(e)
 	mine, private := e.Identity == t.who(), e.To != ""
-	if e.Place == t.Place || private && mine {
+	if e.Place == t.Place || (private && mine) {
 		t.message(&p)
 		return
 	}
-	if mine || !private && !t.unread.counts(e.Place) {
+	if mine || (!private && !t.unread.counts(e.Place)) {
 		return
 	}
 	rule := t.rule()
@@ -95,8 +102,13 @@ func (t *Timeline) message(p *post) {
 	}
 	own, private := p.From == t.who(), p.To != ""
 	var m screen.Message // it is filled in place, because this runs for each reader of each message
-	m.Name, m.By, m.At, m.Bold = p.Nick, string(p.From), p.Wall, p.bold
-	m.Reader, m.Own, m.Mentioned = t.user.Name().Display, own, !own && t.mentioned(p)
+	m.Name = p.Nick
+	m.By = string(p.From)
+	m.At = p.Wall
+	m.Bold = p.bold
+	m.Reader = t.user.Name().Display
+	m.Own = own
+	m.Mentioned = !own && t.mentioned(p)
 	m.Text, m.Note = p.textAndNote(t.screen.Prefs.Lang)
 	if p.number > 0 && !t.screen.Plain() {
 		m.Note = strings.TrimSpace(m.Note + " [" + strconv.Itoa(p.number) + "]")
@@ -178,7 +190,7 @@ func (t *Timeline) mentioned(p *post) bool {
 // it, or it is a conversation and they have no focus.
 func (t *Timeline) inView(place string) bool {
 	_, private := chat.Partner(place, t.who())
-	return place == t.Place || private && !t.Focus
+	return place == t.Place || (private && !t.Focus)
 }
 
 // original returns the message that an event is about, or zero if it is not kept.
@@ -193,12 +205,14 @@ func (t *Timeline) amended(e *turn.Event) {
 	var p post
 	p.set(e)
 	m := t.original(e)
-	p.ID, p.ReplyTo, p.Answers = e.Of, m.ReplyTo, m.Answers
+	p.ID = e.Of
+	p.ReplyTo = m.ReplyTo
+	p.Answers = m.Answers
 	rule := t.rule()
 	mentions := t.unread.counts(e.Place) && e.To == "" && rule.Weigh(e.Place, &p.Message) == mention.ForUser
 	t.unread.amended(e, mentions)
 	added := mentions && !t.Focus && !slices.Contains(t.alerter.last, e.Of)
-	if !added && (!t.inView(e.Place) || e.Place != t.Place && t.unread.of(e.Place) > 0) {
+	if !added && (!t.inView(e.Place) || (e.Place != t.Place && t.unread.of(e.Place) > 0)) {
 		return // the user reads the new text when they go there
 	}
 	if e.Text == "" && e.Place == t.Place && e.Session != t.user.Seat().Holds().Session {
@@ -238,7 +252,7 @@ func (t *Timeline) locate(e *turn.Event) {
 	})
 	at := slices.IndexFunc(all, func(m history.Message) bool { return m.ID == e.Of })
 	newer := func(m history.Message) bool { return m.From == e.Identity && !m.Deleted() && e.ID.After(m.ID) }
-	if at < 0 || e.Text != "" && !slices.ContainsFunc(all[at+1:], newer) {
+	if at < 0 || (e.Text != "" && !slices.ContainsFunc(all[at+1:], newer)) {
 		return
 	}
 	for _, m := range slices.Backward(all[:at]) {
@@ -263,7 +277,8 @@ func (t *Timeline) cleared(e *turn.Event) {
 // erased follows the erasure of a person or a room, which may have taken unread messages and an ignored user.
 func (t *Timeline) erased(e *turn.Event) {
 	t.LoadPrefs()
-	if t.unread.erased(e.Place); e.Place == "" || e.Place == t.Place {
+	t.unread.erased(e.Place)
+	if e.Place == "" || e.Place == t.Place {
 		t.Deleted = e.ID
 	}
 }

@@ -43,14 +43,18 @@ type backlog struct {
 // backlogOf finds where the new messages begin. Its work does not grow with their number. place is ""
 // if the user may not read theirs.
 func (t *Timeline) backlogOf(st *fsm.State, place string, why occasion) backlog {
-	who, b, shown := t.who(), backlog{limit: maxRecap, remind: why == returned, alone: why == moved || why != login && t.Focus}, t.shown
+	who := t.who()
+	b := backlog{limit: maxRecap, remind: why == returned, alone: why == moved || (why != login && t.Focus)}
+	shown := t.shown
 	if b.remind { // only the state knows what the client had confirmed when it went silent
 		shown = nil
 	}
-	if b.place = mention.UnreadIn(st, who, place, shown); b.place.Read == (id.Event{}) { // the user has never been there
+	b.place = mention.UnreadIn(st, who, place, shown)
+	if b.place.Read == (id.Event{}) { // the user has never been there
 		b.place = mention.Place{Name: place}
 	}
-	if b.all = []mention.Place{b.place}; why != moved {
+	b.all = []mention.Place{b.place}
+	if why != moved {
 		b.all = append(b.all, slices.DeleteFunc(mention.Unread(st, who, shown), func(p mention.Place) bool { return p.Name == place })...)
 	}
 	if why != continued && why != returned {
@@ -59,7 +63,8 @@ func (t *Timeline) backlogOf(st *fsm.State, place string, why occasion) backlog 
 	r, _ := st.Rooms().Room(place)
 	b.unkept = r.Keeps == room.KeepsNothing
 	b.past, b.limit = t.Past(), maxMissed // what was read at another terminal is missing at this one
-	if b.place = b.place.From(st, b.past); !b.alone {
+	b.place = b.place.From(st, b.past)
+	if !b.alone {
 		for _, p := range b.all[1:] {
 			b.others = append(b.others, p.From(st, b.past))
 		}
@@ -69,14 +74,16 @@ func (t *Timeline) backlogOf(st *fsm.State, place string, why occasion) backlog 
 
 // extend adds what the state does not have, up to the event end. Its work is bounded.
 func (b *backlog) extend(r past.Reader, end id.Event) {
-	if b.trouble = mention.Extend(r, b.all); b.trouble != nil {
+	b.trouble = mention.Extend(r, b.all)
+	if b.trouble != nil {
 		r.Archive = nil // it would only keep the user waiting
 	}
 	here, others := b.all[0], b.all[1:]
 	if b.alone {
 		others = nil
 	}
-	if b.unread = slices.Clone(others); !here.Private() {
+	b.unread = slices.Clone(others)
+	if !here.Private() {
 		b.unread = append(b.unread, here)
 	}
 	if b.limit == maxMissed {
@@ -85,12 +92,14 @@ func (b *backlog) extend(r past.Reader, end id.Event) {
 		for i := range since { // those are not gone
 			since[i].Cut = since[i].Cut && b.trouble == nil
 		}
-		if b.place, b.others = since[0], since[1:]; b.unkept {
+		b.place, b.others = since[0], since[1:]
+		if b.unkept {
 			b.place.Cut = unkeptAfter(r, here.Name, b.past)
 		}
 		return
 	}
-	if b.place, b.others = here, others; here.Private() {
+	b.place, b.others = here, others
+	if here.Private() {
 		b.limit = min(max(len(here.Messages), maxRecap), maxForUser)
 	}
 	b.before = past.Messages(r.Listing(archival.Query{Spans: past.In(here.Name), Before: past.Next(end), Limit: b.limit}).Rows)
@@ -161,9 +170,12 @@ func (t *Timeline) recapOf(b backlog, printed id.Event, notes []string) recap {
 		r = t.lastOf(old, news, b.limit)
 		r.forUser = forUser
 	}
-	r.cut, r.open, r.notes, r.trouble = b.place.Cut, b.place.Open(), notes, b.trouble
+	r.cut = b.place.Cut
+	r.open = b.place.Open()
+	r.notes = notes
+	r.trouble = b.trouble
 	for _, p := range b.all {
-		if p.Name == b.place.Name || p.Private() && len(p.Messages) == 0 {
+		if p.Name == b.place.Name || (p.Private() && len(p.Messages) == 0) {
 			t.older.add(t.host, &rule, p)
 		}
 	}
@@ -323,7 +335,7 @@ func (t *Timeline) holdBack(b backlog, r recap) {
 	t.unread = unread{places: map[string]unreadPlace{}}
 	older := func(m history.Message) bool { return rule.Heard(&m) && !shown[m.ID] }
 	for _, p := range b.unread {
-		if isConversation(p.Name) && (p.Cut || p.Open() && len(p.Messages) > 0 || slices.ContainsFunc(p.Messages, older)) {
+		if isConversation(p.Name) && (p.Cut || (p.Open() && len(p.Messages) > 0) || slices.ContainsFunc(p.Messages, older)) {
 			t.unread.places[p.Name] = unreadPlace{n: 1}
 		}
 	}

@@ -99,8 +99,10 @@ scan:
 		}
 		i += size
 	}
-	if word = b.String(); closers != "" {
-		if i = strings.IndexFunc(s, IsBlank); i < 0 {
+	word = b.String()
+	if closers != "" {
+		i = strings.IndexFunc(s, IsBlank)
+		if i < 0 {
 			i = len(s)
 		}
 		word, err = s[:i], ErrQuote
@@ -114,7 +116,7 @@ func escapes(closers string, next rune) bool {
 	if closers != "" {
 		return closers == `"` && (next == '"' || next == '\\')
 	}
-	return next >= utf8.RuneSelf || next != '_' && !unicode.IsLetter(next) && !unicode.IsDigit(next)
+	return next >= utf8.RuneSelf || (next != '_' && !unicode.IsLetter(next) && !unicode.IsDigit(next))
 }
 
 // closersOf returns the signs that close a typographic quote, or "" if r opens none.

@@ -26,14 +26,14 @@ func (s *session) send(m ircmsg.Message) {
 		m.SetTag("time", stamp(time.Now()))
 	}
 	for name := range m.AllTags() {
-		if name == "time" && !s.caps[capTime] || name != "time" && name != tagConcat && !s.caps[capTags] {
+		if (name == "time" && !s.caps[capTime]) || (name != "time" && name != tagConcat && !s.caps[capTags]) {
 			m.DeleteTag(name)
 		}
 	}
 	if s.out.batch != "" {
 		m.SetTag("batch", s.out.batch)
 	}
-	if s.out.label == "" || s.out.foreign && len(s.out.lines) == 0 { // later ones stay after the response
+	if s.out.label == "" || (s.out.foreign && len(s.out.lines) == 0) { // later ones stay after the response
 		s.wire.write(m)
 	} else {
 		s.out.lines = append(s.out.lines, m)
@@ -63,7 +63,8 @@ func (s *session) inBatch(open ircmsg.Message, f func()) {
 // finishResponse sends the answer to a labeled command as one line or as one batch.
 func (s *session) finishResponse() {
 	label, all := s.out.label, s.out.lines
-	if s.out.label, s.out.lines = "", nil; label == "" {
+	s.out.label, s.out.lines = "", nil
+	if label == "" {
 		return
 	}
 	outermost := 0
@@ -125,7 +126,7 @@ func codeOf(err error) (code, text string) {
 }
 
 // refused answers a line with the numeric that fits a refusal, and with the text of the cluster.
-func refused(s *session, l line, r client.Request, err error) {
+func (s *session) refused(l line, r client.Request, err error) {
 	code, text := codeOf(err)
 	target, user := cmp.Or(r.Room, toNick(r.To), l.param(0)), toNick(r.Nick)
 	writes := r.Do == "say" || r.Do == "react" || r.Do == "unreact"
@@ -140,7 +141,7 @@ func refused(s *session, l line, r client.Request, err error) {
 		s.reply("401", cmp.Or(user, target), text)
 	case r.Do == "join":
 		s.reply(joinNumeric(code), target, text)
-	case (code == "not in room" || code == "bad request") && r.Room != "" && !exists(s, r.Room):
+	case (code == "not in room" || code == "bad request") && r.Room != "" && !s.exists(r.Room):
 		s.reply("403", target, "No such channel")
 	case code == "too long" && writes:
 		s.reply("417", "Not sent. "+text)

@@ -88,11 +88,13 @@ func (v *voucher) hostAt(address string) *host {
 	name, port, err := net.SplitHostPort(address)
 	number, portErr := strconv.ParseUint(port, 10, 16)
 	ip, ipErr := netip.ParseAddr(name)
-	if err != nil || portErr != nil || number == 0 || ipErr == nil && !v.reaches(ip) || ipErr != nil && !hostName.MatchString(name) {
+	if err != nil || portErr != nil || number == 0 || (ipErr == nil && !v.reaches(ip)) || (ipErr != nil && !hostName.MatchString(name)) {
 		return nil
 	}
 	h := *v.host
-	h.name, h.port, h.voucher = name, strconv.FormatUint(number, 10), v
+	h.name = name
+	h.port = strconv.FormatUint(number, 10)
+	h.voucher = v
 	h.typed = h.address()
 	return &h
 }
@@ -100,7 +102,7 @@ func (v *voucher) hostAt(address string) *host {
 // reaches reports whether an IP address can be a node's for this client. A loopback address of a
 // remote node would lead to the user's own machine.
 func (v *voucher) reaches(ip netip.Addr) bool {
-	return ip.Zone() == "" && (ip.Unmap().IsGlobalUnicast() || ip.Unmap().IsLoopback() && v.local)
+	return ip.Zone() == "" && (ip.Unmap().IsGlobalUnicast() || (ip.Unmap().IsLoopback() && v.local))
 }
 
 // control is a net.Dialer's Control. It applies reaches to what a name resolves to.
@@ -113,7 +115,7 @@ func (v *voucher) control(_, address string, _ syscall.RawConn) error {
 
 // judgeLearned accepts the key of a learned node if it is the one that was verified, or the next one that was
 // recorded since. Nothing is asked or recorded, and no option relaxes this.
-func judgeLearned(h *host, key ssh.PublicKey) error {
+func (h *host) judgeLearned(key ssh.PublicKey) error {
 	found, _, err := h.find(key)
 	if err == nil {
 		err = found.objection(key)

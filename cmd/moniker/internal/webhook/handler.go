@@ -72,7 +72,10 @@ func (h *Handler) Serve(ctx context.Context, l net.Listener) (err error) {
 	saying, stopSaying := context.WithCancel(context.WithoutCancel(ctx))
 	running.Go(func() { h.queue.run(saying) })
 	ctx, stop := context.WithCancel(ctx)
-	running.Go(func() { err = server.Serve(l); stop() })
+	running.Go(func() {
+		err = server.Serve(l)
+		stop()
+	})
 	<-ctx.Done()
 
 	grace, cancel := context.WithTimeout(saying, answerTime+time.Second)
@@ -80,7 +83,8 @@ func (h *Handler) Serve(ctx context.Context, l net.Listener) (err error) {
 	_ = server.Shutdown(grace)
 	server.Close()
 	stopSaying()
-	if running.Wait(); err == http.ErrServerClosed {
+	running.Wait()
+	if err == http.ErrServerClosed {
 		return nil
 	}
 	return err
