@@ -38,8 +38,11 @@
 //
 // # How to run it
 //
+//	go test ./test/year                                                   the first five weeks
+//
+// With MONIKER_LONG=1, a year has all its weeks:
+//
 //	go test ./test/year                                                   one year with few messages
-//	go test ./test/year -short                                            its first five weeks
 //	go test ./test/year -run Year -years 4 -seed 2 -acts 100 -timeout 0   four busier ones
 //	go test ./test/year -run Year -seed 77 -logs                          what the nodes log in year 77
 //
