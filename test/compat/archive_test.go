@@ -13,6 +13,9 @@ import (
 	"moniker/test/rig"
 )
 
+// secretVariable has the secret that the recorded nodes share from level 3 on. It is used nowhere else.
+const secretVariable = "MONIKER_SECRET=b25seSBmb3IgdGhlIHRlc3RzIG9mIHRlc3QvY29tcGF0"
+
 // recordedNodes returns the three nodes whose data is recorded for a release. Their
 // addresses are in the data, so tests that start them take turns: one has them until it ends.
 func recordedNodes(t *testing.T, r release) []*node {
@@ -28,7 +31,11 @@ func recordedNodes(t *testing.T, r release) []*node {
 	base := t.TempDir()
 	for _, name := range []string{"n1", "n2", "n3"} {
 		host := r.network + name[1:]
-		nodes = append(nodes, &node{name: name, dir: filepath.Join(base, name), ssh: host + ":7641", peer: host + ":7642"})
+		n := &node{name: name, dir: filepath.Join(base, name), ssh: host + ":7641", peer: host + ":7642"}
+		if r.level >= 3 {
+			n.env = []string{secretVariable}
+		}
+		nodes = append(nodes, n)
 	}
 	return nodes
 }

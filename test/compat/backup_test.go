@@ -28,8 +28,11 @@ func TestRecordedBackupIsRestored(t *testing.T) {
 		recorder{t, n}.backup(again)
 		findWhatWasLeft(t, r, n, n, n)
 
-		n = restore(t, build(t, r), again)
-		findWhatWasLeft(t, r, n, n, n)
+		t.Run("by the release", func(t *testing.T) {
+			needsReleases(t)
+			n := restore(t, build(t, r), again)
+			findWhatWasLeft(t, r, n, n, n)
+		})
 	})
 }
 

@@ -136,21 +136,33 @@ func (c *traffic) gets(step string, events ...string) (last map[string]any) {
 
 // note records a line. Words stand for what differs from run to run and for texts that are for people.
 func (c *traffic) note(step string, line map[string]any) {
-	if _, explains := line["text"].(string); explains && line["error"] != nil {
+	if _, explains := line["text"].(string); explains && (line["error"] != nil || line["event"] == "done") {
 		line["text"] = "TEXT"
 	}
 	data, _ := json.Marshal(line)
 	text := string(data)
 	for pattern, word := range map[string]string{
-		`"\d+-\d+"`: `"EVENT"`, `"\d{4}-\d\d-\d\dT[\d:.]+Z"`: `"TIME"`, `"wait_ms":\d+`: `"wait_ms":"NUMBER"`,
+		`"\d+-\d+"`: `"EVENT"`, `"\d{4}-\d\d-\d\dT[\d:.]+Z"`: `"TIME"`,
+		`"(wait_ms|expires_in_ms|time_us|last_us)":\d+`: `"$1":"NUMBER"`,
 	} {
 		text = regexp.MustCompile(pattern).ReplaceAllString(text, word)
 	}
 	c.lines[fmt.Sprintf("%02d %s", len(c.lines)+1, step)] = text
 }
 
-// acceptsLine allows a line to a bot to have further fields.
+// acceptsLine allows a line to a bot to have further fields, and a hello to list further requests.
 func acceptsLine(was, is string) bool {
-	var before, now any
-	return json.Unmarshal([]byte(was), &before) == nil && json.Unmarshal([]byte(is), &now) == nil && keeps("", before, now)
+	var before, now map[string]any
+	if json.Unmarshal([]byte(was), &before) != nil || json.Unmarshal([]byte(is), &now) != nil {
+		return false
+	}
+	required, _ := before["requests"].([]any)
+	known, _ := now["requests"].([]any)
+	for _, request := range required {
+		if !slices.Contains(known, request) {
+			return false
+		}
+	}
+	delete(before, "requests")
+	return keeps("", before, now)
 }

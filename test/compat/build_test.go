@@ -8,16 +8,26 @@ import (
 	"sync"
 	"testing"
 
+	"moniker/test/long"
 	"moniker/test/rig"
 )
 
 // building is held while a release is built, so that parallel tests do not build it twice.
 var building sync.Mutex
 
+// needsReleases is called by every test that runs the program of a release.
+func needsReleases(t *testing.T) {
+	t.Helper()
+	long.Only(t, "it builds releases from the history of this repository")
+}
+
 // build returns the program of a release. It is built from the history of this repository, once a
-// machine.
+// machine. The release that is being recorded may be given by -program.
 func build(t *testing.T, r release) string {
 	t.Helper()
+	if r.name == *recordAs && *programFlag != "" {
+		return *programFlag
+	}
 	if exec.Command("git", "cat-file", "-e", r.commit+"^{commit}").Run() != nil {
 		rig.Unavailable(t, "this checkout has no history that reaches "+r.commit+"; git fetch --unshallow --tags brings it")
 	}

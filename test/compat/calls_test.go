@@ -40,6 +40,7 @@ func readInterface(t *testing.T) map[string]list {
 	c.admin("setting set", "rate.burst 10000") // nobody is slowed down
 	commands, slashCommands := c.commands(), c.slashCommands()
 	settings, metrics := c.settings(), readMetrics(t, c.n1.metrics)
+	hostCommands := c.hostCommands()
 	endWatch := c.watch()
 	c.users()
 	c.rooms()
@@ -60,7 +61,7 @@ func readInterface(t *testing.T) map[string]list {
 	c.checkComplete(commands, slashCommands)
 	return map[string]list{
 		"commands.txt": commands, "calls.txt": c.calls, "json.txt": c.fields.list(), "chat.txt": slashCommands,
-		"settings.txt": settings, "metrics.txt": metrics,
+		"settings.txt": settings, "metrics.txt": metrics, "host.txt": hostCommands,
 	}
 }
 
@@ -418,8 +419,14 @@ func (c *caller) scripts() {
 		c.ssh("rooms", form)
 		c.ssh("whois", form+"alice")
 	}
+	var sent struct{ ID string }
+	must(c.t, json.Unmarshal([]byte(c.ssh("send", "--json --id first --markdown builds a question").Out), &sent))
+	c.id = sent.ID
+	c.ssh("send", "--json --reply $id builds an answer")
+	c.ssh("tail", "--raw --after $id builds")
+	c.ssh("history", "--json --after $id builds")
 	c.ssh("who --jsonl", "")
-	c.ssh("export", "")
+	c.fields.add("export", c.ssh("export", "").Out)
 	c.ssh("whois", "nobody")
 	c.ssh("part", "builds")
 	c.ssh("tail", "nothing")
@@ -442,7 +449,7 @@ func (c *caller) withoutNode() {
 		"version", "--version", "nonsense", "completion bash", "serve", "recover", "recover --dir $dir --yes", "chat",
 		"restore --dir $dir.new --name n1 --ssh 127.0.0.1:1 --peer 127.0.0.1:2",
 		"restore --dir $dir.new --name n1 --ssh 127.0.0.1:1 --peer 127.0.0.1:2 --from $dir/node.json", "restore --check $dir.backup",
-		"chat alice@127.0.0.1:1", "chat --print-config alice@127.0.0.1:1,127.0.0.1:2",
+		"chat alice@127.0.0.1:1", "chat --print-config alice@127.0.0.1:1,127.0.0.1:2", "irc", "webhook",
 	} {
 		c.note("moniker", args, "", run(c.t, program, strings.Fields(c.expand(args))...))
 	}
@@ -490,6 +497,9 @@ func (c *caller) members(n2 *node) {
 	c.admin("token create", "--non-voter --ttl 10m")
 	c.admin("token list", "")
 	c.admin("node list", "")
+	rig.Eventually(c.t, deadline, "n1 reports the text that earlier calls have erased", func() bool {
+		return strings.Contains(execute(c.t, c.n1.ssh, "alice", "admin status -o json").Out, `"erased_text_since":"`)
+	})
 	c.admin("status", "")
 	c.admin("node promote", "n2")
 	c.succeeds("node lead", "n2") // it is refused until n2 has all that a voter needs

@@ -21,7 +21,7 @@ import (
 // client logs in at a node of the other program, resumes at one of its own, and then at one of the
 // other again. Each node is killed in the middle of a line, and every line is said whole and once.
 func TestChatResumesAtNodesOfAnotherRelease(t *testing.T) {
-	skipIfShort(t)
+	needsReleases(t)
 	t.Parallel()
 	each(t, since("0.2.0"), func(t *testing.T, r release) {
 		released := build(t, r)
@@ -83,9 +83,21 @@ func lobby(t *testing.T, n *node) (texts []string) {
 	return texts
 }
 
-// startChat runs `moniker chat` in a terminal, and waits for its prompt. The user has a home
-// folder with a key and the nodes' host key, and no OpenSSH.
+// startChat runs `moniker chat` in a terminal, and waits for its prompt.
 func startChat(t *testing.T, program, user string, nodes ...*node) (*rig.Process, *conversation) {
+	t.Helper()
+	term, err := rig.StartInTerminal(clientCommand(t, program, "chat", user, nodes), 120, 40)
+	must(t, err)
+	t.Cleanup(term.Close)
+	killAtEnd(t, term.Process)
+	c := &conversation{t: t, in: term.Keyboard, out: &term.Out}
+	c.sees(user + "> ")
+	return term.Process, c
+}
+
+// clientCommand returns a command that logs in to nodes. It runs in the user's home directory, which
+// has a key and the nodes' host key. The user has no OpenSSH.
+func clientCommand(t *testing.T, program, command, user string, nodes []*node) *exec.Cmd {
 	t.Helper()
 	var addrs []string
 	for _, n := range nodes {
@@ -98,15 +110,10 @@ func startChat(t *testing.T, program, user string, nodes ...*node) (*rig.Process
 	must(t, os.WriteFile(filepath.Join(home, ".ssh", "id_ed25519"), pem.EncodeToMemory(private), 0o600))
 	must(t, os.WriteFile(filepath.Join(home, ".ssh", "known_hosts"), []byte(knownhosts.Line(addrs, hostKey(t, nodes[0].dir))+"\n"), 0o600))
 
-	cmd := exec.Command(program, "chat", user+"@"+strings.Join(addrs, ","))
+	cmd := exec.Command(program, command, user+"@"+strings.Join(addrs, ","))
 	cmd.Env = []string{"HOME=" + home, "TERM=xterm", "NO_COLOR=1"}
-	term, err := rig.StartInTerminal(cmd, 120, 40)
-	must(t, err)
-	t.Cleanup(term.Close)
-	killAtEnd(t, term.Process)
-	c := &conversation{t: t, in: term.Keyboard, out: &term.Out}
-	c.sees(user + "> ")
-	return term.Process, c
+	cmd.Dir = home
+	return cmd
 }
 
 // hostKey returns the SSH host key in the folder of a node.

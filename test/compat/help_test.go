@@ -82,3 +82,24 @@ func (c *caller) addFlag(l list, command, line string) {
 		l[command+" -"+short] = "short for --" + name
 	}
 }
+
+// hostCommands lists the commands of `ssh HOST` and their flags, as its help shows them.
+func (c *caller) hostCommands() list {
+	l, r := list{}, recorder{c.t, c.n1}
+	flags := regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--[\w-]+)( \w+)?`)
+	for _, m := range regexp.MustCompile(`ssh HOST ([a-z]+)`).FindAllStringSubmatch(r.runs("alice", "help").Out, -1) {
+		command := m[0]
+		l[command] = "command"
+		for _, flag := range flags.FindAllStringSubmatch(r.runs("alice", "help "+m[1]).Out, -1) {
+			short, name, value := flag[1], flag[2], flag[3]
+			l[command+" "+name] = "switch"
+			if value != "" {
+				l[command+" "+name] = "text"
+			}
+			if short != "" {
+				l[command+" "+short] = "short for " + name
+			}
+		}
+	}
+	return l
+}

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"moniker/test/long"
 )
 
 // list is one part of the program's interface: what there is, and of which type.
@@ -34,12 +36,17 @@ func parts() []part {
 		{"metrics.txt", "0.1.0", same},
 		{"bot.txt", "0.2.0", acceptsLine},
 		{"names.txt", "0.2.0", same},
+		{"host.txt", "0.3.0", same},
+		{"requests.txt", "0.3.0", acceptsLine},
+		{"variables.txt", "0.3.0", same},
 	}
 }
 
 // TestInterface compares the interface of the program with that of every release.
 // New entries are fine. An entry that is gone or has another type breaks somebody's
 // scripts, habits or dashboards.
+//
+// Only a long run compares the parts that take hundreds of logins and processes, and a node's time-out.
 func TestInterface(t *testing.T) {
 	skipIfShort(t)
 	if *recordAs == "" {
@@ -48,12 +55,23 @@ func TestInterface(t *testing.T) {
 		defer func(built string) { program = built }(program)
 		program = build(t, since(*recordAs)[0])
 	}
-	today := readInterface(t)
-	today["bot.txt"], today["names.txt"] = botTraffic(t), exportedNames(t)
+	today := map[string]list{"bot.txt": botTraffic(t), "names.txt": exportedNames(t)}
+	today["requests.txt"] = botRequests(t, today["bot.txt"])
+	all := long.Enabled() || *recordAs != ""
+	if all {
+		maps.Copy(today, readInterface(t))
+		effects, metrics := readVariables(t, today["commands.txt"])
+		today["variables.txt"] = effects
+		maps.Copy(today["metrics.txt"], metrics)
+	}
 	if *recordAs != "" {
 		recordInterface(t, today)
 	}
 	for _, p := range parts() {
+		if !all && today[p.file] == nil {
+			t.Log("only with MONIKER_LONG=1: " + p.file)
+			continue
+		}
 		for _, r := range since(p.since) {
 			for _, broken := range compare(readList(t, filepath.Join("testdata", r.name, "interface", p.file)), today[p.file], p.accepts) {
 				t.Errorf("%s/%s: %s", r.name, p.file, broken)
@@ -200,6 +218,8 @@ func TestCompareFindsWhatIsBroken(t *testing.T) {
 		{"bot.txt", `{"error":"muted"}`, `{"error":"refused"}`, false},
 		{"chat.txt", "[add | remove KEY | CODE]", "[add | list | remove FINGERPRINT]", true},
 		{"chat.txt", "[add | remove KEY | CODE]", "[add | delete KEY | CODE]", false},
+		{"bot.txt", `{"requests":["say"]}`, `{"requests":["new","say"]}`, true},
+		{"bot.txt", `{"requests":["say"]}`, `{"requests":["new"]}`, false},
 		{"chat.txt", "NAME", noArguments, false},
 		{"chat.txt", noArguments, "[NAME]", true},
 		{"settings.txt", "duration from 3s to 10m, default 10s", "duration from 500ms to 1h30m, default 20s", true},

@@ -3,14 +3,29 @@ package compat
 import (
 	"strings"
 	"testing"
+
+	"moniker/test/long"
 )
 
 // TestRecordedNodesStartAndTalk starts the program on the data of each release. Its users
-// find what they left, and talk. It ends before TestRollingUpgrade begins, which needs the same addresses.
+// find what they left, and talk. From level 3 on, a new node joins by the secret and gets the archive.
+// The test ends before TestRollingUpgrade begins, which needs the same addresses.
 func TestRecordedNodesStartAndTalk(t *testing.T) {
 	skipIfShort(t)
 	each(t, releases(), func(t *testing.T, r release) {
-		findWhatWasLeft(t, r, startRecorded(t, r, program)...)
+		nodes := startRecorded(t, r, program)
+		findWhatWasLeft(t, r, nodes...)
+		if r.level < 3 {
+			return
+		}
+		findWhatWasArchived(t, r, joinBySecret(t, program, nodes))
+		t.Run("erased text leaves the files", func(t *testing.T) {
+			long.Only(t, "it waits for a round of scrubbing")
+			recorder{t, nodes[0]}.admin("setting set erase.within 5s")
+			for _, n := range nodes {
+				awaitScrubbed(t, n, erasedWord)
+			}
+		})
 	})
 }
 
@@ -50,6 +65,15 @@ func findWhatWasLeft(t *testing.T, of release, nodes ...*node) {
 		}
 		if r := chat(t, nodes[i].ssh, "erin", "/join #"+when, "hello"); r.Exit == 0 {
 			t.Errorf("erin, who is not registered, can talk in #%s: %s", when, r)
+		}
+	}
+	if of.level < 3 {
+		return
+	}
+	findWhatWasArchived(t, of, nodes[1]) // the recorded n2 has a search index that is up to date
+	for _, when := range []string{"early", "late"} {
+		if r := chat(t, nodes[1].ssh, "erin", "/join #"+when+"-news", "hello"); r.Exit == 0 {
+			t.Errorf("erin can talk in a read-only room: %s", r)
 		}
 	}
 }

@@ -16,7 +16,8 @@ import (
 // Flags for recording a release, which doc.go describes.
 var (
 	recordAs    = flag.String("record", "", "record the interface and the data of the program in testdata, as the release with this name")
-	programFlag = flag.String("program", "", "the program to test; by default it is built from this checkout")
+	programFlag = flag.String("program", "", "the program to test or to record; by default it is built from this checkout")
+	sourceFlag  = flag.String("source", "", "the checkout whose Go names are listed; by default this one")
 )
 
 // program is the path of the program under test. TestMain sets it, and TestInterface while it records.

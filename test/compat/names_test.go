@@ -18,6 +18,7 @@ func exportedNames(t *testing.T) list {
 	t.Helper()
 	var errs strings.Builder
 	cmd := exec.Command("go", append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Name}} {{.Export}}"}, product()...)...)
+	cmd.Dir = *sourceFlag
 	cmd.Stderr = &errs
 	out, err := cmd.Output()
 	if err != nil {

@@ -3,6 +3,7 @@ package compat
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,8 +14,9 @@ import (
 // node is a `moniker serve` process and the folder that it runs on.
 type node struct {
 	name, dir          string
-	ssh, peer, metrics string // addresses; metrics may be empty
-	program            string // that it runs
+	ssh, peer, metrics string   // addresses; metrics may be empty
+	program            string   // that it runs
+	env                []string // further variables
 	*rig.Process
 }
 
@@ -40,7 +42,7 @@ func (n *node) launch(t *testing.T, program string, more ...string) {
 	if len(more) > 0 {
 		args = append(args, "--name", n.name, "--ssh", n.ssh, "--peer", n.peer)
 	}
-	var env []string
+	env := slices.Clone(n.env)
 	if n.metrics != "" {
 		env = append(env, "MONIKER_METRICS="+n.metrics)
 	}

@@ -26,8 +26,7 @@ func environment(more ...string) []string {
 	var env []string
 	for _, v := range os.Environ() {
 		name, _, _ := strings.Cut(v, "=")
-		switch name {
-		case "MONIKER_TOKEN", "MONIKER_METRICS", "SSH_AUTH_SOCK", "NO_COLOR":
+		if strings.HasPrefix(name, "MONIKER_") || name == "SSH_AUTH_SOCK" || name == "NO_COLOR" {
 			continue
 		}
 		env = append(env, v)

@@ -25,22 +25,36 @@ func recordData(t *testing.T, of release) {
 	}
 	released, nodes := build(t, of), recordedNodes(t, of)
 	n1, n2, n3 := nodes[0], nodes[1], nodes[2]
-	n1.start(t, released, "--init")
-	n2.join(t, released, n1)
-	n3.start(t, released, "--join", n1.peer, "--token", n3.token(t, n1), "--advertise-ssh", "chat3.example.org:22", "--log-format", "json")
+	n1.launch(t, released, "--peers", peers(nodes))
+	n2.launch(t, released, "--peers", peers(nodes), "--log-level", "warn", "--proxy-from", "192.0.2.0/24")
+	n3.launch(t, released, "--peers", peers(nodes), "--advertise-ssh", "chat3.example.org:22", "--log-format", "json")
+	for _, n := range nodes {
+		n.ready(t)
+	}
 	r := recorder{t, n1}
 	r.local("operator add " + fingerprint("alice") + " --note her")
+	r.expireAll()
 	r.beforeSnapshot()
+	end := r.outgrowState()
 	r.ofLevel2("early")
+	r.ofLevel3("early")
+	r.erase("early")
 	r.local("ca rotate")
 	r.snapshots(nodes)
+	r.scrub(nodes)
 	r.afterSnapshot()
 	r.ofLevel2("late")
+	r.ofLevel3("late")
+	r.expireRoom()
+	r.erase("late")
+	r.local("token secret permit early")
 	r.local("hostkey rotate")
+	r.says("pete", "/hostkey done")
 	for i, user := range []string{"alice", "bob", "erin"} {
 		stay(t, nodes[i], user)
 	}
 	must(t, os.MkdirAll(of.data(""), 0o755))
+	r.recordReads(of.data("reads.json"), end)
 	r.backup(of.data("backup"))
 	index := settled(t, n1)
 	for _, n := range nodes {
@@ -55,6 +69,7 @@ func recordData(t *testing.T, of release) {
 	recordAnswers(t, state, index, of.data("answers.json"))
 	state = readBackup(t, of.data("backup"))
 	recordAnswers(t, state, uint64(state.Applied()), of.data("backup.json"))
+	must(t, os.WriteFile(of.data("archive.txt"), summarize(t, archiveOfBackup(t, of.data("backup"))).format(), 0o644))
 }
 
 // recorder is who leaves the data.

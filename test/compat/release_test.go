@@ -20,6 +20,7 @@ func releases() []release {
 	return []release{
 		{"0.1.0", "3bdabb2", 1, "127.77.0.", "b5e6599d06f26c990895efc02b0d271a9c0fac87c077db0f3de9c642c56ceae9"},
 		{"0.2.0", "54d71fb", 2, "127.77.2.", "357bbba467b7376ff98484df25f01b6e735eb1e03530f90789862ee58c0063d8"},
+		{"0.3.0", "07fa671", 3, "127.77.3.", "1cc3516054423c09768f82db82388bd874ab74c84c052c9ad5661ba32a27e0f6"},
 	}
 }
 

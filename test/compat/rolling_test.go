@@ -26,7 +26,7 @@ import (
 // there is a newer level. Users talk all the time: no line is lost or said twice, and all names and
 // their tokens stay.
 func TestRollingUpgrade(t *testing.T) {
-	skipIfShort(t)
+	needsReleases(t)
 	t.Parallel()
 	each(t, releases(), func(t *testing.T, r release) {
 		released := build(t, r)
@@ -78,6 +78,11 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 		users.talk(t)
 		users.stop()
+		if r.level >= 3 {
+			for _, n := range nodes {
+				findWhatWasArchived(t, r, n)
+			}
+		}
 		if after := tokens(t, n1); !keeps("", before, after) {
 			t.Errorf("names and tokens were\n%v\nand are\n%v", before, after)
 		}
@@ -107,7 +112,7 @@ func refusesFolder(t *testing.T, n *node, r release, released string) {
 // of the release join it through each other until it is upgraded. If that raises the level, the
 // release is refused, and its token stays valid.
 func TestNodesOfTwoReleasesJoinEachOther(t *testing.T) {
-	skipIfShort(t)
+	needsReleases(t)
 	t.Parallel()
 	each(t, releases(), func(t *testing.T, r release) {
 		released, base := build(t, r), t.TempDir()

@@ -24,7 +24,7 @@ import (
 // push all of that out of the state. Every archive has it, also that of a node that joins later, and that of a
 // cluster that is restored from the release's backup and upgraded.
 func TestUpgradeArchivesWhatTheReleaseHad(t *testing.T) {
-	skipIfShort(t)
+	needsReleases(t)
 	t.Parallel()
 	released, base := build(t, since("0.2.0")[0]), t.TempDir()
 	n1, n2, n3 := newNode(t, base, "n1"), newNode(t, base, "n2"), newNode(t, base, "n3")
@@ -99,15 +99,22 @@ func TestUpgradeArchivesWhatTheReleaseHad(t *testing.T) {
 // archived returns the rows of a stopped node, whose archive must be complete.
 func archived(t *testing.T, n *node) []archival.Row {
 	t.Helper()
-	r, _, err := folder.ReadRecord(n.dir)
-	must(t, err)
-	db, err := archive.Open(n.dir, cmp.Or(r.ArchiveOwner, r.Cluster+"/"+r.Node), render.Fold, hclog.NewNullLogger())
-	must(t, err)
+	db := openArchive(t, n.dir)
 	defer db.Close()
-	if c := db.Coverage(); len(c.Gaps)+len(c.Lost) > 0 {
-		t.Errorf("%s has the coverage %+v", n.dir, c)
-	}
 	p, err := db.Select(t.Context(), archival.Query{Everywhere: true, Forward: true, Limit: 1000})
 	must(t, err)
 	return p.Rows
+}
+
+// openArchive opens the archive in a data directory, and fails the test unless it is complete.
+func openArchive(t *testing.T, dir string) *archive.DB {
+	t.Helper()
+	r, _, err := folder.ReadRecord(dir)
+	must(t, err)
+	db, err := archive.Open(dir, cmp.Or(r.ArchiveOwner, r.Cluster+"/"+r.Node), render.Fold, hclog.NewNullLogger())
+	must(t, err)
+	if c := db.Coverage(); len(c.Gaps)+len(c.Lost) > 0 {
+		t.Errorf("%s has the coverage %+v", dir, c)
+	}
+	return db
 }
