@@ -14,7 +14,7 @@ import (
 
 // comingRelease is the release that this source will become. It has the first section of
 // CHANGELOG.md.
-const comingRelease = "0.3.0"
+const comingRelease = "0.4.0"
 
 // buildVersion returns the version of this build.
 func buildVersion() string {
