@@ -2,15 +2,18 @@ package fsm
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
 	"fmt"
 	"hash"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"moniker/fsm/archival"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
+	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
@@ -19,7 +22,7 @@ import (
 )
 
 // hashOfLevel3 is what release 0.3.0 gives. If it changes, existing clusters stop, or their archives differ.
-const hashOfLevel3 = "eddfb23d1566056a66118aad4d65666115a01894a73a51ff1e675e1160b6dc79"
+const hashOfLevel3 = "37bb52379a8c59e6d7e9c2f9b2d6d0a41ba6bc1640a78bdf818cda1e9845f2f3"
 
 // Each entry does at level 3 what it did in release 0.3.0. The logs begin at level 1, and half of them
 // skip level 2. Every command is accepted at level 3. The rolling hash leaves out what an entry hands
@@ -34,6 +37,9 @@ func TestEntriesOfLevel3KeepTheirHashes(t *testing.T) {
 		c.ok(0, Register{Node: nodeB, Incarnation: incB + 1, Replaces: incB, Version: 3})
 		c.restart()
 		for i := range 800 {
+			if i%200 == 100 && seed%3 == 0 {
+				c.flood()
+			}
 			if i == seed*4 && seed%2 == 0 {
 				c.apply(RaiseLevel{Level: 2})
 			}
@@ -60,8 +66,9 @@ func TestEntriesOfLevel3KeepTheirHashes(t *testing.T) {
 // capital is a city with an archive and the commands of level 3. Its logs may never change either.
 type capital struct {
 	*city
-	sum  hash.Hash      // gets all rows and erasures
-	rows []archival.Row // all that were archived, including erased ones
+	sum   hash.Hash      // gets all rows and erasures
+	rows  []archival.Row // all that were archived, including erased ones
+	proof keyring.Proof  // of the newest code
 }
 
 // apply applies an entry with these commands.
@@ -122,6 +129,15 @@ func (c *capital) live() {
 	}
 }
 
+// flood fills the history beyond a low limit, so that whole conversations leave the state.
+func (c *capital) flood() {
+	c.apply(SetSetting{setting.LimitAllMessages, 100, ""})
+	for _, row := range c.s.Lease().Sessions() {
+		post := Post{Session: row.ID, Token: c.s.Lease().Name(row.Nick).Token, Room: room.Lobby, Text: "flood"}
+		c.apply(slices.Repeat([]Command{post}, 20)...)
+	}
+}
+
 // draw returns a command that the log may hold at its level.
 func (c *capital) draw() Command {
 	sessions := c.s.Lease().Sessions()
@@ -143,6 +159,15 @@ func (c *capital) draw() Command {
 // earlier returns a command of an earlier level, with the fields that level 3 adds.
 func (c *capital) earlier() Command {
 	drawn := c.city.draw()
+	switch command := drawn.(type) {
+	case OpenCode: // real codes are random, so no two have the same proof
+		binary.BigEndian.PutUint64(c.proof[:], c.rand.Uint64())
+		command.Proof = c.proof
+		return command
+	case AddKey:
+		command.Proof = c.proof
+		return command
+	}
 	if c.s.Level() < 3 {
 		if drawn.Kind() == KindAddMember { // a node that never runs would hold the upgrade back
 			return Tick{}
