@@ -35,7 +35,8 @@ func checkBridges(t *testing.T, client, server string, withIRC bool) {
 	base := t.TempDir()
 	n1, n2 := newNode(t, base, "n1"), newNode(t, base, "n2")
 	n1.start(t, server, "--init")
-	n2.join(t, server, n1, "--non-voter")       // so that n1 does not need it
+	n2.join(t, server, n1, "--non-voter") // so that n1 does not need it
+	n2.admits(t)
 	recorder{t, n1}.runs("alice", "join lobby") // to read its history
 	post := startWebhook(t, client, n2, n1)
 	var irc *conversation

@@ -38,6 +38,8 @@ func TestChatResumesAtNodesOfAnotherRelease(t *testing.T) {
 				n1.start(t, other)
 				n2.join(t, other, n1, "--non-voter") // so that n1 needs neither
 				n3.join(t, own, n1, "--non-voter")
+				n2.admits(t)
+				n3.admits(t)
 
 				client, alice := startChat(t, own, "alice", n2, n3, n1)
 				// A client picks its next node at random. So n1 is full until it has resumed at n3.

@@ -152,7 +152,7 @@ func joinBySecret(t *testing.T, program string, members []*node) *node {
 	n := newNode(t, t.TempDir(), "n4")
 	n.env = members[0].env
 	n.start(t, program, "--peers", peers(members)+","+n.peer)
-	must(t, n.AwaitOutput("n4 is ready", deadline))
+	n.admits(t)
 	return n
 }
 

@@ -9,9 +9,11 @@ import (
 
 // TestRecordedNodesStartAndTalk starts the program on the data of each release. Its users
 // find what they left, and talk. From level 3 on, a new node joins by the secret and gets the archive.
-// The test ends before TestRollingUpgrade begins, which needs the same addresses.
 func TestRecordedNodesStartAndTalk(t *testing.T) {
 	skipIfShort(t)
+	if !long.Enabled() { // otherwise it must end before TestRollingUpgrade begins, which needs the same addresses
+		t.Parallel()
+	}
 	each(t, releases(), func(t *testing.T, r release) {
 		nodes := startRecorded(t, r, program)
 		findWhatWasLeft(t, r, nodes...)

@@ -65,6 +65,12 @@ func (n *node) ready(t *testing.T) {
 	})
 }
 
+// admits waits until the node has printed that it is ready. A client with several nodes passes over it before that.
+func (n *node) admits(t *testing.T) {
+	t.Helper()
+	must(t, n.AwaitOutput(n.name+" is ready", deadline))
+}
+
 // stop sends a signal and waits for the end of the node.
 func (n *node) stop(t *testing.T, sig os.Signal) {
 	t.Helper()
