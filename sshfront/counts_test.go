@@ -1,56 +1,28 @@
-package sshfront
+package sshfront_test
 
 import (
-	"reflect"
 	"strings"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
 
 	"moniker/fsm/setting"
-	"moniker/sshfront/session"
+	"moniker/sshfront"
+	"moniker/sshfront/fake"
+	"moniker/sshfront/internal/fakecluster"
+	"moniker/sshfront/internal/fronttest"
 )
 
-// Counts must return every counter.
-func TestEveryCounterIsCounted(t *testing.T) {
-	s, err := New(Config{HostKeys: testHostKeys, Config: session.Config{NodeName: "n1", Cluster: newWorld(t).n1}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := &s.counts
-	n := int64(0)
-	for _, a := range []interface{ Store(int64) }{
-		&c.accepted, &c.refused, &c.failed, &c.late, &c.gaveWay, &c.proven, &c.evicted, &c.silent, &c.stuck, &c.idle, &c.rekeys, &c.floods,
-		&c.overBudget,
-	} {
-		n++
-		a.Store(n)
-	}
-	if fields := reflect.TypeFor[counters]().NumField(); int64(fields) != n {
-		t.Errorf("%d counters, %d of them here", fields, n)
-	}
-	seen := map[int64]bool{}
-	v := reflect.ValueOf(s.Counts())
-	for i := range v.NumField() {
-		seen[v.Field(i).Int()] = true
-	}
-	for i := range n {
-		if !seen[i+1] {
-			t.Errorf("counter %d is in no field of %+v", i+1, s.Counts())
-		}
-	}
-}
-
 func TestRefusalsAreLogged(t *testing.T) {
-	w := newWorld(t)
-	w.set(setting.LimitConnections, 1)
-	log := &tape{}
-	h := startServer(t, w.n1, func(c *Config) {
+	w := fakecluster.New(t)
+	w.Set(setting.LimitConnections, 1)
+	log := &fake.Tape{}
+	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) {
 		c.Logger = hclog.New(&hclog.LoggerOptions{Output: log, Level: hclog.Info})
 	})
-	h.inLobby("alice")
+	h.InLobby("alice")
 	for range 50 {
-		if _, err := h.login("127.0.0.1", "bob"); err == nil {
+		if _, err := login(h, "127.0.0.1", "bob"); err == nil {
 			t.Fatal("bob got in")
 		}
 	}

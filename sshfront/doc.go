@@ -55,4 +55,7 @@
 //	internal/packer  cuts piped or pasted text into messages
 //	plain            what a terminal would show of a program's text; charset: its encoding
 //	safe             removes from text what others must not be shown
+//
+// Tests stand beside their subject, and use internal/fronttest and internal/fakecluster. The tests of this
+// package cover connections, and check every rule on every way in.
 package sshfront

@@ -1,4 +1,4 @@
-package sshfront
+package sshfront_test
 
 import (
 	"fmt"
@@ -14,25 +14,30 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm/setting"
+	"moniker/sshfront"
+	"moniker/sshfront/fake"
+	"moniker/sshfront/internal/fakecluster"
+	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/testkey"
 )
 
 // dialFrom connects from an address of this machine. On Linux that can be any of 127/8.
-func (h *testServer) dialFrom(ip string) (net.Conn, error) {
-	d := net.Dialer{Timeout: patience}
+func dialFrom(h *fronttest.Server, ip string) (net.Conn, error) {
+	d := net.Dialer{Timeout: fake.Patience}
 	if ip != "127.0.0.1" {
 		d.LocalAddr = &net.TCPAddr{IP: net.ParseIP(ip)}
 	}
-	return d.Dial("tcp", h.addr)
+	return d.Dial("tcp", h.Addr)
 }
 
 // login returns how long a login from an address takes.
-func (h *testServer) login(ip, name string) (time.Duration, error) {
+func login(h *fronttest.Server, ip, name string) (time.Duration, error) {
 	began := time.Now()
-	nc, err := h.dialFrom(ip)
+	nc, err := dialFrom(h, ip)
 	if err != nil {
 		return 0, err
 	}
-	sc, chans, reqs, err := ssh.NewClientConn(nc, h.addr, clientConfig(name, ssh.PublicKeys(key(name))))
+	sc, chans, reqs, err := ssh.NewClientConn(nc, h.Addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Of(name))))
 	if err != nil {
 		nc.Close()
 		return 0, err
@@ -48,20 +53,20 @@ func (h *testServer) login(ip, name string) (time.Duration, error) {
 // the test only checks that the login succeeds.
 func quick() time.Duration {
 	if raceDetector {
-		return patience
+		return fake.Patience
 	}
 	return 5 * time.Second
 }
 
 // flood keeps n hostile connections from an address open until the test ends. Each sends
 // something, waits until the server closes it, and connects again.
-func (h *testServer) flood(n int, ip, sent string) {
+func flood(h *fronttest.Server, n int, ip, sent string) {
 	var wg sync.WaitGroup
 	stop := make(chan struct{})
 	for range n {
 		wg.Go(func() {
 			for {
-				nc, err := h.dialFrom(ip)
+				nc, err := dialFrom(h, ip)
 				if err == nil {
 					over := make(chan struct{})
 					wg.Go(func() {
@@ -83,18 +88,18 @@ func (h *testServer) flood(n int, ip, sent string) {
 			}
 		})
 	}
-	h.t.Cleanup(func() { close(stop); wg.Wait() })
+	h.T.Cleanup(func() { close(stop); wg.Wait() })
 }
 
 // opened returns what a client sends without being asked: its version and its lists of
 // algorithms.
-func opened(t *testing.T, h *testServer) string {
+func opened(t *testing.T, h *fronttest.Server) string {
 	t.Helper()
-	nc, err := net.Dial("tcp", h.addr)
-	h.must(err)
+	nc, err := net.Dial("tcp", h.Addr)
+	h.Must(err)
 	var sent strings.Builder
 	c := &taped{Conn: nc, sent: &sent}
-	_, _, _, err = ssh.NewClientConn(c, h.addr, clientConfig("x"))
+	_, _, _, err = ssh.NewClientConn(c, h.Addr, testkey.ClientConfig("x"))
 	if err == nil {
 		t.Fatal("somebody without a key got in")
 	}
@@ -118,68 +123,68 @@ func (c *taped) Write(b []byte) (int, error) {
 
 // The flood is 200 hostile connections.
 func TestLoginIsQuickDuringAFlood(t *testing.T) {
-	for what, sent := range map[string]func(*testing.T, *testServer) string{
-		"version": func(*testing.T, *testServer) string { return "SSH-2.0-hostile\r\n" },
-		"nothing": func(*testing.T, *testServer) string { return "" },
-		"half a packet": func(*testing.T, *testServer) string {
+	for what, sent := range map[string]func(*testing.T, *fronttest.Server) string{
+		"version": func(*testing.T, *fronttest.Server) string { return "SSH-2.0-hostile\r\n" },
+		"nothing": func(*testing.T, *fronttest.Server) string { return "" },
+		"half a packet": func(*testing.T, *fronttest.Server) string {
 			return "SSH-2.0-hostile\r\n\x00\x00\x04\x00\x08\x14"
 		},
 		"key exchange": opened,
-		"garbage":      func(*testing.T, *testServer) string { return strings.Repeat("\xff\x00garbage\n", 100) },
+		"garbage":      func(*testing.T, *fronttest.Server) string { return strings.Repeat("\xff\x00garbage\n", 100) },
 	} {
 		t.Run(what, func(t *testing.T) {
-			h := startServer(t, newWorld(t).n1, nil)
-			alice := h.inLobby("alice")
-			h.flood(200, "127.0.0.1", sent(t, h))
-			until(t, "under way", func() bool { return h.srv.Counts().Accepted > 200 })
+			h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
+			alice := h.InLobby("alice")
+			flood(h, 200, "127.0.0.1", sent(t, h))
+			fakecluster.Until(t, "under way", func() bool { return h.Srv.Counts().Accepted > 200 })
 			for i, ip := range []string{"127.0.0.2", "127.0.0.1", "127.0.0.2", "127.0.0.1"} {
-				took, err := h.login(ip, "bob")
+				took, err := login(h, ip, "bob")
 				t.Logf("a login from %s took %v", ip, took)
 				if err != nil || took > quick() {
 					t.Errorf("a login from %s took %v: %v", ip, took, err)
 				}
-				alice.types("still here " + string(rune('a'+i)) + "\r")
-				alice.sees("alice  still here " + string(rune('a'+i)))
+				alice.Types("still here " + string(rune('a'+i)) + "\r")
+				alice.Sees("alice  still here " + string(rune('a'+i)))
 			}
 		})
 	}
 }
 
 func TestRefusalIsSentBeforeTheKeyExchange(t *testing.T) {
-	w := newWorld(t)
-	w.set(setting.LimitAddress, 1)
-	h := startServer(t, w.n1, nil)
-	alice := h.inLobby("alice")
+	w := fakecluster.New(t)
+	w.Set(setting.LimitAddress, 1)
+	h := fronttest.StartServer(t, w.N1, nil)
+	alice := h.InLobby("alice")
 	const words = "Too many connections from your address (1). End one of them, or try another node."
-	if _, err := h.login("127.0.0.1", "bob"); err == nil || !strings.Contains(err.Error(), words) {
+	if _, err := login(h, "127.0.0.1", "bob"); err == nil || !strings.Contains(err.Error(), words) {
 		t.Errorf("refused with %v", err)
 	}
-	if _, err := h.login("127.0.0.2", "bob"); err != nil {
+	if _, err := login(h, "127.0.0.2", "bob"); err != nil {
 		t.Error(err)
 	}
-	w.set(setting.LimitConnections, 1)
-	until(t, "refused", func() bool {
-		_, err := h.login("127.0.0.2", "bob")
+	w.Set(setting.LimitConnections, 1)
+	fakecluster.Until(t, "refused", func() bool {
+		_, err := login(h, "127.0.0.2", "bob")
 		return err != nil && strings.Contains(err.Error(), "n1 has as many connections as it takes (1). Another node may have room.")
 	})
-	until(t, "alice alone is there", func() bool { return h.srv.Counts().Connections == 1 })
-	if n := h.srv.Counts(); n.RefusedConnections < 2 {
+	fakecluster.Until(t, "alice alone is there", func() bool { return h.Srv.Counts().Connections == 1 })
+	if n := h.Srv.Counts(); n.RefusedConnections < 2 {
 		t.Errorf("%+v", n)
 	}
-	alice.client.Close()
-	until(t, "let in again", func() bool {
-		_, err := h.login("127.0.0.1", "bob")
+	alice.Client.Close()
+	fakecluster.Until(t, "let in again", func() bool {
+		_, err := login(h, "127.0.0.1", "bob")
 		return err == nil
 	})
 }
 
 func TestOpenSSHPrintsARefusal(t *testing.T) {
-	client := tool(t, "ssh")
-	w := newWorld(t)
-	w.set(setting.LimitConnections, 1)
-	h := startServer(t, w.n1, nil)
-	h.inLobby("alice")
-	_, port, _ := net.SplitHostPort(h.addr)
+	client := fronttest.Tool(t, "ssh")
+	w := fakecluster.New(t)
+	w.Set(setting.LimitConnections, 1)
+	h := fronttest.StartServer(t, w.N1, nil)
+	h.InLobby("alice")
+	_, port, _ := net.SplitHostPort(h.Addr)
 	out, err := exec.Command(client, "-F", "none", "-p", port, "-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=no",
 		"-o", "UserKnownHostsFile="+filepath.Join(t.TempDir(), "hosts"), "bob@127.0.0.1").CombinedOutput()
 	const words = ":12: n1 has as many connections as it takes (1). Another node may have room."
@@ -192,50 +197,48 @@ func TestOpenSSHPrintsARefusal(t *testing.T) {
 // Refused clients that neither read nor close take no reason from others, and use up no files.
 func TestEveryRefusedClientGetsTheReason(t *testing.T) {
 	const files, admitted, lingering = 157, 10, 19
-	h := startServer(t, newWorld(t).n1, func(c *Config) { c.OpenFiles = files })
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.OpenFiles = files })
 	for i := range admitted {
-		h.inLobby(fmt.Sprint("user", i))
+		h.InLobby(fmt.Sprint("user", i))
 	}
 	const words = "n1 has as many connections as it takes (10)."
 	for range 50 {
-		nc, err := h.dialFrom("127.0.0.1")
-		h.must(err)
+		nc, err := dialFrom(h, "127.0.0.1")
+		h.Must(err)
 		defer nc.Close()
-		h.must(nc.SetReadDeadline(time.Now().Add(patience)))
+		h.Must(nc.SetReadDeadline(time.Now().Add(fake.Patience)))
 		if got, err := io.ReadAll(nc); !strings.Contains(string(got), words) {
 			t.Fatalf("refused with %q, %v", got, err)
 		}
 	}
-	if _, err := h.login("127.0.0.1", "bob"); err == nil || !strings.Contains(err.Error(), words) {
+	if _, err := login(h, "127.0.0.1", "bob"); err == nil || !strings.Contains(err.Error(), words) {
 		t.Errorf("refused with %v", err)
 	}
-	h.srv.refused.mu.Lock()
-	defer h.srv.refused.mu.Unlock()
-	if n := len(h.srv.refused.conns); n > lingering {
+	if n := h.Srv.LingeringRefusals(); n > lingering {
 		t.Errorf("%d refused connections stay open", n)
 	}
 }
 
 func TestClientThatGivesWayGetsTheReason(t *testing.T) {
-	w := newWorld(t)
-	w.set(setting.LimitConnections, 2)
-	h := startServer(t, w.n1, nil)
+	w := fakecluster.New(t)
+	w.Set(setting.LimitConnections, 2)
+	h := fronttest.StartServer(t, w.N1, nil)
 	reasons := make(chan string, 2)
 	for range 2 {
-		nc, err := h.dialFrom("127.0.0.1")
-		h.must(err)
+		nc, err := dialFrom(h, "127.0.0.1")
+		h.Must(err)
 		defer nc.Close()
-		h.must(nc.SetReadDeadline(time.Now().Add(patience)))
+		h.Must(nc.SetReadDeadline(time.Now().Add(fake.Patience)))
 		go func() {
 			got, _ := io.ReadAll(nc)
 			reasons <- string(got)
 		}()
 	}
-	until(t, "full", func() bool { return h.srv.Counts().Unproven == 2 })
-	if _, err := h.login("127.0.0.2", "bob"); err != nil {
+	fakecluster.Until(t, "full", func() bool { return h.Srv.Counts().Unproven == 2 })
+	if _, err := login(h, "127.0.0.2", "bob"); err != nil {
 		t.Fatal(err)
 	}
-	if got := <-reasons; strings.Count(got, version) != 1 || !strings.Contains(got, "Try again in a moment") {
+	if got := <-reasons; strings.Count(got, sshfront.Version) != 1 || !strings.Contains(got, "Try again in a moment") {
 		t.Errorf("closed with %q", got)
 	}
 }

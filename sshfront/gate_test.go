@@ -1,16 +1,19 @@
-package sshfront
+package sshfront_test
 
 import (
-	"errors"
 	"io"
-	"net"
 	"testing"
 	"time"
 
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm/setting"
+	"moniker/sshfront"
+	"moniker/sshfront/fake"
 	"moniker/sshfront/gate"
+	"moniker/sshfront/internal/fakecluster"
+	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/testkey"
 	"moniker/test/rig"
 )
 
@@ -30,13 +33,13 @@ func (s thinking) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
 // login of a user who types a passphrase.
 func TestPassphraseMayTakeItsTime(t *testing.T) {
 	rig.SkipIfShort(t, "its flood lasts for seconds of real time")
-	w := newWorld(t)
-	w.set(setting.LimitHandshakes, 8)
-	h := startServer(t, w.n1, func(c *Config) { c.Limits.Handshake = 2 * patience })
-	s := thinking{key("alice"), make(chan struct{}), make(chan struct{})}
+	w := fakecluster.New(t)
+	w.Set(setting.LimitHandshakes, 8)
+	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Handshake = 2 * fake.Patience })
+	s := thinking{testkey.Of("alice"), make(chan struct{}), make(chan struct{})}
 	result := make(chan error, 1)
 	go func() {
-		c, err := ssh.Dial("tcp", h.addr, clientConfig("alice", ssh.PublicKeys(s)))
+		c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(s)))
 		if err == nil {
 			c.Close()
 		}
@@ -44,16 +47,16 @@ func TestPassphraseMayTakeItsTime(t *testing.T) {
 	}()
 	<-s.asked
 	for _, ip := range []string{"127.0.0.2", "127.0.0.3", "127.0.0.4", "127.0.0.5", "127.0.0.6"} {
-		h.flood(240, ip, "SSH-2.0-hostile\r\n")
+		flood(h, 240, ip, "SSH-2.0-hostile\r\n")
 	}
 	began := time.Now()
-	until(t, "twice through the room", func() bool {
-		return h.srv.Counts().HandshakesGaveWay > 1000 && time.Since(began) > 3*time.Second
+	fakecluster.Until(t, "twice through the room", func() bool {
+		return h.Srv.Counts().HandshakesGaveWay > 1000 && time.Since(began) > 3*time.Second
 	})
-	if n := h.srv.Counts(); n.Unproven > usualRoom {
+	if n := h.Srv.Counts(); n.Unproven > usualRoom {
 		t.Errorf("%+v", n)
 	}
-	if took, err := h.login("127.0.0.7", "bob"); err != nil || took > quick() {
+	if took, err := login(h, "127.0.0.7", "bob"); err != nil || took > quick() {
 		t.Errorf("a login took %v: %v", took, err)
 	}
 	close(s.found)
@@ -63,39 +66,3 @@ func TestPassphraseMayTakeItsTime(t *testing.T) {
 }
 
 var usualRoom = int64(gate.Limits{Handshakes: 8}.Unauthenticated())
-
-// A connection authenticates right after the gate has chosen to close it for another, and
-// before it is closed. The gate does not count it any more, so it would exceed the limits
-// for as long as it stays.
-func TestConnectionClosedForAnotherStaysClosed(t *testing.T) {
-	h := startServer(t, newWorld(t).n1, nil)
-	for _, gaveWay := range []bool{false, true} {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		h.must(err)
-		admitted, _, _ := h.srv.gate.Admit(gate.Source{}, func() {})
-		h.srv.ssh.AuthLogCallback = func(_ ssh.ConnMetadata, method string, err error) {
-			if gaveWay && method == "publickey" && err == nil {
-				h.srv.gate.Leave(admitted)
-			}
-		}
-		client, judged := make(chan error, 1), make(chan struct{})
-		go func() {
-			c, err := ssh.Dial("tcp", l.Addr().String(), clientConfig("alice", ssh.PublicKeys(key("alice"))))
-			if err == nil {
-				<-judged
-				err = c.Close()
-			}
-			client <- err
-		}()
-		nc, err := l.Accept()
-		h.must(err)
-		_, err = h.srv.handshake(t.Context(), nc, admitted, h.srv.memory.Open(nil))
-		close(judged)
-		if in := err == nil; in == gaveWay || gaveWay && !errors.Is(err, errGaveWay) {
-			t.Errorf("gave way %v: %v", gaveWay, err)
-		}
-		nc.Close()
-		<-client
-		l.Close()
-	}
-}

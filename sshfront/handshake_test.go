@@ -1,9 +1,7 @@
-package sshfront
+package sshfront_test
 
 import (
 	"bytes"
-	"crypto/rand"
-	"crypto/rsa"
 	"errors"
 	"io"
 	"net"
@@ -20,6 +18,11 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm/lease"
+	"moniker/sshfront"
+	"moniker/sshfront/fake"
+	"moniker/sshfront/internal/fakecluster"
+	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/testkey"
 )
 
 // keyOnly is a signer that offers one key and cannot sign with it.
@@ -48,13 +51,13 @@ func (k *fading) Marshal() []byte {
 }
 
 func TestIdentityIsTheKeyThatAuthenticated(t *testing.T) {
-	h := startServer(t, newWorld(t).n1, nil)
-	c, err := ssh.Dial("tcp", h.addr, clientConfig("alice", ssh.PublicKeys(offered{key("alice")}, key("mallory"))))
-	h.must(err)
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
+	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(offered{testkey.Of("alice")}, testkey.Of("mallory"))))
+	h.Must(err)
 	t.Cleanup(func() { c.Close() })
-	p := h.open(c, true, 80, 24)
-	p.sees("#lobby alice> ")
-	if got, want := h.w.state("alice").Owner, idOf("mallory"); got != want {
+	p := h.Open(c, true, 80, 24)
+	p.Sees("#lobby alice> ")
+	if got, want := h.World.State("alice").Owner, testkey.ID("mallory"); got != want {
 		t.Errorf("alice is owned by %s, want %s", got, want)
 	}
 }
@@ -64,30 +67,30 @@ func TestIdentityIsTheKeyThatAuthenticated(t *testing.T) {
 type unsigned struct{ ssh.Signer }
 
 func (k unsigned) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
-	return key("somebody else").Sign(r, data)
+	return testkey.Of("somebody else").Sign(r, data)
 }
 
 func TestOfferedKeyIsNoIdentity(t *testing.T) {
-	h := startServer(t, newWorld(t).n1, nil)
-	for _, s := range []ssh.Signer{offered{key("alice")}, keyOnly{key("alice")}, unsigned{key("alice")}} {
-		c, err := ssh.Dial("tcp", h.addr, clientConfig("alice", ssh.PublicKeys(s)))
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
+	for _, s := range []ssh.Signer{offered{testkey.Of("alice")}, keyOnly{testkey.Of("alice")}, unsigned{testkey.Of("alice")}} {
+		c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(s)))
 		if err == nil {
 			c.Close()
 			t.Fatalf("%T got in without the key", s)
 		}
 	}
-	if n := h.w.state("alice"); n.State != lease.Free {
+	if n := h.World.State("alice"); n.State != lease.Free {
 		t.Errorf("alice is %+v", n)
 	}
 }
 
 func TestUserWithoutAKeyIsToldHowToMakeOne(t *testing.T) {
-	h := startServer(t, newWorld(t).n1, nil)
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	var banner strings.Builder
-	conf := clientConfig("alice", ssh.KeyboardInteractive(
+	conf := testkey.ClientConfig("alice", ssh.KeyboardInteractive(
 		func(string, string, []string, []bool) ([]string, error) { return nil, nil }))
 	conf.BannerCallback = func(m string) error { banner.WriteString(m); return nil }
-	if c, err := ssh.Dial("tcp", h.addr, conf); err == nil {
+	if c, err := ssh.Dial("tcp", h.Addr, conf); err == nil {
 		c.Close()
 		t.Fatal("somebody without a key got in")
 	}
@@ -95,10 +98,10 @@ func TestUserWithoutAKeyIsToldHowToMakeOne(t *testing.T) {
 		t.Errorf("banner %q, want %q", got, want)
 	}
 	banner.Reset()
-	conf = clientConfig("alice", ssh.PublicKeys(key("alice")))
+	conf = testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Of("alice")))
 	conf.BannerCallback = func(m string) error { banner.WriteString(m); return nil }
-	c, err := ssh.Dial("tcp", h.addr, conf)
-	h.must(err)
+	c, err := ssh.Dial("tcp", h.Addr, conf)
+	h.Must(err)
 	c.Close()
 	if banner.Len() > 0 {
 		t.Errorf("somebody with a key was told %q", banner.String())
@@ -106,34 +109,20 @@ func TestUserWithoutAKeyIsToldHowToMakeOne(t *testing.T) {
 }
 
 func TestManyKeysInTheAgent(t *testing.T) {
-	h := startServer(t, newWorld(t).n1, nil)
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	var keys []ssh.Signer
 	for i := range 15 {
-		keys = append(keys, offered{key(strings.Repeat("k", i+1))})
+		keys = append(keys, offered{testkey.Of(strings.Repeat("k", i+1))})
 	}
-	c, err := ssh.Dial("tcp", h.addr, clientConfig("alice", ssh.PublicKeys(append(keys, key("alice"))...)))
-	h.must(err)
+	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(append(keys, testkey.Of("alice"))...)))
+	h.Must(err)
 	c.Close()
 }
 
-func TestShortRSAKeyIsRefused(t *testing.T) {
-	small, err := rsa.GenerateKey(rand.Reader, 1024)
-	if err != nil {
-		t.Fatal(err)
-	}
-	pub, err := ssh.NewPublicKey(&small.PublicKey)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if p, err := new(keyChoice).offered(nil, pub); err == nil {
-		t.Errorf("a short RSA key is %v", p.Extensions)
-	}
-}
-
 func TestOnlyListedAlgorithmsAreOffered(t *testing.T) {
-	h := startServer(t, newWorld(t).n1, nil)
-	nc, err := h.connect()
-	h.must(err)
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
+	nc, err := h.Connect()
+	h.Must(err)
 	defer nc.Close()
 	banner, lists := kexInit(t, nc)
 	if banner != "SSH-2.0-moniker\r\n" {
@@ -151,7 +140,7 @@ func TestOnlyListedAlgorithmsAreOffered(t *testing.T) {
 			t.Errorf("list %d is %v, want %v", i, lists[i], w)
 		}
 	}
-	for _, a := range serverConfig().PublicKeyAuthAlgorithms {
+	for _, a := range sshfront.ServerConfig().PublicKeyAuthAlgorithms {
 		if a == "ssh-rsa" || a == "ssh-dss" || strings.Contains(a, "cert") {
 			t.Errorf("keys may be %s", a)
 		}
@@ -166,7 +155,7 @@ func kexInit(t *testing.T, nc net.Conn) (string, [][]string) {
 	}
 	var got []byte
 	buf := make([]byte, 4096)
-	nc.SetReadDeadline(time.Now().Add(patience))
+	nc.SetReadDeadline(time.Now().Add(fake.Patience))
 	for {
 		n, err := nc.Read(buf)
 		got = append(got, buf[:n]...)
@@ -190,32 +179,32 @@ func kexInit(t *testing.T, nc net.Conn) (string, [][]string) {
 
 func TestHandshakeThatStallsIsDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := startServer(t, newWorld(t).n1, func(c *Config) { c.Limits.Handshake = 3 * time.Second }) // alice's, too
+		h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Limits.Handshake = 3 * time.Second }) // alice's, too
 		var all []net.Conn
 		stalls := []string{"", "SSH-2.0-test\r\n", "SSH-2.0-test\r\n\x00\x00\x01"}
 		for _, sent := range stalls {
-			nc, err := h.connect()
-			h.must(err)
+			nc, err := h.Connect()
+			h.Must(err)
 			defer nc.Close()
 			_, err = io.WriteString(nc, sent)
-			h.must(err)
+			h.Must(err)
 			all = append(all, nc)
 		}
 		for i, nc := range all {
-			nc.SetReadDeadline(time.Now().Add(patience))
+			nc.SetReadDeadline(time.Now().Add(fake.Patience))
 			if _, err := io.Copy(io.Discard, nc); errors.Is(err, os.ErrDeadlineExceeded) {
 				t.Errorf("%q: the handshake was not dropped", stalls[i])
 			}
 		}
-		until(t, "counted", func() bool { n := h.srv.Counts(); return n.HandshakesLate == 3 && n.HandshakesFailed == 3 })
-		h.inLobby("alice")
+		fakecluster.Until(t, "counted", func() bool { n := h.Srv.Counts(); return n.HandshakesLate == 3 && n.HandshakesFailed == 3 })
+		h.InLobby("alice")
 	})
 }
 
 func TestConnectionWithoutASessionIsClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := startServer(t, newWorld(t).n1, func(c *Config) { c.Limits.Idle = 3 * time.Second })
-		c := h.dial("alice", "alice")
+		h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Limits.Idle = 3 * time.Second })
+		c := h.Dial("alice", "alice")
 		if err := c.Wait(); err == nil {
 			t.Error("it ended without a word, and without an error")
 		}
@@ -268,13 +257,13 @@ func (c *lostConn) SetDeadline(at time.Time) error {
 
 // Requests from before the end of the handshake are never answered.
 func TestConnectionLostAfterItsHandshakeLeavesNothing(t *testing.T) {
-	ln := &lostLate{Listener: listens(t), asked: make(chan struct{})}
-	h := startServerAt(t, ln, newWorld(t).n1, nil)
-	nc, err := h.connect()
-	h.must(err)
+	ln := &lostLate{Listener: fronttest.Listens(t), asked: make(chan struct{})}
+	h := fronttest.StartServerAt(t, ln, fakecluster.New(t).N1, nil)
+	nc, err := h.Connect()
+	h.Must(err)
 	client := &eager{Conn: nc}
-	sc, chans, reqs, err := ssh.NewClientConn(client, h.addr, clientConfig("alice", ssh.PublicKeys(key("alice"))))
-	h.must(err)
+	sc, chans, reqs, err := ssh.NewClientConn(client, h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Of("alice"))))
+	h.Must(err)
 	c := ssh.NewClient(sc, chans, reqs)
 	defer c.Close()
 	before := client.wrote.Load()
@@ -288,14 +277,14 @@ func TestConnectionLostAfterItsHandshakeLeavesNothing(t *testing.T) {
 		})
 	}
 	const least = 40 // bytes to ask for one
-	until(t, "all is asked for", func() bool {
+	fakecluster.Until(t, "all is asked for", func() bool {
 		wrote := client.wrote.Load()
 		return wrote-before >= asks*least && ln.read.Load() >= wrote
 	})
 	close(ln.asked)
 	asking.Wait()
 	c.Close()
-	until(t, "all that served it has ended", func() bool {
+	fakecluster.Until(t, "all that served it has ended", func() bool {
 		stacks := make([]byte, 1<<20)
 		return !strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "crypto/ssh.(*mux).loop")
 	})

@@ -1,4 +1,4 @@
-package sshfront
+package sshfront_test
 
 import (
 	"bytes"
@@ -9,12 +9,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm/lease"
+	"moniker/sshfront/internal/fakecluster"
+	"moniker/sshfront/internal/testkey"
 	"moniker/test/rig"
 )
 
@@ -31,10 +32,10 @@ func TestClientThatSendsOneByteASecondIsDropped(t *testing.T) {
 		tick := time.NewTicker(100 * time.Millisecond)
 		defer tick.Stop()
 		for {
-			if <-tick.C; s.srv.Counts().Connections == 1 {
+			if <-tick.C; s.Srv.Counts().Connections == 1 {
 				return
 			}
-			if _, err := io.WriteString(s.hostile.in, "x\x7f"); err != nil {
+			if _, err := io.WriteString(s.hostile.In, "x\x7f"); err != nil {
 				return
 			}
 		}
@@ -42,16 +43,16 @@ func TestClientThatSendsOneByteASecondIsDropped(t *testing.T) {
 	defer typing.Wait()
 	defer close(slow)
 	long := strings.Repeat("0123456789abcde ", 240)
-	for s.srv.Counts().Connections == 2 && s.lines < 5000 {
+	for s.Srv.Counts().Connections == 2 && s.lines < 5000 {
 		s.lines++
-		s.alice.types(long + "line " + strconv.Itoa(s.lines) + ".\n")
+		s.alice.Types(long + "line " + strconv.Itoa(s.lines) + ".\n")
 		if s.lines%500 == 0 {
-			s.alice.sees("line " + strconv.Itoa(s.lines) + ".")
+			s.alice.Sees("line " + strconv.Itoa(s.lines) + ".")
 		}
 	}
 	s.ends()
 	s.logged("connection given up", "who=mallory")
-	if n := s.srv.Counts(); n.EvictedStuck+n.EvictedSilent != 1 || n.Evicted != 1 {
+	if n := s.Srv.Counts(); n.EvictedStuck+n.EvictedSilent != 1 || n.Evicted != 1 {
 		t.Errorf("%+v", n)
 	}
 }
@@ -65,19 +66,19 @@ func TestUnfinishedRekeyEndsTheConnection(t *testing.T) {
 	slow := make(chan struct{})
 	defer close(slow)
 	s.wire.do(func(w *wire) { w.slow = slow })
-	s.alice.types("to wake its reader up\n")
+	s.alice.Types("to wake its reader up\n")
 	var typed sync.WaitGroup
 	defer typed.Wait()
 	typed.Go(func() { // until it wants new keys; then it holds back what is typed
 		for range 200 {
-			if _, err := io.WriteString(s.hostile.in, strings.Repeat("x\x7f", 20)); err != nil {
+			if _, err := io.WriteString(s.hostile.In, strings.Repeat("x\x7f", 20)); err != nil {
 				return
 			}
 		}
 	})
 	s.ends()
 	s.logged("connection given up", "who=mallory")
-	if n := s.srv.Counts(); n.EvictedSilent+n.EvictedStuck != 1 || n.Evicted != 1 {
+	if n := s.Srv.Counts(); n.EvictedSilent+n.EvictedStuck != 1 || n.Evicted != 1 {
 		t.Errorf("%+v", n)
 	}
 }
@@ -87,18 +88,18 @@ func TestTooManyKeyExchangesEndTheConnection(t *testing.T) {
 	s := besieged(t, nil, func(c *ssh.ClientConfig) { c.RekeyThreshold = 256 })
 	var typed sync.WaitGroup
 	defer typed.Wait()
-	_ = s.hostile.session.RequestPty("xterm", 24, 80, nil)
-	_ = s.hostile.session.Shell()
+	_ = s.hostile.Session.RequestPty("xterm", 24, 80, nil)
+	_ = s.hostile.Session.Shell()
 	typed.Go(func() {
 		for {
-			if _, err := io.WriteString(s.hostile.in, "x\x7f"); err != nil {
+			if _, err := io.WriteString(s.hostile.In, "x\x7f"); err != nil {
 				return
 			}
 		}
 	})
 	s.ends()
 	s.logged(`why="new keys were asked for too often"`, "who=")
-	if n := s.srv.Counts(); n.EvictedRekeys != 1 {
+	if n := s.Srv.Counts(); n.EvictedRekeys != 1 {
 		t.Errorf("%+v", n)
 	}
 }
@@ -106,21 +107,21 @@ func TestTooManyKeyExchangesEndTheConnection(t *testing.T) {
 func TestChannelWithoutASessionIsClosed(t *testing.T) {
 	rig.SkipIfShort(t, "it waits for a timeout in real time")
 	s := besieged(t, nil, nil)
-	s.must(s.hostile.session.RequestPty("xterm", 24, 80, nil))
+	s.Must(s.hostile.Session.RequestPty("xterm", 24, 80, nil))
 	asking := make(chan struct{})
 	go func() { // it goes on asking for this and that
 		defer close(asking)
 		tick := time.NewTicker(20 * time.Millisecond)
 		defer tick.Stop()
-		for s.srv.Counts().Connections == 2 {
+		for s.Srv.Counts().Connections == 2 {
 			<-tick.C
-			_ = s.hostile.session.Setenv("LANG", "C")
+			_ = s.hostile.Session.Setenv("LANG", "C")
 		}
 	}()
 	s.ends()
 	<-asking
-	s.logged(`why="no session was asked for"`, "who="+string(idOf("mallory")))
-	if n := s.srv.Counts(); n.EvictedIdle != 1 {
+	s.logged(`why="no session was asked for"`, "who="+string(testkey.ID("mallory")))
+	if n := s.Srv.Counts(); n.EvictedIdle != 1 {
 		t.Errorf("%+v", n)
 	}
 }
@@ -139,7 +140,7 @@ func TestHalfAPacketEndsTheConnection(t *testing.T) {
 			return nil
 		}
 	})
-	s.hostile.types("x")
+	s.hostile.Types("x")
 	s.ends()
 	s.logged("no proof of life", "who=mallory")
 }
@@ -148,7 +149,7 @@ func TestGarbageEndsTheConnection(t *testing.T) {
 	s := besieged(t, nil, nil)
 	s.talks()
 	s.wire.do(func(w *wire) { w.tamper = func(b []byte) []byte { return bytes.Repeat([]byte("!"), len(b)) } })
-	s.hostile.types("x")
+	s.hostile.Types("x")
 	s.ends()
 }
 
@@ -161,29 +162,29 @@ func TestRequestsAfterTheExitStatusAreAnswered(t *testing.T) {
 	defer close(slow)
 	s.wire.do(func(w *wire) { w.slow, w.crawls = slow, crawls })
 	<-crawls // with the next keepalive
-	_, err := s.hostile.session.SendRequest("exec", false, ssh.Marshal(struct{ Command string }{"help"}))
-	s.must(err)
+	_, err := s.hostile.Session.SendRequest("exec", false, ssh.Marshal(struct{ Command string }{"help"}))
+	s.Must(err)
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
 	for range 300 {
 		<-tick.C
-		s.must(s.hostile.session.WindowChange(24, 80))
+		s.Must(s.hostile.Session.WindowChange(24, 80))
 	}
-	s.hostile.client.Close()
+	s.hostile.Client.Close()
 	s.ends()
 }
 
 // The connections are closed at every stage.
 func TestClosedConnectionsLeaveNothing(t *testing.T) {
 	s := besieged(t, nil, nil)
-	s.hostile.client.Close()
+	s.hostile.Client.Close()
 	var wg sync.WaitGroup
-	texts := []string{"", "SSH-2.0-hostile\r\n", opened(t, s.testServer), "garbage\n"}
-	before := s.srv.Counts().Accepted
+	texts := []string{"", "SSH-2.0-hostile\r\n", opened(t, s.Server), "garbage\n"}
+	before := s.Srv.Counts().Accepted
 	for _, sent := range texts {
 		wg.Go(func() {
 			for range 300 {
-				if nc, err := net.Dial("tcp", s.addr); err == nil {
+				if nc, err := net.Dial("tcp", s.Addr); err == nil {
 					_, _ = io.WriteString(nc, sent)
 					nc.Close()
 				}
@@ -192,11 +193,11 @@ func TestClosedConnectionsLeaveNothing(t *testing.T) {
 	}
 	wg.Wait()
 	s.ends()
-	until(t, "were all of them over", func() bool { // some wait to be accepted still
-		n := s.srv.Counts()
+	fakecluster.Until(t, "were all of them over", func() bool { // some wait to be accepted still
+		n := s.Srv.Counts()
 		return n.Unproven == 0 && n.Accepted+n.RefusedConnections >= before+1200
 	})
-	if n := s.srv.Counts(); n.Evicted != 0 {
+	if n := s.Srv.Counts(); n.Evicted != 0 {
 		t.Errorf("%+v", n)
 	}
 }
@@ -208,14 +209,14 @@ func TestFloodOfRequestsEndsTheConnection(t *testing.T) {
 	var flood sync.WaitGroup
 	flood.Go(func() {
 		for {
-			if _, _, err := s.hostile.client.SendRequest("x", false, make([]byte, 1000)); err != nil {
+			if _, _, err := s.hostile.Client.SendRequest("x", false, make([]byte, 1000)); err != nil {
 				return
 			}
 		}
 	})
 	flood.Go(func() {
 		for {
-			if _, err := s.hostile.session.SendRequest("env", false, make([]byte, 1000)); err != nil {
+			if _, err := s.hostile.Session.SendRequest("env", false, make([]byte, 1000)); err != nil {
 				return
 			}
 		}
@@ -223,7 +224,7 @@ func TestFloodOfRequestsEndsTheConnection(t *testing.T) {
 	s.ends()
 	flood.Wait()
 	s.logged(`why="too much was asked for"`, "who=mallory")
-	if n := s.srv.Counts(); n.EvictedFloods != 1 {
+	if n := s.Srv.Counts(); n.EvictedFloods != 1 {
 		t.Errorf("%+v", n)
 	}
 }
@@ -236,74 +237,20 @@ func TestFloodOfResizesIsHarmless(t *testing.T) {
 	var flood sync.WaitGroup
 	var sent atomic.Int64
 	flood.Go(func() {
-		for s.hostile.session.WindowChange(24, int(80+sent.Add(1)%10)) == nil {
+		for s.hostile.Session.WindowChange(24, int(80+sent.Add(1)%10)) == nil {
 		}
 	})
-	until(t, "sent", func() bool {
+	fakecluster.Until(t, "sent", func() bool {
 		s.noticesNothing()
 		return sent.Load() > 50_000
 	})
-	if n := s.w.state("mallory"); n.State != lease.Held {
+	if n := s.World.State("mallory"); n.State != lease.Held {
 		t.Errorf("mallory is %+v\n%s", n, s.log)
 	}
-	if n := int64(s.hostile.out.Len()); n > 10*sent.Load() {
+	if n := int64(s.hostile.Out.Len()); n > 10*sent.Load() {
 		t.Errorf("%d bytes drawn for %d resizes", n, sent.Load())
 	}
-	s.hostile.client.Close()
+	s.hostile.Client.Close()
 	flood.Wait()
 	s.ends()
-}
-
-func TestRequestsHaveARateAndABurst(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := newRequestLimit()
-		for i := range requestBurst {
-			if !b.spend() {
-				t.Fatalf("no after %d", i)
-			}
-		}
-		for i := range maxRefusedRequests {
-			if b.exhausted() {
-				t.Fatalf("exhausted after %d", i)
-			}
-			if b.spend() {
-				t.Fatal("yes beyond the burst")
-			}
-		}
-		if !b.exhausted() {
-			t.Error("it is not exhausted")
-		}
-		time.Sleep(requestPause)
-		if !b.spend() || b.spend() {
-			t.Error("a pause does not make room for one")
-		}
-	})
-}
-
-func TestDraggedWindowIsRedrawnAtALimitedRate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var c limited
-		c.call()
-		drawn := 0
-		c.f = func() { drawn++ }
-		c.call()
-		if drawn != 1 {
-			t.Fatal("the first change waits")
-		}
-		for range 1000 {
-			time.Sleep(time.Millisecond) // of the bubble: no time passes
-			c.call()
-		}
-		time.Sleep(2 * resizePause)
-		synctest.Wait()
-		if most := int(time.Second/resizePause) + 2; drawn > most || drawn < most-2 {
-			t.Errorf("drawn %d times in a second", drawn)
-		}
-		last := drawn
-		c.call()
-		if drawn != last+1 {
-			t.Error("a change after a pause waits")
-		}
-		time.Sleep(2 * resizePause)
-	})
 }

@@ -1,4 +1,4 @@
-package sshfront
+package sshfront_test
 
 import (
 	"fmt"
@@ -12,15 +12,16 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/sshfront"
+	"moniker/sshfront/internal/fakecluster"
+	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/testkey"
 	"moniker/sshfront/session"
 )
 
-// testHostKeys has the key that a test server shows.
-func testHostKeys() []ssh.Signer { return []ssh.Signer{key("host")} }
-
 // withNextHostKey gives a server a key that its clients learn.
-func withNextHostKey(c *Config) {
-	c.HostKeys = func() []ssh.Signer { return []ssh.Signer{key("host"), key("next host")} }
+func withNextHostKey(c *sshfront.Config) {
+	c.HostKeys = func() []ssh.Signer { return []ssh.Signer{testkey.Of("host"), testkey.Of("next host")} }
 }
 
 func TestClientLearnsHostKeysWithAProof(t *testing.T) {
@@ -31,72 +32,66 @@ func TestClientLearnsHostKeysWithAProof(t *testing.T) {
 
 // OpenSSH pairs the signatures with its keys by their order.
 func TestProofIsRefusedIfOneKeyIsNotTheServers(t *testing.T) {
-	h := startServer(t, newWorld(t).n1, withNextHostKey)
-	request := appendString(appendString(nil, key("stranger").PublicKey().Marshal()), key("next host").PublicKey().Marshal())
-	if ok, _, err := h.dial("alice", "alice").SendRequest(proveHostKeys, true, request); ok || err != nil {
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, withNextHostKey)
+	request := sshfront.AppendString(sshfront.AppendString(nil, testkey.Of("stranger").PublicKey().Marshal()), testkey.Of("next host").PublicKey().Marshal())
+	if ok, _, err := h.Dial("alice", "alice").SendRequest(sshfront.ProveHostKeys, true, request); ok || err != nil {
 		t.Errorf("the answer is %t, %v", ok, err)
 	}
 }
 
 func learnsHostKeys(t *testing.T, version string) {
-	h := startServer(t, newWorld(t).n1, withNextHostKey)
-	config := clientConfig("alice", ssh.PublicKeys(key("alice")))
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, withNextHostKey)
+	config := testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Of("alice")))
 	config.ClientVersion = version
-	nc, err := net.Dial("tcp", h.addr)
-	h.must(err)
+	nc, err := net.Dial("tcp", h.Addr)
+	h.Must(err)
 	defer nc.Close()
 	conn, chans, reqs, err := ssh.NewClientConn(nc, "", config)
-	h.must(err)
+	h.Must(err)
 	defer conn.Close()
 	go func() {
 		for range chans {
 		}
 	}()
 	told := <-reqs
-	if told.Type != announceHostKeys {
+	if told.Type != sshfront.AnnounceHostKeys {
 		t.Fatalf("the server sends %s", told.Type)
 	}
 	go ssh.DiscardRequests(reqs)
-	next := key("next host").PublicKey()
-	want := appendString(appendString(nil, key("host").PublicKey().Marshal()), next.Marshal())
+	next := testkey.Of("next host").PublicKey()
+	want := sshfront.AppendString(sshfront.AppendString(nil, testkey.Of("host").PublicKey().Marshal()), next.Marshal())
 	if string(told.Payload) != string(want) {
 		t.Errorf("the server tells %q, want %q", told.Payload, want)
 	}
-	ok, proof, err := conn.SendRequest(proveHostKeys, true, appendString(nil, next.Marshal()))
+	ok, proof, err := conn.SendRequest(sshfront.ProveHostKeys, true, sshfront.AppendString(nil, next.Marshal()))
 	if !ok || err != nil {
 		t.Fatalf("no proof: %v", err)
 	}
 	var outer struct{ Signature []byte }
 	var signature ssh.Signature
-	h.must(ssh.Unmarshal(proof, &outer))
-	h.must(ssh.Unmarshal(outer.Signature, &signature))
-	text := appendString(appendString(appendString(nil, []byte(proveHostKeys)), conn.SessionID()), next.Marshal())
-	h.must(next.Verify(text, &signature))
-	if ok, _, _ := conn.SendRequest(proveHostKeys, true, appendString(nil, next.Marshal())); ok {
+	h.Must(ssh.Unmarshal(proof, &outer))
+	h.Must(ssh.Unmarshal(outer.Signature, &signature))
+	text := sshfront.AppendString(sshfront.AppendString(sshfront.AppendString(nil, []byte(sshfront.ProveHostKeys)), conn.SessionID()), next.Marshal())
+	h.Must(next.Verify(text, &signature))
+	if ok, _, _ := conn.SendRequest(sshfront.ProveHostKeys, true, sshfront.AppendString(nil, next.Marshal())); ok {
 		t.Error("the server proves its keys again and again")
 	}
 }
 
-const (
-	openSSHVersion = "SSH-2.0-OpenSSH_9.2"
-	chatVersion    = "SSH-2.0-moniker_chat"
-	hostKeyNotice  = "sed -i.bak"
-)
-
 // startRotating returns a server with one host key, and a function that gives it others.
-func startRotating(t *testing.T, node *worldNode) (h *testServer, set func(names ...string)) {
+func startRotating(t *testing.T, node *fakecluster.Node) (h *fronttest.Server, set func(names ...string)) {
 	var keys atomic.Pointer[[]ssh.Signer]
 	changed := make(chan struct{}, 1)
 	set = func(names ...string) {
 		var signers []ssh.Signer
 		for _, name := range names {
-			signers = append(signers, key(name))
+			signers = append(signers, testkey.Of(name))
 		}
 		keys.Store(&signers)
 		changed <- struct{}{}
 	}
 	set("host")
-	return startServer(t, node, func(c *Config) {
+	return fronttest.StartServer(t, node, func(c *sshfront.Config) {
 		c.HostKeys, c.HostKeysChanged = func() []ssh.Signer { return *keys.Load() }, changed
 		c.Health = func() session.Health { return session.Health{Standing: session.Serving, For: time.Hour} }
 	}), set
@@ -104,20 +99,20 @@ func startRotating(t *testing.T, node *worldNode) (h *testServer, set func(names
 
 // dialAs connects a client that counts announcements. If it learns, it asks for the proof of a second key before it
 // answers the next request.
-func (h *testServer) dialAs(name, version string, learns bool) (c *ssh.Client, announcements *atomic.Int32) {
-	h.t.Helper()
-	config := clientConfig(name, ssh.PublicKeys(key(name)))
+func dialAs(h *fronttest.Server, name, version string, learns bool) (c *ssh.Client, announcements *atomic.Int32) {
+	h.T.Helper()
+	config := testkey.ClientConfig(name, ssh.PublicKeys(testkey.Of(name)))
 	config.ClientVersion, announcements = version, new(atomic.Int32)
-	nc, err := h.connect()
-	h.must(err)
+	nc, err := h.Connect()
+	h.Must(err)
 	conn, chans, reqs, err := ssh.NewClientConn(nc, "", config)
-	h.must(err)
+	h.Must(err)
 	go func() {
 		for r := range reqs {
-			if r.Type == announceHostKeys {
+			if r.Type == sshfront.AnnounceHostKeys {
 				announcements.Add(1)
-				if _, next, _ := strings.Cut(string(r.Payload), string(key("host").PublicKey().Marshal())); learns && next != "" {
-					_, _, _ = conn.SendRequest(proveHostKeys, true, []byte(next))
+				if _, next, _ := strings.Cut(string(r.Payload), string(testkey.Of("host").PublicKey().Marshal())); learns && next != "" {
+					_, _, _ = conn.SendRequest(sshfront.ProveHostKeys, true, []byte(next))
 				}
 			}
 			_ = r.Reply(false, nil)
@@ -126,40 +121,40 @@ func (h *testServer) dialAs(name, version string, learns bool) (c *ssh.Client, a
 	none := make(chan *ssh.Request)
 	close(none)
 	c = ssh.NewClient(conn, chans, none)
-	h.t.Cleanup(func() { c.Close() })
+	h.T.Cleanup(func() { c.Close() })
 	return c, announcements
 }
 
 // notified reports whether a user who logs in and leaves again is shown the notice.
-func (h *testServer) notified(name, version string, learns bool) bool {
-	h.t.Helper()
-	c, _ := h.dialAs(name, version, learns)
-	command := h.session(c)
-	h.must(command.session.Run("rooms")) // it ends when the client has had its chance
-	p := h.open(c, true, 80, 24)
-	p.sees("#lobby " + name + "> ")
-	p.types("/quit\r")
-	p.ends()
-	return strings.Contains(p.out.String(), hostKeyNotice)
+func notified(h *fronttest.Server, name, version string, learns bool) bool {
+	h.T.Helper()
+	c, _ := dialAs(h, name, version, learns)
+	command := h.Session(c)
+	h.Must(command.Session.Run("rooms")) // it ends when the client has had its chance
+	p := h.Open(c, true, 80, 24)
+	p.Sees("#lobby " + name + "> ")
+	p.Types("/quit\r")
+	p.Ends()
+	return strings.Contains(p.Out.String(), fronttest.HostKeyNotice)
 }
 
-func (h *testServer) knowsNextHostKey(name string) (knows bool) {
-	h.srv.View(func(st *fsm.State) {
-		knows = st.KnowsHostKey(idOf(name).First(), id.Fingerprint(ssh.FingerprintSHA256(key("next host").PublicKey())))
+func knowsNextHostKey(h *fronttest.Server, name string) (knows bool) {
+	h.Srv.View(func(st *fsm.State) {
+		knows = st.KnowsHostKey(testkey.ID(name).First(), id.Fingerprint(ssh.FingerprintSHA256(testkey.Of("next host").PublicKey())))
 	})
 	return knows
 }
 
 func TestOnlyUsersWhoLackTheNextHostKeyGetTheNotice(t *testing.T) {
 	for _, level := range []uint64{2, 3} {
-		w := foundWorld(t, nil, level)
-		n1, n2 := startServer(t, w.n1, withNextHostKey), startServer(t, w.n2, withNextHostKey)
+		w := fakecluster.NewAtLevel(t, nil, level)
+		n1, n2 := fronttest.StartServer(t, w.N1, withNextHostKey), fronttest.StartServer(t, w.N2, withNextHostKey)
 		got := fmt.Sprint(
-			n1.notified("alice", openSSHVersion, true),
-			n1.notified("alice", openSSHVersion, false), // she has the key now, and asks for nothing
-			n2.notified("alice", openSSHVersion, false), // she may know this node by another name
-			n1.notified("bob", openSSHVersion, false),
-			n1.notified("carol", "SSH-2.0-PuTTY", false),
+			notified(n1, "alice", fronttest.OpenSSHVersion, true),
+			notified(n1, "alice", fronttest.OpenSSHVersion, false), // she has the key now, and asks for nothing
+			notified(n2, "alice", fronttest.OpenSSHVersion, false), // she may know this node by another name
+			notified(n1, "bob", fronttest.OpenSSHVersion, false),
+			notified(n1, "carol", "SSH-2.0-PuTTY", false),
 		)
 		if want := fmt.Sprint(false, level < 3, true, true, true); got != want {
 			t.Errorf("at level %d the notice is shown: %s, want %s", level, got, want)
@@ -168,46 +163,46 @@ func TestOnlyUsersWhoLackTheNextHostKeyGetTheNotice(t *testing.T) {
 }
 
 func TestHostKeyDoneEndsTheNoticesOfOneRotation(t *testing.T) {
-	h, set := startRotating(t, newWorld(t).n1)
+	h, set := startRotating(t, fakecluster.New(t).N1)
 	set("host", "next host")
-	bob := h.inLobby("bob")
-	bob.sees("/hostkey done")
-	bob.types("/hostkey done\r")
-	bob.sees("no more reminders")
-	if h.notified("bob", openSSHVersion, false) {
+	bob := h.InLobby("bob")
+	bob.Sees("/hostkey done")
+	bob.Types("/hostkey done\r")
+	bob.Sees("no more reminders")
+	if notified(h, "bob", fronttest.OpenSSHVersion, false) {
 		t.Error("bob is reminded of a key that he has added")
 	}
-	if set("host", "third host"); !h.notified("bob", openSSHVersion, false) {
+	if set("host", "third host"); !notified(h, "bob", fronttest.OpenSSHVersion, false) {
 		t.Error("bob is not told of another key")
 	}
 }
 
 func TestNoticeOffersHostKeyDoneOnlyFromLevel3(t *testing.T) {
-	bob := startServer(t, foundWorld(t, nil, 2).n1, withNextHostKey).inLobby("bob")
-	bob.sees("prints nothing")
-	bob.sawNot("done")
+	bob := fronttest.StartServer(t, fakecluster.NewAtLevel(t, nil, 2).N1, withNextHostKey).InLobby("bob")
+	bob.Sees("prints nothing")
+	bob.SawNot("done")
 }
 
 func TestOpenSessionsHearOfANewHostKey(t *testing.T) {
-	h, set := startRotating(t, newWorld(t).n1)
-	openSSH, toOpenSSH := h.dialAs("bob", openSSHVersion, true)
-	chat, _ := h.dialAs("carol", chatVersion, true)
-	oldChat, _ := h.dialAs("dave", chatVersion, false)
-	bob, carol, dave := h.open(openSSH, true, 80, 24), h.open(chat, true, 80, 24), h.open(oldChat, true, 80, 24)
-	for _, p := range []*testUser{bob, carol, dave} {
-		p.sees("#lobby ")
+	h, set := startRotating(t, fakecluster.New(t).N1)
+	openSSH, toOpenSSH := dialAs(h, "bob", fronttest.OpenSSHVersion, true)
+	chat, _ := dialAs(h, "carol", fronttest.ChatVersion, true)
+	oldChat, _ := dialAs(h, "dave", fronttest.ChatVersion, false)
+	bob, carol, dave := h.Open(openSSH, true, 80, 24), h.Open(chat, true, 80, 24), h.Open(oldChat, true, 80, 24)
+	for _, p := range []*fronttest.User{bob, carol, dave} {
+		p.Sees("#lobby ")
 	}
 	set("host", "next host")
-	bob.sees(hostKeyNotice)
-	dave.sees(hostKeyNotice)
-	until(t, "has carol learned the key", func() bool { return h.knowsNextHostKey("carol") })
+	bob.Sees(fronttest.HostKeyNotice)
+	dave.Sees(fronttest.HostKeyNotice)
+	fakecluster.Until(t, "has carol learned the key", func() bool { return knowsNextHostKey(h, "carol") })
 
 	set("next host")
-	carol.types("/quit\r")
-	carol.ends()
-	carol.sawNot(hostKeyNotice)
-	bob.types("/hostkey\r")
-	bob.sees("like PuTTY") // also after the change, because he is connected by the old key
+	carol.Types("/quit\r")
+	carol.Ends()
+	carol.SawNot(fronttest.HostKeyNotice)
+	bob.Types("/hostkey\r")
+	bob.Sees("like PuTTY") // also after the change, because he is connected by the old key
 	if n := toOpenSSH.Load(); n != 1 {
 		t.Errorf("OpenSSH got %d announcements, and a second one ends it", n)
 	}
@@ -219,12 +214,12 @@ func TestNodeThatMayHaveMissedARotationAnnouncesNoKeys(t *testing.T) {
 		{Standing: session.Starting, For: time.Hour}: 0, {Standing: session.Waiting, For: time.Hour}: 0,
 		{Standing: session.Serving, For: time.Second}: 0, {Standing: session.Serving, For: time.Hour}: 1,
 	} {
-		h := startServer(t, newWorld(t).n1, func(c *Config) { c.Health = func() session.Health { return health } })
-		c, announcements := h.dialAs("alice", openSSHVersion, true)
+		h := fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) { c.Health = func() session.Health { return health } })
+		c, announcements := dialAs(h, "alice", fronttest.OpenSSHVersion, true)
 		_, _, err := c.SendRequest("ping", true, nil) // the answer follows the announcement
-		h.must(err)
+		h.Must(err)
 		c.Close()
-		until(t, "has the client counted", func() bool { return announcements.Load() >= want })
+		fakecluster.Until(t, "has the client counted", func() bool { return announcements.Load() >= want })
 		if n := announcements.Load(); n != want {
 			t.Errorf("%+v: %d announcements", health, n)
 		}
@@ -232,23 +227,23 @@ func TestNodeThatMayHaveMissedARotationAnnouncesNoKeys(t *testing.T) {
 }
 
 func TestCommandEndsAfterItsClientHasLearnedTheHostKey(t *testing.T) {
-	h := startServer(t, newWorld(t).n1, withNextHostKey)
-	c, _ := h.dialAs("alice", openSSHVersion, true)
-	h.must(h.session(c).session.Run("help"))
-	if !h.knowsNextHostKey("alice") {
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, withNextHostKey)
+	c, _ := dialAs(h, "alice", fronttest.OpenSSHVersion, true)
+	h.Must(h.Session(c).Session.Run("help"))
+	if !knowsNextHostKey(h, "alice") {
 		t.Error("the command has ended before")
 	}
 }
 
 func TestProgramsGetNoNoticeOfTheHostKey(t *testing.T) {
-	h := startServer(t, newWorld(t).n1, withNextHostKey)
-	pipe := h.come("bob", "bob", false)
-	pipe.types("hello\n")
-	h.must(pipe.in.Close())
-	command := h.session(h.dial("bob", "bob"))
-	h.must(command.session.Run("send lobby hello"))
-	exit := pipe.ends()
-	if all := pipe.out.String() + pipe.err.String() + command.out.String() + command.err.String(); exit != 0 || strings.Contains(all, "host key") {
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, withNextHostKey)
+	pipe := h.Come("bob", "bob", false)
+	pipe.Types("hello\n")
+	h.Must(pipe.In.Close())
+	command := h.Session(h.Dial("bob", "bob"))
+	h.Must(command.Session.Run("send lobby hello"))
+	exit := pipe.Ends()
+	if all := pipe.Out.String() + pipe.Err.String() + command.Out.String() + command.Err.String(); exit != 0 || strings.Contains(all, "host key") {
 		t.Errorf("exit status %d:\n%s", exit, all)
 	}
 }

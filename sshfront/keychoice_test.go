@@ -1,4 +1,4 @@
-package sshfront
+package sshfront_test
 
 import (
 	"context"
@@ -18,15 +18,19 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront/fake"
+	"moniker/sshfront/internal/fakecluster"
+	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/testkey"
 )
 
 // logsIn connects as a client of some version that offers its keys in this order, and returns
 // whose key it is known by.
-func (h *testServer) logsIn(version, user string, keys ...string) (id.Identity, error) {
-	h.t.Helper()
+func logsIn(h *fronttest.Server, version, user string, keys ...string) (id.Identity, error) {
+	h.T.Helper()
 	var signers []ssh.Signer
 	for _, somebody := range keys {
-		signers = append(signers, key(somebody))
+		signers = append(signers, testkey.Of(somebody))
 	}
 	// Like OpenSSH, it begins behind the first key after a partial success.
 	again := append(slices.Clone(signers[1:]), signers[0])
@@ -35,23 +39,19 @@ func (h *testServer) logsIn(version, user string, keys ...string) (id.Identity, 
 		signers = again
 		return now, nil
 	}
-	conf := clientConfig(user, ssh.PublicKeysCallback(inTurn), ssh.KeyboardInteractive(
+	conf := testkey.ClientConfig(user, ssh.PublicKeysCallback(inTurn), ssh.KeyboardInteractive(
 		func(_, _ string, questions []string, _ []bool) ([]string, error) {
 			return make([]string, len(questions)), nil
 		}))
 	conf.ClientVersion = version
-	c, err := ssh.Dial("tcp", h.addr, conf)
+	c, err := ssh.Dial("tcp", h.Addr, conf)
 	if err != nil {
 		return "", err
 	}
 	defer c.Close()
 	var who id.Identity
-	until(h.t, "open", func() bool {
-		for _, open := range h.srv.open.list() {
-			if open.net.RemoteAddr().String() == c.LocalAddr().String() {
-				who = open.key.Own()
-			}
-		}
+	fakecluster.Until(h.T, "open", func() bool {
+		who = h.Srv.IdentityAt(c.LocalAddr())
 		return who != ""
 	})
 	return who, nil
@@ -59,10 +59,10 @@ func (h *testServer) logsIn(version, user string, keys ...string) (id.Identity, 
 
 func TestOwnerIsFoundAmongTheKeysOfAnAgent(t *testing.T) {
 	const openSSH, other = "SSH-2.0-OpenSSH_9.2p1", "SSH-2.0-Go"
-	w := newWorld(t)
-	h := startServer(t, w.n1, nil)
-	h.inLobby("alice")
-	w.ok(w.n1.inc, fsm.AddOperator{Identity: idOf("root")})
+	w := fakecluster.New(t)
+	h := fronttest.StartServer(t, w.N1, nil)
+	h.InLobby("alice")
+	w.OK(w.N1.Inc, fsm.AddOperator{Identity: testkey.ID("root")})
 	for _, c := range []struct {
 		version, user string
 		keys          []string
@@ -78,24 +78,24 @@ func TestOwnerIsFoundAmongTheKeysOfAnAgent(t *testing.T) {
 		{openSSH, "alice", []string{"k1", "root"}, "root"},
 		{other, "alice", []string{"k1", "alice"}, "k1"}, // it may give up after a partial success
 	} {
-		if got, err := h.logsIn(c.version, c.user, c.keys...); err != nil || got != idOf(c.want) {
+		if got, err := logsIn(h, c.version, c.user, c.keys...); err != nil || got != testkey.ID(c.want) {
 			t.Errorf("%s of %v with %s: %s, %v; want %s", c.user, c.keys, c.version, got, err, c.want)
 		}
 	}
 }
 
 func TestAdmittedKeyIsFoundAmongTheKeysOfAnAgent(t *testing.T) {
-	w := newWorld(t)
-	h := startServer(t, w.n1, nil)
-	h.inLobby("alice")
-	w.ok(w.n1.inc, fsm.Allow{Identity: idOf("alice")})
-	w.ok(w.n1.inc, fsm.SetKept{Key: "alice", Keep: true})
+	w := fakecluster.New(t)
+	h := fronttest.StartServer(t, w.N1, nil)
+	h.InLobby("alice")
+	w.OK(w.N1.Inc, fsm.Allow{Identity: testkey.ID("alice")})
+	w.OK(w.N1.Inc, fsm.SetKept{Key: "alice", Keep: true})
 	for _, only := range []setting.Name{setting.Allowlist, setting.Registered} {
-		w.ok(w.n1.inc, fsm.SetSetting{Name: only, Value: 1})
-		if got, err := h.logsIn("SSH-2.0-OpenSSH_9.2p1", "free", "k1", "alice"); err != nil || got != idOf("alice") {
+		w.OK(w.N1.Inc, fsm.SetSetting{Name: only, Value: 1})
+		if got, err := logsIn(h, "SSH-2.0-OpenSSH_9.2p1", "free", "k1", "alice"); err != nil || got != testkey.ID("alice") {
 			t.Errorf("with %s the client is known as %s, %v", only, got, err)
 		}
-		w.ok(w.n1.inc, fsm.SetSetting{Name: only})
+		w.OK(w.N1.Inc, fsm.SetSetting{Name: only})
 	}
 }
 
@@ -103,7 +103,7 @@ func TestAdmittedKeyIsFoundAmongTheKeysOfAnAgent(t *testing.T) {
 func certificate(t testing.TB, s ssh.Signer) (ssh.Signer, id.Fingerprint) {
 	t.Helper()
 	cert := &ssh.Certificate{Key: s.PublicKey(), CertType: ssh.UserCert, ValidBefore: ssh.CertTimeInfinity}
-	if err := cert.SignCert(rand.Reader, key("the company's CA")); err != nil {
+	if err := cert.SignCert(rand.Reader, testkey.Of("the company's CA")); err != nil {
 		t.Fatal(err)
 	}
 	with, err := ssh.NewCertSigner(cert, s)
@@ -113,32 +113,32 @@ func certificate(t testing.TB, s ssh.Signer) (ssh.Signer, id.Fingerprint) {
 	return with, id.Fingerprint(ssh.FingerprintSHA256(cert))
 }
 
-func (h *testServer) withCertificate(user string, s ssh.Signer) *testUser {
-	h.t.Helper()
-	c, err := ssh.Dial("tcp", h.addr, clientConfig(user, ssh.PublicKeys(s)))
-	h.must(err)
-	h.t.Cleanup(func() { c.Close() })
-	return h.open(c, true, 80, 24)
+func withCertificate(h *fronttest.Server, user string, s ssh.Signer) *fronttest.User {
+	h.T.Helper()
+	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig(user, ssh.PublicKeys(s)))
+	h.Must(err)
+	h.T.Cleanup(func() { c.Close() })
+	return h.Open(c, true, 80, 24)
 }
 
 func TestCertificateCountsAsItsKey(t *testing.T) {
-	h := startServer(t, newWorld(t).n1, nil)
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
 	for range 2 {
-		daily, _ := certificate(t, key("alice"))
-		p := h.withCertificate("alice", daily)
-		p.sees("#lobby alice> ")
-		p.types("\x04")
-		p.ends()
+		daily, _ := certificate(t, testkey.Of("alice"))
+		p := withCertificate(h, "alice", daily)
+		p.Sees("#lobby alice> ")
+		p.Types("\x04")
+		p.Ends()
 	}
-	if got := h.owner("alice"); got != idOf("alice") {
+	if got := h.Owner("alice"); got != testkey.ID("alice") {
 		t.Errorf("alice is %s's", got)
 	}
 	small, err := rsa.GenerateKey(rand.Reader, 1024)
-	h.must(err)
+	h.Must(err)
 	weak, err := ssh.NewSignerFromKey(small)
-	h.must(err)
+	h.Must(err)
 	in, _ := certificate(t, weak)
-	if c, err := ssh.Dial("tcp", h.addr, clientConfig("bob", ssh.PublicKeys(in))); err == nil {
+	if c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("bob", ssh.PublicKeys(in))); err == nil {
 		c.Close()
 		t.Error("a short RSA key got in with a certificate")
 	}
@@ -146,50 +146,50 @@ func TestCertificateCountsAsItsKey(t *testing.T) {
 
 // knownByCertificate returns a certificate of a user's key. The cluster knows the user by the
 // fingerprint of the certificate, and does not know the key.
-func (h *testServer) knownByCertificate(user string) (ssh.Signer, id.Fingerprint) {
-	h.t.Helper()
-	cert, print := certificate(h.t, key(user))
-	seat := h.w.n1.Open(print.Own(), print, func() {})
-	if a, err := seat.Take(context.Background(), nameOf(user)); err != nil || a.Code != fsm.OK {
-		h.t.Fatal(a, err)
+func knownByCertificate(h *fronttest.Server, user string) (ssh.Signer, id.Fingerprint) {
+	h.T.Helper()
+	cert, print := certificate(h.T, testkey.Of(user))
+	seat := h.World.N1.Open(print.Own(), print, func() {})
+	if a, err := seat.Take(context.Background(), fake.Name(user)); err != nil || a.Code != fsm.OK {
+		h.T.Fatal(a, err)
 	}
 	_, err := seat.Leave(context.Background(), fsm.LinkLost)
-	h.must(err)
+	h.Must(err)
 	return cert, print
 }
 
 // Such a user was known by the fingerprint of the certificate, which changes with each renewal.
 func TestUserOfACertificateKeepsTheName(t *testing.T) {
-	w := newWorld(t)
-	h := startServer(t, w.n1, nil)
-	day1, print := h.knownByCertificate("alice")
-	p := h.withCertificate("alice", day1)
-	p.sees("#lobby alice> ")
-	until(t, "the key is hers", func() bool {
+	w := fakecluster.New(t)
+	h := fronttest.StartServer(t, w.N1, nil)
+	day1, print := knownByCertificate(h, "alice")
+	p := withCertificate(h, "alice", day1)
+	p.Sees("#lobby alice> ")
+	fakecluster.Until(t, "the key is hers", func() bool {
 		var who id.Identity
-		w.n1.View(func(st *fsm.State) { who, _ = st.Keys().Who(id.Fingerprint(idOf("alice"))) })
+		w.N1.View(func(st *fsm.State) { who, _ = st.Keys().Who(id.Fingerprint(testkey.ID("alice"))) })
 		return who == print.Own()
 	})
-	p.types("\x04")
-	p.ends()
-	day2, _ := certificate(t, key("alice"))
-	for _, s := range []ssh.Signer{day2, key("alice"), day1} {
-		p := h.withCertificate("alice", s)
-		p.sees("Welcome back, alice.")
-		p.sees("#lobby alice> ")
+	p.Types("\x04")
+	p.Ends()
+	day2, _ := certificate(t, testkey.Of("alice"))
+	for _, s := range []ssh.Signer{day2, testkey.Of("alice"), day1} {
+		p := withCertificate(h, "alice", s)
+		p.Sees("Welcome back, alice.")
+		p.Sees("#lobby alice> ")
 	}
-	if got := w.state("alice"); got.Owner != print.Own() || got.State != lease.Held {
+	if got := w.State("alice"); got.Owner != print.Own() || got.State != lease.Held {
 		t.Errorf("alice is %+v", got)
 	}
 }
 
 func TestBannedKeyIsRefusedInAKnownCertificate(t *testing.T) {
-	w := newWorld(t)
-	h := startServer(t, w.n1, nil)
-	cert, _ := h.knownByCertificate("mallory")
-	w.ok(w.n1.inc, fsm.Ban{What: ban.Out, Subject: string(idOf("mallory"))})
-	p := h.withCertificate("mallory", cert)
-	screen, _ := p.out.Await(func(s string) bool { return strings.Contains(s, "You are banned") || strings.Contains(s, "mallory> ") })
+	w := fakecluster.New(t)
+	h := fronttest.StartServer(t, w.N1, nil)
+	cert, _ := knownByCertificate(h, "mallory")
+	w.OK(w.N1.Inc, fsm.Ban{What: ban.Out, Subject: string(testkey.ID("mallory"))})
+	p := withCertificate(h, "mallory", cert)
+	screen, _ := p.Out.Await(func(s string) bool { return strings.Contains(s, "You are banned") || strings.Contains(s, "mallory> ") })
 	if !strings.Contains(screen, "You are banned") || strings.Contains(screen, "mallory> ") {
 		t.Errorf("mallory was shown\n%s", screen)
 	}
@@ -213,11 +213,11 @@ func (u untouched) Sign(random io.Reader, data []byte) (*ssh.Signature, error) {
 }
 
 func TestSecurityKeyWithoutTouchLogsIn(t *testing.T) {
-	h := startServer(t, newWorld(t).n1, nil)
-	point := key("alice").PublicKey().(ssh.CryptoPublicKey).CryptoPublicKey().(ed25519.PublicKey)
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
+	point := testkey.Of("alice").PublicKey().(ssh.CryptoPublicKey).CryptoPublicKey().(ed25519.PublicKey)
 	pub, err := ssh.ParsePublicKey(ssh.Marshal(struct{ Type, Point, Application string }{ssh.KeyAlgoSKED25519, string(point), "ssh:"}))
-	h.must(err)
-	c, err := ssh.Dial("tcp", h.addr, clientConfig("alice", ssh.PublicKeys(untouched{key("alice"), pub})))
-	h.must(err)
+	h.Must(err)
+	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(untouched{testkey.Of("alice"), pub})))
+	h.Must(err)
 	c.Close()
 }

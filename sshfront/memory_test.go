@@ -1,4 +1,4 @@
-package sshfront
+package sshfront_test
 
 import (
 	"bufio"
@@ -11,6 +11,10 @@ import (
 	"testing"
 
 	"golang.org/x/crypto/ssh"
+
+	"moniker/sshfront/internal/fakecluster"
+	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/testkey"
 )
 
 const (
@@ -25,7 +29,7 @@ const (
 func crowd(addr string) {
 	for i := range crowdSize {
 		name := fmt.Sprint("p", i)
-		c, err := ssh.Dial("tcp", addr, clientConfig(name, ssh.PublicKeys(key(name))))
+		c, err := ssh.Dial("tcp", addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Of(name))))
 		if err != nil {
 			panic(err)
 		}
@@ -75,8 +79,8 @@ func TestIdleSessionIsSmall(t *testing.T) {
 		}
 		t.Fatal("all counts have failed")
 	}
-	h := startServer(t, newWorld(t).n1, nil)
-	h.inLobby("first") // what only the first session allocates is not counted
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
+	h.InLobby("first") // what only the first session allocates is not counted
 	used := func() uint64 {
 		runtime.GC()
 		runtime.GC()
@@ -87,13 +91,13 @@ func TestIdleSessionIsSmall(t *testing.T) {
 	}
 	before := used()
 	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), crowdEnv+"="+h.addr)
+	cmd.Env = append(os.Environ(), crowdEnv+"="+h.Addr)
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
-	h.must(err)
+	h.Must(err)
 	out, err := cmd.StdoutPipe()
-	h.must(err)
-	h.must(cmd.Start())
+	h.Must(err)
+	h.Must(cmd.Start())
 	if line, err := bufio.NewReader(out).ReadString('\n'); line != "here\n" {
 		t.Fatalf("the crowd said %q, %v", line, err)
 	}
@@ -103,5 +107,5 @@ func TestIdleSessionIsSmall(t *testing.T) {
 		t.Errorf("an idle session takes %d bytes, %d at most", each, maxIdle)
 	}
 	in.Close()
-	h.must(cmd.Wait())
+	h.Must(cmd.Wait())
 }

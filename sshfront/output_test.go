@@ -1,12 +1,10 @@
-package sshfront
+package sshfront_test
 
 import (
 	"io"
 	"net"
 	"strings"
-	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -14,77 +12,68 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront"
 	"moniker/sshfront/bot"
+	"moniker/sshfront/fake"
+	"moniker/sshfront/internal/fakecluster"
+	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/testkey"
 )
 
-func TestWatchdogRepeatsWhileTheSilenceLasts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var calls atomic.Int64
-		began := time.Now()
-		w := watch(10*time.Second, func() time.Duration { return time.Since(began) }, func() { calls.Add(1) })
-		<-time.After(21 * time.Second)
-		w.stop()
-		<-time.After(time.Minute)
-		if n := calls.Load(); n != 3 {
-			t.Errorf("%d calls, want one each after 10, 15 and 20 s", n)
-		}
-	})
-}
-
 // suspendable connects a client whose connection can be made to stop reading.
-func (h *testServer) suspendable(name string) (*ssh.Client, *tap) {
-	h.t.Helper()
-	nc, err := net.Dial("tcp", h.addr)
-	h.must(err)
-	c := &tap{Conn: nc}
-	sc, chans, reqs, err := ssh.NewClientConn(c, h.addr, clientConfig(name, ssh.PublicKeys(key(name))))
-	h.must(err)
+func suspendable(h *fronttest.Server, name string) (*ssh.Client, *fronttest.Tap) {
+	h.T.Helper()
+	nc, err := net.Dial("tcp", h.Addr)
+	h.Must(err)
+	c := &fronttest.Tap{Conn: nc}
+	sc, chans, reqs, err := ssh.NewClientConn(c, h.Addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Of(name))))
+	h.Must(err)
 	client := ssh.NewClient(sc, chans, reqs)
-	h.t.Cleanup(func() { c.open(); client.Close() })
+	h.T.Cleanup(func() { c.Open(); client.Close() })
 	return client, c
 }
 
 // stuckBot starts a bot that reads nothing, and makes the server write more to it than the window of
 // its channel holds. A refusal repeats the id of the request.
-func (h *testServer) stuckBot(c *ssh.Client) <-chan *ssh.Request {
-	h.t.Helper()
+func stuckBot(h *fronttest.Server, c *ssh.Client) <-chan *ssh.Request {
+	h.T.Helper()
 	ch, requests, err := c.OpenChannel("session", nil)
-	h.must(err)
+	h.Must(err)
 	_, err = ch.SendRequest("subsystem", true, ssh.Marshal(struct{ Name string }{bot.Subsystem}))
-	h.must(err)
+	h.Must(err)
 	_, err = io.WriteString(ch, `{"do":"hello","version":1}`+"\n"+strings.Repeat(`{"id":"`+strings.Repeat("x", 100<<10)+"\"}\n", 24))
-	h.must(err)
+	h.Must(err)
 	return requests
 }
 
 func TestBotThatDoesNotReadLosesOnlyItsChannel(t *testing.T) {
-	waitsInRealTime(t)
-	w := newWorld(t)
-	h := startServer(t, w.n1, func(c *Config) { c.Limits.Stall = 2 * time.Second })
-	alice := h.inLobby("alice")
+	fronttest.WaitsInRealTime(t)
+	w := fakecluster.New(t)
+	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Stall = 2 * time.Second })
+	alice := h.InLobby("alice")
 	select {
-	case r := <-h.stuckBot(alice.client):
+	case r := <-stuckBot(h, alice.Client):
 		if r == nil || r.Type != "exit-status" || r.Payload[3] != 1 {
 			t.Fatalf("the bot ends with %+v", r)
 		}
-	case <-time.After(patience):
+	case <-time.After(fake.Patience):
 		t.Fatal("the bot is still connected")
 	}
-	alice.types("still here\r")
-	alice.sees("alice  still here")
-	if n := len(w.state("alice").Live); n != 1 {
+	alice.Types("still here\r")
+	alice.Sees("alice  still here")
+	if n := len(w.State("alice").Live); n != 1 {
 		t.Errorf("alice has %d sessions", n)
 	}
 }
 
 func TestSuspendedBotGivesUpItsSessionInAStuckWrite(t *testing.T) {
-	waitsInRealTime(t)
-	w := newWorld(t)
-	h := startServer(t, w.n1, func(c *Config) { c.Limits.Stall = time.Hour })
-	w.set(setting.KeepaliveInterval, int64(id.Second))
-	w.set(setting.KeepaliveMisses, 2)
-	client, tap := h.suspendable("echo")
-	h.stuckBot(client)
-	tap.shut()
-	until(t, "in grace", func() bool { return w.state("echo").State == lease.Grace })
+	fronttest.WaitsInRealTime(t)
+	w := fakecluster.New(t)
+	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Stall = time.Hour })
+	w.Set(setting.KeepaliveInterval, int64(id.Second))
+	w.Set(setting.KeepaliveMisses, 2)
+	client, tap := suspendable(h, "echo")
+	stuckBot(h, client)
+	tap.Shut()
+	fakecluster.Until(t, "in grace", func() bool { return w.State("echo").State == lease.Grace })
 }

@@ -1,4 +1,4 @@
-package sshfront
+package sshfront_test
 
 import (
 	"context"
@@ -25,8 +25,12 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
+	"moniker/sshfront"
 	"moniker/sshfront/bot"
 	"moniker/sshfront/fake"
+	"moniker/sshfront/internal/fakecluster"
+	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/testkey"
 	"moniker/sshfront/record"
 	"moniker/sshfront/resume"
 )
@@ -101,7 +105,7 @@ var (
 // placeOf returns the state's name of a place that alice names.
 func placeOf(named string) string {
 	if named == placeQuery {
-		return room.Conversation(idOf("alice"), idOf("bob"))
+		return room.Conversation(testkey.ID("alice"), testkey.ID("bob"))
 	}
 	return named
 }
@@ -109,7 +113,7 @@ func placeOf(named string) string {
 // placeRun is one sequence of steps. alice is the user under test, and bob acts at the leader.
 type placeRun struct {
 	t        *testing.T
-	w        *world
+	w        *fakecluster.World
 	listener *fake.Listener
 	running  sync.WaitGroup
 	origin   id.Event // older than all messages
@@ -134,7 +138,7 @@ type placeMessage struct {
 
 // placeWay is one client of alice.
 type placeWay struct {
-	out, err tape
+	out, err fake.Tape
 	judged   [2]int // bytes of out and err
 	conn     atomic.Pointer[fake.Conn]
 	keys     chan []byte
@@ -165,19 +169,19 @@ type placeWay struct {
 // newPlaceRun returns a run with three terminals in a room that has a past.
 func newPlaceRun(t *testing.T) *placeRun {
 	r := &placeRun{
-		t: t, w: newLaggingWorld(t), listener: fake.Listen(),
+		t: t, w: fakecluster.NewLagging(t), listener: fake.Listen(),
 		typed: map[string]string{}, ways: map[string]*placeWay{}, left: map[string]id.Event{}, texts: placeTexts{},
 	}
-	r.w.set(setting.LimitRoomMessages, placeKeeps)
-	r.archive.Archive = &r.w.archive
-	r.w.observe = r.observe
+	r.w.Set(setting.LimitRoomMessages, placeKeeps)
+	r.archive.Archive = &r.w.Log.Archive
+	r.w.Observe = r.observe
 	start := time.Now()
-	startServerAt(t, r.listener, r.w.n1, func(c *Config) {
-		c.Now = func() time.Time { return born.Add(time.Since(start)) }
+	fronttest.StartServerAt(t, r.listener, r.w.N1, func(c *sshfront.Config) {
+		c.Now = func() time.Time { return fake.Born().Add(time.Since(start)) }
 		c.Archive = &r.archive
 	})
 	t.Cleanup(func() {
-		r.w.catchUp(byEntries)
+		r.w.CatchUp(fakecluster.ByEntries)
 		for _, way := range r.ways {
 			way.cancel()
 		}
@@ -185,7 +189,7 @@ func newPlaceRun(t *testing.T) *placeRun {
 	})
 	r.attach("carol")
 	r.bobs = r.attach("bob")
-	r.origin = id.Event{Index: r.w.index}
+	r.origin = id.Event{Index: r.w.Log.Index}
 	r.bob(placeStep{What: "bob: say to carol"})
 	for _, what := range []string{"say", "topic", "remake the room", "say", "edit", "say", "delete", "flood", "say"} {
 		r.bob(placeStep{What: "bob: " + what, Place: placeRoom})
@@ -205,8 +209,8 @@ func newPlaceRun(t *testing.T) *placeRun {
 
 // attach gives a user a session at the leader.
 func (r *placeRun) attach(name string) id.Session {
-	s := id.Session{Incarnation: r.w.n2.inc, Number: uint64(r.w.index)}
-	r.w.ok(r.w.n2.inc, fsm.Attach{Session: s, Identity: idOf(name), Nick: nameOf(name)})
+	s := id.Session{Incarnation: r.w.N2.Inc, Number: uint64(r.w.Log.Index)}
+	r.w.OK(r.w.N2.Inc, fsm.Attach{Session: s, Identity: testkey.ID(name), Nick: fake.Name(name)})
 	return s
 }
 
@@ -231,9 +235,9 @@ func (r *placeRun) play(steps []placeStep) string {
 func (r *placeRun) act(s placeStep) {
 	switch s.What {
 	case "fall behind":
-		r.w.fallBehind()
+		r.w.FallBehind()
 	case "catch up":
-		r.w.catchUp([]recovery{byEntries, byHalf, bySnapshot, byEntries}[s.Pick])
+		r.w.CatchUp([]fakecluster.Recovery{fakecluster.ByEntries, fakecluster.ByHalf, fakecluster.BySnapshot, fakecluster.ByEntries}[s.Pick])
 	case "wait":
 		time.Sleep(time.Duration(s.Pick+1) * 5 * time.Second)
 	case "disconnect":
@@ -254,27 +258,27 @@ func (r *placeRun) act(s placeStep) {
 	case "bot", "bot: say", "tail -f", "tail --after", "history", "search", "send", "join", "part":
 		r.program(s)
 	case "operator: clear":
-		r.texts.end(r.w.apply(r.w.n2.inc, fsm.Clear{Room: s.Place, Who: idOf("bob")}), func(m placeMessage) bool { return m.place == s.Place })
+		r.texts.end(r.w.Apply(r.w.N2.Inc, fsm.Clear{Room: s.Place, Who: testkey.ID("bob")}), func(m placeMessage) bool { return m.place == s.Place })
 	case "operator: delete the room":
-		r.texts.end(r.w.apply(r.w.n2.inc, fsm.DeleteRoom{Room: placeRoom}), func(m placeMessage) bool { return m.place == placeRoom })
+		r.texts.end(r.w.Apply(r.w.N2.Inc, fsm.DeleteRoom{Room: placeRoom}), func(m placeMessage) bool { return m.place == placeRoom })
 	case "operator: forget bob":
-		r.texts.end(r.w.ok(r.w.n2.inc, fsm.ForgetPerson{Who: idOf("bob")}), func(placeMessage) bool { return true })
+		r.texts.end(r.w.OK(r.w.N2.Inc, fsm.ForgetPerson{Who: testkey.ID("bob")}), func(placeMessage) bool { return true })
 		synctest.Wait()
 		r.bobs = r.attach("bob")
 	case "expire":
 		floor := fsm.Floor{Place: []string{"", placeOf(s.Place)}[s.Pick%2], Through: r.messages[len(r.messages)/2].id}
-		a := fsm.Answer{Code: fsm.OK, Event: id.Event{Index: r.w.index + 1}} // its own answer has no event
-		r.w.ok(r.w.n2.inc, fsm.Expire{Under: r.w.leader.Retention(), Floors: []fsm.Floor{floor}})
+		a := fsm.Answer{Code: fsm.OK, Event: id.Event{Index: r.w.Log.Index + 1}} // its own answer has no event
+		r.w.OK(r.w.N2.Inc, fsm.Expire{Under: r.w.Leader.Retention(), Floors: []fsm.Floor{floor}})
 		r.texts.end(a, func(m placeMessage) bool {
 			return !m.id.After(floor.Through) && (floor.Place == "" || floor.Place == m.place)
 		})
 	case "fill the archive":
 		r.archive.filling.Store(s.Pick == 3)
 	case "operator: ban":
-		r.w.apply(r.w.n2.inc, fsm.Ban{What: ban.Out, Subject: string(idOf("alice"))})
+		r.w.Apply(r.w.N2.Inc, fsm.Ban{What: ban.Out, Subject: string(testkey.ID("alice"))})
 	case "operator: end a session":
-		if all := r.w.leader.Lease().Of(idOf("alice")); len(all) > 0 {
-			r.w.apply(r.w.n2.inc, fsm.Kick{Session: all[s.Pick%len(all)]})
+		if all := r.w.Leader.Lease().Of(testkey.ID("alice")); len(all) > 0 {
+			r.w.Apply(r.w.N2.Inc, fsm.Kick{Session: all[s.Pick%len(all)]})
 		}
 	default:
 		r.bob(s)
@@ -295,24 +299,24 @@ func (r *placeRun) word(prefix, place string) string {
 func (r *placeRun) bob(s placeStep) {
 	do := func(c fsm.Command) fsm.Answer {
 		defer synctest.Wait()
-		return r.w.apply(r.w.n2.inc, c)
+		return r.w.Apply(r.w.N2.Inc, c)
 	}
-	me, token := r.bobs, r.w.leader.Lease().Name("bob").Token
-	alice, place := idOf("alice"), placeOf(s.Place)
+	me, token := r.bobs, r.w.Leader.Lease().Name("bob").Token
+	alice, place := testkey.ID("alice"), placeOf(s.Place)
 	join := fsm.Join{Session: me, Token: token, Room: placeRoom, Skeletons: [2]string{"ops", "ops"}}
 	kick := fsm.RoomKick{Session: me, Token: token, Room: placeRoom, Who: alice}
-	if !r.w.leader.Rooms().In(placeRoom, idOf("bob")) {
+	if !r.w.Leader.Rooms().In(placeRoom, testkey.ID("bob")) {
 		do(join)
 	}
 	switch s.What {
 	case "bob: say", "bob: say to carol":
 		post := fsm.Post{Session: me, Token: token, Room: place, Text: "alice: " + r.word("said", "")}
 		if s.What == "bob: say to carol" {
-			post.Room, post.To, place = "", "carol", room.Conversation(idOf("bob"), idOf("carol"))
+			post.Room, post.To, place = "", "carol", room.Conversation(testkey.ID("bob"), testkey.ID("carol"))
 		} else if s.Place == placeQuery {
 			post.Room, post.To = "", "alice"
 		}
-		heard := slices.Contains(placesOpen(r.w.leader), place)
+		heard := slices.Contains(placesOpen(r.w.Leader), place)
 		if a := do(post); a.Code == fsm.OK {
 			r.messages = append(r.messages, placeMessage{a.Event, place, heard})
 			r.texts.begin(a, post.Text, r.messages[len(r.messages)-1])
@@ -323,7 +327,7 @@ func (r *placeRun) bob(s placeStep) {
 			post.Room, post.To = "", "alice"
 		}
 		for range placeKeeps {
-			r.w.apply(r.w.n2.inc, post)
+			r.w.Apply(r.w.N2.Inc, post)
 		}
 	case "bob: delete", "bob: edit":
 		m, text := r.messages[max(0, len(r.messages)-1-s.Pick)], ""
@@ -335,7 +339,7 @@ func (r *placeRun) bob(s placeStep) {
 		r.texts.begin(a, text, m)
 	case "bob: delete an old one":
 		m := r.messages[len(r.messages)*s.Pick/4]
-		a := do(fsm.DeleteMessage{Session: me, Token: token, Place: m.place, Of: m.id, From: idOf("bob"), Nick: "bob"})
+		a := do(fsm.DeleteMessage{Session: me, Token: token, Place: m.place, Of: m.id, From: testkey.ID("bob"), Nick: "bob"})
 		r.texts.end(a, func(other placeMessage) bool { return other == m })
 	case "bob: topic":
 		do(fsm.SetTopic{Session: me, Token: token, Room: placeRoom, Text: r.word("said", "")})
@@ -351,7 +355,7 @@ func (r *placeRun) bob(s placeStep) {
 	case "bob: remake the room":
 		do(kick)
 		a := do(fsm.Part{Session: me, Token: token, Room: placeRoom})
-		if _, exists := r.w.leader.Rooms().Room(placeRoom); !exists {
+		if _, exists := r.w.Leader.Rooms().Room(placeRoom); !exists {
 			r.texts.end(a, func(m placeMessage) bool { return m.place == placeRoom })
 		}
 		if s.Pick < 3 { // else alice may be the one who makes it
@@ -463,8 +467,8 @@ func (r *placeRun) start(name string, run func(context.Context, *placeWay)) *pla
 		old.cancel()
 		synctest.Wait()
 	}
-	if len(placesOpen(r.w.leader)) == 0 {
-		r.w.apply(r.w.n2.inc, fsm.Unban{What: ban.Out, Subject: string(idOf("alice"))})
+	if len(placesOpen(r.w.Leader)) == 0 {
+		r.w.Apply(r.w.N2.Inc, fsm.Unban{What: ban.Out, Subject: string(testkey.ID("alice"))})
 		synctest.Wait()
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -473,10 +477,10 @@ func (r *placeRun) start(name string, run func(context.Context, *placeWay)) *pla
 		way.online = make(chan struct{}, 1)
 		way.online <- struct{}{}
 	}
-	r.w.mu.Lock()
+	r.w.Mu.Lock()
 	r.ways[name] = way
-	r.observe(r.w.st, nil)
-	r.w.mu.Unlock()
+	r.observe(r.w.Log.State, nil)
+	r.w.Mu.Unlock()
 	r.running.Go(func() {
 		defer way.ended.Store(true)
 		defer cancel()
@@ -493,7 +497,7 @@ func (r *placeRun) dial(ctx context.Context, way *placeWay) (*ssh.Client, error)
 	}
 	way.conn.Store(conn)
 	context.AfterFunc(ctx, func() { conn.Close() })
-	c, channels, requests, err := ssh.NewClientConn(conn, "n1", clientConfig("alice", ssh.PublicKeys(key("alice"))))
+	c, channels, requests, err := ssh.NewClientConn(conn, "n1", testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Of("alice"))))
 	if err != nil {
 		return nil, err
 	}
@@ -625,17 +629,17 @@ func (way *placeWay) look(behind bool) {
 
 // placesOpen returns the places that a state lets alice read.
 func placesOpen(st *fsm.State) []string {
-	if _, banned := st.Barred("", ban.Out, idOf("alice")); banned {
+	if _, banned := st.Barred("", ban.Out, testkey.ID("alice")); banned {
 		return nil
 	}
-	return append(slices.Clone(st.Rooms().Of(idOf("alice"))), placeOf(placeQuery))
+	return append(slices.Clone(st.Rooms().Of(testkey.ID("alice"))), placeOf(placeQuery))
 }
 
 // observe records a state of the node, and the events that have led to it.
 func (r *placeRun) observe(st *fsm.State, events []turn.Event) {
-	gone := !st.Rooms().In(placeRoom, idOf("alice"))
+	gone := !st.Rooms().In(placeRoom, testkey.ID("alice"))
 	for _, e := range events {
-		if e.Kind == turn.RoomParted && e.Identity == idOf("alice") {
+		if e.Kind == turn.RoomParted && e.Identity == testkey.ID("alice") {
 			r.left[e.Place], gone = e.ID, true
 		}
 	}
@@ -648,11 +652,11 @@ func (r *placeRun) observe(st *fsm.State, events []turn.Event) {
 // judge returns the first law that the last step has broken, or "". For a suspended client, the
 // step lasts until it continues.
 func (r *placeRun) judge() string {
-	r.w.mu.Lock()
-	defer r.w.mu.Unlock()
+	r.w.Mu.Lock()
+	defer r.w.Mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(r.ways)) {
 		way := r.ways[name]
-		if way.look(r.w.behind); way.away && way.online == nil {
+		if way.look(r.w.Behind); way.away && way.online == nil {
 			continue
 		}
 		if broken := r.judgeOutput(way); broken != "" {
@@ -660,9 +664,9 @@ func (r *placeRun) judge() string {
 		}
 		way.views = nil
 	}
-	r.observe(r.w.st, nil)
+	r.observe(r.w.Log.State, nil)
 	for _, place := range []string{placeRoom, room.Lobby, placeOf(placeQuery)} {
-		for _, m := range r.w.leader.History().Last(place, 1000) {
+		for _, m := range r.w.Leader.History().Last(place, 1000) {
 			for _, word := range placeTyped.FindAllString(m.Text, -1) {
 				if r.typed[word] != place {
 					return fmt.Sprintf("%s was typed for %s and is said in %s\n%s", word, r.typed[word], place, r.screens())
@@ -703,12 +707,12 @@ func (r *placeRun) judgeOutput(way *placeWay) string {
 		if !way.done.Load() {
 			return ""
 		}
-	} else if r.w.behind {
+	} else if r.w.Behind {
 		return "" // it may wait for its session
 	}
 	for _, m := range r.messages {
 		due := m.heard && m.id.After(way.after) && m.id.After(r.left[m.place]) && (way.only == "" || way.only == m.place)
-		if due && !way.got[m.id] && !way.skipped && r.texts.kept(m, viewOf(r.w.st)) {
+		if due && !way.got[m.id] && !way.skipped && r.texts.kept(m, viewOf(r.w.Log.State)) {
 			return fmt.Sprintf("resumes after %s and gets neither %s nor a skipped event", record.ID(way.after), record.ID(m.id))
 		}
 	}

@@ -1,4 +1,4 @@
-package sshfront
+package sshfront_test
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
+	"moniker/sshfront/internal/testkey"
 	"moniker/test/memarchive"
 )
 
@@ -63,7 +64,7 @@ type placeView struct {
 
 func viewOf(st *fsm.State) placeView {
 	v := placeView{applied: st.Applied(), open: placesOpen(st)}
-	if ops, exists := st.Rooms().Room(placeRoom); exists && len(v.open) > 0 && st.Sees(placeRoom, idOf("alice")) {
+	if ops, exists := st.Rooms().Room(placeRoom); exists && len(v.open) > 0 && st.Sees(placeRoom, testkey.ID("alice")) {
 		v.topic = ops.Topic.Text
 	}
 	return v

@@ -1,5 +1,5 @@
 //go:build race
 
-package sshfront
+package sshfront_test
 
 const raceDetector = true

@@ -1,4 +1,4 @@
-package sshfront
+package sshfront_test
 
 import (
 	"net"
@@ -15,6 +15,11 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront"
+	"moniker/sshfront/fake"
+	"moniker/sshfront/internal/fakecluster"
+	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/testkey"
 )
 
 // wire is the client side of a connection that misbehaves as the test says, from the next Read
@@ -81,95 +86,95 @@ func (l tight) Accept() (net.Conn, error) {
 
 // siege is a server with a user who talks and a hostile client.
 type siege struct {
-	*testServer
-	alice   *testUser
-	hostile *testUser
+	*fronttest.Server
+	alice   *fronttest.User
+	hostile *fronttest.User
 	wire    *wire
-	log     *tape
+	log     *fake.Tape
 	before  int // goroutines
 	lines   int
 	waits   int // of alice's, of more than a second
 }
 
-func besieged(t *testing.T, change func(*Config), client func(*ssh.ClientConfig)) *siege {
-	w := newWorld(t)
-	w.set(setting.KeepaliveInterval, int64(id.Second))
-	w.set(setting.KeepaliveMisses, 2)
-	w.set(setting.KeepaliveHold, 0)
-	w.set(setting.LimitRoomBytes, 16<<20)
-	w.set(setting.RateLines, 600_000)
-	w.set(setting.RateBurst, 10_000)
-	s := &siege{log: &tape{}}
-	s.testServer = startServerAt(t, tight{listens(t)}, w.n1, func(c *Config) {
+func besieged(t *testing.T, change func(*sshfront.Config), client func(*ssh.ClientConfig)) *siege {
+	w := fakecluster.New(t)
+	w.Set(setting.KeepaliveInterval, int64(id.Second))
+	w.Set(setting.KeepaliveMisses, 2)
+	w.Set(setting.KeepaliveHold, 0)
+	w.Set(setting.LimitRoomBytes, 16<<20)
+	w.Set(setting.RateLines, 600_000)
+	w.Set(setting.RateBurst, 10_000)
+	s := &siege{log: &fake.Tape{}}
+	s.Server = fronttest.StartServerAt(t, tight{fronttest.Listens(t)}, w.N1, func(c *sshfront.Config) {
 		c.Limits.Stall, c.Limits.Handshake = 3*time.Second, 3*time.Second
 		c.Logger = hclog.New(&hclog.LoggerOptions{Output: s.log, Level: hclog.Info})
 		if change != nil {
 			change(c)
 		}
 	})
-	s.alice = s.come("alice", "alice", false)
-	s.alice.sees("Here: ")
+	s.alice = s.Come("alice", "alice", false)
+	s.alice.Sees("Here: ")
 	s.before = runtime.NumGoroutine()
-	nc, err := net.Dial("tcp", s.addr)
-	s.must(err)
-	s.must(nc.(*net.TCPConn).SetReadBuffer(16 << 10))
+	nc, err := net.Dial("tcp", s.Addr)
+	s.Must(err)
+	s.Must(nc.(*net.TCPConn).SetReadBuffer(16 << 10))
 	s.wire = &wire{Conn: nc}
-	conf := clientConfig("mallory", ssh.PublicKeys(key("mallory")))
+	conf := testkey.ClientConfig("mallory", ssh.PublicKeys(testkey.Of("mallory")))
 	if client != nil {
 		client(conf)
 	}
-	sc, chans, reqs, err := ssh.NewClientConn(s.wire, s.addr, conf)
-	s.must(err)
-	s.hostile = s.session(ssh.NewClient(sc, chans, reqs))
-	t.Cleanup(func() { s.hostile.client.Close() })
+	sc, chans, reqs, err := ssh.NewClientConn(s.wire, s.Addr, conf)
+	s.Must(err)
+	s.hostile = s.Session(ssh.NewClient(sc, chans, reqs))
+	t.Cleanup(func() { s.hostile.Client.Close() })
 	return s
 }
 
 // talks begins the hostile connection as an honest client does.
 func (s *siege) talks() {
-	s.t.Helper()
-	s.must(s.hostile.session.RequestPty("xterm", 24, 80, nil))
-	s.must(s.hostile.session.Shell())
-	s.hostile.sees("#lobby mallory> ")
+	s.T.Helper()
+	s.Must(s.hostile.Session.RequestPty("xterm", 24, 80, nil))
+	s.Must(s.hostile.Session.Shell())
+	s.hostile.Sees("#lobby mallory> ")
 }
 
 // noticesNothing checks that a message of alice is committed within a second, apart from
 // delays of the machine.
 func (s *siege) noticesNothing() {
-	s.t.Helper()
+	s.T.Helper()
 	s.lines++
 	line, began := "line "+strconv.Itoa(s.lines)+".", time.Now()
-	s.alice.types(line + "\n")
-	s.alice.sees("alice  " + line)
+	s.alice.Types(line + "\n")
+	s.alice.Sees("alice  " + line)
 	took := time.Since(began)
 	if took > time.Second {
 		s.waits++
 	}
 	if s.waits > 3 && !raceDetector || took > quick() {
-		s.t.Errorf("alice waited %v, and %d times for more than a second", took, s.waits)
+		s.T.Errorf("alice waited %v, and %d times for more than a second", took, s.waits)
 	}
 }
 
 // ends waits until the hostile connection is closed, while alice talks, and checks that
 // nothing is left of it.
 func (s *siege) ends() {
-	s.t.Helper()
-	until(s.t, "over", func() bool {
+	s.T.Helper()
+	fakecluster.Until(s.T, "over", func() bool {
 		s.noticesNothing()
-		return s.srv.Counts().Connections == 1
+		return s.Srv.Counts().Connections == 1
 	})
-	s.hostile.client.Close()
-	until(s.t, "without its goroutines", func() bool { return runtime.NumGoroutine() <= s.before })
-	if n := s.w.state("alice"); n.State != lease.Held {
-		s.t.Errorf("alice is %+v", n)
+	s.hostile.Client.Close()
+	fakecluster.Until(s.T, "without its goroutines", func() bool { return runtime.NumGoroutine() <= s.before })
+	if n := s.World.State("alice"); n.State != lease.Held {
+		s.T.Errorf("alice is %+v", n)
 	}
 }
 
 // logged checks the log line about the end of the connection.
 func (s *siege) logged(why, who string) {
-	s.t.Helper()
+	s.T.Helper()
 	if got, ok := s.log.Await(func(s string) bool { return strings.Contains(s, why) }); !ok ||
 		!strings.Contains(got, "connection given up") || !strings.Contains(got, who) || !strings.Contains(got, "from=127.0.0.1:") {
-		s.t.Errorf("no line says %q of %s in\n%s", why, who, got)
+		s.T.Errorf("no line says %q of %s in\n%s", why, who, got)
 	}
 }

@@ -11,6 +11,8 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/fakecluster"
+	"moniker/sshfront/internal/testkey"
 	"moniker/sshfront/session"
 )
 
@@ -42,10 +44,10 @@ func (n closingNetwork) Close() error {
 func TestSilentClientIsAskedBeforeItIsDropped(t *testing.T) {
 	for _, misses := range []int64{1, 2, 3} {
 		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t)
-			w.set(setting.KeepaliveMisses, misses)
-			w.set(setting.KeepaliveHold, 0)
-			srv, err := New(Config{HostKeys: testHostKeys, Config: session.Config{NodeName: "n1", Cluster: w.n1}})
+			w := fakecluster.New(t)
+			w.Set(setting.KeepaliveMisses, misses)
+			w.Set(setting.KeepaliveHold, 0)
+			srv, err := New(Config{HostKeys: testkey.HostKeys, Config: session.Config{NodeName: "n1", Cluster: w.N1}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -53,7 +55,7 @@ func TestSilentClientIsAskedBeforeItIsDropped(t *testing.T) {
 			client := silentConn{asked: make(chan struct{}), ended: ended}
 			c := &conn{
 				srv: srv, net: closingNetwork{ended: ended}, ssh: &ssh.ServerConn{Conn: client}, began: time.Now(),
-				key: id.Fingerprint(idOf("alice")), probe: make(chan struct{}, 1),
+				key: id.Fingerprint(testkey.ID("alice")), probe: make(chan struct{}, 1),
 			}
 			go c.keepalive(t.Context())
 			<-client.asked

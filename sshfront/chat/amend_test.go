@@ -20,7 +20,7 @@ func TestEditAndDeleteChangeOwnMessages(t *testing.T) {
 		if out, a := w.do("alice", line); out.Refused || a.Code != fsm.OK {
 			t.Errorf("%s: %+v, %d", line, out, a.Code)
 		}
-		if got := textsOf(w.st.History().Last("#lobby", 9)); got != want {
+		if got := textsOf(w.State.History().Last("#lobby", 9)); got != want {
 			t.Errorf("%s: %q, want %q", line, got, want)
 		}
 	}
@@ -79,7 +79,7 @@ func TestReactAddsAndRemovesReaction(t *testing.T) {
 			t.Errorf("%s: %+v, %d", line, out, a.Code)
 		}
 		var all []string
-		for _, m := range w.st.History().Last("#lobby", 9) {
+		for _, m := range w.State.History().Last("#lobby", 9) {
 			for _, r := range m.Reactions {
 				all = append(all, m.Text+" "+r.Text)
 			}
@@ -118,7 +118,7 @@ func TestOperatorDeletesMessagesOfOthers(t *testing.T) {
 	w.wantAnswer("alice", "/delete bob 2", "Only 1 message of bob in #ops can be found.")
 	w.wantAnswer("alice", "/delete carol", "carol has no message in #ops that can be found.")
 	var left []string
-	for _, m := range w.st.History().Last("#ops", 9) {
+	for _, m := range w.State.History().Last("#ops", 9) {
 		if !m.Deleted() {
 			left = append(left, m.Text)
 		}
@@ -138,7 +138,7 @@ func TestDeleteLeavesMessagesOfFormerOwner(t *testing.T) {
 	w.wantAnswer("alice", "/delete bob", "bob has no message in #ops that can be found.")
 	w.wantAnswer("alice", "/delete bob all", "bob has no message in #ops that can be found.")
 	w.mustDo("alice", "/delete robert all")
-	if m := w.st.History().Last("#ops", 1)[0]; !m.Deleted() {
+	if m := w.State.History().Last("#ops", 1)[0]; !m.Deleted() {
 		t.Errorf("%+v is left", m)
 	}
 }
@@ -153,7 +153,7 @@ func TestDeletedMessagesDoNotFillTheScreen(t *testing.T) {
 	w.post("bob", "#ops", "buy")
 	w.mustDo("alice", "/delete bob all")
 	for name, most := range map[string]int{"alice": 20, "carol": 3} {
-		if got := textsOf(LastHeard(w.st, identityOf(name), "#ops", most)); got != "first last " {
+		if got := textsOf(LastHeard(w.State, identityOf(name), "#ops", most)); got != "first last " {
 			t.Errorf("%s sees %q", name, got)
 		}
 	}

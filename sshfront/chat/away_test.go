@@ -13,7 +13,7 @@ func TestAuthorIsToldOnceThatReaderIsAway(t *testing.T) {
 	w.connect("alice", 1)
 	w.connect("carol", 1)
 	w.do("carol", "/away  lunch\n with bob ")
-	w.now = w.now.Add(9*id.Minute + id.Second)
+	w.Now = w.Now.Add(9*id.Minute + id.Second)
 	w.renew(1)
 	told := func(line, want string) {
 		t.Helper()

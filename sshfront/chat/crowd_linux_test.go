@@ -33,7 +33,7 @@ func BenchmarkCrowd(b *testing.B) {
 			c := w.callOf("alice")
 			c.View = func(f func(*fsm.State)) {
 				began := threadTime(b)
-				f(w.st)
+				f(w.State)
 				longest = max(longest, threadTime(b)-began)
 			}
 			began := threadTime(b)

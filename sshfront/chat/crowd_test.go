@@ -23,21 +23,21 @@ func newCrowd(t testing.TB, members, connected, rooms int) *testCluster {
 	var body []byte
 	count := 0
 	flush := func() {
-		w.index++
-		if _, err := w.st.Apply(w.index, 1, fsm.EncodeEntry(nil, fsm.Stamp{Term: 1, Wall: id.Wall(w.wall().UnixMicro())}, count, body)); err != nil {
+		w.Index++
+		if _, err := w.State.Apply(w.Index, 1, fsm.EncodeEntry(nil, fsm.Stamp{Term: 1, Wall: id.Wall(w.Wall().UnixMicro())}, count, body)); err != nil {
 			t.Fatal(err)
 		}
 		body, count = nil, 0
 	}
 	add := func(c fsm.Command) {
-		w.next[inc]++
-		if body, count = (fsm.Proposal{From: inc, Number: w.next[inc], Command: c}).Encode(body), count+1; count == fsm.MaxBatch {
+		w.Numbers[inc]++
+		if body, count = (fsm.Proposal{From: inc, Number: w.Numbers[inc], Command: c}).Encode(body), count+1; count == fsm.MaxBatch {
 			flush()
 		}
 	}
-	first := w.st.Lease().Last() + 1
+	first := w.State.Lease().Last() + 1
 	for n := range members {
-		name, s := fmt.Sprint("p", n), id.Session{Incarnation: inc, Number: w.next[inc] + 1}
+		name, s := fmt.Sprint("p", n), id.Session{Incarnation: inc, Number: w.Numbers[inc] + 1}
 		add(fsm.Attach{Session: s, Identity: crowdMember(n), Nick: lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}}})
 		if n >= connected {
 			add(fsm.Detach{Session: s})
@@ -49,8 +49,8 @@ func newCrowd(t testing.TB, members, connected, rooms int) *testCluster {
 	for n := range min(rooms, 49) {
 		w.join("alice", fmt.Sprint("#r", n))
 	}
-	if names, sessions := w.st.Lease().Counts(); names != members+1 || sessions != connected+1 || w.st.Rooms().Len() != rooms+1 {
-		t.Fatalf("%d names, %d sessions and %d rooms", names, sessions, w.st.Rooms().Len())
+	if names, sessions := w.State.Lease().Counts(); names != members+1 || sessions != connected+1 || w.State.Rooms().Len() != rooms+1 {
+		t.Fatalf("%d names, %d sessions and %d rooms", names, sessions, w.State.Rooms().Len())
 	}
 	return w
 }
@@ -86,7 +86,7 @@ func TestFormerNameIsFoundWithoutVisitingALargeRoom(t *testing.T) {
 	had := w.connect("paul", 1)
 	w.quit("paul")
 	c, views := w.callOf("alice"), 0
-	c.View = func(f func(*fsm.State)) { views++; f(w.st) }
+	c.View = func(f func(*fsm.State)) { views++; f(w.State) }
 	for typed, want := range map[string]id.Identity{"Paul": had.who, "lena": "", "nobdy": ""} {
 		views = 0
 		if who, _, why := Person(c, typed); who != want {

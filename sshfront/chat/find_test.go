@@ -39,9 +39,9 @@ func TestHistoryHasRoomAndPrivateMessages(t *testing.T) {
 	w.writeTo("carol", "bob", "4")
 	w.post("carol", "#lobby", "5")
 	w.writeTo("alice", "bob", "6")
-	ops := fsm.Position{Session: w.users["bob"].session.Number, Place: "#ops", At: id.Event{Index: w.index, Sub: 1}}
+	ops := fsm.Position{Session: w.users["bob"].session.Number, Place: "#ops", At: id.Event{Index: w.Index, Sub: 1}}
 	w.apply(0, fsm.Renew{Incarnation: w.incs[0], Counter: 1, Reads: []fsm.Position{ops}})
-	if got := w.st.Rooms().Reads(identityOf("bob")); !slices.Contains(got, "#ops") {
+	if got := w.State.Rooms().Reads(identityOf("bob")); !slices.Contains(got, "#ops") {
 		t.Fatalf("%q", got)
 	}
 	for who, want := range map[string]string{"alice": "1 2 5 6", "bob": "1 2 4 5 6", "carol": "1 4 5"} {
@@ -120,7 +120,7 @@ const forOlder = "For older ones: /history more"
 
 func TestHistoryWithoutArchiveReportsThatOlderMessagesAreNotKept(t *testing.T) {
 	w := newOps(t)
-	w.archive.Fail(archival.ErrNone)
+	w.Archive.Fail(archival.ErrNone)
 	w.setSetting(setting.LimitRoomMessages, 20)
 	for n := range 30 {
 		w.post("bob", "#ops", fmt.Sprint("line ", n))

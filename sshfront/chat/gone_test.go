@@ -39,7 +39,7 @@ func TestRefusalSaysWhoLeftWhen(t *testing.T) {
 	if _, err := OwnerFor(c, "dave"); err == nil || err.Error() != want {
 		t.Errorf("OwnerFor: %v", err)
 	}
-	c.Place, c.With = conversations(w.st, c.Who)[0], "dave"
+	c.Place, c.With = conversations(w.State, c.Who)[0], "dave"
 	if out := Say(c, "hi", false); !out.Refused || out.Answer != want || !strings.HasSuffix(Alone(c), want) {
 		t.Errorf("%+v, %q", out, Alone(c))
 	}

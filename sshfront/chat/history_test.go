@@ -24,7 +24,7 @@ func newOldRoom(t *testing.T) *testCluster {
 	for n := range 120 {
 		w.post("bob", "#ops", fmt.Sprint(n))
 	}
-	w.now = w.now.Add(id.Day)
+	w.Now = w.Now.Add(id.Day)
 	return w
 }
 
@@ -64,18 +64,18 @@ func TestHistoryOfADateGoesForward(t *testing.T) {
 func TestHistorySaysWhyOlderMessagesAreMissing(t *testing.T) {
 	w := newOldRoom(t)
 	floor := w.run("alice", "/history 101").Shown[0].ID
-	_ = w.archive.Write(archival.Batch{Erasures: []archival.Erasure{{Version: floor, Place: "#ops", Through: floor}}}, archival.Coverage{})
+	_ = w.Archive.Write(archival.Batch{Erasures: []archival.Erasure{{Version: floor, Place: "#ops", Through: floor}}}, archival.Coverage{})
 	w.wantPage("/history 500", "20-119", "Older messages of #ops are no longer kept.")
 	w.wantPage("/history yesterday 1", "20-20", "Older messages of #ops are no longer kept.")
 	w.wantPage("/history today", "", "There are no messages of that time")
-	w.archive.Fail(archival.ErrIncomplete)
+	w.Archive.Fail(archival.ErrIncomplete)
 	w.wantPage("/history", "100-119", "Older messages may be missing for now")
 	w.wantPage("/history 5", "115-119", forOlder)
 }
 
 func TestLastMemberIsAskedAlsoIfOnlyTheArchiveHasMessages(t *testing.T) {
 	w := newOldRoom(t)
-	w.now = 0
+	w.Now = 0
 	w.setSetting(setting.LimitAllMessages, 100)
 	w.setSetting(setting.LimitRoomMessages, 100)
 	w.mustDo("bob", "/part #ops")

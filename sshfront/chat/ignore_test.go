@@ -118,7 +118,7 @@ func TestUnignoreMeansOwnerOfName(t *testing.T) {
 	w.mustDo("alice", "/ignore zoe")
 	w.wantAnswer("alice", "/ignore", "You ignore 2: zoe, zoe ("+shortKey(former)+")")
 	w.mustDo("alice", "/unignore zoe")
-	if own := w.st.Profiles().Of(identityOf("alice")); own.Ignoring("SHA256:zzother") || !own.Ignoring(former) {
+	if own := w.State.Profiles().Of(identityOf("alice")); own.Ignoring("SHA256:zzother") || !own.Ignoring(former) {
 		t.Errorf("alice ignores %v", own.Ignores)
 	}
 	if got := w.complete("alice", "/unignore S"); got != shortKey(former)+" " {

@@ -144,7 +144,7 @@ func TestReplyFollowsRenamedUser(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	w.disconnect("bob")
-	if n := w.st.Lease().Name("robert"); n.State != lease.Grace {
+	if n := w.State.Lease().Name("robert"); n.State != lease.Grace {
 		t.Fatalf("%+v", n)
 	}
 	if got := w.postOf("alice", "/reply x"); got.To != "robert" {
@@ -195,7 +195,7 @@ func TestQueryEntersAndLeavesConversation(t *testing.T) {
 		t.Errorf("after leaving the room before: %+v", out)
 	}
 	w.apply(p.session.Incarnation, fsm.Part{Session: p.session, Token: p.token, Room: "#lobby"})
-	if out, a := w.do("alice", "/query"); out.Go != "#lobby" || a.Code != fsm.OK || !w.st.Rooms().In("#lobby", p.who) {
+	if out, a := w.do("alice", "/query"); out.Go != "#lobby" || a.Code != fsm.OK || !w.State.Rooms().In("#lobby", p.who) {
 		t.Errorf("a user without a room: %+v, %d", out, a.Code)
 	}
 }

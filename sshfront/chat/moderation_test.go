@@ -198,7 +198,7 @@ func TestInvitationIsForOwnerOfName(t *testing.T) {
 		t.Fatalf("%+v, %v", out, a.Code)
 	}
 	w.mustDo("lena", "/join crew")
-	if !w.st.Rooms().In("#crew", lena) {
+	if !w.State.Rooms().In("#crew", lena) {
 		t.Error("lena is not in #crew")
 	}
 }
@@ -212,17 +212,17 @@ func TestFormerMemberIsNamedByKey(t *testing.T) {
 	if out, a := w.do("alice", "/ban lena"); a.Code != fsm.OK || out.Done() != "lena is banned from #crew without an end."+note {
 		t.Errorf("%+v, %v", out, a.Code)
 	}
-	if _, banned := w.st.Barred("#crew", ban.Out, lena); !banned {
+	if _, banned := w.State.Barred("#crew", ban.Out, lena); !banned {
 		t.Error("lena is not banned")
 	}
 	w.mustDo("alice", "/op "+key)
 	w.wantAnswer("alice", "/op", "#crew is run by alice and lena ("+key+").")
 	w.mustDo("alice", "/ban "+key)
-	if w.st.Rooms().In("#crew", former) {
+	if w.State.Rooms().In("#crew", former) {
 		t.Error("the former lena is a member")
 	}
 	w.mustDo("alice", "/unban lena")
-	if _, banned := w.st.Barred("#crew", ban.Out, lena); banned {
+	if _, banned := w.State.Barred("#crew", ban.Out, lena); banned {
 		t.Error("lena is still banned")
 	}
 	w.mustDo("alice", "/unban "+key)

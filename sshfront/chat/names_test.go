@@ -98,15 +98,15 @@ func TestOwnNameIsAllowedWhateverTheRules(t *testing.T) {
 	old := nickFor(t, "張偉")
 	old.Skeletons = [2]string{"張偉", "張偉"} // of an earlier release
 	w.connect("carol", 1)
-	w.propose(w.incs[0], fsm.Attach{Session: id.Session{Incarnation: w.incs[0], Number: w.next[w.incs[0]] + 1}, Identity: identityOf("wei"), Nick: old})
+	w.propose(w.incs[0], fsm.Attach{Session: id.Session{Incarnation: w.incs[0], Number: w.Numbers[w.incs[0]] + 1}, Identity: identityOf("wei"), Nick: old})
 	for typed, owner := range map[string]string{"p\u0430ypal": "p\u0430ypal", "管理员": "管理员", "張偉": "wei", "张伟": "张伟"} {
 		for _, who := range []string{owner, "carol"} {
-			n, err := NameFor(w.st, identityOf(who), typed)
-			_, taken := w.st.Lease().Rival(n, identityOf(who))
+			n, err := NameFor(w.State, identityOf(who), typed)
+			_, taken := w.State.Lease().Rival(n, identityOf(who))
 			if allowed := err == nil && !taken; allowed != (who == owner) {
 				t.Errorf("%s as %s: %+v, %v", who, typed, n, err)
 			}
-			if HasOther(w.st, identityOf(who), nickFor(t, typed)) != (who != owner) {
+			if HasOther(w.State, identityOf(who), nickFor(t, typed)) != (who != owner) {
 				t.Errorf("%s as %s: the owner's key is not told apart", who, typed)
 			}
 		}

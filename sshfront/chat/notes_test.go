@@ -13,7 +13,7 @@ import (
 // noteAfter says a text a millisecond later, and returns the note that its author gets.
 func (w *testCluster) noteAfter(name, text string) string {
 	w.t.Helper()
-	w.now = w.now.Add(id.Millisecond)
+	w.Now = w.Now.Add(id.Millisecond)
 	c := w.callOf(name)
 	c.Now = time.Time{} // as for send and bots
 	out := Say(c, text, false)
@@ -96,7 +96,7 @@ func TestReplyToAbsentUserIsNoted(t *testing.T) {
 	w.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
 	w.wantNote("bob", "who can?", "")
 	c := w.callOf("alice")
-	c.Target.Pick = w.st.History().Last("#dev", 1)[0].ID
+	c.Target.Pick = w.State.History().Last("#dev", 1)[0].ID
 	w.mustDo("bob", "/away")
 	for _, want := range []string{"bob is away", ""} {
 		out := Say(c, "I can", false)
@@ -134,9 +134,9 @@ func TestNotesAreBounded(t *testing.T) {
 		all = append(all, "@"+name)
 	}
 	w.wantNote("alice", "ask user7x", "") // the room is too large to try each name
-	w.now = w.now.Add(id.Second)
+	w.Now = w.Now.Add(id.Second)
 	c, looks := w.callOf("alice"), 0
-	c.View = func(f func(*fsm.State)) { looks++; f(w.st) }
+	c.View = func(f func(*fsm.State)) { looks++; f(w.State) }
 	out := Say(c, strings.Join(all[:300], " "), false)
 	w.applyFor("alice", out.Propose)
 	if got := out.Done(); strings.Count(got, "\n") != maxNotes || !strings.HasSuffix(got, "/names shows who is.") || looks > 2*maxNoted {

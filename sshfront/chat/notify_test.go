@@ -32,7 +32,7 @@ func TestNotifyTakesTheRoomBeforeOrAfterTheLevel(t *testing.T) {
 	for line, want := range map[string]profile.Notify{
 		"/notify Mentions": profile.NotifyMentions, "/notify lobby off": profile.NotifyNothing, "/notify all #lobby": profile.NotifyAll,
 	} {
-		if out, _ := w.do("alice", line); w.st.Profiles().Of(identityOf("alice")).Notify("#lobby") != want {
+		if out, _ := w.do("alice", line); w.State.Profiles().Of(identityOf("alice")).Notify("#lobby") != want {
 			t.Errorf("%s: %+v", line, out)
 		}
 	}

@@ -60,7 +60,7 @@ func TestListsOfPeopleIgnoreCase(t *testing.T) {
 	if got := w.run("bob", "/names").Answer; got != "#lobby, 3: alice, bob, Wert" {
 		t.Errorf("%s", got)
 	}
-	if got := Here(w.st, "#lobby"); strings.Join(got, " ") != "alice bob Wert" {
+	if got := Here(w.State, "#lobby"); strings.Join(got, " ") != "alice bob Wert" {
 		t.Errorf("%q", got)
 	}
 	var in []string
@@ -157,12 +157,12 @@ func TestWhoisShowsSilenceOnceRenewalIsOverdue(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.setSetting(setting.LeaseTTL, int64(9*id.Second))
 	w.connect("alice", 1)
-	w.now = w.now.Add(3500 * id.Millisecond)
+	w.Now = w.Now.Add(3500 * id.Millisecond)
 	w.propose(0, fsm.Renew{})
 	if got := w.run("alice", "/whois").Answer; strings.Contains(got, "last heard") {
 		t.Errorf("%q", got)
 	}
-	w.now = w.now.Add(id.Millisecond)
+	w.Now = w.Now.Add(id.Millisecond)
 	w.propose(0, fsm.Renew{})
 	if got := w.run("alice", "/whois").Answer; !strings.Contains(got, "here    n1 since 10:30 (3 s), last heard 3 s ago") {
 		t.Errorf("%q", got)
@@ -204,14 +204,14 @@ func TestWhoisListsNewestSessions(t *testing.T) {
 	w.setSetting(setting.LimitSessions, 60)
 	for n := range 60 {
 		w.connect("alice", 1)
-		w.now = w.now.Add(id.Second / 100)
+		w.Now = w.Now.Add(id.Second / 100)
 		if n == 4 {
 			if got := w.run("alice", "/whois").Answer; strings.Count(got, "n1 since") != 5 || strings.Contains(got, "more") {
 				t.Errorf("of 5: %q", got)
 			}
 		}
 	}
-	w.now = w.now.Add(id.Second)
+	w.Now = w.Now.Add(id.Second)
 	w.propose(0, fsm.Renew{})
 	got := w.run("alice", "/whois").Answer
 	if strings.Count(got, "n1 since 10:30 (1 s)") != 5 || !strings.Contains(got, "; and 55 more\n") {

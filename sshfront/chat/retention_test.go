@@ -31,8 +31,8 @@ func TestKeepSetsAndShowsTheAgeOfARoom(t *testing.T) {
 		t.Errorf("a member gets %+v", out)
 	}
 	w.mustDo("alice", "/keep 2 weeks")
-	r, _ := w.st.Rooms().Room("#ops")
-	if about := AboutIn(lang.English, w.st, r); about != "#ops keeps messages for 14 d." {
+	r, _ := w.State.Rooms().Room("#ops")
+	if about := AboutIn(lang.English, w.State, r); about != "#ops keeps messages for 14 d." {
 		t.Errorf("those who enter see %q", about)
 	}
 	w.mustDo("alice", "/keep default")

@@ -38,7 +38,7 @@ func TestUserLeavesRoomFromWhichTheyWereRemoved(t *testing.T) {
 	w.connect("alice", 1)
 	p := w.users["alice"]
 	p.place = "#ops"
-	if got, a := w.do("alice", "/join #ops"); got.Refused || a.Code != fsm.OK || p.place != "#ops" || !w.st.Rooms().In("#ops", p.who) {
+	if got, a := w.do("alice", "/join #ops"); got.Refused || a.Code != fsm.OK || p.place != "#ops" || !w.State.Rooms().In("#ops", p.who) {
 		t.Errorf("%+v, %d, in %s", got, a.Code, p.place)
 	}
 	if got := w.run("alice", "/join #ops"); got.Answer != "You are already in #ops. /part leaves it." {
@@ -57,7 +57,7 @@ func TestUserLeavesRoomFromWhichTheyWereRemoved(t *testing.T) {
 	if got := w.run("alice", "/part #dev"); got.Answer != "You are not in #dev, and in no other room. To enter one: /join #ROOM" {
 		t.Errorf("%+v", got)
 	}
-	if got, a := w.do("alice", "/part"); a.Code != fsm.OK || !w.st.Rooms().In("#lobby", p.who) {
+	if got, a := w.do("alice", "/part"); a.Code != fsm.OK || !w.State.Rooms().In("#lobby", p.who) {
 		t.Errorf("%+v, %d, in %s", got, a.Code, p.place)
 	}
 }
@@ -166,7 +166,7 @@ func TestInviteToAnotherRoom(t *testing.T) {
 	w.join("alice", "#deploy")
 	w.join("alice", "#ops")
 	w.mustDo("alice", "/invite @carol #deploy")
-	if got := Invitations(w.st, identityOf("carol")); len(got) != 1 || got[0] != "alice invites you to #deploy: /join #deploy" {
+	if got := Invitations(w.State, identityOf("carol")); len(got) != 1 || got[0] != "alice invites you to #deploy: /join #deploy" {
 		t.Errorf("%q", got)
 	}
 	w.wantRefusal("alice", "/invite carol #elsewhere", "You are not in #elsewhere. /join #elsewhere")
@@ -183,7 +183,7 @@ func TestInvitationsAtLogin(t *testing.T) {
 	w.join("bob", "#aa")
 	w.applyFor("bob", fsm.Invite{Room: "#aa", Who: identityOf("carol")}.By)
 	w.mustDo("carol", "/ignore bob")
-	got := Invitations(w.st, identityOf("carol"))
+	got := Invitations(w.State, identityOf("carol"))
 	if len(got) != invitesAtLogin+1 || got[0] != "alice invites you to #ra: /join #ra" ||
 		got[invitesAtLogin] != "You are invited to 2 more rooms. /rooms lists them." {
 		t.Errorf("%q", got)

@@ -48,7 +48,7 @@ func (a *indexed) Select(ctx context.Context, q archival.Query) (archival.Page, 
 				(len(q.Authors)+len(q.Names) == 0 || slices.Contains(q.Authors, r.From) || slices.Contains(q.Names, render.Fold(r.Nick))) && match(r)
 		}
 	}
-	return a.archive.Select(ctx, q)
+	return a.Archive.Select(ctx, q)
 }
 
 func TestSearchFindsInTheArchiveWhatItFindsInTheState(t *testing.T) {
@@ -85,7 +85,7 @@ func TestSearchFindsInTheArchiveWhatItFindsInTheState(t *testing.T) {
 
 func TestSearchThatStopsEarlyContinuesWithoutLosingAHit(t *testing.T) {
 	w := newArchivedOps(t)
-	w.archive.PageWork = 1
+	w.Archive.PageWork = 1
 	var want, got []string
 	for n := range 4 { // the filter finds one, and the same words as text find the other
 		want = append(want, fmt.Sprint("needle ", n), fmt.Sprint("needle from:alice ", n))
@@ -123,11 +123,11 @@ func TestSearchSaysThatOlderMessagesHaveExpired(t *testing.T) {
 	for place, everywhere := range map[string]string{"#ops": "Older messages of #ops are", "": "Older messages are"} {
 		w := newArchivedOps(t)
 		w.post("bob", "#ops", "the old contract")
-		floor := archival.End(w.index)
+		floor := archival.End(w.Index)
 		w.waitUntil("10:30:05")
 		w.post("bob", "#ops", "the new contract")
 		w.bury(20)
-		w.archive.Apply(w.index, archival.Changes{Batch: archival.Batch{Erasures: []archival.Erasure{{Version: floor, Place: place, Through: floor}}}})
+		w.Archive.Apply(w.Index, archival.Changes{Batch: archival.Batch{Erasures: []archival.Erasure{{Version: floor, Place: place, Through: floor}}}})
 		w.waitUntil("10:30:07")
 		for typed, want := range map[string]string{
 			"contract": "Older messages of #ops are no longer kept.", "all contract": everywhere, "contract after:5s": "no longer kept",
@@ -150,7 +150,7 @@ func TestSearchSaysWhyTheArchiveGivesNoAnswer(t *testing.T) {
 		w.bury(20)
 		w.post("bob", "#ops", "the new contract")
 		w.do("alice", "/search contract")
-		w.archive.Fail(fault)
+		w.Archive.Fail(fault)
 		if out := w.run("alice", "/search contract"); places(out) != "#ops the new contract" || !strings.Contains(out.Answer, want) || strings.Contains(out.Answer, "no longer") {
 			t.Errorf("%q, %q", places(out), out.Answer)
 		}

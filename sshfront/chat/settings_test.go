@@ -62,7 +62,7 @@ func TestSetProposesValue(t *testing.T) {
 			t.Errorf("%s: answered %d, %+v", line, a.Code, out)
 			continue
 		}
-		got := w.st.Profiles().Of(identityOf("alice"))
+		got := w.State.Profiles().Of(identityOf("alice"))
 		if text, _ := got.Own(want.Name); text != want.Text {
 			t.Errorf("%s: it is %q, want %q", line, text, want.Text)
 		}

@@ -30,7 +30,7 @@ func (s *story) heading(text string) {
 func (s *story) enter(name, line string) {
 	s.t.Helper()
 	p := s.users[name]
-	prompt, before := s.callOf(name).title()+" "+p.nick.Display+"> ", s.st.History().Last(p.place, 1)
+	prompt, before := s.callOf(name).title()+" "+p.nick.Display+"> ", s.State.History().Last(p.place, 1)
 	out, a := s.do(name, line)
 	if !Parse(line).Says() || out.Refused {
 		s.print(prompt + line)
@@ -73,7 +73,7 @@ func (s *story) enter(name, line string) {
 
 // last returns the last message of a user's place and conversations, if there is one.
 func (s *story) last(p *testUser) []history.Message {
-	r := past.Reader{View: func(f func(*fsm.State)) { f(s.st) }, Who: p.who}
+	r := past.Reader{View: func(f func(*fsm.State)) { f(s.State) }, Who: p.who}
 	return past.Messages(r.Select(archival.Query{Spans: past.In(p.place), Partner: p.who, Limit: 1}).Rows)
 }
 
@@ -108,7 +108,7 @@ func (s *story) message(p *testUser, m Said) {
 	case m.Emote:
 		name, text = "*", m.Nick+" "+m.Text
 	}
-	clock := s.style().Clock(time.UnixMicro(int64(m.Wall)), s.wall())
+	clock := s.style().Clock(time.UnixMicro(int64(m.Wall)), s.Wall())
 	s.out = render.Message(s.out, s.style(), clock, ' ', name, -1, text, "", false)
 }
 
@@ -145,7 +145,7 @@ func TestStory(t *testing.T) {
 
 // logIn connects alice, whose token is 71, bob and carol.
 func (s *story) logIn() {
-	for s.st.Lease().Last() < 70 {
+	for s.State.Lease().Last() < 70 {
 		s.connect("bob", 2)
 		s.quit("bob")
 	}

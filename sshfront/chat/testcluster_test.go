@@ -12,22 +12,17 @@ import (
 	"moniker/fsm/member"
 	"moniker/fsm/setting"
 	"moniker/sshfront/internal/search"
-	"moniker/test/memarchive"
+	"moniker/test/memlog"
 )
 
 // testCluster is one replica of a cluster with the nodes n1, n2 and so on, its users, and a
 // clock that begins at 10:30 on 6 January 2026.
 type testCluster struct {
+	*memlog.Log
 	t     testing.TB
-	st    *fsm.State
-	index id.Index
-	now   id.Time
-	next  map[id.Incarnation]uint64
 	users map[string]*testUser
 	incs  []id.Incarnation // of n1, n2 and so on
 	call  Call             // what the node knows beyond the state
-
-	archive memarchive.Archive
 }
 
 // testUser is a user who has logged in at least once.
@@ -45,8 +40,8 @@ type testUser struct {
 }
 
 func newTestCluster(t testing.TB, nodes int) *testCluster {
-	w := &testCluster{t: t, st: fsm.New(), next: map[id.Incarnation]uint64{}, users: map[string]*testUser{}}
-	w.archive.PageWork = 50
+	w := &testCluster{Log: memlog.New(time.Date(2026, 1, 6, 10, 30, 0, 0, time.UTC)), t: t, users: map[string]*testUser{}}
+	w.Archive.PageWork = 50
 	w.apply(0, fsm.Found{Cluster: "c", Node: nodeID(1), Name: "n1", Peer: "a:1", SSH: "a:2"})
 	for range nodes {
 		w.addNode(member.Voter)
@@ -88,20 +83,7 @@ func identityOf(name string) id.Identity {
 
 // propose applies a command and returns the answer.
 func (w *testCluster) propose(from id.Incarnation, c fsm.Command) fsm.Answer {
-	w.t.Helper()
-	w.index++
-	p := fsm.Proposal{From: from, Command: c}
-	if from != 0 {
-		w.next[from]++
-		p.Number = w.next[from]
-	}
-	stamp := fsm.Stamp{Term: 1, Now: w.now, Wall: id.Wall(w.wall().UnixMicro())}
-	out, err := w.st.Apply(w.index, 1, fsm.EncodeEntry(nil, stamp, 1, p.Encode(nil)))
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	w.archive.Apply(w.index, out.Archive)
-	return out.Answers[0]
+	return w.Commit(from, c).Answers[0]
 }
 
 // apply applies a command that must be accepted.
@@ -114,10 +96,6 @@ func (w *testCluster) apply(from id.Incarnation, c fsm.Command) fsm.Answer {
 	return a
 }
 
-func (w *testCluster) wall() time.Time {
-	return time.Date(2026, 1, 6, 10, 30, 0, 0, time.UTC).Add(time.Duration(w.now) * time.Microsecond)
-}
-
 // waitUntil sets the clock. No node renews its lease meanwhile.
 func (w *testCluster) waitUntil(clock string) {
 	w.t.Helper()
@@ -125,14 +103,14 @@ func (w *testCluster) waitUntil(clock string) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	w.now = w.now.Add(id.Duration(to.Sub(w.wall()).Microseconds()))
+	w.Now = w.Now.Add(id.Duration(to.Sub(w.Wall()).Microseconds()))
 	w.propose(0, fsm.Renew{}) // moves cluster time on, and renews nothing
 }
 
 // renew renews the leases of nodes.
 func (w *testCluster) renew(nodes ...int) {
 	for _, n := range nodes {
-		w.apply(0, fsm.Renew{Incarnation: w.incs[n-1], Counter: uint64(w.now) + 1})
+		w.apply(0, fsm.Renew{Incarnation: w.incs[n-1], Counter: uint64(w.Now) + 1})
 	}
 }
 
@@ -153,7 +131,7 @@ func (w *testCluster) connectWith(name string, who id.Identity, node int) *testU
 		w.users[name] = u
 	}
 	inc := w.incs[node-1]
-	u.session = id.Session{Incarnation: inc, Number: w.next[inc] + 1}
+	u.session = id.Session{Incarnation: inc, Number: w.Numbers[inc] + 1}
 	u.token = w.apply(inc, fsm.Attach{Session: u.session, Identity: u.who, Nick: u.nick}).Token
 	return u
 }
@@ -217,9 +195,9 @@ func (w *testCluster) callOf(name string) Call {
 	c, u := w.call, w.users[name]
 	c.Who, c.Key, c.Nick, c.Place, c.Width = u.who, u.who.First(), u.nick, u.place, 80
 	c.Room, c.With, c.Focus = u.room, u.with, u.focus
-	c.Now, c.Searched, c.Archive = w.wall(), u.searched, &w.archive
+	c.Now, c.Searched, c.Archive = w.Wall(), u.searched, &w.Archive
 	c.Bookmark = u.bookmark
-	c.View = func(f func(*fsm.State)) { f(w.st) }
+	c.View = func(f func(*fsm.State)) { f(w.State) }
 	return c
 }
 

@@ -37,6 +37,9 @@ var readProgram = sync.OnceValues(func() (all []*source, err error) {
 	const root = "../../"
 	byDir := map[string]*source{}
 	read := func(path string, _ fs.DirEntry, err error) error {
+		if name := filepath.Base(path); name == "fakecluster" || name == "fronttest" {
+			return fs.SkipDir // only tests import them
+		}
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}

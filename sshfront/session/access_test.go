@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/queue"
 )
 
@@ -18,7 +19,7 @@ import (
 func lagTest(t *testing.T, f func(t *testing.T, r *run, alice *user)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		r := newRun()
+		r := newRun(t)
 		defer r.end()
 		f(t, r, r.all[0])
 	})
@@ -34,7 +35,7 @@ func (u *user) shows(text string) bool {
 func (r *run) texts(place string) string {
 	synctest.Wait()
 	var all []string
-	for _, m := range r.cluster.leader.History().Last(place, 100) {
+	for _, m := range r.cluster.Leader.History().Last(place, 100) {
 		all = append(all, m.Text)
 	}
 	return strings.Join(all, "|")
@@ -48,9 +49,9 @@ func TestConversationOutlivesASnapshot(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
 		alice.types("/query bob\r")
 		synctest.Wait()
-		r.cluster.fallBehind()
+		r.cluster.FallBehind()
 		r.bobSays("anything")
-		r.cluster.catchUp(bySnapshot)
+		r.cluster.CatchUp(fakecluster.BySnapshot)
 		synctest.Wait()
 		alice.types("for bob alone\r")
 		if got := r.texts(private); got != "for bob alone" {
@@ -64,18 +65,18 @@ func TestConversationOutlivesASnapshot(t *testing.T) {
 
 // The ban and what is said before and after it come in one batch.
 func TestNothingOfARoomIsShownAfterABan(t *testing.T) {
-	for _, how := range []catchUp{byEntries, byHalf, bySnapshot} {
+	for _, how := range []fakecluster.Recovery{fakecluster.ByEntries, fakecluster.ByHalf, fakecluster.BySnapshot} {
 		lagTest(t, func(t *testing.T, r *run, alice *user) {
 			r.bobSays("seen")
 			if !alice.shows("seen") {
 				t.Fatalf("alice is shown nothing:\n%s", alice.out.String())
 			}
-			r.cluster.fallBehind()
+			r.cluster.FallBehind()
 			r.bobSays("before")
 			r.do(fsm.RoomBan{Session: bobs, Token: r.token("bob"), Room: "#ops", What: ban.Out, Who: idOf("alice"), Reason: "spam"})
 			r.bobSays("after")
 			r.do(fsm.SetTopic{Session: bobs, Token: r.token("bob"), Room: "#ops", Text: "the plan"})
-			r.cluster.catchUp(how)
+			r.cluster.CatchUp(how)
 			synctest.Wait()
 			alice.types("/history\r/search after\r/topic\r")
 			for _, secret := range []string{"before", "  after", "the plan"} {
@@ -91,18 +92,18 @@ func TestNothingOfARoomIsShownAfterABan(t *testing.T) {
 }
 
 func TestRemovedKeyReceivesNothing(t *testing.T) {
-	for _, how := range []catchUp{byEntries, byHalf, bySnapshot} {
+	for _, how := range []fakecluster.Recovery{fakecluster.ByEntries, fakecluster.ByHalf, fakecluster.BySnapshot} {
 		lagTest(t, func(t *testing.T, r *run, alice *user) {
 			phone := r.all[1]
-			r.cluster.fallBehind()
+			r.cluster.FallBehind()
 			session := alice.talk.base.user.Seat().Holds()
-			r.cluster.do(replicaNode, fsm.RemoveKey{Session: session.Session, Token: session.Token, Key: phone.key})
+			r.cluster.Apply(replicaNode, fsm.RemoveKey{Session: session.Session, Token: session.Token, Key: phone.key})
 			r.do(fsm.Post{Session: bobs, Token: r.token("bob"), To: "alice", Owner: idOf("alice"), Text: "the door code is 4711"})
-			r.cluster.catchUp(how)
+			r.cluster.CatchUp(how)
 			if phone.shows("4711") || !phone.shows("Your key was removed") || !phone.ended() {
 				t.Errorf("%d: the removed key was shown\n%s", how, phone.out.String())
 			}
-			if !alice.shows("4711") && how == byEntries {
+			if !alice.shows("4711") && how == fakecluster.ByEntries {
 				t.Errorf("alice was shown\n%s", alice.out.String())
 			}
 		})
@@ -114,11 +115,8 @@ func TestRemovedKeyReceivesNothing(t *testing.T) {
 func TestSessionWithoutANameIsShownNothing(t *testing.T) {
 	for _, code := range []fsm.Code{fsm.KeyDenied, fsm.Taken} {
 		lagTest(t, func(t *testing.T, r *run, alice *user) {
-			seat := alice.talk.base.user.Seat().(*lagSeat)
-			seat.mu.Lock()
-			seat.holding.Attached, seat.holding.Refused = false, &fsm.Answer{Code: code}
-			seat.mu.Unlock()
-			seat.wake()
+			seat := alice.talk.base.user.Seat().(*fakecluster.Seat)
+			seat.Lose(&fsm.Answer{Code: code})
 			synctest.Wait()
 			r.bobSays("the door code is 4711")
 			if alice.shows("4711") {
@@ -132,13 +130,13 @@ func TestUserBannedWhileJoiningDoesNotEnter(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
 		alice.types("/part\r")
 		synctest.Wait()
-		r.cluster.fallBehind()
+		r.cluster.FallBehind()
 		alice.types("/join #ops\r")
 		synctest.Wait()
 		alice.types("for ops alone\r")
 		synctest.Wait()
 		r.do(fsm.RoomBan{Session: bobs, Token: r.token("bob"), Room: "#ops", What: ban.Out, Who: idOf("alice")})
-		r.cluster.catchUp(byEntries)
+		r.cluster.CatchUp(fakecluster.ByEntries)
 		synctest.Wait()
 		r.bobSays("4711")
 		if alice.shows("4711") || alice.shows("#ops on n2. Here: alice, bob.\r\n") && alice.talk.base.timeline.Place == "#ops" {
@@ -183,13 +181,13 @@ func TestRestOfALineIsNotSaidInAnotherRoom(t *testing.T) {
 // A line is refused because its author is put out while it is under way.
 func TestLineOfAClosedRoomIsOfferedBack(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
-		r.cluster.fallBehind()
+		r.cluster.FallBehind()
 		r.do(fsm.RoomKick{Session: bobs, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
 		alice.types("one\r")
 		synctest.Wait()
 		alice.types("two\r")
 		synctest.Wait()
-		r.cluster.catchUp(byEntries)
+		r.cluster.CatchUp(fakecluster.ByEntries)
 		if !alice.shows("What you typed for #ops was not sent. To get it back, press Up.") {
 			t.Errorf("alice was shown\n%s", alice.out.String())
 		}
@@ -204,14 +202,14 @@ func TestLineOfAClosedRoomIsOfferedBack(t *testing.T) {
 
 func TestTypeaheadIsNotUsedAsName(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, _ *user) {
-		r.cluster.fallBehind()
+		r.cluster.FallBehind()
 		r.connect(2)
 		eve := r.all[2]
 		eve.types("hello\r")
 		synctest.Wait()
 		eve.types("is anybody")
 		synctest.Wait()
-		r.cluster.catchUp(byEntries)
+		r.cluster.CatchUp(fakecluster.ByEntries)
 		if !eve.shows("Another name [alice2]: ") {
 			t.Fatalf("eve was shown\n%s", eve.out.String())
 		}
@@ -235,13 +233,13 @@ func TestTypeaheadIsNotUsedAsName(t *testing.T) {
 }
 
 func TestEndedSessionIsToldWhy(t *testing.T) {
-	for _, how := range []catchUp{byEntries, byHalf, bySnapshot} {
+	for _, how := range []fakecluster.Recovery{fakecluster.ByEntries, fakecluster.ByHalf, fakecluster.BySnapshot} {
 		lagTest(t, func(t *testing.T, r *run, alice *user) {
-			r.cluster.fallBehind()
+			r.cluster.FallBehind()
 			alice.types("one\r")
 			synctest.Wait()
 			r.do(fsm.Kick{Session: alice.talk.base.user.Seat().Holds().Session})
-			r.cluster.catchUp(how)
+			r.cluster.CatchUp(how)
 			if !alice.shows("An operator has ended this session. alice stays yours, and you can connect again.") || !alice.ended() {
 				t.Errorf("%d: alice was shown\n%s", how, alice.out.String())
 			}
@@ -253,7 +251,7 @@ func TestEndedSessionIsToldWhy(t *testing.T) {
 func TestEndedSessionIsOfferedItsName(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
 		r.do(fsm.SetSetting{Name: setting.LimitNameTrail, Value: 5})
-		r.cluster.fallBehind()
+		r.cluster.FallBehind()
 		for _, u := range r.all[:2] {
 			r.do(fsm.Kick{Session: u.talk.base.user.Seat().Holds().Session})
 		}
@@ -262,7 +260,7 @@ func TestEndedSessionIsOfferedItsName(t *testing.T) {
 			r.do(fsm.Attach{Session: other, Identity: idOf("alice"), Nick: nameOf("alice")})
 			r.do(fsm.Detach{Session: other})
 		}
-		r.cluster.catchUp(bySnapshot)
+		r.cluster.CatchUp(fakecluster.BySnapshot)
 		if !alice.shows("Your session has ended while n2 was behind the other nodes.") || !alice.shows("Another name [alice]: ") {
 			t.Fatalf("alice was shown\n%s", alice.out.String())
 		}
@@ -277,17 +275,17 @@ func TestEndedSessionIsOfferedItsName(t *testing.T) {
 func TestSessionSurvivesItsNodesAbsence(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
 		l, next := r.cluster, replicaNode+1
-		l.fallBehind()
-		l.now += id.Time(11 * id.Second)
+		l.FallBehind()
+		l.Log.Now += id.Time(11 * id.Second)
 		r.do(fsm.SetMotd{}) // the leader's node is heard of
-		l.do(0, fsm.Tick{})
+		l.Apply(0, fsm.Tick{})
 		r.bobSays("meanwhile")
-		l.catchUp(byEntries)
+		l.CatchUp(fakecluster.ByEntries)
 		if alice.shows("meanwhile") {
 			t.Errorf("alice has no session and was shown\n%s", alice.out.String())
 		}
-		l.do(0, fsm.Register{Node: "SHA256:n2", Incarnation: next, Replaces: replicaNode, Version: fsm.Newest})
-		alice.talk.base.user.Seat().(*lagSeat).attachAgain(next)
+		l.Apply(0, fsm.Register{Node: "SHA256:n2", Incarnation: next, Replaces: replicaNode, Version: fsm.Newest})
+		alice.talk.base.user.Seat().(*fakecluster.Seat).AttachAgain(next)
 		if !alice.shows("meanwhile") || alice.shows("is gone") {
 			t.Errorf("alice was shown\n%s", alice.out.String())
 		}
@@ -297,13 +295,13 @@ func TestSessionSurvivesItsNodesAbsence(t *testing.T) {
 // The session reads its backlog in several batches, and the first one has only messages.
 func TestKickEndsAccessInALongBacklog(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
-		r.cluster.fallBehind()
+		r.cluster.FallBehind()
 		for range 300 {
 			r.bobSays("before")
 		}
 		r.do(fsm.RoomKick{Session: bobs, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
 		r.bobSays("the door code is 4711")
-		r.cluster.catchUp(byEntries)
+		r.cluster.CatchUp(fakecluster.ByEntries)
 		if got := r.texts("#ops"); !strings.HasSuffix(got, "4711") {
 			t.Fatalf("said in #ops: %q", got)
 		}
@@ -315,21 +313,21 @@ func TestKickEndsAccessInALongBacklog(t *testing.T) {
 
 func TestKickedUserIsNotShownChangesToTheirMessages(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
-		r.cluster.do(0, fsm.RaiseLevel{Level: fsm.Newest})
+		r.cluster.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
 		alice.types("one\rtwo\r")
 		synctest.Wait()
-		said := r.cluster.leader.History().Last("#ops", 2)
+		said := r.cluster.Leader.History().Last("#ops", 2)
 		deletes := func(of id.Event) {
-			if a := r.cluster.do(leaderNode, fsm.Amend{Session: bobs, Token: r.token("bob"), Place: "#ops", Of: of}); a.Code != fsm.OK {
+			if a := r.cluster.Apply(leaderNode, fsm.Amend{Session: bobs, Token: r.token("bob"), Place: "#ops", Of: of}); a.Code != fsm.OK {
 				t.Fatalf("the deletion was refused with %d", a.Code)
 			}
 		}
 		deletes(said[0].ID)
 		synctest.Wait()
-		r.cluster.fallBehind()
+		r.cluster.FallBehind()
 		r.do(fsm.RoomKick{Session: bobs, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
 		deletes(said[1].ID)
-		r.cluster.catchUp(byEntries)
+		r.cluster.CatchUp(fakecluster.ByEntries)
 		synctest.Wait()
 		if screen := alice.out.String(); strings.Count(screen, "bob deleted what alice said") != 1 {
 			t.Errorf("want only the deletion before the kick in\n%s", screen)

@@ -14,6 +14,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
+	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/host"
 )
 
@@ -47,10 +48,10 @@ func TestOnlyConcernedSessionsAreWoken(t *testing.T) {
 			synctest.Wait()
 			woken.Store(false)
 			zoe.Await()
-			before := r.cluster.feed.Head()
+			before := r.cluster.Events.Head()
 			r.do(step.command)
 			synctest.Wait()
-			if events := r.cluster.feed.Head() - before; events == 0 || woken.Load() != step.wakes {
+			if events := r.cluster.Events.Head() - before; events == 0 || woken.Load() != step.wakes {
 				t.Errorf("%#v: %d events, woken: %v", step.command, events, woken.Load())
 			}
 		}
@@ -63,7 +64,7 @@ func TestQuietSessionDoesNotFallOffTheFeed(t *testing.T) {
 		synctest.Wait()
 		r.do(fsm.Post{Session: bobs, Token: r.token("bob"), Room: "#loud", Text: "noise"})
 		synctest.Wait()
-		r.cluster.feed.Lose()
+		r.cluster.Events.Lose()
 		r.bobSays("at last")
 		if !alice.shows("at last") || r.host.Counts().Skipped > 0 {
 			t.Errorf("%d events are skipped:\n%s", r.host.Counts().Skipped, alice.out.String())
@@ -109,12 +110,12 @@ func TestLargeRoomAnnouncesJoinsOnlyToBots(t *testing.T) {
 		alice.types("/join #lobby\r")
 		bot, reader := r.bot(t)
 		defer bot.Close(fsm.LinkLost, "", time.Second)
-		r.cluster.fallBehind()
+		r.cluster.FallBehind()
 		var crowd []id.Session
 		for i := range 200 {
 			crowd = append(crowd, r.arrives(fmt.Sprint("user", i), i))
 		}
-		r.cluster.catchUp(byEntries)
+		r.cluster.CatchUp(fakecluster.ByEntries)
 		readAll(reader)
 		carols := r.arrives("carol", 200)
 		r.do(fsm.Claim{Session: carols, Nick: nameOf("caroline")})
@@ -141,7 +142,7 @@ func TestQuietSessionThatJoinsARoomLosesNothing(t *testing.T) {
 		readAll(reader)
 		r.bobSays("noise")
 		synctest.Wait()
-		r.cluster.feed.Lose()
+		r.cluster.Events.Lose()
 		bot.Propose("", fsm.Join{Room: "#ops", Skeletons: [2]string{"ops", "ops"}}.By, func(fsm.Answer, error) {})
 		r.bobSays("welcome")
 		synctest.Wait()

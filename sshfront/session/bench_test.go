@@ -12,6 +12,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/sshfront/internal/fakecluster"
 )
 
 // counter is a terminal that counts down for its welcome and for each message.
@@ -31,9 +32,9 @@ func BenchmarkFanOut(b *testing.B) {
 	defer sessions.Wait()
 	keys, keyboard := io.Pipe()
 	defer keyboard.Close()
-	cluster := newLagging()
+	cluster := newLagging(b)
 	host := NewHost(Config{NodeName: "n2", Cluster: cluster})
-	token := cluster.do(leaderNode, fsm.Attach{Session: bobs, Identity: idOf("bob"), Nick: nameOf("bob")}).Token
+	token := cluster.Apply(leaderNode, fsm.Attach{Session: bobs, Identity: idOf("bob"), Nick: nameOf("bob")}).Token
 	for i := range users {
 		name, term := fmt.Sprint("user", i), &Terminal{PTY: true, Term: "xterm-256color"}
 		term.Resize(80, 24)
@@ -46,18 +47,18 @@ func BenchmarkFanOut(b *testing.B) {
 		sessions.Go(func() { s.Run() })
 		left.Wait()
 	}
-	cluster.locked(func() { cluster.seats = nil }) // else each entry is compared with each seat
+	cluster.ForgetSeats() // else each entry is compared with each seat
 	for _, lines := range []int{1, 10} {
 		b.Run(fmt.Sprint("lines=", lines), func(b *testing.B) {
 			b.ReportAllocs()
 			for n := 0; b.Loop(); {
 				left.Add(lines * users)
-				cluster.fallBehind()
+				cluster.FallBehind()
 				for range lines {
 					n++
-					cluster.do(leaderNode, fsm.Post{Session: bobs, Token: token, Room: room.Lobby, Text: fmt.Sprint("Welcome to all who came to talk number ", n)})
+					cluster.Apply(leaderNode, fsm.Post{Session: bobs, Token: token, Room: room.Lobby, Text: fmt.Sprint("Welcome to all who came to talk number ", n)})
 				}
-				cluster.catchUp(byEntries)
+				cluster.CatchUp(fakecluster.ByEntries)
 				left.Wait()
 			}
 			b.ReportMetric(float64(b.Elapsed())/float64(b.N*lines*users), "ns/delivery")

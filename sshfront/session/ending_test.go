@@ -29,7 +29,7 @@ func TestStoppedServerTellsThatInputWasNotReadToItsEnd(t *testing.T) {
 
 func TestLineThatWaitsForTheLoginIsNotLostSilently(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, _ *user) {
-		r.cluster.fallBehind() // the login is not answered
+		r.cluster.FallBehind() // the login is not answered
 		program := piped(r)
 		defer program.hangUp()
 		program.types("the only line\n")

@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
+	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/texts"
 )
 
@@ -29,19 +30,19 @@ func TestEachKindOfEventIsShownOrKnownNotToBe(t *testing.T) {
 	}
 	for _, kind := range turn.Kinds() {
 		lagTest(t, func(t *testing.T, r *run, alice *user) {
-			r.cluster.do(0, fsm.RaiseLevel{Level: fsm.Newest})
+			r.cluster.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
 			carols := id.Session{Incarnation: leaderNode, Number: 2} // she is in #ops, and has left by /quit
-			token := r.cluster.do(leaderNode, fsm.Attach{Session: carols, Identity: idOf("carol"), Nick: nameOf("carol")}).Token
+			token := r.cluster.Apply(leaderNode, fsm.Attach{Session: carols, Identity: idOf("carol"), Nick: nameOf("carol")}).Token
 			r.do(fsm.Join{Session: carols, Token: token, Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
 			r.do(fsm.Detach{Session: carols, How: fsm.SaidBye})
 			r.do(fsm.SetTopic{Session: bobs, Token: r.token("bob"), Room: "#ops", Text: "the message"})
 			r.bobSays("the message")
-			index, of := r.cluster.index, r.cluster.leader.History().Last("#ops", 1)[0].ID
+			index, of := r.cluster.Log.Index, r.cluster.Leader.History().Last("#ops", 1)[0].ID
 			publish := func(e turn.Event) {
 				index++
 				e.ID = id.Event{Index: index, Sub: math.MaxUint32}
-				r.cluster.feed.Publish([]turn.Event{e})
-				r.cluster.feed.Wake()
+				r.cluster.Events.Publish([]turn.Event{e})
+				r.cluster.Events.Wake()
 				synctest.Wait()
 			}
 			publish(turn.Event{Kind: turn.RoomParted, Why: turn.Barred, Identity: idOf("alice"), Place: "#old"})
@@ -79,22 +80,22 @@ func TestEachRefusalHasATextOrIsKnownNotToReachUsers(t *testing.T) {
 // The feed reaches further back than the history, so the later events decide.
 func TestLateReaderGetsNoDeletedTextThatTheHistoryHasDropped(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
-		r.cluster.do(0, fsm.RaiseLevel{Level: fsm.Newest})
+		r.cluster.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
 		r.do(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20})
-		r.cluster.fallBehind()
+		r.cluster.FallBehind()
 		for text, instead := range map[string]string{"hunter2": "", "tpyo": "corrected"} {
 			r.bobSays(text)
-			of := r.cluster.leader.History().Last("#ops", 1)[0].ID
+			of := r.cluster.Leader.History().Last("#ops", 1)[0].ID
 			r.do(fsm.Amend{Session: bobs, Token: r.token("bob"), Place: "#ops", Of: of, Text: instead})
 		}
 		r.bobSays("untouched")
 		for range 300 {
 			r.bobSays("filler")
 		}
-		if n := len(r.cluster.leader.History().Last("#ops", 1000)); n > 100 {
+		if n := len(r.cluster.Leader.History().Last("#ops", 1000)); n > 100 {
 			t.Fatalf("the history has %d messages", n)
 		}
-		r.cluster.catchUp(byEntries)
+		r.cluster.CatchUp(fakecluster.ByEntries)
 		if alice.shows("hunter2") || alice.shows("tpyo") || !alice.shows("corrected") || !alice.shows("untouched") {
 			t.Errorf("alice was shown\n%.1000s", alice.out.String())
 		}

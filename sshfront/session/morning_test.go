@@ -12,13 +12,14 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/fakecluster"
 )
 
 // bobDoes gives a command in the name of bob.
 func (r *run) bobDoes(c interface {
 	By(id.Session, id.Token) fsm.Command
 }) fsm.Answer {
-	return r.cluster.do(leaderNode, c.By(bobs, r.token("bob")))
+	return r.cluster.Apply(leaderNode, c.By(bobs, r.token("bob")))
 }
 
 func (r *run) chatter(room string, lines int) {
@@ -253,20 +254,20 @@ func (c *timed) View(f func(*fsm.State)) {
 // BenchmarkMorning measures the login of a user who has 49 rooms with 1,000 unread messages each.
 func BenchmarkMorning(b *testing.B) {
 	const rooms, unread, limit = 49, 1000, 10 * time.Millisecond
-	cluster := &timed{lagging: newLagging()}
+	cluster := &timed{lagging: newLagging(b)}
 	before := id.Session{Incarnation: leaderNode, Number: bobs.Number + 1}
-	bob := cluster.do(leaderNode, fsm.Attach{Session: bobs, Identity: idOf("bob"), Nick: nameOf("bob")}).Token
-	alice := cluster.do(leaderNode, fsm.Attach{Session: before, Identity: idOf("alice"), Nick: nameOf("alice")}).Token
+	bob := cluster.Apply(leaderNode, fsm.Attach{Session: bobs, Identity: idOf("bob"), Nick: nameOf("bob")}).Token
+	alice := cluster.Apply(leaderNode, fsm.Attach{Session: before, Identity: idOf("alice"), Nick: nameOf("alice")}).Token
 	for i := range rooms {
 		name := fmt.Sprint("#r", i)
-		cluster.do(leaderNode, fsm.Join{Session: bobs, Token: bob, Room: name, Skeletons: [2]string{name, name}})
-		cluster.do(leaderNode, fsm.Join{Session: before, Token: alice, Room: name, Skeletons: [2]string{name, name}})
-		cluster.do(leaderNode, fsm.Post{Session: bobs, Token: bob, Room: name, Text: "alice: please look at this"})
+		cluster.Apply(leaderNode, fsm.Join{Session: bobs, Token: bob, Room: name, Skeletons: [2]string{name, name}})
+		cluster.Apply(leaderNode, fsm.Join{Session: before, Token: alice, Room: name, Skeletons: [2]string{name, name}})
+		cluster.Apply(leaderNode, fsm.Post{Session: bobs, Token: bob, Room: name, Text: "alice: please look at this"})
 		for n := range unread - 1 {
-			cluster.do(leaderNode, fsm.Post{Session: bobs, Token: bob, Room: name, Text: fmt.Sprint("a line of the usual length about build ", n)})
+			cluster.Apply(leaderNode, fsm.Post{Session: bobs, Token: bob, Room: name, Text: fmt.Sprint("a line of the usual length about build ", n)})
 		}
 	}
-	host := NewHost(Config{NodeName: "n2", Cluster: cluster, Archive: &cluster.archive})
+	host := NewHost(Config{NodeName: "n2", Cluster: cluster, Archive: &cluster.Log.Archive})
 	for b.Loop() {
 		c := connect(host, "alice", id.Fingerprint(idOf("alice")))
 		if _, ok := c.out.Await(func(s string) bool {
@@ -298,10 +299,10 @@ func TestLongConversationStaysUnread(t *testing.T) {
 
 func TestMentionsAmongLostEventsAreListed(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
-		r.cluster.fallBehind()
+		r.cluster.FallBehind()
 		r.bobSays("alice: here")
 		r.bobDoes(fsm.Post{Room: "#lobby", Text: "alice: elsewhere"})
-		r.cluster.catchUp(bySnapshot)
+		r.cluster.CatchUp(fakecluster.BySnapshot)
 		wantAll(t, alice.lastRows(8), "1 message skipped", "alice: here", "alice: elsewhere", "#lobby 1>")
 	})
 }
@@ -309,17 +310,17 @@ func TestMentionsAmongLostEventsAreListed(t *testing.T) {
 func TestLostMessagesAreCountedOnceAlsoIfAnotherTerminalHasReadThem(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
 		synctest.Wait()
-		r.cluster.fallBehind()
+		r.cluster.FallBehind()
 		other := r.arrives("alice", 1)
 		r.chatter("#ops", 2)
 		last := r.bobDoes(fsm.Post{Room: "#ops", Text: "read elsewhere"}).Event
 		r.do(fsm.Detach{Session: other, Reads: []fsm.Position{{Session: other.Number, Place: "#ops", At: last}}})
-		r.cluster.catchUp(bySnapshot)
+		r.cluster.CatchUp(fakecluster.BySnapshot)
 		wantAll(t, alice.lastRows(4), "3 messages skipped")
 
-		r.cluster.fallBehind()
+		r.cluster.FallBehind()
 		r.chatter("#ops", 2)
-		r.cluster.catchUp(bySnapshot)
+		r.cluster.CatchUp(fakecluster.BySnapshot)
 		wantAll(t, alice.lastRows(4), "2 messages skipped")
 	})
 }
@@ -331,19 +332,19 @@ func TestLostMessagesAreReportedInABusyRoom(t *testing.T) {
 		want        string
 	}{{3, 3000, "-- 3 messages skipped"}, {3000, 1, "-- at least "}} {
 		lagTest(t, func(t *testing.T, r *run, alice *user) {
-			r.cluster.do(0, fsm.RaiseLevel{Level: fsm.Newest})
+			r.cluster.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
 			say := func(n int) {
 				for range n {
 					r.bobSays(strings.Repeat("long ", 200))
 				}
 			}
 			synctest.Wait()
-			r.cluster.feed.Mute(true)
+			r.cluster.Events.Mute(true)
 			say(c.lost)
-			r.cluster.feed.Lose()
+			r.cluster.Events.Lose()
 			say(c.later)
-			r.cluster.feed.Mute(false)
-			r.cluster.feed.Wake()
+			r.cluster.Events.Mute(false)
+			r.cluster.Events.Wake()
 			if !alice.shows(c.want) {
 				t.Errorf("%d are lost and %d follow: no %q", c.lost, c.later, c.want)
 			}
@@ -353,12 +354,12 @@ func TestLostMessagesAreReportedInABusyRoom(t *testing.T) {
 
 func TestLostMessagesAreReportedInARoomThatKeepsNothing(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
-		r.cluster.do(0, fsm.RaiseLevel{Level: fsm.Newest})
+		r.cluster.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
 		r.bobDoes(fsm.RoomRetain{Room: "#ops", Keeps: room.KeepsNothing})
 		synctest.Wait()
-		r.cluster.fallBehind()
+		r.cluster.FallBehind()
 		r.bobSays("gone at once")
-		r.cluster.catchUp(bySnapshot)
+		r.cluster.CatchUp(fakecluster.BySnapshot)
 		wantAll(t, alice.lastRows(4), "messages may be missing")
 	})
 }

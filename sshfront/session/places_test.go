@@ -16,6 +16,8 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 	"moniker/fsm/room"
+	"moniker/fsm/turn"
+	"moniker/sshfront/internal/fakecluster"
 )
 
 // TestTerminalsKeepToTheirPlaces plays random sequences to users whose node falls behind,
@@ -32,7 +34,7 @@ func TestTerminalsKeepToTheirPlaces(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		all := rapid.SliceOfN(one, 1, 40).Draw(rt, "actions")
 		broken := ""
-		synctest.Test(t, func(*testing.T) { broken = play(all) })
+		synctest.Test(t, func(t *testing.T) { broken = play(t, all) })
 		if broken != "" {
 			rt.Fatal(broken)
 		}
@@ -100,9 +102,9 @@ type visible struct {
 }
 
 // newRun returns a run with alice at two terminals in #ops, which bob runs.
-func newRun() *run {
-	r := &run{cluster: newLagging(), said: map[string]utterance{}, typed: map[string]string{}}
-	r.host = NewHost(Config{NodeName: "n2", Cluster: r.cluster, Archive: &r.cluster.archive})
+func newRun(t testing.TB) *run {
+	r := &run{cluster: newLagging(t), said: map[string]utterance{}, typed: map[string]string{}}
+	r.host = NewHost(Config{NodeName: "n2", Cluster: r.cluster, Archive: &r.cluster.Log.Archive})
 	r.do(fsm.Attach{Session: bobs, Identity: idOf("bob"), Nick: nameOf("bob")})
 	r.do(fsm.Join{Session: bobs, Token: r.token("bob"), Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
 	for i := range 2 {
@@ -110,14 +112,14 @@ func newRun() *run {
 		r.all[i].types("/join #ops\r")
 		synctest.Wait()
 	}
-	r.cluster.locked(func() { r.cluster.shown = r.look })
+	r.cluster.Locked(func() { r.cluster.Observe = func(st *fsm.State, _ []turn.Event) { r.look(st) } })
 	return r
 }
 
 // end ends all sessions.
 func (r *run) end() {
-	r.cluster.locked(func() { r.cluster.shown = func(*fsm.State) {} })
-	r.cluster.catchUp(byEntries)
+	r.cluster.Locked(func() { r.cluster.Observe = nil })
+	r.cluster.CatchUp(fakecluster.ByEntries)
 	for _, u := range r.all {
 		if u != nil {
 			u.hangUp()
@@ -126,8 +128,8 @@ func (r *run) end() {
 }
 
 // play returns the first law that is broken; empty if none is.
-func play(all []action) string {
-	r := newRun()
+func play(t *testing.T, all []action) string {
+	r := newRun(t)
 	defer r.end()
 	for i, a := range all {
 		r.visible = nil
@@ -143,9 +145,9 @@ func play(all []action) string {
 }
 
 // do has the leader run a command, whatever it answers.
-func (r *run) do(c fsm.Command) { r.cluster.do(leaderNode, c) }
+func (r *run) do(c fsm.Command) { r.cluster.Apply(leaderNode, c) }
 
-func (r *run) token(name string) id.Token { return r.cluster.leader.Lease().Name(name).Token }
+func (r *run) token(name string) id.Token { return r.cluster.Leader.Lease().Name(name).Token }
 
 func (r *run) word(prefix string) string {
 	r.words++
@@ -159,10 +161,10 @@ func (r *run) look(st *fsm.State) {
 		if t == nil || t.ended() {
 			continue
 		}
-		seat := t.talk.base.user.Seat().(*lagSeat)
+		seat := t.talk.base.user.Seat().(*fakecluster.Seat)
 		who, admitted := st.Keys().Who(t.key)
 		_, banned := st.Barred("", ban.Out, who)
-		if _, live := st.Lease().Session(seat.Holds().Session); !live || !admitted || banned || who != seat.who {
+		if _, live := st.Lease().Session(seat.Holds().Session); !live || !admitted || banned || who != seat.Who {
 			continue
 		}
 		v.places[i] = append(slices.Clone(st.Rooms().Of(who)), private)
@@ -193,7 +195,7 @@ func (r *run) judge() {
 		}
 	}
 	for _, place := range append(slices.Clone(testRooms), private) {
-		for _, m := range r.cluster.leader.History().Last(place, 1000) {
+		for _, m := range r.cluster.Leader.History().Last(place, 1000) {
 			for _, w := range ownWords.FindAllString(m.Text, -1) {
 				if want := r.typed[w]; want != place && want != "" {
 					r.breaks("%s was typed for %s and is said in %s", w, want, place)
@@ -201,7 +203,7 @@ func (r *run) judge() {
 			}
 		}
 	}
-	for _, n := range r.cluster.leader.Lease().Names() {
+	for _, n := range r.cluster.Leader.Lease().Names() {
 		if ownWords.MatchString(n.Display) {
 			r.breaks("%s was typed before a name was asked for, and is one", n.Display)
 		}
@@ -218,25 +220,25 @@ func (r *run) act(a action) {
 	place, alice := testRooms[a.room], idOf("alice")
 	switch a.what {
 	case "fall behind":
-		r.cluster.fallBehind()
+		r.cluster.FallBehind()
 	case "catch up":
-		r.cluster.catchUp(byEntries)
+		r.cluster.CatchUp(fakecluster.ByEntries)
 	case "lose events":
-		r.cluster.catchUp(byHalf)
+		r.cluster.CatchUp(fakecluster.ByHalf)
 	case "take a snapshot":
-		r.cluster.catchUp(bySnapshot)
+		r.cluster.CatchUp(fakecluster.BySnapshot)
 	case "bob: line", "bob: private line":
 		w := r.word("s")
 		c := fsm.Post{Session: bobs, Token: r.token("bob"), Room: place, Text: "alice: " + w}
 		if a.what == "bob: private line" {
-			owned := r.cluster.leader.Lease().Owned(alice)
+			owned := r.cluster.Leader.Lease().Owned(alice)
 			if len(owned) == 0 {
 				return
 			}
 			place = private
 			c.Room, c.To, c.Owner = "", owned[0], alice
 		}
-		r.said[w] = utterance{place, r.cluster.index + 1}
+		r.said[w] = utterance{place, r.cluster.Log.Index + 1}
 		r.do(c)
 	case "bob: ban":
 		r.do(fsm.RoomBan{Session: bobs, Token: r.token("bob"), Room: place, What: ban.Out, Who: alice})
@@ -247,7 +249,7 @@ func (r *run) act(a action) {
 	case "operator: ban":
 		r.do(fsm.Ban{What: ban.Out, Subject: string(alice)})
 	case "operator: rename":
-		if owned := r.cluster.leader.Lease().Owned(alice); len(owned) > 0 {
+		if owned := r.cluster.Leader.Lease().Owned(alice); len(owned) > 0 {
 			r.do(fsm.RenameName{Key: owned[0], To: nameOf([]string{"alice", "anna"}[a.room])})
 		}
 	case "stranger: line":
@@ -266,24 +268,24 @@ func (r *run) connect(i int) {
 			return
 		}
 		t.hangUp()
-		r.cluster.locked(func() { r.all[i] = nil })
+		r.cluster.Locked(func() { r.all[i] = nil })
 	}
 	alice := idOf("alice")
 	who := []string{"alice", "phone", "eve"}[i]
 	r.do(fsm.Unban{What: ban.Out, Subject: string(alice)})
-	if owner, ok := r.cluster.leader.Keys().Who(idOf(who).First()); i == 1 && (!ok || owner != alice) {
-		of := r.cluster.leader.Lease().Of(alice)
+	if owner, ok := r.cluster.Leader.Keys().Who(idOf(who).First()); i == 1 && (!ok || owner != alice) {
+		of := r.cluster.Leader.Lease().Of(alice)
 		if len(of) == 0 {
 			return
 		}
-		row, _ := r.cluster.leader.Lease().Session(of[0])
-		proof := keyring.Proof{byte(r.cluster.index), byte(r.cluster.index >> 8)}
-		r.cluster.do(replicaNode, fsm.OpenCode{Session: of[0], Token: r.token(row.Nick), Proof: proof})
+		row, _ := r.cluster.Leader.Lease().Session(of[0])
+		proof := keyring.Proof{byte(r.cluster.Log.Index), byte(r.cluster.Log.Index >> 8)}
+		r.cluster.Apply(replicaNode, fsm.OpenCode{Session: of[0], Token: r.token(row.Nick), Proof: proof})
 		r.do(fsm.AddKey{Key: idOf(who).First(), Proof: proof})
 	}
 	t := &user{key: idOf(who).First()}
 	t.client = connect(r.host, "alice", t.key)
-	r.cluster.locked(func() { r.all[i] = t })
+	r.cluster.Locked(func() { r.all[i] = t })
 	synctest.Wait()
 	r.cluster.View(r.look)
 }
@@ -292,7 +294,7 @@ func (r *run) connect(i int) {
 // they are asked for another name, they take the one suggested.
 func (r *run) strangerTypes() {
 	if t := r.all[2]; t == nil || t.ended() {
-		r.cluster.fallBehind()
+		r.cluster.FallBehind()
 		r.connect(2)
 	}
 	t := r.all[2]
@@ -314,9 +316,9 @@ func (r *run) at(t *user, what, place string) {
 		r.do(fsm.Kick{Session: session})
 		return
 	case "operator: remove key":
-		for _, sid := range r.cluster.leader.Lease().Of(idOf("alice")) {
-			if row, _ := r.cluster.leader.Lease().Session(sid); sid != session {
-				r.cluster.do(replicaNode, fsm.RemoveKey{Session: sid, Token: r.token(row.Nick), Key: t.key})
+		for _, sid := range r.cluster.Leader.Lease().Of(idOf("alice")) {
+			if row, _ := r.cluster.Leader.Lease().Session(sid); sid != session {
+				r.cluster.Apply(replicaNode, fsm.RemoveKey{Session: sid, Token: r.token(row.Nick), Key: t.key})
 			}
 		}
 		return

@@ -24,8 +24,8 @@ func TestLineAfterAJoinThatAnOutageRefusesIsNotSaid(t *testing.T) {
 		becomes := func(s Standing) {
 			synctest.Wait()
 			standing.Store(int32(s))
-			for _, seat := range r.cluster.seats {
-				seat.wake()
+			for _, seat := range r.cluster.Seats() {
+				seat.Wake()
 			}
 			synctest.Wait()
 		}

@@ -8,6 +8,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/texts"
 )
 
@@ -58,10 +59,10 @@ func TestPrivateMessageRings(t *testing.T) {
 
 func TestNewSessionTellsAgainThatNothingIsTyped(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
-		seat := alice.talk.base.user.Seat().(*lagSeat)
+		seat := alice.talk.base.user.Seat().(*fakecluster.Seat)
 		idle := func() bool {
 			synctest.Wait()
-			for _, i := range r.cluster.leader.Presence().Idles() {
+			for _, i := range r.cluster.Leader.Presence().Idles() {
 				if i.Session == seat.Holds().Session {
 					return true
 				}
@@ -71,7 +72,7 @@ func TestNewSessionTellsAgainThatNothingIsTyped(t *testing.T) {
 		if time.Sleep(6 * time.Minute); !idle() {
 			t.Fatal("the session is not idle after 6 min")
 		}
-		seat.attachAgain(replicaNode)
+		seat.AttachAgain(replicaNode)
 		if time.Sleep(idlePause); !idle() {
 			t.Error("the new session does not tell that nothing is typed")
 		}
@@ -96,12 +97,7 @@ func TestIdleSessionLooksAgainOnlyWhenItMayBeAway(t *testing.T) {
 // proves what the user of the old seat has read.
 func TestAnswerIsForTheSeatOfItsQuestion(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
-		reads := func(s Seat) int {
-			old := s.(*lagSeat)
-			old.mu.Lock()
-			defer old.mu.Unlock()
-			return old.reads
-		}
+		reads := func(s Seat) int { return s.(*fakecluster.Seat).ReadCalls() }
 		r.bobSays("hello")
 		synctest.Wait()
 		asked, before := alice.talk.base.user.Seat(), 0

@@ -10,6 +10,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/fakecluster"
 )
 
 // The lines that were typed meanwhile arrive before and after the session has its name again.
@@ -18,11 +19,11 @@ func TestSuspendedTerminalDoesNotSpeakInAnotherRoom(t *testing.T) {
 		alice.talk.StandStill()
 		synctest.Wait()
 		r.do(fsm.RoomKick{Session: bobs, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
-		r.cluster.fallBehind()
+		r.cluster.FallBehind()
 		alice.talk.GoOn()
 		alice.types("before\r")
 		synctest.Wait()
-		r.cluster.catchUp(byEntries)
+		r.cluster.CatchUp(fakecluster.ByEntries)
 		if !alice.shows("#lobby alice> ") {
 			t.Fatalf("alice was shown\n%s", alice.out.String())
 		}
@@ -44,13 +45,13 @@ func TestSuspendedTerminalDoesNotSpeakWhereItHasTriedToLeave(t *testing.T) {
 		t.Run(how, func(t *testing.T) {
 			lagTest(t, func(t *testing.T, r *run, alice *user) {
 				r.do(fsm.Join{Session: bobs, Token: r.token("bob"), Room: "#closed", Skeletons: [2]string{"closed", "closed"}})
-				r.cluster.fallBehind()
+				r.cluster.FallBehind()
 				r.do(fsm.SetPrivate{Session: bobs, Token: r.token("bob"), Room: "#closed", On: true})
 				alice.types(typed)
 				synctest.Wait()
 				alice.talk.StandStill()
 				synctest.Wait()
-				r.cluster.catchUp(byEntries)
+				r.cluster.CatchUp(fakecluster.ByEntries)
 				synctest.Wait()
 				alice.talk.GoOn()
 				alice.types("elsewhere\r")
@@ -67,15 +68,15 @@ func TestSuspendedTerminalDoesNotSpeakWhereItHasTriedToLeave(t *testing.T) {
 
 func TestClientThatIsSuspendedDuringItsLoginLeaves(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, _ *user) {
-		r.cluster.fallBehind()
+		r.cluster.FallBehind()
 		carol := connect(r.host, "carol", idOf("carol").First())
 		defer carol.hangUp()
 		synctest.Wait()
 		carol.talk.StandStill()
 		synctest.Wait()
-		r.cluster.catchUp(byEntries)
+		r.cluster.CatchUp(fakecluster.ByEntries)
 		synctest.Wait()
-		if name := r.cluster.leader.Lease().Name("carol"); name.Owner != idOf("carol") || len(name.Live) > 0 {
+		if name := r.cluster.Leader.Lease().Name("carol"); name.Owner != idOf("carol") || len(name.Live) > 0 {
 			t.Errorf("the name is %+v", name)
 		}
 	})
@@ -103,12 +104,12 @@ func TestInputThatEndsWhileSuspendedIsSent(t *testing.T) {
 		program := piped(r)
 		defer program.hangUp()
 		synctest.Wait()
-		r.cluster.fallBehind() // so that lines wait
+		r.cluster.FallBehind() // so that lines wait
 		program.types(strings.Repeat("x\n", 30))
 		synctest.Wait()
 		program.talk.StandStill()
 		synctest.Wait()
-		r.cluster.catchUp(byEntries)
+		r.cluster.CatchUp(fakecluster.ByEntries)
 		synctest.Wait()
 		program.types("")
 		program.talk.GoOn()

@@ -10,7 +10,7 @@ import (
 
 // allowedImports lists which packages the packages below each top folder may import. Imports run
 // only downward. Packages in test may import everything. No other package may import them, except
-// that tests may import test/long, test/memarchive, test/ports, test/rig and test/sources.
+// that tests may import test/long, test/memarchive, test/memlog, test/ports, test/rig and test/sources.
 var allowedImports = map[string][]string{
 	"fsm":       {"fsm"},
 	"transport": {"transport"},
@@ -19,6 +19,13 @@ var allowedImports = map[string][]string{
 	"cmd":       {"cmd", "cluster", "sshfront", "transport", "fsm"},
 	"test":      {"test", "cmd", "cluster", "sshfront", "transport", "fsm"},
 }
+
+// frontHelpers are the helper packages of the front end's tests. They are not in test, because the fake
+// cluster implements interfaces of sshfront/internal.
+var frontHelpers = []string{"sshfront/internal/fakecluster", "sshfront/internal/fronttest", "sshfront/internal/testkey"}
+
+// forTests reports whether a file is a test or belongs to frontHelpers.
+func (f file) forTests() bool { return f.test || under(f.pkg, frontHelpers...) }
 
 func TestImportsRunOnlyDownward(t *testing.T) {
 	r := func(files []file, report reporter) {
@@ -31,8 +38,11 @@ func TestImportsRunOnlyDownward(t *testing.T) {
 			}
 			for _, imp := range f.imports() {
 				ours, ok := strings.CutPrefix(imp, "moniker/")
-				if ok && !under(ours, allowed...) && !(f.test && under(ours, "test/long", "test/memarchive", "test/ports", "test/rig", "test/sources")) {
+				if ok && !under(ours, allowed...) && !(f.forTests() && under(ours, "test/long", "test/memarchive", "test/memlog", "test/ports", "test/rig", "test/sources")) {
 					report("%s: %s may not import %s", f.path, top, imp)
+				}
+				if ok && under(ours, frontHelpers...) && !f.forTests() {
+					report("%s: only tests may import %s", f.path, imp)
 				}
 				if ok && under(f.pkg, "test/rig") && !under(ours, "test/long", "test/ports", "test/sources") {
 					report("%s: the tests of every package may import the rig, so it may not import %s", f.path, imp)
@@ -48,6 +58,7 @@ func TestImportsRunOnlyDownward(t *testing.T) {
 	refuses(t, r, "sshfront may not import", example("sshfront/chat/a.go", `import "moniker/cluster"`))
 	refuses(t, r, "cluster may not import", example("cluster/a.go", `import "moniker/test/ports"`))
 	refuses(t, r, "cluster may not import", example("cluster/a_test.go", `import "moniker/test/sim"`))
+	refuses(t, r, "only tests may import", example("sshfront/a.go", `import "moniker/sshfront/internal/fakecluster"`))
 	refuses(t, r, "may import the rig", example("test/rig/a.go", `import "moniker/fsm"`))
 	refuses(t, r, "may import raft", example("cmd/moniker/a.go", `import "github.com/hashicorp/raft"`))
 }

@@ -58,7 +58,7 @@ func TestEmbeddedDataMayOnlyBeRead(t *testing.T) {
 func noMutablePackageState(files []file, report reporter) {
 	variables := map[string][]*ast.Ident{} // by folder
 	for _, f := range files {
-		if f.test {
+		if f.forTests() {
 			continue
 		}
 		for _, fn := range f.funcs() {

@@ -34,11 +34,11 @@ func recorded(t *testing.T) *fake {
 func TestEveryChangeIsRecorded(t *testing.T) {
 	f := recorded(t)
 	everyCommand(t, func(words []string) {
-		before, index := len(f.s.Acts().Acts()), f.index
+		before, index := len(f.State.Acts().Acts()), f.Index
 		f.run(0, strings.Join(words, " "))
-		acts := f.s.Acts().Acts()[before:]
+		acts := f.State.Acts().Acts()[before:]
 		if !Changes(words) && words[0] != "backup" && !slices.Contains(words, "export") {
-			if f.index != index {
+			if f.Index != index {
 				t.Errorf("%q is a query and has changed something", words)
 			}
 			return
@@ -148,10 +148,10 @@ func TestActOfDeadNodeStaysWithoutResult(t *testing.T) {
 		commands, _ := f.logs(&dying{f, left})
 		var errs bytes.Buffer
 		exit := run(t.Context(), commands, Request{Args: []string{"motd", "set", "hello"}, Stderr: &errs})
-		if got := f.s.Settings().Motd().Text; got != motd || exit != []int{3, 4, 0}[left] {
+		if got := f.State.Settings().Motd().Text; got != motd || exit != []int{3, 4, 0}[left] {
 			t.Errorf("after %d proposals: exit status %d, the message is %q\n%s", left, exit, got, errs.String())
 		}
-		acts := f.s.Acts().Acts()
+		acts := f.State.Acts().Acts()
 		if len(acts) != min(left, 1) || left > 0 && acts[0].Ended {
 			t.Errorf("after %d proposals the record is %+v", left, acts)
 		}
@@ -173,7 +173,7 @@ func TestOneReasonWithoutLeader(t *testing.T) {
 		f.proposeErr, f.hang = nil, true
 		golden(t, f.run(80, "motd clear"), 3, "", none)
 		f.hang = false
-		if acts := f.s.Acts().Acts(); len(acts) > 0 {
+		if acts := f.State.Acts().Acts(); len(acts) > 0 {
 			t.Errorf("the record has %+v", acts)
 		}
 	})
@@ -182,7 +182,7 @@ func TestOneReasonWithoutLeader(t *testing.T) {
 func TestSecretsAreNotRecorded(t *testing.T) {
 	f := recorded(t)
 	code := keycode.New()
-	f.ok(inc2, fsm.OpenCode{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Token: f.s.Lease().Name("alice").Token, Proof: code.Proof(f.s.Cluster())})
+	f.ok(inc2, fsm.OpenCode{Session: id.Session{Incarnation: inc2, Number: 0xc1}, Token: f.State.Lease().Name("alice").Token, Proof: code.Proof(f.State.Cluster())})
 	commands, log := f.logs(f)
 	try := func(args ...string) string {
 		var out bytes.Buffer
@@ -211,7 +211,7 @@ func TestSecretsAreNotRecorded(t *testing.T) {
 	}
 	var got []string
 	secrets := []string{token.Text()[len(token.Text())-47:], string(code), code.String(), key}
-	for _, a := range f.s.Acts().Acts() {
+	for _, a := range f.State.Acts().Acts() {
 		got = append(got, a.Command)
 		for _, secret := range secrets {
 			if strings.Contains(strings.ToUpper(a.Command+a.Error), strings.ToUpper(secret)) {
@@ -244,7 +244,7 @@ func TestOddTextIsRecordedSafely(t *testing.T) {
 		{append(strings.Fields(strings.Repeat("-o json ", 5000)), "motd", "clear"), "motd clear"},
 	} {
 		got := f.call(Request{Args: c.args})
-		acts := f.s.Acts().Acts()
+		acts := f.State.Acts().Acts()
 		if got.exit != 0 || len(acts) == 0 || acts[len(acts)-1].Command != c.want || len(c.want) > audit.MaxCommand {
 			t.Errorf("%.50q: exit status %d, recorded as\n%+v, want\n%s", c.args, got.exit, acts[len(acts)-1:], c.want)
 		}

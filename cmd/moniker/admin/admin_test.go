@@ -75,7 +75,7 @@ func TestRemoteCallsNeedAnOperator(t *testing.T) {
 		t.Errorf("an operator got %+v", got)
 	}
 	golden(t, f.call(Request{Args: []string{"setting", "set", "limit.names", "7"}, Who: alice}), 0, "", "")
-	if rows := f.s.Settings().Rows(); len(rows) != 1 || rows[0].By != alice {
+	if rows := f.State.Settings().Rows(); len(rows) != 1 || rows[0].By != alice {
 		t.Errorf("rows are %+v", rows)
 	}
 }
@@ -84,9 +84,9 @@ func TestRemoteCallsNeedAnOperator(t *testing.T) {
 func TestEveryCommandNeedsAnOperator(t *testing.T) {
 	f := recorded(t)
 	everyCommand(t, func(words []string) {
-		index := f.index
+		index := f.Index
 		got := f.call(Request{Args: words, Who: mallory})
-		if got.exit != 1 || got.out != "" || !strings.Contains(got.err, "only operators may use admin") || f.index != index {
+		if got.exit != 1 || got.out != "" || !strings.Contains(got.err, "only operators may use admin") || f.Index != index {
 			t.Errorf("%q: %+v", words, got)
 		}
 	})
@@ -171,8 +171,8 @@ func TestTokenSecretIsShownOnce(t *testing.T) {
 	}
 	golden(t, got, 0, token.Text()+"\n",
 		"One node can join with this token within 1 min 30 s: moniker serve ... --join ADDR --token @FILE\n")
-	k, ok := f.s.Members().Token(token.ID)
-	if !ok || k.Expires != f.now.Add(90*id.Second) {
+	k, ok := f.State.Members().Token(token.ID)
+	if !ok || k.Expires != f.Now.Add(90*id.Second) {
 		t.Fatalf("token is %+v", k)
 	}
 	golden(t, f.run(80, "token list"), 0, ""+
@@ -203,12 +203,12 @@ func TestOperatorsAreAddedAndRemovedByKey(t *testing.T) {
 	golden(t, f.run(0, "operator add ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGPKSUTyz1HwHReFVvD5obVsALAgJRNarH4TRpNePnAS alice at home"), 0, "", "")
 	golden(t, f.run(0, "operator add --note x "+string(alice)), 0, "", "")
 	got := f.run(80, "operator list -o json")
-	if want := 2; len(f.s.Members().Operators()) != want || got.exit != 0 {
-		t.Fatalf("operators are %+v", f.s.Members().Operators())
+	if want := 2; len(f.State.Members().Operators()) != want || got.exit != 0 {
+		t.Fatalf("operators are %+v", f.State.Members().Operators())
 	}
 	golden(t, f.run(0, "operator remove "+string(alice)), 0, "", "")
 	golden(t, f.run(80, "operator remove "+string(alice)), 1, "", "moniker: there is no operator SHA256:JKd708Me.\n")
-	if o := f.s.Members().Operators(); len(o) != 1 || o[0].Note != "alice at home" {
+	if o := f.State.Members().Operators(); len(o) != 1 || o[0].Note != "alice at home" {
 		t.Errorf("operators are %+v", o)
 	}
 }
@@ -261,7 +261,7 @@ func TestNodeRemoveCanBeRepeatedAfterTimeout(t *testing.T) {
 }
 
 func (f *fake) member(node id.Node) (name string, role member.Role) {
-	m, _ := f.s.Members().Member(node)
+	m, _ := f.State.Members().Member(node)
 	return m.Name, m.Role
 }
 

@@ -37,7 +37,7 @@ func TestBackupWithoutMajorityNeedsStale(t *testing.T) {
 
 func TestNodeWithoutDataMakesNoBackup(t *testing.T) {
 	f := empty(t)
-	f.s = fsm.New()
+	f.State = fsm.New()
 	got := f.run(0, "backup --stale")
 	if want := "moniker: n1 has no data of the cluster yet.\n  Make the backup on another node.\n"; got.exit != cli.Failed || got.out != "" || !strings.HasSuffix(got.err, want) {
 		t.Errorf("got %+v", got)

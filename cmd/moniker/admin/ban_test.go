@@ -57,8 +57,8 @@ func TestBanListShowsRemainingTime(t *testing.T) {
 	golden(t, f.run(80, "mute list"), 0, ""+
 		"WHO    KEY              LEFT   BY            SINCE (UTC)  REASON\n"+
 		"alice  SHA256:JKd708Me  400 d  a local user  10:52:08     -\n", "")
-	b, _ := f.s.Bans().Get(ban.Key{Kind: ban.Mute, Subject: string(alice)})
-	if got := chat.Left(b, f.s.Time()); got != "400 d" {
+	b, _ := f.State.Bans().Get(ban.Key{Kind: ban.Mute, Subject: string(alice)})
+	if got := chat.Left(b, f.State.Time()); got != "400 d" {
 		t.Errorf("in rooms it is %s", got)
 	}
 }
@@ -83,7 +83,7 @@ func TestMuteIsAddedListedAndRemoved(t *testing.T) {
 	if a := f.do(inc2, fsm.Post{Session: session, Token: 2, Room: "#lobby", Text: "x"}); a.Code != fsm.Silenced {
 		t.Errorf("she speaks: %v", a.Code)
 	}
-	if n := len(f.s.Lease().Of(alice)); n != 1 {
+	if n := len(f.State.Lease().Of(alice)); n != 1 {
 		t.Errorf("she has %d sessions", n)
 	}
 	golden(t, f.run(80, "mute list"), 0, ""+
@@ -180,7 +180,7 @@ func TestNickRename(t *testing.T) {
 	f.again()
 	f.ok(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 2}, Identity: alice, Nick: nickOf("alice")})
 	golden(t, f.run(80, "nick rename ALICE anna"), 0, "alice is now called anna.\n", "")
-	if n := f.s.Lease().Name("anna"); n.Owner != alice || len(n.Live) != 2 || f.s.Lease().Name("alice").State != lease.Free {
+	if n := f.State.Lease().Name("anna"); n.Owner != alice || len(n.Live) != 2 || f.State.Lease().Name("alice").State != lease.Free {
 		t.Errorf("anna is %+v", n)
 	}
 	golden(t, f.run(80, "nick rename anna mallory"), 1, "",

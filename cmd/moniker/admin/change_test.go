@@ -56,7 +56,7 @@ func TestKickNeedsCompleteID(t *testing.T) {
 	golden(t, f.run(80, "session kick n2-4fc"), 1, "", "moniker: there is no session n2-4fc.\n  To list all sessions: moniker admin session list\n")
 	golden(t, f.run(80, "session kick"), 2, "", "moniker: ID is missing.\n  Usage: moniker admin session kick ID\n")
 	golden(t, f.run(80, "session kick n2-4fc1 --stale"), 2, "", "moniker: --stale is for commands that only read.\n  Leave --stale out.\n")
-	if n := len(f.s.Lease().Sessions()); n != 2 {
+	if n := len(f.State.Lease().Sessions()); n != 2 {
 		t.Errorf("%d sessions are left", n)
 	}
 }
@@ -71,7 +71,7 @@ func TestNickRelease(t *testing.T) {
 	golden(t, f.run(80, "nick release a:b"), 1, "", "moniker: \":\" cannot be in a name. Use 1 to 24 letters or digits, and - _ . between them.\n")
 	f.ok(inc3, fsm.Attach{Session: id.Session{Incarnation: inc3, Number: 3}, Identity: alice, Nick: nickOf("alice")})
 	golden(t, f.run(80, "nick release alice -o json"), 0, `{"nick":"alice","owner":"`+string(alice)+`","sessions_ended":1}`+"\n", "")
-	if names, sessions := f.s.Lease().Counts(); names+sessions != 0 {
+	if names, sessions := f.State.Lease().Counts(); names+sessions != 0 {
 		t.Errorf("%d names and %d sessions are left", names, sessions)
 	}
 }

@@ -55,7 +55,7 @@ func TestBanOfSharedAddressAsksFirst(t *testing.T) {
 	} {
 		f := shared(t)
 		r, question := f.asked(line, types("n"))
-		if banned := len(f.s.Bans().In("")) > 0; question != want || banned != (want == "") || (r.exit == 0) != banned {
+		if banned := len(f.State.Bans().In("")) > 0; question != want || banned != (want == "") || (r.exit == 0) != banned {
 			t.Errorf("%s asked %q and ended with %+v; banned: %v", line, question, r, banned)
 		}
 	}
@@ -80,7 +80,7 @@ func TestOnlyYesConfirms(t *testing.T) {
 	} {
 		f := shared(t)
 		r, _ := f.asked("ban add mallory --address", func(context.Context) (string, error) { return c.answer, c.err })
-		if n := len(f.s.Bans().In("")); n != c.bans || n == 0 && r != (result{1, "", declined}) {
+		if n := len(f.State.Bans().In("")); n != c.bans || n == 0 && r != (result{1, "", declined}) {
 			t.Errorf("%q, %v: %d bans, %+v", c.answer, c.err, n, r)
 		}
 	}
@@ -89,7 +89,7 @@ func TestOnlyYesConfirms(t *testing.T) {
 func TestDryRunOfBanChangesNothing(t *testing.T) {
 	f := shared(t)
 	f.ok(inc1, fsm.AddOperator{Identity: alice})
-	before := f.index
+	before := f.Index
 	r, question := f.asked("ban add mallory --address --for 2h --dry-run", types("y"))
 	golden(t, r, 0, "mallory (SHA256:wKSXdhsX) would be banned for 2 h. 1 session would end.\n"+
 		"The address 192.0.2.7/32 would be banned. 2 other users from there: carol, dave.\nThis was a dry run, so nothing was changed.\n", "")
@@ -99,8 +99,8 @@ func TestDryRunOfBanChangesNothing(t *testing.T) {
 	if r := f.run(80, "ban add erin --dry-run"); r.exit != 1 || !strings.Contains(r.err, "erin is an operator") {
 		t.Errorf("an operator: %+v", r)
 	}
-	if f.index != before || question != "" {
-		t.Errorf("%d entries were added, and it asked %q", f.index-before, question)
+	if f.Index != before || question != "" {
+		t.Errorf("%d entries were added, and it asked %q", f.Index-before, question)
 	}
 }
 

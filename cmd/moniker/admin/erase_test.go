@@ -31,8 +31,8 @@ func talked(t *testing.T) *fake {
 // leaves runs a call, and checks its exit status, a part of its output, and how many rows the archive has then.
 func (f *fake) leaves(line string, exit int, part string, rows int64) {
 	f.t.Helper()
-	if r := f.run(0, line); r.exit != exit || !strings.Contains(r.out+r.err, part) || f.archive.Size().Messages != rows {
-		f.t.Errorf("%s ends with %+v, and leaves %d rows; want %d, %q and %d", line, r, f.archive.Size().Messages, exit, part, rows)
+	if r := f.run(0, line); r.exit != exit || !strings.Contains(r.out+r.err, part) || f.Archive.Size().Messages != rows {
+		f.t.Errorf("%s ends with %+v, and leaves %d rows; want %d, %q and %d", line, r, f.Archive.Size().Messages, exit, part, rows)
 	}
 }
 
@@ -68,9 +68,9 @@ func TestRoomIsDeletedWithItsClosedNamesakes(t *testing.T) {
 	f.leaves("room delete lobby --closed --yes", 1, "no messages are kept of a closed room", 26)
 	f.leaves("room delete ops --closed --yes", 0, "Backups", 25)
 	f.leaves("room delete ops --yes", 1, "there is no room #ops", 25)
-	f.archive.Fail(errors.New("no disk"))
+	f.Archive.Fail(errors.New("no disk"))
 	f.leaves("room delete lobby", 1, "at least 20 messages", 25)
-	f.archive.Fail(nil)
+	f.Archive.Fail(nil)
 	f.leaves("room delete lobby --yes", 0, "Erased: 25 messages of #lobby.", 0)
 }
 
@@ -92,7 +92,7 @@ func TestPersonIncludesWhatAKeyWroteBeforeItWasAdded(t *testing.T) {
 			user.say("#lobby", user.name)
 		}
 		f.ok(inc1, fsm.AssignKey{Who: u[0].who, Key: u[1].who.First()})
-		if erased, _ := f.s.MayForget(u[0].who); level == 3 && !slices.Equal(erased, export.Authors(f.s, u[0].who)) {
+		if erased, _ := f.State.MayForget(u[0].who); level == 3 && !slices.Equal(erased, export.Authors(f.State, u[0].who)) {
 			t.Errorf("an erasure takes other identities: %q", erased)
 		}
 		if got := texts(t, f.run(0, "person export alice")); !slices.Equal(got, []string{"alice", "bob"}) {

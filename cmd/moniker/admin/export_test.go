@@ -43,7 +43,7 @@ func talking(t *testing.T, level uint64) (*fake, []talker) {
 }
 
 func (u talker) do(command func(id.Session, id.Token) fsm.Command) fsm.Answer {
-	return u.f.do(inc1, command(u.session, u.f.s.Lease().Name(u.name).Token))
+	return u.f.do(inc1, command(u.session, u.f.State.Lease().Name(u.name).Token))
 }
 
 func (u talker) join(name string) { u.do(fsm.Join{Room: name, Skeletons: [2]string{name, name}}.By) }
@@ -96,7 +96,7 @@ func TestRoomExportHasClosedRoomsAndWhatTheStateHasDropped(t *testing.T) {
 			t.Errorf("%q: exit %d, %d messages, %s", line, r.exit, len(texts(t, r)), r.err)
 		}
 	}
-	if acts := f.s.Acts().Acts(); len(acts) != 5 || !strings.HasPrefix(acts[0].Command, "room export ops") {
+	if acts := f.State.Acts().Acts(); len(acts) != 5 || !strings.HasPrefix(acts[0].Command, "room export ops") {
 		t.Errorf("the audit has %+v", acts)
 	}
 	if r := f.run(0, "room list -o json"); !strings.Contains(r.out, `"closed":false,"archived":1101,`) {
@@ -142,13 +142,13 @@ type failing struct {
 }
 
 func (w failing) Write(b []byte) (int, error) {
-	w.f.archive.Fail(archival.ErrIncomplete)
+	w.f.Archive.Fail(archival.ErrIncomplete)
 	return w.Writer.Write(b)
 }
 
 func TestExportThatFailsSaysSo(t *testing.T) {
 	f, u := talking(t, 3)
-	f.archive.PageWork = 1
+	f.Archive.PageWork = 1
 	f.status.Nodes[2].Archive = &cluster.ArchiveReport{Kept: true}
 	u[0].join("#ops")
 	u[0].say("#ops", "one")
@@ -174,7 +174,7 @@ func TestExportsHaveExactlyTheirOwnText(t *testing.T) {
 	for seed := range uint64(20) {
 		random, level := rand.New(rand.NewPCG(seed, 1)), 2+seed%2
 		f, users := talking(t, level)
-		f.archive.PageWork = 3
+		f.Archive.PageWork = 3
 		var alive []said
 		for step := range 200 {
 			u, other, place, word := users[random.IntN(3)], users[random.IntN(3)], rooms[random.IntN(2)], fmt.Sprint("word", step, ".")
@@ -190,7 +190,7 @@ func TestExportsHaveExactlyTheirOwnText(t *testing.T) {
 				continue
 			case 2:
 				u.do(fsm.Part{Room: place}.By)
-				if _, open := f.s.Rooms().Room(place); !open && level == 2 {
+				if _, open := f.State.Rooms().Room(place); !open && level == 2 {
 					alive = slices.DeleteFunc(alive, func(m said) bool { return m.place == place })
 				}
 				continue

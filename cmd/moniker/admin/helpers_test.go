@@ -16,7 +16,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
-	"moniker/test/memarchive"
+	"moniker/test/memlog"
 )
 
 const (
@@ -28,12 +28,8 @@ const (
 
 // fake is a node with a real state machine and no cluster.
 type fake struct {
+	*memlog.Log
 	t          *testing.T
-	s          *fsm.State
-	index      id.Index
-	now        id.Time
-	wall       time.Time
-	next       map[id.Incarnation]uint64
 	readErr    error
 	proposeErr error
 	proposing  sync.Mutex
@@ -52,7 +48,6 @@ type fake struct {
 	fetchErr   error
 	rotateErr  error
 	events     ring
-	archive    memarchive.Archive
 	looks      atomic.Int64 // calls of View
 	age        atomic.Int64 // a time.Duration
 	stopping   chan struct{}
@@ -60,23 +55,23 @@ type fake struct {
 
 func (f *fake) View(look func(*fsm.State)) {
 	f.looks.Add(1)
-	look(f.s)
+	look(f.State)
 }
 
 func (f *fake) Read(context.Context) error { return f.readErr }
 
 func (f *fake) Select(ctx context.Context, q archival.Query) (archival.Page, error) {
-	if !f.s.HasArchive() {
+	if !f.State.HasArchive() {
 		return archival.Page{}, archival.ErrNone
 	}
-	return f.archive.Select(ctx, q)
+	return f.Archive.Select(ctx, q)
 }
 
 func (f *fake) Places(ctx context.Context) ([]archival.Usage, error) {
-	if !f.s.HasArchive() {
+	if !f.State.HasArchive() {
 		return nil, archival.ErrNone
 	}
-	return f.archive.Places(ctx)
+	return f.Archive.Places(ctx)
 }
 
 func (f *fake) Lead(_ context.Context, target id.Node) error {
@@ -121,7 +116,7 @@ func (f *fake) Propose(ctx context.Context, c fsm.Command) (fsm.Answer, error) {
 	}
 	f.proposing.Lock()
 	defer f.proposing.Unlock()
-	if f.failsFrom > 0 && f.index >= f.failsFrom {
+	if f.failsFrom > 0 && f.Index >= f.failsFrom {
 		return fsm.Answer{}, cluster.ErrUnsent
 	}
 	return f.do(f.self, c), nil
@@ -129,20 +124,8 @@ func (f *fake) Propose(ctx context.Context, c fsm.Command) (fsm.Answer, error) {
 
 // do applies a command, in the stream of from if the command is numbered.
 func (f *fake) do(from id.Incarnation, c fsm.Command) fsm.Answer {
-	f.t.Helper()
-	p := fsm.Proposal{From: from, Command: c}
-	if c.Kind() > fsm.KindExit && c.Kind() != fsm.KindRaiseLevel {
-		f.next[from]++
-		p.Number = f.next[from]
-	}
-	f.index++
-	stamp := fsm.Stamp{Term: 1, Now: f.now, Wall: id.Wall(f.wall.UnixMicro()), Check: f.s.Check()}
-	out, err := f.s.Apply(f.index, 1, fsm.EncodeEntry(nil, stamp, 1, p.Encode(nil)))
-	if err != nil {
-		f.t.Fatalf("entry %d: %v", f.index, err)
-	}
+	out := f.Commit(from, c)
 	f.events.publish(out.Events)
-	f.archive.Apply(f.index, out.Archive)
 	return out.Answers[0]
 }
 
@@ -154,13 +137,12 @@ func (f *fake) ok(from id.Incarnation, c fsm.Command) {
 }
 
 func (f *fake) pass(d time.Duration) {
-	f.now = f.now.Add(id.Duration(d.Microseconds()))
-	f.wall = f.wall.Add(d)
+	f.Now = f.Now.Add(id.Duration(d.Microseconds()))
 }
 
 // empty returns a cluster of n1 and n2 without users.
 func empty(t *testing.T) *fake {
-	f := &fake{t: t, s: fsm.New(), next: map[id.Incarnation]uint64{}, self: inc1, wall: time.Date(2026, 1, 6, 10, 31, 0, 0, time.UTC)}
+	f := &fake{Log: memlog.New(time.Date(2026, 1, 6, 10, 31, 0, 0, time.UTC)), t: t, self: inc1}
 	f.age.Store(int64(41 * time.Second))
 	f.ok(0, fsm.Found{Cluster: "c1", Node: node1, Name: "n1", Peer: "127.0.0.1:7201", SSH: "127.0.0.1:2201"})
 	f.ok(0, fsm.Register{Node: node1, Incarnation: inc1, Peer: "127.0.0.1:7201", SSH: "127.0.0.1:2201", Version: fsm.Newest})

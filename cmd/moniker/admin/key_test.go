@@ -38,7 +38,7 @@ func TestNameOutOfUseMeansItsLastOwner(t *testing.T) {
 	f := recorded(t)
 	f.ok(inc3, fsm.FreeName{Key: "mallory"})
 	golden(t, f.run(0, "key add mallory "+newKey), 0, "SHA256:nnnnnnnn is a key of mallory (SHA256:wKSXdhsX) now.\n", "")
-	if who, _ := f.s.Keys().Who(newKey); who != mallory {
+	if who, _ := f.State.Keys().Who(newKey); who != mallory {
 		t.Errorf("the key is %s's", who)
 	}
 }

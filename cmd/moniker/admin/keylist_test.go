@@ -50,7 +50,7 @@ func (f *fake) piped(line string, input ...string) result {
 }
 
 func (f *fake) allowed() (notes []string) {
-	for _, a := range f.s.Bans().Allowances() {
+	for _, a := range f.State.Bans().Allowances() {
 		notes = append(notes, a.Note)
 	}
 	slices.Sort(notes)
@@ -58,7 +58,7 @@ func (f *fake) allowed() (notes []string) {
 }
 
 func (f *fake) lastAct() string {
-	acts := f.s.Acts().Acts()
+	acts := f.State.Acts().Acts()
 	return acts[len(acts)-1].Command
 }
 
@@ -74,11 +74,11 @@ func TestSeveralKeysAreAllAddedAndRemoved(t *testing.T) {
 	for _, keys := range [][]string{{a.line + "\n" + b.line}, {a.line, b.line}, strings.Fields(a.line + " " + b.line), {a.print, b.print}} {
 		f := recorded(t)
 		expect(t, f.with(append([]string{"operator", "add"}, keys...)...), 0, "added   "+a.print, "added   "+b.print)
-		if n := f.s.Members().OperatorsLen(); n != 3 {
+		if n := f.State.Members().OperatorsLen(); n != 3 {
 			t.Errorf("%q: %d operators", keys, n)
 		}
 		expect(t, f.with(append([]string{"operator", "remove"}, keys...)...), 0, "removed  "+a.print, "removed  "+b.print)
-		if n := f.s.Members().OperatorsLen(); n != 1 {
+		if n := f.State.Members().OperatorsLen(); n != 1 {
 			t.Errorf("%q: %d operators are left", keys, n)
 		}
 	}
@@ -106,7 +106,7 @@ func TestOneRefusedKeyChangesNothing(t *testing.T) {
 	expect(t, f.with("operator", "remove", a.line, "b.pub"), 2, "b.pub looks like a file")
 	f.ok(inc3, fsm.SetSetting{Name: setting.LimitOperators, Value: 3})
 	expect(t, f.with("operator", "add", b.line, c.line), 1, "would have 4 entries, and the limit is 3")
-	if n := f.s.Members().OperatorsLen(); n != 2 {
+	if n := f.State.Members().OperatorsLen(); n != 2 {
 		t.Errorf("%d operators", n)
 	}
 	expect(t, f.with("operator", "remove", `from="192.0.2.1" `+a.line), 0) // a limit does not keep a key from losing a right
@@ -127,7 +127,7 @@ func TestEveryCommandTakesEveryFormOfAKey(t *testing.T) {
 				expect(t, f.run(0, "allow list"), 0, k.print)
 			}
 		}
-		if who, admitted := f.s.Keys().Who(id.Fingerprint(k.print)); who != mallory || admitted {
+		if who, admitted := f.State.Keys().Who(id.Fingerprint(k.print)); who != mallory || admitted {
 			t.Errorf("%s: the key is %s's, admitted: %v", form, who, admitted)
 		}
 	}
@@ -135,11 +135,11 @@ func TestEveryCommandTakesEveryFormOfAKey(t *testing.T) {
 
 func TestCommandForOneKeyRefusesSeveral(t *testing.T) {
 	f, both := recorded(t), generateKey("ann").line+"\n"+generateKey("ben").line
-	index := f.index
+	index := f.Index
 	for _, line := range []string{"key add mallory", "key remove mallory", "nick reserve ann", "ban add", "mute add", "bot add", "audit --by"} {
 		expect(t, f.with(append(strings.Fields(line), both)...), 2, "these are 2 keys")
 	}
-	if f.index != index {
+	if f.Index != index {
 		t.Error("something was proposed")
 	}
 }
@@ -149,7 +149,7 @@ func TestEntryOfAWholeCertificateIsRemovedByItsLine(t *testing.T) {
 	f.ok(inc3, fsm.AddOperator{Identity: id.Identity(ssh.FingerprintSHA256(cert))})
 	expect(t, f.with("operator", "add", lineOf(cert)), 0, "A certificate counts as the key in it.")
 	expect(t, f.with("operator", "remove", lineOf(cert)), 0)
-	if n := f.s.Members().OperatorsLen(); n != 1 {
+	if n := f.State.Members().OperatorsLen(); n != 1 {
 		t.Errorf("%d operators are left", n)
 	}
 }
@@ -198,7 +198,7 @@ func TestMotdFromAFileKeepsIndentAndLosesColours(t *testing.T) {
 		f := recorded(t)
 		golden(t, run(f), 0, "", "")
 		expect(t, f.piped("motd set", "\n"), 2, "standard input has none")
-		if got := f.s.Settings().Motd().Text; got != "   /\\\n  /__\\" {
+		if got := f.State.Settings().Motd().Text; got != "   /\\\n  /__\\" {
 			t.Errorf("the message is %q", got)
 		}
 	}
@@ -224,7 +224,7 @@ func TestSyncMakesTheListEqualToAFile(t *testing.T) {
 		"changed  " + b.print + "  -     ben b\n" +
 		"added    " + d.print + "  -     dan\n" +
 		"1 added, 1 removed, 1 changed, 1 unchanged."
-	index := f.index
+	index := f.Index
 	golden(t, f.piped("allow sync --dry-run", file...), 0, difference+" This was a dry run, so nothing was changed.\n", "")
 	expect(t, f.piped("allow sync --dry-run --json", file...), 0,
 		`{"changes":[{"change":"removed","key":"`+c.print+`","identity":"`+c.print+`","nick":null,"note":"cat"},`, `"unchanged":1,"dry_run":true}`)
@@ -237,7 +237,7 @@ func TestSyncMakesTheListEqualToAFile(t *testing.T) {
 	expect(t, f.piped("allow sync "+a.print), 2, "whole list")
 	cut := io.MultiReader(strings.NewReader(a.line+"\n"), iotest.ErrReader(io.ErrClosedPipe))
 	expect(t, f.call(Request{Args: []string{"allow", "sync", "-"}, Stdin: cut}), 1, "cannot read")
-	if f.index != index {
+	if f.Index != index {
 		t.Fatal("a dry run or a refused file has changed something")
 	}
 
@@ -248,9 +248,9 @@ func TestSyncMakesTheListEqualToAFile(t *testing.T) {
 	if got, want := f.lastAct(), "allow sync < 1 added, 1 removed, 1 changed, 1 unchanged: -"+short(c.print)+" ~"+short(b.print)+" +"+short(d.print); got != want {
 		t.Errorf("the record has %s", got)
 	}
-	index = f.index
+	index = f.Index
 	golden(t, f.piped("allow sync --json", file...), 0, `{"changes":[],"unchanged":3,"dry_run":false}`+"\n", "")
-	if f.index != index {
+	if f.Index != index {
 		t.Error("the second run has proposed something")
 	}
 }
@@ -264,7 +264,7 @@ func TestSyncCountsAPersonWithSeveralKeysOnce(t *testing.T) {
 		string(mallory)+" is not in the file, but can log in as a key of mallory", "alice (SHA256:JKd708Me) is not in the file, but is an operator")
 	f.with("key", "remove", "mallory", phone.line)
 	expect(t, f.piped("allow sync", phone.line, laptop.line), 0, "0 added, 0 removed", phone.print+" is in the file, but was removed from mallory")
-	if all := f.s.Bans().Allowances(); len(all) != 1 || all[0].Who != mallory {
+	if all := f.State.Bans().Allowances(); len(all) != 1 || all[0].Who != mallory {
 		t.Errorf("the list is %+v", all)
 	}
 }
@@ -275,7 +275,7 @@ func TestSyncThatFailsMidwayShowsWhatItDid(t *testing.T) {
 	for i := range 3 * maxInFlight {
 		file = append(file, fmt.Sprintf("SHA256:%043d %s", i, strings.Repeat("long ", 30)))
 	}
-	f.failsFrom = f.index + 1 + 200
+	f.failsFrom = f.Index + 1 + 200
 	got := f.piped("allow sync", file...)
 	expect(t, got, 1, "200 added, 0 removed", "Only the changes that are shown")
 	if strings.Contains(got.err, "Nothing was changed") || len(f.allowed()) != 200 {
@@ -309,8 +309,8 @@ func TestTextThatHasLostItsQuotesIsRefused(t *testing.T) {
 		expect(t, f.piped(line), 2, "unexpected argument")
 	}
 	expect(t, f.call(Request{Args: strings.Fields("motd set Rules: be kind"), Line: "admin motd set Rules:\n  be kind", Who: alice}), 2, "motd set - < FILE")
-	if f.s.Bans().AllowedLen() > 0 || f.s.Settings().Motd().Text != "" {
-		t.Errorf("the list has %q, and the message is %q", f.allowed(), f.s.Settings().Motd().Text)
+	if f.State.Bans().AllowedLen() > 0 || f.State.Settings().Motd().Text != "" {
+		t.Errorf("the list has %q, and the message is %q", f.allowed(), f.State.Settings().Motd().Text)
 	}
 	expect(t, f.call(Request{Args: strings.Fields("motd set Type /help"), Line: `admin motd set Type "/help"`, Who: alice}), 0, "so TEXT is: Type /help")
 	expect(t, f.call(Request{Args: strings.Fields("motd set Scripts use --json"), Line: "admin motd set Scripts use --json", Who: alice}), 0, "so TEXT is: Scripts use\n")
@@ -329,7 +329,7 @@ func TestSyncAdmitsNobodyByARemovedKey(t *testing.T) {
 	f.with("key", "add", "mallory", generateKey("new").line)
 	expect(t, f.with("key", "remove", "mallory", string(mallory)), 0)
 	expect(t, f.piped("allow sync", string(mallory), other.line), 0, "0 added", "was removed from mallory")
-	if _, listed := f.s.Bans().Allowance(mallory); listed {
+	if _, listed := f.State.Bans().Allowance(mallory); listed {
 		t.Error("mallory is on the list")
 	}
 }

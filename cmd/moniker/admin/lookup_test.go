@@ -30,7 +30,7 @@ func TestLookAlikeNameIsNotActedOn(t *testing.T) {
 	f.again()
 	at := id.Session{Incarnation: inc2, Number: 0xc1}
 	f.ok(inc2, fsm.Claim{Session: at, Nick: realNick(t, "carol")})
-	before := f.s.Check()
+	before := f.State.Check()
 	for _, line := range commands {
 		golden(t, f.run(80, strings.ReplaceAll(line, "NAME", "caroI")), 1, "",
 			"moniker: no user has the name caroI.\n  carol looks similar, but is another name.\n  To list all names: moniker admin nick list\n")
@@ -40,10 +40,10 @@ func TestLookAlikeNameIsNotActedOn(t *testing.T) {
 			t.Errorf("%s: exit status %d\n%s", line, got.exit, got.err)
 		}
 	}
-	if f.s.Check() != before {
+	if f.State.Check() != before {
 		t.Error("the state was changed")
 	}
-	if n := f.s.Lease().Name("carol"); n.Owner != alice || n.State != lease.Held {
+	if n := f.State.Lease().Name("carol"); n.Owner != alice || n.State != lease.Held {
 		t.Errorf("carol is %+v", n)
 	}
 	for _, line := range commands[2:4] {

@@ -36,7 +36,7 @@ func TestPersonAndAddressAreBannedInOneStep(t *testing.T) {
 		"The address 192.0.2.7/32 is banned. 1 other user from there: mallory.\n"+
 		"The address 2001:db8:1:2::/64 is banned. No other user comes from there.\n", "")
 	for _, subject := range []string{string(carol), "192.0.2.7/32", "2001:db8:1:2::/64"} {
-		if b, there := f.s.Bans().Get(ban.Key{Kind: ban.Out, Subject: subject}); !there || b.Until == 0 {
+		if b, there := f.State.Bans().Get(ban.Key{Kind: ban.Out, Subject: subject}); !there || b.Until == 0 {
 			t.Errorf("%s is banned: %v, %+v", subject, there, b)
 		}
 	}
@@ -60,13 +60,13 @@ func TestRefusedNames(t *testing.T) {
 func TestEverythingThatAPersonSaidIsDeleted(t *testing.T) {
 	f := atOneAddress(t)
 	her := id.Session{Incarnation: inc3, Number: 21}
-	token := f.s.Lease().Name("mallory").Token
+	token := f.State.Lease().Name("mallory").Token
 	for i := range 300 {
 		f.ok(inc3, fsm.Post{Session: her, Token: token, Room: "#lobby", Text: fmt.Sprint("buy ", i)})
 	}
 	golden(t, f.run(0, "message delete mallory"), 0, "300 messages of mallory (SHA256:wKSXdhsX) deleted.\n", "")
 	golden(t, f.run(0, "message delete mallory --room lobby --json"), 0, `{"nick":"mallory","identity":"`+string(mallory)+`","deleted":0}`+"\n", "")
-	if n := f.s.History().Said("#lobby", mallory); n != 0 {
+	if n := f.State.History().Said("#lobby", mallory); n != 0 {
 		t.Errorf("%d are left", n)
 	}
 }

@@ -16,7 +16,7 @@ func aged(t *testing.T) *fake {
 	for range 300 {
 		u[0].say("#ops", strings.Repeat("x", 3904))
 	}
-	f.wall = f.wall.Add(10 * 24 * time.Hour)
+	f.Start = f.Start.Add(10 * 24 * time.Hour)
 	return f
 }
 
@@ -32,9 +32,9 @@ func TestRetentionAsksOnlyIfItErases(t *testing.T) {
 	} {
 		f := aged(t)
 		rules := func() [3]any {
-			ops, _ := f.s.Rooms().Room("#ops")
-			other, _ := f.s.Rooms().Room("#new")
-			return [3]any{f.s.Retention(), ops.Keeps, other.Keeps}
+			ops, _ := f.State.Rooms().Room("#ops")
+			other, _ := f.State.Rooms().Room("#new")
+			return [3]any{f.State.Retention(), ops.Keeps, other.Keeps}
 		}
 		before := rules()
 		r, question := f.asked(line, types("n"))
@@ -62,7 +62,7 @@ func TestRetentionRefusesWhatIsNotClear(t *testing.T) {
 		}
 	}
 	golden(t, f.run(0, "setting set retention.age forever"), 0, "", "retention.age is 0, which is no limit.\n")
-	if got := f.s.Retention(); got != (fsm.Retention{Bytes: 4e9}) {
+	if got := f.State.Retention(); got != (fsm.Retention{Bytes: 4e9}) {
 		t.Errorf("the retention is %+v", got)
 	}
 }

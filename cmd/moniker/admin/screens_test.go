@@ -158,7 +158,7 @@ func TestSessionListScreen(t *testing.T) {
 
 func TestSessionListShowsAwayUsers(t *testing.T) {
 	f := peopled(t)
-	alice := f.s.Lease().Name("alice")
+	alice := f.State.Lease().Name("alice")
 	f.ok(alice.Live[0].Incarnation, fsm.SetAway{Session: alice.Live[0], Token: alice.Token, Away: true, Text: "lunch"})
 	f.pass(4 * time.Second)
 	f.ok(0, fsm.Tick{})

@@ -267,7 +267,7 @@ func TestWatchShowsMessagesDeletedByOthers(t *testing.T) {
 		f.ok(inc3, fsm.Join{Session: bobs, Token: 3, Room: "#ops", Skeletons: [2]string{"ops", "ops"}})
 		f.ok(inc3, fsm.Post{Session: bobs, Token: 3, Room: "#ops", Text: "one"})
 		f.ok(inc3, fsm.Post{Session: bobs, Token: 3, Room: "#ops", Text: "two"})
-		said := f.s.History().Last("#ops", 2)
+		said := f.State.History().Last("#ops", 2)
 		f.ok(inc2, fsm.React{Session: alices, Token: 2, Place: "#ops", Of: said[0].ID, Text: "+1", On: true})
 		f.ok(inc3, fsm.Amend{Session: bobs, Token: 3, Place: "#ops", Of: said[0].ID, Text: "uno"})
 		f.ok(inc3, fsm.Amend{Session: bobs, Token: 3, Place: "#ops", Of: said[0].ID})

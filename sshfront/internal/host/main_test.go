@@ -1,0 +1,9 @@
+package host_test
+
+import (
+	"testing"
+
+	"moniker/sshfront/internal/fronttest"
+)
+
+func TestMain(m *testing.M) { fronttest.Main(m) }

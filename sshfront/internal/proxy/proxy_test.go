@@ -1,0 +1,140 @@
+package proxy_test
+
+import (
+	"encoding/binary"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/hashicorp/go-hclog"
+	"golang.org/x/crypto/ssh"
+
+	"moniker/fsm"
+	"moniker/fsm/ban"
+	"moniker/fsm/setting"
+	"moniker/sshfront"
+	"moniker/sshfront/fake"
+	"moniker/sshfront/internal/fakecluster"
+	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/testkey"
+)
+
+func TestHeaderNamesTheClient(t *testing.T) {
+	fronttest.BehindBalancer(t, func(t *testing.T, h fronttest.Balanced) {
+		h.World.OK(h.World.N1.Inc, fsm.AddOperator{Identity: testkey.ID("alice")})
+		for _, c := range []struct {
+			from, want string
+			pieces     []string
+		}{
+			{fronttest.Balancer, "192.0.2.1", []string{fronttest.HeaderOf(1, "192.0.2.1")}},
+			{fronttest.Balancer, "192.0.2.2", []string{fronttest.HeaderOf(2, "192.0.2.2")}},
+			{fronttest.Balancer, "2001:db8::1", []string{fronttest.HeaderOf(1, "2001:db8::1")}},
+			{fronttest.Balancer, "2001:db8::2", []string{fronttest.HeaderOf(2, "2001:db8::2")}},
+			{fronttest.Balancer, "192.0.2.3", []string{fronttest.HeaderOf(1, "::ffff:192.0.2.3")}},
+			{"::ffff:" + fronttest.Balancer, "192.0.2.4", []string{fronttest.HeaderOf(2, "::ffff:192.0.2.4")}},
+			{fronttest.Balancer, "192.0.2.5", strings.Split(fronttest.HeaderOf(1, "192.0.2.5"), "")},
+			{fronttest.Balancer, "192.0.2.6", strings.Split(fronttest.HeaderOf(2, "192.0.2.6"), "")},
+			{fronttest.Balancer, "192.0.2.9", []string{"PROXY TCP6 192.0.2.9 2001:db8::2 1 2\r\n"}}, // as nginx writes it
+			{fronttest.Balancer, fronttest.Balancer, []string{fronttest.LocalV2}},
+			{fronttest.Balancer, fronttest.Balancer, []string{fronttest.UnknownV1}},
+			{fronttest.Balancer, "192.0.2.7", []string{fronttest.HeaderOf(1, "192.0.2.7") + "a line before the version\r\n"}},
+			{"192.0.2.8", "192.0.2.8", nil},
+		} {
+			client, err := h.Over(h.Sends(c.from, c.pieces...), "alice")
+			if err != nil {
+				t.Fatalf("%s: %v", c.want, err)
+			}
+			p := h.Session(client)
+			if h.Must(p.Session.Run("admin")); p.Out.String() != c.want {
+				t.Errorf("the client is %q, want %s", p.Out.String(), c.want)
+			}
+		}
+	})
+}
+
+func TestBansAndLimitsMeanTheClientAndNotItsBalancer(t *testing.T) {
+	fronttest.BehindBalancer(t, func(t *testing.T, h fronttest.Balanced) {
+		h.World.Set(setting.LimitAddress, 1)
+		alice := h.Open(h.LogsInFrom("192.0.2.1", "alice"), true, 80, 24)
+		mallory := h.Open(h.LogsInFrom("192.0.2.2", "mallory"), true, 80, 24)
+		mallory.Sees("#lobby mallory> ")
+		if _, err := h.Over(h.Sends(fronttest.Balancer, fronttest.HeaderOf(1, "192.0.2.2")), "bob"); err == nil || !strings.Contains(err.Error(), "Too many connections from your address") {
+			t.Errorf("a second connection of an address: %v", err)
+		}
+		if !strings.Contains(h.Log.String(), "from=192.0.2.2:40000") {
+			t.Errorf("the log lacks the client:\n%s", h.Log)
+		}
+		h.World.OK(h.World.N1.Inc, fsm.Ban{What: ban.Out, Subject: "192.0.2.2/32"})
+		mallory.Sees("banned")
+		mallory.Ends()
+		alice.Types("still here\r")
+		alice.Sees("alice  still here")
+	})
+}
+
+func TestFailedHandshakesAreLoggedWithTheClientsAddress(t *testing.T) {
+	fronttest.BehindBalancer(t, func(t *testing.T, h fronttest.Balanced) {
+		lists := ssh.Marshal(struct {
+			Cookie [16]byte `sshtype:"20"`
+			Lists  [10 * 4]byte
+			Rest   [5]byte
+		}{})
+		offer := binary.BigEndian.AppendUint32([]byte("SSH-2.0-scanner\r\n"), uint32(1+len(lists)+5))
+		offer = append(append(append(offer, 5), lists...), make([]byte, 5)...)
+		for _, client := range append(slices.Repeat([]string{"192.0.2.1"}, 20), "192.0.2.2") {
+			nc := h.Sends(fronttest.Balancer, fronttest.HeaderOf(1, client), string(offer))
+			io.Copy(io.Discard, nc)
+			nc.Close()
+			synctest.Wait()
+		}
+		log := h.Log.String()
+		for want, lines := range map[string]int{"192.0.2.1": 5, "192.0.2.2": 1} {
+			if strings.Count(log, "[INFO]  handshake failed: from="+want+":") != lines {
+				t.Errorf("want %d lines of %s in\n%s", lines, want, log)
+			}
+		}
+		for line := range strings.Lines(log) {
+			if len(line) > 280 || !strings.Contains(line, "no common algorithm") {
+				t.Errorf("logged %s", line)
+			}
+		}
+	})
+}
+
+// The manual's rule for fail2ban bans for "handshake failed".
+func TestClientThatHangsUpBeforeItAuthenticatesHasNotFailed(t *testing.T) {
+	fronttest.BehindBalancer(t, func(t *testing.T, h fronttest.Balanced) {
+		impatient := h.Sends(fronttest.Balancer, fronttest.HeaderOf(1, "192.0.2.1"), fronttest.ChatVersion+"\r\n")
+		synctest.Wait()
+		impatient.Close()
+		wary := testkey.ClientConfig("alice", ssh.PublicKeys(testkey.Of("alice")))
+		wary.HostKeyCallback = ssh.FixedHostKey(testkey.Of("retired host").PublicKey())
+		for client, config := range map[string]*ssh.ClientConfig{"192.0.2.2": wary, "192.0.2.3": testkey.ClientConfig("keyless", ssh.Password("x"))} {
+			if _, _, _, err := ssh.NewClientConn(h.Sends(fronttest.Balancer, fronttest.HeaderOf(1, client)), "", config); err == nil {
+				t.Fatalf("%s has logged in", client)
+			}
+		}
+		synctest.Wait()
+		for _, want := range []string{"hung up in the handshake: from=192.0.2.1:", "hung up in the handshake: from=192.0.2.2:", "handshake failed: from=192.0.2.3:"} {
+			if log := h.Log.String(); !strings.Contains(log, want) {
+				t.Errorf("no %q in\n%s", want, log)
+			}
+		}
+	})
+}
+
+func TestRefusalForLackOfFilesIsLoggedWithAHint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := &fake.Tape{}
+		h := fronttest.Balanced{fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) {
+			c.OpenFiles, c.Logger = 64, hclog.New(&hclog.LoggerOptions{Output: log})
+		}), log}
+		h.Sends("192.0.2.1", "")
+		h.Sends("192.0.2.2", "")
+		if !strings.Contains(log.String(), "limit of open files") {
+			t.Errorf("logged\n%s", log)
+		}
+	})
+}

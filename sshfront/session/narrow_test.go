@@ -1,0 +1,79 @@
+package session_test
+
+import (
+	"strings"
+	"testing"
+
+	"moniker/sshfront/internal/fakecluster"
+	"moniker/sshfront/internal/fronttest"
+)
+
+// The most frequent screens, on a terminal of half the width. No line is too long, and no
+// table is broken.
+func TestScreensOfNarrowTerminals(t *testing.T) {
+	for width, want := range map[int]string{60: `
+Welcome, alice. The name is yours while you are here and for
+10 min after; it stays yours longer if you /register. Times
+are UTC (/set tz). /help for more.
+#lobby on n1. Here: alice, bob.
+#lobby alice> /whois bob
+bob   connected
+  here    n2 since 10:30 (0 s)
+  rooms   #lobby
+  key     SHA256:pOFYONeRL07H3T9tf0FhwK1slkJs5kvkcnOnf+vGgXA
+  name    not registered, kept for 10 min after its owner
+          leaves (token 1)
+#lobby alice> /who
+NAME   CONNECTED  NODES  AWAY
+alice        0 s  n1
+bob          0 s  n2
+#lobby alice> /cluster
+n1  up, you are here, 1 person
+n2  up, 1 person
+no leader; 2 of 2 voters up, 2 needed
+#lobby alice> /set theme
+theme     auto       colours for the background that your
+                     terminal reports`, 40: `
+Welcome, alice. The name is yours while
+you are here and for 10 min after; it
+stays yours longer if you /register.
+Times are UTC (/set tz). /help for more.
+#lobby on n1. Here: alice, bob.
+#lobby alice> /whois bob
+bob   connected
+  here    n2 since 10:30 (0 s)
+  rooms   #lobby
+  key     SHA256:pOFYONeRL07H3T9tf0FhwK1
+slkJs5kvkcnOnf+vGgXA
+  name    not registered, kept for
+          10 min after its owner leaves
+          (token 1)
+#lobby alice> /who
+NAME   CONNECTED  NODES  AWAY
+alice        0 s  n1
+bob          0 s  n2
+#lobby alice> /cluster
+n1  up, you are here, 1 person
+n2  up, 1 person
+no leader; 2 of 2 voters up, 2 needed
+#lobby alice> /set theme
+theme     auto
+  colours for the background that your
+  terminal reports`} {
+		w := fakecluster.New(t)
+		h := fronttest.StartServer(t, w.N1, nil)
+		fronttest.StartServer(t, w.N2, nil).Arrive("bob").Sees("#lobby bob> ")
+		alice := h.Open(h.Dial("alice", "alice"), true, width, fronttest.Tall)
+		alice.Types("/whois bob\r/who\r/cluster\r/set theme\r/help\r/help who\r/set\r/rooms\r/names\r/key\r/history\r/quit\r")
+		alice.Sees("Bye.")
+		alice.Ends()
+		got := alice.ScreenOf(width, fronttest.Tall)
+		if !strings.HasPrefix(got, strings.TrimPrefix(want, "\n")+"\n") {
+			t.Errorf("at %d:\n%s", width, got)
+		}
+		got = strings.NewReplacer("\nslkJ", "slkJ", "\nAocB", "AocB").Replace(got) // the terminal wraps keys, so that they are copied whole
+		if wide := alice.ScreenOf(2*width, fronttest.Tall); wide != got {
+			t.Errorf("at %d it runs over the edge:\n%s\non a wider one it is\n%s", width, got, wide)
+		}
+	}
+}
