@@ -14,7 +14,7 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
-	"moniker/test/rig"
+	"moniker/test/long"
 )
 
 // thinking is a signer whose user has to type a passphrase or to touch a key first.
@@ -32,7 +32,7 @@ func (s thinking) Sign(r io.Reader, data []byte) (*ssh.Signature, error) {
 // A flood from other addresses, of more connections than are admitted, does not end the
 // login of a user who types a passphrase.
 func TestPassphraseMayTakeItsTime(t *testing.T) {
-	rig.SkipIfShort(t, "its flood lasts for seconds of real time")
+	long.Only(t, "its flood lasts for seconds of real time")
 	w := fakecluster.New(t)
 	w.Set(setting.LimitHandshakes, 8)
 	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Handshake = 2 * fake.Patience })

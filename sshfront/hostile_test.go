@@ -16,13 +16,13 @@ import (
 	"moniker/fsm/lease"
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/testkey"
-	"moniker/test/rig"
+	"moniker/test/long"
 )
 
 // The client types all the time and does not read. Which of two limits notices that first
 // depends on the buffers, because input waits while too much output does.
 func TestClientThatSendsOneByteASecondIsDropped(t *testing.T) {
-	rig.SkipIfShort(t, "it waits for a timeout in real time")
+	long.Only(t, "it waits for a timeout in real time")
 	s := besieged(t, nil, nil)
 	s.talks()
 	slow := make(chan struct{})
@@ -60,7 +60,7 @@ func TestClientThatSendsOneByteASecondIsDropped(t *testing.T) {
 // The client asks for new keys and then stops. Its silence is mostly noticed before the stuck
 // write.
 func TestUnfinishedRekeyEndsTheConnection(t *testing.T) {
-	rig.SkipIfShort(t, "it waits for a timeout in real time")
+	long.Only(t, "it waits for a timeout in real time")
 	s := besieged(t, nil, func(c *ssh.ClientConfig) { c.RekeyThreshold = 4 << 10 })
 	s.talks()
 	slow := make(chan struct{})
@@ -105,7 +105,7 @@ func TestTooManyKeyExchangesEndTheConnection(t *testing.T) {
 }
 
 func TestChannelWithoutASessionIsClosed(t *testing.T) {
-	rig.SkipIfShort(t, "it waits for a timeout in real time")
+	long.Only(t, "it waits for a timeout in real time")
 	s := besieged(t, nil, nil)
 	s.Must(s.hostile.Session.RequestPty("xterm", 24, 80, nil))
 	asking := make(chan struct{})
@@ -127,7 +127,7 @@ func TestChannelWithoutASessionIsClosed(t *testing.T) {
 }
 
 func TestHalfAPacketEndsTheConnection(t *testing.T) {
-	rig.SkipIfShort(t, "it waits for a timeout in real time")
+	long.Only(t, "it waits for a timeout in real time")
 	s := besieged(t, nil, nil)
 	s.talks()
 	s.wire.do(func(w *wire) {
@@ -156,7 +156,7 @@ func TestGarbageEndsTheConnection(t *testing.T) {
 // The client does not know yet that its channel is closed. If its requests were not taken,
 // neither the library nor Serve could end.
 func TestRequestsAfterTheExitStatusAreAnswered(t *testing.T) {
-	rig.SkipIfShort(t, "it waits for a timeout in real time")
+	long.Only(t, "it waits for a timeout in real time")
 	s := besieged(t, nil, nil)
 	slow, crawls := make(chan struct{}), make(chan struct{})
 	defer close(slow)

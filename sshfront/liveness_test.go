@@ -18,10 +18,12 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
+	"moniker/test/rig"
 )
 
 func TestSlowReaderCostsOthersNothing(t *testing.T) {
-	fronttest.WaitsInRealTime(t)
+	rig.SkipIfShort(t, "it waits for a timeout in real time") // no long run, because it checks a law
+	t.Parallel()
 	w := fakecluster.New(t)
 	w.Set(setting.LimitRoomBytes, 16<<20)
 	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Limits.Stall = 3 * time.Second })

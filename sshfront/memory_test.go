@@ -15,6 +15,7 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
+	"moniker/test/long"
 )
 
 const (
@@ -65,13 +66,14 @@ func crowd(addr string) {
 // process. The server has a new process, too, because memory of earlier tests that is freed or
 // reused during the count would be subtracted from that of the sessions.
 func TestIdleSessionIsSmall(t *testing.T) {
-	if raceDetector || testing.Short() {
-		t.Skip("memory is counted only without -race and -short")
+	long.Only(t, "it opens a crowd of sessions from another process")
+	if raceDetector {
+		t.Skip("memory is counted only without -race")
 	}
 	if os.Getenv(aloneEnv) == "" {
 		for range 3 { // work that is in flight during the count only adds to it
 			cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
-			cmd.Env = append(os.Environ(), aloneEnv+"=1", "GOMAXPROCS=2") // each processor has caches of its own
+			cmd.Env = append(os.Environ(), aloneEnv+"=1", "GOGC=100", "GOMAXPROCS=2") // each processor has caches of its own
 			out, err := cmd.CombinedOutput()
 			if t.Logf("%s", out); err == nil {
 				return

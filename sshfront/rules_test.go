@@ -20,6 +20,7 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
+	"moniker/test/long"
 )
 
 // rule is a law that holds for each way that has the abilities for it.
@@ -158,15 +159,21 @@ var rules = []rule{
 
 func TestEveryWayInKeepsEveryRule(t *testing.T) {
 	cells := map[string]int{}
+	stride := long.Size(5, 1, 1) // -short checks each rule on every fifth of its ways
 	for _, r := range rules {
 		if !slices.ContainsFunc(fronttest.Ways, r.covers) {
 			t.Errorf("the rule %q applies to no way", r.name)
 		}
+		covered := 0
 		for _, w := range fronttest.Ways {
 			if !r.covers(w) {
 				continue
 			}
 			cells[w.Name]++
+			covered++
+			if (covered-1)%stride != 0 {
+				continue
+			}
 			t.Run(r.name+"/"+w.Name, func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) { r.check(fronttest.NewScene(t, w)) })

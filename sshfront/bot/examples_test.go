@@ -26,6 +26,7 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
+	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
 )
@@ -67,7 +68,7 @@ func starts(t *testing.T, name string, args ...string) {
 // example builds an example and returns its path.
 func example(t *testing.T, name string) string {
 	t.Helper()
-	rig.SkipIfShort(t, "it builds a program")
+	long.Only(t, "it builds a program")
 	return rig.Program(t, "./examples/"+name)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
+	"moniker/test/rig"
 )
 
 // adds runs a command, and returns the texts that it has added to the lobby.
@@ -93,6 +94,7 @@ func TestPipedTextBesideTextIsReported(t *testing.T) {
 }
 
 func TestStreamContinuesAfterBadBytesAndRedraws(t *testing.T) {
+	rig.SkipIfShort(t, "it waits for five pauses in real time")
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	p := h.Session(h.Dial("ci", "ci"))

@@ -12,6 +12,7 @@ import (
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/record"
 	"moniker/sshfront/session"
+	"moniker/test/long"
 )
 
 func TestTextIsSentAsItWasTyped(t *testing.T) {
@@ -154,7 +155,7 @@ func TestLongFileArrivesWhole(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, func(c *sshfront.Config) { c.Cluster = forgetful{w.N1} })
 	var file strings.Builder
-	for n := 0; file.Len() < 10<<20; n++ {
+	for n := 0; file.Len() < long.Size(1<<20, 3<<20, 10<<20); n++ {
 		fmt.Fprintf(&file, "%08d %s\n", n, strings.Repeat("0123456789", 20))
 	}
 	if status, _, err := h.Pipes("alice", "send lobby", file.String()); status != 0 {

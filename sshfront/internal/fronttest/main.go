@@ -4,11 +4,13 @@ import (
 	"flag"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"strings"
 	"testing"
 
 	"go.uber.org/goleak"
 
+	"moniker/test/long"
 	"moniker/test/rig"
 )
 
@@ -22,14 +24,18 @@ func Main(m *testing.M) {
 			panic(err)
 		}
 	}
+	// The tests make many short-lived servers on a small heap, so the default spends a third of the time on garbage.
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(400)
+	}
 	goleak.VerifyTestMain(settled{m})
 }
 
-// WaitsInRealTime marks a test that waits seconds for a timeout of a real TCP connection. It runs
+// WaitsInRealTime marks a long run that waits seconds for a timeout of a real TCP connection. It runs
 // beside the other such tests. A test that needs no socket uses synctest.Test instead.
 func WaitsInRealTime(t *testing.T) {
 	t.Helper()
-	rig.SkipIfShort(t, "it waits for a timeout in real time")
+	long.Only(t, "it waits for a timeout in real time")
 	t.Parallel()
 }
 
@@ -44,12 +50,13 @@ func (s settled) Run() int {
 	return code
 }
 
-// Tool returns the path of a program. Without it the test is skipped, and fails in CI.
+// Tool returns the path of a program, and makes the test a long run. See rig.RequireTools.
 func Tool(t *testing.T, name string) string {
 	t.Helper()
+	rig.RequireTools(t, name)
 	path, err := exec.LookPath(name)
 	if err != nil {
-		rig.Unavailable(t, name+" is not installed")
+		t.Fatal(err)
 	}
 	return path
 }

@@ -87,7 +87,7 @@ func Carry(t *testing.T, user string, nodes ...*Server) *Carrier {
 	return CarryIn(t, "", user, nodes...)
 }
 
-// CarryIn is carry with a locale.
+// CarryIn starts moniker chat with a locale.
 func CarryIn(t *testing.T, locale, user string, nodes ...*Server) *Carrier {
 	c := &Carrier{
 		t: t, keys: make(chan []byte, 100), Sized: make(chan struct{}, 1), ended: make(chan struct{}), Width: 80, Height: 24,

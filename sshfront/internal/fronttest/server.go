@@ -104,7 +104,7 @@ func (h *Server) Dial(user, somebody string) *ssh.Client {
 // Arrive connects a user under their own name, with a terminal of 80 by 24.
 func (h *Server) Arrive(name string) *User { return h.Come(name, name, true) }
 
-// InLobby is arrive, and waits for the prompt.
+// InLobby connects a user with a terminal, and waits for the prompt.
 func (h *Server) InLobby(name string) *User {
 	h.T.Helper()
 	p := h.Arrive(name)

@@ -91,7 +91,7 @@ func Objects[T any](t *testing.T, text string) (all []T) {
 // the right and below.
 func (p *User) Screen() string { return p.ScreenOf(80, 24) }
 
-// ScreenOf is screen for a terminal of another size.
+// ScreenOf returns the screen of a terminal of another size.
 func (p *User) ScreenOf(width, height int) string {
 	screen := rig.NewScreen(width, height)
 	defer screen.Close()

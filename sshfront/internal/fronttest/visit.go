@@ -195,7 +195,7 @@ func (v *Visit) Shows(patterns ...string) {
 	}
 }
 
-// Explains is shows for the reason why a place is closed.
+// Explains checks that the output says why a place is closed.
 func (v *Visit) Explains(pattern string) {
 	if v.Helper(); !v.Way.Has(OnlyMentions) {
 		v.Shows(pattern)
