@@ -128,9 +128,9 @@ func TestClientThatHangsUpBeforeItAuthenticatesHasNotFailed(t *testing.T) {
 func TestRefusalForLackOfFilesIsLoggedWithAHint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := &fake.Tape{}
-		h := fronttest.Balanced{fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) {
+		h := fronttest.Balanced{Server: fronttest.StartServer(t, fakecluster.New(t).N1, func(c *sshfront.Config) {
 			c.OpenFiles, c.Logger = 64, hclog.New(&hclog.LoggerOptions{Output: log})
-		}), log}
+		}), Log: log}
 		h.Sends("192.0.2.1", "")
 		h.Sends("192.0.2.2", "")
 		if !strings.Contains(log.String(), "limit of open files") {
