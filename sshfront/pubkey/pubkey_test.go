@@ -123,7 +123,8 @@ func TestKeysAreUnchangedByLineEndsMarksColoursAndBlanks(t *testing.T) {
 func TestWordsGiveTheKeysOfTheLinesOrAnError(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var lines []string
-		for _, seed := range rapid.SliceOfN(rapid.Byte(), 1, 3).Draw(t, "keys") {
+		// The keys differ, because a key's own fingerprint is a valid part of its comment.
+		for _, seed := range rapid.SliceOfNDistinct(rapid.Byte(), 1, 3, rapid.ID).Draw(t, "keys") {
 			s := generate(seed)
 			forms := append(s.forms("a@b.c"), s.line, s.print, "# "+s.line, "#"+s.line, "from=\"a\" "+s.line, "no-pty "+s.line, "command=\"a b\" "+s.line)
 			lines = append(lines, rapid.SampledFrom(forms).Draw(t, "form"))
