@@ -32,7 +32,8 @@ func TestNewMemberWakesTheReconciler(t *testing.T) {
 		m.Hooks.Applied = n.applied
 		go n.reconciler.Run(t.Context())
 		log.Add(1, "other", member.NonVoter)
-		if synctest.Wait(); len(looks) != 1 {
+		synctest.Wait()
+		if len(looks) != 1 {
 			t.Errorf("the reconciler has looked %d times", len(looks))
 		}
 	})

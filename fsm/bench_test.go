@@ -28,7 +28,8 @@ func crowded(b *testing.B, n int) *story {
 	}
 	for i := range n {
 		body = st.proposal([]id.Incarnation{incA, incB}[i%2], somebody(i)).Encode(body)
-		if count++; count == MaxBatch {
+		count++
+		if count == MaxBatch {
 			flush()
 		}
 	}

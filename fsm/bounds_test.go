@@ -146,7 +146,8 @@ func (m *mob) token(i int) id.Token { return m.s.Lease().Name(m.name(i).Key).Tok
 // does adds a command to the next entry.
 func (m *mob) does(c Command) {
 	m.body = m.proposal(m.inc(), c).Encode(m.body)
-	if m.count++; m.count == 60 || len(m.body) > MaxEntry-2*MaxCommand {
+	m.count++
+	if m.count == 60 || len(m.body) > MaxEntry-2*MaxCommand {
 		m.flush()
 	}
 }
@@ -187,7 +188,8 @@ func (m *mob) each(n int, do func(i, k int)) {
 	m.full = false
 	for k := range n {
 		for i := range m.size {
-			if do(i, k); m.full {
+			do(i, k)
+			if m.full {
 				return
 			}
 		}

@@ -458,7 +458,8 @@ func TestMaxReadsFitIntoACommand(t *testing.T) {
 		reads[i] = Position{Session: 1 << 62, Place: strings.Repeat("x", maxPlace), At: id.Event{Index: 1 << 62, Sub: 1 << 31}}
 	}
 	d := wire.NewDecoder(Proposal{Command: Renew{Incarnation: incA, Reads: reads}}.Encode(nil))
-	if DecodeProposal(d); d.Err() != nil {
+	DecodeProposal(d)
+	if d.Err() != nil {
 		t.Fatal(d.Err())
 	}
 }

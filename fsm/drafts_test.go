@@ -104,7 +104,8 @@ func TestDraftsOfSeveralTerminalsAreKept(t *testing.T) {
 	keep := func(place, text string) Proposal { return st.proposal(inc, KeepDraft{s, token, lines(place, text)}) }
 	want := func(drafts string) {
 		t.Helper()
-		if st.reload(); st.drafts() != drafts {
+		st.reload()
+		if st.drafts() != drafts {
 			t.Fatalf("the drafts are %q, want %q", st.drafts(), drafts)
 		}
 	}

@@ -266,7 +266,8 @@ func TestPartnerKeepsNothingOfAPersonWhomOnlyTheArchiveKnows(t *testing.T) {
 		st.visitor(fmt.Sprint("user", i), ForUser)
 	}
 	st.ok(newA, ForgetPerson{Who: zoe.who})
-	if st.archived(slices.Repeat([]string{"x"}, 100)...); len(traces(st.s, "zoe")) != 1 {
+	st.archived(slices.Repeat([]string{"x"}, 100)...)
+	if len(traces(st.s, "zoe")) != 1 {
 		t.Errorf("the sections %v have traces", traces(st.s, "zoe"))
 	}
 }

@@ -35,11 +35,13 @@ func TestRepeatAfterADeletionCountsAsErasedText(t *testing.T) {
 	a, _, at, _ := st.inRoom()
 	post := st.proposal(newA, Post{Session: a, Token: at, Room: "#r", Text: "twice in the log"})
 	said := st.entry(post).Answers[0].Event
-	if st.entry(post); st.s.Erased() == st.s.Applied() {
+	st.entry(post)
+	if st.s.Erased() == st.s.Applied() {
 		t.Error("the repeat of a message that is kept counts")
 	}
 	st.erases(true, Amend{a, at, "#r", said, ""})
-	if st.entry(post); st.s.Erased() != st.s.Applied() {
+	st.entry(post)
+	if st.s.Erased() != st.s.Applied() {
 		t.Error("the repeat of a deleted message does not count")
 	}
 }

@@ -42,7 +42,8 @@ func FuzzDecodeSection(f *testing.F) {
 			return
 		}
 		var again wire.Encoder
-		if part.Code(again.Coder()); !bytes.Equal(again.Bytes(), data) {
+		part.Code(again.Coder())
+		if !bytes.Equal(again.Bytes(), data) {
 			t.Fatalf("section %d was taken as %x and is written as %x", part.Section, data, again.Bytes())
 		}
 	})

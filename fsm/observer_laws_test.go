@@ -34,7 +34,8 @@ func (o *observer) events(t *sight) {
 			delete(o.sessions, e.Session)
 			t.sat[e.Key] = t.sat[e.Key] || e.Why == turn.Quit || e.Why == turn.Nick
 		case turn.Reserved:
-			if o.over(t, e); e.Why == turn.ByOperator {
+			o.over(t, e)
+			if e.Why == turn.ByOperator {
 				o.grant(t, e)
 			}
 		case turn.Freed:
@@ -51,7 +52,8 @@ func (o *observer) events(t *sight) {
 		case turn.Amended:
 			o.amend(e)
 		case turn.Reacted, turn.Unreacted:
-			if o.sits(e.Identity, e); e.Kind == turn.Reacted {
+			o.sits(e.Identity, e)
+			if e.Kind == turn.Reacted {
 				o.mayUtter(e.Identity, e)
 			}
 		case turn.ProfileChanged, turn.IgnoresChanged, turn.PresenceChanged:
@@ -72,7 +74,8 @@ func (o *observer) expired(e turn.Event) {
 		}
 		left := slices.DeleteFunc(all, func(m message) bool { return !m.at.After(e.Of) })
 		o.was.counts["messages in "+place] = min(o.was.counts["messages in "+place], len(left))
-		if o.said[place] = left; len(left) == 0 {
+		o.said[place] = left
+		if len(left) == 0 {
 			delete(o.said, place)
 		}
 	}

@@ -60,7 +60,8 @@ func (o *observer) rule(t *sight, e turn.Event) {
 	r, seat := &o.rooms, room.Participant{Place: e.Place, Who: e.Identity}
 	switch e.Kind {
 	case turn.OperatorAdded, turn.OperatorRemoved:
-		if r.operators[e.Identity] = e.Kind == turn.OperatorAdded; !r.operators[e.Identity] {
+		r.operators[e.Identity] = e.Kind == turn.OperatorAdded
+		if !r.operators[e.Identity] {
 			delete(r.operators, e.Identity)
 		}
 	case turn.Granted, turn.Attached:
@@ -72,7 +73,8 @@ func (o *observer) rule(t *sight, e turn.Event) {
 	case turn.RoomParted:
 		delete(r.runs, seat)
 		delete(r.spoke, seat)
-		if r.people[e.Place]--; r.people[e.Place] == 0 && e.Place != room.Lobby {
+		r.people[e.Place]--
+		if r.people[e.Place] == 0 && e.Place != room.Lobby {
 			o.forgetRoom(e.Place)
 		}
 	case turn.RoomHidden, turn.RoomOpened:
@@ -96,7 +98,8 @@ func (o *observer) rule(t *sight, e turn.Event) {
 		if e.Kind == turn.RoomGiven && e.By == "" && t.s.Level() >= 3 && r.barred(e.Place, ban.Mute, e.Identity) && !raises(t) && !returns {
 			o.broken(fenced, "%s, who is muted, inherits %s", e.Identity, e.Place)
 		}
-		if r.runs[seat] = e.Kind == turn.RoomGiven; !r.runs[seat] {
+		r.runs[seat] = e.Kind == turn.RoomGiven
+		if !r.runs[seat] {
 			delete(r.runs, seat)
 		}
 	case turn.Invited:
@@ -104,7 +107,8 @@ func (o *observer) rule(t *sight, e turn.Event) {
 	case turn.Uninvited:
 		o.ruler(e)
 		o.mayUtter(e.Identity, e)
-		if seat.Who = e.To; !r.invited[seat] {
+		seat.Who = e.To
+		if !r.invited[seat] {
 			o.broken(fenced, "%s loses an invitation to %s and had none", e.To, e.Place)
 		}
 		delete(r.invited, seat)
@@ -142,7 +146,8 @@ func (o *observer) comes(seat room.Participant) {
 		}
 	}
 	delete(r.invited, seat)
-	if r.people[seat.Place]++; r.people[seat.Place] == 1 && seat.Place != room.Lobby {
+	r.people[seat.Place]++
+	if r.people[seat.Place] == 1 && seat.Place != room.Lobby {
 		r.runs[seat] = true
 	}
 	if r.slow[seat.Place] > 0 {

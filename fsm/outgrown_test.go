@@ -34,7 +34,8 @@ func TestConversationInTheArchiveKeepsItsReadPositions(t *testing.T) {
 	if st.s.Advances(alice, Position{Place: room.Conversation(alice, id.Identity("SHA256:other")), At: at}) {
 		t.Error("she can read a conversation that has never had a message")
 	}
-	if st.ok(inc, ForgetPerson{Who: bob}); slices.Contains(st.s.Rooms().Reads(alice), talk) {
+	st.ok(inc, ForgetPerson{Who: bob})
+	if slices.Contains(st.s.Rooms().Reads(alice), talk) {
 		t.Error("she has a conversation with a person who is erased")
 	}
 }

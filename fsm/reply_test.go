@@ -62,7 +62,8 @@ func TestAddedFieldsOfAPostHaveOneForm(t *testing.T) {
 			t.Errorf("%q is read as %+v, %v", tail, got, err)
 		} else if want != nil {
 			var again wire.Encoder
-			if want.fields(again.Coder()); string(again.Bytes()) != data {
+			want.fields(again.Coder())
+			if string(again.Bytes()) != data {
 				t.Errorf("%+v is written as %q", want, again.Bytes())
 			}
 		}

@@ -115,7 +115,8 @@ func watch(t testing.TB, draw func(string) uint64, f fault, m mood, entries int,
 		if err := r.s.Invariants(); err != nil {
 			note(byInvariants, index, err)
 		}
-		if w.apply(term, stamp, ps); m == ownership || m == keyed {
+		w.apply(term, stamp, ps)
+		if m == ownership || m == keyed {
 			if d := w.differs(r.s); d != "" {
 				note(byTwin, index, d)
 			}

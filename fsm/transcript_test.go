@@ -123,7 +123,8 @@ func (w *teller) read(n int, line string) []string {
 		if err != nil {
 			w.t.Fatalf("line %d: %v", n, err)
 		}
-		if w.now, line = id.Time(v), m[3]; m[1] == "+" {
+		w.now, line = id.Time(v), m[3]
+		if m[1] == "+" {
 			w.now = w.s.Time().Add(id.Duration(v))
 		}
 	}

@@ -177,7 +177,8 @@ func (w *teller) person(m []string) []Proposal {
 		w.started++
 		w.seats[name] = &terminal{who: id.Identity("SHA256:" + who), session: id.Session{Incarnation: w.nodes[host], Number: w.started}}
 	}
-	if w.at = w.seats[name]; w.at == nil {
+	w.at = w.seats[name]
+	if w.at == nil {
 		return nil
 	}
 	for _, p := range persons() {

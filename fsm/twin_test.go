@@ -246,7 +246,8 @@ func (w *twin) run(from id.Incarnation, c Command) {
 			w.keep(c.Key, c.Keep)
 		}
 	case ReserveName:
-		if c.Owner = w.person(c.Owner); c.Owner == "" {
+		c.Owner = w.person(c.Owner)
+		if c.Owner == "" {
 			return
 		}
 		switch {

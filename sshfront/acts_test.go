@@ -98,7 +98,8 @@ type stage struct {
 
 func newStage(s *fronttest.Scene) *stage {
 	for _, name := range []string{"dave", "erin", "frank", "grace"} {
-		if s.Others[name], _ = s.Attach(name); name != "dave" {
+		s.Others[name], _ = s.Attach(name)
+		if name != "dave" {
 			s.Joins(name, "ops")
 		}
 	}
@@ -186,7 +187,8 @@ func outsiderChangesNothing(s *fronttest.Scene) {
 	for _, a := range g.acts(ofRoom) {
 		g.perform(v, a, actText) // a terminal is in another room
 		g.isDone(v, a, false)
-		if v.Hides("classified", "theirs", "#ops is run"); !s.Way.Has(fronttest.FollowsKey) {
+		v.Hides("classified", "theirs", "#ops is run")
+		if !s.Way.Has(fronttest.FollowsKey) {
 			v.Shows(`"error":"not in room"`)
 		}
 	}
@@ -230,7 +232,8 @@ func openCodeIsNotPublished(s *fronttest.Scene) {
 func quitEndsTheSession(s *fronttest.Scene) {
 	v := s.Ready(s.Way, "ops")
 	v.Do(fronttest.CanQuit, "")
-	if v.HasEnded(0, ""); len(s.Sessions()) > 0 {
+	v.HasEnded(0, "")
+	if len(s.Sessions()) > 0 {
 		s.Errorf("the sessions are %+v", s.Sessions())
 	}
 }
@@ -369,7 +372,8 @@ func TestEachSlashCommandIsAnswered(t *testing.T) {
 				for _, c := range chat.Commands() {
 					for _, args := range []string{"", " 1", " carol", " #spare", " carol " + strings.Repeat("𝄞", 1_000)} {
 						in.Do, in.Text = "command", "/"+c.Name+args
-						if p.Answer(p.Input, in); len(p.Statuses()) > 0 {
+						p.Answer(p.Input, in)
+						if len(p.Statuses()) > 0 {
 							p = s.Program()
 						} else if !s.IsIn("ops") {
 							p.Done(fronttest.Req{Do: "join", Room: "#ops"})

@@ -83,7 +83,8 @@ func TestConnectionsWithoutHeaderCountAsUnproven(t *testing.T) {
 			t.Errorf("%+v", n)
 		}
 		began := time.Now()
-		if h.Must(h.Stop()); time.Since(began) > 0 {
+		h.Must(h.Stop())
+		if time.Since(began) > 0 {
 			t.Errorf("the server waited %s for headers", time.Since(began))
 		}
 	})

@@ -115,7 +115,8 @@ type taped struct {
 }
 
 func (c *taped) Write(b []byte) (int, error) {
-	if c.n++; c.n <= 3 { // the version, the lists, the exchange
+	c.n++
+	if c.n <= 3 { // the version, the lists, the exchange
 		c.sent.Write(b)
 	}
 	return c.Conn.Write(b)

@@ -44,7 +44,8 @@ type fading struct {
 }
 
 func (k *fading) Marshal() []byte {
-	if k.asked++; k.asked > 1 {
+	k.asked++
+	if k.asked > 1 {
 		return []byte("another") // so the answer does not fit, and the next key is tried
 	}
 	return k.PublicKey.Marshal()

@@ -32,7 +32,8 @@ func TestClientThatSendsOneByteASecondIsDropped(t *testing.T) {
 		tick := time.NewTicker(100 * time.Millisecond)
 		defer tick.Stop()
 		for {
-			if <-tick.C; s.Srv.Counts().Connections == 1 {
+			<-tick.C
+			if s.Srv.Counts().Connections == 1 {
 				return
 			}
 			if _, err := io.WriteString(s.hostile.In, "x\x7f"); err != nil {

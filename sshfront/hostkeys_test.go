@@ -172,7 +172,8 @@ func TestHostKeyDoneEndsTheNoticesOfOneRotation(t *testing.T) {
 	if notified(h, "bob", fronttest.OpenSSHVersion, false) {
 		t.Error("bob is reminded of a key that he has added")
 	}
-	if set("host", "third host"); !notified(h, "bob", fronttest.OpenSSHVersion, false) {
+	set("host", "third host")
+	if !notified(h, "bob", fronttest.OpenSSHVersion, false) {
 		t.Error("bob is not told of another key")
 	}
 }

@@ -26,7 +26,8 @@ func TestTerminalsEndLastAndTheOldestAtTheVeryLast(t *testing.T) {
 	account := newServer(t).memory.Open(nil)
 	open := func(terminal, behind bool) *channel {
 		h := &channel{in: account.Input(strings.NewReader("typed"))}
-		if h.terminal.Store(terminal); behind {
+		h.terminal.Store(terminal)
+		if behind {
 			_, _ = h.in.Read(make([]byte, 1))
 		}
 		return h

@@ -68,7 +68,8 @@ func TestScriptWithTerminalIsAskedOnlyIfItHasInput(t *testing.T) {
 		operates(t, usersTerminal, func(h *fronttest.Server, p *fronttest.User) {
 			p.Types(input)
 			h.Must(p.In.Close())
-			if p.Sees(want); input == "" {
+			p.Sees(want)
+			if input == "" {
 				p.SawNot("Sure?")
 			}
 		})
@@ -88,7 +89,8 @@ func TestStoppingServerDoesNotWaitForAnOperator(t *testing.T) {
 		operates(t, pty, func(h *fronttest.Server, p *fronttest.User) {
 			time.Sleep(time.Second) // in the bubble's time
 			began := time.Now()
-			if h.Must(h.Stop()); time.Since(began) > sshfront.CloseTime {
+			h.Must(h.Stop())
+			if time.Since(began) > sshfront.CloseTime {
 				t.Errorf("the server stopped after %s", time.Since(began))
 			}
 			p.Sees(want)
@@ -140,7 +142,8 @@ func TestDraftOfAClosedChannelIsKept(t *testing.T) {
 		h := fronttest.StartServer(o.T, o.N1, nil)
 		alice := h.InLobby("alice")
 		o.Press(alice, "half a thought")
-		if closeEarly(h, alice); !o.KeptDraft("alice") {
+		closeEarly(h, alice)
+		if !o.KeptDraft("alice") {
 			o.T.Error("the cluster has no draft")
 		}
 	})

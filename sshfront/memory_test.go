@@ -75,7 +75,8 @@ func TestIdleSessionIsSmall(t *testing.T) {
 			cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
 			cmd.Env = append(os.Environ(), aloneEnv+"=1", "GOGC=100", "GOMAXPROCS=2") // each processor has caches of its own
 			out, err := cmd.CombinedOutput()
-			if t.Logf("%s", out); err == nil {
+			t.Logf("%s", out)
+			if err == nil {
 				return
 			}
 		}

@@ -391,7 +391,8 @@ func (r *placeRun) typeAt(way *placeWay, s placeStep) {
 			way.goTo(s.Place)
 		}
 		way.line(r.word("typed", way.place))
-		if way.begun = s.What == "begin a line" && s.Way != "ssh -T"; !way.begun {
+		way.begun = s.What == "begin a line" && s.Way != "ssh -T"
+		if !way.begun {
 			way.types("\r")
 		}
 	}
@@ -561,7 +562,8 @@ func (way *placeWay) disconnect() {
 	if way.away {
 		return
 	}
-	if way.away = true; way.online == nil {
+	way.away = true
+	if way.online == nil {
 		way.conn.Load().Suspend(true)
 		return
 	}
@@ -574,7 +576,8 @@ func (way *placeWay) reconnect() {
 	if !way.away {
 		return
 	}
-	if way.away = false; way.online != nil {
+	way.away = false
+	if way.online != nil {
 		way.online <- struct{}{}
 		return
 	}
@@ -607,7 +610,8 @@ func (way *placeWay) line(s string) {
 }
 
 func (way *placeWay) goTo(place string) {
-	if way.place, way.asked = place, true; place == placeQuery {
+	way.place, way.asked = place, true
+	if place == placeQuery {
 		way.line("/query bob\r")
 	} else {
 		way.line("/join " + place + "\r")
@@ -617,7 +621,8 @@ func (way *placeWay) goTo(place string) {
 // look lets a terminal's user forget their place, if the screen may show by now that they are not there.
 func (way *placeWay) look(behind bool) {
 	lost := way.moved && !way.away && way.place == placeRoom
-	if way.moved = way.moved && way.away; way.away || behind {
+	way.moved = way.moved && way.away
+	if way.away || behind {
 		way.late = way.asked
 	} else {
 		lost, way.asked, way.late = lost || way.late, false, false
@@ -656,7 +661,8 @@ func (r *placeRun) judge() string {
 	defer r.w.Mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(r.ways)) {
 		way := r.ways[name]
-		if way.look(r.w.Behind); way.away && way.online == nil {
+		way.look(r.w.Behind)
+		if way.away && way.online == nil {
 			continue
 		}
 		if broken := r.judgeOutput(way); broken != "" {

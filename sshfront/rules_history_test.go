@@ -88,7 +88,8 @@ func startingNodeShowsNothing(s *fronttest.Scene) {
 	s.World.Hold()
 	v := s.Try("ops")
 	s.Wait(15 * time.Second)
-	if v.Hides("classified", "carol"); s.Way.Connect != nil {
+	v.Hides("classified", "carol")
+	if s.Way.Connect != nil {
 		return // it waits for a name
 	}
 	v.HasEnded(3, "n1 is starting.*Through another node: ssh -p 2202 alice@")
@@ -98,7 +99,8 @@ func startingNodeShowsNothing(s *fronttest.Scene) {
 	s.World.Release()
 	s.Starting.Store(false)
 	s.Settle()
-	if v.Hides("classified", "is starting"); !s.Way.Has(fronttest.StaysOpen) {
+	v.Hides("classified", "is starting")
+	if !s.Way.Has(fronttest.StaysOpen) {
 		v.HasEnded(0, "")
 	}
 }
@@ -132,7 +134,8 @@ func quotesHideWhatIsHidden(s *fronttest.Scene) {
 	s.As("bob", fsm.Amend{Place: "#ops", Of: deleted})
 	s.As("bob", fsm.Amend{Place: "#ops", Of: edited, Text: "corrected"})
 	s.World.CatchUp(fakecluster.ByEntries)
-	if s.Settle(); v == nil {
+	s.Settle()
+	if v == nil {
 		v = read(s, "ops")
 	}
 	v.Do(fronttest.CanRead, "")

@@ -591,7 +591,8 @@ func roomThatKeepsNothingOnlyDelivers(s *fronttest.Scene) {
 	s.Says("bob", "ops", "alice: live")
 	v.Do(fronttest.CanSay, "answer")
 	s.Settle()
-	if v.Hides("classified"); s.Way.Has(fronttest.ShowsNew) {
+	v.Hides("classified")
+	if s.Way.Has(fronttest.ShowsNew) {
 		v.Shows("live")
 	}
 	if slices.ContainsFunc(v.Statuses(), func(status int) bool { return status != 0 }) || len(s.Kept("ops")) > 0 {
@@ -739,7 +740,8 @@ func linesAreLimited(s *fronttest.Scene) {
 func roomChangesAreLimited(s *fronttest.Scene, change fronttest.Ability) {
 	rooms := []string{"north", "east", "south", "west"}
 	for _, room := range rooms {
-		if s.Joins("bob", room); change == fronttest.CanPart {
+		s.Joins("bob", room)
+		if change == fronttest.CanPart {
 			s.Joins("alice", room)
 		}
 	}
@@ -872,7 +874,8 @@ func lostMajorityIsReported(s *fronttest.Scene) {
 	v.Shows("majority")
 	v.Out.Clear()
 	s.SetMajority(true)
-	if v.Hides("no majority"); !s.Way.Has(fronttest.MovesOn) {
+	v.Hides("no majority")
+	if !s.Way.Has(fronttest.MovesOn) {
 		v.Shows("serving|majority again")
 	}
 	works(v, "ops")

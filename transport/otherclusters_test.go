@@ -92,7 +92,8 @@ func (s *sightings) want(t *testing.T, after string, want ...string) {
 	synctest.Wait()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if slices.Sort(s.all); !slices.Equal(s.all, want) {
+	slices.Sort(s.all)
+	if !slices.Equal(s.all, want) {
 		t.Errorf("after %s: %q, want %q", after, s.all, want)
 	}
 	s.all = nil

@@ -61,7 +61,8 @@ func selectAll(t tester, s archiver.Store, q archival.Query) (rows []archival.Ro
 	for first := true; ; first = false {
 		p, err := s.Select(t.Context(), q)
 		must(t, err)
-		if rows = append(rows, p.Rows...); first {
+		rows = append(rows, p.Rows...)
+		if first {
 			floors = slices.SortedFunc(slices.Values(p.Floors), func(a, b archival.Floor) int {
 				return cmp.Or(cmp.Compare(a.Place, b.Place), a.Through.Compare(b.Through))
 			})
@@ -132,7 +133,8 @@ func (w *world) live(n int) {
 			w.erasures = append(w.erasures, w.erasure(now))
 		case kind < 6 && len(w.rows) > 0:
 			r := pick(w, w.rows...)
-			if r.Version = now; w.below(2) == 0 {
+			r.Version = now
+			if w.below(2) == 0 {
 				r.Text, r.Edited = pick(w, "", w.word()), true
 			} else {
 				r.Reactions, _, _ = r.React(w.who(), pick(w, "+", "!"), w.below(4) > 0)

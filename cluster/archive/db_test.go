@@ -241,7 +241,8 @@ func TestIndexingOfLongMessagesEnds(t *testing.T) {
 	write(t, d, rows...)
 	for i := range 2 {
 		for steps, more := 0, true; more; steps++ {
-			if more, _ = d.Work(t.Context()); steps > 50 {
+			more, _ = d.Work(t.Context())
+			if steps > 50 {
 				t.Fatal("Work does not end")
 			}
 		}

@@ -80,7 +80,8 @@ func (r *rewritable) wantWhole(when string) {
 	}
 	for index := first; index <= last; index++ {
 		var have, want raft.Log
-		if check(t, s.Log.GetLog(index, &have), r.Log.GetLog(index, &want)); !bytes.Equal(have.Data, want.Data) {
+		check(t, s.Log.GetLog(index, &have), r.Log.GetLog(index, &want))
+		if !bytes.Equal(have.Data, want.Data) {
 			t.Errorf("%s: entry %d differs", when, index)
 		}
 	}
@@ -98,10 +99,12 @@ func TestRewriteRemovesDeletedBytes(t *testing.T) {
 	for _, replacesOpen := range []bool{true, false} {
 		t.Run(fmt.Sprint("open files can be replaced: ", replacesOpen), func(t *testing.T) {
 			r := newRewritable(t)
-			if r.file.disk.replacesOpen = replacesOpen; !r.hasDeletedText() {
+			r.file.disk.replacesOpen = replacesOpen
+			if !r.hasDeletedText() {
 				t.Fatal("bbolt has removed the text itself")
 			}
-			if check(t, r.Rewrite(t.Context()), r.add(1, "after")); r.hasDeletedText() {
+			check(t, r.Rewrite(t.Context()), r.add(1, "after"))
+			if r.hasDeletedText() {
 				t.Error("the deleted text is still there")
 			}
 			r.wantWhole("afterwards")
@@ -113,8 +116,10 @@ func TestCrashAtEachStepOfARewriteLosesNothing(t *testing.T) {
 	r := newRewritable(t)
 	var steps []string
 	r.file.disk.before = func(step string) error {
-		if steps = append(steps, step); step == "copy" { // raft does not wait for this step
-			if check(t, r.add(1, "meanwhile")); r.term < 4 {
+		steps = append(steps, step)
+		if step == "copy" { // raft does not wait for this step
+			check(t, r.add(1, "meanwhile"))
+			if r.term < 4 {
 				r.term++
 				check(t, r.Stable.SetUint64([]byte(termKey), r.term))
 			}
@@ -152,7 +157,8 @@ func TestFailedRewriteLeavesTheOldFileInUse(t *testing.T) {
 		check(t, r.add(1, "after"))
 		r.wantWhole("after a failed " + step)
 	}
-	if check(t, r.Rewrite(t.Context())); r.hasDeletedText() {
+	check(t, r.Rewrite(t.Context()))
+	if r.hasDeletedText() {
 		t.Error("the next rewrite has left the deleted text")
 	}
 }
@@ -182,7 +188,8 @@ func TestEntriesThatAreReplacedDuringARewriteDoNotComeBack(t *testing.T) {
 	}
 	check(t, r.add(12, strings.Repeat("kept", 25_000)), r.Rewrite(t.Context()))
 	var l raft.Log
-	if check(t, r.Log.GetLog(12, &l)); string(l.Data) != "12 of a new leader" {
+	check(t, r.Log.GetLog(12, &l))
+	if string(l.Data) != "12 of a new leader" {
 		t.Errorf("entry 12 is %.20q", l.Data)
 	}
 	r.wantWhole("afterwards")
@@ -216,7 +223,8 @@ func TestSecondProcessGetsNoLockDuringARewrite(t *testing.T) {
 		}
 		second <- err
 	}()
-	if check(t, r.Rewrite(t.Context())); <-second == nil {
+	check(t, r.Rewrite(t.Context()))
+	if <-second == nil {
 		t.Error("it has the lock of a file that is replaced")
 	}
 	wantRefused(t, r.dir, "c/me", false, "in use")

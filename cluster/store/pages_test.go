@@ -120,7 +120,8 @@ func FuzzCheckPages(f *testing.F) {
 		if len(b) > 1<<20 {
 			return
 		}
-		if b = bytes.Clone(b); seal {
+		b = bytes.Clone(b)
+		if seal {
 			sealMetas(b)
 		}
 		_ = walkBounded(t, b)

@@ -16,14 +16,16 @@ type dyingStore struct {
 }
 
 func (s *dyingStore) Set(key, value []byte) error {
-	if s.writes--; s.writes < 0 {
+	s.writes--
+	if s.writes < 0 {
 		return nil
 	}
 	return s.InmemStore.Set(key, value)
 }
 
 func (s *dyingStore) SetUint64(key []byte, value uint64) error {
-	if s.writes--; s.writes < 0 {
+	s.writes--
+	if s.writes < 0 {
 		return nil
 	}
 	return s.InmemStore.SetUint64(key, value)

@@ -48,7 +48,8 @@ func TestHelpAndManualsMentionOnlyListedCommands(t *testing.T) {
 		found := false
 		for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
 			if command, ok := adminCommandIn(strings.Join(m[1:], ""), listed); ok {
-				if found = true; !anyBeginsWith(listed, command) {
+				found = true
+				if !anyBeginsWith(listed, command) {
 					t.Errorf("%s is mentioned, but there is no moniker %s", m[0], command)
 				}
 			}

@@ -56,7 +56,8 @@ func TestErasureDoesAllThatOneDoesWhichItIncludes(t *testing.T) {
 		}
 		erasure := func() Erasure {
 			e := Erasure{Place: rapid.SampledFrom(append(places, "")).Draw(t, "place"), Who: rapid.SampledFrom([]id.Identity{"", "a"}).Draw(t, "who")}
-			if e.Through = event(1); !e.OfPerson() {
+			e.Through = event(1)
+			if !e.OfPerson() {
 				e.After, e.Version = event(0), event(e.Through.Index)
 			} else {
 				e.Version = e.Through

@@ -92,7 +92,8 @@ func holds(t *rapid.T, tab *Table, want map[Key]id.Time) {
 	n, networks := 0, []string{}
 	for _, place := range tab.Places() {
 		all := tab.In(place)
-		if n += len(all); !slices.IsSortedFunc(all, func(a, b Ban) int { return a.ID.Compare(b.ID) }) {
+		n += len(all)
+		if !slices.IsSortedFunc(all, func(a, b Ban) int { return a.ID.Compare(b.ID) }) {
 			t.Fatalf("%s: %v", place, all)
 		}
 		for _, b := range all {

@@ -138,7 +138,8 @@ func TestCheckFindsFaults(t *testing.T) {
 	} {
 		s := newStore(table.OwnerLog, code)
 		put(t, s, "a", 1, 1, Limits{PerKey: 2, All: 2})
-		if spoil(s); s.Check(3) == nil {
+		spoil(s)
+		if s.Check(3) == nil {
 			t.Errorf("%s is not found", what)
 		}
 	}

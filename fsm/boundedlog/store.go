@@ -133,7 +133,7 @@ func (s *store[T]) KeysWith(f func(*T) bool) (keys []string) {
 // many more entries may be dropped.
 func (s *store[T]) shrink(tn *turn.Turn, l keyLog[T], lim Limits) (drops int) {
 	drops = cmp.Or(lim.Drops, s.total)
-	for ; drops > 0 && len(l.entries) > 1 && (len(l.entries) > lim.PerKey || lim.BytesPerKey > 0 && l.bytes > lim.BytesPerKey); drops-- {
+	for ; drops > 0 && len(l.entries) > 1 && (len(l.entries) > lim.PerKey || (lim.BytesPerKey > 0 && l.bytes > lim.BytesPerKey)); drops-- {
 		l = s.forget(tn, l)
 	}
 	s.put(l)
@@ -141,7 +141,7 @@ func (s *store[T]) shrink(tn *turn.Turn, l keyLog[T], lim Limits) (drops int) {
 }
 
 func (s *store[T]) Over(lim Limits) bool {
-	return s.total > lim.All || lim.AllBytes > 0 && s.Bytes() > lim.AllBytes
+	return s.total > lim.All || (lim.AllBytes > 0 && s.Bytes() > lim.AllBytes)
 }
 
 func (s *store[T]) Trim(tn *turn.Turn, lim Limits, drops int) (emptied []string, left int) {
@@ -178,7 +178,8 @@ func (s *store[T]) First(key string) (at id.Event, some bool) {
 // dropFirst drops the oldest entry of key, and reports whether that was its last one.
 func (s *store[T]) dropFirst(tn *turn.Turn, key string) (emptied bool) {
 	l, _ := s.logs.Get(key)
-	if l = s.forget(tn, l); len(l.entries) > 0 {
+	l = s.forget(tn, l)
+	if len(l.entries) > 0 {
 		s.put(l)
 		return false
 	}
@@ -247,7 +248,7 @@ func (s *store[T]) From(key string, e id.Event) []T {
 
 func (s *store[T]) Full(key string, lim Limits, maxCost int) bool {
 	l, _ := s.logs.Get(key)
-	return len(l.entries) >= lim.PerKey || lim.BytesPerKey > 0 && l.bytes+maxCost > lim.BytesPerKey
+	return len(l.entries) >= lim.PerKey || (lim.BytesPerKey > 0 && l.bytes+maxCost > lim.BytesPerKey)
 }
 
 func (s *store[T]) Oldest(lim Limits, maxCost int) (entry T, full bool) {
@@ -256,7 +257,7 @@ func (s *store[T]) Oldest(lim Limits, maxCost int) (entry T, full bool) {
 		return entry, false
 	}
 	l, _ := s.logs.Get(key)
-	return l.entries[0], s.total >= lim.All || lim.AllBytes > 0 && s.Bytes()+maxCost+EntryCost+KeyCost > lim.AllBytes
+	return l.entries[0], s.total >= lim.All || (lim.AllBytes > 0 && s.Bytes()+maxCost+EntryCost+KeyCost > lim.AllBytes)
 }
 
 // place returns the index of the entry with event e, or where it would be.
@@ -303,7 +304,7 @@ func (s *store[T]) Check(newest id.Index) error {
 		bytes := 0
 		for i, t := range l.entries {
 			bytes += t.Cost()
-			if t.Event().Index > newest || i > 0 && !t.Event().After(l.entries[i-1].Event()) {
+			if t.Event().Index > newest || (i > 0 && !t.Event().After(l.entries[i-1].Event())) {
 				return fmt.Errorf("log %d: %q has %v out of its place; the newest entry is %d", s.section, l.key, t.Event(), newest)
 			}
 		}

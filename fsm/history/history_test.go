@@ -95,7 +95,8 @@ func add(all map[string][]Message, place string, m Message, lim Limits) (gone []
 		if total <= lim.AllMessages {
 			return gone
 		}
-		if all[oldest] = all[oldest][1:]; len(all[oldest]) == 0 {
+		all[oldest] = all[oldest][1:]
+		if len(all[oldest]) == 0 {
 			delete(all, oldest)
 			gone = append(gone, oldest)
 		}

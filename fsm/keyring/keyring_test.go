@@ -83,7 +83,8 @@ func TestInvariantsAreChecked(t *testing.T) {
 		if err := tab.Check(); err != nil {
 			t.Fatal(err)
 		}
-		if spoil(tab); tab.Check() == nil {
+		spoil(tab)
+		if tab.Check() == nil {
 			t.Errorf("%s: nobody says so", name)
 		}
 	}

@@ -47,10 +47,12 @@ func ColumnPart[K comparable, R Row[K]](s Section, t Map[K, R], field func(*R, *
 			}
 			for _, k := range t.sortedKeys() {
 				r, _ := t.Get(k)
-				if field(&r, x); x.Err() != nil {
+				field(&r, x)
+				if x.Err() != nil {
 					return
 				}
-				if t.Put(r); add != nil {
+				t.Put(r)
+				if add != nil {
 					add(r)
 				}
 			}
@@ -69,7 +71,8 @@ func (t *shards[K, R]) Code(x *wire.Coder, limit int, row func(*wire.Coder, *R),
 	n := x.Count(0, limit)
 	for i := range n {
 		*r = *new(R)
-		if row(x, r); x.Err() != nil {
+		row(x, r)
+		if x.Err() != nil {
 			return
 		}
 		k := (*r).Key()
@@ -109,7 +112,8 @@ func (t *shards[K, R]) write(x *wire.Coder, row func(*wire.Coder, *R)) {
 	for _, k := range t.sortedKeys() {
 		*r, _ = t.Get(k)
 		row(x, r)
-		if x.Pass(); x.Err() != nil {
+		x.Pass()
+		if x.Err() != nil {
 			return
 		}
 	}

@@ -224,7 +224,8 @@ func (t *shards[K, R]) Shard(i int) iter.Seq[R] {
 func (t *shards[K, R]) Any(f func(R) bool) bool {
 	for i := range t.parts {
 		for _, r := range t.parts[i].rows {
-			if t.visit(1); f(r) {
+			t.visit(1)
+			if f(r) {
 				return true
 			}
 		}

@@ -55,12 +55,14 @@ func TestCoderReadsWhatItWrites(t *testing.T) {
 		o.Code(e.Coder())
 		d := NewDecoder(e.Bytes()[5:])
 		back := outer{Items: []inner{{Text: "old"}}}
-		if back.Code(d.Coder()); d.Done() != nil || !reflect.DeepEqual(back, o) {
+		back.Code(d.Coder())
+		if d.Done() != nil || !reflect.DeepEqual(back, o) {
 			t.Fatalf("%+v came back as %+v: %v", o, back, d.Err())
 		}
 		// It is refused wherever it is cut.
 		d = NewDecoder(e.Bytes()[5 : 5+rapid.IntRange(0, e.Len()-6).Draw(t, "cut")])
-		if back.Code(d.Coder()); d.Done() == nil {
+		back.Code(d.Coder())
+		if d.Done() == nil {
 			t.Fatal("half of it was taken")
 		}
 	})
@@ -96,7 +98,8 @@ func TestCoderFaults(t *testing.T) {
 		"a body over its bound":            {[]byte{2, 1, 1}, func(x *Coder) { x.Blob(1, func() {}) }, ErrLong},
 	} {
 		d := NewDecoder(c.data)
-		if c.code(d.Coder()); !errors.Is(d.Done(), c.want) {
+		c.code(d.Coder())
+		if !errors.Is(d.Done(), c.want) {
 			t.Errorf("%s: %v, want %v", name, d.Err(), c.want)
 		}
 	}

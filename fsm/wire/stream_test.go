@@ -49,7 +49,8 @@ func TestStreamIsReadAndWrittenLikeABuffer(t *testing.T) {
 		}
 		var e Encoder
 		e.Coder().Blob(0, func() { body(e.Coder()) })
-		if e.Byte(0); !bytes.Equal(e.Bytes(), streamed) {
+		e.Byte(0)
+		if !bytes.Equal(e.Bytes(), streamed) {
 			t.Fatalf("%d bytes are streamed as %d", e.Len(), len(streamed))
 		}
 
@@ -58,12 +59,14 @@ func TestStreamIsReadAndWrittenLikeABuffer(t *testing.T) {
 		x.Section(func(x *Coder) {
 			for i := range times * len(values) {
 				var back outer
-				if back.Code(x); x.Err() != nil || !reflect.DeepEqual(back, values[i%len(values)]) {
+				back.Code(x)
+				if x.Err() != nil || !reflect.DeepEqual(back, values[i%len(values)]) {
 					t.Fatalf("value %d is %+v: %v", i, back, x.Err())
 				}
 			}
 		})
-		if Byte(x, new(byte)); x.Done() != nil {
+		Byte(x, new(byte))
+		if x.Done() != nil {
 			t.Fatal(x.Err())
 		}
 	})
@@ -93,7 +96,8 @@ func TestStreamFaults(t *testing.T) {
 	} {
 		for _, size := range []int{1, 100} {
 			x := ReadStream(inPieces([]byte(c.data), size, c.end))
-			if x.Section(c.body); !errors.Is(x.Done(), c.want) || c.want == nil && x.Err() != nil {
+			x.Section(c.body)
+			if !errors.Is(x.Done(), c.want) || c.want == nil && x.Err() != nil {
 				t.Errorf("%s, in pieces of %d: %v, want %v", name, size, x.Err(), c.want)
 			}
 		}
@@ -124,7 +128,8 @@ func TestStreamSharesRepeatedTexts(t *testing.T) {
 	x := ReadStream(inPieces(e.Bytes(), 10, nil))
 	var a, b string
 	String(x, &a, 100)
-	if String(x, &b, 100); x.Done() != nil || a != who || unsafe.StringData(a) != unsafe.StringData(b) {
+	String(x, &b, 100)
+	if x.Done() != nil || a != who || unsafe.StringData(a) != unsafe.StringData(b) {
 		t.Errorf("%q and %q are two texts in memory: %v", a, b, x.Err())
 	}
 }

@@ -46,14 +46,16 @@ func TestNumbersAreCanonical(t *testing.T) {
 		d := NewDecoder(data)
 		if v := d.Uint(); d.Err() == nil {
 			var e Encoder
-			if e.Uint(v); !bytes.Equal(e.Bytes(), data[:len(data)-d.Left()]) {
+			e.Uint(v)
+			if !bytes.Equal(e.Bytes(), data[:len(data)-d.Left()]) {
 				t.Fatalf("%x is %d is %x", data, v, e.Bytes())
 			}
 		}
 		d = NewDecoder(data)
 		if v := d.Int(); d.Err() == nil {
 			var e Encoder
-			if e.Int(v); !bytes.Equal(e.Bytes(), data[:len(data)-d.Left()]) {
+			e.Int(v)
+			if !bytes.Equal(e.Bytes(), data[:len(data)-d.Left()]) {
 				t.Fatalf("%x is %d is %x", data, v, e.Bytes())
 			}
 		}

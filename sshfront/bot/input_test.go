@@ -57,7 +57,8 @@ func TestRequestsAreUnchangedByHowTheirFileIsSaved(t *testing.T) {
 		r := newReader(iotest.HalfReader(iotest.DataErrReader(strings.NewReader(saved))))
 		var got []request
 		for in, ok := r.next(); ok; in, ok = r.next() {
-			if got = append(got, in.request); in.err != nil {
+			got = append(got, in.request)
+			if in.err != nil {
 				t.Fatal(in.err)
 			}
 		}

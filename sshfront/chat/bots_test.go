@@ -104,7 +104,8 @@ func TestNoBotCatchesMistypedPrivateText(t *testing.T) {
 	names := []string{"mgs", "ms", "msgs", "nsg", "rpely", "qeury", "kye", "wisper", "tel", "anser", "e"}
 	w.offers("eve", names...) // as an older node would have accepted them
 	for _, name := range names {
-		if w.wantNoOffer(name); !strings.Contains(OfferRefusal(name), "takes private text") {
+		w.wantNoOffer(name)
+		if !strings.Contains(OfferRefusal(name), "takes private text") {
 			t.Errorf("an offer of /%s is answered with %q", name, OfferRefusal(name))
 		}
 	}

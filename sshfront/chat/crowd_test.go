@@ -31,7 +31,8 @@ func newCrowd(t testing.TB, members, connected, rooms int) *testCluster {
 	}
 	add := func(c fsm.Command) {
 		w.Numbers[inc]++
-		if body, count = (fsm.Proposal{From: inc, Number: w.Numbers[inc], Command: c}).Encode(body), count+1; count == fsm.MaxBatch {
+		body, count = (fsm.Proposal{From: inc, Number: w.Numbers[inc], Command: c}).Encode(body), count+1
+		if count == fsm.MaxBatch {
 			flush()
 		}
 	}

@@ -134,7 +134,8 @@ func TestNumberOfAHitDoesNotChangeAnotherMessage(t *testing.T) {
 		if !p.Archived("precious") {
 			p.Error("the last message was changed")
 		}
-		if p.Keys("/delete 1\n"); p.Archived("precious") || !p.Archived("my password") {
+		p.Keys("/delete 1\n")
+		if p.Archived("precious") || !p.Archived("my password") {
 			p.Error("the repeated line has not deleted the last message")
 		}
 	}, "terminal")

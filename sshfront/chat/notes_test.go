@@ -100,7 +100,8 @@ func TestReplyToAbsentUserIsNoted(t *testing.T) {
 	w.mustDo("bob", "/away")
 	for _, want := range []string{"bob is away", ""} {
 		out := Say(c, "I can", false)
-		if w.applyFor("alice", out.Propose); out.Done() != want {
+		w.applyFor("alice", out.Propose)
+		if out.Done() != want {
 			t.Errorf("%q, want %q", out.Done(), want)
 		}
 	}

@@ -17,13 +17,16 @@ func TestJoinAndPartSwitchRooms(t *testing.T) {
 	if got.Go != "#dev" || got.Propose(session, 7) != (fsm.Join{Session: session, Token: 7, Room: "#dev", Skeletons: [2]string{"dev", "dev"}}) {
 		t.Errorf("%+v", got)
 	}
-	if got = w.run("alice", "/part"); got.Go != "#lobby" || got.Propose(session, 7) != (fsm.Part{Session: session, Token: 7, Room: "#ops"}) {
+	got = w.run("alice", "/part")
+	if got.Go != "#lobby" || got.Propose(session, 7) != (fsm.Part{Session: session, Token: 7, Room: "#ops"}) {
 		t.Errorf("%+v", got)
 	}
-	if got = w.run("alice", "/part lobby"); got.Go != "" || got.Propose == nil {
+	got = w.run("alice", "/part lobby")
+	if got.Go != "" || got.Propose == nil {
 		t.Errorf("%+v", got)
 	}
-	if got = w.run("alice", "/join #ops"); got.Refused || got.Propose != nil {
+	got = w.run("alice", "/join #ops")
+	if got.Refused || got.Propose != nil {
 		t.Errorf("the room that she is in counts as a failed move: %+v", got)
 	}
 	for _, line := range []string{"/join", "/join a b", "/part #nowhere"} {
@@ -217,7 +220,8 @@ func TestFocusNeedsOwnPlace(t *testing.T) {
 	if !w.users["alice"].focus {
 		t.Error("a refusal ended the focus")
 	}
-	if w.do("alice", "/query"); w.users["alice"].focus || w.users["alice"].place != "#ops" {
+	w.do("alice", "/query")
+	if w.users["alice"].focus || w.users["alice"].place != "#ops" {
 		t.Errorf("%+v", w.users["alice"])
 	}
 }

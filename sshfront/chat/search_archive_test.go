@@ -68,7 +68,8 @@ func TestSearchFindsInTheArchiveWhatItFindsInTheState(t *testing.T) {
 	for _, typed := range []string{
 		"isk FULL", `"disk full"`, "磁盘", "满", "über CAFÉ", "disk from:bob", "disk from:robert", "from:me", "from:alice", `"x"`, "see in:#ops", "all disk on:today",
 	} {
-		if kept[typed] = find(typed); kept[typed] == "" {
+		kept[typed] = find(typed)
+		if kept[typed] == "" {
 			t.Errorf("%s finds nothing", typed)
 		}
 	}

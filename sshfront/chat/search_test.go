@@ -186,7 +186,8 @@ func TestSearchFiltersAndPhrases(t *testing.T) {
 		t.Errorf("a room without #: %q", got)
 	}
 	c := w.callOf("alice")
-	if c.Lang = lang.Chinese; !strings.Contains(Parse("/search disk").Run(c).Answer, "消息。已搜索") {
+	c.Lang = lang.Chinese
+	if !strings.Contains(Parse("/search disk").Run(c).Answer, "消息。已搜索") {
 		t.Error(Parse("/search disk").Run(c).Answer)
 	}
 }
@@ -266,7 +267,8 @@ func TestSearchReportsHowFarBackItHasLooked(t *testing.T) {
 		"all contract":      "\nSearched your rooms and conversations back to 10:30. Older messages of #ops are no longer kept, because there is no archive below feature level 3.",
 		"contract after:1s": "\nSearched #ops back to 10:30.",
 	} {
-		if w.waitUntil("10:30:07"); !strings.HasSuffix(w.run("alice", "/search "+typed).Answer, want) {
+		w.waitUntil("10:30:07")
+		if !strings.HasSuffix(w.run("alice", "/search "+typed).Answer, want) {
 			t.Errorf("%s: %q", typed, w.run("alice", "/search "+typed).Answer)
 		}
 	}

@@ -249,7 +249,8 @@ func TestAdmissionCountsRight(t *testing.T) {
 			for _, v := range in {
 				l.leave(v)
 			}
-			if l.check(); l.open+l.admission.unauthenticated+l.busy+l.closing+len(l.addresses)+len(l.crowded)+len(l.waiting)+len(l.begun) != 0 {
+			l.check()
+			if l.open+l.admission.unauthenticated+l.busy+l.closing+len(l.addresses)+len(l.crowded)+len(l.waiting)+len(l.begun) != 0 {
 				t.Errorf("left: %+v", l.admission)
 			}
 		})

@@ -65,7 +65,8 @@ func TestSlotIsHeldOnlyWhileTheServerWorks(t *testing.T) {
 				t.Fatalf("%d slots for work, %v", busy(), err)
 			}
 		}
-		if time.Sleep(slotTime); busy() != 0 { // in the bubble's time
+		time.Sleep(slotTime)
+		if busy() != 0 { // in the bubble's time
 			t.Error("a connection keeps its slot while the library is stuck")
 		}
 		before := admitted.progress
@@ -84,7 +85,8 @@ func TestSlotIsHeldOnlyWhileTheServerWorks(t *testing.T) {
 		}
 		server.Close()
 		<-over
-		if g.Leave(admitted); len(g.admission.addresses) != 0 {
+		g.Leave(admitted)
+		if len(g.admission.addresses) != 0 {
 			t.Errorf("left: %+v", g.admission)
 		}
 	})
@@ -99,7 +101,8 @@ func TestCrowdIsGreetedAsFastAsTheProcessorsAllow(t *testing.T) {
 			client, server := net.Pipe()
 			defer client.Close()
 			go func() { _, _ = io.WriteString(g.Conn(t.Context(), server, admitted), "version") }()
-			if synctest.Wait(); g.admission.busy != want {
+			synctest.Wait()
+			if g.admission.busy != want {
 				t.Errorf("%d connections have %d slots, want %d", i+1, g.admission.busy, want)
 			}
 		}
@@ -115,7 +118,8 @@ func TestSlotIsReturnedWhileItsTimerFires(t *testing.T) {
 		c.overdue.Load().Stop() // to release, that looks like a timer whose goroutine has not run yet
 		c.release()
 		c.slot()
-		if c.release(); g.admission.busy != 0 {
+		c.release()
+		if g.admission.busy != 0 {
 			t.Errorf("%d slots are lost", g.admission.busy)
 		}
 	})

@@ -151,7 +151,8 @@ func placeholders(text string) []string {
 		if m[2] == "%" {
 			continue
 		}
-		if n++; m[1] != "" {
+		n++
+		if m[1] != "" {
 			n, _ = strconv.Atoi(m[1])
 		}
 		all = append(all, fmt.Sprintf("%%[%d]%s", n, m[2]))

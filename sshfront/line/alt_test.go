@@ -42,7 +42,8 @@ func TestEscThatArrivesWithTheNextKeyLosesNeither(t *testing.T) {
 
 func TestPauseThatMonikerChatMarksDoesNotKeepAPasteOpen(t *testing.T) {
 	e := New(80, 24)
-	if e.Feed([]byte("\x1b[200~pasted\x1b\x00[201~"), func(Action) {}); e.Pasting() || e.Draft() != "pasted" {
+	e.Feed([]byte("\x1b[200~pasted\x1b\x00[201~"), func(Action) {})
+	if e.Pasting() || e.Draft() != "pasted" {
 		t.Errorf("the draft is %q, and the paste is open: %v", e.Draft(), e.Pasting())
 	}
 }
@@ -50,7 +51,8 @@ func TestPauseThatMonikerChatMarksDoesNotKeepAPasteOpen(t *testing.T) {
 func TestAltKeysInPastedAndPipedTextGoNowhere(t *testing.T) {
 	for keys, e := range map[string]*Editor{"\x1b[200~\x1ba\x1b1": New(80, 24), "\x1ba\x1b1": NewPlain()} {
 		got := ""
-		if e.Feed([]byte(keys+"\x1b[201~\r\n"), func(a Action) { got += a.Text + "." }); got != "a1." {
+		e.Feed([]byte(keys+"\x1b[201~\r\n"), func(a Action) { got += a.Text + "." })
+		if got != "a1." {
 			t.Errorf("%q does %q", keys, got)
 		}
 	}
@@ -64,7 +66,8 @@ func TestHintIsShownWhereThereIsRoom(t *testing.T) {
 		if gap > 0 {
 			want += strings.Repeat(" ", gap) + "提示"
 		}
-		if e.Resize(width, 24); e.Live().Status != want {
+		e.Resize(width, 24)
+		if e.Live().Status != want {
 			t.Errorf("at %d columns the row is %q", width, e.Live().Status)
 		}
 	}

@@ -72,7 +72,8 @@ func TestIdleEditorIsSmall(t *testing.T) {
 	e.Feed([]byte("hello there"), func(Action) {})
 	e.AppendRedraw(nil, nil)
 	held := int(unsafe.Sizeof(*e)) + cap(e.draft) + cap(e.screen.prompt) + cap(e.screen.status) + cap(e.screen.added)
-	if t.Logf("%d bytes, of them %d the struct", held, unsafe.Sizeof(*e)); held > 1024 {
+	t.Logf("%d bytes, of them %d the struct", held, unsafe.Sizeof(*e))
+	if held > 1024 {
 		t.Errorf("an idle editor holds %d bytes", held)
 	}
 }

@@ -10,7 +10,8 @@ import (
 // feedCompleting feeds keys to e and answers each Complete action with words.
 func feedCompleting(e *Editor, words []string, after, keys string) (acts []Action) {
 	e.Feed([]byte(keys), func(a Action) {
-		if acts = append(acts, a); a.Kind == Complete {
+		acts = append(acts, a)
+		if a.Kind == Complete {
 			e.SetCompletions(words, after)
 		}
 	})
@@ -51,7 +52,8 @@ func TestSingleCandidateIsCompletedWithSuffix(t *testing.T) {
 	if !slices.Equal(acts, want) {
 		t.Errorf("%v, want %v", acts, want)
 	}
-	if feedCompleting(e, nil, " ", "\x15zz\t\t"); e.Draft() != "zzthere" {
+	feedCompleting(e, nil, " ", "\x15zz\t\t")
+	if e.Draft() != "zzthere" {
 		t.Errorf("draft %q after no candidates", e.Draft())
 	}
 }
@@ -78,7 +80,8 @@ func TestExistingBlankIsNotDoubled(t *testing.T) {
 	e := New(80, 24)
 	e.SetLimit(7)
 	e.SetDraft("ma what")
-	if feedCompleting(e, []string{"mallory"}, " ", "\x01\x06\x06\t"); e.Draft() != "ma what" || e.Cursor() != 2 {
+	feedCompleting(e, []string{"mallory"}, " ", "\x01\x06\x06\t")
+	if e.Draft() != "ma what" || e.Cursor() != 2 {
 		t.Errorf("no room: %q, cursor %d", e.Draft(), e.Cursor())
 	}
 }
@@ -96,7 +99,8 @@ func TestOtherKeysAcceptCandidate(t *testing.T) {
 	}
 	feedCompleting(e, []string{"alice", "albert"}, " ", "al\t")
 	e.AppendRedraw(nil, []byte("a line comes\r\n"))
-	if feedCompleting(e, nil, "", "\t"); e.Draft() != "albert " {
+	feedCompleting(e, nil, "", "\t")
+	if e.Draft() != "albert " {
 		t.Errorf("draft %q: an incoming line ended the completion", e.Draft())
 	}
 	e.SetDraft("al")
@@ -127,8 +131,10 @@ func TestUpOnEmptyDraftEmitsRecall(t *testing.T) {
 	recalls, set := 0, false
 	feed := func(keys string) (last Action) {
 		e.Feed([]byte(keys), func(a Action) {
-			if last = a; a.Kind == Recall {
-				if recalls++; set {
+			last = a
+			if a.Kind == Recall {
+				recalls++
+				if set {
 					e.SetDraft("taken back")
 				}
 			}
@@ -199,7 +205,8 @@ func TestCandidatesReuseExistingBlank(t *testing.T) {
 func TestPunctuationReplacesAddedBlank(t *testing.T) {
 	for keys, want := range map[string]string{"\t.": "so alice.", "\t!": "so alice!", "\t)": "so alice)", "\tx.": "so alice x.", "\t\x1b[D\x1b[C.": "so alice .", "\t-": "so alice -"} {
 		e := New(80, 24)
-		if feedCompleting(e, []string{"alice"}, " ", "so al"+keys); e.Draft() != want {
+		feedCompleting(e, []string{"alice"}, " ", "so al"+keys)
+		if e.Draft() != want {
 			t.Errorf("%q: %q, want %q", keys, e.Draft(), want)
 		}
 	}
@@ -218,7 +225,8 @@ func TestWordBeforeCursorInTextWithoutBlanks(t *testing.T) {
 		}
 	}
 	e := New(80, 24)
-	if feedCompleting(e, []string{"@小红"}, " ", "你好，@小\t，"); e.Draft() != "你好，@小红，" {
+	feedCompleting(e, []string{"@小红"}, " ", "你好，@小\t，")
+	if e.Draft() != "你好，@小红，" {
 		t.Errorf("%q", e.Draft())
 	}
 }

@@ -38,12 +38,14 @@ func TestBackspaceTakesBackOneSign(t *testing.T) {
 		"e\u0301": "", "か\u3099": "", "ё": "", "👍🏽": "", "👨‍👩‍👧‍👦": "", "🇩🇪": "", "❤️": "", "1️⃣": "", "葛\U000e0100": "",
 	} {
 		e := New(80, 24)
-		if e.Feed([]byte("a"+typed+"\x7f"), nil); e.Draft() != "a"+want {
+		e.Feed([]byte("a"+typed+"\x7f"), nil)
+		if e.Draft() != "a"+want {
 			t.Errorf("%q: %q, want %q", typed, e.Draft(), "a"+want)
 		}
 		e = New(80, 24)
 		e.SetHistory([]string{"a" + typed})
-		if e.Feed([]byte("\x12a"+typed+"\x7f"), nil); string(e.search.query) != "a"+want {
+		e.Feed([]byte("\x12a"+typed+"\x7f"), nil)
+		if string(e.search.query) != "a"+want {
 			t.Errorf("search for %q: %q", typed, e.search.query)
 		}
 	}
@@ -57,7 +59,8 @@ func TestEnterTellsWhetherLineBeginsWithPaste(t *testing.T) {
 	} {
 		e := New(80, 24)
 		var last Action
-		if e.Feed([]byte(keys+"\r"), func(a Action) { last = a }); last.Kind != Enter || last.Pasted != want {
+		e.Feed([]byte(keys+"\r"), func(a Action) { last = a })
+		if last.Kind != Enter || last.Pasted != want {
 			t.Errorf("%q: %+v", keys, last)
 		}
 	}

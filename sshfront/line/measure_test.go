@@ -48,7 +48,8 @@ func TestLettersOfAnotherCharacterSetAreGarbled(t *testing.T) {
 	if want := (Action{Kind: Garbled, Text: "/nick "}); last != want {
 		t.Errorf("%+v, want %+v", last, want)
 	}
-	if e.Feed([]byte("/nick xiao\r"), emit); last.Kind != Enter || last.Text != "/nick xiao" {
+	e.Feed([]byte("/nick xiao\r"), emit)
+	if last.Kind != Enter || last.Text != "/nick xiao" {
 		t.Errorf("%+v", last)
 	}
 }

@@ -20,7 +20,8 @@ func TestKeysThatPickAMessage(t *testing.T) {
 				var got []Action
 				emit := func(a Action) { got = append(got, a) }
 				e.Feed([]byte("draft"+keys), emit)
-				if e.FeedPause(emit); !slices.Equal(got, []Action{want}) || e.Draft() != "draft" {
+				e.FeedPause(emit)
+				if !slices.Equal(got, []Action{want}) || e.Draft() != "draft" {
 					t.Errorf("%q: %+v, and the draft is %q", keys, got, e.Draft())
 				}
 			}

@@ -96,7 +96,8 @@ func TestLateOrUnexpectedAnswerErasesNothing(t *testing.T) {
 			if s.e.Draft() != strings.Repeat("a", 80) {
 				t.Errorf("%q changed the draft: %q", answer, s.e.Draft())
 			}
-			if s.check(t); !s.strict {
+			s.check(t)
+			if !s.strict {
 				t.Errorf("%q left old rows on the screen", answer)
 			}
 		}

@@ -163,14 +163,16 @@ func (p *screenModel) draft(prompt, draft string, cur int) (rows []string, row, 
 		if at >= cur && row < 0 {
 			row, col = len(rows), width-w
 		}
-		if at += len(g.Value()); g.Value() == "\n" {
+		at += len(g.Value())
+		if g.Value() == "\n" {
 			rows, line, width = append(rows, line), "", 0
 		}
 	}
 	if width == p.w {
 		rows, line, width = append(rows, line), "", 0
 	}
-	if rows = append(rows, line); row < 0 {
+	rows = append(rows, line)
+	if row < 0 {
 		row, col = len(rows)-1, width
 	}
 	return rows, row, col

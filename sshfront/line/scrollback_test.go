@@ -247,7 +247,8 @@ func (s *resizeFixture) check(t interface {
 	ends := make([]int, len(s.f.rows)) // end of each row in text
 	for i, r := range s.f.rows {
 		text += string(r)
-		if ends[i] = len(text); !s.f.wrapped[i] {
+		ends[i] = len(text)
+		if !s.f.wrapped[i] {
 			text += "\n"
 		}
 	}
@@ -256,7 +257,8 @@ func (s *resizeFixture) check(t interface {
 		finished = append(finished, text[at:end])
 		last = slices.IndexFunc(ends, func(n int) bool { return n >= end })
 		next := strings.Index(text[at+1:], "<")
-		if at += 1 + next; next < 0 {
+		at += 1 + next
+		if next < 0 {
 			break
 		}
 	}

@@ -74,8 +74,11 @@ func TestNamesOfManyLanguagesAreAccepted(t *testing.T) {
 			for _, s := range []string{s, norm.NFD.String(s), strings.ToUpper(s), strings.ToLower(s)} {
 				if n, err := Parse(s); err != nil {
 					t.Errorf("%s: %s %+q: %v", of, s, s, err)
-				} else if checkParse(t, s); norm.NFC.String(s) != n.Display {
-					t.Errorf("%s: %s %+q is shown as %+q", of, s, s, n.Display)
+				} else {
+					checkParse(t, s)
+					if norm.NFC.String(s) != n.Display {
+						t.Errorf("%s: %s %+q is shown as %+q", of, s, s, n.Display)
+					}
 				}
 			}
 		}

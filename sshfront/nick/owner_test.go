@@ -136,7 +136,8 @@ func TestSloppyNormalisationIsCaught(t *testing.T) {
 		},
 	} {
 		through := findDuplicateOwners(t, sloppy)
-		if t.Logf("%s: %d names got a second owner", name, len(through)); len(through) == 0 {
+		t.Logf("%s: %d names got a second owner", name, len(through))
+		if len(through) == 0 {
 			t.Errorf("%s: no name got a second owner", name)
 		}
 	}

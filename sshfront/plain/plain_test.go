@@ -90,7 +90,8 @@ func TestRedrawnLineIsHeldUntilItEnds(t *testing.T) {
 	for range maxUndecided {
 		got = append(got, d.Decode([]byte("\r 50% [===   ]"))...)
 	}
-	if got = append(got, d.Decode([]byte("\r100% [======]\n"))...); string(got) != "start\n100% [======]\n" {
+	got = append(got, d.Decode([]byte("\r100% [======]\n"))...)
+	if string(got) != "start\n100% [======]\n" {
 		t.Errorf("%.100q", got)
 	}
 }

@@ -50,7 +50,8 @@ func scriptedNode(t *testing.T, frames []byte) string {
 				return
 			}
 			for r := range requests {
-				if _ = r.Reply(true, nil); r.Type == ResumeRequest {
+				_ = r.Reply(true, nil)
+				if r.Type == ResumeRequest {
 					_, _ = ch.Write(frames)
 					ch.Close()
 				}
@@ -248,7 +249,8 @@ func TestNodeIsAskedSeldomUnlessKeysWaitForIt(t *testing.T) {
 		c := &client{ctx: t.Context(), events: make(chan func()), link: &link{node: &node{conn: conn}}, typed: []byte(typed)}
 		questions := 0
 		for range 2 * askEvery {
-			if c.tick(); c.link.asked {
+			c.tick()
+			if c.link.asked {
 				questions++
 				(<-c.events)() // the answer
 			}

@@ -77,7 +77,8 @@ func TestAdmittedClientGetsTheAddressesOfAllNodes(t *testing.T) {
 		if ok {
 			h.Must(ssh.Unmarshal(answer, &nodes))
 		}
-		if slices.Sort(nodes.Addresses); !slices.Equal(nodes.Addresses, want) {
+		slices.Sort(nodes.Addresses)
+		if !slices.Equal(nodes.Addresses, want) {
 			t.Errorf("%s gets %q, want %q", user, nodes.Addresses, want)
 		}
 	}

@@ -76,7 +76,8 @@ func FuzzText(f *testing.F) {
 				t.Fatalf("%q holds %U", got, r)
 			case Joiner(r):
 			case unicode.In(r, unicode.Mn, unicode.Me):
-				if marks++; marks > maxMarks {
+				marks++
+				if marks > maxMarks {
 					t.Fatalf("%q stacks %d marks", got, marks)
 				}
 			default:

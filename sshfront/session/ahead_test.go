@@ -23,14 +23,16 @@ func TestLineTypedAheadOfARefusedJoinComesBack(t *testing.T) {
 					if keys != "" {
 						alice.types(keys)
 					}
-					if synctest.Wait(); i > 0 {
+					synctest.Wait()
+					if i > 0 {
 						time.Sleep(r.host.Limits.Glance)
 					}
 				}
 				if r.texts("#ops") != before || !alice.shows("you are still in #ops") {
 					t.Fatalf("#ops has %q\n%s", r.texts("#ops"), alice.out.String())
 				}
-				if alice.types("\r"); !strings.HasSuffix(r.texts("#ops"), "elsewhere") {
+				alice.types("\r")
+				if !strings.HasSuffix(r.texts("#ops"), "elsewhere") {
 					t.Errorf("after Enter, #ops has %q\n%s", r.texts("#ops"), alice.out.String())
 				}
 			})
@@ -41,7 +43,8 @@ func TestLineTypedAheadOfARefusedJoinComesBack(t *testing.T) {
 func TestLineAfterACorrectedJoinIsSent(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
 		alice.types("/join #a,#b\r")
-		if alice.types("/join #a\rhello\r"); r.texts("#a") != "hello" {
+		alice.types("/join #a\rhello\r")
+		if r.texts("#a") != "hello" {
 			t.Errorf("#a has %q\n%s", r.texts("#a"), alice.out.String())
 		}
 	})

@@ -129,7 +129,8 @@ func TestLargeRoomAnnouncesJoinsOnlyToBots(t *testing.T) {
 		for _, s := range crowd[:100] { // they stay members
 			r.do(fsm.Detach{Session: s})
 		}
-		if r.arrives("dave", 201); !alice.shows("dave joined") {
+		r.arrives("dave", 201)
+		if !alice.shows("dave joined") {
 			t.Errorf("with few users connected, alice was shown\n%s", alice.out.String())
 		}
 	})

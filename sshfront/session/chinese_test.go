@@ -167,7 +167,8 @@ func TestScriptGetsEnglishErrorsWithTheLocaleC(t *testing.T) {
 		p := h.Session(h.Dial("ci", "ci"))
 		h.Must(p.Session.Setenv("LC_ALL", locale))
 		h.Must(p.Session.Start("whois carol"))
-		if p.Ends(); !strings.Contains(p.Err.String(), want) {
+		p.Ends()
+		if !strings.Contains(p.Err.String(), want) {
 			t.Errorf("%s: %q", locale, p.Err.String())
 		}
 	}

@@ -317,7 +317,8 @@ func TestFullPromptIsKeptAlsoWithAPick(t *testing.T) {
 	fronttest.AtPrompt(t, func(p *fronttest.Pointing) {
 		p.Keys(fronttest.AltUp, strings.Repeat("x", 16<<10))
 		p.Conn.Close()
-		if p.Settle(); !p.World.KeptDraft("alice") {
+		p.Settle()
+		if !p.World.KeptDraft("alice") {
 			p.Errorf("the draft is lost")
 		}
 	}, "terminal")

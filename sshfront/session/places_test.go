@@ -136,7 +136,8 @@ func play(t *testing.T, all []action) string {
 		r.cluster.View(r.look)
 		r.act(a)
 		synctest.Wait()
-		if r.judge(); r.broken != "" {
+		r.judge()
+		if r.broken != "" {
 			r.broken = fmt.Sprintf("after %d actions, %+v: %s", i+1, a, r.broken)
 			break
 		}
@@ -255,7 +256,8 @@ func (r *run) act(a action) {
 	case "stranger: line":
 		r.strangerTypes()
 	default:
-		if r.connect(a.terminal); r.all[a.terminal] != nil {
+		r.connect(a.terminal)
+		if r.all[a.terminal] != nil {
 			r.at(r.all[a.terminal], a.what, place)
 		}
 	}

@@ -142,7 +142,8 @@ func TestTerminalThatComesBackLeavesTheDraftOfAnother(t *testing.T) {
 		o.Press(alice, "")
 		alice.Kill("n1")
 		o.Press(alice, "", "")
-		if alice.Sees("reconnected to n2"); !o.KeptDraft("alice") {
+		alice.Sees("reconnected to n2")
+		if !o.KeptDraft("alice") {
 			t.Error("the draft of the other terminal is gone")
 		}
 	})

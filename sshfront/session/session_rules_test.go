@@ -20,7 +20,8 @@ func TestOwnMessagesAreNotUnread(t *testing.T) {
 		alice.types("from the laptop\r")
 		synctest.Wait()
 		phone.types("/ignore bob\r") // everything unread is counted again
-		if phone.shows("You ignore bob"); phone.talk.base.timeline.Unread() != "" {
+		phone.shows("You ignore bob")
+		if phone.talk.base.timeline.Unread() != "" {
 			t.Errorf("unread: %q", phone.talk.base.timeline.Unread())
 		}
 	})
@@ -69,11 +70,13 @@ func TestNewSessionTellsAgainThatNothingIsTyped(t *testing.T) {
 			}
 			return false
 		}
-		if time.Sleep(6 * time.Minute); !idle() {
+		time.Sleep(6 * time.Minute)
+		if !idle() {
 			t.Fatal("the session is not idle after 6 min")
 		}
 		seat.AttachAgain(replicaNode)
-		if time.Sleep(idlePause); !idle() {
+		time.Sleep(idlePause)
+		if !idle() {
 			t.Error("the new session does not tell that nothing is typed")
 		}
 	})

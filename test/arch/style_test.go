@@ -226,7 +226,8 @@ func undocumented(d ast.Decl) (names []*ast.Ident) {
 					names = append(names, s.Name)
 				}
 			case *ast.ValueSpec:
-				if covered = covered || s.Doc != nil || s.Comment != nil; !covered {
+				covered = covered || s.Doc != nil || s.Comment != nil
+				if !covered {
 					names = append(names, s.Names[0])
 				}
 			}

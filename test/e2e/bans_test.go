@@ -96,7 +96,8 @@ func TestAdminAsksOnlyAtATerminal(t *testing.T) {
 	for _, line := range [][]string{local, remote} {
 		for _, keys := range []string{"n\r", "\x03", "\x04"} {
 			p := ask(line)
-			if p.press(keys); p.gone() != exitRefused || !p.saw("nothing was changed") {
+			p.press(keys)
+			if p.gone() != exitRefused || !p.saw("nothing was changed") {
 				t.Errorf("after %q:\n%s", keys, p.text())
 			}
 		}
@@ -106,7 +107,8 @@ func TestAdminAsksOnlyAtATerminal(t *testing.T) {
 	}
 	for _, line := range [][]string{local, remote} {
 		p := ask(line)
-		if p.press("y\r"); p.gone() != exitDone || !p.saw("127.0.0.1/32 is banned") {
+		p.press("y\r")
+		if p.gone() != exitDone || !p.saw("127.0.0.1/32 is banned") {
 			t.Errorf("after a yes:\n%s", p.text())
 		}
 	}

@@ -229,7 +229,8 @@ func (w *faultCluster) lookOnce(at ...string) glance {
 	said, err := cmd.Output()
 	g.ended = time.Now()
 	var list []nickAnswer
-	if g.err = err; err == nil {
+	g.err = err
+	if err == nil {
 		g.err = json.Unmarshal(said, &list)
 	}
 	for _, n := range list {
@@ -257,7 +258,8 @@ func (w *faultCluster) until(t *testing.T, within time.Duration, what string, ok
 			m.by = g.ended
 			return m
 		}
-		if m.after = g.began; time.Since(began) > within {
+		m.after = g.began
+		if time.Since(began) > within {
 			t.Fatalf("not within %s: %s; the names are %+v", within, what, g.names)
 		}
 	}

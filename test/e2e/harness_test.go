@@ -84,7 +84,8 @@ func sharedDemo(t *testing.T) *demo {
 	rig.RequireTools(t, "ssh", "ssh-keygen")
 	shared.once.Do(func() {
 		var base string
-		if base, shared.err = os.MkdirTemp("", "e2e-"); shared.err != nil {
+		base, shared.err = os.MkdirTemp("", "e2e-")
+		if shared.err != nil {
 			return
 		}
 		d := newDemo(base, true)

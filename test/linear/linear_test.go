@@ -90,7 +90,8 @@ func TestSeeds(t *testing.T) {
 				case len(found) == 0:
 					passed++
 				}
-				if done++; done%50 == 0 {
+				done++
+				if done%50 == 0 {
 					fmt.Fprintf(os.Stderr, "%d seeds, %d passed, %.0f a minute\n", done, passed, float64(done)/time.Since(began).Minutes())
 				}
 			})
@@ -121,7 +122,8 @@ func reportFailure(t *testing.T, h *History, found []Finding) {
 		if len(found) == 0 {
 			continue
 		}
-		if bad++; bad <= 3 {
+		bad++
+		if bad <= 3 {
 			if err := Write(filepath.Join(dir, fmt.Sprintf("again-%d", bad)), h, found); err != nil {
 				t.Error(err)
 			}

@@ -28,7 +28,8 @@ func (s *manualHistory) add(at time.Duration, op Op) *Op {
 	if op.Name == "" && op.Kind != Read {
 		op.Name = "ann"
 	}
-	if op.Process = 1; op.Outcome == Unknown {
+	op.Process = 1
+	if op.Outcome == Unknown {
 		op.Return, op.Done, op.GaveUp = never, never, op.Call+1
 	}
 	if op.Kind == Leave {

@@ -381,7 +381,8 @@ func TestSaboteurMakesNoProgress(t *testing.T) {
 	if len(h.Probes) != 5 {
 		t.Fatalf("want probes through two nodes and then through three, got %+v", h.Probes)
 	}
-	if h.Probes = h.Probes[:2]; len(checkProgress(h)) > 0 {
+	h.Probes = h.Probes[:2]
+	if len(checkProgress(h)) > 0 {
 		t.Errorf("two of three nodes made no progress: %+v", h.Probes)
 	}
 	h.Probes[0].Took = h.Probes[0].Limit + time.Second

@@ -74,7 +74,8 @@ func holds(t *testing.T, corner Scenario) {
 	}
 	for _, off := range offs {
 		c := corner.Config
-		if c.Off = off; off == 0 {
+		c.Off = off
+		if off == 0 {
 			c.Only = ""
 		}
 		if found := c.Search(states()); found.Law != "" {

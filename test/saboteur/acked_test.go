@@ -51,7 +51,8 @@ func lostPosts(t *testing.T, eager bool) (lost []string) {
 		others := c.Others(old)
 		a := &author{seat: attachAlice(t, old), beforeCommit: eager}
 		for i := range 10 {
-			if a.post(fmt.Sprint("line ", i)); i == 4 {
+			a.post(fmt.Sprint("line ", i))
+			if i == 4 {
 				c.Await("what was said so far is accepted", func() bool { return len(a.acceptedPosts()) == 5 })
 				c.Isolate(old)
 			}
@@ -93,7 +94,8 @@ func TestAcceptedPostsSurviveLeaderCrash(t *testing.T) {
 
 func TestAcknowledgingBeforeCommitIsDetected(t *testing.T) {
 	lost := lostPosts(t, true)
-	if t.Logf("accepted and lost: %q", lost); len(lost) == 0 {
+	t.Logf("accepted and lost: %q", lost)
+	if len(lost) == 0 {
 		t.Error("no post was lost, although posts counted as accepted before they were committed")
 	}
 }

@@ -124,7 +124,8 @@ func TestBlockedListenerDelaysNoOthers(t *testing.T) {
 
 func TestSequentialWritesAreDetected(t *testing.T) {
 	n := countDelayed(t, true)
-	if t.Logf("%d listeners are delayed by blocked ones", n); n == 0 {
+	t.Logf("%d listeners are delayed by blocked ones", n)
+	if n == 0 {
 		t.Error("no listener is delayed, although the node writes to them one after the other")
 	}
 }

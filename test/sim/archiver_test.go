@@ -234,7 +234,8 @@ func TestArchiveIsScrubbedAfterItHasCopiedAnOldDeletion(t *testing.T) {
 		n.Archived = w
 		n.Start()
 		a.complete(n)
-		if time.Sleep(time.Second); w.dirty.Load() { // long before the node's round
+		time.Sleep(time.Second)
+		if w.dirty.Load() { // long before the node's round
 			a.t.Error("the archive was not scrubbed")
 		}
 	})
@@ -387,7 +388,8 @@ func TestCopyHasTheArchiveAsOfItsImage(t *testing.T) {
 		var copied memarchive.Archive
 		batches := 0
 		image, c, err := n.Archive().Copy(a.t.Context(), func(b archival.Batch) error {
-			if batches++; batches < 6 { // users write meanwhile
+			batches++
+			if batches < 6 { // users write meanwhile
 				a.deleteLast(last)
 				last = a.post(2, "")
 			}

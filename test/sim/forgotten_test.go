@@ -42,10 +42,12 @@ func TestForgottenNodeIsRefusedAndStops(t *testing.T) {
 				c.Nodes = c.Others(gone)
 				c.must(first.Do(fsm.RemoveMember{Node: gone.ID}))
 				c.must(first.AwaitNoVote(t.Context(), gone.ID))
-				if c.passDays(29); !first.remembers(gone) {
+				c.passDays(29)
+				if !first.remembers(gone) {
 					t.Fatal("it is forgotten after 29 days")
 				}
-				if c.passDays(1); first.remembers(gone) {
+				c.passDays(1)
+				if first.remembers(gone) {
 					t.Fatal("it is remembered after 30 days")
 				}
 				port := c.portFor("gone", gone.key)

@@ -222,7 +222,8 @@ func TestAwaySinceLastServing(t *testing.T) {
 				c.Net.HealAll()
 			}
 			h := away.Health()
-			if seen[h.Standing] = true; h.Standing == cluster.Serving {
+			seen[h.Standing] = true
+			if h.Standing == cluster.Serving {
 				last = time.Now()
 			} else if d := h.Away - time.Since(last); d < -150*time.Millisecond || d > 150*time.Millisecond || h.For > h.Away {
 				t.Errorf("%v: away %v, for %v; it last served %v ago", h.Standing, h.Away, h.For, time.Since(last))

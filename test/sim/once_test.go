@@ -29,7 +29,8 @@ func oneOrder(t *testing.T, c *Cluster, acknowledged []string) {
 	}
 	times := map[string]int{}
 	for _, text := range want {
-		if times[text]++; times[text] > 1 {
+		times[text]++
+		if times[text] > 1 {
 			t.Errorf("%q was said %d times", text, times[text])
 		}
 	}

@@ -24,7 +24,8 @@ func TestLostNodeIsDialledWhileInitListens(t *testing.T) {
 				defer c.Close()
 				voters := 1
 				for _, role := range others {
-					if c.Join(role); role == member.Voter {
+					c.Join(role)
+					if role == member.Voter {
 						voters++
 					}
 				}
@@ -43,7 +44,8 @@ func TestLostNodeIsDialledWhileInitListens(t *testing.T) {
 					}
 				})
 				for range 6 {
-					if time.Sleep(2 * time.Second); dials.Swap(0) == 0 {
+					time.Sleep(2 * time.Second)
+					if dials.Swap(0) == 0 {
 						t.Error("no node has dialled for 2 s")
 					}
 				}
@@ -73,10 +75,12 @@ func TestUnnamedCallerIsAWarningOnlyForTheOnlyMember(t *testing.T) {
 		if !warns() {
 			t.Error("the only member does not warn")
 		}
-		if time.Sleep(time.Minute); n.Status(t.Context()).Others.Caller != nil {
+		time.Sleep(time.Minute)
+		if n.Status(t.Context()).Others.Caller != nil {
 			t.Error("the warning stays after the calls have ended")
 		}
-		if c.Join(member.Voter); warns() || n.Counts().OtherClusterCalls != 1 {
+		c.Join(member.Voter)
+		if warns() || n.Counts().OtherClusterCalls != 1 {
 			t.Errorf("one of two members warns, and counts %d calls", n.Counts().OtherClusterCalls)
 		}
 	})

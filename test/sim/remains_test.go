@@ -42,7 +42,8 @@ func TestSurvivorWithTheHighestTermHasWhatWasAccepted(t *testing.T) {
 		if newer.Term <= old.Term || newer.Index >= old.Index {
 			t.Errorf("the deposed leader ends at entry %d of term %d, and the other at entry %d of term %d", old.Index, old.Term, newer.Index, newer.Term)
 		}
-		if c.Recover(follower); !slices.Equal(follower.lobby(), []string{"accepted"}) {
+		c.Recover(follower)
+		if !slices.Equal(follower.lobby(), []string{"accepted"}) {
 			t.Errorf("the lobby has %q", follower.lobby())
 		}
 	})
@@ -56,7 +57,8 @@ func TestStoreKnowsWhetherANodeHasEverJoined(t *testing.T) {
 		n := c.Leader()
 		check := func(after string, want bool) {
 			t.Helper()
-			if n.Stop(); n.remains().NeverJoined != want {
+			n.Stop()
+			if n.remains().NeverJoined != want {
 				t.Errorf("after %s NeverJoined is %v", after, !want)
 			}
 			n.Start()

@@ -88,7 +88,8 @@ func TestRoomWithAnAgeLosesAllItsOldMessagesSoon(t *testing.T) {
 		said(t, seat, "young")
 		began := time.Now()
 		c.must(c.Leader().Do(fsm.Retain{Room: "#lobby", Keeps: id.Hour}))
-		if awaitKept(t, c.Nodes, "young"); time.Since(began) > 5*time.Second {
+		awaitKept(t, c.Nodes, "young")
+		if time.Since(began) > 5*time.Second {
 			t.Errorf("it took %v of virtual time", time.Since(began))
 		}
 	})

@@ -74,7 +74,8 @@ func TestDeletedTextLeavesANodeThatIsRestartedOften(t *testing.T) {
 		e.must(n3.startedRaft.Snapshot().Error())
 		n3.Crash()
 		e.remove(said)
-		if e.want(e.Nodes[0], "goneword", true); e.Nodes[0].Counts().ErasedTextSince == 0 {
+		e.want(e.Nodes[0], "goneword", true)
+		if e.Nodes[0].Counts().ErasedTextSince == 0 {
 			t.Error("n1 does not report the erased text")
 		}
 		time.Sleep(eraseWithin)
@@ -90,7 +91,8 @@ func TestDeletedTextLeavesANodeThatIsRestartedOften(t *testing.T) {
 		n3.Start()
 		sameState(t, e.Cluster)
 		for _, n := range e.Nodes {
-			if e.want(n, "keptword", true); n.Counts().ErasedTextSince != 0 {
+			e.want(n, "keptword", true)
+			if n.Counts().ErasedTextSince != 0 {
 				t.Errorf("%s still reports erased text", n.Name)
 			}
 		}
@@ -123,7 +125,8 @@ func TestDeletedTextLeavesAnIdleCluster(t *testing.T) {
 		e.remove(e.say("goneword"))
 		time.Sleep(eraseWithin)
 		for _, n := range e.Nodes {
-			if e.want(n, "goneword", false); n.Counts().ErasedTextSince != 0 {
+			e.want(n, "goneword", false)
+			if n.Counts().ErasedTextSince != 0 {
 				t.Errorf("%s still reports erased text", n.Name)
 			}
 		}

@@ -121,11 +121,13 @@ func TestRepeatedEventIDIsFound(t *testing.T) {
 	}
 	other := events[1]
 	other.Text = "something else"
-	if r.add("n3", other); len(r.broken) != 1 {
+	r.add("n3", other)
+	if len(r.broken) != 1 {
 		t.Error("an id that means two events was not found")
 	}
 	r.lose(5)
-	if r.add("n4", events[5]); len(r.broken) != 2 {
+	r.add("n4", events[5])
+	if len(r.broken) != 2 {
 		t.Error("an id that a lost cluster gave out was not found")
 	}
 }
@@ -208,7 +210,8 @@ func TestFaultyArchivesAreFound(t *testing.T) {
 				}
 				y.live(80)
 				harmArchive(putArchiveBack)(y)
-				if broken = append(broken, y.check()...); !slices.ContainsFunc(broken, func(b string) bool { return strings.HasPrefix(b, c.law) }) {
+				broken = append(broken, y.check()...)
+				if !slices.ContainsFunc(broken, func(b string) bool { return strings.HasPrefix(b, c.law) }) {
 					t.Errorf("%q is not found broken: %q", c.law, broken)
 				}
 			})

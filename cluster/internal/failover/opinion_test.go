@@ -34,7 +34,8 @@ func TestOneVoterStandsIfItCanWin(t *testing.T) {
 			wins := own.suspects && own.fitness != unfit && 2*votes > voters
 			possible = possible || wins
 			if own.suspects && shouldStand(own, slices.Delete(slices.Clone(all), i, i+1), voters) {
-				if standing++; !wins {
+				standing++
+				if !wins {
 					t.Fatalf("%s stands and cannot win: %+v", own.voter, all)
 				}
 			}

@@ -35,7 +35,8 @@ func TestStandingFollowsTheLease(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			e := good
-			if c.with(&e); e.judge() != c.want {
+			c.with(&e)
+			if e.judge() != c.want {
 				t.Errorf("%d, want %d", e.judge(), c.want)
 			}
 		})
@@ -73,7 +74,8 @@ func TestOutageIsLoggedOnceWithItsLength(t *testing.T) {
 					steps = steps[1:]
 					told = n.logStanding(told, v)
 				}
-				if v.at = i; v.standing == Serving {
+				v.at = i
+				if v.standing == Serving {
 					v.lastServing = i
 				}
 				told = n.logStanding(told, v)

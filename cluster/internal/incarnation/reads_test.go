@@ -100,7 +100,8 @@ func TestPositionOutlivesALostRenewal(t *testing.T) {
 		n.clock.Advance(renewalTime)
 		n.keeper.step(t.Context())
 		n.urgent = nil
-		if n.run(t, renewalTime); n.readAt(s, room.Lobby) != at {
+		n.run(t, renewalTime)
+		if n.readAt(s, room.Lobby) != at {
 			t.Errorf("the position is %v, want %v; there was a leader: %v", n.readAt(s, room.Lobby), at, hasLeader)
 		}
 	}

@@ -504,7 +504,8 @@ func TestSeatOfAnErasedUserIsNotAttachedAgain(t *testing.T) {
 			const other = id.Incarnation(77)
 			n.Apply(0, fsm.RaiseLevel{Level: fsm.Newest})
 			n.Add(n.keeper.incarnation, "other", member.Voter)
-			if n.Register("other", other); cutOff {
+			n.Register("other", other)
+			if cutOff {
 				n.Apply(0, fsm.Exit{Incarnation: n.keeper.incarnation})
 			}
 			n.Apply(other, fsm.ForgetPerson{Who: alice})

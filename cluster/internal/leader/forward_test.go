@@ -76,7 +76,8 @@ func FuzzForwardedProposals(f *testing.F) {
 		forwarder.receive("me", peer.MsgStream, b)
 		for _, p := range l.queue {
 			d := wire.NewDecoder(p)
-			if fsm.DecodeProposal(d); d.Done() != nil {
+			fsm.DecodeProposal(d)
+			if d.Done() != nil {
 				t.Fatalf("took %x", p)
 			}
 		}

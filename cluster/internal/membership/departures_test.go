@@ -25,11 +25,13 @@ func TestDepartureIsLoggedWhenAllNamesAreInGrace(t *testing.T) {
 	for range 10 {
 		n.Apply(0, fsm.Tick{})
 	}
-	if d.log(); log.Len() > 0 {
+	d.log()
+	if log.Len() > 0 {
 		t.Errorf("logged before the feed was read: %s", log)
 	}
 	d.read()
-	if d.log(); !strings.Contains(log.String(), "names_in_grace=1") {
+	d.log()
+	if !strings.Contains(log.String(), "names_in_grace=1") {
 		t.Errorf("logged: %s", log)
 	}
 }

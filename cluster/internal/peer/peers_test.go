@@ -64,7 +64,8 @@ func TestRemovedNodeGetsReportsAndNothingElse(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if synctest.Wait(); len(received) != 1 {
+			synctest.Wait()
+			if len(received) != 1 {
 				t.Errorf("removed %v: %d one-way messages have arrived in all", removed, len(received))
 			}
 			log.Apply(1, fsm.RemoveMember{Node: caller})

@@ -32,7 +32,8 @@ func TestOnlyANodeThatHasLostAConfigurationMayNotLead(t *testing.T) {
 		{"the leader's snapshot has an older configuration", func() { restore(10, 200) }, true},
 		{"the next has the right one", func() { restore(102, 300) }, false},
 	} {
-		if step.do(); (c.MayLead() != nil) != step.stale {
+		step.do()
+		if (c.MayLead() != nil) != step.stale {
 			t.Errorf("%s: %v", step.what, c.MayLead())
 		}
 	}

@@ -14,13 +14,15 @@ func TestMoveBeginsOnlyWhenRaftConfirmsNothing(t *testing.T) {
 		}
 		begun := make(chan func(), 1)
 		go func() { begun <- r.begin(t.Context(), "n2", "new") }()
-		if synctest.Wait(); len(begun) > 0 {
+		synctest.Wait()
+		if len(begun) > 0 {
 			t.Error("the move begins while raft may confirm the last append")
 		}
 		if r.append("n2", "old", succeed) == nil || r.append("n3", "other", succeed) != nil {
 			t.Error("not exactly the appends to the old address are refused")
 		}
-		if synctest.Wait(); len(begun) == 0 {
+		synctest.Wait()
+		if len(begun) == 0 {
 			t.Error("the move still waits")
 		}
 		(<-begun)()

@@ -22,10 +22,12 @@ func TestFailedTransferReleasesAppendsAndDelaysTheNext(t *testing.T) {
 	if transfers.MayBegin(7) != nil || transfers.Await(t.Context(), 7, failedFuture{}) == nil || trans.backoff.released != 7 {
 		t.Errorf("the appends of term %d are released", trans.backoff.released)
 	}
-	if clock.Advance(transferPause - 1); transfers.MayBegin(7) == nil || transfers.MayBegin(8) != nil {
+	clock.Advance(transferPause - 1)
+	if transfers.MayBegin(7) == nil || transfers.MayBegin(8) != nil {
 		t.Error("the pause is not that of the term with the failure")
 	}
-	if clock.Advance(1); transfers.MayBegin(7) != nil {
+	clock.Advance(1)
+	if transfers.MayBegin(7) != nil {
 		t.Error("the pause does not end")
 	}
 }

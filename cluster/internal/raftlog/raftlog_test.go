@@ -47,7 +47,8 @@ func TestChatterIsDemotedAndRealErrorsAreNot(t *testing.T) {
 	} {
 		for leaving, want := range map[bool]hclog.Level{false: c.want, true: c.leaving} {
 			l := base.LogLine{Level: c.from, Text: c.text, Args: c.args}
-			if judge(&l, leaving); l.Level != want {
+			judge(&l, leaving)
+			if l.Level != want {
 				t.Errorf("%s %v, leaving %t: %v, want %v", c.text, c.args, leaving, l.Level, want)
 			}
 		}

@@ -36,7 +36,8 @@ func TestCursorSeesEveryEventOnce(t *testing.T) {
 				}
 				want++
 			}
-			if at = next; len(es) == 0 {
+			at = next
+			if len(es) == 0 {
 				break
 			}
 		}

@@ -258,7 +258,8 @@ func TestHooksSeeTheirEntryAndHoldNoLock(t *testing.T) {
 		n.machine.View(func(s *fsm.State) { live = s.Lease().Live(inc) })
 		n.machine.Image() // would block if the machine still held its lock
 	}
-	if n.Register("me", inc); !live {
+	n.Register("me", inc)
+	if !live {
 		t.Error("the hook is called before the state has the entry")
 	}
 }

@@ -33,7 +33,8 @@ func crowdedState(t testing.TB) *fsm.State {
 	}
 	put := func(p fsm.Proposal) {
 		body = p.Encode(body)
-		if n++; n == fsm.MaxBatch {
+		n++
+		if n == fsm.MaxBatch {
 			flush()
 		}
 	}

@@ -95,7 +95,8 @@ func TestAgeOfARoomSparesEarlierRoomsOfItsName(t *testing.T) {
 	add(a, 4, "#a", today-2*day)
 	add(a, 5, "#a", today)
 	floors, _ := byAge(t.Context(), a, today, 0, []fsm.Floor{room})
-	if room.Through = event(4); !slices.Equal(floors, []fsm.Floor{room}) {
+	room.Through = event(4)
+	if !slices.Equal(floors, []fsm.Floor{room}) {
 		t.Errorf("the floors are %v", floors)
 	}
 }
@@ -133,7 +134,8 @@ type stale struct {
 }
 
 func (s *stale) Places(ctx context.Context) ([]archival.Usage, error) {
-	if s.times--; s.times >= 0 {
+	s.times--
+	if s.times >= 0 {
 		return s.counts, s.err
 	}
 	return s.Archive.Places(ctx)

@@ -18,7 +18,8 @@ func TestMembersFromTheJoinAreTrustedOnlyUntilTheLogArrives(t *testing.T) {
 	if !r.Knows("forgotten") || r.IsStranger("any") {
 		t.Error("a node that waits for the log does not trust a member from its join")
 	}
-	if log.Add(1, "new", member.Voter); r.Knows("forgotten") || !r.IsStranger("forgotten") {
+	log.Add(1, "new", member.Voter)
+	if r.Knows("forgotten") || !r.IsStranger("forgotten") {
 		t.Error("a node that has the log trusts a node that is no member")
 	}
 }
@@ -38,10 +39,12 @@ func TestStrangerIsAskedAboutAndAcceptedUntilTheRecheck(t *testing.T) {
 			t.Fatal("a stranger may connect")
 		}
 	}
-	if r.Accept(<-r.ask); r.IsStranger("x") || !r.Knows("x") {
+	r.Accept(<-r.ask)
+	if r.IsStranger("x") || !r.Knows("x") {
 		t.Error("an accepted node is refused")
 	}
-	if r.forgetAll(); !r.IsStranger("x") {
+	r.forgetAll()
+	if !r.IsStranger("x") {
 		t.Error("it is accepted for ever")
 	}
 }
@@ -53,10 +56,12 @@ func TestRemovedNodeIsShutOutOnlyWhenRaftHasDroppedIt(t *testing.T) {
 	if r.IsShutOut("other") {
 		t.Error("it is shut out before raft's configuration is known")
 	}
-	if r.view.SetRaft(fake.Raft(t, "me", "me", "other")); r.IsShutOut("other") {
+	r.view.SetRaft(fake.Raft(t, "me", "me", "other"))
+	if r.IsShutOut("other") {
 		t.Error("it is shut out while its vote counts")
 	}
-	if r.view.SetRaft(fake.Raft(t, "me", "me")); !r.IsShutOut("other") {
+	r.view.SetRaft(fake.Raft(t, "me", "me"))
+	if !r.IsShutOut("other") {
 		t.Error("it is never shut out")
 	}
 }

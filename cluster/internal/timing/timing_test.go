@@ -69,7 +69,8 @@ func TestFewOutliersDoNotCount(t *testing.T) {
 	if r.least() != time.Millisecond {
 		t.Errorf("the least is %v", r.least())
 	}
-	if r.add(time.Minute); r.typical() != time.Minute {
+	r.add(time.Minute)
+	if r.typical() != time.Minute {
 		t.Error("most were long")
 	}
 }

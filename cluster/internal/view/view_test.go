@@ -44,7 +44,8 @@ func TestBothListsOfNodesCount(t *testing.T) {
 	if !v.IsHeldBack(fsm.Newest) {
 		t.Error("a removed voter that has never run does not hold the level back")
 	}
-	if v.SetRaft(fake.Raft(t, "me", "me", "both")); v.IsHeldBack(fsm.Newest) {
+	v.SetRaft(fake.Raft(t, "me", "me", "both"))
+	if v.IsHeldBack(fsm.Newest) {
 		t.Error("a node that has left raft holds the level back")
 	}
 }

@@ -136,7 +136,8 @@ type dying struct {
 }
 
 func (d *dying) Propose(ctx context.Context, c fsm.Command) (fsm.Answer, error) {
-	if d.left--; d.left < 0 {
+	d.left--
+	if d.left < 0 {
 		return fsm.Answer{}, cluster.ErrUnknown
 	}
 	return d.fake.Propose(ctx, c)

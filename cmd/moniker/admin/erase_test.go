@@ -45,7 +45,8 @@ func TestPersonIsErasedOnlyAfterTheirNameIsTyped(t *testing.T) {
 		"Backups keep them.\nType dave to go on: "; question != want {
 		t.Errorf("the question is %q", question)
 	}
-	if r, _ = f.asked("person forget dave", types("dave")); r.exit != 0 || !strings.Contains(r.out, "leaves the disks within") {
+	r, _ = f.asked("person forget dave", types("dave"))
+	if r.exit != 0 || !strings.Contains(r.out, "leaves the disks within") {
 		t.Errorf("the answer is %+v", r)
 	}
 	f.leaves("audit", 0, "person forget dave", 0)

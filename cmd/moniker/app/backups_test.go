@@ -171,7 +171,8 @@ func TestNodeThatStartsWithoutAMajorityMakesNoStaleBackup(t *testing.T) {
 	})
 	wantIn(t, errs, "n1's own copy, of unknown age")
 	exit, out, errs := command(t, "admin", "--dir", n1.Dir, "backup", "--stale")
-	if wantIn(t, errs, "n1 has not caught up since its start", "moniker recover"); exit != cli.Failed || out != "" {
+	wantIn(t, errs, "n1 has not caught up since its start", "moniker recover")
+	if exit != cli.Failed || out != "" {
 		t.Errorf("exit status %d and %d bytes", exit, len(out))
 	}
 }

@@ -218,7 +218,8 @@ func TestCopyOfTheOnlyVoterBeginsAnEpochWithItsHostKeys(t *testing.T) {
 		t.Fatalf("exit status %d: %s%s", exit, out, errs)
 	}
 	wantIn(t, out, regexp.MustCompile(`SHA256:\S+`).FindAllString(keys, -1)...)
-	if ready(t, c); adminOf(t, c, "hostkey", "show") != keys {
+	ready(t, c)
+	if adminOf(t, c, "hostkey", "show") != keys {
 		t.Error("the host keys have changed")
 	}
 }

@@ -21,7 +21,8 @@ func TestCollectorFollowsTheMemoryInUse(t *testing.T) {
 		t.Helper()
 		pace := []metrics.Sample{{Name: "/gc/gogc:percent"}}
 		for end := time.Now().Add(time.Minute); time.Now().Before(end); runtime.GC() {
-			if metrics.Read(pace); (pace[0].Value.Uint64() == minGarbage) == large {
+			metrics.Read(pace)
+			if (pace[0].Value.Uint64() == minGarbage) == large {
 				return
 			}
 		}

@@ -46,7 +46,8 @@ func TestRulesAndDashboardUseOnlyMetricsThatExist(t *testing.T) {
 	for _, file := range []string{"alerts.yml", "grafana.json"} {
 		names := regexp.MustCompile(`\b(?:moniker|process|go)_\w+`).FindAllString(shipped(t, file), -1)
 		slices.Sort(names)
-		if names = slices.Compact(names); len(names) < 10 {
+		names = slices.Compact(names)
+		if len(names) < 10 {
 			t.Errorf("%s has only %d metrics", file, len(names))
 		}
 		for _, name := range names {

@@ -58,7 +58,8 @@ func TestClientThatWaitsForInputSaysSoAndCanBeInterrupted(t *testing.T) {
 		defer cancel()
 		var said strings.Builder
 		_, _, err := readOperand(ctx, []string{"allow", "sync"}, Streams{In: in, Err: &said})
-		if synctest.Wait(); err == nil || !strings.HasPrefix(said.String(), "Reading standard input.") {
+		synctest.Wait()
+		if err == nil || !strings.HasPrefix(said.String(), "Reading standard input.") {
 			t.Errorf("%v, after %q", err, said.String())
 		}
 	})

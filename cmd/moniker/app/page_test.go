@@ -86,7 +86,8 @@ func TestStatusPageShowsNamesOnlyIfOperatorsWantIt(t *testing.T) {
 	for i := range uint64(namesShown) {
 		join(3+i, fmt.Sprintf("user%03d", i))
 	}
-	if v = look(); len(v.Names) != namesShown || !v.More {
+	v = look()
+	if len(v.Names) != namesShown || !v.More {
 		t.Errorf("%d names, more: %v", len(v.Names), v.More)
 	}
 }

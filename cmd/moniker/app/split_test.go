@@ -83,7 +83,8 @@ func TestInitMakesNoSecondCluster(t *testing.T) {
 	adminOf(t, n2, "node", "remove", "n1")
 	again := joiner(t, n2, "n1")
 	again.Dir, again.Peer = lost.Dir, lost.Peer
-	if ready(t, again); clusterID(t, again) != clusterID(t, n2) {
+	ready(t, again)
+	if clusterID(t, again) != clusterID(t, n2) {
 		t.Error("the node has not joined")
 	}
 }
@@ -105,7 +106,8 @@ func TestInitListensByDefaultAndThenMakesTheCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.InitWait = time.Hour // only for an empty folder
-	if log, _ = ready(t, c); strings.Contains(log.String(), "made a new cluster") {
+	log, _ = ready(t, c)
+	if strings.Contains(log.String(), "made a new cluster") {
 		t.Errorf("the second start logs\n%s", log)
 	}
 }
@@ -170,7 +172,8 @@ func TestJoinOfAnotherClusterEndsANodeThatWasAlwaysAlone(t *testing.T) {
 
 	out := newConsole()
 	lone.Stdout = out
-	if wantTrouble(t, failedStart(t, lone), cli.Usage, want); out.String() != "" {
+	wantTrouble(t, failedStart(t, lone), cli.Usage, want)
+	if out.String() != "" {
 		t.Errorf("it has started first: %s", out)
 	}
 }

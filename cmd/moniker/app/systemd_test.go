@@ -92,7 +92,8 @@ func TestServiceOfANewNodeStartsForAsLongAsItCopies(t *testing.T) {
 				t.Fatalf("told %q", got)
 			}
 		}
-		if close(state.ready); <-told != "READY=1" {
+		close(state.ready)
+		if <-told != "READY=1" {
 			t.Error("the service is not ready")
 		}
 	})

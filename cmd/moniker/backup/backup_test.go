@@ -115,7 +115,8 @@ type full struct{ left int }
 
 func (f *full) Write(p []byte) (int, error) {
 	n := min(len(p), f.left)
-	if f.left -= n; n < len(p) {
+	f.left -= n
+	if n < len(p) {
 		return n, errors.New("full")
 	}
 	return n, nil
@@ -185,7 +186,8 @@ func TestArchiveIsReadInBoundedBatches(t *testing.T) {
 	}
 	var got archival.Batch
 	c, err := ReadAll(&file, func(b archival.Batch) error {
-		if got.Add(b); b.Cost() > batchBytes+maxItem {
+		got.Add(b)
+		if b.Cost() > batchBytes+maxItem {
 			t.Errorf("a batch costs %d", b.Cost())
 		}
 		return nil

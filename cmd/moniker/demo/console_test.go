@@ -79,7 +79,8 @@ func (s *seat) sees(what string) string {
 		}
 		select {
 		case b, ok := <-s.came:
-			if s.text = append(s.text, b...); !ok {
+			s.text = append(s.text, b...)
+			if !ok {
 				s.t.Fatalf("it ended without %q: %q", what, s.text)
 			}
 		case <-late:

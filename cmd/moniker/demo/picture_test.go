@@ -110,7 +110,8 @@ func TestChaosBreaksOnlyAMinority(t *testing.T) {
 				if was != b.undo || was && h != b.what {
 					t.Fatalf("seed %d: %v, with %v harmed", seed, b, faulty)
 				}
-				if delete(faulty, b.node); !b.undo {
+				delete(faulty, b.node)
+				if !b.undo {
 					faulty[b.node] = b.what
 					seen[b.what]++
 				}

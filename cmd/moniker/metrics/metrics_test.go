@@ -171,17 +171,20 @@ func TestPageWaitsForItsWorkAndNotForSlowReaders(t *testing.T) {
 		for range 3 * maxDraws {
 			go page.ServeHTTP(stuck{httptest.NewRecorder(), read}, httptest.NewRequest("GET", "/", nil))
 		}
-		if synctest.Wait(); drawn.Load() != maxDraws {
+		synctest.Wait()
+		if drawn.Load() != maxDraws {
 			t.Errorf("%d answers are made at a time", drawn.Load())
 		}
 		closed, cancel := context.WithCancel(t.Context())
 		cancel()
 		gone := httptest.NewRecorder()
-		if page.ServeHTTP(gone, httptest.NewRequestWithContext(closed, "GET", "/", nil)); gone.Code != http.StatusServiceUnavailable {
+		page.ServeHTTP(gone, httptest.NewRequestWithContext(closed, "GET", "/", nil))
+		if gone.Code != http.StatusServiceUnavailable {
 			t.Errorf("a closed connection got %d", gone.Code)
 		}
 		close(work)
-		if synctest.Wait(); drawn.Load() != 3*maxDraws {
+		synctest.Wait()
+		if drawn.Load() != 3*maxDraws {
 			t.Errorf("%d answers were made while no client read", drawn.Load())
 		}
 	})

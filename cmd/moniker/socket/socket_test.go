@@ -298,11 +298,13 @@ func TestServeReturnsWhenItsListenerIsGone(t *testing.T) {
 			returned = true
 		}()
 		cancel()
-		if synctest.Wait(); returned {
+		synctest.Wait()
+		if returned {
 			t.Error("it returned before")
 		}
 		close(l.gone)
-		if synctest.Wait(); !returned {
+		synctest.Wait()
+		if !returned {
 			t.Error("it has not returned")
 		}
 	})
@@ -438,7 +440,8 @@ func TestCopyOfAFolderDoesNotLeadToTheOriginal(t *testing.T) {
 		t.Error(err)
 	}
 	Dial(other)
-	if l.Close(); <-reached {
+	l.Close()
+	if <-reached {
 		t.Error("the copy leads to the original")
 	}
 }

@@ -228,7 +228,8 @@ func TestWhichEndsAreFinal(t *testing.T) {
 				if c.admitted {
 					p.sends(greeting)
 				}
-				if p.says(c.bye); !c.final {
+				p.says(c.bye)
+				if !c.final {
 					s.equal("the next node", s.login().node, "n2")
 					return
 				}
@@ -245,7 +246,8 @@ func TestClientThatWasNeverLetInGivesUpUnlessItPersists(t *testing.T) {
 			p, _ := s.accept()
 			s.setDown("n1", true)
 			s.setDown("n2", true)
-			if p.conn.Close(); !persist {
+			p.conn.Close()
+			if !persist {
 				s.equal("the error", s.result().Error(), "n1: the connection has ended\nn2: is down")
 				return
 			}
@@ -328,7 +330,8 @@ func TestEventsWaitInTheNodeWhileTheProgramTakesNone(t *testing.T) {
 		next := 11
 		for e := range s.Events(s.Context()) {
 			s.equal("the id", e.ID, fmt.Sprint(next, "-1"))
-			if next++; next == 11+3*maxEvents {
+			next++
+			if next == 11+3*maxEvents {
 				break
 			}
 		}

@@ -62,7 +62,8 @@ func TestAccountThatHoldsMostIsEvicted(t *testing.T) {
 	if len(large.evicted) != 1 || large.evicted[0] != NodeFull || len(small.evicted) > 0 {
 		t.Errorf("the large account has %v, the small one %v", large.evicted, small.evicted)
 	}
-	if large.Pardon(); len(large.evicted) != 2 {
+	large.Pardon()
+	if len(large.evicted) != 2 {
 		t.Error("an account that gave nothing back is not evicted again")
 	}
 	for _, c := range light {
@@ -72,17 +73,20 @@ func TestAccountThatHoldsMostIsEvicted(t *testing.T) {
 	}
 	large.Close()
 	small.Close()
-	if small.Keep(mib); n.Used() != 0 || len(n.shares) != 0 {
+	small.Keep(mib)
+	if n.Used() != 0 || len(n.shares) != 0 {
 		t.Errorf("%d bytes and %d accounts are left", n.Used(), len(n.shares))
 	}
 }
 
 func TestConnectionHasItsOwnLimit(t *testing.T) {
 	c := open(NewNode(1 << 40))
-	if c.Keep(MaxConnection); len(c.evicted) > 0 {
+	c.Keep(MaxConnection)
+	if len(c.evicted) > 0 {
 		t.Fatal("it is evicted at its limit")
 	}
-	if c.Keep(1); len(c.evicted) != 1 || c.evicted[0] != ConnectionFull {
+	c.Keep(1)
+	if len(c.evicted) != 1 || c.evicted[0] != ConnectionFull {
 		t.Errorf("evicted for %v", c.evicted)
 	}
 }
@@ -92,7 +96,8 @@ func TestLargePacketStaysCharged(t *testing.T) {
 		n := NewNode(1 << 40)
 		c := open(n)
 		_, _ = c.Socket(c).Read(make([]byte, 256<<10))
-		if c.rests(); n.Used() < 4*mib {
+		c.rests()
+		if n.Used() < 4*mib {
 			t.Errorf("%d bytes", n.Used())
 		}
 	})
@@ -108,7 +113,8 @@ func TestReadsWaitWhileEvictedAccountsHoldTooMuch(t *testing.T) {
 		done := make(chan struct{}, 2)
 		go func() { heavy.sends(1); done <- struct{}{} }()
 		go func() { evicted.sends(5 * mib); done <- struct{}{} }()
-		if synctest.Wait(); len(done) > 0 || n.Used() > 13*mib+64<<10 {
+		synctest.Wait()
+		if len(done) > 0 || n.Used() > 13*mib+64<<10 {
 			t.Fatalf("%d accounts read on, up to %d bytes", len(done), n.Used())
 		}
 		evicted.Keep(-11 * mib)
@@ -138,10 +144,12 @@ func TestBytesAreForgottenOnlyWhenNoQueueCanHaveThem(t *testing.T) {
 			synctest.Wait()
 			cl.sends(4 * mib)
 			time.Sleep(period)
-			if cl.sends(1); n.Used() < 5*mib {
+			cl.sends(1)
+			if n.Used() < 5*mib {
 				t.Errorf("%s: only %d bytes count, although a reader may be about to wake", name, n.Used())
 			}
-			if cl.rests(); (n.Used() > 0) != (c.unread || c.stuck) {
+			cl.rests()
+			if (n.Used() > 0) != (c.unread || c.stuck) {
 				t.Errorf("%s: %d bytes count", name, n.Used())
 			}
 		})

@@ -175,7 +175,8 @@ func (s *Seat) compare() {
 	s.Node.View(func(st *fsm.State) {
 		ended = st.Lease().Live(session.Incarnation)
 		var row lease.Session
-		if row, live = st.Lease().Session(session); live {
+		row, live = st.Lease().Session(session)
+		if live {
 			name = st.Lease().Name(row.Nick)
 		}
 	})

@@ -64,7 +64,10 @@ func OnNewNode(t *testing.T, size int, use func(Fuzzed)) {
 		t.Fatalf("%d bytes of input took %d of memory", size, spent)
 	}
 	c.Close()
-	fakecluster.Until(t, "was the memory given back", func() bool { n := f.Srv.Counts(); return n.Connections == 0 && n.ClientBytes == 0 })
+	fakecluster.Until(t, "was the memory given back", func() bool {
+		n := f.Srv.Counts()
+		return n.Connections == 0 && n.ClientBytes == 0
+	})
 }
 
 // Feed writes the whole input, and reads the output until the node ends it.

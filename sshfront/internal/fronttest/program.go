@@ -103,7 +103,8 @@ func (p *Program) Pages(r Req) string {
 	var all []string
 	for len(all) < 20 {
 		e := p.Done(r)
-		if all, r.Page = append(all, TextsOf(e)), e.Next; e.Next == "" {
+		all, r.Page = append(all, TextsOf(e)), e.Next
+		if e.Next == "" {
 			break
 		}
 	}

@@ -116,7 +116,10 @@ func CarryIn(t *testing.T, locale, user string, nodes ...*Server) *Carrier {
 			},
 		})
 	}()
-	t.Cleanup(func() { cancel(); <-c.ended })
+	t.Cleanup(func() {
+		cancel()
+		<-c.ended
+	})
 	return c
 }
 

@@ -64,7 +64,10 @@ func NewScene(t *testing.T, way Way) *Scene {
 	}
 	s.Srv = StartServerAt(t, s.network, s.World.N1, func(c *sshfront.Config) {
 		c.Health, c.Logger = s.health, hclog.New(&hclog.LoggerOptions{Output: &s.log})
-		c.Admin = func(ctx context.Context, _ sshfront.AdminRequest) int { <-ctx.Done(); return 0 }
+		c.Admin = func(ctx context.Context, _ sshfront.AdminRequest) int {
+			<-ctx.Done()
+			return 0
+		}
 	}).Srv
 	return s
 }
@@ -297,7 +300,8 @@ func (s *Scene) ProgramWith(hello string) *Program {
 	w := WayNamed("bot")
 	w.First = hello
 	p := &Program{Visit: s.Open(w, s.Connection(), "ops")}
-	if p.Hello = p.Gets("hello"); len(p.Hello.Requests) == 0 {
+	p.Hello = p.Gets("hello")
+	if len(p.Hello.Requests) == 0 {
 		s.Fatalf("the hello lists no requests: %s", p.Text())
 	}
 	return p
@@ -361,7 +365,8 @@ func (s *Scene) Has(want string) {
 	var got []string
 	number := map[id.Event]int{}
 	for i, m := range s.Kept("ops") {
-		if number[m.ID] = i + 1; m.Answers != "" {
+		number[m.ID] = i + 1
+		if m.Answers != "" {
 			m.Text += fmt.Sprint("^", number[m.ReplyTo])
 		}
 		for _, r := range m.Reactions {

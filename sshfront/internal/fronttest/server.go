@@ -71,7 +71,10 @@ func StartServerAt(t testing.TB, ln net.Listener, node *fakecluster.Node, change
 	served := make(chan error, 1)
 	go func() { served <- srv.Serve(ctx, ln) }()
 	h := &Server{T: t, World: node.World, Srv: srv, ln: ln, Addr: ln.Addr().String()}
-	h.Stop = sync.OnceValue(func() error { cancel(); return <-served })
+	h.Stop = sync.OnceValue(func() error {
+		cancel()
+		return <-served
+	})
 	t.Cleanup(func() {
 		node.World.Release()
 		if err := h.Stop(); err != nil {
@@ -167,7 +170,8 @@ func (h *Server) Subsystem(user, somebody string) *Bot {
 		b.exit <- status
 	}()
 	ok, err := ch.SendRequest("subsystem", true, ssh.Marshal(struct{ Name string }{bot.Subsystem}))
-	if h.Must(err); !ok {
+	h.Must(err)
+	if !ok {
 		h.T.Fatal("there is no subsystem for bots")
 	}
 	go io.Copy(&b.Out, ch)
@@ -243,7 +247,10 @@ func (h *Server) Tapped(name string) (*User, *Tap) {
 	sc, chans, reqs, err := ssh.NewClientConn(c, h.Addr, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Of(name))))
 	h.Must(err)
 	client := ssh.NewClient(sc, chans, reqs)
-	h.T.Cleanup(func() { c.Open(); client.Close() })
+	h.T.Cleanup(func() {
+		c.Open()
+		client.Close()
+	})
 	return h.Open(client, true, 80, 24), c
 }
 

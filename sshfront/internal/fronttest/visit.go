@@ -197,7 +197,8 @@ func (v *Visit) Shows(patterns ...string) {
 
 // Explains checks that the output says why a place is closed.
 func (v *Visit) Explains(pattern string) {
-	if v.Helper(); !v.Way.Has(OnlyMentions) {
+	v.Helper()
+	if !v.Way.Has(OnlyMentions) {
 		v.Shows(pattern)
 	}
 }

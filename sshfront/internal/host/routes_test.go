@@ -44,7 +44,8 @@ func TestProgramsAreWokenForEachEventThatTheyGet(t *testing.T) {
 	bot, tail := member(t, Bot, ""), member(t, Command, "#here")
 	for _, kind := range turn.Kinds() {
 		for _, e := range []*turn.Event{{Identity: "carol", To: "zoe"}, {Identity: "carol", To: "dave"}, {Identity: "zoe"}} {
-			if e.Kind, e.Place = kind, "#here"; (turn.Event{Kind: kind}).OfOwnership() || kind == turn.Renamed {
+			e.Kind, e.Place = kind, "#here"
+			if (turn.Event{Kind: kind}).OfOwnership() || kind == turn.Renamed {
 				e.Place = ""
 			}
 			_, gets := record.OfEvent(e, "zoe")
@@ -62,7 +63,8 @@ func TestRouteIsFoundOnceForAllReaders(t *testing.T) {
 	for range 100 {
 		r.of(e, 7)
 	}
-	if r.of(e, 7+uint64(len(r.ring))); views != 2 {
+	r.of(e, 7+uint64(len(r.ring)))
+	if views != 2 {
 		t.Errorf("%d looks at the state for two events", views)
 	}
 }

@@ -44,7 +44,8 @@ func TestUserOccupiesOneReaderOfTheArchive(t *testing.T) {
 			t.Errorf("%d readers are occupied, and one more read ends with %v", archive.readers.Load(), err)
 		}
 		close(archive.release)
-		if wg.Wait(); archive.readers.Load() != 4 || len(h.turns.reading) > 0 {
+		wg.Wait()
+		if archive.readers.Load() != 4 || len(h.turns.reading) > 0 {
 			t.Errorf("%d pages were read, and %d users are remembered", archive.readers.Load(), len(h.turns.reading))
 		}
 	})

@@ -64,7 +64,8 @@ func TestSmallRoomDoesNotWaitForALargeOne(t *testing.T) {
 		w.call(slices.Clone(large))
 		small := large[998:] // they are in both rooms
 		w.call(slices.Clone(small))
-		if finish(w, large); !small[0].holds || !small[1].holds {
+		finish(w, large)
+		if !small[0].holds || !small[1].holds {
 			t.Error("the small room still waits")
 		}
 	})
@@ -74,10 +75,12 @@ func TestBusySessionIsWokenOnceItWaits(t *testing.T) {
 	w := &waker{slots: 8}
 	all, woken := sleepers(w, 1)
 	w.release(all[0], false)
-	if w.call(slices.Clone(all)); woken.Load() != 0 || w.taken != 0 {
+	w.call(slices.Clone(all))
+	if woken.Load() != 0 || w.taken != 0 {
 		t.Errorf("%d wake-ups of a busy session, which has %d slots", woken.Load(), w.taken)
 	}
-	if w.release(all[0], true); woken.Load() != 1 {
+	w.release(all[0], true)
+	if woken.Load() != 1 {
 		t.Errorf("%d wake-ups", woken.Load())
 	}
 }
@@ -89,7 +92,8 @@ func TestSlotsThatAreNotReturnedAreTakenBack(t *testing.T) {
 		w.call(slices.Clone(all))
 		<-time.After(maxHold)
 		synctest.Wait()
-		if finish(w, all); woken.Load() != 12 || w.taken != 0 {
+		finish(w, all)
+		if woken.Load() != 12 || w.taken != 0 {
 			t.Errorf("%d sessions are woken, and %d slots are taken", woken.Load(), w.taken)
 		}
 	})
@@ -111,7 +115,8 @@ func TestSessionHoldsNoSlotWhileItReadsTheArchive(t *testing.T) {
 	defer h.audience.leave(l)
 	h.audience.waker.release(&l.sleeper, true)
 	held := l.holds
-	if _, _ = h.archiveOf("zoe").Select(t.Context(), archival.Query{}); !held || taken != 0 {
+	_, _ = h.archiveOf("zoe").Select(t.Context(), archival.Query{})
+	if !held || taken != 0 {
 		t.Errorf("it had a slot: %v; %d are taken during the read", held, taken)
 	}
 }

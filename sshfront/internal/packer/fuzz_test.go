@@ -35,7 +35,8 @@ func FuzzPipedText(f *testing.F) {
 			if p.ended {
 				break
 			}
-			if p.Add(b); cap(p.buf) > maxAhead+2*maxLine {
+			p.Add(b)
+			if cap(p.buf) > maxAhead+2*maxLine {
 				t.Fatalf("the buffer has %d bytes", cap(p.buf))
 			}
 		}

@@ -117,7 +117,8 @@ func TestBacklogMeetsAFeedThatHasMovedOn(t *testing.T) {
 		s.World.Events.Lose()
 		pages := 0
 		s.World.BeforeSelect = func() { // the client is slow, and more is said than the feed keeps
-			if pages++; pages == 2 {
+			pages++
+			if pages == 2 {
 				for n := range 30 {
 					s.Says("bob", "ops", fmt.Sprint("line ", 300+n, "."))
 				}
@@ -225,7 +226,8 @@ func TestChatResumesPastWhatTheStateKeeps(t *testing.T) {
 		fmt.Fprint(&v.Out, alice.Sees("line 60."))
 		v.Shows("alice: the disk")
 		v.ShowsLines(0, 61)
-		if v.Hides("missing", "no longer kept"); strings.Count(v.Text(), "seen before") != 1 {
+		v.Hides("missing", "no longer kept")
+		if strings.Count(v.Text(), "seen before") != 1 {
 			t.Errorf("a line is shown again: %s", v.Text())
 		}
 	})
@@ -236,14 +238,16 @@ func TestMentionThatIsDeletedDuringTheSearchIsNotListed(t *testing.T) {
 		s.Operate(fronttest.SettingTo(setting.LimitRoomMessages, 20))
 		s.Says("bob", "ops", "alice: long ago")
 		for i := range 600 {
-			if s.Says("bob", "ops", "chatter"); i == 400 {
+			s.Says("bob", "ops", "chatter")
+			if i == 400 {
 				s.Says("carol", "ops", "alice: classified")
 			}
 		}
 		s.World.Log.Archive.PageWork = 1 // each row costs a page
 		pages := 0
 		s.World.BeforeSelect = func() {
-			if pages++; pages == 450 {
+			pages++
+			if pages == 450 {
 				s.Operate(fsm.ForgetPerson{Who: testkey.ID("carol")})
 			}
 		}

@@ -56,7 +56,8 @@ func joinOps() fsm.Join { return fsm.Join{Room: "#ops", Skeletons: [2]string{"op
 func (k *talk) apply(from id.Incarnation, c fsm.Command) fsm.Answer {
 	k.t.Helper()
 	p := fsm.Proposal{From: from, Command: c}
-	if k.index++; from != 0 {
+	k.index++
+	if from != 0 {
 		k.number++
 		p.Number = k.number
 	}

@@ -47,7 +47,8 @@ func TestHeaderNamesTheClient(t *testing.T) {
 				t.Fatalf("%s: %v", c.want, err)
 			}
 			p := h.Session(client)
-			if h.Must(p.Session.Run("admin")); p.Out.String() != c.want {
+			h.Must(p.Session.Run("admin"))
+			if p.Out.String() != c.want {
 				t.Errorf("the client is %q, want %s", p.Out.String(), c.want)
 			}
 		}

@@ -35,7 +35,8 @@ func TestACrowdPassesAndLeavesNothingBehind(t *testing.T) {
 	for range 1000 {
 		crowd.Go(gate.Pass)
 	}
-	if crowd.Wait(); gate.passing != 0 || gate.waiting != nil {
+	crowd.Wait()
+	if gate.passing != 0 || gate.waiting != nil {
 		t.Errorf("%d still pass, and %d wait", gate.passing, len(gate.waiting))
 	}
 }

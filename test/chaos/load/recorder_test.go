@@ -22,7 +22,8 @@ func TestFirstAnswerCounts(t *testing.T) {
 	if op.Outcome != record.OK || s.Accepted != 1 || s.Failed != 0 {
 		t.Errorf("got %+v, %+v", op, s)
 	}
-	if s = b.sample(); s.Accepted != 0 {
+	s = b.sample()
+	if s.Accepted != 0 {
 		t.Errorf("the post is counted twice: %+v", s)
 	}
 }

@@ -66,7 +66,8 @@ func TestNameStateIsReadFromRefusals(t *testing.T) {
 func TestEndOfTheConnectionIsNoRefusal(t *testing.T) {
 	for _, row := range []string{"Connection to 127.0.0.1 closed by remote host.", "client_loop: send disconnect: Broken pipe"} {
 		s := &session{pending: &record.Op{Kind: record.Direct}, marker: "/marker"}
-		if s.stderrLine(row); s.refusal != "" {
+		s.stderrLine(row)
+		if s.refusal != "" {
 			t.Errorf("%q is taken for a refusal", row)
 		}
 	}

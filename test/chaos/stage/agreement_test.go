@@ -39,7 +39,8 @@ func TestLookWithoutTimeBlamesNoNode(t *testing.T) {
 	defer cancel()
 	looks := 0
 	_, err := pollAgreement(ctx, func(context.Context) (uint64, error) {
-		if looks++; looks == 1 {
+		looks++
+		if looks == 1 {
 			return 0, errors.New("n2 reaches no leader")
 		}
 		cancel()

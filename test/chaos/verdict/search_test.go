@@ -129,7 +129,8 @@ func (n *nameServer) quit(s sessionID, who string, on bool) {
 	if n.rng.IntN(4) == 0 {
 		op.Outcome = record.Unknown
 	}
-	if delete(n.on, s); on && len(n.on) == 0 {
+	delete(n.on, s)
+	if on && len(n.on) == 0 {
 		n.owner, n.token = "", 0
 	}
 	delete(n.open, s)

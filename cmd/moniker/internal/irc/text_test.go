@@ -65,7 +65,8 @@ func TestClientStaysConnectedWithoutANode(t *testing.T) {
 		srv := Server{Cluster: client.Config{
 			Nodes: func() []string { return []string{"n1"} },
 			Dial: func(context.Context, string) (io.ReadWriteCloser, error) {
-				if dials++; dials > 1 {
+				dials++
+				if dials > 1 {
 					return nil, errors.New("connection refused")
 				}
 				ours, theirs := net.Pipe()

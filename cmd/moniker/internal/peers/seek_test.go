@@ -43,7 +43,8 @@ func TestEmptyNodeFollowsACorrectedName(t *testing.T) {
 	var reasons []string
 	Seeker{Network: network, Listener: l, Key: key, Peers: []string{"a:1", "b:1"}, Reason: func(error) string { return "unknown" }, Waits: func(why string) {
 		network.name.Store("b:1")
-		if reasons = append(reasons, why); len(reasons) == 2 {
+		reasons = append(reasons, why)
+		if len(reasons) == 2 {
 			cancel()
 		}
 	}}.Seek(ctx)

@@ -228,7 +228,8 @@ func TestFullQueueInAnOutageAnswers503(t *testing.T) {
 			f.post(fmt.Sprint(i), 503)
 		}
 		began := time.Now()
-		if f.post("one more", 503); time.Since(began) > 0 {
+		f.post("one more", 503)
+		if time.Since(began) > 0 {
 			f.Error("the post has waited")
 		}
 	})
