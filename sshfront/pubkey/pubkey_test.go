@@ -123,10 +123,13 @@ func TestKeysAreUnchangedByLineEndsMarksColoursAndBlanks(t *testing.T) {
 func TestWordsGiveTheKeysOfTheLinesOrAnError(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var lines []string
-		// The keys differ, because a key's own fingerprint is a valid part of its comment.
-		for _, seed := range rapid.SliceOfNDistinct(rapid.Byte(), 1, 3, rapid.ID).Draw(t, "keys") {
+		seeds := rapid.SliceOfN(rapid.Byte(), 1, 3).Draw(t, "keys")
+		for i, seed := range seeds {
 			s := generate(seed)
 			forms := append(s.forms("a@b.c"), s.line, s.print, "# "+s.line, "#"+s.line, "from=\"a\" "+s.line, "no-pty "+s.line, "command=\"a b\" "+s.line)
+			if slices.Contains(seeds[:i], seed) { // a key's own fingerprint is a valid part of its comment
+				forms = slices.DeleteFunc(forms, func(form string) bool { return strings.Contains(form, s.print) })
+			}
 			lines = append(lines, rapid.SampledFrom(forms).Draw(t, "form"))
 		}
 		text := strings.Join(lines, "\n")
