@@ -50,8 +50,9 @@
 // commands, fields, settings, defaults, bounds, refusals, events and corrections. A release
 // closes its level, and the first change after it adds one to Newest.
 //
-// Levels 1 and 2 are closed, so every change to what an entry does is level 3. level1_test.go
-// and level2_test.go replay long logs of these levels and compare a hash of the results.
+// Levels 1 to 3 are closed, so every change to what an entry does is level 4. level1_test.go,
+// level2_test.go and level3_hash_test.go replay long logs of these levels and compare a hash of
+// the results.
 //
 // Level 1 is all that release 0.1.0 does. Level 2, of release 0.2.0, adds:
 //
