@@ -280,6 +280,7 @@ func heap() int {
 // Whatever people fill a state with, it stays below its share of memory, and can be written
 // and read back. To fill it to the default limits: MONIKER_LONG=1 go test ./fsm -run HostileCrowd -v -whole
 func TestStateOfAHostileCrowdIsBounded(t *testing.T) {
+	long.SkipIfShort(t, "it fills a large state")
 	scale := 32
 	if *wholeCrowd {
 		scale = 1

@@ -15,6 +15,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
+	"moniker/test/long"
 )
 
 // hashOfLevel1 is what release 0.1.0 gives. If it changes, existing clusters stop.
@@ -24,6 +25,7 @@ const hashOfLevel1 = "b3279404ad5db3893fb89941a47e6a46967109b3aa7ba58dc24b01b0aa
 // people, messages and changes of ownership again and again. Answers, events and rows are
 // part of the rolling hash.
 func TestEntriesOfLevel1KeepTheirHashes(t *testing.T) {
+	long.SkipIfShort(t, "it replays long logs")
 	t.Parallel()
 	sum := sha256.New()
 	for seed := range uint64(60) {

@@ -17,6 +17,7 @@ import (
 	"moniker/fsm/member"
 	"moniker/fsm/profile"
 	"moniker/fsm/setting"
+	"moniker/test/long"
 )
 
 // hashOfLevel2 is what release 0.2.0 gives. If it changes, existing clusters stop.
@@ -26,6 +27,7 @@ const hashOfLevel2 = "4b617cd1fc6947607a6b8ad205db6182983bf1fcd4687b5cd9085c0122
 // command of both levels. Answers, events and rows are part of the rolling hash, and the digest has
 // the bytes of a snapshot.
 func TestEntriesOfLevel2KeepTheirHashes(t *testing.T) {
+	long.SkipIfShort(t, "it replays long logs")
 	t.Parallel()
 	sum := sha256.New()
 	accepted := map[Kind]bool{KindFound: true} // by openStory

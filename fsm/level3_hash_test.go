@@ -19,6 +19,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/fsm/wire"
+	"moniker/test/long"
 )
 
 // hashOfLevel3 is what release 0.3.0 gives. If it changes, existing clusters stop, or their archives differ.
@@ -28,6 +29,7 @@ const hashOfLevel3 = "37bb52379a8c59e6d7e9c2f9b2d6d0a41ba6bc1640a78bdf818cda1e98
 // skip level 2. Every command is accepted at level 3. The rolling hash leaves out what an entry hands
 // to the archives, so the test adds that.
 func TestEntriesOfLevel3KeepTheirHashes(t *testing.T) {
+	long.SkipIfShort(t, "it replays long logs")
 	t.Parallel()
 	sum := sha256.New()
 	accepted := map[Kind]bool{KindFound: true} // by openStory

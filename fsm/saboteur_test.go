@@ -180,6 +180,7 @@ var telling = []uint64{1, 5, 62, 16, 60, 64, 35, 97, 159, 85, 68, 54, 26, 179, 3
 
 // Every fault is noticed by the required checks within a number of logs.
 func TestSaboteursAreCaught(t *testing.T) {
+	long.SkipIfShort(t, "it replays long logs")
 	t.Parallel()
 	const logs, entries = 400, 80
 	for n, f := range faults() {

@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/test/long"
 )
 
 // visits returns how many rows f visits one after the other, in all tables.
@@ -31,6 +32,7 @@ func (s *State) visits(f func()) (n int) {
 // No command may walk through a table that grows with the number of users, because all nodes
 // apply it and nothing else can happen meanwhile.
 func TestNoCommandWalksThroughTheState(t *testing.T) {
+	long.SkipIfShort(t, "it fills a large state")
 	t.Parallel()
 	t.Run("level 1", func(t *testing.T) { fewRowsAreVisited(newStory(t), incA) })
 	t.Run("newest level", func(t *testing.T) { fewRowsAreVisited(newestStory(t), incA+200) })

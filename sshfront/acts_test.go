@@ -20,7 +20,7 @@ import (
 	"moniker/sshfront/internal/testkey"
 	"moniker/sshfront/keycode"
 	"moniker/sshfront/record"
-	"moniker/test/rig"
+	"moniker/test/long"
 )
 
 // act is a request that changes something and is no message, as a slash command and in JSON. In its templates {mine}
@@ -324,7 +324,7 @@ func TestRequestWithAnUnknownResultIsDoneOnce(t *testing.T) {
 
 // The world panics if a command cannot be encoded or decoded.
 func TestOddFieldsAreAnswered(t *testing.T) {
-	rig.SkipIfShort(t, "it makes every request with every odd field")
+	long.SkipIfShort(t, "it makes every request with every odd field")
 	fronttest.InScene(t, func(s *fronttest.Scene) {
 		g := newStage(s)
 		p := s.Program()
@@ -362,7 +362,7 @@ func TestOddFieldsAreAnswered(t *testing.T) {
 }
 
 func TestEachSlashCommandIsAnswered(t *testing.T) {
-	rig.SkipIfShort(t, "it runs every command in every kind of place")
+	long.SkipIfShort(t, "it runs every command in every kind of place")
 	for name, in := range map[string]fronttest.Req{"room": {Room: "#ops"}, "conversation": {To: "bob"}, "user without a name": {ToOwner: "SHA256:gone"}, "no room": {}} {
 		t.Run(name, func(t *testing.T) {
 			fronttest.InScene(t, func(s *fronttest.Scene) {

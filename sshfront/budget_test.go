@@ -23,6 +23,7 @@ import (
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
 	"moniker/sshfront/resume"
+	"moniker/test/long"
 )
 
 const sshWindow = 2 << 20 // bytes that the SSH library queues for a channel
@@ -56,6 +57,7 @@ func fillPipes(h *fronttest.Server, c *ssh.Client, n int) (all []*fronttest.User
 }
 
 func TestFullPipesAndATerminalShareAConnection(t *testing.T) {
+	long.SkipIfShort(t, "it floods a server")
 	h, _ := budgeted(t, 64<<20, 0)
 	bob, alice := h.InLobby("bob"), h.InLobby("alice")
 	fillPipes(h, alice.Client, sshfront.MaxSessions-1)

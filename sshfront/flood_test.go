@@ -19,6 +19,7 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
+	"moniker/test/long"
 )
 
 // dialFrom connects from an address of this machine. On Linux that can be any of 127/8.
@@ -124,6 +125,7 @@ func (c *taped) Write(b []byte) (int, error) {
 
 // The flood is 200 hostile connections.
 func TestLoginIsQuickDuringAFlood(t *testing.T) {
+	long.SkipIfShort(t, "it floods a server")
 	for what, sent := range map[string]func(*testing.T, *fronttest.Server) string{
 		"version": func(*testing.T, *fronttest.Server) string { return "SSH-2.0-hostile\r\n" },
 		"nothing": func(*testing.T, *fronttest.Server) string { return "" },

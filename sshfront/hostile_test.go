@@ -233,6 +233,7 @@ func TestFloodOfRequestsEndsTheConnection(t *testing.T) {
 // The connection stays open and others are not delayed. Requests that have not been taken when
 // it ends delay nothing.
 func TestFloodOfResizesIsHarmless(t *testing.T) {
+	long.SkipIfShort(t, "it floods a server")
 	s := besieged(t, nil, nil)
 	s.talks()
 	var flood sync.WaitGroup

@@ -18,11 +18,11 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
-	"moniker/test/rig"
+	"moniker/test/long"
 )
 
 func TestSlowReaderCostsOthersNothing(t *testing.T) {
-	rig.SkipIfShort(t, "it waits for a timeout in real time") // no long run, because it checks a law
+	long.SkipIfShort(t, "it waits for a timeout in real time") // no long run, because it checks a law
 	t.Parallel()
 	w := fakecluster.New(t)
 	w.Set(setting.LimitRoomBytes, 16<<20)
@@ -156,6 +156,7 @@ func readOf(h *fronttest.Server, name string) []id.Event {
 }
 
 func TestStoppingServerTellsAndDetaches(t *testing.T) {
+	long.SkipIfShort(t, "it waits in real time")
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice, nobody := h.Arrive("alice"), h.Come("no name", "bob", true)

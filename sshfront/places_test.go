@@ -33,6 +33,7 @@ import (
 	"moniker/sshfront/internal/testkey"
 	"moniker/sshfront/record"
 	"moniker/sshfront/resume"
+	"moniker/test/long"
 )
 
 // TestSessionsKeepToTheirPlaces plays random steps to a user who comes by every way in, on a node
@@ -46,6 +47,7 @@ import (
 //   - A line that is typed for one place is not said in another.
 //   - A program that resumes gets each kept message at most once, and gets it or a "skipped" event.
 func TestSessionsKeepToTheirPlaces(t *testing.T) {
+	long.SkipIfShort(t, "it plays many random sessions")
 	step := rapid.Custom(func(t *rapid.T) placeStep {
 		return placeStep{
 			What:  rapid.SampledFrom(placeActions).Draw(t, "what"),

@@ -25,6 +25,7 @@ import (
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/test/long"
 	"moniker/test/memarchive"
 )
 
@@ -253,6 +254,7 @@ func TestIndexingOfLongMessagesEnds(t *testing.T) {
 }
 
 func TestScrubLeavesNoErasedByteWhileReadersCome(t *testing.T) {
+	long.Only(t, "it writes and scrubs a large archive")
 	t.Parallel()
 	dir := t.TempDir()
 	d := open(t, dir, 256)
@@ -390,6 +392,7 @@ func damage(ctx context.Context, d *DB) error {
 }
 
 func TestDamagedFileIsRebuilt(t *testing.T) {
+	long.SkipIfShort(t, "it damages many files")
 	t.Parallel()
 	const n, erased = 400, 10
 	written := chatter(1, n).Rows

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 
+	"moniker/test/long"
+
 	"github.com/hashicorp/raft"
 )
 
@@ -113,6 +115,7 @@ func TestRewriteRemovesDeletedBytes(t *testing.T) {
 }
 
 func TestCrashAtEachStepOfARewriteLosesNothing(t *testing.T) {
+	long.SkipIfShort(t, "it damages many files")
 	r := newRewritable(t)
 	var steps []string
 	r.file.disk.before = func(step string) error {
@@ -214,6 +217,7 @@ func TestRaftWritesAndReadsDuringRewrites(t *testing.T) {
 }
 
 func TestSecondProcessGetsNoLockDuringARewrite(t *testing.T) {
+	long.SkipIfShort(t, "it waits a second for a lock")
 	r := newRewritable(t)
 	second := make(chan error)
 	go func() { // it opens the old file, and waits for its lock

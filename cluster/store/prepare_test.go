@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"moniker/fsm"
+	"moniker/test/long"
 )
 
 // folder is a node's folder that tests fill with snapshots and entries.
@@ -96,6 +97,7 @@ func oldest(file string) func(*folder) {
 // On these folders raft would panic with "log not found", or start as a new node that has
 // forgotten its votes.
 func TestStoreWithMissingDataIsRefused(t *testing.T) {
+	long.SkipIfShort(t, "it damages many files")
 	gone := func(f *folder) { f.must(os.RemoveAll(filepath.Join(f.dir, snapshotsDir))) }
 	nothing := func(*folder) {}
 	type made func(t *testing.T) *folder

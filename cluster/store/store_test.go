@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"moniker/fsm"
+	"moniker/test/long"
 )
 
 func openStore(t *testing.T, dir, marker string, fresh bool) (Store, error) {
@@ -104,6 +105,7 @@ func TestDamagedEntryIsReportedAtStart(t *testing.T) {
 }
 
 func TestStoreInUseIsRefusedAtOnce(t *testing.T) {
+	long.SkipIfShort(t, "it waits a second for a lock")
 	dir := t.TempDir()
 	if _, err := openStore(t, dir, "c/me", true); err != nil {
 		t.Fatal(err)
@@ -117,6 +119,7 @@ func TestStoreInUseIsRefusedAtOnce(t *testing.T) {
 
 // Open returns an error that names the file, whatever is wrong with it.
 func TestDamagedStoreIsAnErrorNotAPanic(t *testing.T) {
+	long.SkipIfShort(t, "it damages many files")
 	for name, damage := range map[string]func([]byte) []byte{
 		"not a store":     func(b []byte) []byte { return []byte("what is this?") },
 		"zeros":           func(b []byte) []byte { return make([]byte, len(b)) },
@@ -152,6 +155,7 @@ func fill(b []byte, with byte) {
 // bbolt has no checksums, so some damage is found only by the checksum in each entry. No
 // damage may end the process without an error.
 func TestFlippedBitsNeverPanic(t *testing.T) {
+	long.SkipIfShort(t, "it damages many files")
 	dir, path := filledStore(t)
 	whole, err := os.ReadFile(path)
 	if err != nil {

@@ -6,9 +6,11 @@ import (
 
 	"moniker/sshfront/bot"
 	"moniker/sshfront/internal/fronttest"
+	"moniker/test/long"
 )
 
 func FuzzBotRequests(f *testing.F) {
+	long.SkipIfShort(f, "its seeds wait in real time")
 	for _, requests := range []string{
 		`{"do":"say","room":"#lobby","text":"hi","id":"1","emote":true}` + "\n" + `{"do":"say","to":"alice","to_owner":"x","text":"hi"}`,
 		`{"do":"join","room":"#a"}` + "\n\n" + `{"do":"leave","room":"#a"}`,

@@ -22,7 +22,7 @@ import (
 	"moniker/sshfront/internal/testkey"
 	"moniker/sshfront/keycode"
 	"moniker/sshfront/record"
-	"moniker/test/rig"
+	"moniker/test/long"
 )
 
 func TestHelloDescribesTheSession(t *testing.T) {
@@ -470,7 +470,7 @@ func TestPrivateRoomIsAnsweredAsOneThatDoesNotExist(t *testing.T) {
 }
 
 func TestMentionsFarApartAreAllFoundNewestFirst(t *testing.T) {
-	rig.SkipIfShort(t, "it searches 32 MB of messages")
+	long.SkipIfShort(t, "it searches 32 MB of messages")
 	synctest.Test(t, func(t *testing.T) {
 		s := fronttest.NewScene(t, fronttest.WayNamed("bot"))
 		s.Says("bob", "ops", "alice: first")

@@ -13,6 +13,7 @@ import (
 
 	"moniker/sshfront/lang"
 	"moniker/sshfront/markup"
+	"moniker/test/long"
 )
 
 // randomField returns a random value for a field of Style. A new field needs a case here.
@@ -86,6 +87,7 @@ func oneFieldFrom[T any](r *rand.Rand, usual, x T) T {
 // A cached message must look as if it were drawn for each reader, whether it mentions them,
 // was written by them, or contains their search words.
 func TestCacheReturnsWhatMessageDraws(t *testing.T) {
+	long.SkipIfShort(t, "it draws many messages")
 	for seed := range uint64(10) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()

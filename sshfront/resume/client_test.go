@@ -14,6 +14,7 @@ import (
 
 	"moniker/sshfront/fake"
 	"moniker/sshfront/line"
+	"moniker/test/long"
 )
 
 // scriptedNode returns the address of a node that accepts one terminal, writes frames to it, and
@@ -91,6 +92,7 @@ func TestOutputWithoutItsStateIsDroppedWithItsNode(t *testing.T) {
 
 // The first node dies, and what its address does then depends on the case.
 func TestLearnedNodesHelpAndNeverHinder(t *testing.T) {
+	long.SkipIfShort(t, "it waits between real attempts to connect")
 	down, refusal := errors.New("down"), &RefusedError{errors.New("another host key")}
 	for name, c := range map[string]struct {
 		named   []error // of each later Dial, of which the last one repeats; nil: a node takes the terminal
@@ -172,6 +174,7 @@ func TestRefusedClientPrintsAllThatWasNotSent(t *testing.T) {
 }
 
 func TestErrorsOfLearnedNodesAreShownUnlessTheyAreTheNetworks(t *testing.T) {
+	long.SkipIfShort(t, "it waits between real attempts to connect")
 	t.Parallel()
 	dies := scriptedNode(t, AppendJSON(nil, Fields, State{Typed: &Typed{}, Live: &line.Live{Width: 200, Height: 24}}))
 	errs := map[string]error{"n2": &RefusedError{errors.New("another host key")}, "n3": ErrKey, "n4": troubleError("no majority"), "n5": DisconnectError("full"), "far": errors.New("down")}

@@ -13,9 +13,11 @@ import (
 	"moniker/sshfront"
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
+	"moniker/test/long"
 )
 
 func TestTerminalGoesOnAfterAStandstill(t *testing.T) {
+	long.SkipIfShort(t, "it waits for a real pause")
 	w := fronttest.Restless(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice, tap := h.Tapped("alice")

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"testing"
 
+	"moniker/test/long"
 	"moniker/test/rig"
 	"moniker/test/sources"
 )
@@ -60,5 +61,5 @@ func runAll(m *testing.M) int {
 // skipIfShort is called by every test that runs a program.
 func skipIfShort(t *testing.T) {
 	t.Helper()
-	rig.SkipIfShort(t, "it runs this program or a release")
+	long.SkipIfShort(t, "it runs this program or a release")
 }

@@ -2,14 +2,13 @@ package e2e
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"sync"
 	"testing"
 
+	"moniker/test/long"
 	"moniker/test/rig"
 	"moniker/test/sources"
 )
@@ -57,9 +56,7 @@ func runAll(m *testing.M) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	if err := flag.Set("test.parallel", strconv.Itoa(together)); err != nil {
-		panic(err)
-	}
+	long.Parallel(together)
 	exit := sources.Run(m, rig.Moniker, "moniker/test/chaos/node")
 	if shared.demo != nil {
 		if err := shared.demo.end(); err != nil {

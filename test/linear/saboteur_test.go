@@ -11,7 +11,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/test/ledger"
 	"moniker/test/ledger/faulty"
-	"moniker/test/rig"
+	"moniker/test/long"
 	"moniker/test/sim"
 )
 
@@ -25,7 +25,7 @@ func recorded(t *testing.T) *History { return recordedBy(t, 7) }
 
 func recordedBy(t *testing.T, seed uint64) *History {
 	t.Helper()
-	rig.SkipIfShort(t, "it simulates a cluster to test the checks")
+	long.SkipIfShort(t, "it simulates a cluster to test the checks")
 	h := correctHistories[seed]
 	for try := 0; h == nil; try++ {
 		made := Run(t, Plan{Seed: seed, Nodes: 3, Length: 40 * time.Second, Steps: []Step{
@@ -105,7 +105,7 @@ func acceptedPost(op *Op) bool { return op.Kind == Post && op.Outcome == OK }
 // TestSaboteurStaleRead uses clients that read without checking that the data is current, and
 // nodes that are cut off. It records a real run instead of changing a history.
 func TestSaboteurStaleRead(t *testing.T) {
-	rig.SkipIfShort(t, "it simulates a cluster to test the checks")
+	long.SkipIfShort(t, "it simulates a cluster to test the checks")
 	h := Run(t, Plan{Seed: 11, Nodes: 3, Length: 30 * time.Second, StaleReads: true, Steps: []Step{
 		{At: time.Second, For: 6 * time.Second, Fault: "isolate", Seed: 1},
 		{At: 9 * time.Second, For: 6 * time.Second, Fault: "isolate leader", Seed: 2},
@@ -136,7 +136,7 @@ func TestSaboteurLosesPostFromOneState(t *testing.T) {
 // TestSaboteursInArchives records real runs. In each, a node returns with an older copy of its archive and a
 // newer snapshot.
 func TestSaboteursInArchives(t *testing.T) {
-	rig.SkipIfShort(t, "it simulates a cluster to test the checks")
+	long.SkipIfShort(t, "it simulates a cluster to test the checks")
 	for name, c := range map[string]struct {
 		plant func(cluster.ArchiveStore) cluster.ArchiveStore
 		laws  []string
@@ -368,14 +368,14 @@ func TestSaboteurAcceptsPostAfterLeaving(t *testing.T) {
 }
 
 func TestSaboteurDoesNothing(t *testing.T) {
-	rig.SkipIfShort(t, "it simulates a cluster to test the checks")
+	long.SkipIfShort(t, "it simulates a cluster to test the checks")
 	mustFind(t, Run(t, Plan{Seed: 1, Nodes: 3, Length: 10 * time.Second}), "effort")
 }
 
 // TestSaboteurMakesNoProgress records a real run. Its second round keeps a partition, of which
 // askProgress does not know, so that one node seems to work and accepts nothing.
 func TestSaboteurMakesNoProgress(t *testing.T) {
-	rig.SkipIfShort(t, "it simulates a cluster to test the checks")
+	long.SkipIfShort(t, "it simulates a cluster to test the checks")
 	h := Run(t, Plan{Seed: 1, Nodes: 3, Past: []Round{{{Fault: "crash leader", Stays: true}}, {{Fault: "halves", Stays: true}}}})
 	mustFind(t, h, "progress")
 	if len(h.Probes) != 5 {

@@ -4,16 +4,17 @@
 package long
 
 import (
+	"flag"
 	"os"
+	"strconv"
 	"testing"
 )
 
 // Enabled reports whether the long runs are switched on. The flag -short switches them off.
 //
-// Call it from a test and not from TestMain, because the cache of go test only notices the
-// variables that tests read.
+// The cache of go test notices the switch only if a test reads it. It does not watch TestMain.
 func Enabled() bool {
-	return os.Getenv("MONIKER_LONG") == "1" && !testing.Short()
+	return switchedOn() && !testing.Short()
 }
 
 // Only skips the test unless the long runs are switched on. why says what makes it a long run.
@@ -21,6 +22,14 @@ func Only(t testing.TB, why string) {
 	t.Helper()
 	if !Enabled() {
 		t.Skip("only with MONIKER_LONG=1: " + why)
+	}
+}
+
+// SkipIfShort skips the test under -short. why says what takes the time.
+func SkipIfShort(t testing.TB, why string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("not with -short: " + why)
 	}
 }
 
@@ -35,3 +44,24 @@ func Size[T any](short, usual, full T) T {
 	}
 	return usual
 }
+
+// FewerRandomCases makes package rapid draw a quarter of its 100 cases, except in a long run. The flag
+// -rapid.checks overrides that. TestMain calls it, in a package whose tests also call Only or Size.
+func FewerRandomCases() {
+	if !switchedOn() && os.Getenv("RAPID_CHECKS") == "" {
+		setDefault("rapid.checks", 25)
+	}
+}
+
+// Parallel lets n tests run at a time, for a package whose tests mostly wait. The flag -parallel
+// overrides that. TestMain calls it.
+func Parallel(n int) { setDefault("test.parallel", n) }
+
+// setDefault sets a flag before the command line is parsed.
+func setDefault(name string, value int) {
+	if err := flag.Set(name, strconv.Itoa(value)); err != nil {
+		panic(err)
+	}
+}
+
+func switchedOn() bool { return os.Getenv("MONIKER_LONG") == "1" }

@@ -36,6 +36,7 @@ func states() int {
 // TestWithout checks that every rule is needed: without it a law breaks, and with it the same
 // search finds nothing. -v prints the shortest way to break the law.
 func TestWithout(t *testing.T) {
+	long.SkipIfShort(t, "it searches many states for each rule")
 	doc, err := os.ReadFile("doc.go")
 	if err != nil {
 		t.Fatal(err)
@@ -110,6 +111,7 @@ func TestLawsHoldOnWalks(t *testing.T) {
 // TestWalksMissEveryRule checks that the walks reach the relevant faults: a few walks detect every
 // missing rule.
 func TestWalksMissEveryRule(t *testing.T) {
+	long.SkipIfShort(t, "it searches many states for each rule")
 	if underRace {
 		return // the code is not concurrent and slow with the race detector
 	}

@@ -7,7 +7,7 @@
 //	ssh.go        Dial connects a user whose key is derived from the name
 //	screen.go     Screen is a terminal emulator
 //	terminal.go   StartInTerminal runs a process on such a screen
-//	skip.go       skips a test with -short, or if it needs something that a machine may lack
+//	skip.go       RequireTools and Unavailable skip a test that needs something that a machine may lack
 //
 // The package imports nothing of the product and knows none of its laws. A harness decides what to
 // run and what is correct, so that a mistake in one judge cannot hide in another.

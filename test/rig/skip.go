@@ -9,14 +9,6 @@ import (
 	"moniker/test/long"
 )
 
-// SkipIfShort skips the test under -short. why says what takes the time.
-func SkipIfShort(t testing.TB, why string) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("not with -short: " + why)
-	}
-}
-
 // Unavailable skips a test that this machine cannot run. With MONIKER_CI=1 the test fails instead.
 func Unavailable(t testing.TB, why string) {
 	t.Helper()

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"flag"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,7 +13,18 @@ import (
 	"moniker/test/long"
 )
 
-func TestMain(m *testing.M) { Main(m) }
+// quickTests selects the scenarios for -short: those about names, leases and posts.
+const quickTests = "Name|Lease|Post"
+
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if run := flag.Lookup("test.run").Value; testing.Short() && run.String() == "" {
+		if err := run.Set(quickTests); err != nil {
+			panic(err)
+		}
+	}
+	Main(m)
+}
 
 // tries returns how often a test repeats a scenario with other timing: n times in a long run.
 func tries(n int) int {

@@ -14,7 +14,7 @@ import (
 	"moniker/fsm/turn"
 	"moniker/test/ledger"
 	"moniker/test/ledger/faulty"
-	"moniker/test/rig"
+	"moniker/test/long"
 	"moniker/test/sim"
 )
 
@@ -185,7 +185,7 @@ func TestWrongStateIsFound(t *testing.T) {
 // TestFaultyArchivesAreFound plants one fault at a time in the archives of a new cluster. After some traffic
 // one node gets an older copy of its archive.
 func TestFaultyArchivesAreFound(t *testing.T) {
-	rig.SkipIfShort(t, "it simulates a cluster to test the checks")
+	long.SkipIfShort(t, "it simulates a cluster to test the checks")
 	for name, c := range map[string]struct {
 		plant func(cluster.ArchiveStore) cluster.ArchiveStore
 		law   string
@@ -222,7 +222,7 @@ func TestFaultyArchivesAreFound(t *testing.T) {
 // TestOldDataIsFound puts an older copy of all folders back, so that the nodes agree, and have
 // lost what was accepted since.
 func TestOldDataIsFound(t *testing.T) {
-	rig.SkipIfShort(t, "it simulates a cluster to test the checks")
+	long.SkipIfShort(t, "it simulates a cluster to test the checks")
 	synctest.Test(t, func(t *testing.T) {
 		y := found(t, Options{Seed: 1})
 		defer y.c.Close()

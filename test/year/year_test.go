@@ -23,6 +23,7 @@ var (
 func TestMain(m *testing.M) { sim.Main(m) }
 
 func TestYear(t *testing.T) {
+	long.SkipIfShort(t, "it simulates weeks")
 	for i := range *years {
 		o := Options{Seed: *seed + uint64(i), Acts: *acts}
 		if !long.Enabled() {

@@ -20,6 +20,7 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
+	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
 )
@@ -130,6 +131,7 @@ func TestSequelIsAddedOnceAfterACrash(t *testing.T) {
 }
 
 func TestLastCopyOfOldMessagesIsGivenUpOnlyByAnOperator(t *testing.T) {
+	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
 	first, _ := talkative(t)
 	all := equals(t, 3)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/test/rig"
+	"moniker/test/long"
 )
 
 // console collects the messages of a node, and tests can wait for them.
@@ -54,7 +54,7 @@ func (c *console) until(t *testing.T, s string) {
 // start runs a node until stop is called. stop returns the node's error.
 func start(t *testing.T, c Config) (out *console, stop func() error) {
 	t.Helper()
-	rig.SkipIfShort(t, "it waits for a real node")
+	long.SkipIfShort(t, "it waits for a real node")
 	ctx, cancel := context.WithCancel(t.Context())
 	out = newConsole()
 	c.Stdout = out

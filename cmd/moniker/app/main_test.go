@@ -1,16 +1,15 @@
 package app
 
 import (
-	"flag"
 	"os"
 	"testing"
+
+	"moniker/test/long"
 )
 
 func TestMain(m *testing.M) {
 	// The parallel tests mostly wait for elections and timeouts of real nodes, so that more of them
 	// than there are processors can run at a time. The command line overrides this.
-	if err := flag.Set("test.parallel", "16"); err != nil {
-		panic(err)
-	}
+	long.Parallel(16)
 	os.Exit(m.Run())
 }

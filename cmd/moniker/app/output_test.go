@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"moniker/cmd/moniker/folder"
+	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
 )
@@ -47,6 +48,7 @@ func serving(t *testing.T, s Streams) (dir string, stop func(), ended <-chan int
 }
 
 func TestNodeRunsWhileOutputIsBlocked(t *testing.T) {
+	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
 	nobody := make(stuck)
 	dir, stop, ended := serving(t, Streams{In: strings.NewReader(""), Out: nobody, Err: nobody})
@@ -67,6 +69,7 @@ func TestNodeRunsWhileOutputIsBlocked(t *testing.T) {
 }
 
 func TestHangupReopensLog(t *testing.T) {
+	long.SkipIfShort(t, "it waits for a real node")
 	out := newConsole()
 	dir, _, _ := serving(t, Streams{In: strings.NewReader(""), Out: out, Err: io.Discard})
 	out.until(t, "n1 is ready")

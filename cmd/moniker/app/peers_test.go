@@ -13,6 +13,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
 )
@@ -95,6 +96,7 @@ func TestWaitingNodeAnswersProbesAndNoUsers(t *testing.T) {
 }
 
 func TestFounderAdmitsNoUsersBeforeAllPeersVote(t *testing.T) {
+	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
 	all := equals(t, 2)
 	first := all[0] // as if it had founded the cluster, and its peer had died then
@@ -154,6 +156,7 @@ func TestOperatorDecidesWhoReturnsByTheSecret(t *testing.T) {
 }
 
 func TestSecretIsReplaced(t *testing.T) {
+	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
 	all := equals(t, 2)
 	alone := all[0]
@@ -191,6 +194,7 @@ func TestNoClusterIsFoundedWhileMembersCall(t *testing.T) {
 }
 
 func TestNodeFindsItsOwnEntry(t *testing.T) {
+	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
 	all := equals(t, 2)
 	byName := strings.ReplaceAll(all[0].Peers, "127.0.0.1", "LocalHost")
@@ -217,6 +221,7 @@ func TestClonesOfAWaitingNodeFoundACluster(t *testing.T) {
 }
 
 func TestAllNodesMoveWithANewList(t *testing.T) {
+	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
 	all, moved := equals(t, 2), equals(t, 2)
 	for i, stop := range together(t, all...) {
@@ -228,6 +233,7 @@ func TestAllNodesMoveWithANewList(t *testing.T) {
 }
 
 func TestOthersJoinARecoveredNodeByTheSecret(t *testing.T) {
+	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
 	all := equals(t, 2)
 	stops := together(t, all...)

@@ -12,6 +12,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
 )
@@ -179,6 +180,7 @@ func TestJoinOfAnotherClusterEndsANodeThatWasAlwaysAlone(t *testing.T) {
 }
 
 func TestJoinOfAnotherClusterIsAWarningForOtherNodes(t *testing.T) {
+	long.Only(t, "it waits for real time-outs")
 	t.Parallel()
 	other := founder(t, "x")
 	ready(t, other)

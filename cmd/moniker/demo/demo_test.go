@@ -17,6 +17,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
 )
@@ -39,6 +40,7 @@ func spawn(t *testing.T, dir string, port int) (*exec.Cmd, *output) {
 }
 
 func TestNodesEndWhenDemoIsKilled(t *testing.T) {
+	long.SkipIfShort(t, "it starts processes")
 	for _, sig := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM, syscall.SIGHUP} {
 		t.Run(sig.String(), func(t *testing.T) {
 			if signal.Ignored(sig) {

@@ -8,9 +8,11 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"moniker/sshfront/internal/fronttest"
+	"moniker/test/long"
 )
 
 func FuzzCommandLine(f *testing.F) {
+	long.SkipIfShort(f, "its seeds wait in real time")
 	for _, line := range []string{
 		"send --json --id 'a b' lobby text", "send --lines @alice", "tail -f -n 3 --after 1.0 lobby", `history --json "#lobby"`,
 		"join a", "part lobby", "rooms --json", "who --jsonl", `whois al\ice`, "admin status", "help send", "tail -n 2000000000 lobby",

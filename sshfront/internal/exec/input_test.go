@@ -8,7 +8,7 @@ import (
 
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
-	"moniker/test/rig"
+	"moniker/test/long"
 )
 
 // adds runs a command, and returns the texts that it has added to the lobby.
@@ -94,7 +94,7 @@ func TestPipedTextBesideTextIsReported(t *testing.T) {
 }
 
 func TestStreamContinuesAfterBadBytesAndRedraws(t *testing.T) {
-	rig.SkipIfShort(t, "it waits for five pauses in real time")
+	long.SkipIfShort(t, "it waits for five pauses in real time")
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	p := h.Session(h.Dial("ci", "ci"))
@@ -146,6 +146,7 @@ func TestIDThatIsUsedForOtherTextLosesNothing(t *testing.T) {
 }
 
 func TestIDOfALongTextSkipsOnlyThatText(t *testing.T) {
+	long.SkipIfShort(t, "it sends long texts")
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	lines := func(n int, letter string) string { return strings.Repeat(strings.Repeat(letter, 2999)+"\n", n) }

@@ -1,7 +1,6 @@
 package fronttest
 
 import (
-	"flag"
 	"os"
 	"os/exec"
 	"runtime/debug"
@@ -20,9 +19,7 @@ func Main(m *testing.M) {
 	// there are processors can run at a time. The command line overrides this. Fuzzing keeps the
 	// default, because the flag is also its number of processes.
 	if !strings.Contains(strings.Join(os.Args, " "), "-test.fuzz") {
-		if err := flag.Set("test.parallel", "16"); err != nil {
-			panic(err)
-		}
+		long.Parallel(16)
 	}
 	// The tests make many short-lived servers on a small heap, so the default spends a third of the time on garbage.
 	if os.Getenv("GOGC") == "" {

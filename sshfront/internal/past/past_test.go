@@ -1,4 +1,4 @@
-package past
+package past_test
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/past"
 	"moniker/test/memarchive"
 )
 
@@ -82,8 +83,8 @@ func (k *talk) Select(ctx context.Context, q archival.Query) (archival.Page, err
 	return k.archive.Select(ctx, q)
 }
 
-func (k *talk) reader() Reader {
-	return Reader{View: func(f func(*fsm.State)) { f(k.st) }, Archive: k, Who: alice}
+func (k *talk) reader() past.Reader {
+	return past.Reader{View: func(f func(*fsm.State)) { f(k.st) }, Archive: k, Who: alice}
 }
 
 func TestArchiveIsAskedOnlyForWhatTheStateMayLack(t *testing.T) {
@@ -99,7 +100,7 @@ func TestArchiveIsAskedOnlyForWhatTheStateMayLack(t *testing.T) {
 		{archival.Query{Limit: 99, Forward: true, After: k.said[18]}, 21, true},
 		{archival.Query{Limit: 99, Before: k.said[30]}, 30, true},
 	} {
-		k.asked, c.q.Spans = 0, In("#ops")
+		k.asked, c.q.Spans = 0, past.In("#ops")
 		if p := k.reader().Collect(c.q); len(p.Rows) != c.rows || k.asked > 0 != c.archived || p.Why != nil || len(p.Floors) > 0 {
 			t.Errorf("%+v: %d rows after %d pages of the archive, %v, %v", c.q, len(p.Rows), k.asked, p.Why, p.Floors)
 		}
@@ -112,7 +113,7 @@ func TestStateAnswersIfTheArchiveDoesNot(t *testing.T) {
 		k.archive.Fail(why)
 		p := k.reader().Collect(archival.Query{Everywhere: true, Limit: 99})
 		floor, _ := p.Floor("#ops")
-		if len(p.Rows) != 20 || !errors.Is(p.Why, why) || p.Partial() != partial || Next(floor) != k.said[20] {
+		if len(p.Rows) != 20 || !errors.Is(p.Why, why) || p.Partial() != partial || past.Next(floor) != k.said[20] {
 			t.Errorf("%v: %d rows, %v, %v", why, len(p.Rows), p.Why, p.Floors)
 		}
 	}
@@ -130,7 +131,7 @@ func TestRightsAreCheckedAgainAfterTheRead(t *testing.T) {
 	} {
 		k := newTalk(t)
 		k.during = func() { change(k) }
-		if p := k.reader().Select(archival.Query{Spans: In("#ops"), Limit: 99}); len(p.Rows) > 0 || k.asked != 1 {
+		if p := k.reader().Select(archival.Query{Spans: past.In("#ops"), Limit: 99}); len(p.Rows) > 0 || k.asked != 1 {
 			t.Errorf("%s: %d rows after %d pages", name, len(p.Rows), k.asked)
 		}
 	}

@@ -1,4 +1,4 @@
-package search
+package search_test
 
 import (
 	"slices"
@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
 	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/search"
 )
 
 const alice id.Identity = "alice"
@@ -30,16 +31,16 @@ func (k *talk) say(from, to id.Identity, text string) string {
 	return place
 }
 
-func (k *talk) finder() Finder {
-	return Finder{past.Reader{View: func(f func(*fsm.State)) { f(k.st) }, Who: alice}}
+func (k *talk) finder() search.Finder {
+	return search.Finder{Reader: past.Reader{View: func(f func(*fsm.State)) { f(k.st) }, Who: alice}}
 }
 
 func TestFinderChecksRightsItself(t *testing.T) {
 	k := talk{st: fsm.New()}
 	place, f := k.say("bob", "carol", "classified"), k.finder()
-	page := f.Find([]Query{{Places: []string{place}}}, id.Event{}, PageHits)
+	page := f.Find([]search.Query{{Places: []string{place}}}, id.Event{}, search.PageHits)
 	around, _ := f.Around(k.last, 1)
-	if read, _ := f.Read([]Hit{{place, k.last}}); page.Hits != nil || page.Reach != 0 || read != nil || around != nil {
+	if read, _ := f.Read([]search.Hit{{Place: place, ID: k.last}}); page.Hits != nil || page.Reach != 0 || read != nil || around != nil {
 		t.Errorf("%+v, %+v, %+v", page, read, around)
 	}
 }
@@ -47,7 +48,7 @@ func TestFinderChecksRightsItself(t *testing.T) {
 func TestHitThatIsDeletedMeanwhileIsNotRead(t *testing.T) {
 	k := talk{st: fsm.New()}
 	place, f := k.say("bob", alice, "needle"), k.finder()
-	page := f.Find([]Query{{Terms: []string{"needle"}}}, id.Event{}, PageHits)
+	page := f.Find([]search.Query{{Terms: []string{"needle"}}}, id.Event{}, search.PageHits)
 	k.st.History().Clear(new(turn.Turn), place, "bob", 1)
 	if read, _ := f.Read(page.Hits); len(page.Hits) != 1 || read != nil {
 		t.Errorf("%+v, %+v", page, read)
@@ -61,19 +62,19 @@ func TestManyHitsAreReadInPages(t *testing.T) {
 		k.say("carol", alice, "hay")
 		place = k.say([]id.Identity{"bob", "dave"}[n%2], alice, "needle"+strings.Repeat(".", n%300))
 	}
-	f, q := k.finder(), Query{Terms: []string{"needle"}}
-	hits := f.Find([]Query{q}, id.Event{}, 2000).Hits
+	f, q := k.finder(), search.Query{Terms: []string{"needle"}}
+	hits := f.Find([]search.Query{q}, id.Event{}, 2000).Hits
 	slices.Reverse(hits)
 	k.st.History().Clear(new(turn.Turn), place, "dave", 100)
 	view, looks := f.View, 0
 	f.View = func(look func(*fsm.State)) { looks++; view(look) }
-	var read []Said
+	var read []search.Said
 	for len(hits) > 0 {
 		some, done, _ := f.ReadFirst(q, hits)
 		read, hits = append(read, some...), hits[done:]
 	}
-	ordered := slices.IsSortedFunc(read, func(a, b Said) int { return a.ID.Compare(b.ID) })
-	if len(read) != 1100 || !ordered || looks > 4*PageHits {
+	ordered := slices.IsSortedFunc(read, func(a, b search.Said) int { return a.ID.Compare(b.ID) })
+	if len(read) != 1100 || !ordered || looks > 4*search.PageHits {
 		t.Errorf("%d messages were read with %d looks at the state; in order: %v", len(read), looks, ordered)
 	}
 }

@@ -1,4 +1,4 @@
-package search
+package search_test
 
 import (
 	"errors"
@@ -9,6 +9,7 @@ import (
 	_ "time/tzdata"
 
 	"moniker/fsm/id"
+	"moniker/sshfront/internal/search"
 )
 
 func anyPlace(typed string) (string, error) {
@@ -31,7 +32,7 @@ func at(t *testing.T, zone, clock string) time.Time {
 	return when
 }
 
-func (p Period) in(z *time.Location) string {
+func periodIn(p search.Period, z *time.Location) string {
 	format := func(w id.Wall) string {
 		if w == 0 {
 			return ""
@@ -52,16 +53,16 @@ func TestDatesAsPeopleWriteThem(t *testing.T) {
 		"on:tue": "2026-03-24..2026-03-25", "before:friday": "..2026-03-27", "on:2d": "2026-03-28..2026-03-29",
 		"after:2d": "2026-03-27 23:30..", "before:90min": "..2026-03-29 23:00", `after:"3 hours ago"`: "2026-03-29 21:30..",
 	} {
-		if q, err := Parse(typed, now, anyPlace); err != nil || q.Terms != nil || q.Period.in(now.Location()) != want {
-			t.Errorf("%s: %s, %q, %v; want %s", typed, q.Period.in(now.Location()), q.Terms, err, want)
+		if q, err := search.Parse(typed, now, anyPlace); err != nil || q.Terms != nil || periodIn(q.Period, now.Location()) != want {
+			t.Errorf("%s: %s, %q, %v; want %s", typed, periodIn(q.Period, now.Location()), q.Terms, err, want)
 		}
 	}
 }
 
 func TestDayWithoutMidnightBeginsAtOne(t *testing.T) {
 	now := at(t, "America/Havana", "2024-03-10 12:00:00")
-	if q, _ := Parse("on:today", now, anyPlace); q.Period.in(now.Location()) != "2024-03-10 01:00..2024-03-11" {
-		t.Error(q.Period.in(now.Location()))
+	if q, _ := search.Parse("on:today", now, anyPlace); periodIn(q.Period, now.Location()) != "2024-03-10 01:00..2024-03-11" {
+		t.Error(periodIn(q.Period, now.Location()))
 	}
 }
 
@@ -74,11 +75,11 @@ func TestUnclearQueryIsRefused(t *testing.T) {
 		"not a day":           {"on:3h", "on:1w"},
 		"No time fits":        {"after:yesterday before:today", "on:2025 on:2026"},
 		"at most 8 filters":   {strings.Repeat("from:bob ", 9)},
-		"at most 8 words":     {strings.Repeat(`"a `, MaxTyped/3)},
+		"at most 8 words":     {strings.Repeat(`"a `, search.MaxTyped/3)},
 		"at most 100 char":    {`"` + strings.Repeat("ab ", 51) + `"`},
 	} {
 		for _, typed := range all {
-			if _, err := Parse(typed, now, anyPlace); err == nil || !strings.Contains(err.Error(), cause) {
+			if _, err := search.Parse(typed, now, anyPlace); err == nil || !strings.Contains(err.Error(), cause) {
 				t.Errorf("%.40s: %v, want %q", typed, err, cause)
 			}
 		}
@@ -94,18 +95,19 @@ func TestQuotesMakePhrasesAndOtherSignsAreText(t *testing.T) {
 		`"" in: in:"" " "`:           `["\"\"" "in:" "in:\"\"" "\"" "\""]`,
 		`in:valid on:click http://x`: `["in:valid" "on:click" "http://x"]`,
 	} {
-		if q, err := Parse(typed, time.Now(), anyPlace); err != nil || fmt.Sprintf("%q", q.Terms) != want {
+		if q, err := search.Parse(typed, time.Now(), anyPlace); err != nil || fmt.Sprintf("%q", q.Terms) != want {
 			t.Errorf("%s: %q, %v", typed, q.Terms, err)
 		}
 	}
 }
 
 func FuzzParse(f *testing.F) {
+	const maxTerms = 8
 	for _, seed := range []string{`a "b c" from:d in:#e on:2026-03`, `in:" " after:"1 h`, "on：\xff“"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, typed string) {
-		q, err := Parse(typed, time.Unix(1.8e9, 0), anyPlace)
+		q, err := search.Parse(typed, time.Unix(1.8e9, 0), anyPlace)
 		for _, term := range q.Terms {
 			if err == nil && (term == "" || len(q.Terms) > maxTerms) {
 				t.Errorf("%q has the terms %q", typed, q.Terms)

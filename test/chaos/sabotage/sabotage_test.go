@@ -16,7 +16,7 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/test/rig"
+	"moniker/test/long"
 	"moniker/test/sources"
 )
 
@@ -25,7 +25,7 @@ const nodeProgram = "moniker/test/chaos/node"
 // TestEveryBugFitsTheProduct checks that the replaced text still exists and that the modified
 // product has no compile errors. Whether a run detects the bug is tested by go run ./test/chaos -prove.
 func TestEveryBugFitsTheProduct(t *testing.T) {
-	rig.SkipIfShort(t, "it checks the types of the program once for each bug")
+	long.SkipIfShort(t, "it checks the types of the program once for each bug")
 	sources.Depend(t, nodeProgram)
 	program := listPackages(t)
 	for _, s := range All() {

@@ -11,7 +11,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"moniker/test/chaos/record"
-	"moniker/test/rig"
+	"moniker/test/long"
 )
 
 const carol = "SHA256:carol"
@@ -297,7 +297,7 @@ func twoSessionsRun(dice *rand.Rand) *record.Run {
 // TestStricterRulesAllowFewerHistories checks that a history that satisfies all rules satisfies
 // each of them.
 func TestStricterRulesAllowFewerHistories(t *testing.T) {
-	rig.SkipIfShort(t, "it searches 400 histories")
+	long.SkipIfShort(t, "it searches 400 histories")
 	for seed := range uint64(100) {
 		run := withDefaults(randomRun(seed, 25))
 		corrupt(run, rand.New(rand.NewPCG(seed, 5)))
@@ -336,7 +336,7 @@ func TestUndecidedHistoryDoesNotCountAsHeld(t *testing.T) {
 // without an answer. Dozens of logins on one name may each have happened or not. The search must
 // still decide the history, and quickly.
 func TestManyUnansweredLoginsAreDecided(t *testing.T) {
-	rig.SkipIfShort(t, "it searches a large history to its end")
+	long.SkipIfShort(t, "it searches a large history to its end")
 	for _, token := range []string{"2", "1"} { // alice's lease is over by then, so she must get a new token
 		run := withDefaults(outageRun(token))
 		c := newClock(run)

@@ -17,6 +17,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/irc"
 	"moniker/sshfront/bot/client"
+	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
 )
@@ -33,7 +34,7 @@ type node struct {
 }
 
 func startNode(t *testing.T) *node {
-	rig.SkipIfShort(t, "it waits for a real node")
+	long.SkipIfShort(t, "it waits for a real node")
 	t.Parallel()
 	n := &node{T: t, dir: t.TempDir(), address: ports.FreeAddr(t)}
 	args := []string{"serve", "--dir", n.dir, "--name", "n1", "--init", "--init-wait", "0", "--ssh", n.address, "--peer", ports.FreeAddr(t)}

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"moniker/cmd/moniker/internal/irc"
+	"moniker/test/long"
 	"moniker/test/rig"
 )
 
@@ -326,6 +327,7 @@ func TestSlashCommandsKeepTheirTextApart(t *testing.T) {
 }
 
 func TestLinesThatWaitAtTheEndAreShownAgain(t *testing.T) {
+	long.Only(t, "it waits for real time-outs")
 	n := startNode(t)
 	alice, bob := n.inRoom()
 	n.admin("setting", "set", "rate.burst", "1", "--yes")
