@@ -12,9 +12,9 @@ import (
 	"syscall"
 	"testing"
 
-	"moniker/test/long"
-
 	"github.com/hashicorp/raft"
+
+	"moniker/test/long"
 )
 
 // rewritable is a store whose entries 1 to 10 are in a snapshot and deleted, and what it has acknowledged.

@@ -13,18 +13,18 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/test/memlog"
 )
 
 // stateNode is a node with a real state machine and no cluster.
 type stateNode struct {
-	state    *fsm.State
-	index    id.Index
+	log      *memlog.Log
 	messages int64
 	health   cluster.Health
 	ready    chan struct{}
 }
 
-func (n *stateNode) View(f func(*fsm.State)) { f(n.state) }
+func (n *stateNode) View(f func(*fsm.State)) { f(n.log.State) }
 func (n *stateNode) Counts() cluster.Counts  { return cluster.Counts{Messages: n.messages} }
 func (n *stateNode) Awaits() string          { return "" }
 func (n *stateNode) Copies() bool            { return false }
@@ -40,24 +40,18 @@ func (n *stateNode) Status(context.Context) cluster.Status {
 const pageInc = id.Incarnation(7)
 
 func newStateNode(t *testing.T) *stateNode {
-	n := &stateNode{state: fsm.New(), ready: make(chan struct{})}
+	n := &stateNode{log: memlog.New(time.UnixMicro(0)), ready: make(chan struct{})}
 	n.apply(t, 0, fsm.Found{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "192.0.2.7:7201", SSH: "192.0.2.7:22"})
 	n.apply(t, 0, fsm.Register{Node: "SHA256:n1", Incarnation: pageInc, Peer: "192.0.2.7:7201", SSH: "192.0.2.7:22", Version: fsm.Newest})
 	n.apply(t, 0, fsm.RaiseLevel{Level: fsm.Newest})
 	return n
 }
 
-// apply applies a command. Number 0 is for those that are not part of a stream.
-func (n *stateNode) apply(t *testing.T, number uint64, c fsm.Command) {
+// apply applies a command, which must be accepted. from is 0 for those that are not part of a stream.
+func (n *stateNode) apply(t *testing.T, from id.Incarnation, c fsm.Command) {
 	t.Helper()
-	n.index++
-	p := fsm.Proposal{Command: c, Number: number}
-	if number > 0 {
-		p.From = pageInc
-	}
-	out, err := n.state.Apply(n.index, 1, fsm.EncodeEntry(nil, fsm.Stamp{Term: 1, Check: n.state.Check()}, 1, p.Encode(nil)))
-	if err != nil || out.Answers[0].Code != fsm.OK {
-		t.Fatalf("%T: %+v, %v", c, out, err)
+	if out := n.log.Commit(from, c); out.Answers[0].Code != fsm.OK {
+		t.Fatalf("%T: %+v", c, out)
 	}
 }
 
@@ -65,7 +59,7 @@ func TestStatusPageShowsNamesOnlyIfOperatorsWantIt(t *testing.T) {
 	n := newStateNode(t)
 	look := lookAtCluster(n, func() time.Duration { return 0 })
 	join := func(number uint64, name string) {
-		n.apply(t, number, fsm.Attach{
+		n.apply(t, pageInc, fsm.Attach{
 			Session: id.Session{Incarnation: pageInc, Number: number}, Identity: id.Identity("SHA256:key-of-" + name),
 			Nick: lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}},
 		})
@@ -75,7 +69,7 @@ func TestStatusPageShowsNamesOnlyIfOperatorsWantIt(t *testing.T) {
 	if !v.NamesHidden || len(v.Names) != 0 {
 		t.Errorf("names without the setting: %+v", v)
 	}
-	n.apply(t, 2, fsm.SetSetting{Name: setting.PageNames, Value: 1})
+	n.apply(t, pageInc, fsm.SetSetting{Name: setting.PageNames, Value: 1})
 	v = look()
 	if want := (page.Name{Name: "alice", State: "held", Nodes: "n1", Left: "10s"}); len(v.Names) != 1 || v.Names[0] != want || v.More {
 		t.Errorf("names are %+v, want %+v", v.Names, want)

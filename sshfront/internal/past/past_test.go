@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/archival"
@@ -12,20 +13,17 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
 	"moniker/sshfront/internal/past"
-	"moniker/test/memarchive"
+	"moniker/test/memlog"
 )
 
 // talk is a node at which alice and bob are in #ops. That has the messages 0 to 39, and the state keeps 20.
 type talk struct {
-	t       *testing.T
-	st      *fsm.State
-	archive memarchive.Archive
-	index   id.Index
-	number  uint64
-	tokens  map[id.Identity]id.Token
-	said    []id.Event
-	asked   int    // pages of the archive
-	during  func() // runs after the archive has read a page
+	t      *testing.T
+	log    *memlog.Log
+	tokens map[id.Identity]id.Token
+	said   []id.Event
+	asked  int    // pages of the archive
+	during func() // runs after the archive has read a page
 }
 
 const alice, bob = id.Identity("SHA256:a"), id.Identity("SHA256:b")
@@ -35,8 +33,8 @@ func sessionOf(who id.Identity) id.Session {
 }
 
 func newTalk(t *testing.T) *talk {
-	k := &talk{t: t, st: fsm.New(), tokens: map[id.Identity]id.Token{}, during: func() {}}
-	k.archive.PageWork = 7
+	k := &talk{t: t, log: memlog.New(time.UnixMicro(1)), tokens: map[id.Identity]id.Token{}, during: func() {}}
+	k.log.Archive.PageWork = 7
 	k.apply(0, fsm.Found{Cluster: "c", Node: "n", Name: "n1"})
 	k.apply(0, fsm.Register{Node: "n", Incarnation: 1, Version: fsm.Newest})
 	k.apply(0, fsm.RaiseLevel{Level: fsm.Newest})
@@ -56,17 +54,10 @@ func joinOps() fsm.Join { return fsm.Join{Room: "#ops", Skeletons: [2]string{"op
 
 func (k *talk) apply(from id.Incarnation, c fsm.Command) fsm.Answer {
 	k.t.Helper()
-	p := fsm.Proposal{From: from, Command: c}
-	k.index++
-	if from != 0 {
-		k.number++
-		p.Number = k.number
+	out := k.log.Commit(from, c)
+	if out.Answers[0].Code != fsm.OK {
+		k.t.Fatalf("%T: %v", c, out.Answers)
 	}
-	out, err := k.st.Apply(k.index, 1, fsm.EncodeEntry(nil, fsm.Stamp{Term: 1, Wall: 1}, 1, p.Encode(nil)))
-	if err != nil || out.Answers[0].Code != fsm.OK {
-		k.t.Fatalf("%T: %v, %v", c, out.Answers, err)
-	}
-	k.archive.Apply(k.index, out.Archive)
 	return out.Answers[0]
 }
 
@@ -80,11 +71,11 @@ func (k *talk) as(who id.Identity, c interface {
 func (k *talk) Select(ctx context.Context, q archival.Query) (archival.Page, error) {
 	k.asked++
 	defer k.during()
-	return k.archive.Select(ctx, q)
+	return k.log.Archive.Select(ctx, q)
 }
 
 func (k *talk) reader() past.Reader {
-	return past.Reader{View: func(f func(*fsm.State)) { f(k.st) }, Archive: k, Who: alice}
+	return past.Reader{View: func(f func(*fsm.State)) { f(k.log.State) }, Archive: k, Who: alice}
 }
 
 func TestArchiveIsAskedOnlyForWhatTheStateMayLack(t *testing.T) {
@@ -110,7 +101,7 @@ func TestArchiveIsAskedOnlyForWhatTheStateMayLack(t *testing.T) {
 func TestStateAnswersIfTheArchiveDoesNot(t *testing.T) {
 	k := newTalk(t)
 	for why, partial := range map[error]bool{archival.ErrNone: false, archival.ErrIncomplete: true, context.DeadlineExceeded: true} {
-		k.archive.Fail(why)
+		k.log.Archive.Fail(why)
 		p := k.reader().Collect(archival.Query{Everywhere: true, Limit: 99})
 		floor, _ := p.Floor("#ops")
 		if len(p.Rows) != 20 || !errors.Is(p.Why, why) || p.Partial() != partial || past.Next(floor) != k.said[20] {
