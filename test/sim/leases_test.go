@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"os"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -14,6 +13,8 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/turn"
+	"moniker/test/long"
+	"moniker/test/rig"
 )
 
 const (
@@ -27,7 +28,8 @@ func calm(c *raft.Config) {
 	c.CommitTimeout = time.Second
 }
 
-// TestRenewalsKeepNames covers a whole day if MONIKER_LONG=1.
+// TestRenewalsKeepNames covers a whole day in a long run. With the race detector that would take
+// longer than all other tests together, and its renewals are all alike.
 func TestRenewalsKeepNames(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -37,7 +39,7 @@ func TestRenewalsKeepNames(t *testing.T) {
 			must(t, n, id.Identity("SHA256:"+n.Name), "name"+string(rune('a'+i)))
 		}
 		idle := 10 * time.Minute
-		if os.Getenv("MONIKER_LONG") != "" {
+		if long.Enabled() && !rig.Race {
 			idle = 24 * time.Hour
 		}
 		since := c.Nodes[0].Feed().Head()
