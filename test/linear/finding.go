@@ -26,6 +26,15 @@ const checkTime = 20 * time.Second
 
 // Check runs all checkers on a history.
 func Check(h *History) []Finding {
+	found := checkWithoutSearch(h)
+	if h.Complete {
+		found = append(found, checkNames(h, checkTime)...)
+	}
+	return found
+}
+
+// checkWithoutSearch runs all checkers except porcupine, whose search can take checkTime for each name.
+func checkWithoutSearch(h *History) []Finding {
 	var found []Finding
 	for _, b := range h.Problems {
 		found = append(found, Finding{By: "finish", What: b})
@@ -39,7 +48,6 @@ func Check(h *History) []Finding {
 	found = append(found, checkArchives(h)...)
 	found = append(found, checkTokens(h)...)
 	found = append(found, checkExpiry(h)...)
-	found = append(found, checkNames(h, checkTime)...)
 	return append(found, checkEffort(h)...)
 }
 

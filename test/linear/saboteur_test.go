@@ -53,6 +53,14 @@ func recordedBy(t *testing.T, seed uint64) *History {
 	return &c
 }
 
+// checkFor checks a history for a test of one checker. Only a test of "names" runs porcupine's search.
+func checkFor(h *History, by string) []Finding {
+	if by == "names" {
+		return Check(h)
+	}
+	return checkWithoutSearch(h)
+}
+
 // mustFindInSome fails unless the checker finds an error in one of the first histories. It is for
 // errors that not every history can show.
 func mustFindInSome(t *testing.T, by string, sabotage func(*History)) {
@@ -60,7 +68,7 @@ func mustFindInSome(t *testing.T, by string, sabotage func(*History)) {
 	for seed := uint64(7); seed < 15; seed++ {
 		h := recordedBy(t, seed)
 		sabotage(h)
-		for _, f := range Check(h) {
+		for _, f := range checkFor(h, by) {
 			if f.By == by {
 				t.Logf("found as expected with seed %d: %v", seed, f)
 				return
@@ -73,7 +81,7 @@ func mustFindInSome(t *testing.T, by string, sabotage func(*History)) {
 // mustFind fails unless the checker finds an error in the history.
 func mustFind(t *testing.T, h *History, by string) {
 	t.Helper()
-	found := Check(h)
+	found := checkFor(h, by)
 	if got := checkers(found); !slices.Contains(got, by) {
 		t.Errorf("found by %v, want %s", got, by)
 	}
