@@ -25,6 +25,9 @@ var (
 var program string
 
 func TestMain(m *testing.M) {
+	if !rig.Race {
+		long.Parallel(6) // the tests mostly wait for nodes to start and to stop
+	}
 	flag.Parse()
 	os.Exit(runAll(m))
 }
@@ -33,9 +36,6 @@ func runAll(m *testing.M) int {
 	if runtime.GOOS != "linux" {
 		fmt.Println("NOT TESTED: releases are recorded on Linux, and compared there")
 		return 0
-	}
-	if !rig.Race {
-		flag.Set("test.parallel", "6") // the tests mostly wait for nodes to start and to stop
 	}
 	if *programFlag != "" {
 		program = *programFlag
