@@ -54,10 +54,12 @@ var strictSchemas = sync.OnceValue(func() map[string]*jsonschema.Schema {
 	root, c := ReadSchema(), jsonschema.NewCompiler()
 	forbidOthers(root)
 	c.AssertFormat()
-	if err := c.AddResource("strict.json", root); err != nil {
+	// The compiler takes a relative name for a file, and does not find it if the path has a space.
+	const name = "file:///strict.json"
+	if err := c.AddResource(name, root); err != nil {
 		panic(err)
 	}
-	return map[string]*jsonschema.Schema{FromBot: c.MustCompile("strict.json#/$defs/" + FromBot), ToBot: c.MustCompile("strict.json#/$defs/" + ToBot)}
+	return map[string]*jsonschema.Schema{FromBot: c.MustCompile(name + "#/$defs/" + FromBot), ToBot: c.MustCompile(name + "#/$defs/" + ToBot)}
 })
 
 // SchemaError returns why a line does not fit the strict schema, or nil.
