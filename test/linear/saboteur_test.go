@@ -19,9 +19,15 @@ import (
 // timing depends on the machine.
 var correctHistories = map[uint64]*History{}
 
+// A test that needs more than one history takes them from consecutive seeds.
+const (
+	firstHistory = 7
+	histories    = 8
+)
+
 // recorded returns a copy of a correct history in which two nodes were silent until their leases
 // expired.
-func recorded(t *testing.T) *History { return recordedBy(t, 7) }
+func recorded(t *testing.T) *History { return recordedBy(t, firstHistory) }
 
 func recordedBy(t *testing.T, seed uint64) *History {
 	t.Helper()
@@ -33,7 +39,7 @@ func recordedBy(t *testing.T, seed uint64) *History {
 			{At: 19 * time.Second, For: 8 * time.Second, Fault: "isolate leader", Seed: 4},
 			{At: 30 * time.Second, For: 2 * time.Second, Fault: "flap", Seed: 5},
 		}})
-		found := Check(made)
+		found := checkFor(made, "names")
 		switch decided := func(f Finding) bool { return !f.Undecided }; {
 		case len(found) == 0:
 			h, correctHistories[seed] = made, made
@@ -53,44 +59,74 @@ func recordedBy(t *testing.T, seed uint64) *History {
 	return &c
 }
 
-// checkFor checks a history for a test of one checker. Only a test of "names" runs porcupine's search.
+// quickSearch is porcupine's time limit for one name in these tests. Most searches take a fraction of a
+// second and a few take minutes, so it is faster to record another history than to wait.
+const quickSearch = 5 * time.Second
+
+// checkFor checks a history for a test of one checker. It leaves out porcupine's search unless that
+// checker is "names".
 func checkFor(h *History, by string) []Finding {
-	if by == "names" {
-		return Check(h)
+	found := checkWithoutSearch(h)
+	if by == "names" && h.Complete {
+		found = append(found, checkNames(h, quickSearch)...)
 	}
-	return checkWithoutSearch(h)
+	return found
+}
+
+// finds reports whether the checker finds an error in the history. If it finds none, undecided reports
+// whether a search has reached its time limit.
+func finds(t *testing.T, h *History, by string) (found, undecided bool) {
+	t.Helper()
+	for _, f := range checkFor(h, by) {
+		switch {
+		case f.By != by:
+		case f.Undecided:
+			undecided = true
+		default:
+			t.Log("found as expected:", f)
+			return true, false
+		}
+	}
+	return false, undecided
+}
+
+// mustFind fails unless the checker finds an error in the history.
+func mustFind(t *testing.T, h *History, by string) {
+	t.Helper()
+	if found, _ := finds(t, h, by); !found {
+		t.Errorf("%s found no error; other findings: %v", by, checkWithoutSearch(h))
+	}
 }
 
 // mustFindInSome fails unless the checker finds an error in one of the first histories. It is for
 // errors that not every history can show.
 func mustFindInSome(t *testing.T, by string, sabotage func(*History)) {
 	t.Helper()
-	for seed := uint64(7); seed < 15; seed++ {
-		h := recordedBy(t, seed)
+	for seed := range uint64(histories) {
+		h := recordedBy(t, firstHistory+seed)
 		sabotage(h)
-		for _, f := range checkFor(h, by) {
-			if f.By == by {
-				t.Logf("found as expected with seed %d: %v", seed, f)
-				return
-			}
-		}
-	}
-	t.Errorf("%s found no error in eight histories", by)
-}
-
-// mustFind fails unless the checker finds an error in the history.
-func mustFind(t *testing.T, h *History, by string) {
-	t.Helper()
-	found := checkFor(h, by)
-	if got := checkers(found); !slices.Contains(got, by) {
-		t.Errorf("found by %v, want %s", got, by)
-	}
-	for _, f := range found {
-		if f.By == by {
-			t.Log("found as expected:", f)
+		if found, _ := finds(t, h, by); found {
 			return
 		}
 	}
+	t.Errorf("%s found no error in %d histories", by, histories)
+}
+
+// mustFindInNames fails unless porcupine finds an error in the first history that it can decide.
+func mustFindInNames(t *testing.T, sabotage func(*History)) {
+	t.Helper()
+	for seed := range uint64(histories) {
+		h := recordedBy(t, firstHistory+seed)
+		sabotage(h)
+		found, undecided := finds(t, h, "names")
+		if found {
+			return
+		}
+		if !undecided {
+			t.Fatal("names found no error")
+		}
+	}
+	t.Errorf("none of %d histories could be decided in time", histories)
 }
 
 // middleOp returns the middle one of the operations that fit.
@@ -241,12 +277,12 @@ func after(h *History, l Line) Line {
 }
 
 func TestSaboteurGrantsWhatAnotherHolds(t *testing.T) {
-	h := recorded(t)
-	op := middleOp(t, h, func(op *Op) bool {
-		return op.Kind == Take && op.Code == fsm.Taken && len(op.Seen) == 1 && op.Seen[0].State == lease.Held
+	mustFindInNames(t, func(h *History) {
+		op := middleOp(t, h, func(op *Op) bool {
+			return op.Kind == Take && op.Code == fsm.Taken && len(op.Seen) == 1 && op.Seen[0].State == lease.Held
+		})
+		op.Outcome, op.Code, op.Seen, op.Token = OK, 0, nil, 1_000_000
 	})
-	op.Outcome, op.Code, op.Seen, op.Token = OK, 0, nil, 1_000_000
-	mustFind(t, h, "names")
 }
 
 // handoverOp returns a grant of a name that another identity owned before, and the previous token.
@@ -287,11 +323,11 @@ func replaceTokens(h *History, by map[id.Token]id.Token) {
 }
 
 func TestSaboteurRepeatsToken(t *testing.T) {
-	h := recorded(t)
-	op, before := handoverOp(t, h)
-	replaceTokens(h, map[id.Token]id.Token{op.Token: before})
-	mustFind(t, h, "names")
-	mustFind(t, h, "tokens")
+	mustFindInNames(t, func(h *History) {
+		op, before := handoverOp(t, h)
+		replaceTokens(h, map[id.Token]id.Token{op.Token: before})
+		mustFind(t, h, "tokens")
+	})
 }
 
 // TestSaboteurGrantsTokensThatFall keeps the tokens of each name in order. Only a comparison
@@ -362,17 +398,17 @@ func TestSaboteurAcceptsPostOfADeadSession(t *testing.T) {
 
 // TestSaboteurAcceptsPostAfterLeaving moves an accepted post behind the end of its session.
 func TestSaboteurAcceptsPostAfterLeaving(t *testing.T) {
-	h := recorded(t)
-	left := middleOp(t, h, func(op *Op) bool {
-		return op.Kind == Leave && op.Outcome == OK && len(op.From) == 1 &&
-			slices.ContainsFunc(h.Ops, func(o Op) bool { return o.Kind == Post && o.Outcome == OK && o.Seat == op.Seat && o.Name == op.From[0] })
+	mustFindInNames(t, func(h *History) {
+		left := middleOp(t, h, func(op *Op) bool {
+			return op.Kind == Leave && op.Outcome == OK && len(op.From) == 1 &&
+				slices.ContainsFunc(h.Ops, func(o Op) bool { return o.Kind == Post && o.Outcome == OK && o.Seat == op.Seat && o.Name == op.From[0] })
+		})
+		post := middleOp(t, h, func(o *Op) bool {
+			return o.Kind == Post && o.Outcome == OK && o.Seat == left.Seat && o.Name == left.From[0]
+		})
+		post.Call, post.Return, post.At, post.Done = left.Return, left.Return, left.Done, left.Done
+		left.Return = left.Call // so that the two operations do not overlap
 	})
-	post := middleOp(t, h, func(o *Op) bool {
-		return o.Kind == Post && o.Outcome == OK && o.Seat == left.Seat && o.Name == left.From[0]
-	})
-	post.Call, post.Return, post.At, post.Done = left.Return, left.Return, left.Done, left.Done
-	left.Return = left.Call // so that the two operations do not overlap
-	mustFind(t, h, "names")
 }
 
 func TestSaboteurDoesNothing(t *testing.T) {
