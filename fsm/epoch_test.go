@@ -15,6 +15,7 @@ import (
 	"moniker/fsm/setting"
 	"moniker/fsm/stream"
 	"moniker/fsm/turn"
+	"moniker/test/long"
 )
 
 // survivor is the only node of the new epoch in these tests.
@@ -80,6 +81,7 @@ func TestNewEpochKeepsWhatPeopleHave(t *testing.T) {
 // Whatever the log was, every name stays with its owner under a token that was never
 // granted, and everything of the old cluster's nodes has ended.
 func TestNewEpochOfRandomStates(t *testing.T) {
+	long.FewerRandomCases()
 	rapid.Check(t, func(rt *rapid.T) {
 		st := newStory(t)
 		c := newChaos(drawn(rt), st)

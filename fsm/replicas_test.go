@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"moniker/fsm/id"
+	"moniker/test/long"
 )
 
 // observed returns everything that readers can see, with the indexes.
@@ -66,6 +67,7 @@ func restored(t rapid.TB, s *State) *State {
 }
 
 func TestOneLogOneState(t *testing.T) {
+	long.FewerRandomCases()
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		begin := newStory(t)

@@ -152,6 +152,7 @@ func compare(honest, other *State, index id.Index, term uint64, data []byte, out
 
 // No check finds a fault in a sound replica, whatever the log.
 func TestInvariantsHoldOnRandomLogs(t *testing.T) {
+	long.FewerRandomCases()
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		if noticed := watch(t, drawn(rt), fault{}, mood(rapid.IntRange(0, int(moods)-1).Draw(rt, "mood")), 80); len(noticed) > 0 {

@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
+	"moniker/test/long"
 )
 
 // twin is a second, simple implementation of ownership: flat maps, no indexes, nothing
@@ -469,6 +470,7 @@ func (w *twin) differs(s *State) string {
 }
 
 func TestOwnershipAgreesWithModel(t *testing.T) {
+	long.FewerRandomCases()
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		begin := openStory(t)

@@ -19,6 +19,7 @@ import (
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/test/long"
 	"moniker/test/memarchive"
 )
 
@@ -249,6 +250,7 @@ func compareCounters(t tester, d *DB, model *memarchive.Archive) {
 }
 
 func TestSameAnswersAsTheArchiveInMemory(t *testing.T) {
+	long.FewerRandomCases()
 	t.Parallel()
 	top := t.TempDir()
 	rapid.Check(t, func(t *rapid.T) {

@@ -14,7 +14,7 @@ import (
 //
 // The cache of go test notices the switch only if a test reads it. It does not watch TestMain.
 func Enabled() bool {
-	return switchedOn() && !testing.Short()
+	return os.Getenv("MONIKER_LONG") == "1" && !testing.Short()
 }
 
 // Only skips the test unless the long runs are switched on. why says what makes it a long run.
@@ -45,10 +45,11 @@ func Size[T any](short, usual, full T) T {
 	return usual
 }
 
-// FewerRandomCases makes package rapid draw a quarter of its 100 cases, except in a long run. The flag
-// -rapid.checks overrides that. TestMain calls it, in a package whose tests also call Only or Size.
+// FewerRandomCases makes package rapid draw a quarter of its 100 cases, except in a long run.
+// RAPID_CHECKS and the flag -rapid.checks override that. The number holds for the whole package,
+// so each of its random tests calls this function, before t.Parallel.
 func FewerRandomCases() {
-	if !switchedOn() && os.Getenv("RAPID_CHECKS") == "" {
+	if !Enabled() && os.Getenv("RAPID_CHECKS") == "" {
 		setDefault("rapid.checks", 25)
 	}
 }
@@ -57,11 +58,14 @@ func FewerRandomCases() {
 // overrides that. TestMain calls it.
 func Parallel(n int) { setDefault("test.parallel", n) }
 
-// setDefault sets a flag before the command line is parsed.
+// setDefault sets a flag unless the command line has set it.
 func setDefault(name string, value int) {
+	given := false
+	flag.Visit(func(f *flag.Flag) { given = given || f.Name == name })
+	if given {
+		return
+	}
 	if err := flag.Set(name, strconv.Itoa(value)); err != nil {
 		panic(err)
 	}
 }
-
-func switchedOn() bool { return os.Getenv("MONIKER_LONG") == "1" }

@@ -93,10 +93,10 @@
 //
 // With MONIKER_LONG=1, go test visits about 10,000 states in each scenario and makes 10,000 random
 // walks in each of two worlds, Wide and Flapping, with all rules on. Without the switch it does a
-// fifth of that. A larger run visited 200,000 states in each
-// scenario (8.0 million in all, which are all states up to 9 to 39 moves away) and made a million
-// walks in each world (282 million states). No law broke. 2,000 walks in each world detect every
-// missing rule in the table below except drainBeforeLeading.
+// fifth of that. A larger run visited 200,000 states in each scenario (8.0 million in all, which
+// are all states up to 9 to 39 moves away) and made a million walks in each world (282 million
+// states). No law broke. 2,000 walks in each world detect every missing rule in the table below
+// except drainBeforeLeading.
 //
 // # The rules
 //
