@@ -199,7 +199,9 @@ func TestModelOfOwnership(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := newManualHistory()
 			c.tell(s)
-			if found := checkNames(&s.h, checkTime); (len(found) == 0) != c.sound {
+			found := checkNames(&s.h, checkTime)
+			undecided := len(found) > 0 && found[0].Undecided
+			if undecided || (len(found) == 0) != c.sound {
 				t.Errorf("found %v, want it sound: %v\n%s", found, c.sound, s.h.Text())
 			}
 		})

@@ -43,8 +43,10 @@ func recordedBy(t *testing.T, seed uint64) *History {
 		switch decided := func(f Finding) bool { return !f.Undecided }; {
 		case len(found) == 0:
 			h, correctHistories[seed] = made, made
-		case try == 3 || slices.ContainsFunc(found, decided): // otherwise a busy machine reached the time limit
+		case slices.ContainsFunc(found, decided):
 			t.Fatalf("errors were found in a correct history: %v", found)
+		case try == 3:
+			t.Fatalf("no correct history could be decided in time: %v", found)
 		}
 	}
 	c := *h
@@ -58,10 +60,6 @@ func recordedBy(t *testing.T, seed uint64) *History {
 	}
 	return &c
 }
-
-// quickSearch is porcupine's time limit for one name in these tests. Most searches take a fraction of a
-// second and a few take minutes, so it is faster to record another history than to wait.
-const quickSearch = 5 * time.Second
 
 // checkFor checks a history for a test of one checker. It leaves out porcupine's search unless that
 // checker is "names".
@@ -93,23 +91,28 @@ func finds(t *testing.T, h *History, by string) (found, undecided bool) {
 // mustFind fails unless the checker finds an error in the history.
 func mustFind(t *testing.T, h *History, by string) {
 	t.Helper()
-	if found, _ := finds(t, h, by); !found {
-		t.Errorf("%s found no error; other findings: %v", by, checkWithoutSearch(h))
+	if found, undecided := finds(t, h, by); !found {
+		t.Errorf("%s found no error (undecided: %t); other findings: %v", by, undecided, checkWithoutSearch(h))
 	}
 }
 
-// mustFindInSome fails unless the checker finds an error in one of the first histories. It is for
+// mustFindInSome fails unless the checker finds an error in one of several histories. It is for
 // errors that not every history can show.
 func mustFindInSome(t *testing.T, by string, sabotage func(*History)) {
 	t.Helper()
+	timeouts := 0
 	for seed := range uint64(histories) {
 		h := recordedBy(t, firstHistory+seed)
 		sabotage(h)
-		if found, _ := finds(t, h, by); found {
+		found, undecided := finds(t, h, by)
+		if found {
 			return
 		}
+		if undecided {
+			timeouts++
+		}
 	}
-	t.Errorf("%s found no error in %d histories", by, histories)
+	t.Errorf("%s found no error in %d histories, of which %d were undecided", by, histories, timeouts)
 }
 
 // mustFindInNames fails unless porcupine finds an error in the first history that it can decide.

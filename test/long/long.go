@@ -47,7 +47,7 @@ func Size[T any](short, usual, full T) T {
 
 // FewerRandomCases makes package rapid draw a quarter of its 100 cases, except in a long run.
 // RAPID_CHECKS and the flag -rapid.checks override that. The number holds for the whole package,
-// so each of its random tests calls this function, before t.Parallel.
+// so each random test calls this function at its top level, before t.Parallel.
 func FewerRandomCases() {
 	if !Enabled() && os.Getenv("RAPID_CHECKS") == "" {
 		setDefault("rapid.checks", 25)
@@ -58,7 +58,7 @@ func FewerRandomCases() {
 // overrides that. TestMain calls it.
 func Parallel(n int) { setDefault("test.parallel", n) }
 
-// setDefault sets a flag unless the command line has set it.
+// setDefault sets a flag unless it is set already, as by the command line.
 func setDefault(name string, value int) {
 	given := false
 	flag.Visit(func(f *flag.Flag) { given = given || f.Name == name })
