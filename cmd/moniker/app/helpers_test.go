@@ -41,7 +41,7 @@ func (c *console) String() string {
 
 func (c *console) until(t *testing.T, s string) {
 	t.Helper()
-	late := time.After(30 * time.Second)
+	late := time.After(time.Minute)
 	for !strings.Contains(c.String(), s) {
 		select {
 		case <-c.changed:

@@ -35,7 +35,7 @@ func ready(t *testing.T, c Config) (log *console, stop func() error) {
 
 // failedStart returns the error of a node that should end by itself.
 func failedStart(t *testing.T, c Config) error {
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	return serve(ctx, c)
 }

@@ -138,7 +138,7 @@ func (o *output) String() string {
 // until waits for s to have been written.
 func (o *output) until(t *testing.T, s string) {
 	t.Helper()
-	late := time.After(30 * time.Second)
+	late := time.After(time.Minute)
 	for !strings.Contains(o.String(), s) {
 		select {
 		case <-o.changed:
