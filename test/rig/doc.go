@@ -3,6 +3,7 @@
 //
 //	build.go      Build and Program link a program of this module
 //	process.go    Start and Run start a process, and keep its output and exit status
+//	output.go     Output collects what a process or a node prints, and a test can wait for it
 //	poll.go       Eventually and Holds wait for a change that another process makes
 //	ssh.go        Dial connects a user whose key is derived from the name
 //	screen.go     Screen is a terminal emulator

@@ -6,42 +6,12 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 )
 
 // pipeDelay is how long the children of a process that has ended may keep its output open.
 const pipeDelay = 20 * time.Second
-
-// Output is a buffer that may be read while a process writes to it.
-type Output struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-// Write appends to the buffer and never fails.
-func (o *Output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.Write(p)
-}
-
-func (o *Output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.String()
-}
-
-// Has reports whether the output contains a text.
-func (o *Output) Has(text string) bool { return strings.Contains(o.String(), text) }
-
-// Tail returns the end of the output, for the log of a test that has failed.
-func (o *Output) Tail() string {
-	const maxBytes = 3000
-	s := o.String()
-	return s[max(0, len(s)-maxBytes):]
-}
 
 // Process is a child process. Its methods may be called from any goroutine, also after its end.
 type Process struct {

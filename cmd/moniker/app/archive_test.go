@@ -158,7 +158,7 @@ func TestLastCopyOfOldMessagesIsGivenUpOnlyByAnOperator(t *testing.T) {
 
 	n4 := joiner(t, n1, "n4", "--non-voter")
 	n4.Metrics = ports.FreeAddr(t)
-	var out *console
+	var out *rig.Output
 	for restart := range 2 {
 		var stop func() error
 		out, stop = start(t, n4)
@@ -168,7 +168,7 @@ func TestLastCopyOfOldMessagesIsGivenUpOnlyByAnOperator(t *testing.T) {
 		}
 	}
 	adminOf(t, n1, "node", "remove", "n3", "--accept-loss")
-	out.until(t, "n4 is ready")
+	out.Await(t, "n4 is ready")
 	wantIn(t, awaitArchive(t, n4, 20), mayBeMissing)
 }
 

@@ -36,7 +36,7 @@ func TestScheduledBackupsBeginWhenTheirFolderAppears(t *testing.T) {
 	c := founder(t, "n1")
 	c.Metrics, c.BackupDir, c.BackupEvery, c.BackupKeep = ports.FreeAddr(t), filepath.Join(t.TempDir(), "backups"), "1s", "1"
 	log, stop := ready(t, c)
-	log.until(t, "the backup failed: create or mount the folder of --backup-dir")
+	log.Await(t, "the backup failed: create or mount the folder of --backup-dir")
 	if last, failures := backupMetrics(t, c); last != "0" || failures == "0" {
 		t.Errorf("without a folder: last backup %s, %s failures", last, failures)
 	}

@@ -31,10 +31,10 @@ func pair(t *testing.T) (n1, n2 Config, stop func()) {
 	dir := t.TempDir()
 	n1 = Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
 	first, stopFirst := start(t, n1)
-	first.until(t, "n1 is ready: ssh -p ")
+	first.Await(t, "n1 is ready: ssh -p ")
 	n2 = joiner(t, n1, "n2")
 	second, stopSecond := start(t, n2)
-	second.until(t, "n2 is ready: ssh -p ")
+	second.Await(t, "n2 is ready: ssh -p ")
 	adminOf(t, n1, "motd", "set", "before", "the", "loss")
 	rig.Eventually(t, time.Minute, "n2 votes", func() bool {
 		return strings.Contains(adminOf(t, n1, "status"), "2 of 2 voters up")
@@ -117,7 +117,7 @@ func TestBackupGoesThroughPipes(t *testing.T) {
 	dir := t.TempDir()
 	n1 := Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
 	first, _ := start(t, n1)
-	first.until(t, "n1 is ready")
+	first.Await(t, "n1 is ready")
 	file, err := os.Create(filepath.Join(dir, "backup"))
 	if err != nil {
 		t.Fatal(err)
@@ -129,7 +129,7 @@ func TestBackupGoesThroughPipes(t *testing.T) {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		t.Fatal(err)
 	}
-	out := newConsole()
+	out := new(rig.Output)
 	line := []string{"restore", "--dir", filepath.Join(dir, "n2"), "--from", "-", "--name", "n2", "--ssh", "127.0.0.1:1", "--peer", "127.0.0.1:2"}
 	if exit := Main(t.Context(), line, Streams{In: file, Out: out, Err: out}); exit != 0 || !strings.Contains(out.String(), "Restored the backup that n1 made") {
 		t.Errorf("exit status %d: %s", exit, out)

@@ -8,55 +8,18 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"moniker/cmd/moniker/cli"
 	"moniker/test/long"
+	"moniker/test/rig"
 )
 
-// console collects the messages of a node, and tests can wait for them.
-type console struct {
-	mu      sync.Mutex
-	text    bytes.Buffer
-	changed chan struct{}
-}
-
-func newConsole() *console { return &console{changed: make(chan struct{}, 1)} }
-
-func (c *console) Write(p []byte) (int, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	select {
-	case c.changed <- struct{}{}:
-	default:
-	}
-	return c.text.Write(p)
-}
-
-func (c *console) String() string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.text.String()
-}
-
-func (c *console) until(t *testing.T, s string) {
-	t.Helper()
-	late := time.After(time.Minute)
-	for !strings.Contains(c.String(), s) {
-		select {
-		case <-c.changed:
-		case <-late:
-			t.Fatalf("no %q in %q", s, c.String())
-		}
-	}
-}
-
 // start runs a node until stop is called. stop returns the node's error.
-func start(t *testing.T, c Config) (out *console, stop func() error) {
+func start(t *testing.T, c Config) (out *rig.Output, stop func() error) {
 	t.Helper()
 	long.SkipIfShort(t, "it waits for a real node")
 	ctx, cancel := context.WithCancel(t.Context())
-	out = newConsole()
+	out = new(rig.Output)
 	c.Stdout = out
 	done := make(chan error, 1)
 	go func() { done <- serve(ctx, c) }()

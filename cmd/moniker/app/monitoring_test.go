@@ -18,7 +18,7 @@ func scrapeOfNewNode(t *testing.T) string {
 	t.Helper()
 	c := Config{Dir: t.TempDir(), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Metrics: ports.FreeAddr(t), Init: true}
 	out, _ := start(t, c)
-	out.until(t, "n1 is ready")
+	out.Await(t, "n1 is ready")
 	return fetch(t, "http://"+c.Metrics+"/metrics")
 }
 

@@ -70,9 +70,9 @@ func TestNodeRunsWhileOutputIsBlocked(t *testing.T) {
 
 func TestHangupReopensLog(t *testing.T) {
 	long.SkipIfShort(t, "it waits for a real node")
-	out := newConsole()
+	out := new(rig.Output)
 	dir, _, _ := serving(t, Streams{In: strings.NewReader(""), Out: out, Err: io.Discard})
-	out.until(t, "n1 is ready")
+	out.Await(t, "n1 is ready")
 	path := filepath.Join(dir, folder.LogFile)
 	if err := os.Rename(path, path+".1"); err != nil {
 		t.Fatal(err)

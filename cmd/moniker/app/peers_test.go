@@ -41,13 +41,13 @@ func equals(t *testing.T, n int) []Config {
 // together starts nodes at the same time, and waits until all serve.
 func together(t *testing.T, all ...Config) (stops []func() error) {
 	t.Helper()
-	var outs []*console
+	var outs []*rig.Output
 	for _, c := range all {
 		out, stop := start(t, c)
 		outs, stops = append(outs, out), append(stops, stop)
 	}
 	for _, out := range outs {
-		out.until(t, " is ready: ")
+		out.Await(t, " is ready: ")
 	}
 	return stops
 }
@@ -80,7 +80,7 @@ func TestWaitingNodeAnswersProbesAndNoUsers(t *testing.T) {
 	out, stop := start(t, c)
 	why := "waiting for " + all[1].Peer + " (connection refused): a new cluster needs all 2 peers"
 	awaitReason(t, c, why)
-	out.until(t, "n1 is starting. Its folder is empty.\n"+why+"\n")
+	out.Await(t, "n1 is starting. Its folder is empty.\n"+why+"\n")
 	wantIn(t, fetch(t, "http://"+c.Metrics+"/healthz"), "ok")
 	if conn, err := net.Dial("tcp", c.SSH); err == nil {
 		conn.Close()
@@ -105,10 +105,10 @@ func TestFounderAdmitsNoUsersBeforeAllPeersVote(t *testing.T) {
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
-	log := newConsole()
+	log := new(rig.Output)
 	all[0].Stderr = log
 	out, _ := start(t, all[0])
-	log.until(t, "admits no users yet: a new cluster needs all 2 peers as voters, and has 1")
+	log.Await(t, "admits no users yet: a new cluster needs all 2 peers as voters, and has 1")
 	wantIn(t, adminOf(t, first, "status"), "\nn1 admits no users yet: a new cluster needs")
 	if conn, err := net.Dial("tcp", first.SSH); err == nil {
 		conn.Close()
@@ -117,7 +117,7 @@ func TestFounderAdmitsNoUsersBeforeAllPeersVote(t *testing.T) {
 		t.Errorf("it admits users:\n%s", out)
 	}
 	together(t, all[1])
-	out.until(t, "n1 is ready")
+	out.Await(t, "n1 is ready")
 }
 
 func TestUnusedClusterAwaitsNoPeerThatWasDemoted(t *testing.T) {
@@ -151,7 +151,7 @@ func TestOperatorDecidesWhoReturnsByTheSecret(t *testing.T) {
 	adminOf(t, all[0], "token", "secret", "permit", "n3")
 	awaitReason(t, all[2], "an operator has revoked the cluster's secret")
 	adminOf(t, all[1], "token", "secret", "set")
-	out.until(t, "n3 is ready")
+	out.Await(t, "n3 is ready")
 	wantIn(t, adminOf(t, all[2], "status"), "3 of 3 voters up")
 }
 
@@ -170,12 +170,12 @@ func TestSecretIsReplaced(t *testing.T) {
 	}
 	alone.SecretText, all[1].SecretText = aSecret+"2", aSecret+"2"
 	log, _ := ready(t, alone)
-	log.until(t, "no node can join by this node's secret")
+	log.Await(t, "no node can join by this node's secret")
 	out, _ := start(t, all[1])
 	awaitReason(t, all[1], "the cluster has registered another secret")
 	adminOf(t, alone, "token", "secret", "set")
-	out.until(t, "n2 is ready")
-	log.until(t, "--peers must name all voters, so that lost disks cannot cause a second cluster. It lacks n2 at "+all[1].Peer)
+	out.Await(t, "n2 is ready")
+	log.Await(t, "--peers must name all voters, so that lost disks cannot cause a second cluster. It lacks n2 at "+all[1].Peer)
 
 	files, _ := filepath.Glob(filepath.Join(alone.Dir, "*"))
 	for _, file := range files {
@@ -249,7 +249,7 @@ func TestOthersJoinARecoveredNodeByTheSecret(t *testing.T) {
 		t.Fatal(errs)
 	}
 	together(t, all[1])
-	out.until(t, "n1 is ready")
+	out.Await(t, "n1 is ready")
 	if now := clusterID(t, all[0]); now == was || now != clusterID(t, all[1]) {
 		t.Errorf("n1 is in cluster %s", now)
 	}

@@ -13,6 +13,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/test/ports"
+	"moniker/test/rig"
 	"moniker/transport"
 )
 
@@ -102,21 +103,21 @@ func TestLogSaysWhichHostKeyIsShown(t *testing.T) {
 	c := founder(t, "n1")
 	log, _ := ready(t, c)
 	adminOf(t, c, "hostkey", "rotate")
-	log.until(t, " next=")
+	log.Await(t, " next=")
 	_, next, _ := strings.Cut(log.String(), " next=")
 	next, _, _ = strings.Cut(next, "\n")
 	adminOf(t, c, "hostkey", "rotate", "--finish")
-	log.until(t, "the SSH host keys have changed: shown="+next+"\n")
+	log.Await(t, "the SSH host keys have changed: shown="+next+"\n")
 }
 
 func TestServeWritesOnlyJSONIfAsked(t *testing.T) {
 	t.Parallel()
 	c := founder(t, "n1")
 	c.LogFormat = "json"
-	log := newConsole()
+	log := new(rig.Output)
 	c.Stderr = log
 	out, stop := start(t, c)
-	out.until(t, " is ready: ")
+	out.Await(t, " is ready: ")
 	stop()
 	wantJSON(t, out.String(), "info n1 is starting: moniker serve", "info n1 is ready: ssh -p")
 	wantJSON(t, log.String(), "info stopped")

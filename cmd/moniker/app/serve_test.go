@@ -26,7 +26,7 @@ func TestServeInitJoinAndRestart(t *testing.T) {
 	dir := t.TempDir()
 	n1 := Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
 	first, stopFirst := start(t, n1)
-	first.until(t, "n1 is ready: ssh -p ")
+	first.Await(t, "n1 is ready: ssh -p ")
 
 	exit, token, errs := command(t, "admin", "--dir", n1.Dir, "token", "create")
 	if exit != 0 || !strings.Contains(errs, "One node can join with this token within 1 h") {
@@ -41,7 +41,7 @@ func TestServeInitJoinAndRestart(t *testing.T) {
 	}
 	n2 := Config{Dir: filepath.Join(dir, "n2"), Name: "n2", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: n1.Peer, Token: named}
 	second, stopSecond := start(t, n2)
-	second.until(t, "n2 is ready: ssh -p ")
+	second.Await(t, "n2 is ready: ssh -p ")
 	if exit, out, errs := command(t, "admin", "--dir="+dir, "node", "list", "--json"); exit != 0 || strings.Count(out, `"name":"n`) != 2 {
 		t.Errorf("exit %d, %s%s", exit, out, errs)
 	}
@@ -52,8 +52,8 @@ func TestServeInitJoinAndRestart(t *testing.T) {
 	}
 	scrape := ports.FreeAddr(t)
 	again, stopAgain := start(t, Config{Dir: n2.Dir, Metrics: scrape, AdvertiseSSH: "chat.example:2222"})
-	again.until(t, fmt.Sprintf("n2 is starting: moniker serve --dir %s --name n2 --ssh %s --peer %s --advertise-ssh chat.example:2222 --metrics %s\n", n2.Dir, n2.SSH, n2.Peer, scrape))
-	again.until(t, "n2 is ready: ssh -p 2222 chat.example\n")
+	again.Await(t, fmt.Sprintf("n2 is starting: moniker serve --dir %s --name n2 --ssh %s --peer %s --advertise-ssh chat.example:2222 --metrics %s\n", n2.Dir, n2.SSH, n2.Peer, scrape))
+	again.Await(t, "n2 is ready: ssh -p 2222 chat.example\n")
 	if exit, out, errs := command(t, "admin", "--dir="+n1.Dir, "status", "--json"); exit != 0 || !strings.Contains(out, `"chat.example:2222"`) {
 		t.Errorf("exit %d, %s%s", exit, out, errs)
 	}

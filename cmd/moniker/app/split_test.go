@@ -24,12 +24,12 @@ func founder(t *testing.T, name string) Config {
 }
 
 // ready starts a node, waits until it serves, and returns its log.
-func ready(t *testing.T, c Config) (log *console, stop func() error) {
+func ready(t *testing.T, c Config) (log *rig.Output, stop func() error) {
 	t.Helper()
-	log = newConsole()
+	log = new(rig.Output)
 	c.Stderr = log
 	out, stop := start(t, c)
-	out.until(t, " is ready: ")
+	out.Await(t, " is ready: ")
 	return log, stop
 }
 
@@ -51,7 +51,7 @@ func clusterID(t *testing.T, c Config) string {
 
 // lostFolder starts a cluster of one voter, n2, and returns it with a member whose folder is gone. That
 // one is stopped and has --init.
-func lostFolder(t *testing.T) (lost, n2 Config, log *console, stop func() error) {
+func lostFolder(t *testing.T) (lost, n2 Config, log *rig.Output, stop func() error) {
 	t.Helper()
 	n2 = founder(t, "n2")
 	n2.Metrics = ports.FreeAddr(t)
@@ -99,7 +99,7 @@ func TestInitListensByDefaultAndThenMakesTheCluster(t *testing.T) {
 	c.InitWait, c.Metrics = 50*time.Millisecond, ports.FreeAddr(t)
 	log, stop := ready(t, c)
 	id := clusterID(t, c)
-	log.until(t, "made a new cluster: cluster="+id)
+	log.Await(t, "made a new cluster: cluster="+id)
 	wantIn(t, adminOf(t, c, "status"), "\ncluster id "+id+"\n")
 	wantIn(t, adminOf(t, c, "status", "--json"), `"cluster_id":"`+id+`"`)
 	wantIn(t, fetch(t, "http://"+c.Metrics+"/metrics"), "\nmoniker_cluster_info{cluster_id=\""+id+"\"} 1\n")
@@ -129,7 +129,7 @@ func TestBothClustersWarnOfASplit(t *testing.T) {
 	second, stop := ready(t, lost) // without listening, as if n2 had been down
 
 	called := "nodes of another cluster (" + clusterID(t, n2) + ") dial n1 from 127.0.0.1"
-	second.until(t, called)
+	second.Await(t, called)
 	wantIn(t, adminOf(t, lost, "status"), "Warning: "+called, "moniker admin node remove n1")
 	wantIn(t, adminOf(t, lost, "status", "--json"), `"other_cluster_calls":{"from":"127.0.0.1","cluster_id":"`+clusterID(t, n2))
 	if !regexp.MustCompile(`\nmoniker_other_cluster_calls_total [1-9]`).MatchString(fetch(t, "http://"+lost.Metrics+"/metrics")) {
@@ -137,7 +137,7 @@ func TestBothClustersWarnOfASplit(t *testing.T) {
 	}
 
 	taken := "another cluster (" + clusterID(t, lost) + ") answers at " + lost.Peer + ", the address of n1"
-	first.until(t, taken)
+	first.Await(t, taken)
 	for _, shows := range []func() bool{
 		func() bool { return strings.Contains(adminOf(t, n2, "status"), "Warning: "+taken) },
 		func() bool {
@@ -165,13 +165,13 @@ func TestJoinOfAnotherClusterEndsANodeThatWasAlwaysAlone(t *testing.T) {
 	lone.Init, lone.Join = false, other.Peer
 
 	log, stop := ready(t, lone) // the other cluster is down
-	log.until(t, "--join has no effect so far")
+	log.Await(t, "--join has no effect so far")
 	ready(t, other)
-	log.until(t, "n1: stopped")
+	log.Await(t, "n1: stopped")
 	want := "n1 cannot join cluster " + clusterID(t, other) + " at " + other.Peer + ", because --init made " + lone.Dir + " a cluster of its own, " + clusterID(t, lone) + "."
 	wantTrouble(t, stop(), cli.Usage, want)
 
-	out := newConsole()
+	out := new(rig.Output)
 	lone.Stdout = out
 	wantTrouble(t, failedStart(t, lone), cli.Usage, want)
 	if out.String() != "" {
@@ -188,15 +188,15 @@ func TestJoinOfAnotherClusterIsAWarningForOtherNodes(t *testing.T) {
 	stop()
 	goOn := func(nodes ...Config) {
 		t.Helper()
-		var logs []*console
+		var logs []*rig.Output
 		var stops []func() error
 		for _, c := range nodes {
-			log := newConsole()
+			log := new(rig.Output)
 			_, stop := start(t, Config{Dir: c.Dir, Join: other.Peer, Stderr: log})
 			logs, stops = append(logs, log), append(stops, stop)
 		}
 		for i, c := range nodes {
-			logs[i].until(t, "--join is ignored, because it names a node of another cluster")
+			logs[i].Await(t, "--join is ignored, because it names a node of another cluster")
 			rig.Eventually(t, time.Minute, c.Name+" serves", func() bool {
 				exit, _, _ := command(t, "admin", "--dir", c.Dir, "status", "--check")
 				return exit == cli.Done

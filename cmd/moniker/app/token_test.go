@@ -14,6 +14,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/test/ports"
+	"moniker/test/rig"
 	"moniker/transport"
 )
 
@@ -61,7 +62,7 @@ func TestJoinTriesEachAddress(t *testing.T) {
 	dir := t.TempDir()
 	n1 := Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
 	first, _ := start(t, n1)
-	first.until(t, "n1 is ready")
+	first.Await(t, "n1 is ready")
 	file := filepath.Join(dir, "token")
 	token := adminOf(t, n1, "token", "create", "--non-voter", "-o", "json")
 	if err := os.WriteFile(file, []byte(token), 0o600); err != nil {
@@ -77,7 +78,7 @@ func TestJoinTriesEachAddress(t *testing.T) {
 	}
 
 	ctx, stop := context.WithCancel(t.Context())
-	out, ended := newConsole(), make(chan int)
+	out, ended := new(rig.Output), make(chan int)
 	defer func() {
 		stop()
 		<-ended
@@ -85,7 +86,7 @@ func TestJoinTriesEachAddress(t *testing.T) {
 	go func() {
 		ended <- Main(ctx, append(line, "--join", n1.Peer, "--join", gone, "--token", "-"), Streams{In: strings.NewReader(token), Out: out, Err: out})
 	}()
-	out.until(t, "n2 is ready")
+	out.Await(t, "n2 is ready")
 }
 
 func TestWaitForStandardInputEndsWithTheCommand(t *testing.T) {

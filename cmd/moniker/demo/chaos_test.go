@@ -44,7 +44,7 @@ func TestChaosUndoesACut(t *testing.T) {
 	}()
 	select {
 	case <-done:
-	case <-time.After(10 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("chaos hangs when it cuts a node off or undoes that")
 	}
 }

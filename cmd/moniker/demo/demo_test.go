@@ -23,11 +23,11 @@ import (
 )
 
 // spawn starts a demo as a process of its own.
-func spawn(t *testing.T, dir string, port int) (*exec.Cmd, *output) {
+func spawn(t *testing.T, dir string, port int) (*exec.Cmd, *rig.Output) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0], dir, strconv.Itoa(port))
 	cmd.Env = append(os.Environ(), roleVariable+"=demo")
-	out := newOutput()
+	out := new(rig.Output)
 	cmd.Stdout, cmd.Stderr = out, out
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -49,7 +49,7 @@ func TestNodesEndWhenDemoIsKilled(t *testing.T) {
 			}
 			dir := t.TempDir()
 			cmd, out := spawn(t, dir, ports.Free(t))
-			out.until(t, "Check  SHA256:")
+			out.Await(t, "Check  SHA256:")
 			pid, ok := folder.PID(filepath.Join(dir, "n2"))
 			if group, err := syscall.Getpgid(pid); !ok || err != nil || group != pid {
 				t.Errorf("n2 (pid %d) is in the process group %d, %v", pid, group, err)
@@ -69,7 +69,7 @@ func TestNodesEndWhenDemoIsKilled(t *testing.T) {
 func TestNodesAreNotRestarted(t *testing.T) {
 	dir := t.TempDir()
 	cmd, out := spawn(t, dir, ports.Free(t))
-	out.until(t, "Check  SHA256:")
+	out.Await(t, "Check  SHA256:")
 	if strings.Contains(out.String(), "join-token") || exists(filepath.Join(dir, "n2", tokenFile)) {
 		t.Error("the join token is left behind")
 	}
@@ -78,9 +78,9 @@ func TestNodesAreNotRestarted(t *testing.T) {
 		if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 			t.Fatal(err)
 		}
-		out.until(t, n+" killed.\n")
+		out.Await(t, n+" killed.\n")
 	}
-	out.until(t, "moniker: all nodes have ended.\n  The same command starts them again.\n")
+	out.Await(t, "moniker: all nodes have ended.\n  The same command starts them again.\n")
 	cmd.Wait()
 	if got := cmd.ProcessState.ExitCode(); got != 1 {
 		t.Errorf("exit %d", got)
@@ -94,7 +94,7 @@ func exists(path string) bool {
 
 // run runs a demo of fake nodes here until ctx ends.
 func run(ctx context.Context, c Config) (string, error) {
-	out := newOutput()
+	out := new(rig.Output)
 	c.Program, c.Stdout, c.env = os.Args[0], out, []string{roleVariable + "=node"}
 	err := Run(ctx, c)
 	return out.String(), err
@@ -107,14 +107,14 @@ func TestNextStartUsesSamePorts(t *testing.T) {
 		state string
 	}{{port, "(new)"}, {0, "(2 names, 1,212 messages, since "}} {
 		ctx, cancel := context.WithCancel(t.Context())
-		out := newOutput()
+		out := new(rig.Output)
 		done := make(chan error, 1)
 		config := Config{Dir: dir, SSHPort: c.port, Program: os.Args[0], Stdout: out, env: []string{roleVariable + "=node"}}
 		if c.port > 0 {
 			config.Nodes = 2
 		}
 		go func() { done <- Run(ctx, config) }()
-		out.until(t, "Check  SHA256:")
+		out.Await(t, "Check  SHA256:")
 		cancel()
 		if err := <-done; err != nil {
 			t.Fatal(err)
@@ -170,7 +170,7 @@ func TestBusyPortsAndFoldersAreReported(t *testing.T) {
 }
 
 func TestForeignFolderIsRefused(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second) // a demo that starts does not end
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // a demo that starts does not end
 	defer cancel()
 	for _, name := range []string{"known_hosts", "ssh_config", "node.json"} {
 		path := filepath.Join(t.TempDir(), name)

@@ -1,7 +1,6 @@
 package demo
 
 import (
-	"bytes"
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
@@ -12,10 +11,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
-	"testing"
-	"time"
 
 	"golang.org/x/crypto/ssh"
 
@@ -108,44 +104,6 @@ func playDemo(dir, port string) error {
 	return Run(ctx, Config{
 		Dir: dir, Nodes: 2, SSHPort: n, Program: os.Args[0], Stdin: os.Stdin, Stdout: os.Stdout, env: []string{roleVariable + "=node"},
 	})
-}
-
-// output is a writer that tests can wait for.
-type output struct {
-	mu      sync.Mutex
-	text    bytes.Buffer
-	changed chan struct{}
-}
-
-func newOutput() *output { return &output{changed: make(chan struct{}, 1)} }
-
-func (o *output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	select {
-	case o.changed <- struct{}{}:
-	default:
-	}
-	return o.text.Write(p)
-}
-
-func (o *output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.String()
-}
-
-// until waits for s to have been written.
-func (o *output) until(t *testing.T, s string) {
-	t.Helper()
-	late := time.After(time.Minute)
-	for !strings.Contains(o.String(), s) {
-		select {
-		case <-o.changed:
-		case <-late:
-			t.Fatalf("no %q in %q", s, o.String())
-		}
-	}
 }
 
 // released reports whether no process has the folder open.

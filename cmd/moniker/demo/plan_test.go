@@ -10,6 +10,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/test/ports"
+	"moniker/test/rig"
 )
 
 // planned makes the plan of a demo as Run does.
@@ -94,7 +95,7 @@ func TestPlanPortsAreValidAndDifferent(t *testing.T) {
 		}
 	}
 	for _, wrong := range []int{-1, maxPort, maxPort + 1} {
-		c := Config{Dir: "x", SSHPort: wrong, Program: "x", Stdout: newOutput()}
+		c := Config{Dir: "x", SSHPort: wrong, Program: "x", Stdout: new(rig.Output)}
 		if err := c.Validate(); err == nil {
 			t.Errorf("--ssh-port %d is accepted", wrong)
 		}

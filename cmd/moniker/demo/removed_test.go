@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"moniker/test/ports"
+	"moniker/test/rig"
 )
 
 func TestPlanLeavesOutRemovedNode(t *testing.T) {
@@ -16,14 +17,14 @@ func TestPlanLeavesOutRemovedNode(t *testing.T) {
 		t.Helper()
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		out := newOutput()
+		out := new(rig.Output)
 		done := make(chan error, 1)
 		c := Config{Dir: dir, Program: os.Args[0], Stdout: out, env: []string{roleVariable + "=node"}}
 		if !exists(filepath.Join(dir, planFile)) {
 			c.Nodes, c.SSHPort = 3, port
 		}
 		go func() { done <- Run(ctx, c) }()
-		out.until(t, "Check  SHA256:")
+		out.Await(t, "Check  SHA256:")
 		cancel()
 		if err := <-done; err != nil {
 			t.Fatal(err)
