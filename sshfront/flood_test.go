@@ -53,7 +53,7 @@ func login(h *fronttest.Server, ip, name string) (time.Duration, error) {
 // race detector slows down the handshakes of the flood, which are in this process too. With it
 // the test only checks that the login succeeds.
 func quick() time.Duration {
-	if raceDetector {
+	if long.Race {
 		return fake.Patience
 	}
 	return 5 * time.Second

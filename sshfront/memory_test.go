@@ -67,7 +67,7 @@ func crowd(addr string) {
 // reused during the count would be subtracted from that of the sessions.
 func TestIdleSessionIsSmall(t *testing.T) {
 	long.Only(t, "it opens a crowd of sessions from another process")
-	if raceDetector {
+	if long.Race {
 		t.Skip("memory is counted only without -race")
 	}
 	if os.Getenv(aloneEnv) == "" {

@@ -20,6 +20,7 @@ import (
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
+	"moniker/test/long"
 )
 
 // wire is the client side of a connection that misbehaves as the test says, from the next Read
@@ -150,7 +151,7 @@ func (s *siege) noticesNothing() {
 	if took > time.Second {
 		s.waits++
 	}
-	if s.waits > 3 && !raceDetector || took > quick() {
+	if s.waits > 3 && !long.Race || took > quick() {
 		s.T.Errorf("alice waited %v, and %d times for more than a second", took, s.waits)
 	}
 }

@@ -25,9 +25,7 @@ var (
 var program string
 
 func TestMain(m *testing.M) {
-	if !rig.Race {
-		long.Parallel(6) // the tests mostly wait for nodes to start and to stop
-	}
+	long.Parallel(6) // the tests mostly wait for nodes to start and to stop
 	flag.Parse()
 	os.Exit(runAll(m))
 }

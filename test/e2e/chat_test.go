@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"moniker/test/rig"
+	"moniker/test/long"
 )
 
 // recap is the number of old messages shown when a user enters a room.
@@ -36,7 +36,7 @@ func TestLoginShowsTheLobby(t *testing.T) {
 	alice.waitForPrompt("#lobby alice>")
 	alice.Close()
 
-	if rig.Race {
+	if long.Race {
 		return // the race detector would dominate the time
 	}
 	// This takes about 120 ms on an idle machine with two cores, and three times as long beside

@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"testing"
 
+	"moniker/test/long"
 	"moniker/test/rig"
 )
 
@@ -229,7 +230,7 @@ func TestEndingTheDemoEndsAllNodes(t *testing.T) {
 	}
 	t.Run("go run killed", func(t *testing.T) {
 		args := []string{"run"}
-		if rig.Race {
+		if long.Race {
 			args = append(args, "-race")
 		}
 		c, err := spawn("go", d.env, append(args, "moniker/cmd/moniker", "demo", "--dir", d.dir)...)

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"moniker/test/long"
 	"moniker/test/rig"
 )
 
@@ -100,7 +101,7 @@ func (w *faultCluster) raiseRateLimits(t *testing.T) {
 // the rest is for other load on the machine. With the race detector, the test only detects a room
 // that waits for a blocked client.
 func addedLate() time.Duration {
-	if rig.Race {
+	if long.Race {
 		return 15 * time.Second
 	}
 	return 50*time.Millisecond + 200*time.Millisecond*leeway

@@ -30,7 +30,7 @@ var lanes = make(chan struct{}, 3)
 // inLane runs the test in parallel with others once a lane is free. With the race detector the test
 // runs alone.
 func inLane(t *testing.T) {
-	if rig.Race || *faultRuns > 1 {
+	if long.Race || *faultRuns > 1 {
 		return
 	}
 	t.Parallel()
@@ -49,14 +49,14 @@ func runAll(m *testing.M) int {
 	defer os.RemoveAll(dir)
 	program = filepath.Join(dir, "moniker")
 	var flags []string
-	if rig.Race {
+	if long.Race {
 		flags = []string{"-race"}
 	}
 	if err := rig.Build(context.Background(), program, rig.Moniker, flags...); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	long.Parallel(together)
+	long.Parallel(100) // more than there are, because tests that wait for one of the lanes count, too
 	exit := sources.Run(m, rig.Moniker, "moniker/test/chaos/node")
 	if shared.demo != nil {
 		if err := shared.demo.end(); err != nil {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"moniker/test/long"
 	"moniker/test/rig"
 )
 
@@ -36,7 +37,7 @@ type fleet struct {
 // After each step every node accepts a message and has all earlier ones.
 func TestFiveNodesComeMoveAndGo(t *testing.T) {
 	rig.RequireTools(t, "strace")
-	if !rig.Race {
+	if !long.Race {
 		inParallel(t) // not in a lane, because the longest test must start at once
 	}
 	f := newFleet(t)

@@ -17,6 +17,7 @@ import (
 
 	"moniker/sshfront/bot"
 	"moniker/sshfront/resume"
+	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
 )
@@ -106,7 +107,7 @@ func (g greedy) attack(c *ssh.Client, refused *atomic.Int64) {
 // startCapped starts a node that cannot get more than memoryCap.
 func startCapped(t *testing.T, d *demo, port int) *rig.Process {
 	path := program
-	if rig.Race { // it needs many times the memory
+	if long.Race { // it needs many times the memory
 		path = rig.Program(t, rig.Moniker)
 	}
 	// The stack of each thread counts against the cap, so their number must not depend on the machine.

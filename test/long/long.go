@@ -56,7 +56,14 @@ func FewerRandomCases() {
 
 // Parallel lets n tests run at a time, for a package whose tests mostly wait. The flag -parallel
 // overrides that. TestMain calls it.
-func Parallel(n int) { setDefault("test.parallel", n) }
+//
+// With the race detector at most four run at a time, because more would starve each other.
+func Parallel(n int) {
+	if Race {
+		n = min(n, 4)
+	}
+	setDefault("test.parallel", n)
+}
 
 // setDefault sets a flag unless it is set already, as by the command line.
 func setDefault(name string, value int) {

@@ -27,7 +27,7 @@ const searchStates = 400_000
 
 // states returns how many states are visited to check that there is no error.
 func states() int {
-	if underRace {
+	if long.Race {
 		return 500
 	}
 	return long.Size(500, 2000, 10_000)
@@ -112,7 +112,7 @@ func TestLawsHoldOnWalks(t *testing.T) {
 // missing rule.
 func TestWalksMissEveryRule(t *testing.T) {
 	long.SkipIfShort(t, "it searches many states for each rule")
-	if underRace {
+	if long.Race {
 		return // the code is not concurrent and slow with the race detector
 	}
 	for r := range numRules {

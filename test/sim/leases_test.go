@@ -14,7 +14,6 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/turn"
 	"moniker/test/long"
-	"moniker/test/rig"
 )
 
 const (
@@ -39,7 +38,7 @@ func TestRenewalsKeepNames(t *testing.T) {
 			must(t, n, id.Identity("SHA256:"+n.Name), "name"+string(rune('a'+i)))
 		}
 		idle := 10 * time.Minute
-		if long.Enabled() && !rig.Race {
+		if long.Enabled() && !long.Race {
 			idle = 24 * time.Hour
 		}
 		since := c.Nodes[0].Feed().Head()

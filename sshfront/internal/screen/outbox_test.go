@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"moniker/fsm/id"
+	"moniker/test/long"
 )
 
 // What a line costs one session it costs a thousand: no memory is asked for anew.
 func TestPutAllocatesNothing(t *testing.T) {
-	if raceDetector {
+	if long.Race {
 		t.Skip("pools forget at random under the race detector")
 	}
 	shared := NewShared(time.Now, time.Minute, time.Minute)

@@ -1,6 +1,6 @@
 //go:build !race
 
-package rig
+package long
 
 // Race is true if the race detector is on, which makes code several times slower.
 const Race = false

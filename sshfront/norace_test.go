@@ -1,5 +1,0 @@
-//go:build !race
-
-package sshfront_test
-
-const raceDetector = false
