@@ -75,6 +75,7 @@ func adminOf(t *testing.T, c Config, args ...string) string {
 }
 
 func TestRestoreRefusesWhatItCannotUse(t *testing.T) {
+	t.Parallel()
 	n1, _, stop := pair(t)
 	whole := adminOf(t, n1, "backup")
 	stop()
@@ -86,6 +87,8 @@ func TestRestoreRefusesWhatItCannotUse(t *testing.T) {
 		}
 		return path
 	}
+	damaged := []byte(whole)
+	damaged[len(damaged)-1] ^= 1
 	good, fresh := write("good", whole), filepath.Join(dir, "fresh")
 	for _, c := range []struct {
 		name, dir, from string
@@ -94,7 +97,7 @@ func TestRestoreRefusesWhatItCannotUse(t *testing.T) {
 	}{
 		{"no file", fresh, filepath.Join(dir, "none"), 1, "none: no such file or directory.\n"},
 		{"half a file", fresh, write("half", whole[:len(whole)/2]), 1, "it ends in the middle"},
-		{"a damaged file", fresh, write("bad", whole[:len(whole)-1]+"x"), 1, "it is damaged"},
+		{"a damaged file", fresh, write("bad", string(damaged)), 1, "it is damaged"},
 		{"another file", fresh, write("text", "hello\n"), 1, "it is not a backup of moniker.\n  Nothing was changed.\n"},
 		{"a newer file", fresh, write("new", strings.Replace(whole, "\n\x02", "\n\x03", 1)), 1, "it was made by a newer release"},
 		{"a folder with a node", n1.Dir, good, 1, "n1 is not empty.\n"},
@@ -114,6 +117,7 @@ func TestRestoreRefusesWhatItCannotUse(t *testing.T) {
 }
 
 func TestBackupGoesThroughPipes(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	n1 := Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
 	first, _ := start(t, n1)
