@@ -51,6 +51,7 @@ func TestEveryBugFitsTheProduct(t *testing.T) {
 type packages struct {
 	own       map[string]listed // of this module, by import path
 	files     *token.FileSet
+	parsed    map[string]*ast.File // by path
 	libraries types.Importer
 }
 
@@ -67,7 +68,8 @@ func listPackages(t *testing.T) *packages {
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
-	all, compiled := &packages{own: map[string]listed{}, files: token.NewFileSet()}, map[string]string{}
+	all := &packages{own: map[string]listed{}, files: token.NewFileSet(), parsed: map[string]*ast.File{}}
+	compiled := map[string]string{}
 	for list := json.NewDecoder(bytes.NewReader(out)); list.More(); {
 		var p listed
 		if err := list.Decode(&p); err != nil {
@@ -80,6 +82,19 @@ func listPackages(t *testing.T) *packages {
 	}
 	all.libraries = importer.ForCompiler(all.files, "gc", func(path string) (io.ReadCloser, error) { return os.Open(compiled[path]) })
 	return all
+}
+
+// parse reads each file only once, because most files are the same for all bugs.
+func (all *packages) parse(path string) (*ast.File, error) {
+	if file, ok := all.parsed[path]; ok {
+		return file, nil
+	}
+	file, err := parser.ParseFile(all.files, path, nil, parser.SkipObjectResolution)
+	if err != nil {
+		return nil, err
+	}
+	all.parsed[path] = file
+	return file, nil
 }
 
 // check returns the compile errors of the program with a bug.
@@ -117,7 +132,7 @@ func (c *checker) Import(path string) (*types.Package, error) {
 		if modified, ok := c.replaced[name]; ok {
 			name, config.IgnoreFuncBodies = modified, false
 		}
-		file, err := parser.ParseFile(c.files, name, nil, parser.SkipObjectResolution)
+		file, err := c.parse(name)
 		if err != nil {
 			return nil, err
 		}
