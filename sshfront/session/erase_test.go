@@ -1,4 +1,4 @@
-package chat_test
+package session_test
 
 import (
 	"regexp"
