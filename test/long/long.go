@@ -6,6 +6,7 @@ package long
 import (
 	"flag"
 	"os"
+	"runtime/debug"
 	"strconv"
 	"testing"
 )
@@ -63,6 +64,14 @@ func Parallel(n int) {
 		n = min(n, 4)
 	}
 	setDefault("test.parallel", n)
+}
+
+// CollectGarbageLessOften speeds up tests that allocate much and keep little. GOGC overrides it.
+// TestMain calls it.
+func CollectGarbageLessOften() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(400)
+	}
 }
 
 // setDefault sets a flag unless it is set already, as by the command line.

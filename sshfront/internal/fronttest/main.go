@@ -3,7 +3,6 @@ package fronttest
 import (
 	"os"
 	"os/exec"
-	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -21,10 +20,7 @@ func Main(m *testing.M) {
 	if !strings.Contains(strings.Join(os.Args, " "), "-test.fuzz") {
 		long.Parallel(16)
 	}
-	// The tests make many short-lived servers on a small heap, so the default spends a third of the time on garbage.
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(400)
-	}
+	long.CollectGarbageLessOften()
 	goleak.VerifyTestMain(settled{m})
 }
 

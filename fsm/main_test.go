@@ -1,0 +1,13 @@
+package fsm
+
+import (
+	"os"
+	"testing"
+
+	"moniker/test/long"
+)
+
+func TestMain(m *testing.M) {
+	long.CollectGarbageLessOften()
+	os.Exit(m.Run())
+}
