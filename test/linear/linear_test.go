@@ -50,15 +50,16 @@ func artifactDir(t *testing.T, seed uint64) string {
 	return dir
 }
 
-// planOf returns the plan of a seed. Few have SQLite, because it takes real time.
+// planOf returns the plan of a seed. Few have SQLite, because it takes real time. None has
+// it with the race detector, which makes SQLite twenty times slower.
 func planOf(seed uint64) Plan {
 	p := newPlan(seed)
-	p.SQLite = withSQLite && seed%9 == 5
+	p.SQLite = !long.Race && seed%9 == 5
 	return p
 }
 
 func TestSeeds(t *testing.T) {
-	*seedCount = cmp.Or(*seedCount, long.Size(1, 4, longSeeds))
+	*seedCount = cmp.Or(*seedCount, long.Size(1, 4, 24))
 	var mu sync.Mutex
 	var sum Effort
 	var passed, done, undecided int

@@ -61,12 +61,21 @@ func recordedBy(t *testing.T, seed uint64) *History {
 	return &c
 }
 
+// quickSearch returns porcupine's time limit for one name in these tests. A search usually takes a
+// tenth of a second, so it is faster to record another history than to wait for a long one.
+func quickSearch() time.Duration {
+	if long.Race {
+		return checkTime
+	}
+	return checkTime / 4
+}
+
 // checkFor checks a history for a test of one checker. It leaves out porcupine's search unless that
 // checker is "names".
 func checkFor(h *History, by string) []Finding {
 	found := checkWithoutSearch(h)
 	if by == "names" && h.Complete {
-		found = append(found, checkNames(h, quickSearch)...)
+		found = append(found, checkNames(h, quickSearch())...)
 	}
 	return found
 }

@@ -35,22 +35,25 @@ func SkipIfShort(t testing.TB, why string) {
 }
 
 // Size returns how much a test does, such as its number of seeds: short with the flag -short,
-// full in a long run, and usual otherwise.
+// full in a long run, and usual otherwise. A long run with the race detector has the usual size,
+// because there each repetition takes ten times as long.
 func Size[T any](short, usual, full T) T {
 	switch {
 	case testing.Short():
 		return short
-	case Enabled():
+	case fullSize():
 		return full
 	}
 	return usual
 }
 
-// FewerRandomCases makes package rapid draw a quarter of its 100 cases, except in a long run.
+func fullSize() bool { return Enabled() && !Race }
+
+// FewerRandomCases makes package rapid draw a quarter of its 100 cases, unless Size is the full one.
 // RAPID_CHECKS and the flag -rapid.checks override that. The number holds for the whole package,
 // so each random test calls this function at its top level, before t.Parallel.
 func FewerRandomCases() {
-	if !Enabled() && os.Getenv("RAPID_CHECKS") == "" {
+	if !fullSize() && os.Getenv("RAPID_CHECKS") == "" {
 		setDefault("rapid.checks", 25)
 	}
 }

@@ -27,8 +27,6 @@ func calm(c *raft.Config) {
 	c.CommitTimeout = time.Second
 }
 
-// TestRenewalsKeepNames covers a whole day in a long run. With the race detector that would take
-// longer than all other tests together, and its renewals are all alike.
 func TestRenewalsKeepNames(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -37,10 +35,7 @@ func TestRenewalsKeepNames(t *testing.T) {
 		for i, n := range c.Nodes {
 			must(t, n, id.Identity("SHA256:"+n.Name), "name"+string(rune('a'+i)))
 		}
-		idle := 10 * time.Minute
-		if long.Enabled() && !long.Race {
-			idle = 24 * time.Hour
-		}
+		idle := long.Size(10*time.Minute, 10*time.Minute, 24*time.Hour)
 		since := c.Nodes[0].Feed().Head()
 		from, _ := c.Nodes[0].Digest()
 		time.Sleep(idle)
