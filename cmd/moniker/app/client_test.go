@@ -42,7 +42,11 @@ func TestLostAnswerHasNoUsageStatus(t *testing.T) {
 		"version":                            {cli.Failed, lost},
 	} {
 		var errs bytes.Buffer
-		exit := Main(t.Context(), strings.Fields(strings.ReplaceAll(line, "DIR", dir)), Streams{Out: full{}, Err: &errs})
+		var args []string
+		for word := range strings.FieldsSeq(line) {
+			args = append(args, strings.ReplaceAll(word, "DIR", dir))
+		}
+		exit := Main(t.Context(), args, Streams{Out: full{}, Err: &errs})
 		if exit != want.exit || errs.String() != want.err {
 			t.Errorf("%s: exit status %d\n%s", line, exit, errs.String())
 		}

@@ -25,7 +25,9 @@ func TestForbiddenPortHasHint(t *testing.T) {
 	wantTrouble(t, err, cli.Failed, "cannot listen on 10.0.0.1:22: permission denied.")
 	want := "root"
 	if runtime.GOOS == "linux" {
-		want = "sudo setcap cap_net_bind_service=+ep /"
+		program, err := os.Executable()
+		must(t, err)
+		want = "sudo setcap cap_net_bind_service=+ep " + cli.QuoteArg(program)
 	}
 	var e *cli.Error
 	if !errors.As(err, &e) || !strings.Contains(e.Do, want) || !strings.Contains(e.Do, "--ssh HOST:PORT") {

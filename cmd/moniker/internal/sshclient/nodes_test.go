@@ -41,7 +41,7 @@ func TestRelativePathsAreToldFromBlanksInAName(t *testing.T) {
 	write(t, dir, "old", "")
 	write(t, dir, "my hosts", "")
 	for _, want := range [][]string{
-		{"one", "two"}, {"my hosts", "old"}, {dir + "/old", "new"}, {dir + "/new", "old"}, {"/dev/null", "new"}, {dir + "/Ann Lee/.ssh/new", dir + "/old"},
+		{"one", "two"}, {"my hosts", "old"}, {dir + "/old", "new"}, {dir + "/new", "old"}, {"/dev/null", "new"}, {"/nonexistent/Ann Lee/.ssh/new", dir + "/old"},
 	} {
 		if got := splitPaths(strings.Join(want, " "), ""); !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
