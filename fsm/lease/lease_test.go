@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/table/tabletest"
 	"moniker/fsm/turn"
+	"moniker/test/long"
 )
 
 func nick(n int) Nick {
@@ -66,6 +67,7 @@ func sameIndex(t rapid.TB, kept *Table) {
 // Two tables do the same, and one is restored from a snapshot now and then. Budgets are
 // small, so that Tick can stop anywhere.
 func TestRestoredTableBehavesTheSame(t *testing.T) {
+	long.FewerRandomCases()
 	rapid.Check(t, func(rt *rapid.T) {
 		kept, other := New(0), New(0)
 		var now id.Time

@@ -13,6 +13,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/table/tabletest"
 	"moniker/fsm/turn"
+	"moniker/test/long"
 )
 
 func TestNamesOfRooms(t *testing.T) {
@@ -87,6 +88,7 @@ func filled(m map[string][]id.Identity) map[string][]id.Identity {
 
 // The table agrees with a map, through restores.
 func TestRoomsAgreeWithModel(t *testing.T) {
+	long.FewerRandomCases()
 	rapid.Check(t, func(rt *rapid.T) {
 		tab := New()
 		want := map[Participant]id.Event{}

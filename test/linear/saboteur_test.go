@@ -109,6 +109,7 @@ func mustFind(t *testing.T, h *History, by string) {
 // errors that not every history can show.
 func mustFindInSome(t *testing.T, by string, sabotage func(*History)) {
 	t.Helper()
+	long.Only(t, "it plays many seeds")
 	timeouts := 0
 	for seed := range uint64(histories) {
 		h := recordedBy(t, firstHistory+seed)
@@ -192,7 +193,7 @@ func TestSaboteurLosesPostFromOneState(t *testing.T) {
 // TestSaboteursInArchives records real runs. In each, a node returns with an older copy of its archive and a
 // newer snapshot.
 func TestSaboteursInArchives(t *testing.T) {
-	long.SkipIfShort(t, "it simulates a cluster to test the checks")
+	long.Only(t, "it simulates a cluster for each faulty archive")
 	for name, c := range map[string]struct {
 		plant func(cluster.ArchiveStore) cluster.ArchiveStore
 		laws  []string

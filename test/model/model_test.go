@@ -111,10 +111,7 @@ func TestLawsHoldOnWalks(t *testing.T) {
 // TestWalksMissEveryRule checks that the walks reach the relevant faults: a few walks detect every
 // missing rule.
 func TestWalksMissEveryRule(t *testing.T) {
-	long.SkipIfShort(t, "it searches many states for each rule")
-	if long.Race {
-		return // the code is not concurrent and slow with the race detector
-	}
+	long.Only(t, "it makes many walks for each rule")
 	for r := range numRules {
 		if _, not := NotShown()[r]; not || r == DrainBeforeLeading { // too rare for a few walks
 			continue
