@@ -1,6 +1,7 @@
-package sim
+package realtime
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -8,15 +9,22 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
+	"moniker/test/long"
+	"moniker/test/sim"
 )
 
 // This test runs in real time, because virtual time stands still while a goroutine waits for a mutex.
 func TestReaderOnTheLeaderDoesNotStopOtherNodes(t *testing.T) {
-	t.Parallel()
-	c := New(t, 1) // a single voter stays the leader on a busy machine
+	long.SkipIfShort(t, "it waits for an election in real time")
+	c := sim.New(t, 1) // a single voter stays the leader on a busy machine
 	defer c.Close()
 	leader, other := c.Leader(), c.Join(member.NonVoter)
-	seat, _ := take(t, other, alice, "alice")
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	seat := other.Open("SHA256:alice", "", func() {})
+	if a, err := seat.Take(ctx, sim.Name("alice")); err != nil || a.Code != fsm.OK {
+		t.Fatalf("alice did not get the name: %+v, %v", a, err)
+	}
 	leader.View(func(*fsm.State) {
 		for i := range 3 { // after the first, the leader's applying goroutine waits for the lock, and new readers behind it
 			done := make(chan fsm.Answer, 1)
