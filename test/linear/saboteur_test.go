@@ -169,7 +169,11 @@ func TestSaboteurStaleRead(t *testing.T) {
 		{At: 17 * time.Second, For: 8 * time.Second, Fault: "crash", Seed: 3},
 	}})
 	mustFind(t, h, "room")
-	mustFind(t, h, "names")
+	// There is only this history, so the search gets its full time.
+	found := checkNames(h, checkTime)
+	if !slices.ContainsFunc(found, func(f Finding) bool { return !f.Undecided }) {
+		t.Errorf("names found no error: %v", found)
+	}
 }
 
 func TestSaboteurLosesAcceptedPost(t *testing.T) {
