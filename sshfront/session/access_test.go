@@ -276,7 +276,7 @@ func TestSessionSurvivesItsNodesAbsence(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
 		l, next := r.cluster, replicaNode+1
 		l.FallBehind()
-		l.Log.Now += id.Time(11 * id.Second)
+		l.Advance(11 * id.Second)
 		r.do(fsm.SetMotd{}) // the leader's node is heard of
 		l.Apply(0, fsm.Tick{})
 		r.bobSays("meanwhile")

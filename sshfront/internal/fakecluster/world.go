@@ -32,6 +32,8 @@ type World struct {
 	Events fake.Feed
 	seats  []*Seat
 
+	clock sync.Mutex // Log.Now changes under this lock and Mu, so either is enough to read it
+
 	// SeatsFollowState makes each seat compare itself with the state after each batch, so that it also
 	// notices that its node has lost its lease. Otherwise the test decides when, with Seat.Lose.
 	SeatsFollowState bool
@@ -114,10 +116,10 @@ func (w *World) Select(ctx context.Context, q archival.Query) (archival.Page, er
 	return w.Log.Archive.Select(ctx, q)
 }
 
-// Wall returns the wall clock of the world.
+// Wall returns the wall clock of the world. Like a real clock, it may be read inside View.
 func (w *World) Wall() time.Time {
-	w.Mu.RLock()
-	defer w.Mu.RUnlock()
+	w.clock.Lock()
+	defer w.clock.Unlock()
 	return w.Log.Wall()
 }
 
@@ -302,7 +304,13 @@ func (w *World) Seats() []*Seat {
 func (w *World) ForgetSeats() { w.Locked(func() { w.seats = nil }) }
 
 // Advance advances cluster time, and renews no lease.
-func (w *World) Advance(d id.Duration) { w.Locked(func() { w.Log.Now = w.Log.Now.Add(d) }) }
+func (w *World) Advance(d id.Duration) {
+	w.Mu.Lock()
+	defer w.Mu.Unlock()
+	w.clock.Lock()
+	defer w.clock.Unlock()
+	w.Log.Now = w.Log.Now.Add(d)
+}
 
 // Locked runs f while nothing is applied.
 func (w *World) Locked(f func()) {

@@ -84,7 +84,7 @@ func TestChatReportsWhatItHasMissedInARoomThatKeepsNothing(t *testing.T) {
 func TestHistoryCommandTakesBoundsAndDates(t *testing.T) {
 	fronttest.InScene(t, func(s *fronttest.Scene) {
 		said := s.Lines(70)
-		s.World.Log.Now = s.World.Log.Now.Add(2 * id.Day)
+		s.World.Advance(2 * id.Day)
 		s.World.Pass(0)
 		s.Others["bob"], _ = s.Attach("bob")
 		s.Says("bob", "ops", "line 70.")

@@ -16,8 +16,9 @@ func TestOrderInARoom(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice, troll := h.InOps("alice"), h.InOps("sh1thead")
+	owner := h.Owner("sh1thead")
 	w.N1.View(func(st *fsm.State) {
-		if from := st.Origins().Of(h.Owner("sh1thead")).Addresses(); len(from) != 1 || from[0] != "127.0.0.1" {
+		if from := st.Origins().Of(owner).Addresses(); len(from) != 1 || from[0] != "127.0.0.1" {
 			t.Errorf("the user comes from %q", from)
 		}
 	})
