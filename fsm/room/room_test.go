@@ -29,6 +29,7 @@ func TestNamesOfRooms(t *testing.T) {
 }
 
 func TestConversationIsTheSameForBoth(t *testing.T) {
+	long.FewerRandomCases()
 	rapid.Check(t, func(t *rapid.T) {
 		who := rapid.StringMatching(`[A-Za-z0-9+/:]{1,20}`)
 		a, b := id.Identity(who.Draw(t, "a")), id.Identity(who.Draw(t, "b"))
@@ -178,6 +179,7 @@ func TestInconsistentRowsAreFound(t *testing.T) {
 
 // A room whose last operator leaves goes to the member who has been in it for longest.
 func TestLongestMemberInherits(t *testing.T) {
+	long.FewerRandomCases()
 	rapid.Check(t, func(rt *rapid.T) {
 		tab := New()
 		for n := range 60 {

@@ -396,7 +396,7 @@ func TestSaboteurKeepsGraceTooLong(t *testing.T) {
 	h := recorded(t)
 	keep(h)
 	mustFind(t, h, "late")
-	mustFindInSome(t, "names", keep)
+	t.Run("names", func(t *testing.T) { mustFindInSome(t, "names", keep) })
 }
 
 func TestSaboteurAcceptsPostOfADeadSession(t *testing.T) {
