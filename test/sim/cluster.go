@@ -32,6 +32,7 @@ import (
 type Cluster struct {
 	T         testing.TB
 	Net       *memnet.Net
+	DNS       DNS
 	Nodes     []*Node
 	Level     uint64 // the newest feature level that nodes know that are added; zero is fsm.Newest
 	authority *transport.Authority
@@ -67,10 +68,10 @@ type Node struct {
 	opened   bool              // its data folder has been opened before
 	OnWrite  func(what string) // called before each write by processes that start from now on; may be nil
 	Full     bool              // processes that start from now on find the disk full
-	slow     time.Duration     // how long each write takes; see SlowDisk
-	Level    uint64            // the newest feature level that processes know that start from now on
-	disk     *disk             // of the current process
-	plug     *plug             // network of the current process
+	slow     slowWrites
+	Level    uint64 // the newest feature level that processes know that start from now on
+	disk     *disk  // of the current process
+	plug     *plug  // network of the current process
 	founder  bool
 	cancel   context.CancelFunc
 	done     chan struct{}
@@ -282,7 +283,7 @@ func (n *Node) Start() { n.c.must(n.TryStart()) }
 
 // TryStart is Start, but returns the error if the store cannot be opened.
 func (n *Node) TryStart() error {
-	n.plug = &plug{Host: n.c.Net.Host(n.Name)}
+	n.plug = &plug{Host: n.c.Net.Host(n.Name), dns: &n.c.DNS}
 	n.Err = nil
 	logger := hclog.NewNullLogger()
 	if n.c.logger != nil {

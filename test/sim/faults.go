@@ -62,10 +62,22 @@ func (n *Node) FillDisk() {
 
 // SlowDisk makes each write of the node take this long, also those of processes that start later.
 func (n *Node) SlowDisk(d time.Duration) {
-	n.slow = d
+	n.slow.each = d
+	n.applySlowWrites()
+}
+
+// UnevenDisk makes one write in oneIn take longer by tail, also in processes that start later. A oneIn of
+// zero ends that.
+func (n *Node) UnevenDisk(oneIn int, tail time.Duration) {
+	n.slow.oneIn = oneIn
+	n.slow.tail = tail
+	n.applySlowWrites()
+}
+
+func (n *Node) applySlowWrites() {
 	if n.disk != nil {
 		n.disk.mu.Lock()
-		n.disk.slow = d
+		n.disk.slow = n.slow
 		n.disk.mu.Unlock()
 	}
 }

@@ -14,6 +14,7 @@ type conn struct {
 	net           *Net
 	local, remote Addr
 	in, out       *stream
+	accepted      bool  // the other end has dialled
 	err           error // why this end is closed: net.ErrClosed, or a reset
 	readDeadline  deadline
 	writeDeadline deadline
@@ -51,7 +52,7 @@ func (n *Net) pairLocked(d direction, local, remote Addr) (near, far *conn) {
 	back := &stream{net: n, from: d.to, to: d.from}
 	there.ready.L, back.ready.L = &n.mu, &n.mu
 	near = &conn{net: n, local: local, remote: remote, in: back, out: there}
-	far = &conn{net: n, local: remote, remote: local, in: there, out: back}
+	far = &conn{net: n, local: remote, remote: local, in: there, out: back, accepted: true}
 	there.reader, back.reader = far, near
 	n.conns[near] = struct{}{}
 	n.conns[far] = struct{}{}

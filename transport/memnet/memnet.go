@@ -1,6 +1,6 @@
 // Package memnet is an in-memory network for tests with virtual time. It has named hosts,
 // listeners and connections, and links that can be cut, delayed and healed. A single connection
-// can be stalled.
+// can be stalled, and a host can have a firewall.
 //
 // It behaves like TCP where this matters to its users. A cut link holds back data, ends of
 // streams and new connections, and delivers all of them in order after it is healed. A crash
@@ -30,6 +30,7 @@ type Net struct {
 	conns     map[*conn]struct{}
 	crashes   map[string]int // number of crashes of each host, so that its pending dials fail
 	stalls    []*Stall
+	firewalls map[string]Firewall // by host
 	nextPort  int
 }
 
@@ -48,6 +49,7 @@ func New() *Net {
 		listeners: make(map[string]*listener),
 		conns:     make(map[*conn]struct{}),
 		crashes:   make(map[string]int),
+		firewalls: make(map[string]Firewall),
 		nextPort:  49152,
 	}
 }
@@ -63,7 +65,7 @@ func (n *Net) Cut(from, to string) { n.setCut(from, to, true) }
 // Heal ends a Cut and delivers the data that was held back.
 func (n *Net) Heal(from, to string) { n.setCut(from, to, false) }
 
-// HealAll ends all cuts and stalls.
+// HealAll ends all cuts and stalls, and opens all firewalls.
 func (n *Net) HealAll() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -71,6 +73,7 @@ func (n *Net) HealAll() {
 		l.cut = false
 		n.links[d] = l
 	}
+	clear(n.firewalls)
 	stalls := n.stalls
 	n.stalls = nil
 	for _, s := range stalls {
@@ -178,7 +181,7 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	l := n.listeners[addr]
-	if l == nil {
+	if l == nil || n.firewalls[host] != Accept {
 		return nil, &net.OpError{Op: "dial", Net: "memnet", Addr: Addr(addr), Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
 	}
 	local := Addr(net.JoinHostPort(h.name, n.freePortLocked()))
@@ -207,7 +210,7 @@ func (h *Host) waitReachable(ctx context.Context, host string) error {
 	}
 	for {
 		n.mu.Lock()
-		open := !n.links[there].cut && !n.links[back].cut
+		open := !n.links[there].cut && !n.links[back].cut && n.firewalls[host] != Drop
 		crashed := n.crashes[h.name] != crashes
 		changed := n.changed
 		n.mu.Unlock()
