@@ -57,7 +57,7 @@ func (c Config) Validate() error {
 		return usageError("--init-wait is negative.", "It is a time such as 30s, or 0.")
 	case c.Init && c.Join != "":
 		return usageError("--init and --join exclude each other.", "--init makes a new cluster, and --join joins an existing one.")
-	case c.isComplete() && (c.Init || c.Join != ""):
+	case c.isComplete() && (c.Join != "" || (c.Init && len(splitList(c.Peers)) > 1)): // --init may confirm a list of one
 		return usageError("--peers excludes --init and --join.", "Leave them out. With --peers, the nodes found a cluster or join theirs by themselves.")
 	case c.isComplete() && c.SecretText == "" && (c.Secret == "" || c.Secret == unset):
 		return usageError("--peers requires a secret: --secret @FILE, or MONIKER_SECRET.", makeSecret)

@@ -32,7 +32,7 @@ type enrolment struct {
 // same command line continues, because the node's certificate is written last.
 func (e enrolment) enrol(ctx context.Context, r folder.Record) (folder.Record, folder.Keys, error) {
 	f := e.folder
-	if e.config.Init && isNew(r) {
+	if e.config.Init && !e.config.isComplete() && isNew(r) { // with --peers, seek listens
 		if err := checkNoClusterCalls(ctx, e.config, f, r, e.network, e.standby.out); err != nil {
 			return r, folder.Keys{}, err
 		}

@@ -111,7 +111,7 @@ func at(r folder.Record, addr string) folder.Record {
 func (e enrolment) seeker(r folder.Record, key transport.NodeKey) peers.Seeker {
 	return peers.Seeker{
 		Network: e.network, Listener: e.network.listener(), Key: key, Secret: e.secret, Name: r.Name, Peers: peersOf(r), Peer: ownEntry(r),
-		Quiet: e.config.InitWait, Waits: e.standby.waits, Reason: cli.Reason,
+		Resolver: net.DefaultResolver, Confirmed: e.config.Init, Quiet: e.config.InitWait, Waits: e.standby.waits, Reason: cli.Reason,
 		Applicant: func(peer string) cluster.Applicant { return applicant(at(r, peer), true) },
 	}
 }

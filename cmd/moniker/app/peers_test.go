@@ -193,6 +193,24 @@ func TestNoClusterIsFoundedWhileMembersCall(t *testing.T) {
 	awaitReason(t, lost, `no cluster is founded while "cluster `+clusterID(t, n2))
 }
 
+// Nothing listens at the node's entry, as behind NAT.
+func TestInitConfirmsAListOfOne(t *testing.T) {
+	t.Parallel()
+	c := equals(t, 1)[0]
+	c.AdvertisePeer = ports.FreeAddr(t)
+	c.Peers, c.InitWait = c.AdvertisePeer, time.Minute
+	_, stop := start(t, c)
+	awaitReason(t, c, "does not lead to this node")
+	if err := stop(); err != nil {
+		t.Fatal(err)
+	}
+	c.Init, c.InitWait = true, time.Second
+	out, _ := ready(t, c)
+	if strings.Contains(out.String(), "does not lead to this node") {
+		t.Errorf("it has waited:\n%s", out)
+	}
+}
+
 func TestNodeFindsItsOwnEntry(t *testing.T) {
 	long.Only(t, "it waits for real time-outs")
 	t.Parallel()

@@ -119,7 +119,7 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 	flags := cmd.Flags()
 	cli.PathVar(flags, &c.Dir, "dir", "folder for the data of the node")
 	c.defineOptions(flags)
-	flags.BoolVar(&c.Init, "init", false, "make a new cluster if the folder is empty, unless a cluster dials --peer already")
+	flags.BoolVar(&c.Init, "init", false, "make a new cluster if the folder is empty, unless a cluster dials --peer already; with --peers, only to confirm a list of one")
 	c.InitWait = defaultInitWait
 	flags.Var((*amount.SpanFlag)(&c.InitWait), "init-wait", "how long a node listens for such a cluster before it makes one; 0: not at all")
 	flags.Var((*listValue)(&c.Join), "join", "join the cluster of the node whose --peer is HOST:PORT, or of the first of several that answers; a member looks there for nodes that have moved")

@@ -14,6 +14,14 @@ type description struct {
 	Called string   `json:"called"` // who has lately dialled it as a member of a cluster; empty: no node has
 }
 
+// whyCalled returns the reason to wait if a cluster dials the node, which is at addr, or else nothing.
+func (d description) whyCalled(addr string) string {
+	if d.Called == "" {
+		return ""
+	}
+	return fmt.Sprintf("no cluster is founded while %q dials %s. If that node has the only data that is left, run moniker recover there. Otherwise add the cluster's voters to --peers, or stop it", d.Called, addr)
+}
+
 // sighting is the result of dialling one address of the list.
 type sighting struct {
 	addr    string
@@ -60,7 +68,7 @@ func obstacle(self string, own description, seen []sighting) string {
 		case names[d.Name] != "":
 			return fmt.Sprintf("%s and %s are both called %q. Give each its own --name", names[d.Name], s.addr, d.Name)
 		case d.Called != "":
-			return fmt.Sprintf("no cluster is founded while %q dials %s. If that node has the only data that is left, run moniker recover there. Otherwise add the cluster's voters to --peers, or stop it", d.Called, s.addr)
+			return d.whyCalled(s.addr)
 		}
 		names[d.Name] = s.addr
 	}
@@ -76,13 +84,4 @@ func ownEntry(self string, seen []sighting) string {
 		return seen[i].addr
 	}
 	return ""
-}
-
-// entryOfMember returns the address of a member that was at was. It keeps an entry of the list unless another
-// node answers there, because the name of another entry may lead to this node by a stale record.
-func entryOfMember(self, was string, seen []sighting) string {
-	if slices.ContainsFunc(seen, func(s sighting) bool { return s.addr == was && (s.node == "" || s.node == self) }) {
-		return was
-	}
-	return ownEntry(self, seen)
 }

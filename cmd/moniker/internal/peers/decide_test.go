@@ -48,14 +48,3 @@ func TestOnlyTheFirstOfEqualEmptyPeersFounds(t *testing.T) {
 		t.Errorf("a node behind NAT: %q", got)
 	}
 }
-
-func TestMemberTakesNoOtherEntryByAStaleName(t *testing.T) {
-	for _, c := range []struct{ was, atA, atB, want string }{
-		{"b:1", "self", "self", "b:1"}, {"b:1", "self", "", "b:1"}, {"b:1", "self", "other", "a:1"},
-		{"old:1", "other", "self", "b:1"}, {"old:1", "other", "", ""},
-	} {
-		if got := entryOfMember("self", c.was, []sighting{{addr: "a:1", node: c.atA}, {addr: "b:1", node: c.atB}}); got != c.want {
-			t.Errorf("%+v: got %q", c, got)
-		}
-	}
-}

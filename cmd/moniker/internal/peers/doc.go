@@ -8,6 +8,8 @@
 //     loss of all listed disks at once.
 //   - No node founds a cluster while members of one dial any of the peers, although such a call proves
 //     nothing. It covers a list that lacks voters.
+//   - A list of one entry founds nothing if its name also leads to another node or machine: see single.go.
+//   - A member keeps its address while that is in the list.
 //   - Whatever is in the way, the node waits and tries again, and says what it waits for.
 //
 // Package transport proves the secret. The cluster decides who joins and who is replaced: see fsm.AdmitMember.

@@ -35,14 +35,16 @@ func Sorted(list []string) []string {
 
 // Seeker is a node that looks for its peers.
 type Seeker struct {
-	Network  transport.Network
-	Listener net.Listener // at the node's address; it stays open
-	Key      transport.NodeKey
-	Secret   transport.JoinToken
-	Name     string
-	Peers    []string      // as Sorted returns them
-	Peer     string        // the node's entry in Peers; empty: the one at which it answers
-	Quiet    time.Duration // how long it listens for an existing cluster before it founds one
+	Network   transport.Network
+	Resolver  Resolver
+	Listener  net.Listener // at the node's address; it stays open
+	Key       transport.NodeKey
+	Secret    transport.JoinToken
+	Name      string
+	Peers     []string      // as Sorted returns them
+	Peer      string        // the node's entry in Peers; empty: the one at which it answers
+	Quiet     time.Duration // how long it listens for an existing cluster before it founds one
+	Confirmed bool          // the operator has said that a list of one entry is meant for a new cluster
 
 	Applicant func(peer string) cluster.Applicant // describes the node, if that is its address
 	Waits     func(why string)                    // is called after each try that fails
@@ -59,6 +61,7 @@ type Found struct {
 // search is the state of one Seek.
 type search struct {
 	Seeker
+	single singleEntry
 
 	mu       sync.Mutex
 	entry    string // Peer, or where the node has last found itself; names may resolve wrongly for a while
@@ -68,7 +71,7 @@ type search struct {
 
 // Seek returns when the node has joined a cluster or must found one, or with the error of ctx.
 func (s Seeker) Seek(ctx context.Context) (Found, error) {
-	run := &search{Seeker: s, entry: s.Peer}
+	run := &search{Seeker: s, single: singleEntry{Seeker: s}, entry: s.Peer}
 	stop, ok := transport.Newcomer{Key: s.Key, Secret: s.Secret, Called: run.called, Describe: func() []byte {
 		text, _ := json.Marshal(run.describe()) // strings cannot fail
 		return text
@@ -79,7 +82,7 @@ func (s Seeker) Seek(ctx context.Context) (Found, error) {
 	}
 	for began := time.Now(); ; {
 		listened := time.Since(began)
-		found, why := run.try(ctx)
+		found, why := run.try(ctx, listened)
 		switch {
 		case found.Joined != nil:
 			return found, nil
@@ -99,34 +102,29 @@ func (s Seeker) Seek(ctx context.Context) (Found, error) {
 }
 
 // Locate returns the entry of the list that is the address of a member, or nothing if that is not known. was
-// is its address so far.
+// is its address so far. The member keeps it while it is listed, because DNS may be out of date.
 func (s Seeker) Locate(ctx context.Context, was string) string {
+	was = strings.ToLower(was)
+	if slices.Contains(s.Peers, was) {
+		return was
+	}
 	stop, _ := transport.Newcomer{Key: s.Key, Secret: s.Secret, Describe: func() []byte { return nil }}.Answer(s.Listener)
 	defer stop()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	was = strings.ToLower(was)
-	return entryOfMember(s.Key.ID(), was, s.probe(ctx, func(addr string) {
-		if addr == was {
-			cancel()
-		}
-	}))
+	return ownEntry(s.Key.ID(), s.probe(ctx, s.Peers))
 }
 
-// probe finds out which node answers at each address. It calls foundSelf when that is this node.
-func (s Seeker) probe(ctx context.Context, foundSelf func(addr string)) []sighting {
+// probe finds out which node answers at each address.
+func (s Seeker) probe(ctx context.Context, addrs []string) []sighting {
 	ctx, cancel := context.WithTimeout(ctx, probeWithin)
 	defer cancel()
-	seen := make([]sighting, len(s.Peers))
+	seen := make([]sighting, len(addrs))
 	var all sync.WaitGroup
-	for i, addr := range s.Peers {
+	for i, addr := range addrs {
 		all.Go(func() {
 			node, cluster, err := transport.NodeAt(ctx, s.Network, addr, s.Key)
 			seen[i] = sighting{addr: addr, node: node, cluster: cluster}
 			if err != nil {
 				seen[i] = sighting{addr: addr, trouble: s.explain(err)}
-			} else if node == s.Key.ID() {
-				foundSelf(addr)
 			}
 		})
 	}
@@ -135,12 +133,17 @@ func (s Seeker) probe(ctx context.Context, foundSelf func(addr string)) []sighti
 }
 
 // try asks all peers once. If it returns no reason to wait and has not joined, the node must found the cluster.
-func (s *search) try(ctx context.Context) (found Found, why string) {
-	seen := s.probe(ctx, func(string) {})
+func (s *search) try(ctx context.Context, listened time.Duration) (found Found, why string) {
+	seen := s.probe(ctx, s.Peers)
 	s.mu.Lock()
 	s.entry = cmp.Or(s.Peer, ownEntry(s.Key.ID(), seen))
 	found.Peer = s.entry
 	s.mu.Unlock()
+	if len(seen) == 1 {
+		if why := s.single.obstacle(ctx, seen[0], listened); why != "" {
+			return found, cmp.Or(s.describe().whyCalled(seen[0].addr), why)
+		}
+	}
 	if found.Peer == "" {
 		return found, notListed(seen)
 	}

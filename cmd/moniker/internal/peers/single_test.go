@@ -1,0 +1,135 @@
+package peers
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"net"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"moniker/transport"
+)
+
+// routed is a network whose addresses lead to listeners on loopback. All names have the addresses in ips.
+type routed struct {
+	transport.TCP
+	to  map[string]net.Listener
+	ips string
+}
+
+func (r routed) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	if l := r.to[addr]; l != nil {
+		return r.TCP.Dial(ctx, l.Addr().String())
+	}
+	return nil, errors.New("refused")
+}
+
+func (r routed) LookupNetIP(context.Context, string, string) (ips []netip.Addr, err error) {
+	for ip := range strings.FieldsSeq(r.ips) {
+		ips = append(ips, netip.MustParseAddr(ip))
+	}
+	if len(ips) == 0 {
+		err = errors.New("no such host")
+	}
+	return ips, err
+}
+
+func newSeeker(t *testing.T, list ...string) Seeker {
+	t.Helper()
+	l, err := transport.TCP{}.Listen("127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	key, err := transport.NewNodeKey(rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Seeker{Listener: l, Key: key, Peers: list, Reason: error.Error}
+}
+
+// otherNode returns the listener of another empty node.
+func otherNode(t *testing.T) net.Listener {
+	s := newSeeker(t)
+	stop, _ := transport.Newcomer{Key: s.Key, Describe: func() []byte { return nil }}.Answer(s.Listener)
+	t.Cleanup(stop)
+	return s.Listener
+}
+
+// firstReason returns why the seeker waits, or nothing if it founds a cluster.
+func firstReason(t *testing.T, s Seeker) (why string) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	s.Waits = func(reason string) {
+		why = reason
+		cancel()
+	}
+	s.Seek(ctx)
+	return why
+}
+
+func TestListOfOneFoundsOnlyOnProof(t *testing.T) {
+	const own, other, silent = "203.0.113.1", "203.0.113.2", "203.0.113.3"
+	for name, c := range map[string]struct {
+		ips       string
+		confirmed bool
+		quiet     time.Duration
+		want      string
+	}{
+		"its own name":                 {ips: own},
+		"a further local address":      {ips: own + " ::1"},
+		"another node":                 {ips: own + " " + other, want: "has led to another node, at " + other},
+		"another node, confirmed":      {ips: own + " " + other, confirmed: true, want: "needs an entry for each node"},
+		"another machine":              {ips: own + " " + silent, want: "also leads to another machine, " + silent},
+		"another machine, confirmed":   {ips: own + " " + silent, confirmed: true},
+		"no address":                   {want: "until chat:1 resolves (no such host)"},
+		"NAT or a late name":           {ips: silent, quiet: 2 * time.Second, want: "listens for 1m0s"},
+		"NAT, when the time has ended": {ips: silent},
+		"NAT, confirmed":               {ips: silent, quiet: 100 * time.Millisecond, confirmed: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSeeker(t, "chat:1")
+			network := routed{ips: c.ips, to: map[string]net.Listener{own + ":1": s.Listener, other + ":1": otherNode(t)}}
+			if strings.HasPrefix(c.ips, own) {
+				network.to["chat:1"] = s.Listener
+			}
+			s.Network, s.Resolver = network, network
+			s.Peer, s.Confirmed, s.Quiet = "chat:1", c.confirmed, c.quiet
+			if got := firstReason(t, s); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+func TestLoadBalancerThatHasLedToAnotherNodeFoundsNothing(t *testing.T) {
+	s := newSeeker(t, "chat:1")
+	other := otherNode(t)
+	network := routed{ips: "203.0.113.1", to: map[string]net.Listener{"chat:1": other, "203.0.113.1:1": s.Listener}}
+	s.Network, s.Resolver = network, network
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	s.Waits = func(string) {
+		if network.to["chat:1"] != other {
+			cancel()
+		}
+		network.to["chat:1"] = s.Listener
+	}
+	if _, err := s.Seek(ctx); err == nil {
+		t.Error("it founds a cluster")
+	}
+}
+
+// Two members have started with each other's IP address, and DNS has not followed yet.
+func TestMemberKeepsItsAddressWhileThatIsListed(t *testing.T) {
+	s := newSeeker(t, "a:1", "b:1")
+	s.Network = routed{to: map[string]net.Listener{"a:1": s.Listener, "b:1": otherNode(t)}}
+	for was, want := range map[string]string{"B:1": "b:1", "old:1": "a:1"} {
+		if got := s.Locate(t.Context(), was); got != want {
+			t.Errorf("a member that was at %s is at %q, want %s", was, got, want)
+		}
+	}
+}
