@@ -78,3 +78,20 @@ func TestSnapshotThatCannotBeReadBackEndsTheNode(t *testing.T) {
 		t.Errorf("Close returns %v, the node ends with %v, and the store relies on a snapshot up to %d", err, halted, recorded)
 	}
 }
+
+func TestSnapshotOlderThanTheNewestIsRefused(t *testing.T) {
+	f := newFolder(t)
+	f.Guard(func(err error) { t.Error(err) }, func(time.Duration) {})
+	create := func(index uint64) raft.SnapshotSink {
+		sink, err := f.Snapshots.Create(1, index, 1, raft.Configuration{}, 1, nil)
+		f.must(err)
+		return sink
+	}
+	older := create(18)
+	f.must(create(32).Close())
+	err := older.Close()
+	kept, _ := f.Snapshots.List()
+	if recorded, _ := f.Stable.GetUint64([]byte(snapshotKey)); !errors.Is(err, errOutdated) || len(kept) != 1 || recorded != 32 {
+		t.Errorf("Close returns %v, and the store has %d snapshots and relies on one up to %d", err, len(kept), recorded)
+	}
+}

@@ -28,6 +28,9 @@ type recordedSink struct {
 
 var errReplaced = errors.New("the leader's snapshot has replaced entries that only this node had: start it again, so that raft forgets them")
 
+// errOutdated keeps raft from taking the end of an older snapshot for the end of its log.
+var errOutdated = errors.New("the store has a newer snapshot")
+
 // Close implements io.Closer and finishes the snapshot. If the log has an entry of another
 // term where the snapshot ends, the snapshot came from the leader and the entry was never
 // committed. Raft v1.7.3 keeps comparing that entry with the leader's until it starts
@@ -35,6 +38,9 @@ var errReplaced = errors.New("the leader's snapshot has replaced entries that on
 func (s *recordedSink) Close() error {
 	if s.done {
 		return nil
+	}
+	if kept, _ := s.store.List(); len(kept) > 0 && kept[0].Index > s.index {
+		return errors.Join(errOutdated, s.Cancel())
 	}
 	if err := s.SnapshotSink.Close(); err != nil {
 		return err
@@ -57,9 +63,7 @@ func (s *recordedSink) readBack() error {
 	if err == nil {
 		return source.Close()
 	}
-	if kept, _ := s.store.List(); len(kept) == 0 || kept[0].Index <= s.index { // else one of the leader has replaced it meanwhile
-		s.store.w.halt(fmt.Errorf("the store failed to read a snapshot back: %w", err))
-	}
+	s.store.w.halt(fmt.Errorf("the store failed to read a snapshot back: %w", err))
 	return err
 }
 
