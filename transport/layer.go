@@ -15,9 +15,9 @@ const layerBacklog = 64
 // network transport uses it.
 type Layer struct {
 	// Expect returns the ID of the node that should answer at an address, or "" if that is
-	// unknown. If Expect is nil, any member is accepted. Set it before the first Dial. Raft
-	// identifies nodes only by address. Without this check, after a node has moved, raft could
-	// count a vote for a node that did not give it.
+	// unknown. If Expect is nil, any member is accepted. Set it before the first Dial.
+	//
+	// Deprecated: Port.Dial takes the ID of the node that must answer.
 	Expect func(addr string) (nodeID string)
 	// Greet, if set, is called with each connection opened by another node, before Accept
 	// returns it. If it returns an error, the connection is closed. It runs in its own
