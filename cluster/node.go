@@ -70,15 +70,16 @@ type Node struct {
 	comparer *integrity.Comparer
 
 	// The way of a command.
-	seats      *incarnation.Seats
-	keeper     *incarnation.Keeper
-	judge      *incarnation.Judge
-	stream     *outbox.Stream
-	forwarder  *leader.Forwarder
-	leadership *leader.Leadership
-	reader     *leader.Reader
-	handover   *leader.Handover
-	expirer    *retention.Expirer
+	seats        *incarnation.Seats
+	keeper       *incarnation.Keeper
+	judge        *incarnation.Judge
+	stream       *outbox.Stream
+	forwarder    *leader.Forwarder
+	leadership   *leader.Leadership
+	reader       *leader.Reader
+	handover     *leader.Handover
+	reachability *leader.Reachability
+	expirer      *retention.Expirer
 
 	// Membership.
 	secrets    *secrets.Keeper
@@ -177,6 +178,7 @@ func (n *Node) wireCommands(c Config) {
 	n.forwarder = leader.NewForwarder(n.leadership, n.peers)
 	n.reader = leader.NewReader(n.leadership, n.timing, n.peers)
 	n.handover = leader.NewHandover(n.leadership, n.timing, n.peers, n.trans)
+	n.reachability = leader.NewReachability(n.forwarder, n.handover)
 	n.stream = outbox.New(c.Clock, n.timing, n.view.Level)
 	n.seats = incarnation.NewSeats(n.env, n.machine, n.stream)
 	n.keeper = incarnation.NewKeeper(n.seats, n.timing, n.forwarder, c.Random, incarnation.Hooks{
@@ -224,7 +226,9 @@ func (n *Node) loops(ctx context.Context) []func() {
 		func() { n.gate.Run(ctx) },
 		func() { n.trans.Run(ctx) },
 		func() { n.failover.Run(ctx) },
+		func() { n.failover.RunAsOutgoingVoter(ctx) },
 		func() { n.leadership.Run(ctx) },
+		func() { n.reachability.Run(ctx) },
 		func() { n.stream.Run(ctx, n.forwarder) },
 		func() { n.keeper.Run(ctx) },
 		func() { n.judge.Run(ctx) },
@@ -286,7 +290,7 @@ func (n *Node) retire() {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
 	n.keeper.Exit(ctx)
-	n.handover.BeforeStop(ctx)
+	_ = n.handover.ToAny(ctx) // if this node leads and that fails, a failover follows
 }
 
 // end waits for the loops, and then stops what they use. Raft must stop after the loops
@@ -377,5 +381,9 @@ func (n *Node) report() peer.Report {
 	r.Leader, _, _ = n.view.Leader()
 	_, r.CA = n.port.Credentials()
 	r.Configuration, r.LostConfiguration = n.configuration.Report()
+	r.Standing = n.judge.LastStanding().String()
+	if !n.entry.Open().IsSet() {
+		r.Standing = Starting.String()
+	}
 	return r
 }

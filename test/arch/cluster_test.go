@@ -55,3 +55,17 @@ func TestNothingCallsVerifyLeader(t *testing.T) {
 		})
 	}
 }
+
+// A failed transfer can make raft refuse all commands for ever (hashicorp/raft#696).
+func TestNothingCallsLeadershipTransfer(t *testing.T) {
+	for _, f := range repository(t) {
+		ast.Inspect(f.ast, func(n ast.Node) bool {
+			if call, ok := n.(*ast.CallExpr); ok {
+				if sel, ok := call.Fun.(*ast.SelectorExpr); ok && strings.HasPrefix(sel.Sel.Name, "LeadershipTransfer") {
+					t.Errorf("%s: %s can wedge raft; use leader.Handover", f.line(n.Pos()), sel.Sel.Name)
+				}
+			}
+			return true
+		})
+	}
+}

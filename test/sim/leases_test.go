@@ -68,10 +68,10 @@ func TestLeaderChangesNeitherExtendNorShortenLeases(t *testing.T) {
 			if gone := time.Since(died); gone > time.Minute {
 				t.Fatalf("alice is still held %v after its node crashed", gone)
 			}
-			// With two of three nodes, the leader loses the other one for a moment.
+			// With two of three nodes, the leader loses the other one until it steps down.
 			c.Net.Cut(live[0].Name, live[1].Name)
 			c.Net.Cut(live[1].Name, live[0].Name)
-			time.Sleep(700 * time.Millisecond)
+			time.Sleep(2500 * time.Millisecond)
 			c.Net.HealAll()
 			time.Sleep(2500 * time.Millisecond)
 		}

@@ -3,10 +3,7 @@ package base
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
-
-	"github.com/hashicorp/raft"
 )
 
 // Signal wakes one goroutine. Pokes that arrive while it is busy count as one.
@@ -80,30 +77,36 @@ func Each[T, R any](items []T, ask func(T) R) []R {
 	return results
 }
 
+// First calls ask for all items at the same time, and returns the first n items for which it returns true, or nil
+// if there are fewer. It cancels the remaining calls as soon as it has them.
+func First[T any](ctx context.Context, items []T, n int, ask func(context.Context, T) bool) []T {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var mu sync.Mutex
+	agreed := []T{}
+	var asking sync.WaitGroup
+	for _, item := range items {
+		asking.Go(func() {
+			if !ask(ctx, item) {
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			agreed = append(agreed, item)
+			if len(agreed) == n {
+				cancel()
+			}
+		})
+	}
+	asking.Wait()
+	if len(agreed) < n {
+		return nil
+	}
+	return agreed[:n]
+}
+
 // Agree calls ask for all items at the same time, and reports whether at least needed of the calls
 // return true. It cancels the remaining calls as soon as they have.
 func Agree[T any](ctx context.Context, items []T, needed int, ask func(context.Context, T) bool) bool {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	var agreed atomic.Int64
-	Each(items, func(item T) (yes bool) {
-		yes = ask(ctx, item)
-		if yes && agreed.Add(1) == int64(needed) {
-			cancel()
-		}
-		return yes
-	})
-	return agreed.Load() >= int64(needed)
-}
-
-// AwaitFuture waits for a future until ctx ends.
-func AwaitFuture(ctx context.Context, f raft.Future) error {
-	done := make(chan error, 1)
-	go func() { done <- f.Error() }()
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	return First(ctx, items, needed, ask) != nil
 }

@@ -209,6 +209,9 @@ func (j *Judge) Health() Health {
 	return h
 }
 
+// LastStanding returns the standing of the last verdict. Unlike Health, it never waits for the state's lock.
+func (j *Judge) LastStanding() Standing { return j.newest.Load().standing }
+
 // Standing says how a node may act for its users. The node decides that itself.
 type Standing byte
 

@@ -6,6 +6,7 @@
 //   - Forwarder brings commands to the leader's batcher, and checks those of other nodes.
 //   - Reader makes reads linearizable.
 //   - Handover moves the leadership to another node.
+//   - Reachability starts a handover when the followers cannot dial the leader.
 //
 // # Invariants
 //

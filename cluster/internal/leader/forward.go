@@ -27,19 +27,26 @@ type Forwarder struct {
 	peers      *peer.Peers
 	leadership *Leadership
 	untilNext  *leaderContext
+	renewals   *arrivals // and other commands outside of streams, since the leader last changed
 }
+
+// forwardedKinds are the messages with commands. Each kind has a connection of its own.
+var forwardedKinds = []peer.Kind{peer.MsgStream, peer.MsgUrgent}
 
 // NewForwarder returns a Forwarder, which receives peer.MsgStream and peer.MsgUrgent.
 func NewForwarder(l *Leadership, peers *peer.Peers) *Forwarder {
-	f := &Forwarder{env: l.env, view: l.view, peers: peers, leadership: l, untilNext: newLeaderContext()}
-	for _, kind := range []peer.Kind{peer.MsgStream, peer.MsgUrgent} {
+	f := &Forwarder{env: l.env, view: l.view, peers: peers, leadership: l, untilNext: newLeaderContext(), renewals: newArrivals(l.env.Clock)}
+	for _, kind := range forwardedKinds {
 		peers.HandleOneway(kind, func(from id.Node, payload []byte) { f.receive(from, kind, payload) })
 	}
 	return f
 }
 
 // LeaderChanged gives up what is being sent to the old leader.
-func (f *Forwarder) LeaderChanged() { f.untilNext.renew() }
+func (f *Forwarder) LeaderChanged() {
+	f.untilNext.renew()
+	f.renewals.reset()
+}
 
 // CanSend reports whether a leader is known that accepts commands.
 func (f *Forwarder) CanSend() bool {
@@ -87,6 +94,9 @@ func (f *Forwarder) enqueue(kind peer.Kind, bundle [][]byte) error {
 // receive accepts proposals that another node forwards. It checks them first, because
 // a command that replicas cannot decode would stop them all.
 func (f *Forwarder) receive(from id.Node, kind peer.Kind, payload []byte) {
+	if kind == peer.MsgUrgent {
+		f.renewals.record(from)
+	}
 	var bundle [][]byte
 	for len(payload) > 0 {
 		d := wire.NewDecoder(payload)

@@ -4,9 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
-
-	"github.com/hashicorp/raft"
 
 	"moniker/cluster/internal/base"
 	"moniker/cluster/internal/peer"
@@ -22,7 +21,8 @@ import (
 const (
 	leadTimeout     = 5 * time.Second         // for Lead as a whole
 	takeOverTimeout = 1500 * time.Millisecond // for the new leader to start
-	quiesceTimeout  = time.Second             // for the batcher to have all its entries applied
+	quiesceTimeout  = time.Second             // for the batcher to have all its entries applied, and for a successor to have them
+	deposeTimeout   = time.Second             // for the successor to store its term and its vote
 )
 
 // Answers to peer.MsgLead. The numbers are append-only.
@@ -41,24 +41,17 @@ type Handover struct {
 	timing     *timing.Timing
 	peers      *peer.Peers
 	leadership *Leadership
-	trans      raft.Transport
+	trans      *raftguard.Transport
 
-	slot      chan struct{} // allows one transfer at a time
-	transfers transferGuard // belongs to the holder of the slot
-	wasSlow   bool          // belongs to the caller of LeaveToFaster
-}
-
-// transferGuard is raftguard.Transfers.
-type transferGuard interface {
-	MayBegin(term uint64) error
-	Await(ctx context.Context, term uint64, transfer raft.Future) error
+	slot    chan struct{} // allows one handover at a time
+	wasSlow bool          // belongs to the caller of LeaveToFaster
 }
 
 // NewHandover returns a Handover, which answers peer.MsgLead.
 func NewHandover(l *Leadership, t *timing.Timing, peers *peer.Peers, trans *raftguard.Transport) *Handover {
 	h := &Handover{
 		env: l.env, view: l.view, machine: l.machine, timing: t, peers: peers, leadership: l, trans: trans,
-		slot: make(chan struct{}, 1), transfers: raftguard.NewTransfers(l.env.Clock, trans),
+		slot: make(chan struct{}, 1),
 	}
 	peers.Handle(peer.MsgLead, func(ctx context.Context, _ id.Node, target []byte) ([]byte, error) {
 		return []byte{h.serve(ctx, id.Node(target))}, nil
@@ -101,7 +94,7 @@ func (h *Handover) askToLead(ctx context.Context, target id.Node) error {
 	case leader == target:
 		return nil
 	case self:
-		return h.handOver(ctx, target)
+		return h.handOver(ctx, []id.Node{target})
 	}
 	answer, err := h.peers.Call(ctx, leader, peer.MsgLead, []byte(target))
 	var remote *transport.RemoteError
@@ -134,7 +127,7 @@ func (h *Handover) serve(ctx context.Context, target id.Node) byte {
 		}
 		return leadNoLeader
 	}
-	switch err := h.handOver(ctx, target); {
+	switch err := h.handOver(ctx, []id.Node{target}); {
 	case err == nil:
 		return leadDone
 	case errors.Is(err, base.ErrNotVoter):
@@ -164,9 +157,12 @@ func (h *Handover) awaitLeader(ctx context.Context, target id.Node) bool {
 	}
 }
 
-// handOver makes another voter leader in this node's place. target must answer and have applied
-// everything before the transfer starts, see raftguard.Transfers.
-func (h *Handover) handOver(ctx context.Context, target id.Node) error {
+// ToAny hands over to the first voter that is up to date, if this node leads.
+func (h *Handover) ToAny(ctx context.Context) error { return h.handOver(ctx, h.view.Voters()) }
+
+// handOver makes one of the candidates stand for election, and returns nil when this node no longer leads.
+// Commands wait in the batcher meanwhile, and continue here if the handover fails.
+func (h *Handover) handOver(ctx context.Context, candidates []id.Node) error {
 	select {
 	case h.slot <- struct{}{}:
 		defer func() { <-h.slot }()
@@ -174,78 +170,72 @@ func (h *Handover) handOver(ctx context.Context, target id.Node) error {
 		return base.ErrNoLeader
 	}
 	b := h.leadership.current.Load()
-	if b == nil || !h.view.Leads() {
+	if b == nil || !h.view.LeadsIn(b.term) {
 		return base.ErrNoLeader
 	}
-	if target == h.env.Self {
-		return nil
-	}
-	addr, ok := h.view.VoterAt(target)
-	if !ok {
+	candidates = slices.DeleteFunc(slices.Clone(candidates), func(node id.Node) bool { return !h.maySucceed(node) })
+	if len(candidates) == 0 {
 		return base.ErrNotVoter
 	}
-	ready := func(lag id.Index) bool {
-		ctx, cancel := h.timing.Within(ctx, quiesceTimeout)
-		defer cancel()
-		return h.peers.AwaitApplied(ctx, target, func() id.Index { return max(h.view.Applied(), lag) - lag })
-	}
-	if !ready(base.MaxLag) {
+	if _, ok := h.awaitAny(ctx, candidates, h.isReady); !ok { // no command waits for a node that is down
 		return base.ErrNotTaken
 	}
-	return h.transfer(ctx, b, func() raft.Future {
-		if !ready(0) {
-			return nil
-		}
-		return h.view.Raft().LeadershipTransferToServer(raft.ServerID(target), addr)
-	})
-}
 
-// ToAny hands over to the voter that has the most of the log. It is for a leader that is removed or
-// demoted, because other nodes may not answer its questions.
-func (h *Handover) ToAny(ctx context.Context) error {
-	select {
-	case h.slot <- struct{}{}:
-		defer func() { <-h.slot }()
-	default:
-		return base.ErrNotTaken
-	}
-	b := h.leadership.current.Load()
-	if b == nil {
-		return base.ErrNoLeader
-	}
-	return h.transfer(ctx, b, h.view.Raft().LeadershipTransfer)
-}
-
-// BeforeStop hands over to any voter, if this node leads. It skips the guard, because a wedged raft
-// does no harm in a process that ends.
-func (h *Handover) BeforeStop(ctx context.Context) {
-	if h.view.Leads() {
-		_ = base.AwaitFuture(ctx, h.view.Raft().LeadershipTransfer())
-	}
-}
-
-// transfer quiesces the batcher, starts a transfer with begin, and waits for its end. Commands wait in
-// the batcher meanwhile, and continue here if the transfer fails.
-func (h *Handover) transfer(ctx context.Context, b *batcher, begin func() raft.Future) error {
-	if err := h.transfers.MayBegin(b.term); err != nil {
-		return fmt.Errorf("%w: %w", base.ErrNotTaken, err)
-	}
 	quiescing, cancel := h.timing.Within(ctx, quiesceTimeout)
 	defer cancel()
 	resume, err := b.quiesce(quiescing)
 	if err != nil {
-		return fmt.Errorf("%w: commands under way did not finish in time", base.ErrNotTaken)
+		return fmt.Errorf("%w: commands in flight did not finish in time", base.ErrNotTaken)
 	}
-	f := begin()
-	if f == nil {
-		resume()
+	defer resume()
+	successor, ok := h.awaitAny(ctx, candidates, func(ctx context.Context, node id.Node) bool {
+		return h.isReady(ctx, node) && h.trans.HasStored(node, b.term, h.view.Raft().LastIndex())
+	})
+	if !ok {
 		return base.ErrNotTaken
 	}
-	if err := h.transfers.Await(ctx, b.term, f); err != nil {
-		resume()
+	return h.nominate(ctx, successor, b.term)
+}
+
+// maySucceed reports whether a node is another voter that keeps its vote.
+func (h *Handover) maySucceed(node id.Node) bool {
+	return node != h.env.Self && h.view.HasVote(node) && !h.view.IsOutgoing(node)
+}
+
+// isReady reports whether a node answers, may lead, and has applied nearly as much as this one.
+func (h *Handover) isReady(ctx context.Context, node id.Node) bool {
+	applied := h.view.Applied()
+	report, err := h.peers.Report(ctx, node)
+	return err == nil && report.LostConfiguration == 0 && report.Applied+base.MaxLag >= applied
+}
+
+// awaitAny returns the first node that meets a condition within quiesceTimeout.
+func (h *Handover) awaitAny(ctx context.Context, nodes []id.Node, meets func(context.Context, id.Node) bool) (node id.Node, ok bool) {
+	ctx, cancel := h.timing.Within(ctx, quiesceTimeout)
+	defer cancel()
+	first := base.First(ctx, nodes, 1, func(ctx context.Context, node id.Node) bool {
+		return base.Retry(ctx, func() bool { return meets(ctx, node) })
+	})
+	if first == nil {
+		return "", false
+	}
+	return first[0], true
+}
+
+// nominate makes a successor stand for election, and waits until this node's term is over.
+func (h *Handover) nominate(ctx context.Context, successor id.Node, term uint64) error {
+	if !h.view.LeadsIn(term) {
+		return base.ErrNoLeader
+	}
+	if err := h.trans.Nominate(ctx, successor); err != nil {
 		return fmt.Errorf("%w: %w", base.ErrNotTaken, err)
 	}
-	return nil // raft no longer leads, so the batcher ends and the commands in it are sent again
+	ctx, cancel := h.timing.Within(ctx, deposeTimeout)
+	defer cancel()
+	if !base.Retry(ctx, func() bool { return !h.view.LeadsIn(term) }) {
+		return base.ErrNotTaken
+	}
+	return nil
 }
 
 // LeaveToFaster hands leadership over if this node's disk is much slower than a majority. Every
@@ -259,13 +249,11 @@ func (h *Handover) transfer(ctx context.Context, b *batcher, begin func() raft.F
 func (h *Handover) LeaveToFaster() {
 	successor, slow := h.timing.FasterMajority(h.env.Self, h.view.Voters())
 	slow = slow && h.view.Leads()
-	addr, ok := h.view.VoterAt(successor)
-	if !slow || !ok || !h.wasSlow {
+	if !slow || !h.maySucceed(successor) || !h.wasSlow {
 		h.wasSlow = slow
 		return
 	}
 	h.wasSlow = false
 	h.env.Log.Warn("this node hands leadership over, because its disk is slow", "write", h.timing.Write().Round(time.Millisecond), "to", h.view.NameOf(successor))
-	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(h.env.Self)}
-	_ = h.trans.TimeoutNow(raft.ServerID(successor), addr, &raft.TimeoutNowRequest{RPCHeader: header}, new(raft.TimeoutNowResponse)) // if it fails, a later round tries again
+	_ = h.trans.Nominate(h.env.Stopped(), successor) // if it fails, a later round tries again
 }

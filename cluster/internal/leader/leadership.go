@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"moniker/cluster/internal/base"
-	"moniker/cluster/internal/raftguard"
 	"moniker/cluster/internal/replica"
 	"moniker/cluster/internal/view"
 	"moniker/fsm"
@@ -69,9 +68,6 @@ func (l *Leadership) Run(ctx context.Context) {
 		done = nil
 	}
 	defer func() { stop() }()
-	var transfer raftguard.WedgeDetector
-	var last error  // why the last leadership ended
-	var opened bool // the last leadership accepted commands
 	for {
 		again := false
 		select {
@@ -87,10 +83,6 @@ func (l *Leadership) Run(ctx context.Context) {
 			if !l.view.Leads() {
 				continue
 			}
-			if transfer.Wedged(last, opened, l.env.Clock.Boot()) {
-				l.env.Halt(raftguard.ErrWedged)
-				return
-			}
 			// The leadership ended and raft still leads, for example after a disk stalled.
 			// Start again.
 			again = true
@@ -105,14 +97,14 @@ func (l *Leadership) Run(ctx context.Context) {
 		go func() {
 			defer close(finished)
 			defer end()
-			opened, last = l.lead(leading, again)
+			l.lead(leading, again)
 		}()
 	}
 }
 
 // lead runs one batcher until it ends. again means that it follows another one in the same term,
-// which is not logged elsewhere. lead returns whether the batcher accepted commands, and why it ended.
-func (l *Leadership) lead(ctx context.Context, again bool) (opened bool, err error) {
+// which is not logged elsewhere.
+func (l *Leadership) lead(ctx context.Context, again bool) {
 	b := newBatcher(l.env, l.view.Raft(), l.machine, l.hooks.Confirmed)
 	l.current.Store(b)
 	defer l.current.CompareAndSwap(b, nil)
@@ -121,10 +113,9 @@ func (l *Leadership) lead(ctx context.Context, again bool) (opened bool, err err
 		l.env.Log.Info("this node leads again", "term", b.term)
 	}
 	l.hooks.Began()
-	err = b.run(ctx, l.hooks.Opened)
+	err := b.run(ctx, l.hooks.Opened)
 	if ctx.Err() == nil && !l.env.IsEnding() && !errors.Is(err, raft.ErrLeadershipLost) && !errors.Is(err, raft.ErrNotLeader) {
 		l.env.Log.Warn("stopped leading because of an error", "term", b.term, "why", err)
 	}
 	l.env.Log.Info("this node no longer leads", "term", b.term)
-	return b.hasOpened(), err
 }

@@ -15,6 +15,7 @@
 //   - A leader changes the configuration only after it has applied all entries of earlier terms.
 //   - A node gets a vote only when it has caught up, and loses it only when a majority of the other
 //     voters is up to date.
+//   - A leader never demotes or removes itself. It hands over, and so does a leader without a vote.
 //   - A removed node serves no users, and stays in raft until no other node needs it.
 //   - No node gets a command that its release cannot decode.
 package membership

@@ -74,21 +74,23 @@ func (r *Reconciler) Run(ctx context.Context) {
 // step takes one step, and reports whether another may follow at once.
 func (r *Reconciler) step(ctx context.Context) bool {
 	term, open := r.hooks.OpenTerm()
-	if !open || (r.view.IsRemoved(r.env.Self) && r.hooks.HandOver(ctx) == nil) {
+	if !open {
+		return false
+	}
+	// A leader never takes its own vote away, because it could be deposed with the only copy of that entry.
+	// If the handover fails, the other steps continue, because a successor may have to be promoted first.
+	if (r.view.IsOutgoing(r.env.Self) || !r.view.HasVote(r.env.Self)) && r.hooks.HandOver(ctx) == nil {
 		return false
 	}
 	members, servers := r.view.Members(), r.view.Servers()
 	c := plan(members, servers,
 		func(node id.Node) bool { return r.caughtUp(ctx, node) },
-		func(node id.Node) bool { return r.canSpare(ctx, node, servers) })
+		func(node id.Node) bool { return node != r.env.Self && r.canSpare(ctx, node, servers) })
 	if addr, ok := r.view.VoterAt(r.env.Self); c.kind == noChange && ok && r.hooks.LostElsewhere() {
 		c = change{repeat, r.env.Self, string(addr)}
 	}
 	if c.kind == noChange {
 		return r.forgetOne(ctx, members)
-	}
-	if c.kind == demote && c.id == r.env.Self && r.hooks.HandOver(ctx) == nil {
-		return false // the next leader takes the step, and no election is needed
 	}
 	if c.kind == readdress {
 		if r.view.Raft().Barrier(changeTimeout).Error() != nil { // raft waits for earlier changes to be committed, which may need this follower

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -370,7 +371,9 @@ func (s *Search) whyNoLeader(answers []whereabouts) string {
 func describeSilent(failed []whereabouts, nameOf func(id.Node) string) []string {
 	var members, hints []string
 	for _, w := range failed {
-		if w.node != "" {
+		if w.node != "" && errors.As(w.err, new(*net.DNSError)) {
+			members = append(members, nameOf(w.node)+" at "+w.addr+" (that name does not resolve)")
+		} else if w.node != "" {
 			members = append(members, nameOf(w.node)+" at "+w.addr)
 		} else if !slices.ContainsFunc(failed, func(m whereabouts) bool { return m.node != "" && m.addr == w.addr }) {
 			hints = append(hints, fmt.Sprintf("%s (%v)", w.addr, w.err))

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -20,6 +21,11 @@ import (
 const (
 	nextAddressAfter = 200 * time.Millisecond // how long a dial may take before the node's next address is tried as well
 	addressesKey     = "moniker.addresses"    // where the store has the addresses at which nodes last answered
+	ipsKey           = "moniker.ips"          // and the IP addresses; release 0.3.0 accepts no further field at addressesKey
+
+	// ipTimeout limits a dial to a remembered IP address, so that a dead one does not delay the next try of the
+	// name. An empty node at that name listens for only 2 s whether a cluster dials it.
+	ipTimeout = 1500 * time.Millisecond
 )
 
 // MaxNodes bounds the lists of nodes that other nodes can make grow.
@@ -31,17 +37,18 @@ const MaxNodes = 256
 //   - the state, which after a start is that of the last snapshot until there is a leader;
 //   - raft's configuration, which the leader changes only after the node has registered.
 //
-// So a dial tries all of them. The book never takes the state's lock, because raft asks it for
-// every message.
+// So a dial tries all of them. Last it tries the IP address at which the node has answered, because DNS may
+// be down or wrong. The book never takes the state's lock, because raft asks it for every message.
 type addressBook struct {
 	member  func(id.Node) (member.Member, bool) // from the state
 	servers func() []raft.Server                // raft's newest configuration
 	connect func(ctx context.Context, proto, addr string, want id.Node) (*transport.Conn, error)
 	stable  raft.StableStore
-	changed base.Signal // receives when found is to be stored
+	changed base.Signal // receives when found and ips are to be stored
 
 	mu    sync.Mutex
 	found map[id.Node]string // where each node last answered
+	ips   map[id.Node]string // the same as IP address and port
 }
 
 // recorded returns a node's addresses in the state and in raft's configuration.
@@ -97,73 +104,115 @@ func (b *addressBook) forget(node id.Node) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.found, node)
+	delete(b.ips, node)
 }
 
-// dial connects to a node at the first of its addresses at which it answers. An address at which
-// nothing answers delays the next one only briefly. The error is that of the likeliest address.
-func (b *addressBook) dial(ctx context.Context, proto string, node id.Node) (*transport.Conn, error) {
-	type attempt struct {
-		addr string
-		conn *transport.Conn
-		err  error
-	}
+// route is one way to a node.
+type route struct {
+	addr string
+	isIP bool // addr is from ips
+}
+
+// routes returns the ways to a node, the likeliest first.
+func (b *addressBook) routes(node id.Node) (routes []route) {
 	all := b.all(node)
-	if len(all) == 0 {
+	for _, addr := range all {
+		routes = append(routes, route{addr: addr})
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if ip, known := b.ips[node]; known && !slices.Contains(all, ip) {
+		routes = append(routes, route{addr: ip, isIP: true})
+	}
+	return routes
+}
+
+// recordIP records the IP address of a node that is in found.
+func (b *addressBook) recordIP(node id.Node, ip string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if _, known := b.found[node]; known && b.ips[node] != ip {
+		b.ips[node] = ip
+		b.changed.Poke()
+	}
+}
+
+// dial connects to a node by the first route on which it answers. The error is that of the likeliest route.
+func (b *addressBook) dial(ctx context.Context, proto string, node id.Node) (*transport.Conn, error) {
+	routes := b.routes(node)
+	if len(routes) == 0 {
 		return nil, base.ErrNoAddress
 	}
+	conn, taken, err := dialFirst(ctx, routes, func(ctx context.Context, r route) (*transport.Conn, error) {
+		if r.isIP {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, ipTimeout)
+			defer cancel()
+		}
+		return b.connect(ctx, proto, r.addr, node)
+	})
+	if err == nil && !taken.isIP {
+		b.answeredAt(node, taken.addr)
+		b.recordIP(node, conn.RemoteAddr().String())
+	}
+	return conn, err
+}
+
+// dialFirst returns the first connection that any route gives, or the error of the first route. Each route is
+// tried when the one before has failed, or has taken nextAddressAfter.
+func dialFirst(ctx context.Context, routes []route, connect func(context.Context, route) (*transport.Conn, error)) (*transport.Conn, route, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	attempts := make(chan attempt)
-	for i, addr := range all {
-		go func() {
-			if i > 0 {
-				base.Pause(ctx, time.Duration(i)*nextAddressAfter)
+	conns := make([]*transport.Conn, len(routes))
+	errs := make([]error, len(routes))
+	var dialling sync.WaitGroup
+	for i, r := range routes {
+		headStart, end := context.WithTimeout(ctx, nextAddressAfter)
+		dialling.Go(func() {
+			defer end()
+			conns[i], errs[i] = connect(ctx, r)
+			if errs[i] == nil {
+				cancel()
 			}
-			a := attempt{addr: addr, err: ctx.Err()}
-			if a.err == nil {
-				a.conn, a.err = b.connect(ctx, proto, addr, node)
-			}
-			attempts <- a
-		}()
-	}
-	var first *transport.Conn
-	var failure error
-	for range all {
-		switch a := <-attempts; {
-		case a.err != nil:
-			if a.addr == all[0] {
-				failure = a.err
-			}
-		case first != nil:
-			_ = a.conn.Close()
-		default:
-			first = a.conn
-			cancel()
-			b.answeredAt(node, a.addr)
+		})
+		<-headStart.Done()
+		if ctx.Err() != nil {
+			break
 		}
 	}
-	if first == nil {
-		return nil, failure
+	dialling.Wait()
+	first := slices.IndexFunc(conns, func(conn *transport.Conn) bool { return conn != nil })
+	if first < 0 {
+		return nil, route{}, errs[0]
 	}
-	return first, nil
+	for _, spare := range conns[first+1:] {
+		if spare != nil {
+			_ = spare.Close()
+		}
+	}
+	return conns[first], routes[first], nil
 }
 
 // load reads where the nodes answered in earlier processes.
 func (b *addressBook) load() error {
 	b.found = map[id.Node]string{}
-	return ReadByNode(b.stable, addressesKey, func(node id.Node, d *wire.Decoder) { b.found[node] = d.String(member.MaxAddr) })
+	b.ips = map[id.Node]string{}
+	read := func(key string, into map[id.Node]string) error {
+		return ReadByNode(b.stable, key, func(node id.Node, d *wire.Decoder) { into[node] = d.String(member.MaxAddr) })
+	}
+	return errors.Join(read(addressesKey, b.found), read(ipsKey, b.ips))
 }
 
-// save writes where the nodes last answered.
-func (b *addressBook) save() error {
+// save writes b.found or b.ips to its key.
+func (b *addressBook) save(key string, addresses map[id.Node]string) error {
 	var e wire.Encoder
 	b.mu.Lock()
-	for node, addr := range b.found {
+	for node, addr := range addresses {
 		e.String(string(node))
 		e.String(addr)
 	}
 	b.mu.Unlock()
-	return b.stable.Set([]byte(addressesKey), e.Bytes())
+	return b.stable.Set([]byte(key), e.Bytes())
 }
 
 // ReadByNode reads a list from the store in which each node's id is followed by a value. value

@@ -22,6 +22,7 @@ func TestDialFindsANodeAtEachOfItsAddresses(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			b := &addressBook{
 				found:  map[id.Node]string{},
+				ips:    map[id.Node]string{},
 				member: func(id.Node) (member.Member, bool) { return member.Member{Peer: "state", Role: member.Voter}, true },
 				servers: func() []raft.Server {
 					return []raft.Server{{ID: "n", Address: "raft"}, {ID: "other", Address: "elsewhere"}}
@@ -52,4 +53,27 @@ func TestDialFindsANodeAtEachOfItsAddresses(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A node that comes back at another IP address is found only by its name.
+func TestDeadIPAddressDelaysTheNextDialBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		unknown := errors.New("no such host")
+		b := &addressBook{
+			ips:     map[id.Node]string{"n": "ip"},
+			member:  func(id.Node) (member.Member, bool) { return member.Member{Peer: "name", Role: member.Voter}, true },
+			servers: func() []raft.Server { return nil },
+			connect: func(ctx context.Context, _, addr string, _ id.Node) (*transport.Conn, error) {
+				if addr == "name" {
+					return nil, unknown
+				}
+				<-ctx.Done()
+				return nil, ctx.Err()
+			},
+		}
+		began := time.Now()
+		if _, err := b.dial(t.Context(), Proto, "n"); err != unknown || time.Since(began) != ipTimeout {
+			t.Errorf("after %v: %v", time.Since(began), err)
+		}
+	})
 }

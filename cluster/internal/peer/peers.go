@@ -115,6 +115,16 @@ func (p *Peers) Send(ctx context.Context, node id.Node, kind Kind, payload []byt
 	return link, link.Send(ctx, byte(kind), payload)
 }
 
+// Reaches reports whether another node answers on the connection that messages of a kind use.
+func (p *Peers) Reaches(ctx context.Context, node id.Node, kind Kind) bool {
+	link, err := p.link(node, kind)
+	if err != nil {
+		return false
+	}
+	_, err = link.Call(ctx, byte(MsgReport), nil)
+	return err == nil
+}
+
 // link returns the connection to a node. If the address has changed, link closes the old connection
 // and makes a new one.
 func (p *Peers) link(node id.Node, kind Kind) (*transport.Peer, error) {
@@ -192,7 +202,8 @@ func (p *Peers) KeepAddresses(ctx context.Context, write func(what string, write
 		case <-ctx.Done():
 			return
 		case <-p.book.changed:
-			_ = write("save where other nodes are", p.book.save)
+			_ = write("save where other nodes are", func() error { return p.book.save(addressesKey, p.book.found) })
+			_ = write("save the IP addresses of other nodes", func() error { return p.book.save(ipsKey, p.book.ips) })
 		case <-p.newMembers:
 			_ = write("save the names of the nodes", func() error { return saveNames(p.book.stable, p.view) })
 		}

@@ -34,6 +34,7 @@ type Report struct {
 
 	Archive    Archive
 	Unscrubbed Unscrubbed
+	Standing   string // the word for its incarnation.Standing; empty for releases up to 0.3.0
 }
 
 // Unscrubbed says whether a node's files may have text that was erased.
@@ -72,9 +73,10 @@ func (a *Archive) code(x *wire.Coder) {
 }
 
 const (
-	wantLong   byte   = 1    // the payload of MsgReport
-	maxWrite   uint64 = 60e6 // microseconds of a write that a node may report
-	maxTrouble        = 512  // bytes
+	wantLong    byte   = 1    // the payload of MsgReport
+	maxWrite    uint64 = 60e6 // microseconds of a write that a node may report
+	maxTrouble         = 512  // bytes
+	maxStanding        = 32   // bytes
 )
 
 // code codes the short form, and the groups of fields after it as long as more returns true.
@@ -111,6 +113,9 @@ func (r *Report) code(x *wire.Coder, more func() bool) {
 	if more() {
 		wire.Int(x, &r.Unscrubbed.Since)
 		x.Bool(&r.Unscrubbed.Overdue)
+	}
+	if more() {
+		wire.String(x, &r.Standing, maxStanding)
 	}
 }
 

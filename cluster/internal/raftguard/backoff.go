@@ -23,9 +23,8 @@ type appendBackoff struct {
 	ctx        context.Context // ends with the node
 	replicates func(to raft.ServerID, term uint64) bool
 
-	mu       sync.Mutex
-	absent   map[raft.ServerID]bool
-	released uint64 // appends of this term and earlier ones do not wait
+	mu     sync.Mutex
+	absent map[raft.ServerID]bool
 }
 
 func newAppendBackoff(ctx context.Context, replicates func(raft.ServerID, uint64) bool) *appendBackoff {
@@ -39,15 +38,15 @@ func (a *appendBackoff) wait(to raft.ServerID, term uint64) {
 	a.absent[to] = true
 	a.mu.Unlock()
 	defer a.end(to)
-	for a.ctx.Err() == nil && a.lasts(to, term) && a.replicates(to, term) {
+	for a.ctx.Err() == nil && a.isAbsent(to) && a.replicates(to, term) {
 		base.Pause(a.ctx, absenceCheck)
 	}
 }
 
-func (a *appendBackoff) lasts(to raft.ServerID, term uint64) bool {
+func (a *appendBackoff) isAbsent(to raft.ServerID) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.absent[to] && term > a.released
+	return a.absent[to]
 }
 
 // end lets the append to a follower return.
@@ -55,13 +54,4 @@ func (a *appendBackoff) end(to raft.ServerID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.absent, to)
-}
-
-// release lets all appends of a term return at once from now on. It is called after a failed
-// transfer of leadership, which may have left a message that raft reads between two appends
-// (see Transfers).
-func (a *appendBackoff) release(term uint64) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.released = max(a.released, term)
 }

@@ -20,7 +20,6 @@ func TestFailedAppendWaitsOnlyWhileItsFollowerIsAwaited(t *testing.T) {
 		for reason, happen := range map[string]func(){
 			"the follower answers":  func() { a.end("n2") },
 			"the leader steps down": func() { deposed.Store(true) },
-			"a transfer fails":      func() { a.release(7) },
 			"the node is shut down": func() { stop() },
 		} {
 			var ctx context.Context
@@ -34,7 +33,6 @@ func TestFailedAppendWaitsOnlyWhileItsFollowerIsAwaited(t *testing.T) {
 			}()
 			synctest.Wait()
 			a.end("n3")
-			a.release(6)
 			time.Sleep(time.Minute) // virtual time
 			if returned.Load() {
 				t.Errorf("the append returns before %s", reason)

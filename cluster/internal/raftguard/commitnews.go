@@ -68,6 +68,14 @@ func (c *commitNews) appending(id raft.ServerID, address raft.ServerAddress, arg
 	}
 }
 
+// hasStored reports whether a follower has confirmed the log up to index, in this term.
+func (c *commitNews) hasStored(id raft.ServerID, term, index uint64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f := c.followers[id]
+	return f != nil && f.known.Term == term && f.known.PrevLogEntry >= index
+}
+
 // committed is called after entries were committed.
 func (c *commitNews) committed() {
 	c.mu.Lock()

@@ -11,6 +11,7 @@
 //	                  (setupAppendEntries).
 //	snapshots.go      A late snapshot puts the log and the configuration back, and one that does not
 //	                  open replaces the log (installSnapshot).
+//	snapshotlock.go   A node's own snapshot that ends after the leader's puts the log back (takeSnapshot).
 //	configuration.go  A node whose configuration was put back counts a minority as a majority.
 //	stream.go         The answer of any node at an address counts for the server that was dialled
 //	                  (NetworkTransport).
@@ -19,13 +20,14 @@
 //
 //	transport.go      Pipelining can deadlock (hashicorp/raft#612).
 //	transport.go      An append has no limit in bytes, and never arrives over a narrow link.
-//	transfers.go      A failed leadership transfer can wedge raft for ever (hashicorp/raft#696).
+//	handover.go       A failed leadership transfer can wedge raft for ever (hashicorp/raft#696).
 //	votes.go          A server refuses candidates outside its configuration (requestVote).
 //	votes.go          A request for a vote is lost on an idle connection that has ended (genericRPC).
+//	inbox.go          A candidate that has heard a leader never forgets it, and refuses votes (runCandidate).
 //	snapshots.go      A snapshot is read in the main loop, and an append that overlaps it is refused.
 //	stalls.go         Requests are read without a deadline (handleConn).
 //	backoff.go        Replication backs off for up to 10 s, and nothing ends that early (replicateTo).
-//	heartbeats.go     The leader's lease cannot be changed while raft runs (ReloadConfig).
+//	heartbeats.go     The leader's lease cannot be longer than the followers' time-out (ValidateConfig).
 //	commitnews.go     Followers learn of a commit only with the next entry or after CommitTimeout.
 //	readdressing.go   A follower's server is read without a lock while a move replaces it
 //	                  (updateLastAppended).

@@ -11,10 +11,13 @@ import (
 // pause between two heartbeats it must be less than LeaderLeaseTimeout.
 const heartbeatPause = 100 * time.Millisecond
 
-// heartbeats sends raft's heartbeats, so that the leader of a slow cluster stays leader. It
-// would step down when a majority has not answered for LeaderLeaseTimeout, which cannot be
-// changed while raft runs. So a heartbeat that is in flight counts as answered until the
-// last answer is older than contact.
+// minPatience is how long a leader waits for a follower's answer at least. A follower answers nothing while it
+// writes, and a write may take 1 s. Failover does not depend on this time, because followers start it.
+const minPatience = 2 * time.Second
+
+// heartbeats sends raft's heartbeats, so that a slow write or link deposes no leader. Raft steps down when a
+// majority has not answered for LeaderLeaseTimeout, which may not exceed the followers' time-out. So a heartbeat
+// that is in flight counts as answered until the last answer is older than minPatience and contact.
 //
 // That is safe, because the lease only decides when a leader that is cut off gives up.
 // Commits need a majority, and so do reads (see leader.Reader).
@@ -48,13 +51,6 @@ func (h *heartbeats) send(to raft.ServerID, request *raft.AppendEntriesRequest, 
 		h.to[to] = b
 	}
 	h.mu.Unlock()
-	if b.inFlight == nil && h.contact() == 0 {
-		err := call(resp)
-		if err == nil {
-			b.answered = time.Now()
-		}
-		return err
-	}
 	if b.inFlight == nil {
 		answers := make(chan heartbeatAnswer, 1)
 		b.inFlight = answers
@@ -75,7 +71,7 @@ func (h *heartbeats) send(to raft.ServerID, request *raft.AppendEntriesRequest, 
 			}
 			return a.err
 		case <-look.C:
-			if time.Since(b.answered) < h.contact() {
+			if time.Since(b.answered) < max(minPatience, h.contact()) {
 				return nil
 			}
 		}

@@ -13,12 +13,14 @@ import (
 // one at a time, so that the rules which raft v1.7.3 lacks can be applied first. They are in
 // snapshots.go and votes.go.
 type inbox struct {
-	network <-chan raft.RPC
-	raft    chan raft.RPC
-	own     chan func()          // work of this node that no request may interrupt
-	applied func() uint64        // the newest entry that raft has given to the state machine
-	servers func() []raft.Server // raft's newest configuration
-	log     hclog.Logger
+	network    <-chan raft.RPC
+	raft       chan raft.RPC
+	own        chan func()               // work of this node that no request may interrupt
+	applied    func() uint64             // the newest entry that raft has given to the state machine
+	servers    func() []raft.Server      // raft's newest configuration
+	lostLeader func() raft.ServerAddress // see view.View.LostLeader
+	snapshots  snapshotLock
+	log        hclog.Logger
 
 	standsUntil time.Time // the end of the election that Campaign has begun; belongs to run
 }
@@ -36,6 +38,7 @@ func (in *inbox) run(ctx context.Context) {
 			work()
 		case rpc := <-received:
 			in.offerSnapshot(ctx, rpc)
+			in.snapshots.unlock()
 		case rpc := <-in.network:
 			if _, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok {
 				receiving.Go(func() { in.receiveSnapshot(ctx, rpc, received) })
@@ -53,8 +56,14 @@ func (in *inbox) pass(ctx context.Context, rpc raft.RPC) {
 		skipApplied(req, in.applied())
 	case *raft.RequestVoteRequest:
 		presentAsVoter(&req.RPCHeader, in.servers())
+		if in.lostLeader() != "" {
+			req.LeadershipTransfer = true // raft then votes although it names a leader
+		}
 	case *raft.RequestPreVoteRequest:
 		presentAsVoter(&req.RPCHeader, in.servers())
+		if lost := in.lostLeader(); lost != "" {
+			req.Addr = []byte(lost) // raft grants a pre-vote only to its leader, and records none
+		}
 	}
 	select {
 	case in.raft <- rpc:

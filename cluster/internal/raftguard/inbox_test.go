@@ -3,6 +3,7 @@ package raftguard
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -43,6 +44,7 @@ func newFollower(t *testing.T) *follower {
 	_, f.InmemTransport = raft.NewInmemTransport("me")
 	f.inbox = &inbox{
 		network: f.network, raft: make(chan raft.RPC), own: make(chan func()), log: hclog.NewNullLogger(),
+		lostLeader: func() raft.ServerAddress { return "" }, snapshots: newSnapshotLock(),
 		applied: func() uint64 { return f.raft.AppliedIndex() },
 		servers: func() []raft.Server { return f.raft.GetConfiguration().Configuration().Servers },
 	}
@@ -155,6 +157,33 @@ func TestRequestThatArrivesDuringAnInstallPutsNothingBack(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSnapshotWaitsForTheNodesOwnWhileVotesPass(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFollower(t)
+		f.inbox.snapshots.tryLock()
+		go f.install(2)
+		synctest.Wait()
+		vote := f.call(&raft.RequestVoteRequest{RPCHeader: from("n1"), Term: 2}, nil)
+		if !vote.(*raft.RequestVoteResponse).Granted || f.raft.AppliedIndex() != 0 {
+			t.Errorf("the vote is %+v, and entry %d is applied", vote, f.raft.AppliedIndex())
+		}
+		if err := f.inbox.snapshots.lock(t.Context()); !errors.Is(err, errSnapshotWaits) {
+			t.Errorf("a second snapshot gets: %v", err)
+		}
+
+		f.restoring = time.Second
+		f.inbox.snapshots.unlock()
+		synctest.Wait()
+		if _, err := (lockingFSM{snapshots: f.inbox.snapshots}).Snapshot(); err == nil {
+			t.Error("the node begins a snapshot during the install")
+		}
+		time.Sleep(2 * f.restoring) // virtual time
+		if f.raft.AppliedIndex() != 10 || !f.inbox.snapshots.tryLock() {
+			t.Error("the snapshot was not installed, or still holds the lock")
+		}
+	})
 }
 
 // A leader that has missed the answer to a snapshot may send entries that the snapshot has replaced.

@@ -17,6 +17,8 @@ import (
 // receiveSnapshot reads a whole snapshot into memory, checks that it can be restored, and sends the
 // request to received. Raft would read it in its main loop, and could not vote while the sender is
 // slow or frozen. It would also store a snapshot that does not open, in place of its log.
+//
+// The receiver must unlock in.snapshots. This goroutine waits for that lock, so that votes pass meanwhile.
 func (in *inbox) receiveSnapshot(ctx context.Context, rpc raft.RPC, received chan<- raft.RPC) {
 	data, err := io.ReadAll(rpc.Reader)
 	if err == nil {
@@ -29,10 +31,15 @@ func (in *inbox) receiveSnapshot(ctx context.Context, rpc raft.RPC, received cha
 		rpc.Respond(&raft.InstallSnapshotResponse{}, err)
 		return
 	}
+	if err := in.snapshots.lock(ctx); err != nil {
+		rpc.Respond(&raft.InstallSnapshotResponse{}, err)
+		return
+	}
 	rpc.Reader = bytes.NewReader(data)
 	select {
 	case received <- rpc:
 	case <-ctx.Done():
+		in.snapshots.unlock()
 	}
 }
 

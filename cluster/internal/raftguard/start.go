@@ -28,9 +28,9 @@ func raftConfig(self id.Node, log hclog.Logger) *raft.Config {
 	c.ElectionTimeout = timing.FastTimeout
 	c.LeaderLeaseTimeout = 250 * time.Millisecond
 	c.CommitTimeout = 100 * time.Millisecond // commitNews is faster
-	c.MaxAppendEntries = 64
-	c.SnapshotThreshold = math.MaxUint64 // replica.Machine.TakeSnapshots decides
-	c.TrailingLogs = 1                   // the store keeps more: the log since the oldest snapshot
+	c.MaxAppendEntries = 512                 // a follower gets one append in a round trip
+	c.SnapshotThreshold = math.MaxUint64     // replica.Machine.TakeSnapshots decides
+	c.TrailingLogs = 1                       // the store keeps more: the log since the oldest snapshot
 	c.ShutdownOnRemove = false
 	c.PreVoteDisabled = false
 	c.BatchApplyCh = false // the leader's batcher puts commands into batches itself
@@ -39,7 +39,7 @@ func raftConfig(self id.Node, log hclog.Logger) *raft.Config {
 
 // Start starts raft on a store. If the node founds its cluster and the store is empty, the node becomes
 // the first voter. tune changes raft's settings in tests, and may be nil.
-func Start(env *base.Env, s store.Store, machine *replica.Machine, trans raft.Transport, tune func(*raft.Config)) (*raft.Raft, error) {
+func Start(env *base.Env, s store.Store, machine *replica.Machine, trans *Transport, tune func(*raft.Config)) (*raft.Raft, error) {
 	c := raftConfig(env.Self, raftlog.New(env, "raft"))
 	if tune != nil {
 		tune(c)
@@ -53,7 +53,7 @@ func Start(env *base.Env, s store.Store, machine *replica.Machine, trans raft.Tr
 	if err != nil {
 		return nil, err
 	}
-	r, err := newRaft(c, machine, log, s, trans)
+	r, err := newRaft(c, lockingFSM{machine, trans.inbox.snapshots}, log, s, trans)
 	if err != nil {
 		return nil, s.StartError(err, context.Cause(env.Stopped()), machine.RestoreError())
 	}

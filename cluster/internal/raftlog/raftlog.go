@@ -98,6 +98,8 @@ func kindOf(l *base.LogLine) kind {
 	switch {
 	case l.Text == "failed to get previous log" && !errors.Is(err, raft.ErrLogNotFound):
 		return 0 // the disk has failed, and this is no follower that lags
+	case errors.Is(err, raft.ErrNothingNewToSnapshot):
+		return chatter // a snapshot of the leader is being installed
 	case l.Text == "failed to install snapshot" && valueOf(l, "peer") != nil:
 		return link // the same text without a peer is about this node
 	}

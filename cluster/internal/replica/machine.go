@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -143,6 +144,18 @@ func (m *Machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0
 // have no commands. It never gets no-ops and barriers, so the newest index here may be
 // lower than raft's while nothing is proposed.
 func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
+	results := make([]any, 0, len(logs))
+	for part := range slices.Chunk(logs, maxEntriesLocked) {
+		results = append(results, m.apply(part)...)
+	}
+	return results
+}
+
+// maxEntriesLocked is how many entries are applied while readers wait. Raft's batches are larger.
+const maxEntriesLocked = 64
+
+// apply applies entries under one lock, and returns their results.
+func (m *Machine) apply(logs []*raft.Log) []any {
 	results := make([]any, len(logs))
 	outcomes := make([]fsm.Outcome, 0, len(logs))
 	serversChanged := false

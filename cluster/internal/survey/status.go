@@ -33,6 +33,8 @@ type NodeStatus struct {
 	HostKeys  uint64        // the version of its SSH host keys; zero if it did not answer
 	Stale     bool          // raft's configuration there has lost a change of members, so it does not stand for election
 
+	NotServing string // why it accepts no lines: starting, waiting, read-only or lost; empty if it serves or did not answer
+
 	ErasedSince   time.Time // since when its files may have erased text; zero if they have none, or it did not answer
 	ErasedOverdue bool      // for longer than erase.within
 
@@ -52,7 +54,10 @@ func (s NodeStatus) ClockIsWrong() bool { return s.Ahead.Abs() >= timing.WrongCl
 // IsBehind reports whether the node answers, but lacks entries that others have had for a while.
 func (s NodeStatus) IsBehind() bool { return s.Lag >= farBehind }
 
-// State returns one word for the node: unreachable, leaving, behind, leader or up.
+// Serves reports whether the node answers, and accepts the lines of its users.
+func (s NodeStatus) Serves() bool { return s.Reachable && s.NotServing == "" }
+
+// State returns one word for the node: unreachable, leaving, behind, the word of NotServing, leader or up.
 func (s NodeStatus) State() string {
 	switch {
 	case !s.Reachable:
@@ -61,6 +66,8 @@ func (s NodeStatus) State() string {
 		return "leaving"
 	case s.IsBehind():
 		return "behind"
+	case !s.Serves():
+		return s.NotServing
 	case s.Leader:
 		return "leader"
 	}
@@ -84,7 +91,7 @@ type Status struct {
 	Others  OtherClusters
 }
 
-// Voters returns how many voters are up, which means that they answer, and how many there are.
+// Voters returns how many voters answer, and how many there are.
 func (s Status) Voters() (up, all int) {
 	for _, n := range s.Nodes {
 		if !n.Voter {
@@ -98,11 +105,21 @@ func (s Status) Voters() (up, all int) {
 	return up, all
 }
 
-// Degraded returns the voters that are down or behind, or whose archive is unwell. With them the cluster
+// VotersServing returns how many voters serve their users.
+func (s Status) VotersServing() (serving int) {
+	for _, n := range s.Nodes {
+		if n.Voter && n.Serves() {
+			serving++
+		}
+	}
+	return serving
+}
+
+// Degraded returns the voters that do not serve or are behind, or whose archive is unwell. With them the cluster
 // survives fewer failures than its size promises.
 func (s Status) Degraded() (voters []NodeStatus) {
 	for _, n := range s.Nodes {
-		if n.Voter && (!n.Reachable || n.IsBehind() || n.ArchiveIsUnwell()) {
+		if n.Voter && (!n.Serves() || n.IsBehind() || n.ArchiveIsUnwell()) {
 			voters = append(voters, n)
 		}
 	}

@@ -10,10 +10,12 @@ import (
 	"github.com/hashicorp/raft"
 
 	"moniker/cluster/internal/base"
+	"moniker/cluster/internal/incarnation"
 	"moniker/cluster/internal/peer"
 	"moniker/cluster/internal/replica"
 	"moniker/cluster/internal/timing"
 	"moniker/cluster/internal/view"
+	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 )
@@ -105,7 +107,8 @@ func (s *Survey) Status(ctx context.Context) Status {
 	ctx, cancel := s.timing.Within(ctx, base.AskTimeout)
 	defer cancel()
 	asked := s.env.Clock.Boot()
-	nodes := s.nodes(s.ask(ctx), asked)
+	reports := s.ask(ctx)
+	nodes := s.nodes(reports, asked)
 	sum := s.machine.Summary()
 	seen := s.machine.SinceSeen()
 	clocks := s.timing.Clocks(s.env.Self)
@@ -113,7 +116,9 @@ func (s *Survey) Status(ctx context.Context) Status {
 	for i := range nodes {
 		n := &nodes[i]
 		n.Ahead = clocks[n.ID]
-		if !n.Reachable {
+		if n.Reachable {
+			n.NotServing = s.notServing(n.ID, reports[n.ID])
+		} else {
 			n.Unheard = s.unheard(n.ID, seen)
 		}
 		if n.Leader {
@@ -130,7 +135,7 @@ func (s *Survey) Status(ctx context.Context) Status {
 }
 
 // nodes returns the nodes with their reports, which were asked for at a time of the boot clock. It
-// leaves out Ahead and Unheard.
+// leaves out Ahead, Unheard and NotServing.
 func (s *Survey) nodes(reports map[id.Node]*peer.Report, asked time.Duration) []NodeStatus {
 	nodes := s.members()
 	for i := range nodes {
@@ -183,6 +188,30 @@ func (s *Survey) members() (nodes []NodeStatus) {
 	}
 	slices.SortFunc(nodes, func(a, b NodeStatus) int { return strings.Compare(a.Name, b.Name) })
 	return nodes
+}
+
+// notServing returns the standing of a node unless it serves. Releases up to 0.3.0 do not report one, so the
+// leader that they know and their lease decide.
+func (s *Survey) notServing(node id.Node, r *peer.Report) string {
+	switch {
+	case r.Standing == incarnation.Serving.String():
+		return ""
+	case r.Standing != "":
+		return r.Standing
+	case r.Leader == "":
+		return incarnation.Waiting.String()
+	case !s.hasLease(node):
+		return incarnation.ReadOnly.String()
+	}
+	return ""
+}
+
+func (s *Survey) hasLease(node id.Node) (live bool) {
+	s.machine.View(func(state *fsm.State) {
+		m, _ := state.Members().Member(node)
+		live = state.Lease().Live(m.Incarnation)
+	})
+	return live
 }
 
 // unheard returns how long ago a node last answered this one or was seen in the log, whichever is

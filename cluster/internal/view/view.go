@@ -17,6 +17,7 @@ import (
 	"context"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -78,11 +79,23 @@ func (v *View) Level() uint64 { return v.machine.Summary().Level }
 // Leader returns the leader that this node knows of. self is true if that is this node.
 func (v *View) Leader() (node id.Node, self, ok bool) {
 	r := v.Raft()
-	if r == nil {
+	if r == nil || v.LostLeader() != "" {
 		return "", false, false
 	}
 	_, server := r.LeaderWithID()
 	return id.Node(server), id.Node(server) == v.self, server != ""
+}
+
+// LostLeader returns the address of a leader that raft still names after its heartbeat time-out, or "". In raft
+// v1.7.3, a candidate by TimeoutNow records the winner of its term and stays a candidate. Only a follower
+// forgets a silent leader. Raft must have started.
+func (v *View) LostLeader() raft.ServerAddress {
+	r := v.Raft()
+	leader, _ := r.LeaderWithID()
+	if r.State() != raft.Candidate || time.Since(r.LastContact()) < r.ReloadableConfig().HeartbeatTimeout {
+		return ""
+	}
+	return leader
 }
 
 // Leads reports whether raft is the leader on this node.
@@ -156,6 +169,12 @@ func (v *View) Voters() (voters []id.Node) {
 func (v *View) VoterAt(node id.Node) (addr raft.ServerAddress, ok bool) {
 	s, ok := v.Server(node)
 	return s.Address, ok && s.Suffrage == raft.Voter && !v.IsRemoved(node)
+}
+
+// IsOutgoing reports whether the state says that a node shall have no vote. Raft may still count its vote.
+func (v *View) IsOutgoing(node id.Node) bool {
+	m, known := v.Member(node)
+	return known && m.Role != member.Voter
 }
 
 // Members returns the nodes in the state, with the removed ones. The caller must not change them.

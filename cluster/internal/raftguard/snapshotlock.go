@@ -1,0 +1,79 @@
+package raftguard
+
+import (
+	"context"
+	"errors"
+
+	"github.com/hashicorp/raft"
+)
+
+var errSnapshotWaits = errors.New("another snapshot waits to be installed")
+
+// snapshotLock makes a node's own snapshot and the install of a leader's exclude each other. Raft v1.7.3
+// records the one that ends last as the newest (takeSnapshot). If that is the older one, the end of the log
+// goes back below committed entries, which the node would overwrite as a leader.
+type snapshotLock struct {
+	held    chan struct{}
+	waiting chan struct{} // only one install waits, because each has a whole snapshot in memory
+}
+
+func newSnapshotLock() snapshotLock {
+	return snapshotLock{held: make(chan struct{}, 1), waiting: make(chan struct{}, 1)}
+}
+
+// lock waits for the lock until ctx ends. It fails at once if another caller waits.
+func (l snapshotLock) lock(ctx context.Context) error {
+	select {
+	case l.waiting <- struct{}{}:
+		defer func() { <-l.waiting }()
+	default:
+		return errSnapshotWaits
+	}
+	select {
+	case l.held <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (l snapshotLock) tryLock() bool {
+	select {
+	case l.held <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
+func (l snapshotLock) unlock() { <-l.held }
+
+// lockingFSM holds the lock during each snapshot that raft takes of a state machine.
+type lockingFSM struct {
+	raft.BatchingFSM
+	snapshots snapshotLock
+}
+
+// Snapshot implements raft.FSM. It must not wait for an install, which needs this goroutine for Restore.
+func (f lockingFSM) Snapshot() (raft.FSMSnapshot, error) {
+	if !f.snapshots.tryLock() {
+		return nil, raft.ErrNothingNewToSnapshot
+	}
+	snapshot, err := f.BatchingFSM.Snapshot()
+	if err != nil {
+		f.snapshots.unlock()
+		return nil, err
+	}
+	return lockedSnapshot{snapshot, f.snapshots}, nil
+}
+
+type lockedSnapshot struct {
+	raft.FSMSnapshot
+	snapshots snapshotLock
+}
+
+// Release implements raft.FSMSnapshot. Raft calls it last, after it has recorded the snapshot and cut the log.
+func (s lockedSnapshot) Release() {
+	s.FSMSnapshot.Release()
+	s.snapshots.unlock()
+}

@@ -1,0 +1,208 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"moniker/fsm"
+	"moniker/fsm/member"
+	"moniker/transport"
+)
+
+// mustAccept fails the test unless the node accepts a command within limit.
+func (c *Cluster) mustAccept(through *Node, limit time.Duration) {
+	c.T.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	if _, err := through.Propose(ctx, fsm.SetMotd{Text: "x"}); err != nil {
+		c.T.Fatalf("%s accepts no command within %v: %v\n%s", through.Name, limit, err, c.raftStates())
+	}
+}
+
+func (c *Cluster) raftStates() string {
+	var all strings.Builder
+	for _, n := range c.Nodes {
+		r := n.Inspector().Raft
+		leader, _ := r.LeaderWithID()
+		fmt.Fprintf(&all, "%s: %v, term %d, last index %d, applied %d, %d voters, leader %q\n",
+			n.Name, r.State(), r.CurrentTerm(), r.LastIndex(), r.AppliedIndex(), n.Counts().Voters, leader)
+	}
+	return all.String()
+}
+
+// catch reports whether ok becomes true within limit. It looks often enough to see a state between two messages.
+func catch(limit time.Duration, ok func() bool) bool {
+	for end := time.Now().Add(limit); time.Now().Before(end); time.Sleep(500 * time.Microsecond) { // virtual time
+		if ok() {
+			return true
+		}
+	}
+	return false
+}
+
+// onNextWrite restarts a node. After arm, the node's next write of this kind calls hold first.
+func (c *Cluster) onNextWrite(n *Node, kind string, hold func()) (arm func()) {
+	var armed atomic.Bool
+	n.Stop()
+	n.OnWrite = func(what string) {
+		if what == kind && armed.Swap(false) {
+			hold()
+		}
+	}
+	n.Start()
+	c.Await(n.Name+" serves", n.Serves)
+	return func() { armed.Store(true) }
+}
+
+// waysOut are the commands that take the vote of a node away.
+var waysOut = map[string]func(*Node) fsm.Command{
+	"remove": func(n *Node) fsm.Command { return fsm.RemoveMember{Node: n.ID} },
+	"demote": func(n *Node) fsm.Command { return fsm.SetRole{Node: n.ID, Role: member.NonVoter} },
+}
+
+// The leader dies when only the node that loses its vote has the new configuration.
+func TestVoterOnItsWayOutBlocksNoElection(t *testing.T) {
+	t.Parallel()
+	for name, wayOut := range waysOut {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := nearby(t, 4)
+				defer c.Close()
+				n1, n2, n3, n4 := c.Nodes[0], c.Nodes[1], c.Nodes[2], c.Nodes[3]
+				c.Distance(n1, n2, 20*time.Millisecond)
+				c.Distance(n1, n3, 20*time.Millisecond)
+				c.must(n1.Do(wayOut(n4)))
+				if !catch(5*time.Second, func() bool { return n4.Counts().Voters == 3 }) {
+					t.Fatal("n4 has not received the configuration")
+				}
+				c.Isolate(n1)
+				n1.Crash()
+				c.mustAccept(n2, 15*time.Second)
+				c.Await("a voter leads", func() bool { return c.Leader() != n4 })
+			})
+		})
+	}
+}
+
+// The handover takes longer than raft's election time-out. A leader that took its own vote away then would be
+// deposed with the only copy of that entry.
+func TestLeaderNeverTakesItsOwnVoteAway(t *testing.T) {
+	t.Parallel()
+	for name, wayOut := range waysOut {
+		for _, voters := range []int{2, 3} {
+			t.Run(fmt.Sprint(name, " one of ", voters), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { takeLeadersVote(t, voters, wayOut) })
+			})
+		}
+	}
+}
+
+func takeLeadersVote(t *testing.T, voters int, wayOut func(*Node) fsm.Command) {
+	c := New(t, voters)
+	defer c.Close()
+	n1, n2 := c.Nodes[0], c.Nodes[1]
+	arm := c.onNextWrite(n2, "set", func() { time.Sleep(1800 * time.Millisecond) }) // virtual time
+	c.must(n1.Lead(t.Context(), n1.ID))
+	time.Sleep(6 * time.Second)
+	for _, n := range c.Others(n1, n2) {
+		c.Distance(n1, n, 20*time.Millisecond) // so that n2 is the successor
+	}
+	arm()
+	c.must(n2.Do(wayOut(n1)))
+	if catch(5*time.Second, func() bool { return n1.Inspector().Raft.State() == raft.Leader && n1.Counts().Voters < int64(voters) }) {
+		t.Error("n1 has changed the configuration")
+	}
+	c.mustAccept(n2, 15*time.Second)
+	c.must(awaitNoVote(n2, n1, 15*time.Second))
+}
+
+// Leadership must not pass back and forth between the two that leave.
+func TestLeaderHandsOverToAVoterThatStays(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := nearby(t, 3)
+		defer c.Close()
+		n1, n2, n3 := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+		c.Distance(n1, n3, 20*time.Millisecond)
+		go n3.Do(fsm.RemoveMember{Node: n2.ID})
+		c.must(n3.Do(fsm.RemoveMember{Node: n1.ID}))
+		c.Await("n3 is the only voter", func() bool { return n3.Counts().Voters == 1 })
+		if led := n2.Counts().TimesLeading; led > 0 {
+			t.Errorf("n2 has led %d times", led)
+		}
+	})
+}
+
+// A node stands by TimeoutNow, loses, and hears the winner. Then its link fails for some seconds, in which the
+// winner dies.
+func TestLoserOfAnElectionVotesAgain(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := nearby(t, 3)
+		defer c.Close()
+		third, winner, loser := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+		c.Distance(third, loser, 20*time.Millisecond)
+		time.Sleep(1500 * time.Millisecond) // virtual time
+		c.timeoutNow(third, winner, loser)
+		if !catch(time.Second, func() bool { return loser.Counts().HasLeader == 1 && loser.Inspector().Raft.State() == raft.Candidate }) {
+			t.Fatalf("no candidate has heard the winner:\n%s", c.raftStates())
+		}
+		c.Isolate(loser)
+		time.Sleep(6 * time.Second)
+		if loser.Counts().HasLeader == 1 {
+			t.Error("the loser still names a leader")
+		}
+		c.mustAccept(winner, time.Second)
+		c.Isolate(winner)
+		winner.Crash()
+		time.Sleep(2 * time.Second)
+		c.Net.Heal(third.Name, loser.Name)
+		c.Net.Heal(loser.Name, third.Name)
+		c.mustAccept(third, 15*time.Second)
+	})
+}
+
+// A late TimeoutNow makes a candidate of a node that was demoted meanwhile.
+func TestElectedNonVoterHandsOver(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 2)
+		defer c.Close()
+		nonVoter := c.Join(member.NonVoter)
+		time.Sleep(1500 * time.Millisecond) // virtual time
+		c.timeoutNow(c.Leader(), nonVoter)
+		c.Await("the non-voter is elected", func() bool { return nonVoter.Counts().TimesLeading > 0 })
+		time.Sleep(3 * time.Second)
+		if c.Leader() == nonVoter {
+			t.Error("the non-voter still leads")
+		}
+	})
+}
+
+// timeoutNow makes nodes stand for election, all at the same moment. The messages have the key of from.
+func (c *Cluster) timeoutNow(from *Node, to ...*Node) {
+	c.T.Helper()
+	port := c.portFor("sender", from.key)
+	defer port.Close()
+	trans := raft.NewNetworkTransport(raftLayer{port.Layer("moniker-raft/1")}, 0, time.Second, io.Discard) // version 1 has no greeting
+	defer trans.Close()
+	request := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
+	for _, n := range to {
+		c.must(trans.TimeoutNow("", raft.ServerAddress(n.addr()), request, new(raft.TimeoutNowResponse)))
+	}
+}
+
+type raftLayer struct{ *transport.Layer }
+
+func (l raftLayer) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	return l.Layer.Dial(string(addr), timeout)
+}
