@@ -86,9 +86,22 @@ func TestStatusCheckFailsWithoutMajority(t *testing.T) {
 	}
 	const do = "  Users read what is there, and what they type waits. To see more: moniker admin status\n"
 	f.status.Quorum = false
-	golden(t, f.run(80, "status --check --json"), 3, "", "moniker: no majority: n1 reaches 2 of 3 voters, and not n1.\n"+do)
+	golden(t, f.run(80, "status --check --json"), 3, "", "moniker: no majority: n1 reaches 2 of 3 voters, and not n1. None of those that it reaches leads.\n"+do)
 	f.status.Nodes[0].Reachable = true
 	golden(t, f.run(80, "status --check"), 3, "", "moniker: no majority: n1 reaches 3 of 3 voters, and none of them leads.\n"+do)
+}
+
+func TestNodeThatAnswersAndDoesNotServeIsNotUp(t *testing.T) {
+	f := empty(t)
+	f.status.Nodes[0].Reachable, f.status.Nodes[0].NotServing = true, "read-only"
+	got := f.run(80, "status --strict")
+	if got.exit != 6 || !strings.Contains(got.err, "n1 accepts no lines (read-only).") ||
+		!strings.Contains(got.out, "2 of 3 voters up") || !strings.Contains(got.out, "n1    yes    read-only") {
+		t.Errorf("got %+v", got)
+	}
+	if out := f.run(80, "status --json").out; strings.Count(out, `"not_serving":"read-only"`) != 1 || !strings.Contains(out, `"degraded":true`) {
+		t.Errorf("the JSON is %s", out)
+	}
 }
 
 func TestStrictStatusReportsADegradedCluster(t *testing.T) {

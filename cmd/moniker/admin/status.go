@@ -32,7 +32,7 @@ type statusJSON struct {
 	Behind []string         `json:"held_back_by"`           // nodes that do not know the newest level that another one knows
 	Slow   *slowJSON        `json:"slow"`                   // what makes the cluster slow; null if nothing does
 
-	Degraded bool `json:"degraded"` // there is no quorum, or a voter is down or behind, or its archive is incomplete or fails
+	Degraded bool `json:"degraded"` // there is no quorum, or a voter does not serve or is behind, or its archive is incomplete or fails
 
 	Waits   string      `json:"waits_for_leader,omitempty"` // why the node that was asked knows no leader
 	Awaits  string      `json:"admits_no_users,omitempty"`  // why the node that was asked does not
@@ -74,6 +74,8 @@ type nodeStatusJSON struct {
 	Ahead     int64   `json:"clock_ahead_ms"`      // compared with the other nodes; 0 if it is not known
 	Lag       int64   `json:"lag_ms"`              // 0 if it is not known
 	Stale     bool    `json:"stale_configuration,omitempty"`
+
+	NotServing string `json:"not_serving,omitempty"` // why a node that answers accepts no lines
 
 	ErasedSince   stamp `json:"erased_text_since"` // null if its files have no erased text, or it does not answer
 	ErasedOverdue bool  `json:"erased_text_overdue,omitempty"`
@@ -129,7 +131,7 @@ func (c *call) statusCommand() *cobra.Command {
 		return degraded(s)
 	})
 	cmd.Flags().BoolVar(&check, "check", false, "without a majority, say only that and exit with 3; for monitoring")
-	cmd.Flags().BoolVar(&strict, "strict", false, "as --check, and exit with 6 if a voter is down or behind, or its archive is incomplete or fails")
+	cmd.Flags().BoolVar(&strict, "strict", false, "as --check, and exit with 6 if a voter does not serve or is behind, or its archive is incomplete or fails")
 	return cmd
 }
 
@@ -157,6 +159,8 @@ func degraded(s cluster.Status) error {
 			troubles = append(troubles, n.Name+" is unreachable")
 		case n.IsBehind():
 			troubles = append(troubles, n.Name+" is at least "+render.Ago(n.Lag)+" behind")
+		case !n.Serves():
+			troubles = append(troubles, n.Name+" accepts no lines ("+n.State()+")")
 		case n.Archive.Trouble != "":
 			troubles = append(troubles, n.Name+" cannot write its archive")
 		default:
@@ -186,6 +190,9 @@ func noMajority(s cluster.Status) error {
 		what += ", and not " + strings.Join(silent, ", ")
 	} else {
 		what += ", and none of them leads"
+	}
+	if len(silent) > 0 && up > all/2 {
+		what += ". None of those that it reaches leads"
 	}
 	return &cli.Error{Exit: cli.NoLeader, What: what + ".", Do: "Users read what is there, and what they type waits. To see more: moniker admin status"}
 }
@@ -233,7 +240,7 @@ func statusAsJSON(s cluster.Status) statusJSON {
 	for _, n := range s.Nodes {
 		j := nodeStatusJSON{
 			Name: n.Name, ID: n.ID, Leader: n.Leader, Voter: n.Voter, Leaving: n.Leaving, Reachable: n.Reachable, SSH: n.SSH, Peer: n.Peer,
-			Release: text(n.Release), Knows: n.Knows, Ahead: n.Ahead.Milliseconds(), Lag: n.Lag.Milliseconds(), Stale: n.Stale,
+			Release: text(n.Release), Knows: n.Knows, Ahead: n.Ahead.Milliseconds(), Lag: n.Lag.Milliseconds(), Stale: n.Stale, NotServing: n.NotServing,
 		}
 		if !n.ErasedSince.IsZero() {
 			j.ErasedSince, j.ErasedOverdue = stamp(n.ErasedSince.UnixMicro()), n.ErasedOverdue
@@ -255,7 +262,7 @@ func statusAsJSON(s cluster.Status) statusJSON {
 // statusLine returns the line above the table. Items that do not fit are left out from the
 // right.
 func statusLine(s cluster.Status, width int, color bool) string {
-	up, all := s.Voters()
+	_, all := s.Voters()
 	leader, quorum := s.Leader, "yes"
 	if leader == "" {
 		leader = "none"
@@ -269,7 +276,7 @@ func statusLine(s cluster.Status, width int, color bool) string {
 	items := []string{
 		"leader " + leader,
 		fmt.Sprintf("term %d", s.Term),
-		fmt.Sprintf("quorum %s, %d of %d voters up", quorum, up, all),
+		fmt.Sprintf("quorum %s, %d of %d voters up", quorum, s.VotersServing(), all),
 		"cluster time " + formatSpan(id.Duration(s.Time)),
 	}
 	const between = "   "
@@ -287,7 +294,7 @@ func statusTable(s cluster.Status) render.Table {
 		{Title: "NODE"}, {Title: "VOTER"}, {Title: "STATE"}, {Title: "APPLIED", Right: true}, {Title: "SESSIONS", Right: true}, {Title: "SSH"}, {Title: "RELEASE"},
 	}}
 	t.Bold = func(row, col int) bool {
-		return col == stateColumn && (!s.Nodes[row].Reachable || s.Nodes[row].IsBehind())
+		return col == stateColumn && (!s.Nodes[row].Serves() || s.Nodes[row].IsBehind())
 	}
 	for _, n := range s.Nodes {
 		voter := "no"

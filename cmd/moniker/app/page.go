@@ -43,11 +43,11 @@ func lookAtCluster(n pageNode, now func() time.Duration) func() page.View {
 }
 
 func statusView(s cluster.Status) page.View {
-	v := page.View{Self: s.Self, Leader: s.Leader, Quorum: s.Quorum}
-	v.Up, v.Voters = s.Voters()
+	v := page.View{Self: s.Self, Leader: s.Leader, Quorum: s.Quorum, Up: s.VotersServing()}
+	_, v.Voters = s.Voters()
 	sessions := 0
 	for _, n := range s.Nodes {
-		row := page.Node{Name: n.Name, State: n.State(), Up: n.Reachable && !n.IsBehind(), Voter: n.Voter, Sessions: "-", Applied: "-", Release: n.Release}
+		row := page.Node{Name: n.Name, State: n.State(), Up: n.Serves() && !n.IsBehind(), Voter: n.Voter, Sessions: "-", Applied: "-", Release: n.Release}
 		if n.Reachable {
 			sessions += n.Sessions
 			row.Sessions, row.Applied = render.Thousands(int64(n.Sessions)), render.Thousands(int64(n.Applied))
