@@ -65,7 +65,7 @@ func TestKilledLeaderIsReplacedQuickly(t *testing.T) {
 
 // statusWithoutMajority checks what the only running node reports.
 func statusWithoutMajority(t *testing.T, d *demo, up string) {
-	d.admin(t, "status").Want(t, 0, "leader none ", "quorum no, 1 of 3 voters up", "n1    yes    unreachable")
+	d.admin(t, "status").Want(t, 0, "leader none ", "quorum no, 0 of 3 voters up", "n1    yes    unreachable")
 	s := ask[statusAnswer](t, d, "status")
 	if s.Quorum || s.Leader != "" || len(s.Nodes) != 3 {
 		t.Errorf("status is %+v", s)

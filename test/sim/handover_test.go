@@ -177,6 +177,29 @@ func TestLeadReportsTheReasonOfAFailure(t *testing.T) {
 	})
 }
 
+// The successor answers questions, but does not store the last entry, so it could not win.
+func TestFailedHandoverDelaysNeitherCommandsNorTheNextOne(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 3)
+		defer c.Close()
+		leader := c.Leader()
+		successor := c.Others(leader)[0]
+		term := leader.Counts().Term
+		release := successor.HangDisk()
+		c.mustAccept(leader, time.Second)
+		_, err := lead(leader, successor)
+		release()
+		if !errors.Is(err, cluster.ErrNotTaken) {
+			t.Errorf("the handover ends with %v", err)
+		}
+		synctest.Wait()
+		c.mustAccept(leader, time.Second)
+		stillLeads(t, c, leader, term)
+		c.must(leader.Lead(t.Context(), successor.ID))
+	})
+}
+
 // TestTransferToSilentNodeDoesNotBlockTheCluster cuts off the new leader during the transfer.
 // Posts must wait only until that is noticed, and repeated attempts must not block the cluster.
 func TestTransferToSilentNodeDoesNotBlockTheCluster(t *testing.T) {
