@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -28,11 +29,12 @@ type singleEntry struct {
 // obstacle returns why the node must not found a cluster after it has listened for so long, or nothing. atName
 // is the result of dialling the entry.
 func (e *singleEntry) obstacle(ctx context.Context, atName sighting, listened time.Duration) string {
-	const (
-		listAll = "--peers needs an entry for each node, with a name or address of its own"
-		confirm = "If this is the only node of a new cluster, add --init"
-	)
+	const listAll = "--peers needs an entry for each node, with a name or address of its own"
 	entry := e.Peers[0]
+	confirm := "If this is the only node of a new cluster, start it once with --init"
+	if e.Peer == "" {
+		confirm += " --advertise-peer " + entry
+	}
 	addrs, err := e.resolve(ctx, entry)
 	seen := e.probe(ctx, addrs)
 	reached := false
@@ -55,8 +57,25 @@ func (e *singleEntry) obstacle(ctx context.Context, atName sighting, listened ti
 		return fmt.Sprintf("no cluster is founded, because %s also leads to another machine, %s. %s. %s", entry, foreign[0].addr, listAll, confirm)
 	case !reached && e.Peer != "" && listened < unreachedFactor*e.Quiet:
 		return fmt.Sprintf("%s does not lead to this node, so it listens for %v whether a cluster knows it already. %s", entry, unreachedFactor*e.Quiet, confirm)
+	case isLoopbackAlias(entry, addrs) && listened < unreachedFactor*e.Quiet:
+		return fmt.Sprintf("%s is a loopback address here, so this node listens for %v whether a cluster knows it already. %s", entry, unreachedFactor*e.Quiet, confirm)
 	}
 	return ""
+}
+
+// isLoopbackAlias reports whether an entry is a name that may mean another address on other machines, because
+// it is a loopback address here. Debian's /etc/hosts has the host's name that way.
+func isLoopbackAlias(entry string, addrs []string) bool {
+	if strings.HasPrefix(entry, "localhost:") || ipOf(entry) != nil {
+		return false
+	}
+	return !slices.ContainsFunc(addrs, func(addr string) bool { return !ipOf(addr).IsLoopback() })
+}
+
+// ipOf returns the IP address in HOST:PORT, or nil if the host is a name.
+func ipOf(addr string) net.IP {
+	parsed, _ := netip.ParseAddrPort(addr)
+	return parsed.Addr().AsSlice()
 }
 
 // resolve returns the IP addresses of an entry, sorted, each with the entry's port.
@@ -75,8 +94,7 @@ func (e *singleEntry) resolve(ctx context.Context, entry string) (addrs []string
 
 // isLocal reports whether the IP address in addr is known to belong to this machine.
 func isLocal(addr string) bool {
-	parsed, _ := netip.ParseAddrPort(addr)
-	ip := net.IP(parsed.Addr().AsSlice())
+	ip := ipOf(addr)
 	own, _ := net.InterfaceAddrs()
 	return ip.IsLoopback() || slices.ContainsFunc(own, func(a net.Addr) bool {
 		network, ok := a.(*net.IPNet)

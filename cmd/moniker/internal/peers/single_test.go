@@ -85,6 +85,7 @@ func TestListOfOneFoundsOnlyOnProof(t *testing.T) {
 		"another node, confirmed":      {ips: own + " " + other, confirmed: true, want: "needs an entry for each node"},
 		"another machine":              {ips: own + " " + silent, want: "also leads to another machine, " + silent},
 		"another machine, confirmed":   {ips: own + " " + silent, confirmed: true},
+		"a name in /etc/hosts":         {ips: "127.0.1.1", quiet: 2 * time.Second, want: "is a loopback address here"},
 		"no address":                   {want: "until chat:1 resolves (no such host)"},
 		"NAT or a late name":           {ips: silent, quiet: 2 * time.Second, want: "listens for 1m0s"},
 		"NAT, when the time has ended": {ips: silent},
@@ -93,7 +94,7 @@ func TestListOfOneFoundsOnlyOnProof(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newSeeker(t, "chat:1")
 			network := routed{ips: c.ips, to: map[string]net.Listener{own + ":1": s.Listener, other + ":1": otherNode(t)}}
-			if strings.HasPrefix(c.ips, own) {
+			if strings.HasPrefix(c.ips, own) || strings.HasPrefix(c.ips, "127.") {
 				network.to["chat:1"] = s.Listener
 			}
 			s.Network, s.Resolver = network, network
