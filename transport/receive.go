@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -102,8 +103,11 @@ func (p *Port) SetLogger(l hclog.Logger) { p.config.Logger = l }
 // logRejected logs a failed handshake. The number of log lines is limited, because anyone can
 // cause them.
 func (p *Port) logRejected(raw net.Conn, err error) {
-	if errors.Is(err, context.Canceled) || errors.Is(err, net.ErrClosed) || errors.Is(err, io.EOF) {
-		return // the port is stopping, the slot was needed, or a client only checked whether the port is open
+	// The port is stopping, the slot was needed, or the client has left. A node leaves if another dial was faster.
+	for _, harmless := range []error{context.Canceled, net.ErrClosed, io.EOF, syscall.ECONNRESET, syscall.EPIPE} {
+		if errors.Is(err, harmless) {
+			return
+		}
 	}
 	level, limit := hclog.Warn, &p.logLimit
 	if errors.Is(err, errShutOut) { // this is how a node learns of its removal

@@ -16,6 +16,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/member"
 	"moniker/transport"
+	"moniker/transport/memnet"
 )
 
 // mustAccept fails the test unless the node accepts a command within limit.
@@ -123,6 +124,47 @@ func takeLeadersVote(t *testing.T, voters int, wayOut func(*Node) fsm.Command) {
 	}
 	c.mustAccept(n2, 15*time.Second)
 	c.must(awaitNoVote(n2, n1, 15*time.Second))
+}
+
+// The other voter cannot dial the leader for its vote.
+func TestOutgoingLeaderWaitsForASuccessorThatCanWin(t *testing.T) {
+	t.Parallel()
+	for name, wayOut := range waysOut {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := nearby(t, 2)
+				defer c.Close()
+				leader := c.Leader()
+				term := leader.Counts().Term
+				c.Net.SetFirewall(leader.Name, memnet.Reject)
+				_ = leader.Do(wayOut(leader)) // a removed node may get no answer
+				time.Sleep(10 * time.Second)  // virtual time
+				stillLeads(t, c, leader, term)
+				c.Net.HealAll()
+				c.must(awaitNoVote(c.Others(leader)[0], leader, 15*time.Second))
+			})
+		})
+	}
+}
+
+// A voter has missed the demotion, and asks the demoted node for its vote. Both are cut off from the leader.
+func TestDemotedNodeInAMinorityDoesNotStand(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := nearby(t, 5)
+		defer c.Close()
+		leader, stale, demoted := c.Nodes[0], c.Nodes[3], c.Nodes[4]
+		c.mustAccept(stale, time.Second)
+		term := leader.Counts().Term
+		c.Isolate(stale)
+		c.must(leader.Do(waysOut["demote"](demoted)))
+		c.must(awaitNoVote(demoted, demoted, 15*time.Second))
+		c.Isolate(demoted)
+		c.Net.Heal(stale.Name, demoted.Name)
+		c.Net.Heal(demoted.Name, stale.Name)
+		time.Sleep(5 * time.Second) // virtual time
+		stillLeads(t, c, leader, term)
+	})
 }
 
 // Leadership must not pass back and forth between the two that leave.

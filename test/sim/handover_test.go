@@ -186,8 +186,9 @@ func TestFailedHandoverDelaysNeitherCommandsNorTheNextOne(t *testing.T) {
 		leader := c.Leader()
 		successor := c.Others(leader)[0]
 		term := leader.Counts().Term
+		c.mustAccept(successor, time.Second)
 		release := successor.HangDisk()
-		c.mustAccept(leader, time.Second)
+		c.must(leader.Inspector().Raft.Barrier(0).Error()) // an entry that no report shows
 		_, err := lead(leader, successor)
 		release()
 		if !errors.Is(err, cluster.ErrNotTaken) {

@@ -70,6 +70,63 @@ func TestLeaderThatCannotBeDialledHandsOver(t *testing.T) {
 	}
 }
 
+// One follower hears the leader, and so refuses the pre-votes of the other.
+func TestLeaderThatCannotBeDialledAndReachesOneFollowerHandsOver(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := nearby(t, 3)
+		defer c.Close()
+		leader := c.Leader()
+		c.Net.SetFirewall(leader.Name, memnet.Reject)
+		c.Net.Cut(leader.Name, c.Others(leader)[0].Name)
+		for _, n := range c.Others(leader) {
+			c.mustAccept(n, 10*time.Second)
+		}
+	})
+}
+
+func TestLeadSucceedsOnALeaderThatCannotBeDialled(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := nearby(t, 3)
+		defer c.Close()
+		leader := c.Leader()
+		c.Net.SetFirewall(leader.Name, memnet.Reject)
+		c.must(leader.Lead(t.Context(), c.Others(leader)[0].ID))
+	})
+}
+
+func TestRestartOfTheLeadersProxyCausesNoElection(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := nearby(t, 3)
+		defer c.Close()
+		leader := c.Leader()
+		term := leader.Counts().Term
+		for range 4 { // each at another moment of the leader's rounds
+			c.Net.SetFirewall(leader.Name, memnet.Reject)
+			time.Sleep(2 * time.Second) // virtual time
+			c.Net.HealAll()
+			time.Sleep(4500 * time.Millisecond)
+		}
+		stillLeads(t, c, leader, term)
+	})
+}
+
+func TestNodeWithoutALeaderReportsWrongNames(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		book := &logbook{}
+		c := NewLogged(t, 2, nil, book.of)
+		defer c.Close()
+		c.Nodes[1].Crash()
+		c.DNS.Point("n2", "n1")
+		book.has(c, c.Nodes[0], "If it has moved there, start it with --advertise-peer n2:7201")
+		c.DNS.SetDown(true)
+		book.has(c, c.Nodes[0], `n2 at n2:7201 \(that name does not resolve\)`)
+	})
+}
+
 // The follower could not be elected, because it would have to dial the leader for its vote.
 func TestLeaderThatCannotBeDialledStaysIfItIsNeeded(t *testing.T) {
 	t.Parallel()

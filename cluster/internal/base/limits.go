@@ -7,7 +7,7 @@ import "time"
 const (
 	BundleBytes = 64 << 10 // of the commands in one message to the leader, and in one entry
 	MaxInFlight = 8        // entries that the leader has given to raft and not yet applied
-	MaxLag      = 256      // entries that a node may lack when it is promoted or asked to lead
+	MaxLag      = 256      // entries that a node may lack when it is promoted
 
 	RenewalsPerTTL = 3 // how often a node renews its lease within lease.ttl
 

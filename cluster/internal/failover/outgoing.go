@@ -52,7 +52,7 @@ func (w *Watcher) blocks(candidate raft.RequestPreVoteRequest) bool {
 	return cmp.Or(cmp.Compare(term, candidate.LastLogTerm), cmp.Compare(index, candidate.LastLogIndex)) > 0
 }
 
-// majorityHasNoLeader takes the place of a pre-vote. It asks for reports, because a removed node gets no other answers.
+// majorityHasNoLeader takes the place of a pre-vote. It asks for reports, which a removed node gets too.
 func (w *Watcher) majorityHasNoLeader(ctx context.Context) bool {
 	ctx, cancel := w.timing.Within(ctx, base.AskTimeout)
 	defer cancel()

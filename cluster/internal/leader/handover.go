@@ -21,6 +21,7 @@ import (
 const (
 	leadTimeout     = 5 * time.Second         // for Lead as a whole
 	takeOverTimeout = 1500 * time.Millisecond // for the new leader to start
+	chooseTimeout   = 1500 * time.Millisecond // for a successor to catch up and to dial the other voters
 	quiesceTimeout  = time.Second             // for the batcher to have all its entries applied, and for a successor to have them
 	deposeTimeout   = time.Second             // for the successor to store its term and its vote
 )
@@ -47,7 +48,7 @@ type Handover struct {
 	wasSlow bool          // belongs to the caller of LeaveToFaster
 }
 
-// NewHandover returns a Handover, which answers peer.MsgLead.
+// NewHandover returns a Handover, which answers peer.MsgLead and peer.MsgElectable.
 func NewHandover(l *Leadership, t *timing.Timing, peers *peer.Peers, trans *raftguard.Transport) *Handover {
 	h := &Handover{
 		env: l.env, view: l.view, machine: l.machine, timing: t, peers: peers, leadership: l, trans: trans,
@@ -56,6 +57,7 @@ func NewHandover(l *Leadership, t *timing.Timing, peers *peer.Peers, trans *raft
 	peers.Handle(peer.MsgLead, func(ctx context.Context, _ id.Node, target []byte) ([]byte, error) {
 		return []byte{h.serve(ctx, id.Node(target))}, nil
 	})
+	peers.Handle(peer.MsgElectable, h.serveElectable)
 	return h
 }
 
@@ -71,7 +73,7 @@ func (h *Handover) Lead(ctx context.Context, target id.Node) error {
 			waiting, done := h.timing.Within(ctx, takeOverTimeout)
 			led := h.awaitLeader(waiting, target)
 			done()
-			if led {
+			if led || h.reportsLeading(ctx, target) {
 				return nil
 			}
 			failure = base.ErrNotTaken // another node may have taken over, so ask that one
@@ -157,6 +159,14 @@ func (h *Handover) awaitLeader(ctx context.Context, target id.Node) bool {
 	}
 }
 
+// reportsLeading asks target whether it leads. A node that cannot be dialled has no other way to learn that.
+func (h *Handover) reportsLeading(ctx context.Context, target id.Node) bool {
+	ctx, cancel := h.timing.Within(ctx, base.AskTimeout)
+	defer cancel()
+	report, err := h.peers.Report(ctx, target)
+	return err == nil && report.Leader == target && report.Term >= h.view.Term()
+}
+
 // ToAny hands over to the first voter that is up to date, if this node leads.
 func (h *Handover) ToAny(ctx context.Context) error { return h.handOver(ctx, h.view.Voters()) }
 
@@ -177,7 +187,8 @@ func (h *Handover) handOver(ctx context.Context, candidates []id.Node) error {
 	if len(candidates) == 0 {
 		return base.ErrNotVoter
 	}
-	if _, ok := h.awaitAny(ctx, candidates, h.isReady); !ok { // no command waits for a node that is down
+	successor, ok := h.chooseSuccessor(ctx, candidates)
+	if !ok {
 		return base.ErrNotTaken
 	}
 
@@ -188,38 +199,10 @@ func (h *Handover) handOver(ctx context.Context, candidates []id.Node) error {
 		return fmt.Errorf("%w: commands in flight did not finish in time", base.ErrNotTaken)
 	}
 	defer resume()
-	successor, ok := h.awaitAny(ctx, candidates, func(ctx context.Context, node id.Node) bool {
-		return h.isReady(ctx, node) && h.trans.HasStored(node, b.term, h.view.Raft().LastIndex())
-	})
-	if !ok {
+	if !base.Retry(quiescing, func() bool { return h.trans.HasStored(successor, b.term, h.view.Raft().LastIndex()) }) {
 		return base.ErrNotTaken
 	}
 	return h.nominate(ctx, successor, b.term)
-}
-
-// maySucceed reports whether a node is another voter that keeps its vote.
-func (h *Handover) maySucceed(node id.Node) bool {
-	return node != h.env.Self && h.view.HasVote(node) && !h.view.IsOutgoing(node)
-}
-
-// isReady reports whether a node answers, may lead, and has applied nearly as much as this one.
-func (h *Handover) isReady(ctx context.Context, node id.Node) bool {
-	applied := h.view.Applied()
-	report, err := h.peers.Report(ctx, node)
-	return err == nil && report.LostConfiguration == 0 && report.Applied+base.MaxLag >= applied
-}
-
-// awaitAny returns the first node that meets a condition within quiesceTimeout.
-func (h *Handover) awaitAny(ctx context.Context, nodes []id.Node, meets func(context.Context, id.Node) bool) (node id.Node, ok bool) {
-	ctx, cancel := h.timing.Within(ctx, quiesceTimeout)
-	defer cancel()
-	first := base.First(ctx, nodes, 1, func(ctx context.Context, node id.Node) bool {
-		return base.Retry(ctx, func() bool { return meets(ctx, node) })
-	})
-	if first == nil {
-		return "", false
-	}
-	return first[0], true
 }
 
 // nominate makes a successor stand for election, and waits until this node's term is over.
@@ -254,6 +237,9 @@ func (h *Handover) LeaveToFaster() {
 		return
 	}
 	h.wasSlow = false
+	if _, ok := h.chooseSuccessor(h.env.Stopped(), []id.Node{successor}); !ok {
+		return
+	}
 	h.env.Log.Warn("this node hands leadership over, because its disk is slow", "write", h.timing.Write().Round(time.Millisecond), "to", h.view.NameOf(successor))
 	_ = h.trans.Nominate(h.env.Stopped(), successor) // if it fails, a later round tries again
 }

@@ -3,7 +3,6 @@ package leader
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"moniker/cluster/internal/base"
@@ -21,11 +20,8 @@ const (
 	callBackEvery   = 2 * time.Second
 	callBackTimeout = 1500 * time.Millisecond // longer than a link's pause between two dials
 	renewalSlack    = time.Second             // by which a renewal may be late
+	guessPause      = 5 * time.Minute         // after a handover, see renewalIsOverdue
 )
-
-// cutOff is the answer to peer.MsgCallBack of a node that reaches a majority of the voters, but not the caller.
-// All other nodes give an empty answer.
-const cutOff = "\x01"
 
 // Reachability makes a leader hand over if its followers cannot dial it. Raft does not notice that, because its
 // messages use connections that the leader dials. Commands and renewals use connections that followers dial.
@@ -37,6 +33,8 @@ type Reachability struct {
 	peers     *peer.Peers
 	forwarder *Forwarder
 	handover  *Handover
+
+	guessFrom time.Duration // boot clock; Run changes it between two rounds
 }
 
 // NewReachability returns a Reachability, which answers peer.MsgCallBack.
@@ -46,8 +44,8 @@ func NewReachability(f *Forwarder, h *Handover) *Reachability {
 	return r
 }
 
-// Run asks the voters to call back while this node leads, until ctx ends. It hands over if a majority is cut off
-// in two rounds in a row. Fewer voters could not elect a leader, because they cannot ask this node for its vote.
+// Run asks the voters to call back while this node leads, until ctx ends. If a majority does not in two rounds
+// in a row, it hands over to a voter that has tried in vain.
 func (r *Reachability) Run(ctx context.Context) {
 	rounds := time.NewTicker(callBackEvery)
 	defer rounds.Stop()
@@ -58,31 +56,71 @@ func (r *Reachability) Run(ctx context.Context) {
 			return
 		case <-rounds.C:
 		}
-		majority := r.cutOffMajority(ctx)
-		if majority != nil && wasCutOff && r.handover.handOver(ctx, majority) == nil {
-			r.env.Log.Warn("this node has handed leadership over, because the others cannot connect to it. Check its firewall, proxy and name", "at", r.env.Peer)
+		cutOff := r.cutOffVoters(ctx)
+		if cutOff != nil && wasCutOff && r.handover.handOver(ctx, cutOff) == nil {
+			r.guessFrom = r.env.Clock.Boot() + guessPause
+			r.env.Log.Warn("this node has handed leadership over, because the others cannot connect to it. Check firewalls, proxies and DNS", "at", r.env.Peer)
 		}
-		wasCutOff = majority != nil
+		wasCutOff = cutOff != nil
 	}
 }
 
-// cutOffMajority returns a majority of the voters that answer this leader and cannot reach it, or nil.
-func (r *Reachability) cutOffMajority(ctx context.Context) []id.Node {
+// contact is the result of asking a voter to call back.
+type contact int
+
+const (
+	silent contact = iota
+	cannotDial
+	calledBack
+)
+
+// cutOffVoters returns the voters that answer this leader and cannot dial it. It returns nil unless they are a
+// majority together with the silent voters, so that one broken link deposes no leader.
+func (r *Reachability) cutOffVoters(ctx context.Context) (cutOff []id.Node) {
 	if !r.view.Leads() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.timing.Stretch(callBackTimeout)+2*r.timing.Stretch(base.AskTimeout))
+	ctx, cancel := context.WithTimeout(ctx, r.timing.Stretch(callBackTimeout)+r.timing.Stretch(base.AskTimeout))
 	defer cancel()
 	voters := r.view.Voters()
-	others := slices.DeleteFunc(slices.Clone(voters), func(v id.Node) bool { return v == r.env.Self })
-	return base.First(ctx, others, len(voters)/2+1, r.isCutOff)
+	unserved := 0
+	for i, c := range base.Each(voters, func(voter id.Node) contact { return r.ask(ctx, voter) }) {
+		if c != calledBack {
+			unserved++
+		}
+		if c == cannotDial {
+			cutOff = append(cutOff, voters[i])
+		}
+	}
+	if unserved <= len(voters)/2 {
+		return nil
+	}
+	return cutOff
 }
 
-// isCutOff asks a voter to call back. Releases up to 0.3.0 do not know the question, so their renewals decide.
-func (r *Reachability) isCutOff(ctx context.Context, voter id.Node) bool {
+// ask asks a voter to call back. Releases up to 0.3.0 do not know the question, so their renewals decide.
+func (r *Reachability) ask(ctx context.Context, voter id.Node) contact {
+	if voter == r.env.Self {
+		return calledBack
+	}
 	answer, err := r.peers.Call(ctx, voter, peer.MsgCallBack, nil)
-	if !errors.As(err, new(*transport.RemoteError)) {
-		return err == nil && string(answer) == cutOff
+	reached := string(answer) == yes
+	if errors.As(err, new(*transport.RemoteError)) {
+		reached = !r.renewalIsOverdue(voter)
+	} else if err != nil {
+		return silent
+	}
+	if reached {
+		return calledBack
+	}
+	return cannotDial
+}
+
+// renewalIsOverdue reports whether a voter's renewal should have arrived. The voter may be unable to dial any
+// node, so that this one is elected again. That costs only one election in guessPause.
+func (r *Reachability) renewalIsOverdue(voter id.Node) bool {
+	if r.env.Clock.Boot() < r.guessFrom {
+		return false
 	}
 	var ttl time.Duration
 	r.machine.View(func(s *fsm.State) { ttl = base.Duration(s.Settings().Span(setting.LeaseTTL)) })
@@ -92,22 +130,10 @@ func (r *Reachability) isCutOff(ctx context.Context, voter id.Node) bool {
 // callBack answers peer.MsgCallBack. It tries the connection for commands and that for renewals, because a
 // firewall may refuse only new connections.
 func (r *Reachability) callBack(ctx context.Context, leader id.Node, _ []byte) ([]byte, error) {
-	calling, cancel := r.timing.Within(ctx, callBackTimeout)
+	ctx, cancel := r.timing.Within(ctx, callBackTimeout)
 	defer cancel()
-	reached := base.Agree(calling, forwardedKinds, len(forwardedKinds), func(ctx context.Context, kind peer.Kind) bool {
+	reached := base.Agree(ctx, forwardedKinds, len(forwardedKinds), func(ctx context.Context, kind peer.Kind) bool {
 		return base.Retry(ctx, func() bool { return r.peers.Reaches(ctx, leader, kind) })
 	})
-	if reached || !r.reachesMajorityWithout(ctx, leader) {
-		return nil, nil
-	}
-	return []byte(cutOff), nil
-}
-
-func (r *Reachability) reachesMajorityWithout(ctx context.Context, leader id.Node) bool {
-	ctx, cancel := r.timing.Within(ctx, base.AskTimeout)
-	defer cancel()
-	voters := r.view.Voters()
-	return base.Agree(ctx, voters, len(voters)/2+1, func(ctx context.Context, voter id.Node) bool {
-		return voter == r.env.Self || (voter != leader && r.peers.Reaches(ctx, voter, peer.MsgStream))
-	})
+	return answerOf(reached), nil
 }

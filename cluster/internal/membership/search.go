@@ -108,7 +108,7 @@ func (s *Search) Run(ctx context.Context, serving func() bool) {
 		if _, _, known := s.view.Leader(); known || ctx.Err() != nil || now-began < explainAfter {
 			continue
 		}
-		why := s.whyNoLeader(answers)
+		why := s.whyNoLeader(answers) + s.ownAddressAdvice(answers)
 		s.waits.Store(&why)
 		if (why != explained || now-explainedAt >= explainAgain) && !s.env.Removed.IsSet() {
 			s.env.Log.Log(s.levelOf(answers, now-began), "this node waits for a leader: "+why)
@@ -189,6 +189,8 @@ func (s *Search) askWhereabouts(ctx context.Context, p place) whereabouts {
 	return w
 }
 
+var errOwnAddress = errors.New("that is the address of this node")
+
 // identify returns the member that answers at a place. That may be another one than expected, because
 // nodes can take over each other's addresses.
 func (s *Search) identify(ctx context.Context, p place) (id.Node, error) {
@@ -201,7 +203,7 @@ func (s *Search) identify(ctx context.Context, p place) (id.Node, error) {
 	_ = conn.Close()
 	switch node := id.Node(conn.PeerID); {
 	case node == s.env.Self:
-		return "", errors.New("that is the address of this node")
+		return "", errOwnAddress
 	case p.node != "" && node != p.node && !s.view.IsMember(node):
 		return "", transport.ErrWrongPeer
 	default:
@@ -364,6 +366,16 @@ func (s *Search) whyNoLeader(answers []whereabouts) string {
 		return strings.Join(up, ", ") + " answer, and no node leads yet"
 	}
 	return "too few nodes are up for a majority. There is no answer from " + strings.Join(silent, ", ") + startThem
+}
+
+// ownAddressAdvice returns further sentences if this node has answered at the address of another member.
+func (s *Search) ownAddressAdvice(answers []whereabouts) string {
+	for _, w := range answers {
+		if errors.Is(w.err, errOwnAddress) && w.node != "" && w.node != s.env.Self {
+			return fmt.Sprintf(". This node gives %s as its address, and answers at %s. If it has moved there, start it with --advertise-peer %[2]s", s.env.Peer, w.addr)
+		}
+	}
+	return ""
 }
 
 // describeSilent returns the members that have not answered, and then the hints that are the address of none of

@@ -10,6 +10,6 @@
 //     drops a one-way message of an unknown kind, and answers such a call with an error, which the
 //     caller gets as a transport.RemoteError.
 //   - A connection to a node is used only after that node has proven its key. An address is a hint.
-//   - The only message that is accepted from a removed node is the call for a report.
+//   - A removed node may only ask for a report, and whether this node can succeed it as leader.
 //   - Finding an address never waits for the state's lock, because raft asks for every message.
 package peer

@@ -13,19 +13,20 @@ type Kind byte
 
 // Kinds of messages, with the package that answers each. The numbers are append-only.
 const (
-	MsgStream   Kind = iota + 1 // leader, one-way: commands of a stream
-	MsgUrgent                   // leader, one-way: a command outside of streams
-	MsgRead                     // leader: returns the index to read at
-	MsgReport                   // peer: returns a Report
-	MsgLead                     // leader: makes the node with this id lead; returns one byte
-	MsgHash                     // integrity: returns the rolling hash at an entry
-	MsgMember                   // roster: returns 1 if the node with this id is a member, else 0
-	MsgFind                     // membership, with the caller's process and address: returns whereabouts
-	MsgSecrets                  // secrets, with what the caller has: returns newer secrets
-	MsgRows                     // archiver, with two versions: returns a page of the rows between them
-	MsgDigest                   // archiver, likewise: returns their digest
-	MsgSuspect                  // failover, with a term: returns whether its leader seems gone, and how new the log is
-	MsgCallBack                 // leader: returns whether the node reaches a majority, but not the caller
+	MsgStream    Kind = iota + 1 // leader, one-way: commands of a stream
+	MsgUrgent                    // leader, one-way: a command outside of streams
+	MsgRead                      // leader: returns the index to read at
+	MsgReport                    // peer: returns a Report
+	MsgLead                      // leader: makes the node with this id lead; returns one byte
+	MsgHash                      // integrity: returns the rolling hash at an entry
+	MsgMember                    // roster: returns 1 if the node with this id is a member, else 0
+	MsgFind                      // membership, with the caller's process and address: returns whereabouts
+	MsgSecrets                   // secrets, with what the caller has: returns newer secrets
+	MsgRows                      // archiver, with two versions: returns a page of the rows between them
+	MsgDigest                    // archiver, likewise: returns their digest
+	MsgSuspect                   // failover, with a term: returns whether its leader seems gone, and how new the log is
+	MsgCallBack                  // leader: returns whether the node's commands and renewals reach the caller
+	MsgElectable                 // leader: returns whether the node may lead and can dial a majority
 )
 
 // Limits of fields, in bytes.

@@ -78,7 +78,7 @@ func (p *Peers) HandleOneway(kind Kind, h func(from id.Node, payload []byte)) { 
 func (p *Peers) serveCall(ctx context.Context, from string, kind byte, payload []byte) ([]byte, error) {
 	h, known := p.calls[Kind(kind)]
 	switch {
-	case Kind(kind) != MsgReport && p.view.IsRemoved(id.Node(from)): // a removed node's vote may still count
+	case Kind(kind) != MsgReport && Kind(kind) != MsgElectable && p.view.IsRemoved(id.Node(from)): // a removed node may still vote or lead
 		return nil, base.ErrRemoved
 	case !known:
 		return nil, fmt.Errorf("this version does not know messages of kind %d", kind)

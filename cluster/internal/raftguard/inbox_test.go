@@ -271,3 +271,18 @@ func TestNodeThatStandsGrantsNoPreVote(t *testing.T) {
 		}
 	})
 }
+
+func TestLostLeaderBlocksNoVote(t *testing.T) {
+	for _, lost := range []raft.ServerAddress{"", "n1"} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFollower(t)
+			f.inbox.lostLeader = func() raft.ServerAddress { return lost }
+			f.install(2)
+			preVote := f.call(&raft.RequestPreVoteRequest{RPCHeader: from("n2"), Term: 3, LastLogIndex: 10, LastLogTerm: 2}, nil)
+			vote := f.call(&raft.RequestVoteRequest{RPCHeader: from("n2"), Term: 3, LastLogIndex: 10, LastLogTerm: 2}, nil)
+			if want := lost != ""; preVote.(*raft.RequestPreVoteResponse).Granted != want || vote.(*raft.RequestVoteResponse).Granted != want {
+				t.Errorf("with the lost leader %q, a candidate gets %+v and %+v", lost, preVote, vote)
+			}
+		})
+	}
+}

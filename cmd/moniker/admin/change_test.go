@@ -93,7 +93,7 @@ func TestNodeLead(t *testing.T) {
 			"moniker: n2 is a non-voter, so it cannot lead.\n  Make it a voter first: moniker admin node promote n2\n")
 		f.leadErr = cluster.ErrNotTaken
 		golden(t, f.run(80, "node lead n2"), 1, "",
-			"moniker: n2 is down or did not take over in time.\n  To see the leader: moniker admin status. Wait 15 s before you try again.\n")
+			"moniker: n2 is down, cannot dial a majority, or did not take over in time.\n  To see the leader: moniker admin status\n")
 		f.leadErr = context.DeadlineExceeded
 		golden(t, f.run(80, "node lead n2"), 4, "",
 			"moniker: no answer within 5 s: n2 may or may not be the leader now.\n  To see the leader: moniker admin status\n")

@@ -301,7 +301,7 @@ func (c *call) nodeLead(cmd *cobra.Command, args []string) error {
 	case errors.Is(err, cluster.ErrNotVoter):
 		return cli.Failf("Make it a voter first: moniker admin node promote "+name, "%s is a non-voter, so it cannot lead.", name)
 	case errors.Is(err, cluster.ErrNotTaken):
-		return cli.Failf("To see the leader: moniker admin status. Wait 15 s before you try again.", "%s is down or did not take over in time.", name)
+		return cli.Failf("To see the leader: moniker admin status", "%s is down, cannot dial a majority, or did not take over in time.", name)
 	case errors.Is(err, cluster.ErrNoLeader):
 		return c.noLeader(ctx, seeNodes)
 	}

@@ -188,11 +188,9 @@ func noMajority(s cluster.Status) error {
 	}
 	if len(silent) > 0 {
 		what += ", and not " + strings.Join(silent, ", ")
-	} else {
-		what += ", and none of them leads"
 	}
-	if len(silent) > 0 && up > all/2 {
-		what += ". None of those that it reaches leads"
+	if up > all/2 {
+		what += ". It is in touch with no leader"
 	}
 	return &cli.Error{Exit: cli.NoLeader, What: what + ".", Do: "Users read what is there, and what they type waits. To see more: moniker admin status"}
 }

@@ -1,0 +1,70 @@
+package leader
+
+import (
+	"context"
+	"errors"
+
+	"moniker/cluster/internal/base"
+	"moniker/cluster/internal/peer"
+	"moniker/fsm/id"
+	"moniker/transport"
+)
+
+// yes is the answer to peer.MsgElectable and peer.MsgCallBack. An empty answer means no.
+const yes = "\x01"
+
+func answerOf(is bool) []byte {
+	if is {
+		return []byte(yes)
+	}
+	return nil
+}
+
+// maySucceed reports whether a node is another voter that keeps its vote.
+func (h *Handover) maySucceed(node id.Node) bool {
+	return node != h.env.Self && h.view.HasVote(node) && !h.view.IsOutgoing(node)
+}
+
+// chooseSuccessor returns the first candidate that has caught up and can be elected.
+func (h *Handover) chooseSuccessor(ctx context.Context, candidates []id.Node) (successor id.Node, ok bool) {
+	ctx, cancel := h.timing.Within(ctx, chooseTimeout)
+	defer cancel()
+	applied := h.view.Applied()
+	first := base.First(ctx, candidates, 1, func(ctx context.Context, node id.Node) bool {
+		return h.peers.AwaitApplied(ctx, node, func() id.Index { return applied }) && h.isElectable(ctx, node)
+	})
+	if first == nil {
+		return "", false
+	}
+	return first[0], true
+}
+
+// isElectable asks a node whether it can win an election. A successor that cannot would depose this leader for
+// nothing, again and again. Releases up to 0.3.0 do not know the question, and count as electable.
+func (h *Handover) isElectable(ctx context.Context, node id.Node) bool {
+	answer, err := h.peers.Call(ctx, node, peer.MsgElectable, nil)
+	return string(answer) == yes || errors.As(err, new(*transport.RemoteError))
+}
+
+// serveElectable answers peer.MsgElectable. It opens new connections to a majority, as a candidate must.
+func (h *Handover) serveElectable(ctx context.Context, _ id.Node, _ []byte) ([]byte, error) {
+	if !h.trans.MayLead() || h.env.IsEnding() {
+		return answerOf(false), nil
+	}
+	ctx, cancel := h.timing.Within(ctx, chooseTimeout)
+	defer cancel()
+	voters := h.view.Voters()
+	return answerOf(base.Agree(ctx, voters, len(voters)/2+1, h.canDial)), nil
+}
+
+func (h *Handover) canDial(ctx context.Context, node id.Node) bool {
+	if node == h.env.Self {
+		return true
+	}
+	conn, err := h.peers.Dial(ctx, peer.Proto, node)
+	if err != nil {
+		return false
+	}
+	_ = conn.Close()
+	return true
+}
