@@ -43,6 +43,8 @@ type testCluster struct {
 	stopped  atomic.Bool // tells the clients to stop
 	quiet    atomic.Bool // tells the clients to act less often
 
+	lenientStatus bool // see Plan
+
 	mu         sync.Mutex
 	hosts      []*hostNode
 	applied    []*Applied
@@ -54,35 +56,42 @@ type testCluster struct {
 	latestTime id.Time // newest cluster time seen
 	problems   []string
 	watchers   sync.WaitGroup
-	background sync.WaitGroup // goroutines of faults
+	background sync.WaitGroup               // goroutines of faults
+	latencies  map[oneWayLink]time.Duration // delay if a link is missing
 	samples    []Sample
 	committed  sim.StoredConfiguration // the newest one that a sample shows as committed
 
 	// Only the goroutine that injects faults uses the rest.
-	cuts         map[oneWayLink]int // number of faults that cut each link
-	lasting      []lastingFault     // the oldest first
-	absent       *hostNode          // the voter that misses the changes of this round; may be nil
-	changed      *hostNode          // the host that moved or joined last; may be nil
-	moves        int                // number of ports that were given out
-	lateUntil    time.Duration      // when the last late connection has had its effect
-	slowestWrite time.Duration      // of any disk since all nodes last served
-	probes       []Probe
+	cuts          map[oneWayLink]int // number of faults that cut each link
+	holds         map[string]int     // number of faults that hold each key, see hold
+	lasting       []lastingFault     // the oldest first
+	absent        *hostNode          // the voter that misses the changes of this round; may be nil
+	changed       *hostNode          // the host that moved or joined last; may be nil
+	moves         int                // number of ports that were given out
+	lateUntil     time.Duration      // when the last late connection has had its effect
+	slowestWrite  time.Duration      // of any disk since all nodes last served
+	probes        []Probe
+	calms         []Calm
+	healings      []Healing
+	falseStatuses []FalseStatus
 }
 
 // hostNode is a node, whether it runs or not. The cluster's mutex guards its fields.
 type hostNode struct {
 	*sim.Node
-	process int
-	node    *cluster.Node // of the current process; nil if none runs
-	ended   chan struct{} // closed when the current process has ended
-	busy    bool          // a fault is stopping it
-	removed bool          // its removal was requested
+	process   int
+	node      *cluster.Node // of the current process; nil if none runs
+	ended     chan struct{} // closed when the current process has ended
+	inspector sim.Inspector // of the newest process
+	busy      bool          // a fault is stopping it
+	removed   bool          // its removal was requested
 
 	// Only the goroutine that injects faults uses the rest.
 	formerPort int           // zero if it has never moved
 	hinted     []string      // the hints of the current process
 	write      time.Duration // how long its disk takes
 	heldUntil  time.Duration // when the last of its late connections flows
+	firewalled bool          // it cannot be dialled
 }
 
 // play executes a plan and returns the history. It must be called in a bubble.
@@ -90,10 +99,11 @@ func play(t *testing.T, p Plan) *History {
 	w := &testCluster{
 		names: []string{"ann", "bob", "cid", "dot"}, faults: map[string]int{}, cuts: map[oneWayLink]int{},
 		leaders: map[id.Event]bool{}, expiries: map[id.Event]bool{},
+		latencies: map[oneWayLink]time.Duration{}, holds: map[string]int{}, lenientStatus: p.LenientStatus,
 	}
 	w.archives = newArchives(w)
 	var clients sync.WaitGroup
-	h := &History{Seed: p.Seed, TTL: ttl, Grace: grace}
+	h := &History{Seed: p.Seed, TTL: ttl, Grace: grace, Bursts: len(p.Bursts)}
 	func() {
 		defer func() {
 			if r := recover(); r != nil {
@@ -106,7 +116,7 @@ func play(t *testing.T, p Plan) *History {
 		}()
 		w.start(t, p)
 		w.startClients(&clients, p)
-		if !w.playRounds(p.Past) {
+		if !w.playBursts(p.Bursts) || !w.playRounds(p.Past) {
 			return
 		}
 		w.runFaults(p)
@@ -208,6 +218,7 @@ func (w *testCluster) processStarted(h *hostNode) {
 	tale := &Applied{Node: h.Name, Process: h.process}
 	w.applied = append(w.applied, tale)
 	at, inspector := process{h.node, h.Name, h.process, h.ended}, h.Inspector()
+	h.inspector = inspector
 	w.mu.Unlock()
 	w.archives.processStarted(at.node)
 	w.watchers.Go(func() { w.recordApplied(at.node, at.ended, tale) })
@@ -335,6 +346,9 @@ func (w *testCluster) fillHistory(h *History) {
 	h.Log = w.log.String()
 	h.Silences, h.Endings, h.Problems = w.silences, w.endings, w.problems
 	h.Samples, h.Probes = w.samples, w.probes
+	h.Calms = w.calms
+	h.Healings = w.healings
+	h.FalseStatuses = w.falseStatuses
 	h.Effort = Effort{Leaders: len(w.leaders), Expiries: len(w.expiries), Faults: w.faults}
 	h.Effort.Failovers = strings.Count(w.log.String(), "a majority has lost the leader") // counters end with their process
 	h.Effort.count(h)

@@ -16,7 +16,7 @@ import (
 // sampleEvery is how often the configuration of each process is recorded.
 const sampleEvery = 500 * time.Millisecond
 
-// Sample is raft's configuration on one process at one moment.
+// Sample has raft's configuration and indexes on one process at one moment.
 type Sample struct {
 	Node    string
 	Process int
@@ -24,6 +24,8 @@ type Sample struct {
 	Applied uint64                    // the entries up to here are committed
 	Used    []raft.Server             // what raft counts by
 	Stored  []sim.StoredConfiguration // in the snapshot and the log, the oldest first; never empty
+
+	RaftApplied, RaftLast uint64 // raft's applied index and last index
 }
 
 func (s Sample) newest() sim.StoredConfiguration { return s.Stored[len(s.Stored)-1] }
@@ -50,6 +52,8 @@ func (w *testCluster) recordConfigurations(at process, in sim.Inspector) {
 		}
 		s := Sample{Node: at.name, Process: at.number, At: w.rec.now(), Applied: appliedIndex(at.node)}
 		s.Stored, s.Used = in.Configurations(), in.Raft.GetConfiguration().Configuration().Servers
+		s.RaftApplied = in.Raft.AppliedIndex()
+		s.RaftLast = in.Raft.LastIndex()
 		if len(s.Stored) == 0 || in.Writing() || in.Raft.State() == raft.Shutdown {
 			continue
 		}

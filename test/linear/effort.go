@@ -33,6 +33,10 @@ func minEffort() Effort {
 func checkEffort(h *History) []Finding {
 	var found []Finding
 	e, least := h.Effort, minEffort()
+	if h.Bursts > 0 {
+		least.Expiries = 0 // a burst may be shorter than a lease
+		least.Leaders = max(least.Leaders, h.Bursts/2)
+	}
 	for _, c := range []struct {
 		what      string
 		got, want int

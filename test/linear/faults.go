@@ -9,7 +9,7 @@ import (
 // fault is a fault that can be injected. begin returns a description, which is empty if the fault
 // is not possible now, and a function that ends the fault, which may be nil.
 type fault struct {
-	weight int // among the steps that overlap; zero if only rounds or archiveSteps have the fault
+	weight int // among the steps that overlap; zero if only other parts of plans have the fault
 	begin  func(w *testCluster, r *rand.Rand, long time.Duration) (did string, end func())
 }
 
@@ -19,42 +19,58 @@ var faults = map[string]fault{
 	"isolate": {4, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 		return w.isolate(w.randomIdle(r))
 	}},
-	"isolate leader":   {4, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.isolate(w.leader()) }},
-	"mute":             {2, muteNode},
-	"deaf":             {2, deafenNode},
-	"one way":          {2, cutOneWay},
-	"flap":             {3, cutRepeatedly},
-	"crash":            {4, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) { return w.crash(w.randomIdle(r)) }},
-	"crash leader":     {3, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.crash(w.leader()) }},
-	"crash all":        {1, crashAll},
-	"slow":             {3, slowLinks},
-	"hang leader":      {3, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.hang(w.leader()) }},
-	"hang":             {2, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) { return w.hang(w.randomIdle(r)) }},
-	"freeze":           {3, freezeNode},
-	"wall clocks":      {2, skewClocks},
-	"stop":             {2, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) { return w.stop(w.randomIdle(r)) }},
-	"hand over":        {3, transferLeadership},
-	"join":             {2, joinNode},
-	"demote, promote":  {2, demoteVoter},
-	"remove":           {2, removeNode},
-	"replace a leader": {2, transferAndCut},
-	"replace":          {2, replaceVoter},
-	"snapshot":         {4, takeSnapshots},
-	"late connection":  {3, delayConnection},
-	"frozen sender":    {2, freezeSender},
-	"slow disk":        {3, slowDisk},
-	"move":             {2, moveNode},
-	"move back":        {1, moveBack},
-	"move all":         {1, moveAll},
-	"archive deleted":  {0, whileDown("is deleted", (*archives).delete)},
-	"archive torn":     {0, whileDown("is damaged", (*archives).damage)},
-	"archive put back": {0, whileDown("is replaced by an older copy", (*archives).putBack)},
-	"archive damaged":  {0, damageArchive},
-	"archives deleted": {0, deleteAllArchives},
-	"archives fail":    {0, failArchives},
-	"archives slow":    {0, slowArchives},
-	"absence":          {0, beginAbsence},
-	"return":           {0, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.endAbsence(), nil }},
+	"isolate leader":     {4, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.isolate(w.leader()) }},
+	"mute":               {2, muteNode},
+	"deaf":               {2, deafenNode},
+	"one way":            {2, cutOneWay},
+	"flap":               {3, cutRepeatedly},
+	"crash":              {4, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) { return w.crash(w.randomIdle(r)) }},
+	"crash leader":       {3, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.crash(w.leader()) }},
+	"crash all":          {1, crashAll},
+	"slow":               {3, slowLinks},
+	"hang leader":        {3, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.hang(w.leader()) }},
+	"hang":               {2, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) { return w.hang(w.randomIdle(r)) }},
+	"freeze":             {3, freezeNode},
+	"wall clocks":        {2, skewClocks},
+	"stop":               {2, func(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) { return w.stop(w.randomIdle(r)) }},
+	"hand over":          {3, transferLeadership},
+	"join":               {2, joinNode},
+	"demote, promote":    {2, demoteVoter},
+	"remove":             {2, removeNode},
+	"replace a leader":   {2, transferAndCut},
+	"replace":            {2, replaceVoter},
+	"snapshot":           {4, takeSnapshots},
+	"late connection":    {3, delayConnection},
+	"frozen sender":      {2, freezeSender},
+	"slow disk":          {3, slowDisk},
+	"move":               {2, moveNode},
+	"move back":          {1, moveBack},
+	"move all":           {1, moveAll},
+	"uneven disks":       {3, unevenDisks},
+	"uneven links":       {2, unevenLinks},
+	"firewall":           {3, closeFirewall},
+	"DNS down":           {1, stopDNS},
+	"DNS late":           {1, delayDNS},
+	"DNS wrong":          {1, misleadDNS},
+	"frequent snapshots": {3, snapshotOften},
+	"power cut":          {2, cutPower},
+	"isolate candidate":  {0, isolateCandidate},
+	"isolate loser":      {0, isolateLoser},
+	"lose a minority":    {0, loseMinority},
+	"demote":             {0, demoteNode},
+	"promote":            {0, promoteNode},
+	"lead in turn":       {0, leadInTurn},
+	"two sites":          {0, moveOneAway},
+	"new speeds":         {0, drawSpeeds},
+	"archive deleted":    {0, whileDown("is deleted", (*archives).delete)},
+	"archive torn":       {0, whileDown("is damaged", (*archives).damage)},
+	"archive put back":   {0, whileDown("is replaced by an older copy", (*archives).putBack)},
+	"archive damaged":    {0, damageArchive},
+	"archives deleted":   {0, deleteAllArchives},
+	"archives fail":      {0, failArchives},
+	"archives slow":      {0, slowArchives},
+	"absence":            {0, beginAbsence},
+	"return":             {0, func(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) { return w.endAbsence(), nil }},
 }
 
 // idle returns the running hosts that no other fault stops.
@@ -214,7 +230,7 @@ func slowLinks(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	set := func(d time.Duration) {
 		for _, a := range all {
 			for _, b := range all {
-				w.c.Net.SetLatency(a.Name, b.Name, d)
+				w.setLatency(oneWayLink{a.Name, b.Name}, d)
 			}
 		}
 	}

@@ -41,6 +41,9 @@ func checkWithoutSearch(h *History) []Finding {
 	}
 	found = append(found, checkProgress(h)...)
 	found = append(found, checkConfigurations(h)...)
+	found = append(found, checkIndexes(h)...)
+	found = append(found, checkElections(h)...)
+	found = append(found, checkStatus(h)...)
 	if !h.Complete {
 		return append(found, Finding{By: "finish", What: "the run did not come to its end"})
 	}

@@ -127,25 +127,29 @@ type Applied struct {
 
 // History is the complete record of a run.
 type History struct {
-	Seed       uint64
-	TTL        time.Duration
-	Grace      time.Duration
-	Ops        []Op
-	Silences   []Silence
-	Endings    []Ending
-	Applied    []Applied
-	Samples    []Sample
-	Probes     []Probe
-	Notes      []Note        // starts and ends of faults
-	Log        string        // of all nodes
-	FinalRoom  []Line        // all lines that any process has applied
-	Archives   ledger.Ledger // the acts of the writers, and what the archives have shown
-	Incomplete []string      // archives that did not become complete
-	Settled    int64         // from this call on, no unknown operation can take effect
-	SettledAt  time.Duration
-	Complete   bool // the run was not aborted
-	Effort     Effort
-	Problems   []string // errors during the run, such as a node that did not recover or replicas that differ
+	Seed          uint64
+	TTL           time.Duration
+	Grace         time.Duration
+	Bursts        int // in the plan
+	Ops           []Op
+	Silences      []Silence
+	Endings       []Ending
+	Applied       []Applied
+	Samples       []Sample
+	Probes        []Probe
+	Calms         []Calm
+	Healings      []Healing
+	FalseStatuses []FalseStatus
+	Notes         []Note        // starts and ends of faults
+	Log           string        // of all nodes
+	FinalRoom     []Line        // all lines that any process has applied
+	Archives      ledger.Ledger // the acts of the writers, and what the archives have shown
+	Incomplete    []string      // archives that did not become complete
+	Settled       int64         // from this call on, no unknown operation can take effect
+	SettledAt     time.Duration
+	Complete      bool // the run was not aborted
+	Effort        Effort
+	Problems      []string // errors during the run, such as a node that did not recover or replicas that differ
 }
 
 // Note is an entry of the history that is no operation.

@@ -115,6 +115,15 @@ func transferAndCut(w *testCluster, r *rand.Rand, long time.Duration) (string, f
 	return did + ", and " + also, end
 }
 
+// leadInTurn makes two hosts take the leadership from each other again and again. It is a planted error.
+func leadInTurn(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func()) {
+	hosts := w.all()
+	return "two nodes lead in turn", w.repeat(3*time.Second, func() {
+		slices.Reverse(hosts)
+		_ = hosts[0].Lead(context.Background(), hosts[0].ID) // the count of terms shows a failure
+	})
+}
+
 // joinNode adds a node as a voter or non-voter.
 func joinNode(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
 	return w.join(w.randomIdle(r), []member.Role{member.NonVoter, member.Voter}[r.IntN(2)]), nil
@@ -191,4 +200,22 @@ func takeSnapshots(w *testCluster, _ *rand.Rand, _ time.Duration) (string, func(
 		w.watchers.Go(func() { _ = r.Snapshot().Error() }) // raft logs the reason
 	}
 	return "a snapshot is taken by " + namesOf(hosts), nil
+}
+
+// snapshotOften makes each host take several snapshots a second, so that they meet those of the leader.
+func snapshotOften(w *testCluster, r *rand.Rand, _ time.Duration) (string, func()) {
+	var stops []func()
+	for _, h := range w.all() {
+		stops = append(stops, w.repeat(millis(50+r.IntN(250)), func() {
+			w.mu.Lock()
+			inspector := h.inspector
+			w.mu.Unlock()
+			_ = inspector.Raft.Snapshot().Error() // raft logs the reason
+		}))
+	}
+	return "all take snapshots again and again", func() {
+		for _, stop := range stops {
+			stop()
+		}
+	}
 }

@@ -13,6 +13,7 @@ import (
 type Plan struct {
 	Seed   uint64
 	Nodes  int
+	Bursts []Burst // come first
 	Past   []Round // come before the steps
 	Length time.Duration
 	Steps  []Step  // may overlap, and all end within Length
@@ -23,6 +24,8 @@ type Plan struct {
 	PlantInArchive func(cluster.ArchiveStore) cluster.ArchiveStore
 	// StaleReads plants an error: clients read without checking that the data is current.
 	StaleReads bool
+	// LenientStatus plants an error: the strict status passes with any majority.
+	LenientStatus bool
 }
 
 // Step is one fault of a plan. Seed determines its random choices.
@@ -30,7 +33,7 @@ type Step struct {
 	At, For time.Duration // At is not used in a round
 	Fault   string
 	Seed    uint64
-	Stays   bool // in a round: the fault does not end after For
+	Stays   bool // in a round or a burst: the fault does not end after For
 	Settles bool // in a round: the next step waits for the change of members
 }
 
@@ -38,9 +41,17 @@ type Step struct {
 // stay. Then they end, and every node must serve.
 type Round []Step
 
-// newPlan creates a plan from a seed. Every plan has faults that replace a leader and that outlast
-// a lease. A plan with more rounds has fewer steps, so that all cost about the same.
+// newPlan creates a plan from a seed. Half of the plans have bursts.
 func newPlan(seed uint64) Plan {
+	if seed%4 >= 2 {
+		return newBurstPlan(seed)
+	}
+	return newStepPlan(seed)
+}
+
+// newStepPlan creates a plan of steps and rounds. It has faults that replace a leader and that outlast
+// a lease. A plan with more rounds has fewer steps, so that all cost about the same.
+func newStepPlan(seed uint64) Plan {
 	r := rand.New(rand.NewPCG(seed, 0))
 	p := Plan{Seed: seed, Nodes: 3}
 	if seed%3 == 0 {
@@ -133,7 +144,7 @@ func newRound(r *rand.Rand) (round Round) {
 		round = append(round, s)
 	}
 	var blows []Step
-	weights := map[string]int{"crash leader": 4, "freeze": 2, "crash all": 3, "hand over": 3}
+	weights := map[string]int{"crash leader": 4, "freeze": 2, "crash all": 3, "hand over": 3, "firewall": 2}
 	if r.IntN(5) < 2 {
 		blows = append(blows, step("slow disk", true))
 		weights["crash leader"] *= 4 // so that the slow node is needed

@@ -59,26 +59,26 @@ func (w *testCluster) askProgress() bool {
 	}
 	working := w.working()
 	w.introduce(working)
-	var faults []string
-	for _, f := range w.lasting {
-		faults = append(faults, f.did)
-	}
-	probe := Probe{At: w.rec.now(), Limit: progressTime + progressWrites*w.slowestWrite, Majority: namesOf(working), Faults: strings.Join(faults, "; ")}
+	probe := Probe{At: w.rec.now(), Limit: progressTime + progressWrites*w.slowestWrite, Majority: namesOf(working), Faults: w.describeLasting()}
 	w.rec.note("%s must make progress", probe.Majority)
-	probes := w.probeAll(working, probe)
+	voters := w.voters()
+	fast := slices.DeleteFunc(working, func(h *hostNode) bool { return h.write > 0 || !slices.Contains(voters, h) })
+	probes := w.probeAll(fast, probe)
 	if !w.isMajority(w.working()) {
 		return true // a change of members that was in flight has ended the majority
 	}
 	w.probes = append(w.probes, probes...)
-	return !slices.ContainsFunc(probes, func(p Probe) bool { return p.Took > p.Limit })
+	stalled := slices.ContainsFunc(probes, func(p Probe) bool { return p.Took > p.Limit })
+	if stalled {
+		w.noteRaftStates()
+	}
+	return !stalled
 }
 
-// probeAll returns a copy of p for each fast voter among the hosts, with the time that it took.
+// probeAll returns a copy of p for each host, with the time that it took.
 func (w *testCluster) probeAll(hosts []*hostNode, p Probe) []Probe {
 	ctx, cancel := context.WithTimeout(context.Background(), p.Limit)
 	defer cancel()
-	voters := w.voters()
-	hosts = slices.DeleteFunc(slices.Clone(hosts), func(h *hostNode) bool { return h.write > 0 || !slices.Contains(voters, h) })
 	probes := make([]Probe, len(hosts))
 	var done atomic.Int64
 	for i, h := range hosts {
@@ -114,11 +114,11 @@ func (w *testCluster) accepts(ctx context.Context, h *hostNode) bool {
 	return false
 }
 
-// working returns the hosts that run, are not cut off and are fast enough to count for a majority.
+// working returns the hosts that run, can be dialled, are not cut off and are fast enough to count for a majority.
 // Lasting faults cut a host off from all others or from none, so these hosts can talk.
 func (w *testCluster) working() []*hostNode {
 	return slices.DeleteFunc(w.all(), func(h *hostNode) bool {
-		return !h.Running() || h.busy || w.isCutOff(h) || h.write > maxNeededWrite || w.hasLeft(h)
+		return !h.Running() || h.busy || h.firewalled || w.isCutOff(h) || h.write > maxNeededWrite || w.hasLeft(h)
 	})
 }
 
@@ -193,4 +193,14 @@ func namesOf(hosts []*hostNode) string {
 		names = append(names, h.Name)
 	}
 	return strings.Join(names, ", ")
+}
+
+// noteRaftStates adds the state of raft on each host to the history, to explain a stall.
+func (w *testCluster) noteRaftStates() {
+	for _, h := range w.idle() {
+		r := h.Inspector().Raft
+		leader, _ := r.LeaderWithID()
+		w.rec.note("raft on %s: %v, leader %q, term %d, last index %d, applied index %d, %s",
+			h.Name, r.State(), leader, r.CurrentTerm(), r.LastIndex(), r.AppliedIndex(), describeServers(r.GetConfiguration().Configuration().Servers))
+	}
 }

@@ -14,7 +14,7 @@ import (
 const recoveryMax = 60 * time.Second
 
 // heal waits for the end of all faults and restarts the hosts that do not run. It reports whether
-// all of them serve in time.
+// all of them serve in time, and a voter leads.
 func (w *testCluster) heal() bool {
 	w.background.Wait()
 	w.c.Net.HealAll()
@@ -26,11 +26,12 @@ func (w *testCluster) heal() bool {
 	for _, h := range w.all() {
 		if !w.await(recoveryMax, func() bool { w.restartStopped(); return w.wasRemoved(h) || (h.Running() && h.Serves()) }) {
 			w.addProblem("%s/%d does not serve %v after all faults ended: running %v, %v; %+v", h.Name, h.process, recoveryMax, h.Running(), h.Err, h.Health())
+			w.noteRaftStates()
 			return false
 		}
 	}
 	w.slowestWrite = 0
-	return true
+	return w.awaitVotingLeader()
 }
 
 // wasRemoved reports whether a node knows that the host was removed from the cluster.

@@ -3,6 +3,7 @@ package linear
 import (
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"moniker/fsm"
@@ -13,7 +14,7 @@ import (
 // a fault ends.
 const settleTime = 8 * time.Second
 
-// lastingFault is a fault of a round that has not ended.
+// lastingFault is a fault of a round or a burst that has not ended.
 type lastingFault struct {
 	did string
 	end func()
@@ -29,9 +30,8 @@ func (w *testCluster) playRounds(rounds []Round) bool {
 			w.playStep(s)
 		}
 		progress := w.askProgress()
-		for len(w.lasting) > 0 {
-			w.endOldest()
-		}
+		w.askStatus()
+		w.endLasting()
 		if !progress || !w.heal() {
 			return false
 		}
@@ -56,6 +56,20 @@ func (w *testCluster) playStep(s Step) {
 	}
 	if s.Settles {
 		w.settle()
+	}
+}
+
+func (w *testCluster) describeLasting() string {
+	var all []string
+	for _, f := range w.lasting {
+		all = append(all, f.did)
+	}
+	return strings.Join(all, "; ")
+}
+
+func (w *testCluster) endLasting() {
+	for len(w.lasting) > 0 {
+		w.endOldest()
 	}
 }
 

@@ -4,35 +4,49 @@ import (
 	"cmp"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"time"
 )
 
+// schedule has actions in the order of their times.
+type schedule []action
+
+type action struct {
+	at  time.Duration
+	run func()
+}
+
+func (s *schedule) add(at time.Duration, run func()) {
+	*s = append(*s, action{at, run})
+	slices.SortStableFunc(*s, func(a, b action) int { return cmp.Compare(a.at, b.at) })
+}
+
+// runUntil runs and removes the actions that are due until a time, and waits for that time.
+func (w *testCluster) runUntil(s *schedule, until time.Duration) {
+	for len(*s) > 0 && (*s)[0].at <= until {
+		next := (*s)[0]
+		*s = (*s)[1:]
+		pause(next.at - w.rec.now())
+		w.restartStopped()
+		next.run()
+	}
+	pause(until - w.rec.now())
+}
+
 // runFaults starts and ends the faults of a plan at their times. It does so in one goroutine.
 func (w *testCluster) runFaults(p Plan) {
-	type turn struct {
-		at  time.Duration
-		run func()
-	}
-	var due []turn
+	var due schedule
 	began := w.rec.now()
-	add := func(at time.Duration, run func()) {
-		due = append(due, turn{at, run})
-		slices.SortStableFunc(due, func(a, b turn) int { return cmp.Compare(a.at, b.at) })
-	}
-	add(began+p.Length/4, w.archives.copyAll)
+	due.add(began+p.Length/4, w.archives.copyAll)
 	for _, s := range p.Steps {
-		add(began+s.At, func() {
+		due.add(began+s.At, func() {
 			if _, end := w.begin(s); end != nil {
-				add(max(began+s.At+s.For, w.rec.now()), end)
+				due.add(max(began+s.At+s.For, w.rec.now()), end)
 			}
 		})
 	}
 	for len(due) > 0 {
-		next := due[0]
-		due = due[1:]
-		pause(next.at - w.rec.now())
-		w.restartStopped()
-		next.run()
+		w.runUntil(&due, due[0].at)
 	}
 	pause(began + p.Length - w.rec.now())
 }
@@ -69,4 +83,27 @@ func (w *testCluster) restartStopped() {
 		w.processEnded(h)
 		w.restart(h)
 	}
+}
+
+// hold returns the end of a fault that may overlap with others of the same key. The last one to end calls undo.
+func (w *testCluster) hold(key string, undo func()) (end func()) {
+	w.holds[key]++
+	return func() {
+		w.holds[key]--
+		if w.holds[key] == 0 {
+			undo()
+		}
+	}
+}
+
+// repeat calls act in the background, with a pause after each call, until stop is called or the run ends.
+func (w *testCluster) repeat(gap time.Duration, act func()) (stop func()) {
+	var stopped atomic.Bool
+	w.watchers.Go(func() {
+		for w.running() && !stopped.Load() {
+			act()
+			pause(gap)
+		}
+	})
+	return func() { stopped.Store(true) }
 }

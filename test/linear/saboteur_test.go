@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"moniker/cluster"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -472,4 +474,39 @@ func TestSaboteurStoresOldConfiguration(t *testing.T) {
 	first.Through = last.Applied
 	last.Stored, last.Used = []sim.StoredConfiguration{first}, first.Servers
 	mustFind(t, h, "configuration")
+}
+
+func TestSaboteurPutsLastIndexBack(t *testing.T) {
+	h := recorded(t)
+	h.Samples = slices.Clone(h.Samples)
+	for i, s := range h.Samples {
+		if s.Node == "n2" && s.At > 35*time.Second {
+			h.Samples[i].RaftLast = h.Samples[0].RaftLast
+		}
+	}
+	mustFind(t, h, "indexes")
+}
+
+func TestSaboteurLeadsWithoutVote(t *testing.T) {
+	h := recorded(t)
+	healing := h.Healings[0]
+	healing.Servers = slices.Clone(healing.Servers)
+	leader := slices.IndexFunc(healing.Servers, func(s raft.Server) bool { return s.ID == healing.ID })
+	healing.Servers[leader].Suffrage = raft.Nonvoter
+	h.Healings = []Healing{healing}
+	mustFind(t, h, "leader")
+}
+
+// TestSaboteurElectsAgainAndAgain records a real run, in which healthy nodes take the leadership in turn.
+func TestSaboteurElectsAgainAndAgain(t *testing.T) {
+	long.SkipIfShort(t, "it simulates a cluster to test the checks")
+	burst := Burst{Steps: []Step{{Fault: "lead in turn", Stays: true}}, CountsElections: true}
+	mustFind(t, Run(t, Plan{Seed: 1, Nodes: 2, Bursts: []Burst{burst}}), "elections")
+}
+
+// TestSaboteurHidesVoterFromStatus records a real run, whose status overlooks a voter that is down.
+func TestSaboteurHidesVoterFromStatus(t *testing.T) {
+	long.SkipIfShort(t, "it simulates a cluster to test the checks")
+	burst := Burst{Steps: []Step{{Fault: "crash", Stays: true}}}
+	mustFind(t, Run(t, Plan{Seed: 1, Nodes: 3, LenientStatus: true, Bursts: []Burst{burst}}), "status")
 }
