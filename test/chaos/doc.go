@@ -37,10 +37,11 @@
 //	record    the record of a run, as plain data
 //	node      the node program: moniker's, with a clock and a network that can be manipulated
 //	relay     holds back one connection of a node, while the others flow
+//	resolver  resolves the host names of nodes, also late, wrongly or not at all
 //	autopsy   reads the data of a stopped node, with the node's own program
 //	stage     the node processes, the network between them, and the faults
 //	load      SSH clients that claim names, post, disconnect and return, and record what they saw
-//	sabotage  the builds with a wrong mechanism, and the request for a snapshot
+//	sabotage  the builds with a wrong mechanism, and the hooks for snapshots and raft's indexes
 //	verdict   decides from the record alone whether the laws held
 //	report    the HTML page with the plots
 //

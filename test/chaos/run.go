@@ -144,7 +144,7 @@ func (c *chaos) startCluster(ctx context.Context) (err error) {
 	c.stage, err = stage.Open(ctx, stage.Config{
 		Dir: c.dir, Logs: filepath.Join(c.out, "logs"), Program: c.program(), Nodes: c.nodes, Past: c.seed%4 != 0,
 		Loopback: c.loopback, SmallDisks: asked("disk-full"), PowerFaults: asked("power-"), Settings: settings(c.ttl, c.grace),
-		Grace: c.grace, Began: began, Logf: c.log.debug,
+		HostNames: asked("dns-") || asked("lasting-dns"), Grace: c.grace, Began: began, Logf: c.log.debug,
 	})
 	if err != nil {
 		return fmt.Errorf("start the cluster: %w", err)
@@ -238,6 +238,7 @@ func (c *chaos) repairAll(ctx context.Context) (notRecovered error) {
 			quiet, cancel := context.WithTimeout(context.Background(), finalLoad)
 			defer cancel()
 			notRecovered = c.readArchives(mending)
+			c.stage.ProbeStatus(context.Background(), "all faults are repaired")
 			<-quiet.Done()
 		}
 	})
@@ -277,10 +278,11 @@ func (c *chaos) collect(notRecovered error) {
 	if notRecovered == nil {
 		notRecovered = err
 	}
-	c.run.End.Final = slices.DeleteFunc(c.run.End.Final, func(l record.Line) bool { return load.OfScribe(l.Place) })
+	c.run.End.Final = slices.DeleteFunc(c.run.End.Final, func(l record.Line) bool { return load.OfScribe(l.Place) || l.Place == stage.ProbeRoom })
 	c.run.Faults = append(c.run.Faults, c.stage.Repairs()...)
 	c.run.End.Sessions, c.run.End.Held = sessions, left
 	c.run.Lives, c.run.Demands = lives, c.stage.Demands()
+	c.run.Probes = c.stage.Probes()
 	if notRecovered != nil {
 		c.run.End.NotRecovered = strings.ReplaceAll(notRecovered.Error(), "\n", "; ")
 	}

@@ -5,7 +5,7 @@
 // It takes effect as soon as it is written. No tool can shift the wall clock of a Go process from
 // outside. MONIKER_CHAOS_WAYS ("ADDR=ADDR,...") makes the node dial another address instead of the
 // given one, so that a proxy can be placed between two nodes. MONIKER_CHAOS_ORDER names the file
-// with the orders of package relay.
+// with the orders of package relay, and MONIKER_CHAOS_ZONE the one with the host names of package resolver.
 //
 // The node writes its number of goroutines to the file MONIKER_CHAOS_COUNT every second. With
 // --autopsy it does not run as a node, but prints the state in its data folder.
@@ -34,6 +34,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/test/chaos/autopsy"
 	"moniker/test/chaos/relay"
+	"moniker/test/chaos/resolver"
 	"moniker/transport"
 )
 
@@ -54,6 +55,7 @@ func serve(ctx context.Context) int {
 	flag.StringVar(&c.Name, "name", "", "its name")
 	flag.StringVar(&c.SSH, "ssh", "", "HOST:PORT for people")
 	flag.StringVar(&c.Peer, "peer", "", "HOST:PORT for other nodes")
+	flag.StringVar(&c.AdvertisePeer, "advertise-peer", "", "HOST:PORT that other nodes dial")
 	flag.BoolVar(&c.Init, "init", false, "make a new cluster")
 	flag.StringVar(&c.Join, "join", "", "enter the cluster of the node at HOST:PORT")
 	flag.StringVar(&token, "token", "", "@FILE with the join token")
@@ -69,7 +71,7 @@ func serve(ctx context.Context) int {
 	c.Clock = &clock{Clock: cluster.SystemClock(), path: os.Getenv("MONIKER_CHAOS_CLOCK")}
 	r := relay.New(os.Getenv("MONIKER_CHAOS_ORDER"), c.Name)
 	go r.Watch(ctx)
-	c.Network = ways{transport.TCP{}, table(os.Getenv("MONIKER_CHAOS_WAYS")), r}
+	c.Network = ways{transport.TCP{}, table(os.Getenv("MONIKER_CHAOS_WAYS")), r, os.Getenv("MONIKER_CHAOS_ZONE")}
 	if path := os.Getenv("MONIKER_CHAOS_COUNT"); path != "" {
 		go count(ctx, path)
 	}
@@ -131,10 +133,15 @@ type ways struct {
 	transport.TCP
 	to    map[string]string
 	relay *relay.Relay
+	zone  string // file with the host names
 }
 
 // Dial connects to addr, or to the address that replaces it.
 func (w ways) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	addr, err := resolver.Resolve(ctx, w.zone, addr)
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+	}
 	conn, err := w.TCP.Dial(ctx, cmp.Or(w.to[addr], addr))
 	if err != nil {
 		return nil, err

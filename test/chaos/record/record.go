@@ -99,6 +99,14 @@ type Fault struct {
 
 	Effect Effect `json:"effect,omitempty"` // empty if only the clients' operations can show an effect
 	Harm   Harm   `json:"harm,omitzero"`    // of a crowd
+	Steady Steady `json:"steady,omitzero"`
+}
+
+// Steady is a part of a lasting fault in which a majority was healthy and had no reason to change its leader.
+type Steady struct {
+	From      time.Duration `json:"from"`
+	To        time.Duration `json:"to"`
+	Elections int           `json:"elections"` // by how much the term rose
 }
 
 // Harm is what happened to the cluster while only a crowd acted.
@@ -127,6 +135,26 @@ type Demand struct {
 	From    time.Duration            `json:"from"`
 	Through []string                 `json:"through"` // the nodes that ran and could talk, which are a majority
 	Took    map[string]time.Duration `json:"took"`    // until a node accepted a command; missing if it accepted none
+}
+
+// Probe compares `admin status --strict` with what the voters do, while no fault begins or ends.
+type Probe struct {
+	What   string        `json:"what"` // what had happened to the cluster
+	From   time.Duration `json:"from"`
+	First  ProbeRound    `json:"first"`
+	Second ProbeRound    `json:"second,omitzero"` // only if a voter accepted no line in the first round
+}
+
+// ProbeRound is a status on each node, and then a line through each voter if any status has passed.
+type ProbeRound struct {
+	Passed  []string `json:"passed"`  // the nodes on which the status exited with 0
+	Refused []string `json:"refused"` // the voters that accepted no line
+}
+
+// Indexes are raft's own indexes on one node.
+type Indexes struct {
+	Applied uint64 `json:"applied"`
+	Last    uint64 `json:"last"` // of its log or its snapshot
 }
 
 // View is what the status of a node says about the node itself.
@@ -171,8 +199,9 @@ type Sample struct {
 	RSS      map[string]int64 `json:"rss"`     // memory in bytes, by node
 	Files    map[string]int   `json:"files"`   // open files, by node
 
-	Goroutines map[string]int  `json:"goroutines,omitempty"`
-	Views      map[string]View `json:"views,omitempty"` // of the nodes that answered recently
+	Goroutines map[string]int     `json:"goroutines,omitempty"`
+	Views      map[string]View    `json:"views,omitempty"`   // of the nodes that answered recently
+	Indexes    map[string]Indexes `json:"indexes,omitempty"` // of the nodes that have just reported them
 }
 
 // End is what was read from every node at the end, after all faults were repaired.
@@ -215,6 +244,7 @@ type Run struct {
 	Faults      []Fault       `json:"faults"`
 	Nodes       int           `json:"nodes,omitempty"` // size of the cluster, without nodes that join for a while
 	Demands     []Demand      `json:"demands,omitempty"`
+	Probes      []Probe       `json:"probes,omitempty"`
 	Lives       []Life        `json:"lives,omitempty"`
 	Samples     []Sample      `json:"samples"`
 	End         End           `json:"end"`

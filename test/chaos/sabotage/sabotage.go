@@ -51,10 +51,10 @@ func Find(name string) (Bug, error) {
 
 // Overlay writes the modified files and the overlay description for go build into dir, and returns
 // the path of the description. The working directory must be inside the module. The zero Bug gives
-// the overlay of correct nodes, which only take snapshots on request.
+// the overlay of correct nodes, which have only the hooks.
 func (s Bug) Overlay(dir string) (string, error) {
 	replace := map[string]string{}
-	for i, w := range slices.Concat(snapshotsOnSignal(), s.replacements) {
+	for i, w := range slices.Concat(hooks(), s.replacements) {
 		path, text, err := w.apply(replace)
 		if err != nil {
 			return "", fmt.Errorf("sabotage: %s: %w", s.Name, err)

@@ -75,9 +75,7 @@ func crowdKind(name, summary string, play func(*crowd, context.Context, *node) e
 
 // troubles returns the highest term, and how often each node has become read-only.
 func (c *crowd) troubles(ctx context.Context) (term uint64, readOnly map[*node]int) {
-	for _, st := range c.scene.statuses(ctx, stepWithin) {
-		term = max(term, st.Term)
-	}
+	term = c.scene.highestTerm(ctx)
 	readOnly = map[*node]int{}
 	for _, n := range c.scene.members() {
 		for _, file := range []string{"log", "log.old"} {

@@ -11,6 +11,7 @@ func cutFaults() []Kind {
 		{Name: "cut-halves", Summary: "the network is partitioned into two groups of nodes", Shortest: 2 * time.Second, Longest: 14 * time.Second, unavailable: atLeast(2), inject: cutHalves},
 		{Name: "cut-leader", Summary: "the leader is cut off from all other nodes", Shortest: 2 * time.Second, Longest: 14 * time.Second, unavailable: atLeast(2), inject: cutLeader},
 		{Name: "cut-oneway", Summary: "one node can only send to the other nodes, or only receive", Shortest: 2 * time.Second, Longest: 10 * time.Second, unavailable: atLeast(2), inject: cutOneWay},
+		{Name: "cut-inbound", Summary: "one node can dial the other nodes, and they cannot dial it", Shortest: 3 * time.Second, Longest: 12 * time.Second, unavailable: firewallUnavailable, inject: cutInbound},
 		{Name: "cut-ring", Summary: "each node reaches only its two neighbours in a ring; of three nodes, two do not reach each other", Shortest: 2 * time.Second, Longest: 12 * time.Second, unavailable: atLeast(3), inject: cutToRing},
 		{Name: "cut-flap", Summary: "one node is cut off and reconnected many times", Shortest: 3 * time.Second, Longest: 10 * time.Second, unavailable: atLeast(2), inject: cutRepeatedly},
 		{Name: "cut-people", Summary: "clients cannot reach one node; the nodes still reach each other", Shortest: 2 * time.Second, Longest: 14 * time.Second, inject: cutClients},

@@ -24,6 +24,8 @@ func diskFaults() []Kind {
 			inject: injectFsync("error=EIO", "fsync fails on %s")},
 		{Name: "disk-slow", Summary: "one node's disk is slow: each fsync takes up to half a second", Shortest: 3 * time.Second, Longest: 9 * time.Second, unavailable: straceUnavailable,
 			inject: injectFsync("delay_enter=", "each fsync on %s takes ")},
+		{Name: "disk-uneven", Summary: "one node's disk is slow now and then", Shortest: 3 * time.Second, Longest: 9 * time.Second, unavailable: straceUnavailable,
+			inject: injectFsync(unevenFsync(), "fsync on %s is slow now and then")},
 		{Name: "disk-hang", Summary: "one node's disk hangs: fsync does not return", Shortest: 7 * time.Second, Longest: 12 * time.Second, unavailable: straceUnavailable,
 			inject: injectFsync("delay_enter=60000000", "fsync hangs on %s")},
 	}

@@ -28,7 +28,7 @@ type Kind struct {
 // Kinds returns all faults.
 func Kinds() []Kind {
 	return slices.Concat(killFaults(), powerFaults(), pauseFaults(), cutFaults(), slowLinkFaults(), clockFaults(), diskFaults(), damageFaults(), archiveFaults(), maintenanceFaults(),
-		lateFaults(), lastingFaults(), crowdFaults())
+		dnsFaults(), snapshotFaults(), lateFaults(), lastingFaults(), crowdFaults())
 }
 
 // Unavailable returns why the fault cannot be injected on this stage, or "" if it can.
@@ -63,6 +63,7 @@ type ActiveFault struct {
 	repair func(context.Context) error // nil if there is nothing to repair
 	effect record.Effect               // final after the repair
 	harm   record.Harm
+	steady record.Steady
 	id     int
 }
 
@@ -103,7 +104,7 @@ func (s *Stage) Repair(ctx context.Context, b *ActiveFault) (record.Fault, error
 	if err != nil {
 		err = fmt.Errorf("repair %s (%s): %w", b.kind, b.What, err)
 	}
-	return record.Fault{Kind: b.kind, What: b.What, Node: b.Nodes, From: b.from, To: s.elapsed(), Effect: b.effect, Harm: b.harm}, err
+	return record.Fault{Kind: b.kind, What: b.What, Node: b.Nodes, From: b.from, To: s.elapsed(), Effect: b.effect, Harm: b.harm, Steady: b.steady}, err
 }
 
 // RepairAll undoes all active faults and returns them.

@@ -19,9 +19,15 @@ func lastingFaults() []Kind {
 		sceneKind("lasting-stream", "the leader is suspended halfway through sending a snapshot, and stays so", atLeast(3), (*scene).stallSnapshot),
 		sceneKind("lasting-slow-follower", "the leader dies while a follower that the majority needs has a slow disk", needs(straceUnavailable), (*scene).slowFollower),
 		sceneKind("lasting-slow-leader", "the leader's disk stays slow", needs(straceUnavailable), (*scene).slowLeader),
-		sceneKind("lasting-moves", "all nodes move after their last snapshot, one after the other, and then all restart", needs(immovable), (*scene).moveAllAndRestart),
-		sceneKind("lasting-return", "a node moves, moves back while another one is cut off, and then leads", needs(immovable), (*scene).moveAndReturn),
+		sceneKind("lasting-moves", "all nodes move after their last snapshot, one after the other, and then all restart", needs(namespacesUnavailable), (*scene).moveAllAndRestart),
+		sceneKind("lasting-return", "a node moves, moves back while another one is cut off, and then leads", needs(namespacesUnavailable), (*scene).moveAndReturn),
 		sceneKind("lasting-replacement", "the leader dies, and the majority needs a voter that has missed the replacement of a node", atLeast(3), (*scene).missReplacement),
+		sceneKind("lasting-inbound", "the leader can dial the other nodes, and they cannot dial it", needs(firewallUnavailable), (*scene).blockLeader),
+		sceneKind("lasting-uneven-disks", "the disks of a bare majority are slow now and then", needs(straceUnavailable), (*scene).unevenDisks),
+		sceneKind("lasting-uneven-links", "the links of a bare majority stall now and then", atLeast(3), (*scene).unevenLinks),
+		sceneKind("lasting-dns", "the leader dies while host names resolve late, wrongly or not at all", needs(namespacesUnavailable), (*scene).loseLeaderAndDNS),
+		sceneKind("lasting-burst-faults", "kills, pauses, cuts and handovers come 0 to 700 ms apart, and then the leader stays dead", atLeast(3), (*scene).burstAndLoseLeader),
+		sceneKind("lasting-burst-roles", "kills, pauses, cuts, handovers, demotions and promotions come 0 to 700 ms apart", atLeast(3), (*scene).burstOfRoles),
 	}
 }
 
@@ -62,7 +68,7 @@ func (c *scene) slowDisk(ctx context.Context, n *node, by time.Duration) error {
 	if err != nil {
 		return err
 	}
-	c.undo = append(c.undo, func(context.Context) error { stop(); return nil })
+	c.atRepair(stop)
 	c.step("each fsync on %s takes %s", n.name, by.Round(time.Millisecond))
 	pause(ctx, c.d.between(4*time.Second, 10*time.Second))
 	return nil

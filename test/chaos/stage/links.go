@@ -13,14 +13,16 @@ type direction struct{ from, to string }
 type linkState struct {
 	cut           bool
 	delay, jitter time.Duration
-	loss          int // percentage of lost packets; proxies lose none
-	rate          int // bytes per second; 0 means unlimited
+	tail          time.Duration // further delay of one packet in tailPackets
+	loss          int           // percentage of lost packets; proxies lose none
+	rate          int           // bytes per second; 0 means unlimited
 }
 
 func (l linkState) combine(m linkState) linkState {
 	l.cut = l.cut || m.cut
 	l.delay += m.delay
 	l.jitter += m.jitter
+	l.tail += m.tail
 	l.loss = max(l.loss, m.loss)
 	if l.rate == 0 || (m.rate > 0 && m.rate < l.rate) {
 		l.rate = m.rate
@@ -76,6 +78,9 @@ func (p *schedule) due(now time.Time, l linkState, size int) time.Time {
 	at = at.Add(l.delay)
 	if l.jitter > 0 {
 		at = at.Add(rand.N(l.jitter))
+	}
+	if l.tail > 0 && rand.IntN(tailPackets) == 0 {
+		at = at.Add(l.tail)
 	}
 	if at.Before(p.last) {
 		at = p.last

@@ -15,7 +15,7 @@ func maintenanceFaults() []Kind {
 	return []Kind{
 		{Name: "roll", Summary: "the nodes are restarted gracefully, one after the other", Shortest: 6 * time.Second, Longest: 12 * time.Second, inject: rollingRestart},
 		{Name: "join", Summary: "a new node joins, serves clients and is removed", Shortest: 5 * time.Second, Longest: 12 * time.Second, inject: joinNode},
-		{Name: "move", Summary: "nodes are started again at other addresses", Shortest: 6 * time.Second, Longest: 12 * time.Second, unavailable: immovable, inject: moveNodes},
+		{Name: "move", Summary: "nodes are started again at other addresses", Shortest: 6 * time.Second, Longest: 12 * time.Second, unavailable: namespacesUnavailable, inject: moveNodes},
 		{Name: "replace", Summary: "a node is killed and removed, and a new one takes its name and address", Shortest: time.Second, Longest: 3 * time.Second, unavailable: atLeast(3), inject: replaceNode},
 		{Name: "rotate", Summary: "the CA is rotated, again and again", Shortest: 3 * time.Second, Longest: 9 * time.Second, inject: rotateCA},
 		{Name: "lead", Summary: "leadership is transferred between nodes, again and again", Shortest: 3 * time.Second, Longest: 9 * time.Second, inject: transferLeadership},
@@ -57,7 +57,7 @@ func rollingRestart(_ context.Context, s *Stage, d *random) (*ActiveFault, error
 	return b, nil
 }
 
-func immovable(s *Stage) string {
+func namespacesUnavailable(s *Stage) string {
 	if _, ok := s.nodes[0].machine.(movable); !ok {
 		return "this fault requires network namespaces"
 	}
@@ -74,7 +74,7 @@ func (n *node) move(by int) error {
 
 // knowsAddress reports whether the leader's state has the present address of a node.
 func (s *Stage) knowsAddress(ctx context.Context, n *node) bool {
-	return s.leaderRow(ctx, n).Peer == n.machine.peer()
+	return s.leaderRow(ctx, n).Peer == n.advertised()
 }
 
 // moveNodes gives one node after the other a new address, or the one that it had before.

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"moniker/test/chaos/record"
 	"moniker/test/rig"
 )
 
@@ -22,6 +23,9 @@ type node struct {
 	clockFile     string // offset of its wall clock
 	goroutineFile string // number of its goroutines
 	orderFile     string // orders for its relay
+	indexFile     string // raft's indexes
+	zoneFile      string // answers of its name server
+	host          string // the name or IP address that other nodes dial
 	machine       machine
 	program       string
 
@@ -60,8 +64,12 @@ func (n *node) start(args ...string) error {
 		return err
 	}
 	cmd := exec.Command(n.program, append([]string{"--dir", n.dir, "--name", n.name, "--ssh", n.machine.ssh(), "--peer", n.machine.peer()}, args...)...)
+	if n.host != n.ip() {
+		cmd.Args = append(cmd.Args, "--advertise-peer", n.advertised())
+	}
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.Env = append(os.Environ(), append(n.machine.env(), "MONIKER_CHAOS_CLOCK="+n.clockFile, "MONIKER_CHAOS_COUNT="+n.goroutineFile, "MONIKER_CHAOS_ORDER="+n.orderFile, "GORACE=atexit_sleep_ms=20")...)
+	cmd.Env = append(cmd.Env, "MONIKER_CHAOS_INDEXES="+n.indexFile, "MONIKER_CHAOS_ZONE="+n.zoneFile)
 	if _, err := cmd.StdinPipe(); err != nil { // the node ends with its input, which cmd keeps open
 		return err
 	}
@@ -194,6 +202,18 @@ func (n *node) lastOutput(p *process) string {
 		text = text[:most] + " ..."
 	}
 	return text
+}
+
+// raftIndexes returns the indexes that the running process has written within the last second.
+func (n *node) raftIndexes() (at record.Indexes, ok bool) {
+	p := n.process()
+	info, err := os.Stat(n.indexFile)
+	if p == nil || err != nil || info.ModTime().Before(p.began) || time.Since(info.ModTime()) > time.Second {
+		return at, false
+	}
+	data, _ := os.ReadFile(n.indexFile) // without data, the scan fails
+	_, err = fmt.Sscan(string(data), &at.Applied, &at.Last)
+	return at, err == nil
 }
 
 // usage returns the memory and the number of open files of the running process.

@@ -68,6 +68,14 @@ func (c *scene) repair(ctx context.Context) (err error) {
 	return errors.Join(err, startAll(c.members()))
 }
 
+// atRepair adds a step that cannot fail to the repair.
+func (c *scene) atRepair(undo func()) {
+	c.undo = append(c.undo, func(context.Context) error {
+		undo()
+		return nil
+	})
+}
+
 // up returns the members that run and can talk.
 func (c *scene) up() []*node { return c.others(c.down...) }
 

@@ -9,6 +9,7 @@ import (
 func slowLinkFaults() []Kind {
 	return []Kind{
 		{Name: "slow-late", Summary: "the links of one node or of all nodes have a high and varying latency", Shortest: 3 * time.Second, Longest: 12 * time.Second, inject: highLatency},
+		{Name: "slow-uneven", Summary: "the links of one node or of all nodes stall now and then", Shortest: 3 * time.Second, Longest: 12 * time.Second, inject: longTail},
 		{Name: "slow-people", Summary: "clients have a round trip of half a second or more", Shortest: 3 * time.Second, Longest: 12 * time.Second, inject: distantClients},
 		{Name: "slow-thin", Summary: "the links of one node have little bandwidth", Shortest: 3 * time.Second, Longest: 12 * time.Second, inject: lowBandwidth},
 		{Name: "slow-lossy", Summary: "the links between nodes lose packets", Shortest: 3 * time.Second, Longest: 12 * time.Second, inject: packetLoss,

@@ -35,6 +35,7 @@ type Config struct {
 	Loopback    bool                 // use loopback even if network namespaces are available
 	SmallDisks  bool                 // put the data on small file systems that can be filled
 	PowerFaults bool                 // put the data on disks with simulated power failures, if available
+	HostNames   bool                 // the nodes know each other by host names, which the faults of DNS need
 	Past        bool                 // the first node compacts its log before the others join, so that they need its snapshot
 	Settings    [][2]string          // cluster settings, set in this order
 	Grace       time.Duration        // lease.grace, as Settings has it
@@ -57,6 +58,7 @@ type Stage struct {
 	wg               sync.WaitGroup
 	powerUnavailable error       // why power failures cannot be simulated; nil if they can
 	holding          atomic.Bool // a connection is late, so the relays take no second order
+	dnsBroken        atomic.Bool // a fault has replaced the zone
 
 	mu       sync.Mutex
 	active   map[int]*ActiveFault
@@ -64,6 +66,7 @@ type Stage struct {
 	repairs  map[*node]pendingRepair // repairs that are retried until they succeed
 	repaired []record.Fault
 	demands  []record.Demand
+	probes   []record.Probe
 	exits    []string
 	reports  map[string]statusReport
 }
@@ -122,6 +125,7 @@ func (s *Stage) build() error {
 		n := &node{
 			name: name, dir: filepath.Join(s.cfg.Dir, name), outputFile: filepath.Join(s.cfg.Logs, name+".out"),
 			clockFile: filepath.Join(s.cfg.Dir, name+".clock"), goroutineFile: filepath.Join(s.cfg.Dir, name+".count"), orderFile: s.orderFile(),
+			indexFile: filepath.Join(s.cfg.Dir, name+".indexes"), zoneFile: s.zoneFile(),
 			program: s.cfg.Program, spare: i >= s.cfg.Nodes,
 		}
 		if err := os.MkdirAll(n.dir, 0o700); err != nil {
@@ -133,9 +137,13 @@ func (s *Stage) build() error {
 		if n.machine, err = s.ground.addMachine(name); err != nil {
 			return err
 		}
+		n.host = n.ip()
+		if s.cfg.HostNames {
+			n.host = name + ".test"
+		}
 		s.nodes = append(s.nodes, n)
 	}
-	return nil
+	return s.correctZone().Publish(s.zoneFile())
 }
 
 // mountDataDir mounts a file system for the node's data, if the configuration asks for one. It

@@ -48,6 +48,20 @@ func TestDelayedDataKeepsOrderAndRate(t *testing.T) {
 	}
 }
 
+func TestLongTailDelaysFewPackets(t *testing.T) {
+	now := time.Unix(100, 0)
+	uneven := linkState{}.combine(linkState{tail: time.Second})
+	late := 0
+	for range 1000 * tailPackets {
+		if new(schedule).due(now, uneven, 1).After(now) {
+			late++
+		}
+	}
+	if late < 500 || late > 2000 {
+		t.Errorf("%d packets are late instead of about 1,000", late)
+	}
+}
+
 // TestCutProxyStallsAndResumes checks that a cut stalls connections instead of closing them where
 // no network namespaces are available.
 func TestCutProxyStallsAndResumes(t *testing.T) {

@@ -126,10 +126,14 @@ func (s *Stage) pendingRepairs() []*node {
 	return slices.Collect(maps.Keys(s.repairs))
 }
 
-// Sample returns the current leader, the views of the nodes and the resources that they use.
+// Sample returns the current leader, the views and indexes of the nodes, and the resources that they use.
 func (s *Stage) Sample() record.Sample {
 	sample := record.Sample{Leader: s.leaderName(), Views: s.views(), RSS: map[string]int64{}, Files: map[string]int{}, Goroutines: map[string]int{}}
+	sample.Indexes = map[string]record.Indexes{}
 	for _, n := range s.members() {
+		if at, ok := n.raftIndexes(); ok {
+			sample.Indexes[n.name] = at
+		}
 		if rss, files, ok := n.usage(); ok {
 			sample.RSS[n.name], sample.Files[n.name] = rss, files
 			if data, err := os.ReadFile(n.goroutineFile); err == nil {

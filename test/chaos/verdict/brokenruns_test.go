@@ -17,6 +17,13 @@ func brokenRuns() []mutation {
 		{ledger.Kept, "an archive stays incomplete", func(r *record.Run) { r.Archives.Incomplete = []string{"n2"} }},
 		{ledger.Erased, "an export has the text before an edit", func(r *record.Run) { r.Archives.Looks[0].Texts[0] = "old" }},
 		{ledger.Erased, "a file has an erased text", func(r *record.Run) { r.Archives.Traces = []string{"n2/raft.db"} }},
+		{"The log covers what is applied", "a log stays short", func(r *record.Run) { shortenLog(r, 10, 11, 12) }},
+		{"Elections are bounded", "three elections in a healthy majority", func(r *record.Run) {
+			r.Faults[0].Steady = record.Steady{From: at(31), To: at(35), Elections: 3}
+		}},
+		{"Status is true", "the status passes twice while a voter accepts no line", func(r *record.Run) {
+			r.Probes[0] = record.Probe{First: wrongStatus(), Second: wrongStatus()}
+		}},
 		{"One owner", "a second owner while the first talks", func(r *record.Run) {
 			find(r, 2, record.Claim, "nova", record.Refused).Outcome = record.OK
 		}},
@@ -257,6 +264,14 @@ func brokenRuns() []mutation {
 // unusualRuns are changes after which the run is unusual but still correct.
 func unusualRuns() []mutation {
 	return []mutation{
+		{"indexes", "samples meet the installation of snapshots", func(r *record.Run) { shortenLog(r, 10, 11, 13) }},
+		{"elections", "one election with a split vote", func(r *record.Run) {
+			r.Faults[0].Steady = record.Steady{From: at(31), To: at(35), Elections: 2}
+		}},
+		{"status", "the status notices the fault in the second round", func(r *record.Run) { r.Probes[0].First = wrongStatus() }},
+		{"status", "the voter serves in the second round", func(r *record.Run) {
+			r.Probes[0] = record.Probe{First: wrongStatus(), Second: record.ProbeRound{Passed: []string{"n1"}}}
+		}},
 		{"order", "what came in private meanwhile stands below what is read", func(r *record.Run) {
 			i := lineOf(r, 1, 3, "b2")
 			r.Lines[i], r.Lines[i+1] = r.Lines[i+1], r.Lines[i]

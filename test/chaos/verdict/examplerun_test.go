@@ -43,6 +43,7 @@ func exampleRun() *record.Run {
 			Files: map[string]int{"n1": 40, "n2": 40, "n3": 40}, Goroutines: map[string]int{"n1": 90, "n2": 90, "n3": 90},
 		}
 		s.Views = map[string]record.View{}
+		s.Indexes = map[string]record.Indexes{"n2": {Applied: uint64(10 * i), Last: uint64(10 * i)}}
 		for _, n := range []string{"n1", "n2", "n3"} {
 			s.Views[n] = record.View{Applied: uint64(10 * i), Voters: []string{"n1", "n2", "n3"}}
 		}
@@ -55,6 +56,7 @@ func exampleRun() *record.Run {
 		r.End.Views[n] = record.View{Applied: 900, Voters: []string{"n1", "n2", "n3"}}
 		r.End.Configurations[n] = []record.Configuration{stored(1, 4, "n1", "n2"), stored(5, 900, "n1", "n2", "n3")}
 	}
+	r.Probes = []record.Probe{{From: at(50), First: record.ProbeRound{Passed: []string{"n1", "n2", "n3"}}}}
 	r.Demands = []record.Demand{{What: "n1 is killed", From: at(30), Through: []string{"n2", "n3"}, Took: map[string]time.Duration{"n2": at(1), "n3": at(1.1)}}}
 	op := func(client, session int, kind, name string, call, ret float64, outcome record.Outcome, more ...func(*record.Op)) {
 		who := map[int]string{0: "operator", 1: alice, 2: bob}[client]
@@ -203,6 +205,18 @@ func changeViews(r *record.Run, node string, from, to int, change func(*record.V
 		change(&v)
 		s.Views[node] = v
 	}
+}
+
+// shortenLog puts the end of n2's log below its applied index in some samples.
+func shortenLog(r *record.Run, samples ...int) {
+	for _, i := range samples {
+		r.Samples[i].Indexes["n2"] = record.Indexes{Applied: 32, Last: 18}
+	}
+}
+
+// wrongStatus returns a round in which the status of n1 passes and n2 accepts no line.
+func wrongStatus() record.ProbeRound {
+	return record.ProbeRound{Passed: []string{"n1"}, Refused: []string{"n2"}}
 }
 
 func twoVoters(v *record.View) { v.Voters = []string{"n1", "n2"} }

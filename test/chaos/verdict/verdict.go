@@ -52,6 +52,7 @@ func Judge(run *record.Run, artifacts string) []Finding {
 		ownerReturns(run), fenced(w), tokensGrow(run),
 		oneOrder(w), noGaps(w), exactlyOnce(w), acknowledgedIsKept(w), private(w), kept, erased,
 		comesBack(run), available(run), majorityProgresses(run), nobodyWaits(run), crowdsDoNoHarm(run),
+		electionsAreBounded(run), statusIsTrue(run), logCoversApplied(run),
 		oneState(run), oneConfiguration(run), nothingLeaks(run), logsAreClean(run),
 	}
 }
