@@ -39,6 +39,10 @@
 // `moniker irc` and `moniker webhook`. A release is built once, and kept in moniker-releases in the
 // user's cache directory.
 //
+// TestBurstsDuringRollingUpgrade and TestBurstsDuringAdminUpgrade upgrade a cluster while nodes are
+// killed, suspended, demoted and made leader. -rounds and -seed give them more clusters, and
+// -artifacts keeps the data directories.
+//
 // How much runs depends on the mode:
 //
 //	-short          reads the recorded data of all releases, and starts no program

@@ -83,6 +83,17 @@ func (n *node) admin(t *testing.T, args ...string) rig.Result {
 	return run(t, n.program, append([]string{"admin", "--dir", n.dir}, args...)...)
 }
 
+// insist repeats an admin command until it succeeds, and returns its output.
+func (n *node) insist(t *testing.T, args ...string) string {
+	t.Helper()
+	var r rig.Result
+	rig.Holds(deadline, func() bool {
+		r = n.admin(t, args...)
+		return r.Exit == 0
+	})
+	return r.Want(t, 0).Out
+}
+
 // join starts the node as a new member of the cluster of another one.
 func (n *node) join(t *testing.T, program string, member *node, tokenFlags ...string) {
 	t.Helper()

@@ -157,7 +157,7 @@ func awaitAllVotersUp(t *testing.T, n *node) {
 }
 
 // tokens returns all names with their owners and fencing tokens.
-func tokens(t *testing.T, n *node) any {
+func tokens(t *testing.T, n *node) map[string]any {
 	t.Helper()
 	var names []struct{ Nick, Owner, Token string }
 	r := n.admin(t, "nick", "list", "-o", "json")
@@ -258,6 +258,17 @@ func (s *talkers) talk(t *testing.T) {
 	}
 }
 
+// talkThrough returns when a node has acknowledged a line. The talkers must have stopped.
+func (s *talkers) talkThrough(t *testing.T, n *node) {
+	t.Helper()
+	u, try := s.users[0], 0
+	rig.Eventually(t, deadline, n.name+" accepts a line", func() bool {
+		try++
+		line := fmt.Sprintf("try %d through %s", try, n.name)
+		return u.say(n.ssh, line) && u.counts[line] == 1
+	})
+}
+
 // check compares the history that a node has on its disk with what was said.
 func (s *talkers) check(t *testing.T, n *node, index uint64) {
 	t.Helper()
@@ -265,17 +276,24 @@ func (s *talkers) check(t *testing.T, n *node, index uint64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	heard, sure := map[string]int{}, 0
+	heard := map[string]int{}
 	for _, m := range state.History().Last(room.Lobby, math.MaxInt) {
 		heard[m.Text]++
 	}
+	s.compare(t, n.name, heard)
+}
+
+// compare checks how often a history has each line that was said.
+func (s *talkers) compare(t *testing.T, history string, heard map[string]int) {
+	t.Helper()
+	sure := 0
 	for _, u := range s.users {
 		for line, least := range u.counts {
 			sure += least
 			if heard[line] < least || heard[line] > 1 {
-				t.Errorf("%s has %q %d times, not between %d and 1", n.name, line, heard[line], least)
+				t.Errorf("%s has %q %d times, not between %d and 1", history, line, heard[line], least)
 			}
 		}
 	}
-	t.Logf("%s has %d lines that were said for sure", n.name, sure)
+	t.Logf("%s has %d lines that were said for sure", history, sure)
 }

@@ -16,6 +16,7 @@ import (
 	"moniker/cluster/archive"
 	"moniker/cmd/moniker/folder"
 	"moniker/fsm/archival"
+	"moniker/fsm/id"
 	"moniker/sshfront/render"
 	"moniker/test/rig"
 )
@@ -101,9 +102,17 @@ func archived(t *testing.T, n *node) []archival.Row {
 	t.Helper()
 	db := openArchive(t, n.dir)
 	defer db.Close()
-	p, err := db.Select(t.Context(), archival.Query{Everywhere: true, Forward: true, Limit: 1000})
-	must(t, err)
-	return p.Rows
+	var rows []archival.Row
+	q := archival.Query{Everywhere: true, Forward: true, Limit: 1000}
+	for {
+		p, err := db.Select(t.Context(), q)
+		must(t, err)
+		rows = append(rows, p.Rows...)
+		if p.Next == (id.Event{}) {
+			return rows
+		}
+		q = q.Continued(p)
+	}
 }
 
 // openArchive opens the archive in a data directory, and fails the test unless it is complete.
