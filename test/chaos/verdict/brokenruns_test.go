@@ -264,6 +264,16 @@ func brokenRuns() []mutation {
 // unusualRuns are changes after which the run is unusual but still correct.
 func unusualRuns() []mutation {
 	return []mutation{
+		{"configuration", "a node misses both the join and the removal of another", func(r *record.Run) {
+			changeViews(r, "n3", 10, 14, func(v *record.View) { v.Applied = 90 })
+			joined := []string{"n1", "n2", "n3", "n4"}
+			for _, n := range []string{"n1", "n2"} {
+				changeViews(r, n, 10, 14, func(v *record.View) { v.Voters = joined })
+			}
+			for _, s := range r.Samples[10:16] {
+				s.Views["n4"] = record.View{Applied: min(s.Views["n1"].Applied, 130), Voters: joined}
+			}
+		}},
 		{"indexes", "samples meet the installation of snapshots", func(r *record.Run) { shortenLog(r, 10, 11, 13) }},
 		{"elections", "one election with a split vote", func(r *record.Run) {
 			r.Faults[0].Steady = record.Steady{From: at(31), To: at(35), Elections: 2}

@@ -47,15 +47,18 @@ func differentViews(samples []record.Sample) (breaches []string) {
 // outlastsChange reports whether two nodes kept the voters of the first sample after both had applied
 // every entry that any log could have had then. The second sample gives that index, because a view
 // is older than its sample. A later sample must confirm the voters, because status reads them before
-// the applied index.
+// the applied index. By then the slower node must have reached the faster one, which may have applied
+// a change and its reversal between two samples.
 func outlastsChange(samples []record.Sample, a, b string) (index uint64, ok bool) {
+	var faster uint64 // the higher applied index when both had reached index
 	for i, s := range samples {
 		for _, n := range []string{a, b} {
 			if v, seen := s.Views[n]; !seen || !slices.Equal(v.Voters, samples[0].Views[n].Voters) {
 				return 0, false
 			}
 		}
-		if ok {
+		slower := min(s.Views[a].Applied, s.Views[b].Applied)
+		if faster > 0 && slower >= faster {
 			return index, true
 		}
 		if i < 2 {
@@ -63,7 +66,9 @@ func outlastsChange(samples []record.Sample, a, b string) (index uint64, ok bool
 				index = max(index, v.Applied+inFlightMax)
 			}
 		}
-		ok = min(s.Views[a].Applied, s.Views[b].Applied) >= index
+		if faster == 0 && slower >= index {
+			faster = max(s.Views[a].Applied, s.Views[b].Applied)
+		}
 	}
 	return 0, false
 }
