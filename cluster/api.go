@@ -107,8 +107,8 @@ func (n *Node) Counts() Counts {
 func (n *Node) IsOnlyMember() bool { return n.others.IsOnlyMember() }
 
 // Lead makes the node target the leader. It may be called on any node, and returns nil
-// once this node has applied that target leads, or else target reports it. Commands in flight take effect once,
-// because those that the old leader had not committed are sent to the new one.
+// once this node has applied that target leads, or once target reports that it leads. Commands in
+// flight take effect once, because those that the old leader had not committed are sent to the new one.
 //
 // Lead gives up after 5 s. It returns ErrNoLeader if there was no leader, ErrNotVoter if
 // target cannot lead, and ErrNotTaken if it did not take over.

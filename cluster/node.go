@@ -353,6 +353,7 @@ func (n *Node) restored() {
 // leaderChanged is called when raft knows another leader, or none.
 func (n *Node) leaderChanged() {
 	n.forwarder.LeaderChanged()
+	n.handover.LeaderChanged()
 	n.keeper.LeaderChanged()
 	n.timeouts.Update()
 }

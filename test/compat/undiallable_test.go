@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"strings"
 	"testing"
 
 	"moniker/test/rig"
@@ -27,6 +28,25 @@ func TestLeaderThatOldFollowersCannotDialHandsOver(t *testing.T) {
 	for _, n := range []*node{n1, n2} {
 		rig.Eventually(t, deadline, n.name+" accepts a command", func() bool { return n.admin(t, "motd", "set", n.name).Exit == 0 })
 	}
+}
+
+// The follower cannot say that it would lose, because it cannot dial the leader for its vote.
+func TestOldFollowerThatCannotWinIsNotNominatedAgainAndAgain(t *testing.T) {
+	needsReleases(t)
+	t.Parallel()
+	base := t.TempDir()
+	n1, n2 := newNode(t, base, "n1"), newNode(t, base, "n2")
+	proxying, endProxy := context.WithCancel(t.Context())
+	defer endProxy()
+	n1.start(t, build(t, since("0.3.0")[0]), "--init")
+	n2.start(t, program, "--join", n1.peer, "--token", n2.token(t, n1), "--advertise-peer", proxyTo(proxying, t, n2.peer))
+	lead(t, n2)
+
+	endProxy()
+	rig.Eventually(t, deadline, "n2 stays leader", func() bool {
+		n2.admin(t, "node", "demote", "n2") // it cannot finish
+		return strings.Contains(n2.Err.String(), "this node goes on leading")
+	})
 }
 
 // proxyTo returns an address that leads to target until ctx ends. That also closes all its connections.

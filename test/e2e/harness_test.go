@@ -372,7 +372,9 @@ type (
 		Lag       int64  `json:"lag_ms"`
 		Leaving   bool   `json:"leaving"`
 		Stale     bool   `json:"stale_configuration"`
-		Archive   any    `json:"archive"`
+
+		NotServing string `json:"not_serving"`
+		Archive    any    `json:"archive"`
 
 		ErasedSince   *string `json:"erased_text_since"`
 		ErasedOverdue bool    `json:"erased_text_overdue"`

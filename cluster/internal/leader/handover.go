@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"moniker/cluster/internal/base"
@@ -46,6 +47,8 @@ type Handover struct {
 
 	slot    chan struct{} // allows one handover at a time
 	wasSlow bool          // belongs to the caller of LeaveToFaster
+
+	oldElectableAt atomic.Int64 // boot clock; see lostElectionPause
 }
 
 // NewHandover returns a Handover, which answers peer.MsgLead and peer.MsgElectable.
@@ -210,6 +213,7 @@ func (h *Handover) nominate(ctx context.Context, successor id.Node, term uint64)
 	if !h.view.LeadsIn(term) {
 		return base.ErrNoLeader
 	}
+	h.oldElectableAt.Store(int64(h.env.Clock.Boot() + lostElectionPause)) // until another node leads
 	if err := h.trans.Nominate(ctx, successor); err != nil {
 		return fmt.Errorf("%w: %w", base.ErrNotTaken, err)
 	}

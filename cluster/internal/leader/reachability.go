@@ -20,7 +20,6 @@ const (
 	callBackEvery   = 2 * time.Second
 	callBackTimeout = 1500 * time.Millisecond // longer than a link's pause between two dials
 	renewalSlack    = time.Second             // by which a renewal may be late
-	guessPause      = 5 * time.Minute         // after a handover, see renewalIsOverdue
 )
 
 // Reachability makes a leader hand over if its followers cannot dial it. Raft does not notice that, because its
@@ -33,8 +32,6 @@ type Reachability struct {
 	peers     *peer.Peers
 	forwarder *Forwarder
 	handover  *Handover
-
-	guessFrom time.Duration // boot clock; Run changes it between two rounds
 }
 
 // NewReachability returns a Reachability, which answers peer.MsgCallBack.
@@ -58,8 +55,7 @@ func (r *Reachability) Run(ctx context.Context) {
 		}
 		cutOff := r.cutOffVoters(ctx)
 		if cutOff != nil && wasCutOff && r.handover.handOver(ctx, cutOff) == nil {
-			r.guessFrom = r.env.Clock.Boot() + guessPause
-			r.env.Log.Warn("this node has handed leadership over, because the others cannot connect to it. Check firewalls, proxies and DNS", "at", r.env.Peer)
+			r.env.Log.Warn("this node has stepped down as leader, because the others cannot connect to it. Check firewalls, proxies and DNS", "at", r.env.Peer)
 		}
 		wasCutOff = cutOff != nil
 	}
@@ -116,12 +112,8 @@ func (r *Reachability) ask(ctx context.Context, voter id.Node) contact {
 	return cannotDial
 }
 
-// renewalIsOverdue reports whether a voter's renewal should have arrived. The voter may be unable to dial any
-// node, so that this one is elected again. That costs only one election in guessPause.
+// renewalIsOverdue reports whether a voter's renewal should have arrived.
 func (r *Reachability) renewalIsOverdue(voter id.Node) bool {
-	if r.env.Clock.Boot() < r.guessFrom {
-		return false
-	}
 	var ttl time.Duration
 	r.machine.View(func(s *fsm.State) { ttl = base.Duration(s.Settings().Span(setting.LeaseTTL)) })
 	return r.forwarder.renewals.since(voter) > ttl/base.RenewalsPerTTL+r.timing.Stretch(renewalSlack)

@@ -3,6 +3,7 @@ package leader
 import (
 	"context"
 	"errors"
+	"time"
 
 	"moniker/cluster/internal/base"
 	"moniker/cluster/internal/peer"
@@ -18,6 +19,16 @@ func answerOf(is bool) []byte {
 		return []byte(yes)
 	}
 	return nil
+}
+
+// lostElectionPause is how long an old release counts as no successor after a nominated node has not won.
+const lostElectionPause = 30 * time.Second
+
+// LeaderChanged must be called when raft knows another leader, or none.
+func (h *Handover) LeaderChanged() {
+	if _, self, known := h.view.Leader(); known && !self {
+		h.oldElectableAt.Store(0)
+	}
 }
 
 // maySucceed reports whether a node is another voter that keeps its vote.
@@ -40,10 +51,13 @@ func (h *Handover) chooseSuccessor(ctx context.Context, candidates []id.Node) (s
 }
 
 // isElectable asks a node whether it can win an election. A successor that cannot would depose this leader for
-// nothing, again and again. Releases up to 0.3.0 do not know the question, and count as electable.
+// nothing, again and again. Releases up to 0.3.0 do not know the question, so only an election shows it.
 func (h *Handover) isElectable(ctx context.Context, node id.Node) bool {
 	answer, err := h.peers.Call(ctx, node, peer.MsgElectable, nil)
-	return string(answer) == yes || errors.As(err, new(*transport.RemoteError))
+	if errors.As(err, new(*transport.RemoteError)) {
+		return h.env.Clock.Boot() >= time.Duration(h.oldElectableAt.Load())
+	}
+	return string(answer) == yes
 }
 
 // serveElectable answers peer.MsgElectable. It opens new connections to a majority, as a candidate must.

@@ -79,7 +79,7 @@ func (r *Reconciler) step(ctx context.Context) bool {
 	}
 	// A leader never takes its own vote away, because it could be deposed with the only copy of that entry.
 	// If the handover fails, the other steps continue, because a successor may have to be promoted first.
-	if (r.view.IsOutgoing(r.env.Self) || !r.view.HasVote(r.env.Self)) && r.hooks.HandOver(ctx) == nil {
+	if (r.view.IsOutgoing(r.env.Self) || !r.view.HasVote(r.env.Self)) && r.handOver(ctx) {
 		return false
 	}
 	members, servers := r.view.Members(), r.view.Servers()
@@ -108,6 +108,17 @@ func (r *Reconciler) step(ctx context.Context) bool {
 	}
 	r.env.Log.Info("changed raft's members", "node", r.view.NameOf(c.id), "change", c.kind.String())
 	return true
+}
+
+// handOver reports whether this node has handed its leadership over.
+func (r *Reconciler) handOver(ctx context.Context) bool {
+	err := r.hooks.HandOver(ctx)
+	if err != nil && r.view.Leads() && !r.env.IsEnding() {
+		r.warn.Do(func() {
+			r.env.Log.Warn("this node goes on leading until a voter that stays has caught up and can dial a majority")
+		})
+	}
+	return err == nil
 }
 
 func (r *Reconciler) changeServers(c change) raft.Future {

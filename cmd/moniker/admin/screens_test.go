@@ -86,9 +86,9 @@ func TestStatusCheckFailsWithoutMajority(t *testing.T) {
 	}
 	const do = "  Users read what is there, and what they type waits. To see more: moniker admin status\n"
 	f.status.Quorum = false
-	golden(t, f.run(80, "status --check --json"), 3, "", "moniker: no majority: n1 reaches 2 of 3 voters, and not n1. It is in touch with no leader.\n"+do)
+	golden(t, f.run(80, "status --check --json"), 3, "", "moniker: no leader: n1 reaches 2 of 3 voters, and not n1. It is in touch with no leader.\n"+do)
 	f.status.Nodes[0].Reachable = true
-	golden(t, f.run(80, "status --check"), 3, "", "moniker: no majority: n1 reaches 3 of 3 voters. It is in touch with no leader.\n"+do)
+	golden(t, f.run(80, "status --check"), 3, "", "moniker: no leader: n1 reaches 3 of 3 voters. It is in touch with no leader.\n"+do)
 }
 
 func TestNodeThatAnswersAndDoesNotServeIsNotUp(t *testing.T) {

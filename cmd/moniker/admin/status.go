@@ -179,7 +179,11 @@ func degraded(s cluster.Status) error {
 // noMajority returns the error of --check. It names the voters that do not answer.
 func noMajority(s cluster.Status) error {
 	up, all := s.Voters()
-	what := fmt.Sprintf("no majority: %s reaches %d of %d voters", s.Self, up, all)
+	lacks := "majority"
+	if up > all/2 {
+		lacks = "leader"
+	}
+	what := fmt.Sprintf("no %s: %s reaches %d of %d voters", lacks, s.Self, up, all)
 	var silent []string
 	for _, n := range s.Nodes {
 		if n.Voter && !n.Reachable {
