@@ -85,6 +85,23 @@ func TestLeaderThatCannotBeDialledAndReachesOneFollowerHandsOver(t *testing.T) {
 	})
 }
 
+// The successor needs the vote of the slow node, so its time-outs are longer than the leader's. The former leader
+// must not take the election from it meanwhile.
+func TestLeaderThatCannotBeDialledHandsOverToASlowMajority(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := nearby(t, 3)
+		defer c.Close()
+		leader := c.Leader()
+		fast, slow := c.Others(leader)[0], c.Others(leader)[1]
+		slow.SlowDisk(500 * time.Millisecond)
+		time.Sleep(30 * time.Second) // virtual time, in which the disk is measured
+		c.Net.SetFirewall(leader.Name, memnet.Reject)
+		c.Net.Cut(leader.Name, slow.Name)
+		c.Await("the fast node leads and serves", func() bool { return fast.Counts().Leads == 1 && fast.Serves() })
+	})
+}
+
 func TestLeadSucceedsOnALeaderThatCannotBeDialled(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

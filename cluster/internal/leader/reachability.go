@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"time"
 
@@ -76,8 +77,6 @@ func (r *Reachability) cutOffVoters(ctx context.Context) (cutOff []id.Node) {
 	if !r.view.Leads() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.timing.Stretch(callBackTimeout)+r.timing.Stretch(base.AskTimeout))
-	defer cancel()
 	voters := r.view.Voters()
 	unserved := 0
 	for i, c := range base.Each(voters, func(voter id.Node) contact { return r.ask(ctx, voter) }) {
@@ -99,7 +98,10 @@ func (r *Reachability) ask(ctx context.Context, voter id.Node) contact {
 	if voter == r.env.Self {
 		return calledBack
 	}
-	answer, err := r.peers.Call(ctx, voter, peer.MsgCallBack, nil)
+	limit := r.timing.Stretch(callBackTimeout) // the voter's own time-outs may be longer than this node waits
+	ctx, cancel := context.WithTimeout(ctx, limit+r.timing.Stretch(base.AskTimeout))
+	defer cancel()
+	answer, err := r.peers.Call(ctx, voter, peer.MsgCallBack, binary.AppendVarint(nil, limit.Milliseconds()))
 	reached := string(answer) == yes
 	if errors.As(err, new(*transport.RemoteError)) {
 		reached = !r.renewalIsOverdue(voter)
@@ -121,8 +123,9 @@ func (r *Reachability) renewalIsOverdue(voter id.Node) bool {
 
 // callBack answers peer.MsgCallBack. It tries the connection for commands and that for renewals, because a
 // firewall may refuse only new connections.
-func (r *Reachability) callBack(ctx context.Context, leader id.Node, _ []byte) ([]byte, error) {
-	ctx, cancel := r.timing.Within(ctx, callBackTimeout)
+func (r *Reachability) callBack(ctx context.Context, leader id.Node, payload []byte) ([]byte, error) {
+	limit, _ := binary.Varint(payload) // zero if it is malformed
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(limit)*time.Millisecond)
 	defer cancel()
 	reached := base.Agree(ctx, forwardedKinds, len(forwardedKinds), func(ctx context.Context, kind peer.Kind) bool {
 		return base.Retry(ctx, func() bool { return r.peers.Reaches(ctx, leader, kind) })

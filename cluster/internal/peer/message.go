@@ -25,7 +25,7 @@ const (
 	MsgRows                      // archiver, with two versions: returns a page of the rows between them
 	MsgDigest                    // archiver, likewise: returns their digest
 	MsgSuspect                   // failover, with a term: returns whether its leader seems gone, and how new the log is
-	MsgCallBack                  // leader: returns whether the node's commands and renewals reach the caller
+	MsgCallBack                  // leader, with a limit in milliseconds: returns whether the node's commands and renewals reach the caller
 	MsgElectable                 // leader: returns whether the node may lead and can dial a majority
 )
 

@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"moniker/cluster/internal/base"
-	"moniker/cluster/internal/timing"
 	"moniker/fsm/id"
 )
 
@@ -27,11 +26,7 @@ func (t *Transport) Campaign(ctx context.Context, due func() bool) bool {
 	stood := make(chan bool, 1)
 	select {
 	case t.inbox.own <- func() {
-		stands := t.Settle(ctx) && due() && t.inbox.ask(ctx, raft.RPC{Command: &raft.TimeoutNowRequest{RPCHeader: header}}).Error == nil
-		if stands {
-			t.inbox.standsUntil = time.Now().Add(t.timing.Stretch(timing.FastTimeout))
-		}
-		stood <- stands
+		stood <- t.Settle(ctx) && due() && t.inbox.ask(ctx, raft.RPC{Command: &raft.TimeoutNowRequest{RPCHeader: header}}).Error == nil
 	}:
 		return <-stood
 	case <-ctx.Done():
@@ -39,8 +34,8 @@ func (t *Transport) Campaign(ctx context.Context, due func() bool) bool {
 	}
 }
 
-// refusesRival refuses a pre-vote while the election of Campaign runs, and reports whether it has. A
-// candidate knows no leader, so raft would grant it, and the other node would vote for itself in the same term.
+// refusesRival refuses a pre-vote while an election by TimeoutNow runs, and reports whether it has. A
+// candidate knows no leader, so raft would grant it, and the other node would split the vote or end the term.
 func (in *inbox) refusesRival(rpc raft.RPC) bool {
 	req, asks := rpc.Command.(*raft.RequestPreVoteRequest)
 	if !asks || !time.Now().Before(in.standsUntil) {

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"moniker/cluster/internal/timing"
+
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
@@ -19,10 +21,11 @@ type inbox struct {
 	applied    func() uint64             // the newest entry that raft has given to the state machine
 	servers    func() []raft.Server      // raft's newest configuration
 	lostLeader func() raft.ServerAddress // see view.View.LostLeader
+	timing     *timing.Timing
 	snapshots  snapshotLock
 	log        hclog.Logger
 
-	standsUntil time.Time // the end of the election that Campaign has begun; belongs to run
+	standsUntil time.Time // the end of the election that TimeoutNow has begun; belongs to run
 }
 
 // run passes requests to raft until ctx ends.
@@ -54,6 +57,8 @@ func (in *inbox) pass(ctx context.Context, rpc raft.RPC) {
 	switch req := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
 		skipApplied(req, in.applied())
+	case *raft.TimeoutNowRequest:
+		in.standsUntil = time.Now().Add(in.timing.Stretch(timing.FastTimeout))
 	case *raft.RequestVoteRequest:
 		presentAsVoter(&req.RPCHeader, in.servers())
 		if in.lostLeader() != "" {

@@ -44,7 +44,7 @@ func newFollower(t *testing.T) *follower {
 	_, f.InmemTransport = raft.NewInmemTransport("me")
 	f.inbox = &inbox{
 		network: f.network, raft: make(chan raft.RPC), own: make(chan func()), log: hclog.NewNullLogger(),
-		lostLeader: func() raft.ServerAddress { return "" }, snapshots: newSnapshotLock(),
+		lostLeader: func() raft.ServerAddress { return "" }, timing: timing.New(), snapshots: newSnapshotLock(),
 		applied: func() uint64 { return f.raft.AppliedIndex() },
 		servers: func() []raft.Server { return f.raft.GetConfiguration().Configuration().Servers },
 	}
