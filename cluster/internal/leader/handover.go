@@ -99,7 +99,7 @@ func (h *Handover) askToLead(ctx context.Context, target id.Node) error {
 	case leader == target:
 		return nil
 	case self:
-		return h.handOver(ctx, []id.Node{target})
+		return h.onRequest(ctx, target)
 	}
 	answer, err := h.peers.Call(ctx, leader, peer.MsgLead, []byte(target))
 	var remote *transport.RemoteError
@@ -132,7 +132,7 @@ func (h *Handover) serve(ctx context.Context, target id.Node) byte {
 		}
 		return leadNoLeader
 	}
-	switch err := h.handOver(ctx, []id.Node{target}); {
+	switch err := h.onRequest(ctx, target); {
 	case err == nil:
 		return leadDone
 	case errors.Is(err, base.ErrNotVoter):
@@ -168,6 +168,13 @@ func (h *Handover) reportsLeading(ctx context.Context, target id.Node) bool {
 	defer cancel()
 	report, err := h.peers.Report(ctx, target)
 	return err == nil && report.Leader == target && report.Term >= h.view.Term()
+}
+
+// onRequest hands over to the node that an operator has named. It does not wait for lostElectionPause,
+// because Lead gives up by itself.
+func (h *Handover) onRequest(ctx context.Context, target id.Node) error {
+	h.oldElectableAt.Store(0)
+	return h.handOver(ctx, []id.Node{target})
 }
 
 // ToAny hands over to the first voter that is up to date, if this node leads.
