@@ -33,6 +33,9 @@ func TestRollingUpgrade(t *testing.T) {
 		nodes := startRecorded(t, r, released)
 		n1, n2, n3 := nodes[0], nodes[1], nodes[2]
 		before := tokens(t, n1)
+		rig.Eventually(t, deadline, "the state keeps all lines of a slow run", func() bool {
+			return n1.admin(t, "setting", "set", "limit.history.messages", "100000").Exit == 0
+		})
 		users := startTalking(t, nodes, "alice", "bob", "erin")
 		for _, step := range []struct {
 			node    *node

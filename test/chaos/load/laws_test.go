@@ -97,7 +97,8 @@ func TestLawsHoldWhenANodeIsKilled(t *testing.T) {
 	for _, f := range verdict.Judge(run, t.TempDir()) {
 		t.Logf("%-28s %v  %s  %s", f.Law, f.Held, f.What, f.Numbers)
 		switch f.Law {
-		case "One log, one state", "One configuration", "Everything is bounded", "Acknowledged is kept", "Exactly once", ledger.Kept, ledger.Erased:
+		case "One log, one state", "One configuration", "Everything is bounded", "Acknowledged is kept", "Exactly once", ledger.Kept, ledger.Erased,
+			"Status is true", "The log covers what is applied":
 			continue // these laws need data from the nodes, which is not read here
 		}
 		if !f.Held {
