@@ -9,7 +9,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/pubkey"
 )
@@ -91,7 +91,7 @@ func (k *keyChoice) fits(user string, key id.Fingerprint) (fits bool) {
 		who, admitted := st.Keys().Who(key)
 		_, operator := st.Members().Operator(who)
 		admitted = admitted && !st.Unlisted(who) && !st.Unregistered(who)
-		fits = admitted && (operator || err != nil || !chat.HasOther(st, who, lease.Nick(name)))
+		fits = admitted && (operator || err != nil || !ops.HasOther(st, who, lease.Nick(name)))
 	})
 	return fits
 }

@@ -12,7 +12,6 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/record"
@@ -54,6 +53,7 @@ type link struct {
 type memory struct {
 	positions positions
 	slash     slashMemory
+	question  string // that the next request can confirm; see ops.Refusal
 }
 
 // result is what the cluster has answered.
@@ -124,6 +124,7 @@ func (b *link) serve(ctx context.Context) (err error) {
 		return err
 	}
 	b.user = b.client.Attach(host.Bot, b.wake.Raise, b.wake.Raise)
+	b.user.Person = first.Person
 	defer func() { _ = b.user.Close(b.parting, because(err), b.host.Limits.Goodbye) }()
 	if end := b.user.ErasedSince(id.Event(first.After)); end != nil {
 		return endingOf(end)
@@ -147,7 +148,7 @@ func (b *link) greeting(at id.Event, first *request) greeting {
 	b.name = b.user.Name().Display
 	g := greeting{
 		Event: hello, Version: Version, ID: record.ID(at), Node: b.host.NodeName, Nick: b.name, Owner: b.client.Identity(),
-		Ignored: first.ignored, Requests: kindNames(), MaxText: b.host.TextLimit(), MaxLines: host.MaxRows,
+		Person: first.Person, Ignored: first.ignored, Requests: kindNames(), MaxText: b.host.TextLimit(), MaxLines: host.MaxRows,
 	}
 	b.host.View(func(st *fsm.State) { g.Motd = st.Settings().Motd().Text })
 	return g
@@ -205,9 +206,8 @@ func (b *link) hello(ctx context.Context) (*request, error) {
 
 // login gives the bot a name, and returns the event of that.
 func (b *link) login(ctx context.Context, name string) (at id.Event, err error) {
-	var n lease.Nick
-	b.host.View(func(st *fsm.State) { n, err = chat.NameFor(st, b.client.Identity(), name) })
-	if err = cmp.Or(err, withoutCode(b.user.Call(""), name)); err != nil {
+	n, err := b.user.Actor().NewName(name)
+	if err != nil {
 		return at, ending{badRequest, err.Error(), 1}
 	}
 	a, err := b.user.Login(ctx, n)

@@ -42,6 +42,7 @@ func (r *request) fields(offered any) []field {
 		{"id", &r.ID, "a string or a number"},
 		{"version", &r.Version, "a number"},
 		{"after", &r.After, anEvent},
+		{"person", &r.Person, aBool},
 		{"room", (*word)(&r.Room), aString},
 		{"to", (*word)(&r.To), aString},
 		{"to_owner", (*word)(&r.ToOwner), aString},

@@ -3,8 +3,9 @@ package bot
 import (
 	"moniker/fsm"
 	"moniker/fsm/turn"
-	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/online"
+	"moniker/sshfront/internal/past"
 	"moniker/sshfront/record"
 )
 
@@ -30,7 +31,7 @@ type describer struct {
 }
 
 // describe returns a describer. page has messages that were just read, oldest first, and may be nil.
-func describe(c *host.Client, page []chat.Said) *describer {
+func describe(c *host.Client, page []past.Said) *describer {
 	return &describer{c, host.Quoter{Client: c, Page: page}, host.Weigher{Client: c}}
 }
 
@@ -48,12 +49,12 @@ func (d *describer) event(e *turn.Event) (event, bool) {
 		_, out.Bot = st.Bots().Get(r.Owner)
 		switch r.Event {
 		case record.Joined, record.Left:
-			out.Online = chat.Connected(st, r.Owner)
+			out.Online = online.Connected(st, r.Owner)
 			if host.Announces(st, r.Room, r.Owner) {
 				out.Rooms = []string{r.Room}
 			}
 		case record.Connected, record.Disconnected, record.Renamed:
-			out.Online = chat.Connected(st, r.Owner)
+			out.Online = online.Connected(st, r.Owner)
 			for _, room := range st.Rooms().Of(r.Owner) {
 				if d.client.Reads(st, room) && host.Announces(st, room, r.Owner) {
 					out.Rooms = append(out.Rooms, room)
@@ -69,7 +70,7 @@ func (d *describer) event(e *turn.Event) (event, bool) {
 	return out, true
 }
 
-func (d *describer) message(m chat.Said) event {
+func (d *describer) message(m past.Said) event {
 	out := event{
 		Event: d.quoter.Quoted(m.Place, record.OfMessage(m.Place, m.Message)), Micros: int64(m.Wall),
 		Mention: d.weigher.ForUser(m.Place, &m.Message), Verbatim: m.Verbatim,
@@ -78,7 +79,7 @@ func (d *describer) message(m chat.Said) event {
 	return out
 }
 
-func (d *describer) messages(all []chat.Said) (out []event) {
+func (d *describer) messages(all []past.Said) (out []event) {
 	for _, m := range all {
 		out = append(out, d.message(m))
 	}

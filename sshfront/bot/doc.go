@@ -1,7 +1,7 @@
 // Package bot serves programs that chat: the SSH subsystem moniker-json. A bot and its node send
 // each other JSON objects, one a line. docs/bots.md explains the protocol to authors of bots, and
 // schema.json describes every object. Package client is the other end, in Go.
-// Package host decides who may log in, read, and send how fast.
+// Package host decides who may log in, read, and send how fast. Package ops has the operations.
 //
 // # What it guarantees
 //
@@ -23,7 +23,7 @@
 //	job.go        the fields that requests share: a place, a user, a short text
 //	messages.go   say, edit, delete, react; once.go has the ids under which the cluster says a message once
 //	rooms.go      join, leave, topic, and moderation
-//	user.go       nick, away, and slash commands; offer.go has those of bots
+//	user.go       nick and slash commands; offer.go has those of bots
 //	lists.go      rooms, conversations, users and bans
 //	history.go    history, mentions, search
 //	positions.go  how far the user has read

@@ -6,8 +6,8 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/record"
 )
 
@@ -92,7 +92,7 @@ func (e *events) report(kept host.Page) skipped {
 			if g.Oldest.ID == (id.Event{}) { // no message is kept
 				one.Until, one.Time = record.ID(e.backlog.End.Event), record.Time(time.Now().UnixMicro())
 			}
-			if other, private := chat.Partner(place, who); private {
+			if other, private := ops.Partner(place, who); private {
 				one.Room, one.ToOwner = "", other
 			}
 			if !named[place] {

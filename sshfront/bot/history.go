@@ -2,14 +2,13 @@ package bot
 
 import (
 	"cmp"
-	"errors"
 	"math"
 	"slices"
-	"strings"
 
+	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/search"
 	"moniker/sshfront/record"
@@ -37,20 +36,20 @@ func (j *job) readHistory() (step, error) {
 	if err != nil {
 		return step{}, err
 	}
-	return j.readBacklog(func(r host.Range) *host.Backlog { return j.user.Client().Backlog(c.Place, r) }, func(chat.Said) bool { return false })
+	return j.readBacklog(func(r host.Range) *host.Backlog { return j.user.Client().Backlog(c.Place, r) }, func(past.Said) bool { return false })
 }
 
 // readMentions applies the read positions itself, too. Client.Mentions does not know those that the state has not got
 // yet, and applies none to a page that begins after an event.
 func (j *job) readMentions() (step, error) {
 	client := j.user.Client()
-	return j.readBacklog(func(r host.Range) *host.Backlog { return client.Mentions(r) }, func(m chat.Said) bool {
+	return j.readBacklog(func(r host.Range) *host.Backlog { return client.Mentions(r) }, func(m past.Said) bool {
 		return j.After == record.ID{} && !m.ID.After(j.memory.positions.latest(client, m.Place))
 	})
 }
 
 // readBacklog answers with the newest or the oldest messages of a range. The messages that it omits count for the limit.
-func (j *job) readBacklog(open func(host.Range) *host.Backlog, omit func(chat.Said) bool) (s step, err error) {
+func (j *job) readBacklog(open func(host.Range) *host.Backlog, omit func(past.Said) bool) (s step, err error) {
 	limit, from, err := j.bounds()
 	if err != nil {
 		return s, err
@@ -63,7 +62,7 @@ func (j *job) readBacklog(open func(host.Range) *host.Backlog, omit func(chat.Sa
 	} else {
 		r.Before = cmp.Or(from, r.Before)
 	}
-	var all []chat.Said
+	var all []past.Said
 	b := open(r)
 	for pages := 0; !b.Done() && pages < maxPages && fitting(all, limit) == len(all); pages++ {
 		page, _, err := b.Next()
@@ -87,7 +86,7 @@ func (j *job) readBacklog(open func(host.Range) *host.Backlog, omit func(chat.Sa
 }
 
 // fitting returns how many of the first messages an answer holds.
-func fitting(all []chat.Said, limit int) (n int) {
+func fitting(all []past.Said, limit int) (n int) {
 	for size := 0; n < min(len(all), limit) && size < search.PageBytes; n++ {
 		size += len(all[n].Text)
 	}
@@ -102,21 +101,16 @@ func (j *job) searchMessages() (s step, err error) {
 	}
 	client := j.user.Client()
 	q, err := search.Parse(j.Text, client.Now(), func(typed string) (string, error) {
-		in := job{host: j.host, user: j.user}
-		in.Room = typed
-		if strings.HasPrefix(typed, "@") {
-			in.Room, in.To = "", typed
+		c, err := j.actor().PlaceToRead(typed)
+		if err != nil && ops.RefusalOf(err).Code == fsm.NotInRoom {
+			return "", notIn(c.Place)
 		}
-		c, err := in.inReadable()
 		return c.Place, err
 	})
-	if err != nil && !errors.As(err, new(refusal)) {
-		err = bad("%v", err)
-	}
 	if err == nil && j.namesPlace() && q.Places != nil {
 		err = bad("A query with in: takes no room and no to.")
 	} else if err == nil && j.namesPlace() {
-		var c chat.Call
+		var c ops.Actor
 		c, err = j.inReadable()
 		q.Places = []string{c.Place}
 	}
@@ -125,11 +119,7 @@ func (j *job) searchMessages() (s step, err error) {
 	}
 	finder := search.Finder{Reader: client.Past()}
 	page := finder.Find([]search.Query{q}, before, limit)
-	found, missing := finder.Read(page.Hits)
-	var all []chat.Said
-	for _, m := range found {
-		all = append(all, chat.Said(m))
-	}
+	all, missing := finder.Read(page.Hits)
 	if n := fitting(all, limit); n < len(all) {
 		all, page.Next = all[:n], all[n-1].ID
 	}

@@ -2,6 +2,7 @@ package bot
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/ops"
 )
 
 // job is a request that is being done, with what it may use. Its methods read the fields that requests share.
@@ -23,6 +25,7 @@ type job struct {
 	phase phase
 	step  step
 	place string // that the request names
+	asked string // the question that the request may confirm
 	again bool   // it was proposed before, and may have been done
 	head  uint64 // a cursor of the feed
 }
@@ -43,6 +46,29 @@ func notIn(room string) refusal {
 	return refusal{errorOf(fsm.NotInRoom), fmt.Sprintf(`You are not in %s. To join it: {"do":"join","room":"%[1]s"}`, room)}
 }
 
+// actor returns the user of the request, in no place.
+func (j *job) actor() ops.Actor {
+	a := j.user.Actor()
+	a.Asked = j.asked
+	return a
+}
+
+// refusalOf converts the error of a request. A question is remembered for the next request.
+func (j *job) refusalOf(err error) (why refusal) {
+	if errors.As(err, &why) {
+		return why
+	}
+	r := ops.RefusalOf(err)
+	if r.Question != "" {
+		j.memory.question = r.Question
+		return refusal{confirm, r.Error()}
+	}
+	return refusal{errorOf(r.Code), r.Error()}
+}
+
+// noSuchName converts each error about a name to the same refusal, also that of a malformed name.
+func noSuchName(err error) error { return refusal{errorOf(fsm.NoSuchName), err.Error()} }
+
 // cost returns what the request counts as for the rate limit.
 func (j *job) cost() host.Cost {
 	switch {
@@ -55,28 +81,28 @@ func (j *job) cost() host.Cost {
 }
 
 // inRoom returns the user as a caller in the room of the request.
-func (j *job) inRoom() (c chat.Call, err error) {
+func (j *job) inRoom() (c ops.Actor, err error) {
 	if j.Room == "" {
 		return c, bad("The field room is missing or empty.")
 	}
-	if j.place, err = chat.Room(j.Room); err != nil {
+	if j.place, err = ops.Room(j.Room); err != nil {
 		return c, bad("%v", err)
 	}
-	return j.user.Call(j.place), nil
+	return j.actor().In(j.place), nil
 }
 
 // inPlace is inRoom for a request that may name a conversation instead.
-func (j *job) inPlace() (chat.Call, error) {
-	c, other := j.user.Call(""), id.Identity(j.ToOwner)
+func (j *job) inPlace() (ops.Actor, error) {
+	c, other := j.actor(), id.Identity(j.ToOwner)
 	switch {
 	case j.Room != "" && j.To != "":
 		return c, bad("The fields room and to exclude each other.")
 	case j.Room != "":
 		return j.inRoom()
 	case j.To != "":
-		has, err := chat.OwnerFor(c, j.To)
+		has, err := c.Owner(j.To)
 		if err != nil {
-			return c, refusal{errorOf(fsm.NoSuchName), err.Error()}
+			return c, noSuchName(err)
 		} else if other != "" && other != has.Owner {
 			return c, refusal{errorOf(fsm.NotTheirs), j.user.Texts().Refused(fsm.Answer{Code: fsm.NotTheirs})}
 		}
@@ -92,15 +118,15 @@ func (j *job) inPlace() (chat.Call, error) {
 	j.place = room.Conversation(c.Who, other)
 	c.Place = j.place
 	if c.With == "" {
-		c.View(func(st *fsm.State) { c.With = chat.With(st, c.Place, c.Who) })
+		c.View(func(st *fsm.State) { c.With = ops.With(st, c.Place, c.Who) })
 	}
 	return c, nil
 }
 
 // inReadable is inPlace for a request that writes nothing. A name without an owner means its last one.
-func (j *job) inReadable() (chat.Call, error) {
-	if c := j.user.Call(""); j.Room == "" && j.ToOwner == "" {
-		if former, is := chat.FormerConversation(c, "@"+strings.TrimPrefix(j.To, "@")); is {
+func (j *job) inReadable() (ops.Actor, error) {
+	if c := j.actor(); j.Room == "" && j.ToOwner == "" {
+		if former, is := c.FormerConversation("@" + strings.TrimPrefix(j.To, "@")); is {
 			c.Place = former
 			return c, nil
 		}
@@ -134,48 +160,30 @@ func (j *job) isArchived() bool {
 // namesPlace reports whether a request in which that is optional has a room or a conversation.
 func (j *job) namesPlace() bool { return j.Room != "" || j.To != "" || j.ToOwner != "" }
 
-// onUser is inRoom for a request about another user. A name means what it means in /kick.
-func (j *job) onUser() (c chat.Call, who id.Identity, err error) {
+// onUser returns the actor in the room of a request about another user, and that user. find looks up a name.
+func (j *job) onUser(find func(ops.Actor, string) (ops.User, error)) (c ops.Actor, who ops.User, err error) {
 	if c, err = j.inRoom(); err != nil {
-		return c, "", err
+		return c, who, err
 	}
 	may := false
-	c.View(func(st *fsm.State) { may = chat.Inside(st, c.Place, c.Who) })
-	who = id.Identity(j.Owner)
+	c.View(func(st *fsm.State) { may = ops.Inside(st, c.Place, c.Who) })
+	who.ID = id.Identity(j.Owner)
 	switch {
-	case (j.Nick == "") == (who == ""):
-		return c, "", bad("One of the fields nick and owner is needed.")
-	case who != "" && !isOwner(who):
-		return c, "", bad("The field owner must be the owner of an event.")
+	case (j.Nick == "") == (who.ID == ""):
+		return c, who, bad("One of the fields nick and owner is needed.")
+	case who.ID != "" && !isOwner(who.ID):
+		return c, who, bad("The field owner must be the owner of an event.")
 	case !may: // or the refusal of a name would show who is in the room
-		return c, "", notIn(c.Place)
-	case who != "":
+		return c, who, notIn(c.Place)
+	case who.ID != "":
 		return c, who, nil
 	}
-	who, _, why := chat.Person(c, j.Nick)
-	if why != "" {
-		return c, "", refusal{errorOf(fsm.NoSuchName), why}
+	if who, err = find(c, j.Nick); err != nil {
+		return c, who, noSuchName(err)
 	}
 	return c, who, nil
 }
 
 func isOwner(who id.Identity) bool {
 	return room.Sound(who) && len(who) <= lease.MaxIdentity && (who.Guest() || strings.HasPrefix(string(who), "SHA256:"))
-}
-
-// shortText returns a topic or a reason as other users see it.
-func shortText(c chat.Call, typed string, maxBytes int) (string, error) {
-	text := chat.OneLine(oneLine(typed))
-	if len(text) > maxBytes {
-		return "", refusal{tooLong, fmt.Sprintf("The text has more than %d bytes.", maxBytes)}
-	}
-	return text, withoutCode(c, text)
-}
-
-// withoutCode refuses a text or a name that would show other users an open code of /key add.
-func withoutCode(c chat.Call, text string) error {
-	if why := chat.CodeRefusal(c, text); why != "" {
-		return refusal{badRequest, why}
-	}
-	return nil
 }

@@ -24,7 +24,7 @@ func kinds() []kind {
 		onUser  = "room nick owner "
 	)
 	return []kind{
-		{doHello, "version after nick", host.Line, (*job).helloAgain},
+		{doHello, "version after nick person", host.Line, (*job).helloAgain},
 		{doSay, inPlace + "text emote verbatim reply_to", host.Line, (*job).say},
 		{"edit", inPlace + "of text", host.Line, (*job).edit},
 		{"delete", inPlace + "of", host.Line, (*job).deleteMessage},
@@ -56,8 +56,8 @@ func kinds() []kind {
 		{"deop", onUser, host.Line, setOperator(false)},
 
 		{"nick", "nick", host.Line, (*job).changeName},
-		{"away", "text", host.Line, setAway(true)},
-		{"back", "", host.Line, setAway(false)},
+		{"away", "text", host.Line, func(j *job) (step, error) { return proposing(j.actor().SetAway(oneLine(j.Text))) }},
+		{"back", "", host.Line, func(j *job) (step, error) { return proposing(j.actor().SetBack()) }},
 		{"offer", "bot commands", host.Line, (*job).offer},
 		{doCommand, inPlace + "text", host.Line, (*job).slash},
 		{"sync", "", host.Read, func(*job) (step, error) { return step{sync: true}, nil }},

@@ -7,9 +7,8 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/sshfront/chat"
-	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/internal/online"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/record"
 )
@@ -19,6 +18,8 @@ const pageRows = 500
 
 // place is a room or a conversation.
 type place struct {
+	name string // as the state has it
+
 	*record.Room             // nil for a conversation
 	To           string      `json:"to,omitempty"` // absent if that user has no name now
 	ToOwner      id.Identity `json:"to_owner,omitempty"`
@@ -38,31 +39,6 @@ type place struct {
 	More       bool      `json:"more,omitempty"`
 }
 
-// placeOf returns a place without its counts. It reports false for a room that the user may not know of.
-func placeOf(st *fsm.State, name string, who id.Identity, read *positions) (p place, sees bool) {
-	seat := room.Participant{Place: name, Who: who}
-	if other, private := chat.Partner(name, who); private {
-		p.To, p.ToOwner = chat.With(st, name, who), other
-	} else if listed, sees := record.OfRoom(st, name, who); sees {
-		r, _ := st.Rooms().Room(name)
-		p = place{
-			Room: &listed, Made: record.Time(r.Wall), TopicNick: r.Topic.Nick, TopicTime: record.Time(r.Topic.Wall),
-			Slow: r.Slow.Milliseconds(), Registered: st.Rooms().Registered(name),
-		}
-		_, p.Invited = st.Rooms().Invitation(seat)
-		if !listed.Joined {
-			return p, true
-		}
-	} else {
-		return p, false
-	}
-	p.Read = record.ID(past.Later(st.Rooms().ReadAt(seat), read.of(name)))
-	if last := st.History().Last(name, 1); len(last) > 0 {
-		p.LastMicros = int64(last[0].Wall)
-	}
-	return p, true
-}
-
 // pageOf returns the rows of a sorted list that come after the key page, and the key for the next page.
 func pageOf[T any](all []T, page string, key func(T) string) (some []T, next string) {
 	some = slices.DeleteFunc(all, func(row T) bool { return key(row) <= page })
@@ -72,33 +48,26 @@ func pageOf[T any](all []T, page string, key func(T) string) (some []T, next str
 	return some[:pageRows], key(some[pageRows-1])
 }
 
-// listPlaces answers with a page of those places for which keep is true.
-func (j *job) listPlaces(names []string, keep func(*fsm.State, string) bool) (s step) {
-	client := j.user.Client()
-	j.host.View(func(st *fsm.State) {
-		names = slices.DeleteFunc(names, func(name string) bool { return !keep(st, name) })
-	})
-	slices.Sort(names)
-	names, s.found.Next = pageOf(names, j.Page, func(name string) string { return name })
-	if len(names) == 0 {
-		return s
+// listPlaces answers with a page of sorted places, and adds how far the user has read them.
+func (j *job) listPlaces(all []place) (s step) {
+	s.found.Places, s.found.Next = pageOf(all, j.Page, func(p place) string { return p.name })
+	own := map[string]*place{}
+	for i, p := range s.found.Places {
+		if p.Room == nil || p.Joined {
+			own[p.name] = &s.found.Places[i]
+		}
 	}
-	counts := mention.CountsIn(client.Past(), j.user.Name().Display, j.memory.positions.of, func(name string) bool {
-		_, listed := slices.BinarySearch(names, name)
-		return listed
-	})
-	connected := online.ByRoom(j.host.View)
+	actor, read := j.actor(), &j.memory.positions
+	counts := actor.Unread(read.of, func(name string) bool { return own[name] != nil })
 	j.host.View(func(st *fsm.State) {
-		for _, name := range names {
-			p, sees := placeOf(st, name, client.Identity(), &j.memory.positions)
-			if p.Room != nil {
-				p.Connected = connected[name]
-			}
+		for name, p := range own {
 			p.Unread = counts[name].Unread
 			p.Mentions = counts[name].ForUser
 			p.More = counts[name].Cut
-			if sees {
-				s.found.Places = append(s.found.Places, p)
+			p.To = ops.With(st, name, actor.Who)
+			p.Read = record.ID(past.Later(st.Rooms().ReadAt(room.Participant{Place: name, Who: actor.Who}), read.of(name)))
+			if last := st.History().Last(name, 1); len(last) > 0 {
+				p.LastMicros = int64(last[0].Wall)
 			}
 		}
 	})
@@ -106,50 +75,48 @@ func (j *job) listPlaces(names []string, keep func(*fsm.State, string) bool) (s 
 }
 
 func (j *job) listRooms() (step, error) {
-	var names []string
-	if j.Room == "" {
-		j.host.View(func(st *fsm.State) {
-			for _, r := range st.Rooms().Rooms() {
-				names = append(names, r.Name)
-			}
-		})
-	} else if c, err := j.inRoom(); err == nil {
-		names = []string{c.Place}
-	} else {
-		return step{}, err
+	list := j.actor().Rooms
+	if j.Room != "" {
+		c, err := j.inRoom()
+		if err != nil {
+			return step{}, err
+		}
+		list = c.ThisRoom
 	}
-	who := j.user.Client().Identity()
-	return j.listPlaces(names, func(st *fsm.State, name string) bool {
-		return st.Sees(name, who) && (!j.Joined || st.Rooms().In(name, who))
-	}), nil
+	var all []place
+	for _, r := range list() {
+		if j.Joined && !r.Joined {
+			continue
+		}
+		all = append(all, place{
+			name: r.Row.Name, Room: &r.Room, Made: record.Time(r.Row.Wall), TopicNick: r.Row.Topic.Nick, TopicTime: record.Time(r.Row.Topic.Wall),
+			Slow: r.Row.Slow.Milliseconds(), Registered: r.Registered, Invited: r.Invited,
+		})
+	}
+	return j.listPlaces(all), nil
 }
 
 func (j *job) listConversations() (step, error) {
 	var names []string
-	who := j.user.Client().Identity()
-	j.host.View(func(st *fsm.State) { names = slices.Clone(st.Rooms().Reads(who)) })
-	return j.listPlaces(names, func(st *fsm.State, name string) bool {
-		other, private := chat.Partner(name, who)
-		return private && !st.Profiles().Of(who).Ignoring(other)
-	}), nil
-}
-
-// member is a name that is in use.
-type member struct {
-	record.User
-	Operator bool `json:"operator,omitempty"` // of the room that is listed
+	actor := j.actor()
+	j.host.View(func(st *fsm.State) { names = slices.Clone(st.Rooms().Reads(actor.Who)) })
+	slices.Sort(names)
+	own := actor.Profile()
+	var all []place
+	for _, name := range names {
+		if other, private := ops.Partner(name, actor.Who); private && !own.Ignoring(other) {
+			all = append(all, place{name: name, ToOwner: other})
+		}
+	}
+	return j.listPlaces(all), nil
 }
 
 // listNames answers with a page of names. in is their room, or "".
 func (j *job) listNames(names []online.Name, in string) (s step) {
 	names, s.found.Next = pageOf(names, j.Page, func(n online.Name) string { return n.Key })
-	j.host.View(func(st *fsm.State) {
-		for _, listed := range names {
-			if n := st.Lease().Name(listed.Key); chat.InUse(st, n.Name) && n.Owner == listed.Owner {
-				s.found.Users = append(s.found.Users, member{record.OfName(st, n), st.Runs(in, n.Owner)})
-			}
-		}
-	})
+	for _, u := range j.actor().In(in).Users(names) {
+		s.found.Users = append(s.found.Users, u)
+	}
 	return s
 }
 
@@ -160,18 +127,17 @@ func (j *job) listMembers() (step, error) {
 	} else if !j.reads(c.Place) {
 		return step{}, notIn(c.Place)
 	}
-	return j.listNames(chat.ConnectedTo(c, c.Place), c.Place), nil
+	return j.listNames(c.ConnectedTo(c.Place), c.Place), nil
 }
 
 func (j *job) listWho() (step, error) { return j.listNames(online.Names(j.host.View, nil), ""), nil }
 
 func (j *job) whois() (s step, err error) {
-	c := j.user.Call("")
-	n, err := chat.OwnerFor(c, j.Nick)
+	p, err := j.actor().Whois(j.Nick)
 	if err != nil {
-		return s, refusal{errorOf(fsm.NoSuchName), err.Error()}
+		return s, noSuchName(err)
 	}
-	c.View(func(st *fsm.State) { s.found.Users = []any{record.OfPerson(st, st.Lease().Name(n.Key), c.Who)} })
+	s.found.Users = []any{p}
 	return s, nil
 }
 
@@ -192,7 +158,7 @@ func (j *job) listBans() (s step, err error) {
 	if err != nil {
 		return s, err
 	}
-	all, now, allowed := chat.Bans(c)
+	all, now, allowed := c.Bans()
 	if !allowed {
 		return s, notIn(c.Place)
 	}

@@ -8,8 +8,9 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/past"
 	"moniker/sshfront/plain"
 	"moniker/sshfront/record"
 	"moniker/sshfront/safe"
@@ -44,29 +45,29 @@ func (j *job) say() (step, error) {
 	} else if j.Room == "" && c.With == "" {
 		return step{}, refusal{errorOf(fsm.NoSuchName), "That user has no name now."}
 	}
-	c.Target.Pick = id.Event(j.ReplyTo)
+	m := ops.Message{Text: text, Emote: j.Emote, ReplyTo: id.Event(j.ReplyTo)}
 	if j.Verbatim {
-		c.View(func(st *fsm.State) { c.Form = fsm.Verbatim.At(st.Level()) })
-		if c.Form != fsm.Verbatim {
+		c.View(func(st *fsm.State) { m.Form = fsm.Verbatim.At(st.Level()) })
+		if m.Form != fsm.Verbatim {
 			j.ignore("verbatim")
 		}
 	}
-	out := chat.Say(c, text, j.Emote)
-	if out.Refused {
-		return step{}, refusal{badRequest, out.Answer}
+	change, err := c.Say(m)
+	if err != nil {
+		return step{}, err
 	}
 	if j.message == nil { // it is sent again under the same id
 		older := strings.Trim(strings.ReplaceAll(safe.Text(j.Text), "\t", "    "), "\n")
 		j.message = &message{c.Who, j.ID.text, cmp.Or(c.Room, strings.ToLower(j.To), j.ToOwner), c.Place, text, j.Emote, older, id.Event(j.ReplyTo)}
 		j.line = j.message.line(j.user.Client().Past())
 	}
-	return step{propose: out.Propose, note: out.Done}, nil
+	return step{change: change, note: change.Note}, nil
 }
 
 // onMessage returns the user as a caller in the place of the message that a request is about.
-func (j *job) onMessage() (chat.Call, id.Event, error) {
+func (j *job) onMessage() (ops.Actor, id.Event, error) {
 	if j.Of == (record.ID{}) {
-		return chat.Call{}, id.Event{}, bad("The field of is missing. It is the id of a message.")
+		return ops.Actor{}, id.Event{}, bad("The field of is missing. It is the id of a message.")
 	}
 	c, err := j.inReadable()
 	return c, id.Event(j.Of), err
@@ -81,7 +82,7 @@ func (j *job) edit() (step, error) {
 	if err != nil {
 		return step{}, err
 	}
-	return step{propose: fsm.Amend{Place: c.Place, Of: of, Text: text}.By}, withoutCode(c, text)
+	return proposing(c.Edit(of, text))
 }
 
 func (j *job) deleteMessage() (step, error) {
@@ -89,9 +90,9 @@ func (j *job) deleteMessage() (step, error) {
 	if err != nil {
 		return step{}, err
 	}
-	s := step{propose: fsm.Amend{Place: c.Place, Of: of}.By, already: fsm.NotThere}
+	s := step{change: c.DeleteRecent(of), already: fsm.NotThere}
 	if row, _ := j.user.Client().Past().Find(c.Place, of); !row.Deleted() {
-		s.propose = chat.Delete(c, chat.Said{Place: c.Place, Message: row.Message}).Propose
+		s.change = c.Delete(past.Said{Place: c.Place, Message: row.Message})
 	}
 	return s, nil
 }
@@ -102,10 +103,10 @@ func react(on bool) func(*job) (step, error) {
 		if err != nil {
 			return step{}, err
 		}
-		text, why := chat.Reaction(c, strings.TrimSpace(j.Text))
-		if why != "" {
-			return step{}, refusal{badRequest, why}
+		text, err := ops.Reaction(strings.TrimSpace(j.Text))
+		if err != nil {
+			return step{}, err
 		}
-		return step{propose: fsm.React{Place: c.Place, Of: of, Text: text, On: on}.By}, withoutCode(c, text)
+		return proposing(c.React(of, text, on))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/bot"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/plain"
 	"moniker/sshfront/safe"
 )
@@ -23,7 +24,7 @@ func (j *job) offer() (step, error) {
 		case len(o.Usage) > bot.MaxUsage || len(o.Help) > bot.MaxHelp:
 			return step{}, refusal{tooLong, "The usage of a command has at most 160 bytes, and its help 480."}
 		}
-		if err := withoutCode(j.user.Call(""), o.Name+" "+o.Usage+" "+o.Help); err != nil {
+		if err := j.user.Actor().CheckNoCode(o.Name + " " + o.Usage + " " + o.Help); err != nil {
 			return step{}, err
 		}
 		c.Commands = append(c.Commands, o)
@@ -31,7 +32,7 @@ func (j *job) offer() (step, error) {
 	if !bot.Whole(c.Commands) || (!c.Bot && len(c.Commands) > 0) {
 		return step{}, refusal{badRequest, "A bot offers at most 16 commands. Their names differ, and have up to 24 of a-z, 0-9 and -, a letter first."}
 	}
-	return step{propose: c.By}, nil
+	return step{change: ops.Change{Command: c.By}}, nil
 }
 
 // oneLine returns a topic, a reason or the help of a command as users see it.

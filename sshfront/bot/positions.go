@@ -7,8 +7,8 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/record"
 )
@@ -72,10 +72,10 @@ type position struct {
 
 func positionOf(c *host.Client, place string, at id.Event) position {
 	p := position{Room: place, Read: record.ID(at)}
-	if other, private := chat.Partner(place, c.Identity()); private {
+	if other, private := ops.Partner(place, c.Identity()); private {
 		c.Past().View(func(st *fsm.State) {
 			p.Room = ""
-			p.To = chat.With(st, place, c.Identity())
+			p.To = ops.With(st, place, c.Identity())
 			p.ToOwner = other
 		})
 	}

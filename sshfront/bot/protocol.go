@@ -30,6 +30,7 @@ type request struct {
 
 	Version json.Number // of hello
 	After   record.ID   // of hello: the last event that the bot has seen
+	Person  bool        // of hello: a person makes the requests
 
 	Room     string
 	To       string // a name, instead of a room
@@ -83,6 +84,7 @@ type greeting struct {
 	Node    string      `json:"node"`
 	Nick    string      `json:"nick"`
 	Owner   id.Identity `json:"owner"`
+	Person  bool        `json:"person,omitempty"` // the node knows that a person is here
 	Ignored []string    `json:"ignored,omitempty"`
 
 	Requests []string `json:"requests"` // that this node knows
@@ -145,6 +147,8 @@ const (
 	unreachable  = "unreachable"   // the node has no answer from the others
 	stopping     = "stopping"      // the node stops
 	silent       = "silent"        // the bot sent no hello, or did not answer for too long
+	confirm      = "confirm"       // the person is asked, and the same request again is done
+	noPlace      = "no place"      // the command of a person needs a room or a conversation
 	tooLong      = "too long"
 	notThere     = "not there" // the user is not in the room, or has no such ban
 	unknown      = "unknown"   // the cluster has not answered a command, which may have been done

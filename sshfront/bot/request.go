@@ -9,24 +9,28 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/lease"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/record"
 )
 
 // step holds the work that a request causes. If nothing is to be proposed or taken, the answer is done at once.
 type step struct {
-	propose host.Build
-	take    *lease.Nick   // the name that the session asks for
-	note    func() string // returns the text of done; may be nil
-	found   listing
+	change ops.Change
+	take   *lease.Nick   // the name that the session asks for
+	note   func() string // returns the text of done; may be nil
+	found  listing
 
 	already fsm.Code // the refusal which, after an unknown result, means that it was done
 	once    bool     // it may not be proposed again if its result is unknown
-	repeat  bool     // it is proposed until nothing is left
+	leaves  bool     // the change is a result of Actor.Leave
 	missing string   // the text for fsm.NotThere, if that is about a user and not about a message
 	sync    bool     // the answer waits for the events that the node has now
 	quit    bool
 	giveUp  bool // the name, too
 }
+
+// proposing returns the step for the results of an operation.
+func proposing(change ops.Change, err error) (step, error) { return step{change: change}, err }
 
 // phase is how far a request has come.
 type phase byte
@@ -58,6 +62,9 @@ func (b *link) advance(ctx context.Context, now time.Time) error {
 			return nil
 		}
 		j.phase = paid
+		if j.Do == doCommand || (b.user.Person && j.cost() == host.Line) { // clients read by themselves
+			j.asked, b.memory.question = b.memory.question, ""
+		}
 	}
 	switch {
 	case j.blank:
@@ -74,12 +81,12 @@ func (b *link) advance(ctx context.Context, now time.Time) error {
 // run does a request, or asks the cluster for it.
 func (b *link) run(ctx context.Context, j *job) (err error) {
 	b.user.Yield() // a read may take long
-	var why refusal
 	j.step, err = kindOf(j.Do).run(j)
 	switch {
-	case errors.As(err, &why):
+	case err != nil:
+		why := j.refusalOf(err)
 		return b.refuse(why.err, why.text, 0)
-	case j.step.propose != nil:
+	case j.step.change.Command != nil:
 		b.propose(j)
 	case j.step.take != nil:
 		j.phase = asking
@@ -110,7 +117,7 @@ func (b *link) run(ctx context.Context, j *job) (err error) {
 
 func (b *link) propose(j *job) {
 	j.phase = asking
-	b.user.Propose(j.line, j.step.propose, func(a fsm.Answer, err error) { b.answers <- result{a, err} })
+	b.user.Apply(j.line, j.step.change, func(a fsm.Answer, err error) { b.answers <- result{a, err} })
 }
 
 // answered reports what became of the request. If that is not known, or if the node has lost the bot's
@@ -133,9 +140,11 @@ func (b *link) answered(r result) error {
 	case a.Code == fsm.OK && j.message != nil && j.message.lostTo(b.client.Past(), j.line, a.Event):
 		j.line = j.message.hash()
 		return nil
-	case a.Code == fsm.OK && j.step.repeat:
+	case a.Code == fsm.OK && j.step.change.Repeat:
 		j.again = true
 		b.propose(j)
+		return nil
+	case a.Code == fsm.InUse && j.step.leaves: // the person has become the last member, and the next run asks them
 		return nil
 	case a.Code == fsm.OK, a.Code == fsm.NotInRoom && j.Do == doLeave:
 	case j.again && a.Code == j.step.already:

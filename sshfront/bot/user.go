@@ -6,11 +6,10 @@ import (
 	"strings"
 
 	"moniker/fsm"
-	"moniker/fsm/id"
-	"moniker/fsm/lease"
-	"moniker/fsm/presence"
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/search"
 )
 
@@ -18,57 +17,57 @@ import (
 const doCommand = "command"
 
 func (j *job) changeName() (step, error) {
-	var n lease.Nick
-	var err error
-	j.host.View(func(st *fsm.State) { n, err = chat.NameFor(st, j.user.Client().Identity(), j.Nick) })
-	if err != nil {
-		return step{}, bad("%v", err)
+	n, err := j.actor().NewName(j.Nick)
+	if err != nil || n.Display == j.user.Name().Display {
+		return step{}, err
 	}
-	if n.Display == j.user.Name().Display {
-		return step{}, nil
-	}
-	return step{take: &n}, withoutCode(j.user.Call(""), n.Display)
-}
-
-func setAway(away bool) func(*job) (step, error) {
-	return func(j *job) (step, error) {
-		text, err := shortText(j.user.Call(""), j.Text, presence.MaxBytes)
-		return step{propose: fsm.SetAway{Away: away, Text: text}.By}, err
-	}
+	return step{take: &n}, nil
 }
 
 // slashMemory carries state from one slash command to the next, as a terminal does.
 type slashMemory struct {
 	hostKeys func() chat.HostKeys // may be nil
-	warned   string
 	searched *search.Recall
 	bookmark *chat.Bookmark
 }
 
-// slash runs a slash command as if it was typed in a place, or else in the lobby.
+// placeOfCommand returns the actor in the place of a slash command. If the request names none, that is the lobby. A person
+// may look at any place, so their command is refused if it depends on the place.
+func (j *job) placeOfCommand(line chat.Line) (ops.Actor, error) {
+	if j.namesPlace() {
+		c, err := j.inReadable()
+		if _, private := ops.Partner(c.Place, c.Who); private {
+			c.Room, c.With = room.Lobby, cmp.Or(c.With, j.To, j.ToOwner)
+		}
+		return c, err
+	}
+	c := j.actor().In(room.Lobby)
+	if c.Person && line.NeedsPlace() {
+		return c, refusal{noPlace, "That command needs a room or a conversation, and none is named."}
+	}
+	if !j.reads(c.Place) {
+		c.Place = "" // as at a terminal, so that no command reads anything there
+	}
+	return c, nil
+}
+
+// slash runs a slash command as if it was typed in a place.
 func (j *job) slash() (step, error) {
 	text, err := j.messageText()
 	if err != nil {
 		return step{}, err
 	}
-	c := j.user.Call(room.Lobby)
-	if j.namesPlace() {
-		if c, err = j.inReadable(); err != nil {
-			return step{}, err
-		}
-	} else if !j.reads(c.Place) {
-		c.Place = "" // as at a terminal, so that no command reads anything there
-	}
-	if _, private := chat.Partner(c.Place, c.Who); private {
-		c.Room, c.With = room.Lobby, cmp.Or(c.With, j.To, j.ToOwner)
-	}
 	line, m := chat.Parse(text), &j.memory.slash
 	if !line.Command {
 		return step{}, bad("The field text must be a slash command, such as /help.")
 	}
+	actor, err := j.placeOfCommand(line)
+	if err != nil {
+		return step{}, err
+	}
+	c := chat.CallOf(actor)
 	c.Now = j.user.Client().Now()
 	c.Leader = j.host.Health().Leader
-	c.Warned = m.warned
 	c.Searched = m.searched
 	c.Bookmark = m.bookmark
 	c.Seen = j.memory.positions.of
@@ -76,23 +75,25 @@ func (j *job) slash() (step, error) {
 		c.HostKeys = m.hostKeys()
 	}
 	out := line.Run(c)
-	m.warned = out.Warned
+	j.memory.question = out.Warned
 	m.searched = cmp.Or(out.Search, m.searched)
 	m.bookmark = cmp.Or(out.Bookmark, m.bookmark)
 	switch {
+	case out.Refused && out.Warned != "":
+		return step{}, refusal{confirm, out.Answer}
 	case out.Refused:
 		return step{}, refusal{refused, out.Answer}
 	case out.Code != "":
 		return step{}, refusal{refused, "Type a code at a terminal, because it changes who you are."}
 	case out.Raw != nil:
-		out.Shown = []chat.Said{{Place: c.Place, Message: *out.Raw}}
+		out.Shown = []past.Said{{Place: c.Place, Message: *out.Raw}}
 	}
-	return j.stepOf(out), nil
+	return j.stepOf(line, out), nil
 }
 
 // stepOf returns the step for a slash command that is not refused.
-func (j *job) stepOf(out chat.Outcome) step {
-	s := step{propose: out.Propose, take: out.Take, once: out.Take != nil, repeat: out.Repeat, quit: out.Quit, giveUp: out.GiveUp}
+func (j *job) stepOf(line chat.Line, out chat.Outcome) step {
+	s := step{change: out.Change(), take: out.Take, once: out.Take != nil, leaves: line.Parts(), quit: out.Quit, giveUp: out.GiveUp}
 	if out.Repeat {
 		s.already = fsm.NotThere
 	}
@@ -104,8 +105,7 @@ func (j *job) stepOf(out chat.Outcome) step {
 		return out.Answer
 	}
 	if out.Propose != nil {
-		_, posts := out.Propose(id.Session{}, 0).(fsm.Post)
-		s.once, j.line = !posts, cmp.Or(j.line, rand.Text())
+		s.once, j.line = !line.Posts(), cmp.Or(j.line, rand.Text())
 	}
 	return s
 }

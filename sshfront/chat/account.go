@@ -2,9 +2,8 @@ package chat
 
 import (
 	"moniker/fsm"
-	"moniker/fsm/id"
 	"moniker/fsm/lease"
-	"moniker/fsm/setting"
+	"moniker/sshfront/internal/texts"
 )
 
 // accountCommands are the commands for the user's own name, keys and settings.
@@ -36,14 +35,14 @@ func accountCommands() []Command {
 			Help: "show that you are away, with a reason: to users who write to you or mention you, in /names and in /whois, until you type /back. " +
 				"Writing messages does not end it. After {idle.away} without typing on any terminal you are away without the command, until " +
 				"you type again",
-			Run:      away,
+			Run:      func(c Call) Outcome { return c.outcome(c.actor().SetAway(c.Args)) },
 			Also:     []string{"afk", "brb"},
 			Synonyms: []string{"gone"},
 		},
 		{
 			Name:     "back",
 			Help:     "show that you are not away any more",
-			Run:      back,
+			Run:      func(c Call) Outcome { return c.outcome(c.actor().SetBack()) },
 			Synonyms: []string{"unaway"},
 		},
 		{
@@ -52,13 +51,13 @@ func accountCommands() []Command {
 				"while you are gone",
 			HelpIfRegistering: "reserve your name for {registration.ttl} after you last used it. This server does that when you log in or change your " +
 				"name, unless you are a guest or have nearly {limit.names} names",
-			Run: func(c Call) Outcome { return register(c, true) },
+			Run: func(c Call) Outcome { return c.outcome(c.actor().SetRegistration(true)) },
 		},
 		{
 			Name:              "unregister",
 			Help:              "end /register. Your name is then kept for {lease.grace} after you leave, as others are",
 			HelpIfRegistering: "end the registration of your name until your next login. It is then kept for {lease.grace} after you leave",
-			Run:               func(c Call) Outcome { return register(c, false) },
+			Run:               func(c Call) Outcome { return c.outcome(c.actor().SetRegistration(false)) },
 		},
 		{
 			Name: "release", Usage: "[NAME]",
@@ -93,19 +92,14 @@ func unread(c Call, parting string) string {
 	if parting == "" {
 		return ""
 	}
-	return c.Lang.Text("Your parting words were not sent, because moniker shows none: %s", shorten(parting))
+	return c.Lang.Text("Your parting words were not sent, because moniker shows none: %s", texts.Shorten(parting))
 }
-
-// makeKey is the command by which a guest gets a key.
-const makeKey = "ssh-keygen -t ed25519"
 
 func changeNick(c Call) Outcome {
 	if c.Args == "" {
 		return usage(c)
 	}
-	var n lease.Nick
-	var err error
-	c.View(func(st *fsm.State) { n, err = NameFor(st, c.Who, c.Args) })
+	n, err := c.actor().NewName(c.Args)
 	if err != nil {
 		return refuse(WhyNot(c.Lang, err))
 	}
@@ -113,33 +107,6 @@ func changeNick(c Call) Outcome {
 		return c.refusef("You are already %s. To change your name: /nick NAME", n.Display)
 	}
 	return Outcome{Take: &n}
-}
-
-// register registers the user's name, or ends that.
-func register(c Call, on bool) Outcome {
-	if c.Who.Guest() {
-		return c.refusef("You are a guest: the name is yours until you leave. With a key it would stay yours: %s", makeKey)
-	}
-	var n lease.Status
-	var ttl, grace id.Duration
-	c.View(func(st *fsm.State) {
-		n = st.Lease().Name(c.Nick.Key)
-		ttl, grace = st.Settings().Span(setting.RegistrationTTL), st.Settings().Span(setting.LeaseGrace)
-	})
-	done := c.Lang.Text("%s is registered. It stays yours for %s after you last used it.", n.Display, ago(ttl))
-	switch {
-	case !on && registersNames(c):
-		done = c.Lang.Text("%s is not registered until your next login. It stays yours for %s after you leave.", n.Display, ago(grace))
-	case !on:
-		done = c.Lang.Text("%s is not registered. It stays yours for %s after you leave.", n.Display, ago(grace))
-	}
-	if n.Registered == on {
-		return answer(done)
-	}
-	return Outcome{
-		Propose: fsm.KeepName{Keep: on}.By,
-		Done:    func() string { return done },
-	}
 }
 
 // registersNames reports whether the cluster registers names at login.
@@ -152,26 +119,7 @@ func release(c Call) Outcome {
 	if c.Args == "" {
 		return Outcome{Quit: true, GiveUp: true}
 	}
-	typed, err := typedName(c.Args)
-	if err != nil {
-		return refuse(c.Lang.Error(err))
-	}
-	var n lease.Status
-	c.View(func(st *fsm.State) { n = st.Lease().Name(typed.Key) })
-	switch {
-	case n.State == lease.Free:
-		return c.refusef("Nobody has the name %s.", typed.Display)
-	case n.Owner != c.Who:
-		return c.refusef("%s belongs to another user.", n.Display)
-	case n.State == lease.Held && n.Key == c.Nick.Key:
-		return c.refusef("You are using %s. To leave and give it up, type /release.", n.Display)
-	case n.State == lease.Held:
-		return c.refusef("Another terminal of yours uses %s. To give it up, type /release there.", n.Display)
-	}
-	return Outcome{
-		Propose: fsm.GiveUp{Key: n.Key}.By,
-		Done:    func() string { return c.Lang.Text("%s is free now.", n.Display) },
-	}
+	return c.outcome(c.actor().Release(c.Args))
 }
 
 // completeUnusedName completes those of the user's names that no session uses.

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,10 +10,10 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
-	"moniker/sshfront/markup"
-	"moniker/sshfront/safe"
 )
 
 func edit(c Call) Outcome {
@@ -20,26 +21,25 @@ func edit(c Call) Outcome {
 	if text == "" {
 		return editInPrompt(c, n)
 	}
-	if word, _ := cutWord(text); n == 0 && !c.Target.Picked() && c.Width > 0 && hitAt(c, mark(word)) != (id.Event{}) {
+	if word, _ := cutWord(text); n == 0 && !c.Target.Picked() && c.atTerminal() && hitAt(c, mark(word)) != (id.Event{}) {
 		return c.refusef("/edit does not take the mark of a search. To change your Nth last message here: /edit N TEXT")
 	}
 	was, is, times := substitution(text)
-	m, why := ownMessage(c, n)
-	if why == "" && times != 0 && n == 0 && !c.Target.Picked() {
-		m, why = nthLast(c, 1, func(m history.Message) bool { return m.From == c.Who && strings.Contains(m.Text, was) },
-			func(int) string {
-				return c.Lang.Text("No message of yours in %s contains that: %s", c.title(), shorten(was))
-			})
+	m, err := ownMessage(c, n)
+	if times != 0 && n == 0 && !c.Target.Picked() {
+		m, err = c.actor().Choose(ops.Choice{N: 1, Author: c.Who, Contains: was, Fewer: func(int) *lang.Phrase {
+			return lang.New("No message of yours in %s contains that: %s", c.actor().Title(), texts.Shorten(was))
+		}})
 	}
-	if why != "" {
-		return refuse(why)
+	if err != nil {
+		return c.refused(err)
 	}
 	if mayMeanHit(c, n, m) {
-		return c.refusef("That is not the hit [%d], but this message: %s\nTo change it, type the same line again.", n, shorten(m.Text))
+		return c.refusef("That is not the hit [%d], but this message: %s\nTo change it, type the same line again.", n, texts.Shorten(m.Text))
 	}
 	if times != 0 && !c.Target.Whole {
 		if !strings.Contains(m.Text, was) {
-			return c.refusef("Your message does not contain that: %s", shorten(m.Text))
+			return c.refusef("Your message does not contain that: %s", texts.Shorten(m.Text))
 		}
 		text = strings.Replace(m.Text, was, is, times)
 		if !strings.Contains(text, "\n") { // code keeps its indent
@@ -49,7 +49,7 @@ func edit(c Call) Outcome {
 			return c.refusef("Nothing would be left of the message. To delete it: /delete")
 		}
 	}
-	return amend(c, m, text)
+	return c.outcome(c.actor().Edit(m.ID, text))
 }
 
 // editArgs returns the N of /edit, or 0, and the text. With a picked message, a number is text.
@@ -62,12 +62,12 @@ func editArgs(c Call) (n int, text string) {
 
 // editInPrompt fills the prompt with the command that edits a message, and picks that message.
 func editInPrompt(c Call, n int) Outcome {
-	if c.Width == 0 {
+	if !c.atTerminal() {
 		return usage(c)
 	}
-	m, why := ownMessage(c, n)
-	if why != "" {
-		return refuse(why)
+	m, err := ownMessage(c, n)
+	if err != nil {
+		return c.refused(err)
 	}
 	return Outcome{Draft: EditPrefix + m.Text, Pick: m.ID}
 }
@@ -84,7 +84,7 @@ func (l Line) FillsPrompt() bool {
 func deleteMessage(c Call) Outcome {
 	args, n := c.words, 0
 	if len(args) == 2 && strings.EqualFold(args[1], "all") {
-		return deleteAll(c, args[0])
+		return c.outcome(c.actor().DeleteAll(args[0]))
 	}
 	if mark(c.Args) > 0 {
 		return deleteHit(c, mark(c.Args))
@@ -93,31 +93,29 @@ func deleteMessage(c Call) Outcome {
 		n, args = position(args[i]), slices.Delete(args, i, i+1)
 	}
 	var m history.Message
-	why := ""
+	var err error
 	switch {
 	case c.Args == "" && c.Target.Picked():
-		m, why = picked(c)
-		if why == "" && m.From != c.Who {
-			why = notOperator(c)
+		m, err = c.actor().Picked()
+		if err == nil && m.From != c.Who {
+			err = c.actor().CheckOperator()
 		}
 	case len(args) == 0:
-		m, why = ownMessage(c, n)
+		m, err = ownMessage(c, n)
 	case len(args) > 1:
 		return usage(c)
 	case strings.EqualFold(c.Args, "all"):
-		why = c.Lang.Text("/delete N deletes your Nth last message. Operators can delete all messages of a user: /delete NAME all")
-	case notOperator(c) != "":
-		why = notOperator(c)
+		err = lang.New("/delete N deletes your Nth last message. Operators can delete all messages of a user: /delete NAME all")
 	default:
-		m, why = messageBy(c, args[0], max(n, 1))
+		m, err = messageBy(c, args[0], max(n, 1))
 	}
-	if why != "" {
-		return refuse(why)
+	if err != nil {
+		return c.refused(err)
 	}
 	if mayMeanHit(c, n, m) {
-		return c.refusef("That is not the hit [%d], but this message: %s\nTo delete it, type the same line again. To delete the hit: /delete [%d]", n, shorten(m.Text), n)
+		return c.refusef("That is not the hit [%d], but this message: %s\nTo delete it, type the same line again. To delete the hit: /delete [%d]", n, texts.Shorten(m.Text), n)
 	}
-	return amend(c, m, "")
+	return c.outcome(c.actor().DeleteRecent(m.ID), nil)
 }
 
 // mark returns the N of a word [N], and 0 for other words.
@@ -139,32 +137,7 @@ func hitAt(c Call, n int) (at id.Event) {
 // mayMeanHit reports whether a person who has just been shown the hit [n] may mean that, and not the nth last
 // message m.
 func mayMeanHit(c Call, n int, m history.Message) bool {
-	return c.Width > 0 && c.Warned == hitsShown && hitAt(c, n) != id.Event{} && hitAt(c, n) != m.ID
-}
-
-// deleteAll deletes all messages of a user in the room.
-func deleteAll(c Call, name string) Outcome {
-	if why := notOperator(c); why != "" {
-		return refuse(why)
-	}
-	who, display, why := Person(c, name)
-	if why != "" {
-		return refuse(why)
-	}
-	var span archival.Span
-	archived := false
-	c.View(func(st *fsm.State) {
-		span, _ = st.Readable(c.Who, c.Place)
-		archived = st.HasArchive()
-	})
-	n, exact := c.past().Count(archival.Query{Spans: []archival.Span{span}}.From(who))
-	switch {
-	case n == 0 && exact:
-		return c.refusef("%s has no message in %s that can be found.", shorten(display), c.title())
-	case !archived:
-		return Outcome{Propose: fsm.RoomClear{Room: c.Place, Who: who}.By, Repeat: true}
-	}
-	return Outcome{Propose: fsm.RoomClear{Room: c.Place, Who: who, Counted: uint64(n)}.By}
+	return c.atTerminal() && c.Warned == hitsShown && hitAt(c, n) != id.Event{} && hitAt(c, n) != m.ID
 }
 
 // deleteHit deletes a message that /search has found, in any place of the user.
@@ -188,32 +161,9 @@ func deleteHit(c Call, n int) Outcome {
 	case r.From != c.Who && !runs:
 		return c.refusef("That message is by %s. You can change only your own.", r.Nick)
 	}
-	out := Delete(c, Said{r.Place, r.Message})
-	if _, private := Partner(r.Place, c.Who); r.Place != c.Place && (!private || c.Focus) { // else its event is shown
+	out := c.outcome(c.actor().Delete(Said{Place: r.Place, Message: r.Message}), nil)
+	if _, private := ops.Partner(r.Place, c.Who); r.Place != c.Place && (!private || c.Focus) { // else its event is shown
 		out.Done = func() string { return c.Lang.Text("The message [%d] is deleted.", n) }
-	}
-	return out
-}
-
-// Delete deletes a message of any age. The state machine decides whether the user may.
-func Delete(c Call, m Said) (out Outcome) {
-	c.View(func(st *fsm.State) {
-		out.Propose = (fsm.Amend{Place: m.Place, Of: m.ID}).By
-		if st.HasArchive() {
-			out.Propose = fsm.DeleteMessage{Place: m.Place, Of: m.ID, Wall: m.Wall, From: m.From, Nick: m.Nick, To: m.To, ToNick: m.ToNick}.By
-		}
-	})
-	return out
-}
-
-// amend replaces the text of a message. An empty text deletes the message.
-func amend(c Call, m history.Message, text string) Outcome {
-	out := Outcome{Propose: fsm.Amend{Place: c.Place, Of: m.ID, Text: text}.By}
-	if edited := m; text != "" && c.With == "" {
-		edited.Text = text
-		out.Done = func() string {
-			return strings.TrimSpace(editedHereNote(c, m, text) + "\n" + mentionNotes(c, edited, m))
-		}
 	}
 	return out
 }
@@ -242,13 +192,14 @@ func substitution(text string) (was, is string, times int) {
 	return was, strings.TrimSuffix(is, "/"), 1
 }
 
-// messageBy returns the nth last message of the user whom a name means, or says why there is none.
-func messageBy(c Call, name string, n int) (m history.Message, why string) {
-	who, _, why := Person(c, name)
-	if why != "" {
-		return m, why
+// messageBy returns the nth last message of the user whom a name means to an operator of the room.
+func messageBy(c Call, name string, n int) (history.Message, error) {
+	a := c.actor()
+	who, err := a.Member(name)
+	if err := cmp.Or(a.CheckOperator(), err); err != nil {
+		return history.Message{}, err
 	}
-	return messageOf(c, who, name, n)
+	return messageOf(c, name, ops.Choice{N: n, Author: who.ID})
 }
 
 func react(c Call) Outcome {
@@ -256,48 +207,31 @@ func react(c Call) Outcome {
 	if len(words) == 0 {
 		return usage(c)
 	}
-	text, why := Reaction(c, words[len(words)-1])
-	if why != "" {
-		return refuse(why)
+	text, err := ops.Reaction(words[len(words)-1])
+	if err != nil {
+		return c.refused(err)
 	}
-	m, why := meantMessage(c, words[:len(words)-1], c.Who, func(found int) string {
+	m, err := meantMessage(c, words[:len(words)-1], ops.Choice{NotOwn: true, Fewer: func(found int) *lang.Phrase {
 		if found == 0 {
-			return c.Lang.Text("Others have no message in %s that you can react to.", c.title())
+			return lang.New("Others have no message in %s that you can react to.", c.actor().Title())
 		}
-		return c.Lang.Text("You can react to only %s of others in %s.", lang.Count(found, "message"), c.title())
-	})
-	if why != "" {
-		return refuse(why)
+		return lang.New("You can react to only %s of others in %s.", lang.Count(found, "message"), c.actor().Title())
+	}})
+	if err != nil {
+		return c.refused(err)
 	}
 	on := !slices.ContainsFunc(m.Reactions, func(r history.Reaction) bool { return r.Text == text && slices.Contains(r.Who, c.Who) })
-	return Outcome{Propose: fsm.React{Place: c.Place, Of: m.ID, Text: text, On: on}.By}
-}
-
-// Reaction reads an emoji, its short code or a word, or says why it is none. Words with signs that could be
-// read as markup are refused.
-func Reaction(c Call, typed string) (text, why string) {
-	if e, ok := markup.Emoji(typed); ok {
-		return e, ""
-	}
-	text = safe.Line(typed)
-	other := func(r rune) bool {
-		return r < 0x80 && (r < '0' || r > '9') && (r|0x20 < 'a' || r|0x20 > 'z') && !strings.ContainsRune("+-!?'", r)
-	}
-	if text == "" || len(text) > history.MaxReaction || strings.ContainsFunc(text, other) {
-		return "", c.Lang.Text("A reaction is an emoji, a short code such as :tada:, or a word of at most %d letters and digits.", history.MaxReaction)
-	}
-	return text, ""
+	return c.outcome(c.actor().React(m.ID, text, on))
 }
 
 func raw(c Call) Outcome {
-	m, why := meantMessage(c, c.words, "", func(found int) string {
-		return c.Lang.Text("Only %s in %s can be found.", lang.Count(found, "message"), c.title())
-	})
-	switch own := c.ownProfile(); {
-	case why != "":
-		return refuse(why)
+	m, err := meantMessage(c, c.words, ops.Choice{Harmless: true})
+	switch own := c.actor().Profile(); {
+	case err != nil:
+		return c.refused(err)
 	case own.Ignoring(m.From):
 		return c.refusef("You ignore the author of that message.")
 	}
+	m.Reactions = past.HeardReactions(m.Reactions, c.actor().Profile())
 	return Outcome{Raw: &m}
 }

@@ -9,65 +9,21 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/sshfront/amount"
-	"moniker/sshfront/lang"
+	"moniker/sshfront/internal/mention"
+	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/internal/words"
 	"moniker/sshfront/render"
 )
 
-func banFromRoom(c Call, who user, rest string) Outcome {
-	d, reason, why := parseSentence(c, who, rest)
-	switch {
-	case why != "":
-		return refuse(why)
-	case who.id.Guest():
-		return c.refusef("%s is a guest, and a ban would not keep them out. Use /kick or /mute.", who.name)
-	case inLobby(c):
-		return LobbyIsOpen(c)
-	}
-	return addBan(c, ban.Out, who, d, reason, c.Lang.Text("%s is banned from %s %s.", who.name, c.Place, howLong(d)))
-}
-
-func mute(c Call, who user, rest string) Outcome {
-	d, reason, why := parseSentence(c, who, rest)
-	if why != "" {
-		return refuse(why)
-	}
-	return addBan(c, ban.Mute, who, d, reason, c.Lang.Text("%s is muted in %s %s.", who.name, c.Place, howLong(d)))
-}
-
-// howLong repeats the time of a ban or mute, which is 0 if it has no end.
-func howLong(d id.Duration) *lang.Phrase {
-	if d == 0 {
-		return lang.New("without an end")
-	}
-	return lang.New("for %s", span(d))
-}
-
-// addBan bans or mutes a user. done is the answer, to which it adds what it replaces.
-func addBan(c Call, kind ban.Kind, who user, d id.Duration, reason, done string) Outcome {
-	place := c.Place
-	done += formerNote(c, who)
-	c.View(func(st *fsm.State) {
-		if old, exists := st.Bans().Get(ban.Key{Place: place, Kind: kind, Subject: string(who.id)}); exists {
-			done += replaced(c, old, kind, st.Time())
+// addBan returns the function for /ban or /mute.
+func addBan(kind ban.Kind) func(Call, ops.User, string) Outcome {
+	return func(c Call, who ops.User, rest string) Outcome {
+		d, reason, why := parseSentence(c, who, rest)
+		if why != "" {
+			return refuse(why)
 		}
-	})
-	return Outcome{
-		Done:    func() string { return done },
-		Propose: fsm.RoomBan{Room: place, What: kind, Who: who.id, For: d, Reason: reason}.By,
-	}
-}
-
-// replaced describes a ban or mute that a new one replaces.
-func replaced(c Call, b ban.Ban, kind ban.Kind, now id.Time) string {
-	switch terms := BecauseIn(c.Lang, b, now); {
-	case kind == ban.Mute && b.Until == 0:
-		return c.Lang.Text(" This replaces the mute without an end%s.", terms)
-	case kind == ban.Mute:
-		return c.Lang.Text(" This replaces the mute%s.", terms)
-	case b.Until == 0:
-		return c.Lang.Text(" This replaces the ban without an end%s.", terms)
-	default:
-		return c.Lang.Text(" This replaces the ban%s.", terms)
+		return c.outcome(c.actor().Ban(kind, who, d, reason))
 	}
 }
 
@@ -75,83 +31,32 @@ func unban(c Call) Outcome {
 	if c.Args == "" {
 		return usage(c)
 	}
-	if why := notOperator(c); why != "" {
-		return refuse(why)
+	if err := c.actor().CheckOperator(); err != nil {
+		return c.refused(err)
 	}
-	who, ok := findBanned(c, ban.Out, bansOfRoom)
+	who, ok := c.actor().Banned(ban.Out, c.Args)
 	if !ok {
-		return c.refusef("%s is not banned from %s. /bans lists who is.", shorten(c.Args), c.Place)
+		return c.refusef("%s is not banned from %s. /bans lists who is.", texts.Shorten(c.Args), c.Place)
 	}
-	return removeBan(c, ban.Out, who, c.Lang.Text("%s is no longer banned from %s.", who.name, c.Place))
+	return c.outcome(c.actor().Unban(ban.Out, who))
 }
 
 func unmute(c Call) Outcome {
 	if c.Args == "" {
 		return usage(c)
 	}
-	if why := notOperator(c); why != "" {
-		return refuse(why)
+	if err := c.actor().CheckOperator(); err != nil {
+		return c.refused(err)
 	}
-	who, ok := findBanned(c, ban.Mute, bansOfRoom)
-	byCluster, everywhere := findBanned(c, ban.Mute, mutedEverywhere)
+	who, ok := c.actor().Banned(ban.Mute, c.Args)
+	byCluster, everywhere := c.actor().MutedEverywhere(c.Args)
 	switch {
 	case !ok && everywhere:
-		return c.refusef("%s is muted in all rooms. Only an operator of the cluster can end that: moniker admin mute remove %s", byCluster.name, byCluster.name)
+		return c.refusef("%s is muted in all rooms. Only an operator of the cluster can end that: moniker admin mute remove %s", byCluster.Name, byCluster.Name)
 	case !ok:
-		return c.refusef("%s is not muted in %s. /bans lists who is.", shorten(c.Args), c.Place)
+		return c.refusef("%s is not muted in %s. /bans lists who is.", texts.Shorten(c.Args), c.Place)
 	}
-	done := c.Lang.Text("%s is no longer muted in %s.", who.name, c.Place)
-	if everywhere {
-		done = c.Lang.Text("%s is no longer muted in %s, but still in all rooms. Only an operator of the cluster can end that: moniker admin mute remove %s",
-			who.name, c.Place, byCluster.name)
-	}
-	return removeBan(c, ban.Mute, who, done)
-}
-
-func removeBan(c Call, kind ban.Kind, who user, done string) Outcome {
-	place := c.Place
-	return Outcome{
-		Done:    func() string { return done },
-		Propose: fsm.RoomUnban{Room: place, What: kind, Who: who.id}.By,
-	}
-}
-
-// bansOfRoom returns the bans and mutes of a room.
-func bansOfRoom(st *fsm.State, place string) []ban.Ban { return st.Bans().In(place) }
-
-// mutedEverywhere returns the mutes of the whole cluster that concern members of a room.
-func mutedEverywhere(st *fsm.State, place string) (some []ban.Ban) {
-	for _, b := range st.Bans().In("") {
-		if b.ID.Kind == ban.Mute && st.Rooms().In(place, id.Identity(b.ID.Subject)) {
-			some = append(some, b)
-		}
-	}
-	return some
-}
-
-// findBanned returns the user whom the arguments name, if one of the bans is theirs: the owner
-// of the name, or else the one who was banned last under it. The beginning of a key is possible,
-// too.
-func findBanned(c Call, kind ban.Kind, bans func(*fsm.State, string) []ban.Ban) (who user, ok bool) {
-	typed := strings.TrimPrefix(c.Args, "@")
-	now, _, unknown := Person(c, c.Args)
-	c.View(func(st *fsm.State) {
-		var since id.Wall
-		for _, b := range bans(st, c.Place) {
-			owner := unknown == "" && b.ID.Subject == string(now)
-			named := strings.EqualFold(b.Nick, typed) || (strings.HasPrefix(typed, keyPrefix) && strings.HasPrefix(b.ID.Subject, typed))
-			if b.ID.Kind != kind || (!owner && (!named || (ok && b.Wall < since))) {
-				continue
-			}
-			who = user{id.Identity(b.ID.Subject), ToldApart(st, id.Identity(b.ID.Subject), b.Nick)}
-			ok = true
-			since = b.Wall
-			if owner {
-				return
-			}
-		}
-	})
-	return who, ok
+	return c.outcome(c.actor().Unban(ban.Mute, who))
 }
 
 // completeBanned completes the name of a user who is banned from the room, or muted in it.
@@ -170,35 +75,11 @@ func completeBanned(c Call, kind ban.Kind, before, word string) []string {
 	return withPrefix(names, word)
 }
 
-// Inside reports whether a user may learn who is in a room and who is kept out: as a member, or as an operator.
-func Inside(st *fsm.State, room string, who id.Identity) bool {
-	return st.Rooms().In(room, who) || st.Runs(room, who)
-}
-
-// Bans returns the bans and mutes that hold in the user's room, and the cluster time. It reports false if the
-// user may not list them.
-func Bans(c Call) (all []ban.Ban, now id.Time, allowed bool) {
-	c.View(func(st *fsm.State) {
-		allowed = Inside(st, c.Place, c.Who)
-		if allowed {
-			all, now = slices.Concat(bansOfRoom(st, c.Place), mutedEverywhere(st, c.Place)), st.Time()
-		}
-	})
-	return all, now, allowed
-}
-
-// Banned returns the user whom a name means among the bans or the mutes of the user's room.
-func Banned(c Call, kind ban.Kind, typed string) (id.Identity, bool) {
-	c.Args = typed
-	who, ok := findBanned(c, kind, bansOfRoom)
-	return who.id, ok
-}
-
 func listBans(c Call) Outcome {
-	if why := notARoom(c); why != "" {
-		return refuse(why)
+	if err := c.actor().CheckInRoom(); err != nil {
+		return c.refused(err)
 	}
-	all, now, allowed := Bans(c)
+	all, now, allowed := c.actor().Bans()
 	switch {
 	case !allowed:
 		return refuse(notIn(c, c.Place))
@@ -208,7 +89,7 @@ func listBans(c Call) Outcome {
 	var names []string
 	c.View(func(st *fsm.State) {
 		for _, b := range all {
-			names = append(names, ToldApart(st, id.Identity(b.ID.Subject), b.Nick))
+			names = append(names, ops.ToldApart(st, id.Identity(b.ID.Subject), b.Nick))
 		}
 	})
 	var rows [][]string
@@ -220,40 +101,17 @@ func listBans(c Call) Outcome {
 		case b.ID.Kind == ban.Mute:
 			is = c.Lang.Text("muted")
 		}
-		rows = append(rows, []string{names[i], is, timeLeft(c.Lang, b, now), b.ByNick, b.Reason})
+		rows = append(rows, []string{names[i], is, texts.TimeLeft(c.Lang, b, now), b.ByNick, b.Reason})
 	}
 	return answer(c.staleNote() + c.table([]render.Column{
 		{Title: c.Lang.Text("NAME")}, {Title: c.Lang.Text("STATE")}, {Title: c.Lang.Text("LEFT")}, {Title: c.Lang.Text("BY")}, {Title: c.Lang.Text("REASON"), Cut: true},
 	}, rows))
 }
 
-// timeLeft returns how much longer a ban lasts.
-func timeLeft(l lang.Lang, b ban.Ban, now id.Time) string {
-	if b.Until == 0 {
-		return l.Text("for good")
-	}
-	return lang.Span(render.Left(micro(b.Until.Sub(now)))).In(l)
-}
-
-// BecauseIn returns by whom a ban was made, for how much longer it lasts, and why. It follows
-// what the ban does: " by alice for 2 h more: too loud".
-func BecauseIn(l lang.Lang, b ban.Ban, now id.Time) string {
-	text := ""
-	switch {
-	case b.ByNick != "" && b.Until > 0:
-		text = l.Text(" by %s for %s more", b.ByNick, timeLeft(l, b, now))
-	case b.ByNick != "":
-		text = l.Text(" by %s", b.ByNick)
-	case b.Until > 0:
-		text = l.Text(" for %s more", timeLeft(l, b, now))
-	}
-	return text + ReasonIn(l, b.Reason)
-}
-
 // parseSentence reads what follows the name in /ban and /mute: a time, which is 0 if there is no end,
 // and a reason. Without a time, a reason that names one is refused, because that may be meant as the
 // time or not.
-func parseSentence(c Call, who user, args string) (d id.Duration, reason, why string) {
+func parseSentence(c Call, who ops.User, args string) (d id.Duration, reason, why string) {
 	long, rest, why := cutSpan(c, args)
 	if why == "" && long > 0 && long != amount.Forever {
 		d, why = limitSpan(c, long, fsm.MaxBan)
@@ -267,7 +125,7 @@ func parseSentence(c Call, who user, args string) (d id.Duration, reason, why st
 	}
 	if named := amount.Mention(reason); long == 0 && named != "" {
 		return 0, "", c.Lang.Text("The reason names a time: %s. Put the time of the %s first: /%[2]s %[3]s TIME REASON. Without an end: /%[2]s %[3]s forever REASON",
-			named, c.command.Name, who.name)
+			named, c.command.Name, who.Name)
 	}
 	return d, reason, ""
 }
@@ -313,8 +171,8 @@ func cutSpan(c Call, args string) (d time.Duration, rest, why string) {
 
 // limitSpan returns a span as cluster time, or says that it is too long.
 func limitSpan(c Call, d time.Duration, limit id.Duration) (id.Duration, string) {
-	if d > micro(limit) {
-		return 0, c.Lang.Text("That is too long. The limit is %s.", span(limit))
+	if d > texts.Duration(limit) {
+		return 0, c.Lang.Text("That is too long. The limit is %s.", texts.Span(limit))
 	}
 	return id.Duration(d.Microseconds()), ""
 }
@@ -322,10 +180,7 @@ func limitSpan(c Call, d time.Duration, limit id.Duration) (id.Duration, string)
 // parseReason returns the reason that a user typed, or says why it cannot be one. A reason that is only
 // the names of members, or another room of the user, was meant as more to act on.
 func parseReason(c Call, typed string) (reason, why string) {
-	reason = strings.TrimPrefix(OneLine(typed), "--reason ")
-	if len(reason) > ban.MaxReason {
-		return "", c.Lang.Text("A reason can have at most %d bytes.", ban.MaxReason)
-	}
+	reason = strings.TrimPrefix(words.OneLine(typed), "--reason ")
 	if name, why := ownRoom(c, fold(reason)); startsWith(reason, "#") && why == "" && name != c.Place {
 		return "", otherRoom(c, name)
 	}
@@ -333,11 +188,11 @@ func parseReason(c Call, typed string) (reason, why string) {
 	members := len(names) > 0
 	c.View(func(st *fsm.State) {
 		for _, name := range names {
-			members = members && Present(st, c.Place, strings.Trim(name, "@,"))
+			members = members && mention.Present(st, c.Place, strings.Trim(name, "@,"))
 		}
 	})
 	if members {
-		return "", c.Lang.Text("/%s takes one name at a time. If %s is the reason, add a word to it.", c.command.Name, shorten(reason))
+		return "", c.Lang.Text("/%s takes one name at a time. If %s is the reason, add a word to it.", c.command.Name, texts.Shorten(reason))
 	}
 	return reason, ""
 }

@@ -10,6 +10,9 @@ import (
 	"moniker/fsm/bot"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/sshfront/internal/online"
+	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/words"
 )
 
 // offer is a slash command of a bot that is in the place where the user is.
@@ -31,7 +34,7 @@ func offers(c Call) []offer {
 // offersOf is offers for the bots that pass a test, muted or not.
 func offersOf(c Call, passes func(*fsm.State, id.Identity) bool) (all []offer) {
 	c.View(func(st *fsm.State) {
-		partner, private := Partner(c.Place, c.Who)
+		partner, private := ops.Partner(c.Place, c.Who)
 		own := st.Profiles().Of(c.Who)
 		heard := func(who id.Identity) bool {
 			in := (private && who == partner) || (!private && st.Rooms().In(c.Place, who))
@@ -39,9 +42,9 @@ func offersOf(c Call, passes func(*fsm.State, id.Identity) bool) (all []offer) {
 		}
 		for _, b := range st.Bots().Offering(heard) {
 			p, _ := st.People().Get(b.ID)
-			name, _ := nameOf(st, b.ID, p.Nick)
+			name, _ := ops.NameOf(st, b.ID, p.Nick)
 			member, _ := st.Rooms().Member(room.Participant{Place: c.Place, Who: b.ID})
-			here := Connected(st, b.ID)
+			here := online.Connected(st, b.ID)
 			for _, cmd := range b.Commands {
 				since, _ := b.OfferedSince(cmd.Name)
 				all = append(all, offer{cmd, b.ID, name.Display, here, max(since, member.Since.Index)})
@@ -91,7 +94,7 @@ func offerRefusal(name string, private []string) string {
 	if BuiltIn(name) && !slices.Contains(sharedNames, name) {
 		return "/" + name + " is a command of moniker."
 	}
-	if meant, near := typoOf(name, private); near {
+	if meant, near := words.TypoOf(name, private); near {
 		return "/" + name + " is one typo from /" + meant + ", which takes private text. Choose another name."
 	}
 	return ""
@@ -122,17 +125,6 @@ func workingNames() (all []string) {
 	return all
 }
 
-// typoOf returns the first of names that is at most one edit from typed, in upper or lower case.
-func typoOf(typed string, names []string) (string, bool) {
-	typed = strings.ToLower(typed)
-	for _, name := range names {
-		if max(len(name)-len(typed), len(typed)-len(name)) <= 1 && distance(typed, name) <= 1 {
-			return name, true
-		}
-	}
-	return "", false
-}
-
 // BuiltIn reports whether a command has a name, or other chat programs have that name for one.
 func BuiltIn(name string) bool {
 	_, is := find(name)
@@ -143,7 +135,7 @@ func BuiltIn(name string) bool {
 // call sends a command to its bot, and shows the user which bot got it. typed is the name as the
 // user typed it. One that may be a mistyped built-in command must name the bot.
 func (o offer) call(c Call, typed, args string) Outcome {
-	if meant, near := typoOf(o.Name, workingNames()); near && !strings.Contains(typed, "@") {
+	if meant, near := words.TypoOf(o.Name, workingNames()); near && !strings.Contains(typed, "@") {
 		return c.refusef("Not sent: /%s is a command of the bot %s. Do you mean /%s? To send it to the bot: /%s", o.Name, o.nick, meant, o.addressed())
 	}
 	if !o.here {
@@ -177,7 +169,7 @@ func offeredNames(c Call, word string) (found []string) {
 			continue
 		}
 		name := o.Name
-		if _, near := typoOf(name, working); near {
+		if _, near := words.TypoOf(name, working); near {
 			name = o.addressed()
 		}
 		found = append(found, "/"+name)

@@ -10,6 +10,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/render"
 )
 
@@ -110,7 +111,7 @@ func (n nodeInfo) facts(c Call) (facts []string) {
 	add(n.down, c.Lang.Text("down"))
 	add(leads, c.Lang.Text("leader"))
 	add(n.up() && !leads, c.Lang.Text("up"))
-	add(n.silent > 0, c.Lang.Text("last heard %s ago", ago(n.silent)))
+	add(n.silent > 0, c.Lang.Text("last heard %s ago", texts.Lasted(n.silent)))
 	add(!n.voter, c.Lang.Text("non-voter"))
 	add(n.name == c.Self, c.Lang.Text("you are here"))
 	add(n.up(), n.peopleText(c))
@@ -118,7 +119,7 @@ func (n nodeInfo) facts(c Call) (facts []string) {
 }
 
 func (n nodeInfo) peopleText(c Call) string {
-	text := c.Lang.Text("%s people", count(n.people))
+	text := c.Lang.Text("%s people", texts.Count(n.people))
 	if n.people == 1 {
 		text = c.Lang.Text("1 person")
 	}

@@ -13,8 +13,10 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/search"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/internal/words"
 	"moniker/sshfront/keycode"
 	"moniker/sshfront/lang"
@@ -36,6 +38,8 @@ type Call struct {
 	Clock func(id.Wall) string   // formats a time for the user; nil means UTC, as 15:04
 	Wrote Wrote                  // the last private message that this session was shown
 
+	Person bool // a person is here, who is asked before messages are destroyed or shown to more people
+
 	// Seen returns up to which event this terminal has shown a place, which the state learns later. It may be nil.
 	Seen func(place string) id.Event
 
@@ -48,6 +52,7 @@ type Call struct {
 	Target  Target   // of the line
 	Sent    id.Event // the last message that this terminal has sent
 	Deleted id.Event // the last deletion in Place that another session has made
+	Opened  id.Event // when another user has last opened Place to everybody
 
 	// What the session knows of the user's other places. The functions may be nil.
 	NextUnread func() (place, with string) // returns the first unread place, or ""
@@ -70,17 +75,11 @@ type Call struct {
 // past returns the reader of the user's old messages.
 func (c Call) past() past.Reader { return past.Reader{View: c.View, Archive: c.Archive, Who: c.Who} }
 
-// Wrote is who wrote a private message, and when.
-type Wrote struct {
-	From id.Identity
-	Nick string
-	At   id.Event
-}
-
 // Outcome is what the caller has to do. Fields that do not apply are zero.
 type Outcome struct {
 	Answer  string                                 // shown to the user only
 	Refused bool                                   // nothing is done, and Answer says why
+	Returns bool                                   // the refused line goes back to the prompt, because its audience is in doubt
 	Shown   []Said                                 // messages to show before Answer
 	Bold    []string                               // words that are bold in Shown
 	Search  *search.Recall                         // the search that Shown belongs to; showing these messages does not make them read
@@ -102,13 +101,12 @@ type Outcome struct {
 	Bookmark *Bookmark // for the next page of Shown
 
 	TryDesktop bool // send a notification in each form that terminals know
+
+	audit func() string // see ops.Change
 }
 
 // Said is a message and the place where it was said.
-type Said struct {
-	Place string
-	history.Message
-}
+type Said = past.Said
 
 // Command is an entry in the table of commands.
 type Command struct {
@@ -142,6 +140,7 @@ type Command struct {
 	Reads func(args string) bool
 
 	OfRoom  bool // it acts on the room that the user looks at, which the first word may name, as in IRC
+	OfPlace bool // it depends on the place that the user looks at, unless an argument names a room
 	Here    bool // what it posts goes to the place that the user looks at
 	Points  bool // it acts on the picked message
 	Moves   bool // it takes the user to another place
@@ -293,7 +292,7 @@ func isMeant(text string) bool {
 	name, _ := parse(text)
 	cmd, known := find(name)
 	if !known {
-		_, near := typoOf(name, []string{"msg", "reply", "query"})
+		_, near := words.TypoOf(name, []string{"msg", "reply", "query"})
 		return near || isPrivateSynonym(name)
 	}
 	parting := cmd.Name == "quit" || cmd.Name == "part" // their text goes nowhere
@@ -307,21 +306,66 @@ func (l Line) Says() bool {
 	return !l.Command || (l.command.Posts != nil && l.command.Posts(l.args))
 }
 
+// Posts reports whether the line writes a new message.
+func (l Line) Posts() bool { return l.Says() && !l.command.Points }
+
 // Reads reports whether the line is a command that only shows something.
 func (l Line) Reads() bool { return l.command.Reads != nil && l.command.Reads(l.args) }
 
 // Plain reports whether the line is a message for the place where its author is.
 func (l Line) Plain() bool { return !l.Command || l.command.Here }
 
+// NeedsPlace reports whether the line means something else in another place. An unknown command may be one of a bot there.
+func (l Line) NeedsPlace() bool {
+	cmd := l.command
+	switch {
+	case cmd.Name == "topic": // a topic can begin with #
+		_, text := cutWord(l.args)
+		return !startsWith(l.args, "#") || text != ""
+	case cmd.OfPlace:
+		return !slices.ContainsFunc(allWords(l.args), func(word string) bool { return startsWith(word, "#") })
+	case !l.known:
+		return !l.Moves() && !l.Private()
+	}
+	return cmd.Here || cmd.OfRoom || (cmd.Points && mark(l.args) == 0)
+}
+
+// Private reports whether the line has text for one user, also if the name of its command is mistyped.
+func (l Line) Private() bool { return l.Address() != "" }
+
+// Address returns the beginning of a line with private text, such as "/msg bob ". It is "" for other lines.
+func (l Line) Address() string {
+	meant := l.command.Name
+	if l.Command && !l.known {
+		near, _ := words.TypoOf(l.name, []string{"msg", "reply"})
+		other, _ := synonym(l.name)
+		meant = cmp.Or(near, other)
+	}
+	to, text := cutWord(l.args)
+	switch {
+	case meant == "reply":
+		return "/" + l.name + " "
+	case text != "" && (meant == "msg" || habitOf(l.name).private):
+		return "/" + l.name + " " + to + " "
+	}
+	return ""
+}
+
 // Moves reports whether the line takes its author to another place. What is typed after it
 // is meant for that place, also if the name of the command is mistyped.
 func (l Line) Moves() bool {
-	if !l.Command || l.known {
+	switch {
+	case l.command.Name == "msg": // without a text it is /query
+		return l.args != "" && !l.Says()
+	case l.command.Name == "focus":
+		_, notSwitch := amount.Switch(cmp.Or(l.args, "on"))
+		return notSwitch != nil
+	case !l.Command || l.known:
 		return l.command.Moves
 	}
 	meant, ok := synonym(l.name)
 	if !ok {
-		meant, _ = typoOf(l.name, []string{"join", "query"})
+		meant, _ = words.TypoOf(l.name, []string{"join", "query"})
 	}
 	cmd, _ := find(meant)
 	return cmd.Moves
@@ -331,28 +375,28 @@ func (l Line) Moves() bool {
 func (l Line) Run(c Call) Outcome {
 	if !l.known {
 		if o, is := offered(c, l.name); is {
-			if why := CodeRefusal(c, l.args); why != "" {
-				return refuse(why)
+			if err := c.actor().CheckNoCode(l.args); err != nil {
+				return c.refused(err)
 			}
 			return o.call(c, l.name, l.args)
 		}
 		if why := withheld(c, l.name); why != "" {
 			return refuse(why)
 		}
-		return c.refusef("%s To send it as a message, type two slashes: /%s", unknown(c, l.name), shorten(l.Text))
+		return c.refusef("%s To send it as a message, type two slashes: /%s", unknown(c, l.name), texts.Shorten(l.Text))
 	}
 	cmd, args := l.command, l.args
 	if cmd.Name != "key" {
-		if why := CodeRefusal(c, args); why != "" {
-			return refuse(why)
+		if err := c.actor().CheckNoCode(args); err != nil {
+			return c.refused(err)
 		}
 	}
 	if l.indented && !cmd.Private { // in other chats, a blank makes text of a command
 		return c.refusef("Not done and not sent: there is a blank before /%s. To run it, remove the blank. To send it as a message, type two slashes: /%s",
-			l.name, shorten(l.Text))
+			l.name, texts.Shorten(l.Text))
 	}
 	if cmd.Name == "quit" && args != "" && !strings.EqualFold(l.name, "quit") { // /logout and /exit are paths, too
-		return c.refusef("/%s takes no arguments. To send it as a message, type two slashes: /%s", l.name, shorten(l.Text))
+		return c.refusef("/%s takes no arguments. To send it as a message, type two slashes: /%s", l.name, texts.Shorten(l.Text))
 	}
 	c.command = cmd
 	c.Form = l.Form
@@ -374,7 +418,7 @@ func (c *Call) setArgs(args string) (why string) {
 		return why
 	}
 	if word, rest := cutWord(args); cmd.OfRoom && strings.HasPrefix(word, "#") {
-		name, err := Room(word)
+		name, err := ops.Room(word)
 		switch {
 		case err != nil:
 			return c.Lang.Error(err)
@@ -395,7 +439,7 @@ func (c *Call) setArgs(args string) (why string) {
 	case slices.Contains(c.words, ""):
 		why = c.Lang.Text("There is nothing between the quotes.")
 	case len(c.words) > limit:
-		why = c.Lang.Text("/%s takes at most %s. Left over: %s", cmd.Name, lang.Count(limit, "word"), shorten(strings.Join(c.words[limit:], " ")))
+		why = c.Lang.Text("/%s takes at most %s. Left over: %s", cmd.Name, lang.Count(limit, "word"), texts.Shorten(strings.Join(c.words[limit:], " ")))
 	default:
 		return ""
 	}
@@ -454,14 +498,6 @@ func always(string) bool { return true }
 // bare is the Reads of a command that only shows something if it has no arguments.
 func bare(args string) bool { return args == "" }
 
-// form returns Form, if the cluster's feature level has it.
-func (c Call) form() fsm.Form {
-	if c.Form != fsm.Markdown {
-		c.View(func(st *fsm.State) { c.Form = c.Form.At(st.Level()) })
-	}
-	return c.Form
-}
-
 // clock formats a time for the user.
 func (c Call) clock(w id.Wall) string {
 	if c.Clock == nil {
@@ -479,10 +515,5 @@ func (c Call) staleNote() string {
 	return c.Lang.Text("%s. What %s knew before:", strings.TrimRight(c.Trouble, ".。"), c.Self) + "\n"
 }
 
-// title returns the name of the place that the user looks at.
-func (c Call) title() string {
-	if c.With != "" {
-		return "@" + c.With
-	}
-	return c.Place
-}
+// atTerminal reports whether the user has a prompt, and sees the marks of a search.
+func (c Call) atTerminal() bool { return c.Width > 0 }

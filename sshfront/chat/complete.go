@@ -9,13 +9,13 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/sshfront/internal/online"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/markup"
 )
 
 const (
 	maxCandidates = 100
 	speakersBack  = 1000 // messages of a room in which completion looks for speakers
-	maxVisited    = 5000 // members that one key or command visits; of larger rooms Tab knows the speakers and who is connected
 )
 
 // Candidate is what a word may become, and what is typed after it.
@@ -134,14 +134,14 @@ func roomNames(c Call, word string, all bool) (found []string) {
 // The user's own names are left out. Ignored users come last.
 func nicks(c Call, word string) []string {
 	prefix, at := strings.CutPrefix(word, "@")
-	s := nickSearch{call: c, prefix: strings.ToLower(prefix), seen: map[id.Identity]bool{c.Who: true}, budget: maxVisited}
+	s := nickSearch{call: c, prefix: strings.ToLower(prefix), seen: map[id.Identity]bool{c.Who: true}, budget: ops.MaxVisited}
 	s.connected = sync.OnceValue(func() []online.Name {
 		return online.Names(c.View, func(_ *fsm.State, n online.Name) bool { return strings.HasPrefix(n.Key, s.prefix) })
 	})
 	var places, private []string
 	c.View(func(st *fsm.State) {
 		s.own = st.Profiles().Of(c.Who)
-		if who, is := Partner(c.Place, c.Who); is {
+		if who, is := ops.Partner(c.Place, c.Who); is {
 			s.add(st, who)
 		}
 		s.addSpeakers(st, c.Place)
@@ -153,9 +153,9 @@ func nicks(c Call, word string) []string {
 			s.addMembers(place)
 		}
 	}
-	viewSome(c, private, func(st *fsm.State, some []string) {
+	ops.ViewInParts(c.View, private, func(st *fsm.State, some []string) {
 		for _, place := range some {
-			if who, _ := Partner(place, c.Who); len(s.found) < maxCandidates {
+			if who, _ := ops.Partner(place, c.Who); len(s.found) < maxCandidates {
 				s.add(st, who)
 			}
 		}
@@ -211,7 +211,7 @@ func (s *nickSearch) addMembers(place string) {
 		return
 	}
 	var heard, ignored []string
-	viewSome(s.call, members, func(st *fsm.State, some []id.Identity) {
+	ops.ViewInParts(s.call.View, members, func(st *fsm.State, some []id.Identity) {
 		for _, who := range some {
 			if keys := s.keysOf(st, who); s.own.Ignoring(who) {
 				ignored = append(ignored, keys...)
@@ -230,7 +230,7 @@ func (s *nickSearch) addMembers(place string) {
 
 // addConnected adds the members of a room who are connected.
 func (s *nickSearch) addConnected(place string) {
-	viewSome(s.call, s.connected(), func(st *fsm.State, some []online.Name) {
+	ops.ViewInParts(s.call.View, s.connected(), func(st *fsm.State, some []online.Name) {
 		for _, n := range some {
 			if len(s.found) < maxCandidates && st.Rooms().In(place, n.Owner) {
 				s.add(st, n.Owner)
@@ -269,7 +269,7 @@ func (s *nickSearch) keysOf(st *fsm.State, who id.Identity) (keys []string) {
 func (s *nickSearch) names(st *fsm.State, keys []string) []string {
 	var used, unused []string
 	for _, key := range keys[:min(len(keys), max(0, maxCandidates-len(s.found)))] {
-		if n := st.Lease().Name(key); InUse(st, n.Name) {
+		if n := st.Lease().Name(key); online.InUse(st, n.Name) {
 			used = append(used, n.Display)
 		} else {
 			unused = append(unused, n.Display)

@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/ops"
 )
 
 // newCrowd returns a cluster with alice, and members of the lobby who are named p0, p1 and so on. The first of them
@@ -59,7 +60,7 @@ func newCrowd(t testing.TB, members, connected, rooms int) *testCluster {
 func crowdMember(n int) id.Identity { return id.Identity(fmt.Sprintf("SHA256:%043d", n)) }
 
 func TestLargeRoomIsListedAndCompletedFromItsSessions(t *testing.T) {
-	w := newCrowd(t, maxVisited, 12, 2)
+	w := newCrowd(t, ops.MaxVisited, 12, 2)
 	w.connectWith("p1", crowdMember(1), 1) // a second session
 	w.connect("pat", 1)
 	w.join("pat", "#other")
@@ -79,7 +80,7 @@ func TestLargeRoomIsListedAndCompletedFromItsSessions(t *testing.T) {
 }
 
 func TestFormerNameIsFoundWithoutVisitingALargeRoom(t *testing.T) {
-	w := newCrowd(t, maxVisited, 0, 0)
+	w := newCrowd(t, ops.MaxVisited, 0, 0)
 	w.connect("lena", 1)
 	w.join("lena", "#other")
 	w.mustDo("lena", "/part #lobby")
@@ -93,7 +94,7 @@ func TestFormerNameIsFoundWithoutVisitingALargeRoom(t *testing.T) {
 		if who, _, why := Person(c, typed); who != want {
 			t.Errorf("%s means %q (%s), want %q", typed, who, why, want)
 		}
-		if views >= maxVisited/membersPerLock {
+		if views >= ops.MaxVisited/ops.MembersPerLock {
 			t.Errorf("%s: the state is locked %d times, which is enough to visit all members", typed, views)
 		}
 	}

@@ -1,14 +1,14 @@
 // Package chat has the commands that users type, such as /nick and /names, and the texts
 // that answer them.
 //
-// A command reads the replicated state and returns an Outcome, which says what to show and
-// what to propose. It changes nothing itself. The package knows nothing of SSH, terminals
-// or the clock: the state and the caller's Call have all that a command needs.
+// A command parses its arguments, calls package ops, and returns an Outcome, which says what to show and what to
+// propose. Package ops decides what names mean and when a person is asked. This package changes nothing itself, and
+// knows nothing of SSH, terminals or the clock.
 //
 // # Adding a command
 //
-// Add an entry to the table of its topic. No other code has to know of it: /help, completion
-// and the hints for mistyped names read the tables.
+// Add an entry to the table of its topic. /help, completion and the hints for mistyped names read
+// the tables. .github/CONTRIBUTING.md has the other steps.
 //
 //	messageCommands     messages.go     to write, edit and react
 //	roomCommands        rooms.go        to enter, leave and describe rooms

@@ -1,13 +1,11 @@
 package chat
 
 import (
-	"cmp"
 	"strings"
 
 	"moniker/fsm"
 	"moniker/fsm/setting"
-	"moniker/sshfront/lang"
-	"moniker/sshfront/render"
+	"moniker/sshfront/internal/texts"
 )
 
 // findCommands are the commands for old messages, the cluster and help.
@@ -72,16 +70,5 @@ func showMotd(c Call) Outcome {
 	if m.Text == "" {
 		return answer(c.staleNote() + c.Lang.Text("There is no message of the day."))
 	}
-	return answer(c.staleNote() + MotdIn(c.Lang, m.Nick, m.Text))
-}
-
-// MotdIn returns the message of the day as users see it. by is empty if it was set through a
-// node's own socket. A text of several lines begins in a new row, so that a drawing stays whole. Its
-// lines are indented, because only the server's own lines begin in the first column.
-func MotdIn(l lang.Lang, by, text string) string {
-	gap := " "
-	if strings.Contains(text, "\n") {
-		gap = "\n"
-	}
-	return l.Text("From %s:%s", cmp.Or(by, l.Text("the operators")), strings.ReplaceAll(gap+render.ExpandTabs(text), "\n", "\n  "))
+	return answer(c.staleNote() + texts.MotdIn(c.Lang, m.Nick, m.Text))
 }

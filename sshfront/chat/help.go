@@ -9,6 +9,8 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/internal/words"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
@@ -84,7 +86,7 @@ func overview(c Call) string {
 		}
 		rows = append(rows, flow(c.Width, column, padTo(column, t.name.In(c.Lang)), names, " "))
 	}
-	if bots := c.atMost(botsListed, offeredNames(c, "")); len(bots) > 0 {
+	if bots := texts.AtMost(c.Lang, botsListed, offeredNames(c, "")); len(bots) > 0 {
 		rows = append(rows, flow(c.Width, column, padTo(column, c.Lang.Text("bots")), bots, " "))
 	}
 	return strings.Join(rows, "\n")
@@ -127,7 +129,7 @@ func limit(c Call, name setting.Name) string {
 	var v int64
 	c.View(func(st *fsm.State) { v = st.Settings().Get(name) })
 	if d, _ := setting.Define(name); d.Unit == setting.Span {
-		return ago(id.Duration(v)).In(c.Lang)
+		return texts.Lasted(id.Duration(v)).In(c.Lang)
 	}
 	return render.Thousands(v)
 }
@@ -145,9 +147,9 @@ func unknown(c Call, name string) string {
 		meant, ok = nearest(name)
 	}
 	if !ok {
-		return c.Lang.Text("/%s is not a command. /help lists the commands.", shorten(name))
+		return c.Lang.Text("/%s is not a command. /help lists the commands.", texts.Shorten(name))
 	}
-	return c.Lang.Text("/%s is not a command. Do you mean /%s?", shorten(name), meant)
+	return c.Lang.Text("/%s is not a command. Do you mean /%s?", texts.Shorten(name), meant)
 }
 
 // habit is a command of IRC that no single command replaces. Unlike a synonym, a bot may offer its name.
@@ -200,7 +202,7 @@ func nearest(name string) (string, bool) {
 		return "", false
 	}
 	for _, cmd := range Commands() {
-		edits := min(distance(name, cmd.Name), distance(name, strings.TrimSuffix(cmd.Name, "s")))
+		edits := min(words.Distance(name, cmd.Name), words.Distance(name, strings.TrimSuffix(cmd.Name, "s")))
 		if len(name) >= 2 && strings.HasPrefix(cmd.Name, name) {
 			edits = min(edits, 1)
 		}
@@ -209,31 +211,4 @@ func nearest(name string) (string, bool) {
 		}
 	}
 	return best, best != ""
-}
-
-// distance returns how many insertions, deletions, replacements and swaps of neighbours turn
-// a into b.
-func distance(a, b string) int {
-	rows := make([][]int, len(a)+1)
-	for i := range rows {
-		rows[i] = make([]int, len(b)+1)
-		rows[i][0] = i
-	}
-	for j := range rows[0] {
-		rows[0][j] = j
-	}
-	for i := 1; i <= len(a); i++ {
-		for j := 1; j <= len(b); j++ {
-			cost := 1
-			if a[i-1] == b[j-1] {
-				cost = 0
-			}
-			d := min(rows[i-1][j]+1, rows[i][j-1]+1, rows[i-1][j-1]+cost)
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				d = min(d, rows[i-2][j-2]+1)
-			}
-			rows[i][j] = d
-		}
-	}
-	return rows[len(a)][len(b)]
 }

@@ -10,6 +10,7 @@ import (
 	"moniker/sshfront/amount"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/search"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 )
 
@@ -137,7 +138,7 @@ func showHistory(c Call) Outcome {
 	b.next = page.Next
 	out := Outcome{Bookmark: &b}
 	for _, row := range page.Rows {
-		out.Shown = append(out.Shown, Said{row.Place, row.Message})
+		out.Shown = append(out.Shown, Said{Place: row.Place, Message: row.Message})
 	}
 	var lines []string
 	for _, line := range []*lang.Phrase{anew(c, first), b.missing(c, page, first), b.end(c, page, first)} {
@@ -186,8 +187,8 @@ func (b *Bookmark) end(c Call, page past.Page, first bool) *lang.Phrase {
 	case page.More() && dated:
 		return lang.New("For later ones: /history more")
 	case page.More() && int64(len(page.Rows)) < b.n:
-		return lang.New("These are the last %s. For older ones: /history more", count(len(page.Rows)))
-	case page.More() && c.Width > 0: // a program gets what it has asked for
+		return lang.New("These are the last %s. For older ones: /history more", texts.Count(len(page.Rows)))
+	case page.More() && c.Person: // a program gets what it has asked for
 		return lang.New("For older ones: /history more")
 	case len(page.Rows) > 0 || page.Partial():
 		return nil

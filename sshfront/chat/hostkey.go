@@ -5,6 +5,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 )
 
@@ -39,7 +40,7 @@ func hostKey(c Call) Outcome {
 	case k.New == HostKey{}:
 		return c.answerf("No change of the host key is planned. It is\n    %s", k.Shown.Print)
 	case done && c.Who.Guest():
-		return c.refusef("You are a guest, so the chat cannot remember that. With a key it could: %s", makeKey)
+		return c.refusef("You are a guest, so the chat cannot remember that. With a key it could: %s", texts.MakeKey)
 	case done:
 		learn := fsm.LearnHostKey{Key: c.Key, HostKey: k.New.Print}
 		return Outcome{

@@ -8,50 +8,37 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
-	"moniker/fsm/lease"
-	"moniker/fsm/setting"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 )
 
-// ignoredUser is an identity that the user ignores.
-type ignoredUser struct {
-	who  id.Identity
-	name string
-}
-
 // ignoredBy returns whom the user ignores, each by a present name, else by the last name,
 // else by the key.
-func ignoredBy(c Call) (all []ignoredUser) {
+func ignoredBy(c Call) (all []ops.User) {
 	c.View(func(st *fsm.State) {
 		for _, who := range st.Profiles().Of(c.Who).Ignores {
 			p, _ := st.People().Get(who)
-			u := ignoredUser{who, ToldApart(st, who, p.Nick)}
-			if n, ok := nameOf(st, who, p.Nick); ok {
-				u.name = n.Display
+			u := ops.User{ID: who, Name: ops.ToldApart(st, who, p.Nick)}
+			if n, ok := ops.NameOf(st, who, p.Nick); ok {
+				u.Name = n.Display
 			}
-			if u.name == "" {
-				u.name = shortKey(who)
+			if u.Name == "" {
+				u.Name = texts.Short(who)
 			}
 			all = append(all, u)
 		}
 	})
-	slices.SortFunc(all, func(a, b ignoredUser) int { return strings.Compare(a.name, b.name) })
+	slices.SortFunc(all, func(a, b ops.User) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
 
 func ignoredNames(c Call) (names []string) {
 	for _, u := range ignoredBy(c) {
-		names = append(names, u.name)
+		names = append(names, u.Name)
 	}
 	return names
-}
-
-const keyPrefix = "SHA256:"
-
-// shortKey returns the part of a fingerprint by which people tell keys apart.
-func shortKey(who id.Identity) string {
-	return string(who[:min(len(who), len(keyPrefix)+8)])
 }
 
 func ignore(c Call) Outcome {
@@ -60,32 +47,13 @@ func ignore(c Call) Outcome {
 		if len(all) == 0 {
 			return c.answerf("You ignore nobody. To ignore a user: /ignore NAME")
 		}
-		return answer(flow(c.Width, 0, c.Lang.Text("You ignore %s: ", count(len(all))), ignoredNames(c), c.comma()))
+		return answer(flow(c.Width, 0, c.Lang.Text("You ignore %s: ", texts.Count(len(all))), ignoredNames(c), c.comma()))
 	}
-	n, err := typedName(c.Args)
-	if err != nil {
-		return refuse(c.Lang.Error(err))
+	change, err := c.actor().Ignore(c.Args)
+	if r, is := err.(*ops.Refusal); is && r.Similar != "" {
+		r.Hint = lang.New("To ignore that user: /ignore %s", r.Similar)
 	}
-	var has lease.Status
-	var ok bool
-	var limit int64
-	c.View(func(st *fsm.State) {
-		has, ok = ownerOf(st, n)
-		limit = st.Settings().Get(setting.LimitIgnored)
-	})
-	switch {
-	case !ok:
-		return refuse(noSuchName(c, n))
-	case has.Owner == c.Who:
-		return c.refusef("%s is you.", has.Display)
-	case has.Key != n.Key:
-		return c.refusef("Nobody has the name %s, but %s%s looks like it. To ignore that user: /ignore %s", n.Display, has.Display, UnlikeIn(c.Lang, n.Display, has.Display), has.Display)
-	case slices.ContainsFunc(all, func(u ignoredUser) bool { return u.who == has.Owner }):
-		return c.answerf("You already ignore %s. /unignore %s ends it.", has.Display, has.Display)
-	case int64(len(all)) >= limit:
-		return c.refusef("You ignore %s, which is the limit. To make room for another: /unignore NAME", lang.Count(len(all), "user"))
-	}
-	return setIgnored(has.Owner, true, c.Lang.Text("You ignore %s, under any name. /unignore %s ends it.", has.Display, has.Display))
+	return c.outcome(change, err)
 }
 
 func unignore(c Call) Outcome {
@@ -93,22 +61,19 @@ func unignore(c Call) Outcome {
 		return usage(c)
 	}
 	typed := strings.TrimPrefix(c.Args, "@")
-	var owner id.Identity
-	if n, err := typedName(typed); err == nil {
-		c.View(func(st *fsm.State) { owner = st.Lease().Name(n.Key).Owner })
-	}
+	owned, err := c.actor().Owner(typed)
 	all := ignoredBy(c)
-	i := slices.IndexFunc(all, func(u ignoredUser) bool { return u.who == owner })
+	i := slices.IndexFunc(all, func(u ops.User) bool { return err == nil && u.ID == owned.Owner })
 	if i < 0 { // the name may have another owner now
-		i = slices.IndexFunc(all, func(u ignoredUser) bool {
-			last, _, _ := strings.Cut(u.name, " ")
-			return strings.EqualFold(u.name, typed) || strings.EqualFold(last, typed) || shortKey(u.who) == typed
+		i = slices.IndexFunc(all, func(u ops.User) bool {
+			last, _, _ := strings.Cut(u.Name, " ")
+			return strings.EqualFold(u.Name, typed) || strings.EqualFold(last, typed) || texts.Short(u.ID) == typed
 		})
 	}
 	if i >= 0 {
-		return setIgnored(all[i].who, false, c.Lang.Text("You no longer ignore %s.", all[i].name))
+		return c.outcome(c.actor().Unignore(all[i]))
 	}
-	return c.refusef("You do not ignore %s. /ignore lists the users that you ignore.", shorten(typed))
+	return c.refusef("You do not ignore %s. /ignore lists the users that you ignore.", texts.Shorten(typed))
 }
 
 func completeIgnored(c Call, before, word string) []string {
@@ -117,32 +82,13 @@ func completeIgnored(c Call, before, word string) []string {
 	}
 	var names []string
 	for _, u := range ignoredBy(c) {
-		if name, _, former := strings.Cut(u.name, " "); former {
-			names = append(names, shortKey(u.who))
+		if name, _, former := strings.Cut(u.Name, " "); former {
+			names = append(names, texts.Short(u.ID))
 		} else {
 			names = append(names, name)
 		}
 	}
 	return withPrefix(names, word)
-}
-
-// setIgnored ignores an identity or ends that. done is the answer once it is so.
-func setIgnored(who id.Identity, on bool, done string) Outcome {
-	return Outcome{
-		Propose: fsm.SetIgnored{Who: who, On: on}.By,
-		Done:    func() string { return done },
-	}
-}
-
-// ignoredNote warns the author of a private message that they ignore its reader and will not
-// see an answer. It is empty if they do not.
-func ignoredNote(c Call, who id.Identity, name string) (text string) {
-	c.View(func(st *fsm.State) {
-		if st.Profiles().Of(c.Who).Ignoring(who) {
-			text = c.Lang.Text("You ignore %s and will not see an answer. /unignore %s ends that.", name, name)
-		}
-	})
-	return text
 }
 
 // Heard returns messages without those of users whom the reader ignores.

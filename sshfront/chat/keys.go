@@ -6,6 +6,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/keyring"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/keycode"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/pubkey"
@@ -13,7 +14,7 @@ import (
 
 func key(c Call) Outcome {
 	if c.Who.Guest() {
-		return c.refusef("You are a guest and have no key. To create one: %s", makeKey)
+		return c.refusef("You are a guest and have no key. To create one: %s", texts.MakeKey)
 	}
 	if c.Args == "" {
 		return listKeys(c)
@@ -27,6 +28,9 @@ func key(c Call) Outcome {
 	case strings.EqualFold(word, "remove") && rest != "":
 		return removeKey(c, rest)
 	case ok:
+		if err := c.actor().ConsentToCode(code); err != nil {
+			return c.refused(err)
+		}
 		return Outcome{Code: code}
 	}
 	return refuse(wrongKeyArgs(c, word, c.Args) + "\n" + explain(c, c.command))
@@ -41,7 +45,7 @@ func wrongKeyArgs(c Call, word, args string) string {
 	case "remove":
 		return c.Lang.Text("/key remove needs the start of a key's fingerprint. /key lists your keys.")
 	}
-	return c.Lang.Text("%s is not add, list or remove, and not a code. A code has %d letters and digits.", shorten(args), keycode.Symbols)
+	return c.Lang.Text("%s is not add, list or remove, and not a code. A code has %d letters and digits.", texts.Shorten(args), keycode.Symbols)
 }
 
 // ownKey is a key of the user, and the nodes on which it is in use.
@@ -101,7 +105,7 @@ func addKey(c Call) Outcome {
 		Propose: fsm.OpenCode{Proof: proof}.By,
 		Done: func() string {
 			return "  " + code.String() + "\n" + c.Lang.Text("Type this code on the new device within %s: where it asks for a name, or after /key. "+
-				"It works once. Everybody who types it can log in as you, so show it to nobody.", ago(keyring.CodeLife))
+				"It works once. Everybody who types it can log in as you, so show it to nobody.", texts.Lasted(keyring.CodeLife))
 		},
 	}
 }
@@ -124,9 +128,9 @@ func removeKey(c Call, start string) Outcome {
 	}
 	switch {
 	case len(found) == 0:
-		return c.refusef("None of your keys begins with %s. /key lists them.", shorten(start))
+		return c.refusef("None of your keys begins with %s. /key lists them.", texts.Shorten(start))
 	case len(found) > 1:
-		return c.refusef("%s of yours begin with %s. Type more of the fingerprint.", lang.Count(len(found), "key"), shorten(start))
+		return c.refusef("%s of yours begin with %s. Type more of the fingerprint.", lang.Count(len(found), "key"), texts.Shorten(start))
 	case len(all) == 1:
 		return c.refusef("This is your only key. Add another one before you remove it: /key add")
 	}

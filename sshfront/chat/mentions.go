@@ -11,6 +11,7 @@ import (
 	"moniker/sshfront/amount"
 	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 )
 
@@ -62,7 +63,7 @@ func showMentions(c Call) Outcome {
 			unread++
 		}
 		if i >= len(found.hits)-int(b.n) || (hit.Unread && c.Args == "") {
-			all = append(all, Said{hit.Place, hit.Message})
+			all = append(all, Said{Place: hit.Place, Message: hit.Message})
 		}
 	}
 	out := Outcome{Shown: newest(all), Bookmark: &b}
@@ -77,7 +78,7 @@ func showMentions(c Call) Outcome {
 	}
 	switch {
 	case len(found.hits) > 0:
-		out.Answer = c.Lang.Text("%s of %s for you; unread: %s.", count(len(out.Shown)), lang.Count(len(found.hits), "message"), count(unread))
+		out.Answer = c.Lang.Text("%s of %s for you; unread: %s.", texts.Count(len(out.Shown)), lang.Count(len(found.hits), "message"), texts.Count(unread))
 	case b.next != id.Event{}:
 		out.Answer = c.Lang.Text("Nothing is found so far.")
 	case first:

@@ -2,14 +2,15 @@ package chat
 
 import (
 	"strings"
+	"unicode/utf8"
 
 	"moniker/fsm"
-	"moniker/fsm/archival"
-	"moniker/fsm/history"
 	"moniker/fsm/id"
-	"moniker/fsm/lease"
 	"moniker/fsm/room"
-	"moniker/sshfront/keycode"
+	"moniker/sshfront/internal/online"
+	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/internal/words"
 	"moniker/sshfront/lang"
 )
 
@@ -43,8 +44,8 @@ func messageCommands() []Command {
 		},
 		{
 			Name: "reply", Usage: "TEXT", FreeText: true, Private: true, Posts: hasText,
-			Help: "write TEXT to the user who last wrote to you in private, however long ago. At most {limit.text} characters. To reply to a " +
-				"message here, pick it with Alt-Up and type your text",
+			Help: "write TEXT to the user who last wrote to you in private, however long ago. The prompt turns it into /msg NAME. At most " +
+				"{limit.text} characters. To reply to a message here, pick it with Alt-Up and type your text",
 			Run:      reply,
 			Complete: completeText,
 			Also:     []string{"r"},
@@ -95,38 +96,13 @@ func messageCommands() []Command {
 	}
 }
 
-// Say posts a text to the place where its author is, as a reply if c.Target has a pick. In a conversation it goes to the
-// partner's identity, whatever name the partner has now.
+// Say posts a text to the place where its author is, as a reply if c.Target has a pick.
 func Say(c Call, text string, emote bool) Outcome {
-	if why := CodeRefusal(c, text); why != "" {
-		return refuse(why)
-	}
-	if code, is := keycode.Said(text); is && codesMayBeOpen(c) { // it may be an open code with a typo
-		return c.refusef("That looks like a code of /key add. To use it: /key %s\nTo send it as a message, put a word before it.", code)
-	}
-	who, private := Partner(c.Place, c.Who)
-	if !private {
-		word := roomWord(c, text)
-		if word == hereWord {
-			c.Form |= fsm.Here
-		}
-		notes := func() string {
-			m := history.Message{Text: text, Verbatim: c.form()&fsm.Verbatim != 0}
-			if c.Target.Picked() {
-				answered, _ := picked(c)
-				m.Answers = answered.From
-			}
-			return strings.TrimSpace(hereNote(c, word, text) + "\n" + mentionNotes(c, m, history.Message{}))
-		}
-		return Outcome{Done: notes, Propose: fsm.Post{Room: c.Place, Emote: emote, Text: text, ReplyTo: c.Target.Pick, Form: c.form()}.By}
-	}
-	var to lease.Status
-	var named bool
-	c.View(func(st *fsm.State) { to, named = nameOf(st, who, c.With) })
-	if !named {
-		return refuseGone(c, user{who, c.With}, lang.New("You cannot write to %s, who no longer has a name.", c.With))
-	}
-	return Outcome{With: to.Display, Done: func() string { return partnerNote(c, to) }, Propose: fsm.Post{To: to.Key, Owner: who, Emote: emote, Text: text, ReplyTo: c.Target.Pick, Form: c.form()}.By}
+	a := c.actor()
+	out := c.outcome(a.Say(ops.Message{Text: text, Emote: emote, Form: c.Form, ReplyTo: c.Target.Pick}))
+	partner, _ := a.PartnerName()
+	out.With = partner.Display
+	return out
 }
 
 func emote(c Call) Outcome {
@@ -144,11 +120,24 @@ func msg(c Call) Outcome {
 	case text == "":
 		return converse(c, to)
 	}
-	n, err := typedName(to)
+	owned, err := c.actor().Recipient(to)
 	if err != nil {
-		return refuse(c.Lang.Error(err))
+		return refusedRecipient(c, err, lang.New("To write to another user: /msg NAME TEXT"), func(name string) string { return c.Lang.Text("/msg %s TEXT", name) })
 	}
-	return write(c, n, text)
+	return c.outcome(c.actor().Write(owned, ops.Message{Text: text, Form: c.Form}))
+}
+
+// refusedRecipient adds to a refusal of a name what to type instead. self is for users who name themselves, and command
+// returns the command for a similar name.
+func refusedRecipient(c Call, err error, self *lang.Phrase, command func(name string) string) Outcome {
+	r := ops.RefusalOf(err)
+	switch {
+	case r.Similar != "":
+		r.Hint = lang.New("To write to that user: %s", command(r.Similar))
+	case r.Code == fsm.BadValue:
+		r.Hint = self
+	}
+	return c.refused(r)
 }
 
 func reply(c Call) Outcome {
@@ -156,41 +145,34 @@ func reply(c Call) Outcome {
 		return c.refusef("Not sent, because /reply writes in private, and you have picked a message. " +
 			"To reply to that message, type the text without /reply. To use /reply, press Esc first.")
 	}
-	var to lease.Status
-	var named bool
-	last, wrote := lastToUser(c)
-	c.View(func(st *fsm.State) {
-		if wrote {
-			to, named = nameOf(st, last.From, last.Nick)
-		}
-		if w := c.Wrote; w.At.After(last.ID) && w.From.Guest() { // the state forgets guests who have left
-			if _, here := nameOf(st, w.From, w.Nick); !here {
-				last.From = w.From
-				last.Nick = w.Nick
-				wrote = true
-				named = false
-			}
-		}
-	})
+	to, err := c.actor().LastWriter()
 	switch {
-	case !wrote:
-		return c.refusef("Nobody has written to you in private yet. To begin: /msg NAME TEXT")
-	case !named:
-		return refuseGone(c, user{last.From, last.Nick},
-			lang.New("You cannot reply to %s, who no longer has a name. To write to another user: /msg NAME TEXT", last.Nick))
+	case err != nil:
+		return c.refused(err)
 	case c.Args == "":
 		return refuse(explain(c, c.command) + "\n" + c.Lang.Text("It would go to %s now.", to.Display))
 	}
-	return write(c, to.Nick, c.Args)
+	return c.outcome(c.actor().Write(to, ops.Message{Text: c.Args, Form: c.Form}))
 }
 
-// lastToUser returns the newest private message that others have written to the user.
-func lastToUser(c Call) (last history.Message, found bool) {
-	q := archival.Query{Partner: c.Who, Match: func(r *archival.Row) bool { return r.From != c.Who }, Limit: 1}
-	if p := c.past().Collect(q); len(p.Rows) > 0 {
-		return p.Rows[0].Message, true
+// CutReply returns what follows "/reply " in a text. It reports false for other texts.
+func CutReply(text string) (rest string, is bool) {
+	text = strings.TrimLeftFunc(text, words.IsBlank)
+	end := strings.IndexFunc(text, words.IsBlank)
+	if end < 0 || Parse(text[:end]).command.Name != "reply" {
+		return "", false
 	}
-	return last, false
+	_, size := utf8.DecodeRuneInString(text[end:])
+	return text[end+size:], true
+}
+
+// ReplyAddress returns the "/msg NAME " that "/reply " stands for, or "" if /reply would be refused.
+func ReplyAddress(c Call) string {
+	to, err := c.actor().LastWriter()
+	if err != nil || c.Target.Picked() {
+		return ""
+	}
+	return "/msg " + to.Display + " "
 }
 
 // conversations returns the places where an identity talks to one other.
@@ -203,58 +185,10 @@ func conversations(st *fsm.State, who id.Identity) (places []string) {
 	return places
 }
 
-// write sends a private message to the owner of a name.
-func write(c Call, n lease.Nick, text string) Outcome {
-	has, why := recipient(c, n, c.Lang.Text("To write to another user: /msg NAME TEXT"), c.Lang.Text("/msg %s TEXT", n.Display))
-	if why != "" {
-		return refuse(why)
-	}
-	return Outcome{Done: func() string { return partnerNote(c, has) }, Propose: fsm.Post{To: has.Key, Owner: has.Owner, Text: text, Form: c.form()}.By}
-}
-
-// recipient returns the owned name n, or says why the user cannot write to its owner. other
-// tells users who name themselves what to do, and command is what they typed. A name that
-// only looks like n is refused, so that no private message goes to the wrong person.
-func recipient(c Call, n lease.Nick, other, command string) (has lease.Status, why string) {
-	var ok bool
-	c.View(func(st *fsm.State) { has, ok = ownerOf(st, n) })
-	switch {
-	case !ok:
-		return has, unreachable(c, n)
-	case has.Owner == c.Who:
-		return has, c.Lang.Text("%s is you. %s", has.Display, other)
-	case has.Key != n.Key:
-		return has, c.Lang.Text("Nobody has the name %s, but %s%s looks like it. To write to that user: %s",
-			n.Display, has.Display, UnlikeIn(c.Lang, n.Display, has.Display), strings.Replace(command, n.Display, has.Display, 1))
-	}
-	return has, ""
-}
-
-// Partner returns the other identity in a private conversation, and false for a room.
-func Partner(place string, who id.Identity) (id.Identity, bool) {
-	a, b, private := room.Partners(place)
-	if a == who {
-		a = b
-	}
-	return a, private
-}
-
-// With returns the present name of the other user in a private conversation. It returns "" for a
-// room, and if that user has no name any more.
-func With(st *fsm.State, place string, who id.Identity) string {
-	other, private := Partner(place, who)
-	if !private {
-		return ""
-	}
-	p, _ := st.People().Get(other)
-	n, _ := nameOf(st, other, p.Nick)
-	return n.Display
-}
-
 func query(c Call) Outcome {
 	switch {
 	case len(c.words) > 1:
-		return c.refusef("/query takes one name and no text. To write to that user: /msg %s TEXT", shorten(c.words[0]))
+		return c.refusef("/query takes one name and no text. To write to that user: /msg %s TEXT", texts.Shorten(c.words[0]))
 	case c.Args != "":
 		return converse(c, c.Args)
 	case c.With == "":
@@ -265,28 +199,14 @@ func query(c Call) Outcome {
 
 // converse goes to the conversation with the owner of a name.
 func converse(c Call, typed string) Outcome {
-	place, with, why := conversation(c, typed)
+	there, err := c.actor().Conversation(typed)
 	switch {
-	case why != "":
-		return refuse(why)
-	case place == c.Place:
-		return c.answerf("You are already in the conversation with %s. /query goes back to %s.", with, c.Room)
+	case err != nil:
+		return refusedRecipient(c, err, lang.New("To talk to another user: /query NAME"), func(name string) string { return "/query " + name })
+	case there.Place == c.Place:
+		return c.answerf("You are already in the conversation with %s. /query goes back to %s.", there.With, c.Room)
 	}
-	return Outcome{Go: place, With: with}
-}
-
-// conversation returns the place where the user talks to the owner of a name, and that name
-// as its owner writes it; or why there is none.
-func conversation(c Call, typed string) (place, with, why string) {
-	n, err := typedName(typed)
-	if err != nil {
-		return "", "", c.Lang.Error(err)
-	}
-	has, why := recipient(c, n, c.Lang.Text("To talk to another user: /query NAME"), "/query "+n.Display)
-	if why != "" {
-		return "", "", why
-	}
-	return room.Conversation(c.Who, has.Owner), has.Display, ""
+	return Outcome{Go: there.Place, With: there.With}
 }
 
 // backToRoom goes from a conversation to the room before it. If the user is not in that room
@@ -303,28 +223,28 @@ func backToRoom(c Call) Outcome {
 	if in {
 		return Outcome{Go: to}
 	}
-	return Outcome{Go: to, Propose: JoinRoom(to).By}
+	return Outcome{Go: to, Propose: ops.JoinRoom(to).By}
 }
 
 // Alone says with whom a conversation is, and whether that user is connected.
 func Alone(c Call) string {
-	who, _ := Partner(c.Place, c.Who)
-	if text := ignoredNote(c, who, c.With); text != "" {
+	who, _ := ops.Partner(c.Place, c.Who)
+	if text := c.actor().IgnoredNote(who, c.With); text != "" {
 		return c.Lang.Text("Private conversation with %s. %s", c.With, text)
 	}
 	var connected bool
 	var gone *lang.Phrase
 	c.View(func(st *fsm.State) {
-		connected = Connected(st, who)
+		connected = online.Connected(st, who)
 		if len(st.Lease().Owned(who)) == 0 {
-			gone = userGone(c, st, user{who, c.With})
+			gone = c.actor().UserGone(st, ops.User{ID: who, Name: c.With})
 		}
 	})
 	if gone != nil {
 		return c.Lang.Text("Private conversation with %s. %s", c.With, gone)
 	}
-	if a, is := isAway(c, who); is {
-		return c.Lang.Text("Private conversation with %s, who is %s.", c.With, a.full())
+	if a, is := c.actor().Absence(who); is {
+		return c.Lang.Text("Private conversation with %s, who is %s.", c.With, a.Full())
 	}
 	if connected {
 		return c.Lang.Text("Private conversation with %s, who is connected.", c.With)

@@ -83,7 +83,7 @@ func TestLineBreakInNameIsCalledThat(t *testing.T) {
 }
 
 func TestLobbyHasSkeletonsOfItsName(t *testing.T) {
-	n, err := parseRoom(room.Lobby)
+	n, err := ops.parseRoom(room.Lobby)
 	if r, _ := fsm.New().Rooms().Room(room.Lobby); err != nil || r.Skeletons != n.Skeletons {
 		t.Errorf("%q and %q, %v", r.Skeletons, n.Skeletons, err)
 	}

@@ -6,6 +6,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/sshfront/internal/ops"
 )
 
 // NextKey is the Key of Alt-A, which does what /next does. Those of Alt-1 to Alt-9 are their digits.
@@ -40,7 +41,7 @@ func next(c Call) Outcome {
 	}
 	with, open := "", false
 	c.View(func(st *fsm.State) {
-		with = With(st, c.Round, c.Who)
+		with = ops.With(st, c.Round, c.Who)
 		open = with != "" || st.Rooms().In(c.Round, c.Who)
 	})
 	if !open || c.Round == c.Place {

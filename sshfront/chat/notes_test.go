@@ -8,6 +8,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/sshfront/internal/ops"
 )
 
 // noteAfter says a text a millisecond later, and returns the note that its author gets.
@@ -127,7 +128,7 @@ func TestConversationNotesThatThePartnerHasLeft(t *testing.T) {
 func TestNotesAreBounded(t *testing.T) {
 	w := office(t, "alice")
 	var all []string
-	for i := range membersPerLock {
+	for i := range ops.MembersPerLock {
 		name := fmt.Sprint("user", i, "x")
 		w.connect(name, 1)
 		w.join(name, "#dev")

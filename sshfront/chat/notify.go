@@ -6,6 +6,8 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/profile"
+	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/internal/words"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
@@ -69,7 +71,7 @@ func notify(c Call) Outcome {
 	name, why := c.Place, ""
 	switch {
 	case !sets && (len(args) == 2 || !strings.HasPrefix(typed, "#")):
-		return c.refusef("The level of a room can be %s, not %s.", c.oneOf(levelNames()), shorten(typed))
+		return c.refusef("The level of a room can be %s, not %s.", texts.OneOf(c.Lang, levelNames()), texts.Shorten(typed))
 	case !sets || len(args) == 2:
 		name, why = ownRoom(c, args[0])
 	case c.With != "":
@@ -126,7 +128,7 @@ func pointToNotify(c Call, args string) string {
 	if rest != "" || !strings.HasPrefix(word, "#") {
 		return ""
 	}
-	switch name, err := Room(word); {
+	switch name, err := ops.Room(word); {
 	case err != nil:
 	case c.command.Name == "mute" || c.command.Name == "ignore":
 		return c.Lang.Text("/%s is for users. To silence a room for yourself: /notify %s mentions, or /notify %s nothing", c.command.Name, name, name)
@@ -143,7 +145,7 @@ func parseKeywords(c Call, typed string) (value, why string) {
 		word = strings.TrimPrefix(word, "@")
 		switch {
 		case strings.ContainsFunc(word, words.IsBlank):
-			return "", c.Lang.Text("A keyword is one word, and %s is several.", shorten(word))
+			return "", c.Lang.Text("A keyword is one word, and %s is several.", texts.Shorten(word))
 		case word != "" && !slices.ContainsFunc(list, func(w string) bool { return render.Fold(w) == render.Fold(word) }):
 			list = append(list, word)
 		}

@@ -6,7 +6,6 @@ import (
 
 	"golang.org/x/text/width"
 
-	"moniker/fsm"
 	"moniker/sshfront/internal/words"
 	"moniker/sshfront/keycode"
 )
@@ -100,42 +99,4 @@ func CodeOf(line string) (keycode.Code, bool) {
 		return keycode.Parse(args)
 	}
 	return "", false
-}
-
-// OpenCode returns the code of /key add in text that can still be used, if there is one.
-// Other users who read such a code could log in as the user who made it.
-func OpenCode(c Call, text string) (keycode.Code, bool) {
-	codes := keycode.In(text)
-	if len(codes) == 0 {
-		return "", false
-	}
-	var cluster string
-	made := 0
-	c.View(func(st *fsm.State) { cluster, made = st.Cluster(), st.Keys().Codes() })
-	if made == 0 {
-		return "", false // deriving a proof takes milliseconds
-	}
-	for _, code := range codes {
-		proof, open := code.Proof(cluster), false
-		c.View(func(st *fsm.State) { _, open = st.Keys().Code(proof, st.Time()) })
-		if open {
-			return code, true
-		}
-	}
-	return "", false
-}
-
-// codesMayBeOpen reports whether any user has a code of /key add, or the node cannot know.
-func codesMayBeOpen(c Call) (open bool) {
-	c.View(func(st *fsm.State) { open = st.Keys().Codes() > 0 })
-	return open || c.Trouble != ""
-}
-
-// CodeRefusal says why a text with an open code in it is not sent. It is empty for other texts.
-func CodeRefusal(c Call, text string) string {
-	code, open := OpenCode(c, text)
-	if !open {
-		return ""
-	}
-	return c.Lang.Text("That has a code of /key add in it. Everybody who reads the code could log in as you. To use it: /key %s", code)
 }

@@ -16,13 +16,15 @@ import (
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 	"moniker/sshfront/internal/online"
+	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/internal/zone"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
 
 const (
 	namesListed     = 200 // by /names and /who
-	membersPerLock  = 500 // looked at under one lock
 	whoisIndent     = 10  // cells before the values that /whois shows
 	whoisRooms      = 50  // named by /whois
 	whoisSessions   = 5   // described by /whois
@@ -34,7 +36,7 @@ const (
 func peopleCommands() []Command {
 	return []Command{
 		{
-			Name: "names", Usage: "[#ROOM]",
+			Name: "names", Usage: "[#ROOM]", OfPlace: true,
 			Reads:    always,
 			Help:     "list who is connected in this room, or in another room of yours. The first 200 are named, all are counted",
 			Run:      names,
@@ -87,81 +89,45 @@ func names(c Call) Outcome {
 	}
 	if c.Args != "" {
 		var err error
-		if place, err = Room(c.Args); err != nil {
+		if place, err = ops.Room(c.Args); err != nil {
 			return refuse(c.Lang.Error(err))
 		}
 	}
-	if !isIn(c, place) {
+	if !c.actor().IsIn(place) {
 		return refuse(notIn(c, place))
 	}
-	connected := ConnectedTo(c, place)
+	connected := c.actor().ConnectedTo(place)
 	if len(connected) == 0 {
 		return answer(c.staleNote() + c.Lang.Text("%s, 0: nobody is connected.", place))
 	}
-	texts := make([]string, len(connected)) // only those that are listed get a text
+	listed := make([]string, len(connected)) // only those that are listed get a text
 	c.View(func(st *fsm.State) {
 		for i, n := range connected[:min(len(connected), namesListed)] {
-			texts[i] = withAwayMark(c.Lang, st, cmp.Or(st.Lease().Row(n.Key).Display, n.Key), n.Owner) // the name may be free by now
+			listed[i] = withAwayMark(c.Lang, st, cmp.Or(st.Lease().Row(n.Key).Display, n.Key), n.Owner) // the name may be free by now
 		}
 	})
-	head := c.Lang.Text("%s, %s: ", place, count(len(connected)))
-	return answer(c.staleNote() + flow(c.Width, 0, head, c.atMost(namesListed, texts), c.comma()))
-}
-
-// ConnectedTo returns the names that are in use in a room, in the order of their keys. For a large room it
-// visits the sessions and not the members.
-func ConnectedTo(c Call, place string) (all []online.Name) {
-	large := false
-	c.View(func(st *fsm.State) {
-		large = st.Rooms().Size(place) > membersPerLock
-		if !large {
-			all = heldNames(st, place)
-		}
-	})
-	if large {
-		return online.Names(c.View, func(st *fsm.State, n online.Name) bool { return st.Rooms().In(place, n.Owner) })
-	}
-	return all
-}
-
-// viewSome calls f with a part of a long list at a time, each time under a lock of its own.
-func viewSome[T any](c Call, all []T, f func(st *fsm.State, some []T)) {
-	for some := range slices.Chunk(all, membersPerLock) {
-		c.View(func(st *fsm.State) { f(st, some) })
-	}
-}
-
-// heldNames is ConnectedTo under one lock. It visits all members.
-func heldNames(st *fsm.State, place string) (all []online.Name) {
-	for _, who := range st.Rooms().Crowd(place) {
-		for _, key := range st.Lease().Owned(who) {
-			if InUse(st, st.Lease().Row(key)) {
-				all = append(all, online.Name{Key: key, Owner: who})
-			}
-		}
-	}
-	slices.SortFunc(all, func(a, b online.Name) int { return cmp.Compare(a.Key, b.Key) })
-	return all
+	head := c.Lang.Text("%s, %s: ", place, texts.Count(len(connected)))
+	return answer(c.staleNote() + flow(c.Width, 0, head, texts.AtMost(c.Lang, namesListed, listed), c.comma()))
 }
 
 // withAwayMark returns a name with marks for guests and for users who are away.
 func withAwayMark(l lang.Lang, st *fsm.State, name string, who id.Identity) string {
-	a, is := absenceOf(st, who)
+	a, is := ops.AbsenceOf(st, who)
 	switch {
 	case is && who.Guest():
-		return l.Text("%s (guest, %s)", name, a.brief())
+		return l.Text("%s (guest, %s)", name, a.Brief())
 	case is && isBot(st, who):
-		return l.Text("%s (bot, %s)", name, a.brief())
+		return l.Text("%s (bot, %s)", name, a.Brief())
 	case is:
-		return l.Text("%s (%s)", name, a.brief())
+		return l.Text("%s (%s)", name, a.Brief())
 	}
-	return withMark(l, st, name, who)
+	return withMark(l, name, who, isBot(st, who))
 }
 
 // HereIn returns the sorted names that are in use in a room, with marks for guests and bots.
 func HereIn(l lang.Lang, st *fsm.State, place string) (all []string) {
-	for _, n := range heldNames(st, place) {
-		all = append(all, withMark(l, st, st.Lease().Row(n.Key).Display, n.Owner))
+	for _, n := range ops.NamesIn(st, place) {
+		all = append(all, withMark(l, st.Lease().Row(n.Key).Display, n.Owner, isBot(st, n.Owner)))
 	}
 	return all
 }
@@ -169,38 +135,28 @@ func HereIn(l lang.Lang, st *fsm.State, place string) (all []string) {
 func who(c Call) Outcome {
 	all := online.Names(c.View, nil)
 	var rows [][]string
-	c.View(func(st *fsm.State) {
-		for _, listed := range all[:min(len(all), namesListed)] {
-			if n := st.Lease().Name(listed.Key); InUse(st, n.Name) {
-				rows = append(rows, whoRow(c.Lang, st, n))
-			}
-		}
-	})
+	for _, u := range c.actor().Users(all[:min(len(all), namesListed)]) {
+		rows = append(rows, whoRow(c.Lang, u))
+	}
 	text := c.table([]render.Column{{Title: c.Lang.Text("NAME")}, {Title: c.Lang.Text("CONNECTED"), Right: true}, {Title: c.Lang.Text("NODES")}, {Title: c.Lang.Text("AWAY")}}, rows)
 	if more := len(all) - namesListed; more > 0 {
-		text += "\n" + c.Lang.Text("and %s more", count(more))
+		text += "\n" + c.Lang.Text("and %s more", texts.Count(more))
 	}
 	return answer(c.staleNote() + text)
 }
 
-// whoRow returns a name that is in use, for how long, on which nodes, and for how long its
-// owner is away.
-func whoRow(l lang.Lang, st *fsm.State, n lease.Status) []string {
-	var since id.Time
+// whoRow returns a name that is in use, for how long, on which nodes, and for how long its owner is away.
+func whoRow(l lang.Lang, u ops.ListedUser) []string {
 	var nodes []string
-	for i, sid := range st.Lease().Connections(n.Live) {
-		row, _ := st.Lease().Session(sid)
-		if i == 0 || row.Since < since {
-			since = row.Since
-		}
-		nodes = append(nodes, st.NodeName(sid.Incarnation))
+	for _, s := range u.Sessions {
+		nodes = append(nodes, s.Node)
 	}
 	slices.Sort(nodes)
 	away := ""
-	if a, is := absenceOf(st, n.Owner); is {
-		away = ago(a.long).In(l)
+	if u.Away != nil {
+		away = texts.Lasted(id.Duration(*u.Away) * id.Millisecond).In(l)
 	}
-	return []string{withMark(l, st, n.Display, n.Owner), ago(st.Time().Sub(since)).In(l), strings.Join(slices.Compact(nodes), ", "), away}
+	return []string{withMark(l, u.Nick, u.Owner, u.Bot), texts.Lasted(u.Connected).In(l), strings.Join(slices.Compact(nodes), ", "), away}
 }
 
 // Silence returns for how long a session's node has not been heard, or zero if its renewal
@@ -230,7 +186,7 @@ type nameInfo struct {
 	sessions []sessionInfo // the newest first
 	rooms    []string
 	profile  profile.Row
-	away     absence
+	away     ops.Absence
 	isAway   bool
 	clock    id.Wall // the present time
 	ignored  bool    // by the asking user
@@ -249,27 +205,25 @@ type sessionInfo struct {
 }
 
 func whois(c Call) Outcome {
-	name := c.Nick
 	if len(c.words) == 2 && !strings.EqualFold(c.words[0], c.words[1]) { // IRC users type a name twice, to see the idle time
 		return c.refusef("/whois takes one name at a time.")
 	}
+	name := c.Nick.Display
 	if c.Args != "" {
-		var err error
-		if name, err = typedName(c.words[0]); err != nil {
-			return refuse(c.Lang.Error(err))
-		}
+		name = c.words[0]
 	}
-	var n nameInfo
-	var ok bool
-	c.View(func(st *fsm.State) {
-		if n.Status, ok = ownerOf(st, name); ok {
-			n.copy(c, st)
-		}
-	})
-	if !ok {
-		return refuse(cmp.Or(nameGone(c, name), lang.New("Nobody has the name %s.", name.Display)).In(c.Lang))
+	owned, err := c.actor().OwnerOrSimilar(name)
+	if err != nil {
+		return refuse(c.Lang.Error(err))
 	}
-	return answer(c.staleNote() + n.text(c))
+	return answer(c.staleNote() + Describe(c, owned))
+}
+
+// Describe returns the text of /whois for a name that has an owner.
+func Describe(c Call, owned lease.Status) string {
+	n := nameInfo{Status: owned}
+	c.View(func(st *fsm.State) { n.copy(c, st) })
+	return n.text(c)
 }
 
 // copy takes what /whois shows from the state.
@@ -278,9 +232,9 @@ func (n *nameInfo) copy(c Call, st *fsm.State) {
 	n.profile = st.Profiles().Of(n.Owner)
 	n.clock = st.Clock()
 	n.ignored = st.Profiles().Of(asker).Ignoring(n.Owner)
-	n.away, n.isAway = absenceFor(c, st, n.Owner)
+	n.away, n.isAway = c.actor().AbsenceFor(st, n.Owner)
 	n.hushed = st.Hushed(c.Place, n.Owner, asker)
-	n.now, n.present = st.Time(), Connected(st, n.Owner)
+	n.now, n.present = st.Time(), online.Connected(st, n.Owner)
 	n.keep = lease.Keep{Grace: st.Settings().Span(setting.LeaseGrace), Reserved: st.Settings().Span(setting.RegistrationTTL)}
 	if log := st.OwnerLog().Of(n.Key); len(log) == 0 || log[len(log)-1].Kind != turn.Reserved || log[len(log)-1].Why != turn.ByOperator {
 		p, _ := st.People().Get(n.Owner) // an operator's reservation counts as a visit there
@@ -322,7 +276,7 @@ func (n *nameInfo) text(c Call) string {
 		rows = append(rows, flow(c.Width, whoisIndent, c.Lang.Text("  here    "), n.sessionTexts(c), c.Lang.Text("; ")))
 	}
 	if len(n.rooms) > 0 {
-		rows = append(rows, flow(c.Width, whoisIndent, c.Lang.Text("  rooms   "), c.atMost(whoisRooms, n.rooms), c.comma()))
+		rows = append(rows, flow(c.Width, whoisIndent, c.Lang.Text("  rooms   "), texts.AtMost(c.Lang, whoisRooms, n.rooms), c.comma()))
 	}
 	rows = []string{n.addLocalTime(c, strings.Join(rows, "\n")), flow(c.Width, whoisIndent, c.Lang.Text("  key     "), n.keyText(c), " ")}
 	words(c.Lang.Text("  name    "), n.leaseText(c))
@@ -349,25 +303,25 @@ func (n *nameInfo) presenceText(c Call) string {
 	case !n.present && n.left == 0:
 		return c.Lang.Text("not connected")
 	case !n.present:
-		return c.Lang.Text("not connected, left at %s", dayAndClock(c, n.left))
+		return c.Lang.Text("not connected, left at %s", c.actor().DayAndClock(n.left))
 	case !n.isAway:
 		return c.Lang.Text("connected")
 	case n.away.Text == "":
-		return c.Lang.Text("%s, since %s", n.away.brief(), c.clock(n.away.Wall))
+		return c.Lang.Text("%s, since %s", n.away.Brief(), c.clock(n.away.Wall))
 	}
-	return c.Lang.Text("%s, since %s: %s", n.away.brief(), c.clock(n.away.Wall), n.away.Text)
+	return c.Lang.Text("%s, since %s: %s", n.away.Brief(), c.clock(n.away.Wall), n.away.Text)
 }
 
 func (n *nameInfo) sessionTexts(c Call) (all []string) {
 	for _, s := range n.sessions[:min(len(n.sessions), whoisSessions)] {
-		text := c.Lang.Text("%s since %s (%s)", s.node, c.clock(s.wall), ago(n.now.Sub(s.since)))
+		text := c.Lang.Text("%s since %s (%s)", s.node, c.clock(s.wall), texts.Lasted(n.now.Sub(s.since)))
 		if s.silent > 0 {
-			text = c.Lang.Text("%s, last heard %s ago", text, ago(s.silent))
+			text = c.Lang.Text("%s, last heard %s ago", text, texts.Lasted(s.silent))
 		}
 		all = append(all, text)
 	}
 	if more := len(n.sessions) - len(all); more > 0 {
-		all = append(all, c.Lang.Text("and %s more", count(more)))
+		all = append(all, c.Lang.Text("and %s more", texts.Count(more)))
 	}
 	return all
 }
@@ -375,8 +329,8 @@ func (n *nameInfo) sessionTexts(c Call) (all []string) {
 // addLocalTime adds the time in the owner's zone, if that is known: to the last row if there
 // is room, else below it.
 func (n *nameInfo) addLocalTime(c Call, text string) string {
-	zone, set := n.profile.Own(profile.Zone)
-	z, err := Location(zone)
+	name, set := n.profile.Own(profile.Zone)
+	z, err := zone.Location(name)
 	if !set || err != nil {
 		return text
 	}
@@ -395,7 +349,7 @@ func (n *nameInfo) keyText(c Call) []string {
 		return render.Words(c.Lang.Text("none: a guest"))
 	}
 	if n.keys > 1 {
-		return []string{string(n.Owner), c.Lang.Text("one of %s", count(n.keys))}
+		return []string{string(n.Owner), c.Lang.Text("one of %s", texts.Count(n.keys))}
 	}
 	return []string{string(n.Owner)}
 }
@@ -404,13 +358,23 @@ func (n *nameInfo) keyText(c Call) []string {
 func (n *nameInfo) leaseText(c Call) string {
 	switch left := n.Until.Sub(n.now); {
 	case n.State == lease.Reserved:
-		return c.Lang.Text("registered, kept for %s more unless its owner returns (token %s)", ago(left), n.Token)
+		return c.Lang.Text("registered, kept for %s more unless its owner returns (token %s)", texts.Lasted(left), n.Token)
 	case n.Registered:
-		return c.Lang.Text("registered, kept for %s after each visit (token %s)", ago(n.keep.Reserved), n.Token)
+		return c.Lang.Text("registered, kept for %s after each visit (token %s)", texts.Lasted(n.keep.Reserved), n.Token)
 	case n.State == lease.Grace:
-		return c.Lang.Text("not registered, free in %s unless its owner returns (token %s)", exact(left), n.Token)
+		return c.Lang.Text("not registered, free in %s unless its owner returns (token %s)", texts.Exact(left), n.Token)
 	case n.keep.Grace == 0 || n.Owner.Guest():
 		return c.Lang.Text("not registered, free when its owner leaves (token %s)", n.Token)
 	}
-	return c.Lang.Text("not registered, kept for %s after its owner leaves (token %s)", ago(n.keep.Grace), n.Token)
+	return c.Lang.Text("not registered, kept for %s after its owner leaves (token %s)", texts.Lasted(n.keep.Grace), n.Token)
+}
+
+// AbsenceIn returns for how long a user is away, as in "away 9 min", and after which time that
+// text changes. The text is empty for a user who is not away.
+func AbsenceIn(l lang.Lang, st *fsm.State, who id.Identity) (text string, changes id.Duration) {
+	a, is := ops.AbsenceOf(st, who)
+	if !is {
+		return "", 0
+	}
+	return a.Brief().In(l), id.Minute - a.Duration%id.Minute
 }

@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/ops"
 )
 
 func TestNamesNeedsOwnRoom(t *testing.T) {
@@ -89,7 +90,7 @@ func TestLongListsLockStateForFewRowsAtATime(t *testing.T) {
 	w := newTestCluster(t, 1)
 	w.connect("alice", 1)
 	w.join("alice", "#ops")
-	for n := range 2*membersPerLock + 1 {
+	for n := range 2*ops.MembersPerLock + 1 {
 		w.connect(fmt.Sprint("p", n), 1)
 		w.join(fmt.Sprint("p", n), "#ops")
 	}

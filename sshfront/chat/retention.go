@@ -1,18 +1,15 @@
 package chat
 
 import (
-	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"moniker/fsm"
-	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/amount"
-	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/search"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 )
 
@@ -34,7 +31,7 @@ func Keeps(typed string, cluster fsm.Retention) (id.Duration, error) {
 	case err != nil:
 		return 0, lang.New("%v, or nothing, or default.", err)
 	case keeps == 0 || !cluster.Allows(keeps):
-		return 0, lang.New("A room can keep messages for %s to %s.", span(fsm.MinKeeps), span(cluster.Longest()))
+		return 0, lang.New("A room can keep messages for %s to %s.", texts.Span(fsm.MinKeeps), texts.Span(cluster.Longest()))
 	default:
 		return keeps, nil
 	}
@@ -46,30 +43,23 @@ func keepsIn(l lang.Lang, r room.Room, cluster fsm.Retention) string {
 	case r.Keeps == room.KeepsNothing:
 		return l.Text("%s keeps no messages. Only those who are connected see them.", r.Name)
 	case r.Keeps > 0:
-		return l.Text("%s keeps messages for %s.", r.Name, span(min(r.Keeps, cluster.Longest())))
+		return l.Text("%s keeps messages for %s.", r.Name, texts.Span(min(r.Keeps, cluster.Longest())))
 	case cluster.Age > 0:
-		return l.Text("%s keeps messages for %s.", r.Name, span(cluster.Age))
+		return l.Text("%s keeps messages for %s.", r.Name, texts.Span(cluster.Age))
 	}
 	return l.Text("Messages in %s do not expire by age.", r.Name)
 }
 
 // keep shows or sets how long the room keeps its messages.
 func keep(c Call) Outcome {
-	var r room.Room
+	r := c.actor().RoomRow()
 	var cluster fsm.Retention
-	var now id.Wall
-	var archived bool
-	c.View(func(st *fsm.State) {
-		r, _ = st.Rooms().Room(c.Place)
-		cluster = st.Retention()
-		now = st.Clock()
-		archived = st.HasArchive()
-	})
-	if c.Args == "" && isIn(c, c.Place) {
+	c.View(func(st *fsm.State) { cluster = st.Retention() })
+	if c.Args == "" && c.actor().IsIn(c.Place) {
 		return Outcome{Answer: keepsIn(c.Lang, r, cluster)}
 	}
-	if why := notOperator(c); why != "" {
-		return refuse(why)
+	if err := c.actor().CheckOperator(); err != nil {
+		return c.refused(err)
 	}
 	keeps, err := Keeps(c.Args, cluster)
 	switch {
@@ -78,26 +68,5 @@ func keep(c Call) Outcome {
 	case keeps == r.Keeps:
 		return Outcome{Answer: keepsIn(c.Lang, r, cluster)}
 	}
-	again := fmt.Sprint("/keep ", c.Place, " ", keeps)
-	if c.Width == 0 || c.Warned == again || !archived || !wouldErase(c, keeps, now) {
-		return Outcome{Propose: fsm.RoomRetain{Room: c.Place, Keeps: keeps}.By}
-	}
-	out := c.refusef("This erases the messages of %s that are older than %s, for good. To do that, type again: /keep %s", c.Place, span(keeps), c.Args)
-	if keeps == room.KeepsNothing {
-		out = c.refusef("This erases all messages of %s, for good. To do that, type again: /keep %s", c.Place, c.Args)
-	}
-	out.Warned = again
-	return out
-}
-
-// wouldErase reports whether the room has a message that an age removes at once, or may have one.
-func wouldErase(c Call, keeps id.Duration, now id.Wall) bool {
-	if keeps == 0 {
-		return false
-	}
-	reader := c.past()
-	reader.Ignored = true
-	oldest := reader.Collect(archival.Query{Spans: past.In(c.Place), Forward: true, Limit: 20, Match: func(r *archival.Row) bool { return !r.Deleted() }})
-	return oldest.Partial() || (len(oldest.Rows) == 0 && oldest.More()) ||
-		slices.ContainsFunc(oldest.Rows, func(r archival.Row) bool { return keeps == room.KeepsNothing || r.Wall < now-id.Wall(keeps) })
+	return c.outcome(c.actor().SetRetention(keeps, c.Args))
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront/amount"
 	"moniker/sshfront/internal/search"
@@ -25,7 +24,7 @@ func finder(c Call) search.Finder { return search.Finder{Reader: c.past()} }
 func searchReader(c Call) search.Reader {
 	return search.Reader{Lang: c.Lang, Now: c.Now, Clock: c.clock, Title: func(place string) string {
 		if place == c.Place {
-			return c.title()
+			return c.actor().Title()
 		}
 		return finder(c).Title(place)
 	}}
@@ -33,26 +32,11 @@ func searchReader(c Call) search.Reader {
 
 // ownPlace returns the place of the user that #ROOM or @NAME stands for. The error is a text for the user.
 func ownPlace(c Call, typed string) (string, error) {
-	if place, is := FormerConversation(c, typed); is {
-		return place, nil
-	}
-	if strings.HasPrefix(typed, "@") {
-		place, _, why := conversation(c, typed)
-		if why != "" {
-			return "", errors.New(why)
-		}
-		return place, nil
-	}
-	name, err := Room(typed)
+	a, err := c.actor().PlaceToRead(typed)
 	if err != nil {
-		return "", err
+		return "", errors.New(c.refused(err).Answer)
 	}
-	in := false
-	c.View(func(st *fsm.State) { in = st.Rooms().In(name, c.Who) })
-	if !in {
-		return "", lang.New("You are not in %s. /rooms lists the rooms.", name)
-	}
-	return name, nil
+	return a.Place, nil
 }
 
 // queriesOf returns the ways in which a search can be meant: with its filters and phrases, and as plain
@@ -101,7 +85,7 @@ func runSearch(c Call) Outcome {
 	}
 	slices.Reverse(shown)
 	q, reader := queries[0], searchReader(c)
-	out := Outcome{Shown: said(shown), Bold: q.Terms, Search: r.With(page, shown), Warned: hitsShown}
+	out := Outcome{Shown: shown, Bold: q.Terms, Search: r.With(page, shown), Warned: hitsShown}
 	var lines []string
 	add := func(sentences ...string) {
 		if line := strings.Join(slices.DeleteFunc(sentences, func(s string) bool { return s == "" }), " "); line != "" {
@@ -140,24 +124,17 @@ func noHits(c Call, q search.Query, page search.Page) string {
 	case c.Args == "":
 		return c.Lang.Text("No older message matches.")
 	case q.Filtered() && here:
-		return c.Lang.Text("No message in %s matches. To search all your rooms and conversations: /search all WORDS", c.title())
+		return c.Lang.Text("No message in %s matches. To search all your rooms and conversations: /search all WORDS", c.actor().Title())
 	case q.Filtered() || (!here && q.Places != nil):
 		return c.Lang.Text("No message matches.")
 	case here && len(q.Terms) == 1 && !strings.Contains(q.Terms[0], " "):
-		return c.Lang.Text("No message in %s has that word. To search all your rooms and conversations: /search all WORDS", c.title())
+		return c.Lang.Text("No message in %s has that word. To search all your rooms and conversations: /search all WORDS", c.actor().Title())
 	case here:
-		return c.Lang.Text("No message in %s has all those words. To search all your rooms and conversations: /search all WORDS", c.title())
+		return c.Lang.Text("No message in %s has all those words. To search all your rooms and conversations: /search all WORDS", c.actor().Title())
 	case len(q.Terms) == 1 && !strings.Contains(q.Terms[0], " "):
 		return c.Lang.Text("No message in your rooms and conversations has that word.")
 	}
 	return c.Lang.Text("No message in your rooms and conversations has all those words.")
-}
-
-func said(found []search.Said) (all []Said) {
-	for _, m := range found {
-		all = append(all, Said(m))
-	}
-	return all
 }
 
 func showContext(c Call) Outcome {
@@ -174,7 +151,7 @@ func showContext(c Call) Outcome {
 		return c.refusef("Your last search has the numbers %d to %d.", r.Forgotten+1, r.Forgotten+len(r.Hits))
 	}
 	around, missing := finder(c).Around(at, contextLines)
-	out := Outcome{Shown: said(around), Search: r, Warned: hitsShown}
+	out := Outcome{Shown: around, Search: r, Warned: hitsShown}
 	if why := searchReader(c).Explain(missing); why != nil {
 		out.Answer = why.In(c.Lang)
 	}

@@ -12,6 +12,9 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/internal/words"
+	"moniker/sshfront/internal/zone"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
@@ -32,7 +35,7 @@ func set(c Call) Outcome {
 	d, ok := findSetting(typed)
 	switch {
 	case !ok:
-		return c.refusef("There is no setting %s. The settings are %s.", shorten(typed), c.allOf(settingNames()))
+		return c.refusef("There is no setting %s. The settings are %s.", texts.Shorten(typed), texts.AllOf(c.Lang, settingNames()))
 	case value == "":
 		return answer(explainSetting(c, d))
 	}
@@ -85,7 +88,7 @@ func choices(d profile.Definition) []string {
 
 // parseValue returns the value to propose, or says what is wrong with it.
 func parseValue(c Call, d profile.Definition, typed string) (value, why string) {
-	typed = OneLine(typed)
+	typed = words.OneLine(typed)
 	if len(choices(d)) > 0 || d.Token { // it is no free text
 		typed = strings.Join(allWords(typed), " ")
 	}
@@ -103,19 +106,19 @@ func parseValue(c Call, d profile.Definition, typed string) (value, why string) 
 			value = language(value)
 		}
 		if !slices.Contains(list, value) {
-			return "", c.Lang.Text("%s can be %s, not %s.", d.Name, c.oneOf(list), shorten(typed))
+			return "", c.Lang.Text("%s can be %s, not %s.", d.Name, texts.OneOf(c.Lang, list), texts.Shorten(typed))
 		}
 		return value, ""
 	}
 	if d.Name == profile.Zone {
-		zone, ok := Zone(typed)
-		if !ok || !d.Allows(zone) {
-			return "", c.Lang.Text("%s is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.", shorten(typed))
+		name, ok := zone.Parse(typed)
+		if !ok || !d.Allows(name) {
+			return "", c.Lang.Text("%s is not a known time zone. Type a name such as Europe/Berlin. Tab completes it.", texts.Shorten(typed))
 		}
-		return zone, ""
+		return name, ""
 	}
 	if !d.Fits(typed) {
-		return "", tooLong(c, d.Name, utf8.RuneCountInString(typed), int(d.Most))
+		return "", texts.TooLong(d.Name, utf8.RuneCountInString(typed), int(d.Most)).In(c.Lang)
 	}
 	if d.Name == profile.Keywords {
 		return parseKeywords(c, typed)
@@ -182,7 +185,7 @@ func explainSetting(c Call, d profile.Definition) string {
 	case d.Name == profile.Keywords:
 		return now + c.sentence(c.Lang.Text("To replace them: /set keywords WORD WORD, with at most %s. To remove them: /set keywords -", lang.Count(maxKeywords, "keyword")))
 	case len(list) == 0:
-		return now + c.sentence(c.Lang.Text("To change it: /set %s TEXT, with at most %s characters. To remove it: /set %s -", d.Name, count(int(d.Most)), d.Name))
+		return now + c.sentence(c.Lang.Text("To change it: /set %s TEXT, with at most %s characters. To remove it: /set %s -", d.Name, texts.Count(int(d.Most)), d.Name))
 	}
 	var others []string
 	for _, value := range list {
@@ -259,10 +262,10 @@ func meaningOf(c Call, d profile.Definition, value string) string {
 }
 
 // timeIn returns the present time in a zone.
-func timeIn(c Call, zone string) string {
+func timeIn(c Call, name string) string {
 	var now id.Wall
 	c.View(func(st *fsm.State) { now = st.Clock() })
-	z, err := Location(zone)
+	z, err := zone.Location(name)
 	if err != nil {
 		return c.Lang.Text("an unknown time")
 	}
@@ -284,9 +287,9 @@ func completeSet(_ Call, before, word string) []string {
 	case word == "":
 		return nil
 	}
-	found := withPrefix(zones(), word)
-	for _, z := range zones() {
-		if len(withPrefix([]string{placeOf(z)}, word)) > 0 && !slices.Contains(found, z) {
+	found := withPrefix(zone.Names(), word)
+	for _, z := range zone.Names() {
+		if len(withPrefix([]string{zone.PlaceOf(z)}, word)) > 0 && !slices.Contains(found, z) {
 			found = append(found, z)
 		}
 	}

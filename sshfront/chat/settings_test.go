@@ -11,10 +11,12 @@ import (
 	"moniker/sshfront/render"
 
 	"github.com/clipperhouse/displaywidth"
+
+	"moniker/sshfront/internal/zone"
 )
 
 func TestOfferedZonesExist(t *testing.T) {
-	all := zones()
+	all := zone.Names()
 	if len(all) < 400 || !slices.Contains(all, "America/Argentina/Buenos_Aires") || !slices.IsSorted(all[:len(all)-1]) {
 		t.Fatalf("%d zones", len(all))
 	}

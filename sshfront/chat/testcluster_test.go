@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/search"
 	"moniker/test/memlog"
 )
@@ -140,7 +141,7 @@ func (w *testCluster) connectWith(name string, who id.Identity, node int) *testU
 // today.
 func nickFor(t testing.TB, typed string) lease.Nick {
 	t.Helper()
-	n, err := typedName(typed)
+	n, err := ops.TypedName(typed)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -197,6 +198,7 @@ func (w *testCluster) callOf(name string) Call {
 	c.Room, c.With, c.Focus = u.room, u.with, u.focus
 	c.Now, c.Searched, c.Archive = w.Wall(), u.searched, &w.Archive
 	c.Bookmark = u.bookmark
+	c.Person = true
 	c.View = func(f func(*fsm.State)) { f(w.State) }
 	return c
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"moniker/fsm/id"
+	"moniker/sshfront/internal/texts"
 )
 
 func TestExactDurations(t *testing.T) {
@@ -12,7 +13,7 @@ func TestExactDurations(t *testing.T) {
 		-id.Second: "0.0 s", 8*id.Second + 890*id.Millisecond: "8.8 s", id.Minute: "1 min",
 		8*id.Minute + 12*id.Second: "8 min 12 s", id.Hour + 12*id.Minute + 5*id.Second: "1 h 12 min",
 	} {
-		if got := string(exact(d)); got != want {
+		if got := string(texts.Exact(d)); got != want {
 			t.Errorf("%d is %s, want %s", d, got, want)
 		}
 	}

@@ -90,13 +90,23 @@ func Authors(s *fsm.State, who id.Identity) []id.Identity {
 
 // Person writes a line with what the state has about a person, and then their messages in all places.
 func (x Export) Person(ctx context.Context, who id.Identity) (Result, error) {
+	return x.person(ctx, who, Authors)
+}
+
+// Own writes the export that users get about themselves. It leaves out what their further keys wrote before they were
+// added, because another person may have typed the code that added them.
+func (x Export) Own(ctx context.Context, who id.Identity) (Result, error) {
+	return x.person(ctx, who, func(*fsm.State, id.Identity) []id.Identity { return []id.Identity{who} })
+}
+
+func (x Export) person(ctx context.Context, who id.Identity, authors func(*fsm.State, id.Identity) []id.Identity) (Result, error) {
 	if who == "" {
 		return Result{}, nil
 	}
 	var head any
 	q := archival.Query{Everywhere: true}
 	x.View(func(s *fsm.State) {
-		q = q.From(Authors(s, who)...)
+		q = q.From(authors(s, who)...)
 		if p, known := personOf(s, who); known {
 			head = p
 		}

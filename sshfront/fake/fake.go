@@ -14,7 +14,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/turn"
-	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/ops"
 )
 
 // Patience is how long a test waits for what must come. It is long, because the machine may
@@ -201,7 +201,7 @@ func (p *Tape) Len() int {
 
 // Name returns a name as users type it, and panics if it is not one.
 func Name(typed string) lease.Nick {
-	n, err := chat.Name(typed)
+	n, err := ops.Name(typed)
 	if err != nil {
 		panic(err)
 	}

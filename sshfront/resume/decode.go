@@ -72,7 +72,7 @@ func (s State) oversized() string {
 		return "where"
 	case shown != nil && (len(shown.Reads) > maxReads || slices.ContainsFunc(shown.Reads, longRead)):
 		return "shown"
-	case typed != nil && (len(typed.Lines) > maxLines || slices.ContainsFunc(typed.Lines, longLine) || exceeds(maxLines, typed.Back)):
+	case typed != nil && (longer(maxText, typed.Ahead.Address) || len(typed.Lines) > maxLines || slices.ContainsFunc(typed.Lines, longLine) || exceeds(maxLines, typed.Back)):
 		return "typed"
 	case live != nil && (longer(maxText, live.Prompt, live.Status, live.Draft) || exceeds(maxRows, live.Latest) || exceeds(maxRows, live.Pending)):
 		return "live"

@@ -43,6 +43,8 @@ type Where struct {
 type Shown struct {
 	Past  id.Event `json:"past"` // the last event
 	Reads []Read   `json:"reads"`
+
+	Lowest Target `json:"lowest,omitzero"` // the lowest messages on the screen
 }
 
 // Read is the newest message of a place that was shown.
@@ -76,6 +78,17 @@ type Typed struct {
 
 	// Pick is a part of Typed, so that a node of 0.2.0 removes it and no later node finds an old one.
 	Pick Pick `json:"pick,omitzero"`
+
+	Ahead Ahead `json:"ahead,omitzero"`
+}
+
+// Ahead selects the next lines that go back to their writer, because they may be meant for another place.
+type Ahead struct {
+	Why     byte   `json:"why"`
+	Address string `json:"address,omitempty"` // the private command that they were pasted behind
+	Soon    bool   `json:"soon,omitempty"`    // lines that are begun at once
+	Begun   bool   `json:"begun,omitempty"`   // the draft
+	Next    bool   `json:"next,omitempty"`    // the next line
 }
 
 // Pick is which messages the draft and the unsent texts are about.
@@ -91,6 +104,10 @@ type Target struct {
 	Pick  id.Event `json:"pick,omitzero"`
 	Whole bool     `json:"whole,omitempty"`
 	Shown id.Event `json:"shown,omitzero"`
+
+	Own     id.Event `json:"own,omitzero"`
+	Other   id.Event `json:"other,omitzero"`
+	Private id.Event `json:"private,omitzero"`
 }
 
 // Tie is the pick of a text that may come back into the prompt.

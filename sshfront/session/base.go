@@ -13,6 +13,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/queue"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/texts"
@@ -63,6 +64,7 @@ type base struct {
 	asked     string      // the name that the cluster was asked for last
 	suggested string      // the name that an empty line takes
 	mayOffer  bool        // a returned line may be put into the prompt once the queue is idle
+	guessed   bool        // the user could not know in which place the login begins
 	round     string      // the place from which /next has begun to go through the unread ones
 	doomed    string      // what the last line has warned the user of
 }
@@ -133,6 +135,9 @@ func (b *base) offer() {
 		b.queue.Offer()
 	}
 }
+
+// typedAhead reports whether the user has begun another line after the one that runs.
+func (b *base) typedAhead() bool { return len(b.queue.Waiting()) > 0 || !b.screen.Editor.Blank() }
 
 // giveBack returns all lines that wait, so that their author decides about them. Those of moniker
 // chat stay, because its user is here and the lines have ids.
@@ -209,8 +214,8 @@ func (b *base) call() chat.Call {
 // title returns a place as the user knows it.
 func (b *base) title(place string) string {
 	who, with := b.client.Identity(), ""
-	b.host.View(func(st *fsm.State) { with = chat.With(st, place, who) })
-	switch _, private := chat.Partner(place, who); {
+	b.host.View(func(st *fsm.State) { with = ops.With(st, place, who) })
+	switch _, private := ops.Partner(place, who); {
 	case with != "":
 		return "@" + with
 	case private:

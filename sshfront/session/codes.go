@@ -7,6 +7,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/keycode"
 	"moniker/sshfront/lang"
@@ -27,7 +28,7 @@ func (c codes) answer(typed string) {
 	}
 	switch code, is := c.find(typed); {
 	case is:
-		c.use(chat.Line{}, code)
+		c.useForLogin(code)
 	case c.life.reached() == needsCode:
 		c.refuse(c.screen.Text("Only a code helps here."))
 	default:
@@ -56,6 +57,18 @@ func (c codes) loggedInWith() (keycode.Code, bool) {
 		return "", false
 	}
 	return chat.OpenCode(c.call(), c.client.User())
+}
+
+// useForLogin uses a code that was given in place of a name, if the user consents.
+func (c codes) useForLogin(code keycode.Code) {
+	actor := c.user.Actor()
+	actor.Asked = c.doomed
+	if err := actor.ConsentToCode(code); err != nil && c.life.reached() != needsCode { // a removed key has no account
+		c.doomed = ops.RefusalOf(err).Question
+		c.refuse(actor.Lang.Error(err))
+		return
+	}
+	c.use(chat.Line{}, code)
 }
 
 // use asks the cluster to add the client's key to the identity that made the code. line is the

@@ -8,7 +8,7 @@ import (
 	"moniker/fsm/draft"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
-	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/queue"
 	"moniker/sshfront/resume"
 )
@@ -79,8 +79,8 @@ func (d *drafts) shelveClosed() {
 // nameless reports whether a place is a conversation that /query cannot reach, because the other user has no name.
 func (d *drafts) nameless(place string) (is bool) {
 	who := d.client.Identity()
-	if _, private := chat.Partner(place, who); private {
-		d.host.View(func(st *fsm.State) { is = chat.With(st, place, who) == "" })
+	if _, private := ops.Partner(place, who); private {
+		d.host.View(func(st *fsm.State) { is = ops.With(st, place, who) == "" })
 	}
 	return is
 }
@@ -149,7 +149,7 @@ func (d *drafts) kept() (all []kept) {
 	who := d.client.Identity()
 	d.host.View(func(st *fsm.State) {
 		for _, k := range slices.Backward(st.Drafts().All(who)) {
-			with := chat.With(st, k.Place, who)
+			with := ops.With(st, k.Place, who)
 			one := kept{Draft: k, with: with, fits: st.DraftFits(k) && (with != "" || st.Rooms().In(k.Place, who))}
 			one.Lines, one.ties = make([]string, len(k.Lines)), make([]resume.Tie, len(k.Lines))
 			for i, l := range k.Lines {

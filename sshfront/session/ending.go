@@ -1,6 +1,8 @@
 package session
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"moniker/fsm"
@@ -100,9 +102,18 @@ func (f *farewell) showUnsent() {
 	} else if busy {
 		f.screen.Refuse(f.screen.Text("It is not known whether your last command was done."))
 	}
-	for _, text := range q.Drop() {
+	unsent := q.Drop()
+	piped := f.kind == terminal && f.keyboard.ended // a person leaves with Ctrl-D, which does not end the input
+	if draft := strings.TrimSpace(f.screen.Editor.Typed()); piped && draft != "" {
+		unsent = slices.Insert(unsent, 0, draft)
+		f.screen.Editor.SetDraft("")
+	}
+	for _, text := range unsent {
 		f.screen.Refuse(f.screen.Text("Not sent: %s", text))
 		f.exit = exitRefused
+	}
+	if piped && len(unsent) > 0 {
+		f.screen.Refuse(f.screen.Text("To pipe text in, connect without a terminal (-T), or use: ssh HOST send ROOM"))
 	}
 	if stopped && !f.keyboard.ended {
 		f.screen.Refuse(f.screen.Text("Your input was not read to its end, because %s is stopping. The rest was not sent.", f.host.NodeName))

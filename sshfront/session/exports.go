@@ -66,6 +66,7 @@ type Host struct {
 // NewHost returns a host with a valid Config.
 func NewHost(c Config) *Host {
 	h := host.New(c)
+	h.RunSlash = runSlash
 	return &Host{h, screen.NewShared(h.Now, h.Limits.Stall, h.Limits.Gather)}
 }
 

@@ -29,10 +29,11 @@ type keyboard struct {
 	idle   *idle
 	runner *runner
 
-	ended  bool      // the client sends no more
-	escAt  time.Time // when a lone Esc counts as a key
-	noUTF8 bool      // the user knows that their terminal does not send UTF-8
-	paste  paste
+	hasTyped bool      // the client has sent text, and not only answers of its terminal
+	ended    bool      // the client sends no more
+	escAt    time.Time // when a lone Esc counts as a key
+	noUTF8   bool      // the user knows that their terminal does not send UTF-8
+	paste    paste
 
 	// A line of moniker chat has an id, which is the same when the client sends it to another node.
 	stream  string // begins the ids
@@ -62,6 +63,9 @@ func (k *keyboard) typed(p []byte) {
 		ed.EndPaste()
 	}
 	k.queue.BeforeTyping(p, now)
+	k.hasTyped = k.hasTyped || !bytes.HasPrefix(p, []byte("\x1b"))
+	k.paste.lookAt(p, ed.Blank())
+	before, replaced := ed.Draft(), ed.Replaced()
 	for k.rest = nil; len(p) > 0 && !k.life.closing(); {
 		n := len(p)
 		switch enter := bytes.IndexByte(p, '\r'); {
@@ -74,7 +78,7 @@ func (k *keyboard) typed(p []byte) {
 		case k.kind == terminal && enter >= 0:
 			n = enter + 1
 		}
-		more := n < len(p)
+		more := n < len(p) && string(p[n:]) != "\n"
 		k.pick.beforeKeys()
 		ed.Feed(p[:n], func(a line.Action) { k.act(a, more) })
 		if ed.AtRest() {
@@ -82,12 +86,42 @@ func (k *keyboard) typed(p []byte) {
 		}
 		p = p[n:]
 	}
+	if ed.Replaced() == replaced { // a line of the history stays as it is
+		k.addressDraft(before)
+	}
 	k.pick.afterKeys()
 	k.queue.AfterTyping()
 	k.escAt = time.Time{}
 	if ed.PendingEsc() {
 		k.escAt = time.Now().Add(escPause)
 	}
+}
+
+// addressDraft shows who gets a /reply, as soon as the user has typed that word. before is the draft before the last keys.
+func (k *keyboard) addressDraft(before string) {
+	ed := k.screen.Editor
+	draft := ed.Draft()
+	if _, was := chat.CutReply(before); was || ed.Cursor() < len(draft) {
+		return
+	}
+	if text := k.addressed(draft, k.pick.target); text != draft {
+		ed.SetDraft(text)
+	}
+}
+
+// addressed turns /reply into /msg NAME, so that the line keeps its partner if it waits as a draft. It returns other texts
+// as they are.
+func (k *keyboard) addressed(text string, target chat.Target) string {
+	rest, is := chat.CutReply(text)
+	if !is || k.kind == pipe || k.life.phase != attached || !k.user.Wait(host.Read, time.Now()).IsZero() {
+		return text
+	}
+	call := k.call()
+	call.Target = target
+	if address := chat.ReplyAddress(call); address != "" {
+		return address + rest
+	}
+	return text
 }
 
 // end takes the end of what the client sends.
@@ -109,6 +143,7 @@ func (k *keyboard) act(a line.Action, more bool) {
 		k.entered(a, more)
 	case line.Garbled:
 		k.garbled(a.Text)
+		k.followPaste(chat.Parse(a.Text), more)
 	case line.EOF:
 		k.life.endInput(!k.held())
 	case line.Pick:
@@ -139,6 +174,9 @@ func (k *keyboard) act(a line.Action, more bool) {
 		k.screen.Clear()
 	case line.Measured:
 		k.screen.Measured()
+		if k.guessed && k.hasTyped { // the terminal answers before it draws the first prompt
+			k.queue.DraftIsUnseen()
+		}
 		if k.screen.Editor.NotUTF8() && !k.noUTF8 {
 			k.noUTF8 = true
 			k.screen.SetPrefs(k.screen.Prefs.Row) // for the language
@@ -160,6 +198,7 @@ func (k *keyboard) entered(a line.Action, more bool) {
 	if k.queue.EndsInterrupted(text) || k.life.closing() || (strings.TrimSpace(text) == "" && !answer) {
 		return
 	}
+	text = k.addressed(text, target)
 	l := chat.Parse(text)
 	if a.Pasted && !answer {
 		l = chat.ParsePasted(k.call(), text)
@@ -172,15 +211,13 @@ func (k *keyboard) entered(a line.Action, more bool) {
 		l.ID = k.stream + "." + strconv.FormatInt(k.taken, 36)
 	}
 	switch why := tooLong(k.screen.Prefs.Lang, l, k.host.TextLimit()); {
+	case !answer && k.queue.HoldsBack(l, k.timeline.Title()):
+		k.mayOffer = true
 	case k.sendsParts(text, l):
 	case why != "" && k.kind == pipe:
 		k.screen.Refuse(k.screen.Text("%s. It was not sent.", why))
 	case why != "" && !answer:
 		k.offerParts(text, l, why, more)
-	case !answer && k.queue.TypedAhead(l, time.Now()):
-		k.screen.Refuse(k.screen.Text("Not sent, because you are still in %s. Enter sends it here, Ctrl-C drops it.", k.timeline.Title()))
-		k.queue.Return(l.Typed)
-		k.mayOffer = true
 	case k.overtakes(l):
 		k.pick.taken(l)
 		k.runner.command(l)
@@ -192,6 +229,14 @@ func (k *keyboard) entered(a line.Action, more bool) {
 		k.queue.Note = k.screen.Text("no more than %d lines wait; this one stays", queue.MaxLines)
 	default:
 		k.accept(l)
+	}
+	k.followPaste(l, more)
+}
+
+// followPaste reports an entered line to the queue if it may be a part of a paste without brackets.
+func (k *keyboard) followPaste(l chat.Line, more bool) {
+	if k.kind != pipe && (more || k.paste.endsLine) {
+		k.queue.PastedBehind(l)
 	}
 }
 

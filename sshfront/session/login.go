@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/keyring"
 	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/timeline"
 )
 
@@ -67,7 +68,7 @@ func (l *login) admitted() bool {
 func (l *login) tryName(typed string) {
 	var n lease.Nick
 	var err error
-	l.host.View(func(st *fsm.State) { n, err = chat.NameFor(st, l.client.Identity(), typed) })
+	l.host.View(func(st *fsm.State) { n, err = ops.NameFor(st, l.client.Identity(), typed) })
 	if err != nil {
 		l.screen.Refuse(chat.WhyNot(l.screen.Prefs.Lang, err))
 		l.askForName(lease.Nick{})

@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/timeline"
 	"moniker/sshfront/nick"
 )
@@ -53,7 +54,7 @@ func suggestion(st *fsm.State, who id.Identity, wanted lease.Nick) (name string,
 		return "", false
 	}
 	n, ok := nick.Suggest(nick.Name(wanted), func(n nick.Name) bool {
-		_, taken := st.Lease().Rival(chat.Comparable(st, who, n), who)
+		_, taken := st.Lease().Rival(ops.Comparable(st, who, n), who)
 		return taken
 	})
 	return n.Display, ok

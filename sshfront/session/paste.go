@@ -1,6 +1,7 @@
 package session
 
 import (
+	"bytes"
 	"strconv"
 	"time"
 
@@ -23,6 +24,15 @@ type paste struct {
 	offer *offer
 	// cut reports that the prompt has dropped text, because it was full.
 	cut bool
+	// endsLine reports that the last input had text and Enter at once, for a line that was begun before. Keys come one
+	// at a time, so that was a paste.
+	endsLine bool
+}
+
+// lookAt looks at input that the editor is about to get. blank reports that no line is begun.
+func (t *paste) lookAt(p []byte, blank bool) {
+	text, _, entered := bytes.Cut(p, []byte("\r"))
+	t.endsLine = entered && !blank && len(text) > 0 && text[0] != '\x1b'
 }
 
 // offer is a long text that the next Enter sends as several messages.

@@ -51,9 +51,9 @@ type picker struct {
 	start    start  // of the draft, while there is a pick or a tie
 	replaced uint32 // Editor.Replaced, when it was last looked at
 
-	sent  id.Event  // the last message that this terminal has sent
-	blind id.Event  // the last event that a client had seen before it was away; zero: it has caught up
-	sees  time.Time // when it has; zero while that is not known
+	sent  id.Event    // the last message that this terminal has sent
+	blind chat.Target // what a client had shown before it was away; zero: it has caught up
+	sees  time.Time   // when it has; zero while that is not known
 }
 
 // start is how a text begins.
@@ -77,12 +77,16 @@ func startOf(text string) start {
 
 func sumOf(text string) uint32 { return crc32.ChecksumIEEE([]byte(text)) }
 
-// seen returns up to which event the user can have seen messages.
-func (p *picker) seen() id.Event {
-	if p.blind != (id.Event{}) && (p.sees.IsZero() || time.Now().Before(p.sees)) {
+// seen returns what the user can have seen, as a target without a pick.
+func (p *picker) seen() (t chat.Target) {
+	if p.blind.Shown != (id.Event{}) && (p.sees.IsZero() || time.Now().Before(p.sees)) {
 		return p.blind
 	}
-	return p.timeline.Past()
+	if !p.screen.Plain() {
+		t = p.timeline.Lowest
+	}
+	t.Shown = p.timeline.Past()
+	return t
 }
 
 // blindUntilInformed is called before a client is shown what it has missed. The keys that it sends first were
@@ -99,7 +103,13 @@ func (p *picker) beforeKeys() {
 	}
 }
 
-func (p *picker) begin() { p.target.Shown = p.seen() }
+func (p *picker) begin() { p.setSeen(p.seen()) }
+
+// setSeen sets all of the target but its pick.
+func (p *picker) setSeen(t chat.Target) {
+	t.Pick, t.Whole = p.target.Pick, p.target.Whole
+	p.target = t
+}
 
 // afterKeys follows what keys have done to the draft.
 func (p *picker) afterKeys() { p.followDraft(p.screen.Editor.Draft, true) }
@@ -195,7 +205,7 @@ func (p *picker) step(dir int, away bool) {
 	if p.target.Whole { // the text in the prompt is of this message and no other
 		return
 	}
-	seen, behind := p.seen(), false
+	seen, behind := p.seen().Shown, false
 	p.host.View(func(st *fsm.State) { behind = away && st.Applied() < seen.Index })
 	if behind {
 		p.set(id.Event{Index: math.MaxInt64}, false, false) // the last node has shown more, so the line is refused
@@ -393,7 +403,7 @@ func (p *picker) state() resume.Pick {
 // restore continues from the state of another node. The draft is in the prompt already.
 func (p *picker) restore(was resume.Pick) {
 	p.set(was.Pick, was.Whole, was.OfText)
-	p.target.Shown = was.Shown
+	p.setSeen(chat.Target(was.Target))
 	p.sent = was.Sent
 	p.tied = slices.Clone(first(was.Tied, maxTied))
 	ed := p.screen.Editor

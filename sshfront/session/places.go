@@ -38,6 +38,18 @@ func (p places) welcome(before timeline.Visit) {
 	}
 	p.timeline.Welcome(before)
 	p.drafts.take()
+	p.guessed = p.kind != pipe && p.mayMeanOtherPlace(before)
+	if p.guessed {
+		p.queue.ReturnUnseen(p.timeline.Title())
+	}
+}
+
+// mayMeanOtherPlace reports whether a user who logs in may believe that they are in another place than the first one. They
+// may if they have several, or if another session of theirs has not said goodbye.
+func (p places) mayMeanOtherPlace(before timeline.Visit) bool {
+	several := false
+	p.host.View(func(st *fsm.State) { several = len(st.Rooms().Reads(p.client.Identity())) > 1 })
+	return several || before.Lost || (before.Known && before.Left == 0)
 }
 
 // comeBack continues where a terminal was before its client was away for a time. fromLostNode
@@ -84,7 +96,7 @@ func (p places) stillThere() (open, same bool) {
 }
 
 // firstRoom returns the room to begin in: the one that the user has a draft for, or else read
-// last, so that a user who was cut off continues where they were. A program begins in the lobby,
+// last at any terminal. A program begins in the lobby,
 // if it is in it.
 func (p places) firstRoom() string {
 	who := p.client.Identity()
@@ -134,8 +146,8 @@ func (p places) follow(command chat.Line, place, with string) {
 		if place != began {
 			p.round = began
 		}
-		if p.kind != pipe && p.queue.ReturnUnseen() {
-			p.screen.Refuse(p.screen.Text("Not sent, because you typed it before you saw that you are in %s. Enter sends it here, Ctrl-C drops it.", p.timeline.Title()))
+		if p.kind != pipe {
+			p.queue.ReturnUnseen(p.timeline.Title())
 		}
 		return
 	}
@@ -173,6 +185,7 @@ func (p places) leaveClosed() {
 	title := p.timeline.Title()
 	p.queue.SetAside(title)
 	if !p.screen.Plain() {
+		p.queue.Surprised()
 		p.unlessReceived(func() { p.setAsideUnaware(title) }) // the client may have just been suspended
 	}
 	to := access.Rooms[0]

@@ -11,6 +11,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/people"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/queue"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/search"
@@ -66,7 +67,7 @@ func (r *resumeState) restore(was *resume.State) {
 	}
 	var name lease.Nick
 	var err error
-	r.host.View(func(st *fsm.State) { name, err = chat.NameFor(st, r.client.Identity(), who.Name) })
+	r.host.View(func(st *fsm.State) { name, err = ops.NameFor(st, r.client.Identity(), who.Name) })
 	if err != nil || was.Where == nil || was.Shown == nil || was.Typed == nil || was.Live == nil {
 		return // the terminal had no name, so the login begins anew
 	}
@@ -84,6 +85,7 @@ func (r *resumeState) restore(was *resume.State) {
 		r.timeline.Searched = (*search.Recall)(s)
 	}
 	r.timeline.SetPast(was.Shown.Past)
+	r.timeline.Lowest = chat.Target(was.Shown.Lowest)
 	for _, read := range first(was.Shown.Reads, maxReads) {
 		r.timeline.Seen = r.timeline.Seen.With(read.Place, read.At)
 	}
@@ -95,6 +97,7 @@ func (r *resumeState) restore(was *resume.State) {
 	r.pick.restore(was.Typed.Pick)
 	ed.SetPrompt(safe.Line(was.Live.Prompt)) // until there is a name
 	r.restoreLines(was.Typed)
+	r.queue.SetAhead(was.Typed.Ahead)
 	r.drafts.away()
 }
 
@@ -162,7 +165,7 @@ func (r *resumeState) state() resume.State {
 	if r.life.away() {
 		who.Name = r.login.absence.name.Display
 	}
-	shown := resume.Shown{Past: t.Past(), Reads: make([]resume.Read, 0, len(t.Seen))}
+	shown := resume.Shown{Past: t.Past(), Lowest: resume.Target(t.Lowest), Reads: make([]resume.Read, 0, len(t.Seen))}
 	for _, m := range t.Seen {
 		shown.Reads = append(shown.Reads, resume.Read{Place: m.Place, At: m.At})
 	}
@@ -191,7 +194,7 @@ func (r *resumeState) state() resume.State {
 
 // typed returns the lines that are not done.
 func (r *resumeState) typed() resume.Typed {
-	typed := resume.Typed{Taken: r.keyboard.taken - r.keyboard.partial, Back: slices.Clone(r.queue.Returned()), Pick: r.pick.state()}
+	typed := resume.Typed{Taken: r.keyboard.taken - r.keyboard.partial, Back: slices.Clone(r.queue.Returned()), Pick: r.pick.state(), Ahead: r.queue.Ahead()}
 	for _, text := range r.login.absence.unsure {
 		typed.Lines = append(typed.Lines, resume.Line{Text: text, Begun: true})
 	}

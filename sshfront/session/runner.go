@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"moniker/fsm"
-	"moniker/fsm/id"
 	"moniker/fsm/people"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/lang"
 )
 
@@ -120,15 +120,7 @@ func (r *runner) safeToRepeat(l chat.Line) bool {
 
 // changes reports whether a line is a command that changes something and is no message.
 func (r *runner) changes(l chat.Line) bool {
-	if !l.Command || l.Reads() {
-		return false
-	}
-	out := l.Run(r.call())
-	if out.Propose == nil {
-		return false
-	}
-	_, post := out.Propose(id.Session{}, 0).(fsm.Post)
-	return !post
+	return !l.Posts() && !l.Reads() && l.Run(r.call()).Propose != nil
 }
 
 // say sends a message to the place that the user looks at.
@@ -143,7 +135,7 @@ func (r *runner) say(l chat.Line) {
 		return
 	}
 	r.partnerIs(out.With)
-	r.propose(proposal{line: l, message: true, build: out.Propose, done: out.Done})
+	r.propose(proposal{line: l, message: true, Change: out.Change()})
 }
 
 // partnerIs records the present name of the other user in a conversation, for the prompt.
@@ -179,6 +171,9 @@ func (r *runner) command(l chat.Line) {
 func (r *runner) run(l chat.Line) {
 	out := l.Run(r.call())
 	r.doomed = out.Warned
+	if out.Refused && r.typedAhead() { // only a line that is begun after a question answers it
+		r.doomed = ""
+	}
 	r.show(l, out)
 	switch {
 	case out.Quit && out.GiveUp:
@@ -195,7 +190,7 @@ func (r *runner) run(l chat.Line) {
 	case out.Take != nil:
 		r.login.takeFor(l, *out.Take)
 	case out.Propose != nil:
-		r.propose(proposal{line: l, message: l.Says(), build: out.Propose, then: out.Go, done: out.Done, repeat: out.Repeat})
+		r.propose(proposal{line: l, message: l.Says(), Change: out.Change(), then: out.Go})
 	}
 }
 
@@ -213,6 +208,8 @@ func (r *runner) show(l chat.Line, out chat.Outcome) {
 		r.timeline.Found(out)
 	}
 	switch {
+	case out.Returns && l.Says():
+		r.comesBack(l, out.Answer)
 	case out.Refused:
 		if l.Says() {
 			r.echo(l.Typed) // so that the user sees what was refused
@@ -249,20 +246,17 @@ func (r *runner) fillPrompt(text string) {
 
 // proposal is a line that becomes a command of the state machine.
 type proposal struct {
+	ops.Change
 	line    chat.Line
 	message bool
-	build   host.Build
-	then    string        // the room to enter once it is accepted
-	done    func() string // returns the answer to the user once it is accepted; may be nil
-
-	repeat bool // propose it until nothing is left to do
-	again  bool // it was accepted before
+	then    string // the room to enter once it is accepted
+	again   bool   // it was accepted before
 }
 
 // propose sends a command to the cluster.
 func (r *runner) propose(p proposal) {
 	r.queue.Start(p.line, p.message)
-	r.user.Propose(p.line.ID, p.build, func(a fsm.Answer, err error) {
+	r.user.Apply(p.line.ID, p.Change, func(a fsm.Answer, err error) {
 		r.inbox.post(func() { r.answered(p, a, err) })
 	})
 }
@@ -281,12 +275,12 @@ func (r *runner) answered(p proposal, a fsm.Answer, err error) {
 		r.screen.Refuse(r.screen.Text("It is not known whether this was sent: %s", p.line.Typed))
 		r.unknown = true
 		r.places.refused(p.line)
-	case a.Code == fsm.OK && p.repeat && !r.archived(): // with an archive, one command does it all
+	case a.Code == fsm.OK && p.Repeat && !r.archived(): // with an archive, one command does it all
 		p.again = true
 		r.propose(p)
 	case a.Code == fsm.OK, a.Code == fsm.NotThere && p.again:
 		r.pick.done(p.line)
-		if p.message && a.Event.After(r.pick.sent) {
+		if p.line.Posts() && a.Event.After(r.pick.sent) {
 			r.pick.sent = a.Event
 		}
 		r.accepted(p)
@@ -306,10 +300,10 @@ func (r *runner) accepted(p proposal) {
 	if p.then != "" {
 		r.places.follow(p.line, p.then, "")
 	}
-	if p.done == nil {
+	if p.Note == nil {
 		return
 	}
-	if text := p.done(); text != "" || !p.message {
+	if text := p.Note(); text != "" || !p.message {
 		r.timeline.CatchUp() // so that the events appear above the answer
 		r.screen.Answer(text)
 	}

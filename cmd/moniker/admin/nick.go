@@ -206,21 +206,11 @@ type foundName struct {
 // lookUp finds a name that an operator typed. Commands never act on a name that only looks
 // like it, because that belongs to another person.
 func lookUp(s *fsm.State, typed nick.Name) foundName {
-	n := foundName{typed: typed, Status: s.Lease().Name(typed.Key)}
-	if n.State != lease.Free {
-		n.last, n.lastNick = n.Owner, n.Display
-		return n
+	owned, last := chat.Owners(s, lease.Nick(typed))
+	if owned.Key == typed.Key {
+		return foundName{typed: typed, Status: owned, last: owned.Owner, lastNick: owned.Display}
 	}
-	if rival, ok := s.Lease().Rival(lease.Nick(typed), ""); ok {
-		n.similar = rival.Display
-	}
-	for _, e := range slices.Backward(s.OwnerLog().Of(typed.Key)) {
-		if e.Identity != "" {
-			n.last, n.lastNick = e.Identity, e.Nick
-			break
-		}
-	}
-	return n
+	return foundName{typed: typed, similar: owned.Display, last: last.Identity, lastNick: last.Nick}
 }
 
 // notInUse returns the error of a command about a name that has no owner.

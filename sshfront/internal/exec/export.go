@@ -31,7 +31,7 @@ func (c command) export() int {
 			return nil
 		}
 		return c.Client.Throttle(c.ctx, host.Read)
-	}}.Person(c.ctx, c.Client.Identity())
+	}}.Own(c.ctx, c.Client.Identity())
 	exit := exitDone
 	switch {
 	case c.ctx.Err() != nil && err != nil:

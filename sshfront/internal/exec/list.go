@@ -2,22 +2,17 @@ package exec
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/spf13/pflag"
 
-	"moniker/fsm"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
-	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/internal/online"
-	"moniker/sshfront/record"
+	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
-
-const namesPerLock = 500
 
 // awaitRead waits for a node that starts, and for the rate limit.
 func (c command) awaitRead() error {
@@ -57,7 +52,7 @@ func (c command) who() int {
 	if err := c.beginRead(); err != nil {
 		return c.exit(err)
 	}
-	all := c.held()
+	all := c.Client.Actor().Users(online.Names(c.Host.View, nil))
 	switch {
 	case array:
 		return c.printed(c.writeJSON(all))
@@ -87,23 +82,6 @@ func (c command) who() int {
 	return c.table([]render.Column{{Title: "NAME"}, {Title: "SINCE (UTC)"}, {Title: "NODES"}, {Title: "AWAY"}}, rows)
 }
 
-// held returns the names that are in use, in byte order of their keys. It locks the state
-// for a part of the names at a time.
-func (c command) held() []record.User {
-	names := online.Names(c.Host.View, nil)
-	all := make([]record.User, 0, len(names))
-	for some := range slices.Chunk(names, namesPerLock) {
-		c.Host.View(func(st *fsm.State) {
-			for _, listed := range some {
-				if n := st.Lease().Name(listed.Key); chat.InUse(st, n.Name) {
-					all = append(all, record.OfName(st, n))
-				}
-			}
-		})
-	}
-	return all
-}
-
 // rooms lists the rooms that the user may know of, in byte order.
 func (c command) rooms() int {
 	asJSON := false
@@ -116,22 +94,13 @@ func (c command) rooms() int {
 	if err := c.beginRead(); err != nil {
 		return c.exit(err)
 	}
-	var all []record.Room
-	c.Host.View(func(st *fsm.State) {
-		for _, r := range st.Rooms().Rooms() {
-			if r, sees := record.OfRoom(st, r.Name, c.Client.Identity()); sees {
-				all = append(all, r)
-			}
-		}
-	})
-	connected := online.ByRoom(c.Host.View)
-	for i := range all {
-		all[i].Connected = connected[all[i].Room]
-	}
+	actor := c.Client.Actor()
+	all := actor.Rooms()
 	if asJSON {
-		counts := mention.Counts(c.Client.Past(), c.Client.DefaultName().Display, nil)
+		actor.Nick = c.Client.DefaultName()
+		counts := actor.Unread(nil, nil)
 		return c.objects(len(all), func(i int) any {
-			r := all[i]
+			r := all[i].Room
 			r.Unread = counts[r.Room].Unread
 			r.Mentions = counts[r.Room].ForUser
 			r.More = counts[r.Room].Cut
@@ -150,7 +119,7 @@ func (c command) rooms() int {
 		if r.ReadOnly {
 			you += ", read-only"
 		}
-		rows = append(rows, []string{r.Room, you, strconv.Itoa(r.Members), strconv.Itoa(r.Connected), r.Topic})
+		rows = append(rows, []string{r.Row.Name, you, strconv.Itoa(r.Members), strconv.Itoa(r.Connected), r.Topic})
 	}
 	return c.table([]render.Column{
 		{Title: "ROOM"}, {Title: "YOU"}, {Title: "PEOPLE", Right: true}, {Title: "CONNECTED", Right: true}, {Title: "TOPIC", Cut: true},
@@ -169,23 +138,21 @@ func (c command) whois() int {
 	if err := c.beginRead(); err != nil {
 		return c.exit(err)
 	}
-	if !asJSON {
-		line, call := chat.Parse("/whois "+args[0]), chat.Call{Who: c.Client.Identity(), Key: c.Client.Key(), View: c.Host.View}
-		out := line.Run(call) // in English, because it is data
-		call.Lang = c.Client.Lang()
-		if out.Refused {
-			return c.refuse("%s", line.Run(call).Answer)
+	actor := c.Client.Actor()
+	if asJSON {
+		p, err := actor.Whois(args[0])
+		if err != nil {
+			return c.refuse("%v", err)
 		}
-		_, err := c.Out.Write([]byte(out.Answer + "\n"))
-		return c.printed(err)
+		return c.printed(c.writeJSON(p))
 	}
-	n, err := chat.OwnerFor(chat.Call{Who: c.Client.Identity(), View: c.Host.View}, args[0])
+	owned, err := actor.OwnerOrSimilar(args[0])
 	if err != nil {
 		return c.refuse("%v", err)
 	}
-	var p record.Person
-	c.Host.View(func(st *fsm.State) { p = record.OfPerson(st, st.Lease().Name(n.Key), c.Client.Identity()) })
-	return c.printed(c.writeJSON(p))
+	actor.Lang = lang.English // because the text is data
+	_, err = fmt.Fprintln(c.Out, chat.Describe(chat.CallOf(actor), owned))
+	return c.printed(err)
 }
 
 // objects prints n JSON objects, each on a line.

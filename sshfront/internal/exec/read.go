@@ -16,8 +16,8 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
 	"moniker/sshfront/amount"
-	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/search"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
@@ -138,47 +138,24 @@ func (r *reading) setPeriod(since, until string) error {
 	return nil
 }
 
-// place returns the place that a user names, if they may read it: a room with # or without, or
-// the conversation with @NAME.
-func (c command) place(typed string) (string, error) {
-	who := c.Client.Identity()
-	if name, is := strings.CutPrefix(typed, "@"); is {
-		other, err := chat.OwnerFor(chat.Call{Who: who, View: c.Host.View}, name)
-		if err != nil {
-			return "", err
-		}
-		if other.Owner == who {
-			return "", lang.New("%s is you.", other.Display)
-		}
-		return room.Conversation(who, other.Owner), nil
+// placeOf returns the place that an actor has named. For a room that they are not in, the error names the command that
+// joins it.
+func placeOf(a ops.Actor, err error) (string, error) {
+	if err == nil || ops.RefusalOf(err).Code != fsm.NotInRoom {
+		return a.Place, err
 	}
-	name, err := chat.Room(typed)
-	if err != nil {
-		return "", err
+	sees, word := false, strings.TrimPrefix(a.Place, "#")
+	a.View(func(st *fsm.State) { sees = st.Sees(a.Place, a.Who) })
+	if sees {
+		return a.Place, notIn{lang.New("You are not in %s. To join it: ssh HOST join %s", a.Place, word)}
 	}
-	in, sees := false, false
-	c.Host.View(func(st *fsm.State) { in, sees = c.Client.Reads(st, name), st.Sees(name, who) })
-	switch {
-	case in:
-		return name, nil
-	case sees:
-		return "", notIn{lang.New("You are not in %s. To join it: ssh HOST join %s", name, strings.TrimPrefix(name, "#"))}
-	}
-	return "", lang.New("There is no room %s that you can see. To make a new one: ssh HOST join %s", name, strings.TrimPrefix(name, "#"))
-}
-
-// placeToRead is place for a command that writes nothing.
-func (c command) placeToRead(typed string) (string, error) {
-	if place, is := chat.FormerConversation(chat.Call{Who: c.Client.Identity(), View: c.Host.View}, typed); is {
-		return place, nil
-	}
-	return c.place(typed)
+	return "", lang.New("There is no room %s that you can see. To make a new one: ssh HOST join %s", a.Place, word)
 }
 
 // findPlace sets the place that the arguments name, if there are any.
 func (r *reading) findPlace(args []string) (err error) {
 	if len(args) > 0 {
-		r.place, err = r.c.placeToRead(args[0])
+		r.place, err = placeOf(r.c.Client.Actor().PlaceToRead(args[0]))
 	}
 	return err
 }

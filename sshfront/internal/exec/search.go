@@ -62,7 +62,7 @@ func (c command) search() int {
 	var noPlace error
 	typed, _ := search.CutAll(strings.Join(args, " "))
 	q, err := search.Parse(typed, c.Client.Now(), func(typed string) (place string, _ error) {
-		place, noPlace = c.placeToRead(typed)
+		place, noPlace = placeOf(c.Client.Actor().PlaceToRead(typed))
 		return place, noPlace
 	})
 	switch {

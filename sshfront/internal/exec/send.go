@@ -10,8 +10,8 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/packer"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/record"
@@ -130,14 +130,12 @@ func (c command) pieces() <-chan []byte {
 
 // enter finds the place that the user has named, and joins it if it is a room.
 func (s *sending) enter() (err error) {
-	c, typed := s.session.c, s.place
-	if s.place, err = c.place(typed); !errors.As(err, new(notIn)) {
+	c := s.session.c
+	s.place, err = placeOf(c.Client.Actor().PlaceToWrite(s.place))
+	if !errors.As(err, new(notIn)) {
 		return err
 	}
-	if s.place, err = chat.Room(typed); err != nil {
-		return err
-	}
-	return s.to.Run(c.ctx, "/join "+s.place)
+	return s.to.Do(c.ctx, func(a ops.Actor) (ops.Change, error) { return a.Join(s.place) })
 }
 
 // run sends the text as it comes. The first message waits until the text ends, fills the buffer or
@@ -280,13 +278,17 @@ func (s *sending) waitInSlowMode(_ context.Context, d time.Duration) error {
 	return s.session.open()
 }
 
-// enters runs /join or /part for a room.
-func (c command) enters(slash string) int {
+func (c command) join() int { return c.changeRoom(ops.Actor.Join, true) }
+
+func (c command) part() int { return c.changeRoom(ops.Actor.Leave, false) }
+
+// changeRoom does an operation on the room that the argument names. With showNote it prints the operation's note.
+func (c command) changeRoom(operation func(ops.Actor, string) (ops.Change, error), showNote bool) int {
 	args, exit, ok := c.options(nil, 1, 1)
 	if !ok {
 		return exit
 	}
-	name, err := chat.Room(args[0])
+	name, err := ops.Room(args[0])
 	if err != nil {
 		return c.refuse("%v", err)
 	}
@@ -295,10 +297,11 @@ func (c command) enters(slash string) int {
 			return err
 		}
 		to := s.NewSender("", nil)
-		if err := to.Run(c.ctx, slash+" "+name); err != nil || to.Note == nil || slash != "/join" {
+		err := to.Do(c.ctx, func(a ops.Actor) (ops.Change, error) { return operation(a, name) })
+		if err != nil || !showNote {
 			return err
 		}
-		if note := to.Note(); note != "" { // the room is new
+		if note := to.Note(); note != "" {
 			fmt.Fprintln(s.c.Err, "moniker:", note)
 		}
 		return nil

@@ -10,8 +10,8 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/turn"
-	"moniker/sshfront/chat"
 	"moniker/sshfront/gate"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 )
@@ -33,6 +33,7 @@ type Build = func(id.Session, id.Token) fsm.Command
 // Attachment is a client's session in the cluster. It belongs to one goroutine, except for Seat.
 type Attachment struct {
 	Access Access // as of the last Look
+	Person bool   // the interface has stated that a person is here
 
 	client   *Client
 	way      Way
@@ -43,6 +44,7 @@ type Attachment struct {
 	place    string // see Reader.LookAt
 	waiting  bool   // the next line is counted as held back
 	turned   bool   // the client is counted as turned away
+	auditor  auditor
 }
 
 // Attach returns an attachment without a name for the client, which is identified. onSeat is
@@ -158,6 +160,7 @@ func (a *Attachment) DropName(because string) {
 // answer the session ends with the lease of the node.
 func (a *Attachment) Close(how fsm.Parting, because string, limit time.Duration) error {
 	a.StopListening()
+	a.auditor.stop()
 	a.DropName(because)
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
@@ -193,7 +196,7 @@ func (a *Attachment) listen() {
 			}
 		}
 	}
-	if partner, private := chat.Partner(a.place, who); private && terminal {
+	if partner, private := ops.Partner(a.place, who); private && terminal {
 		groups = append(groups, group{ofScreen, string(partner)})
 	}
 	if a.way == Bot {
@@ -244,13 +247,11 @@ func (a *Attachment) Propose(line string, build Build, done func(fsm.Answer, err
 	})
 }
 
-// Call returns what a slash command may know of the session, if it is typed in a place.
-func (a *Attachment) Call(place string) chat.Call {
-	c := a.client
-	return chat.Call{
-		Who: c.who, Key: c.key, Nick: a.name, Place: place, Room: place, Lang: c.Lang(),
-		View: c.host.Cluster.View, Archive: c.host.archiveOf(c.who), Self: c.host.NodeName,
-	}
+// Actor returns the user of the session, in no place.
+func (a *Attachment) Actor() ops.Actor {
+	actor := a.client.Actor()
+	actor.Nick, actor.Person = a.name, a.Person
+	return actor
 }
 
 // Texts returns the user as the reader of texts, in the client's language and in UTC.

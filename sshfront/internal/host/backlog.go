@@ -9,7 +9,6 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
-	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/lang"
 )
@@ -66,7 +65,7 @@ type Gap struct {
 type Page struct {
 	Gaps     []Gap        // before Messages
 	Partial  *lang.Phrase // why messages may be missing that are still kept; nil if none are
-	Messages []chat.Said
+	Messages []past.Said
 }
 
 // Backlog returns the messages of a place, or of all the user's places if place is "". Unless they are asked
@@ -187,7 +186,7 @@ func (b *Backlog) read() (p Page) {
 			break
 		}
 		if row := &found.Rows[i]; b.takes(row) {
-			p.Messages, size = append(p.Messages, chat.Said{Place: row.Place, Message: row.Message}), size+len(row.Text)
+			p.Messages, size = append(p.Messages, past.Said{Place: row.Place, Message: row.Message}), size+len(row.Text)
 		}
 	}
 	b.query = b.query.Continued(found.Page)

@@ -14,10 +14,11 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/profile"
 	"moniker/fsm/setting"
-	"moniker/sshfront/chat"
 	"moniker/sshfront/gate"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/internal/zone"
 	"moniker/sshfront/lang"
 )
 
@@ -61,6 +62,11 @@ func (c *Client) Lang() lang.Lang {
 // Identity returns whose key it was at the last call of Identify.
 func (c *Client) Identity() id.Identity { return c.who }
 
+// Actor returns the user without a session, in no place.
+func (c *Client) Actor() ops.Actor {
+	return ops.Actor{View: c.host.Cluster.View, Archive: c.host.archiveOf(c.who), Node: c.host.NodeName, Who: c.who, Key: c.key, Lang: c.Lang()}
+}
+
 // Past returns the reader of the user's old messages.
 func (c *Client) Past() past.Reader {
 	return past.Reader{View: c.host.View, Archive: c.host.archiveOf(c.who), Who: c.who}
@@ -68,9 +74,9 @@ func (c *Client) Past() past.Reader {
 
 // Now returns the time in the zone that the user has set, or else in UTC.
 func (c *Client) Now() time.Time {
-	zone, set := "", false
-	c.host.View(func(st *fsm.State) { zone, set = st.Profiles().Of(c.who).Own(profile.Zone) })
-	if z, err := chat.Location(zone); set && err == nil {
+	name, set := "", false
+	c.host.View(func(st *fsm.State) { name, set = st.Profiles().Of(c.who).Own(profile.Zone) })
+	if z, err := zone.Location(name); set && err == nil {
 		return c.host.Now().In(z)
 	}
 	return c.host.Now().UTC()
@@ -198,7 +204,7 @@ func (v *verdict) banText(l lang.Lang) string {
 	if !v.banned {
 		return ""
 	}
-	because := chat.BecauseIn(l, v.ban, v.now)
+	because := texts.BecauseIn(l, v.ban, v.now)
 	if ban.Network(v.ban.ID.Subject) {
 		return l.Text("%s, which is your network, is banned from this cluster%s.", v.ban.ID.Subject, because)
 	}
@@ -259,7 +265,7 @@ func (c *Client) Log(what, why string) {
 // no name or belongs to another user.
 func (c *Client) DefaultName() (name lease.Nick) {
 	c.host.View(func(st *fsm.State) {
-		asked, _ := chat.NameFor(st, c.who, c.user)
+		asked, _ := ops.NameFor(st, c.who, c.user)
 		for _, key := range st.Lease().Owned(c.who) {
 			switch n := st.Lease().Name(key); {
 			case key == asked.Key:
@@ -275,7 +281,7 @@ func (c *Client) DefaultName() (name lease.Nick) {
 		}
 		p, _ := st.People().Get(c.who)
 		name = asked
-		if last, err := chat.NameFor(st, c.who, p.Nick); err == nil && !isSpare(last.Key) && (asked.Key == "" || chat.HasOther(st, c.who, asked)) {
+		if last, err := ops.NameFor(st, c.who, p.Nick); err == nil && !isSpare(last.Key) && (asked.Key == "" || ops.HasOther(st, c.who, asked)) {
 			name = last
 		}
 	})

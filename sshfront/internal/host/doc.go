@@ -31,6 +31,7 @@
 //	log.go         limits the lines of the log that any client can cause
 //	client.go      who a client is, and whether it may enter and stay; networks.go: banned networks
 //	attachment.go  a client's session in the cluster: its seat, name and commands
+//	audit.go       records that an operator of the cluster enters a private room
 //	program.go     the login, the retries and the end of a command or a bot
 //	command.go     the session of a command that outlasts interruptions; sender.go sends piped text
 //	series.go      the ids by which a repeated command sends nothing twice

@@ -93,6 +93,7 @@ func (c Config) withDefaults() Config {
 type Host struct {
 	Config                            // with all defaults
 	Input, Logins turnstile.Turnstile // for sessions that have input, and the answer to their login
+	RunSlash      SlashRunner
 
 	counts   counters
 	limiters limiters

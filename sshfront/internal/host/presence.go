@@ -44,7 +44,7 @@ func Announces(st *fsm.State, room string, who id.Identity) bool {
 }
 
 // changesPresence reports whether other users see a change by an event. Logins and logouts are announced as if the
-// user's commands did not exist: see chat.Connected.
+// user's commands did not exist: see online.Connected.
 func changesPresence(st *fsm.State, e *turn.Event) bool {
 	switch e.Kind {
 	case turn.RoomJoined, turn.Renamed:

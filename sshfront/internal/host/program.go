@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/lang"
 )
 
@@ -149,30 +150,22 @@ func Repeats(answer fsm.Answer, err error) bool {
 	return err != nil || answer.Code == fsm.NoSession || answer.Code == fsm.Stale || answer.Code == fsm.Fenced
 }
 
-// Do is Propose for a program that waits. It repeats the command until the state machine has
+// Do proposes a change and waits. It repeats the command until the state machine has
 // accepted or refused it, so it must not matter if it is applied twice. wake is the signal that
 // the attachment raises. An error is an *End, or ErrUnsent or ErrUnknown by errors.Is.
-func (a *Attachment) Do(ctx context.Context, wake Signal, line string, build Build) (fsm.Answer, error) {
+func (a *Attachment) Do(ctx context.Context, wake Signal, line string, change ops.Change) (fsm.Answer, error) {
 	a.Yield()
 	ctx, cancel := context.WithTimeout(ctx, maxAnswerTime)
 	defer cancel()
-	type result struct {
-		fsm.Answer
-		err error
-	}
 	for unsure := ErrUnsent; ; {
-		answered := make(chan result, 1)
-		a.Propose(line, build, func(answer fsm.Answer, err error) { answered <- result{answer, err} })
-		var r result
-		select {
-		case r = <-answered:
-		case <-ctx.Done():
+		answer, err := awaitAnswer(ctx, func(done func(fsm.Answer, error)) { a.Apply(line, change, done) })
+		if !Repeats(answer, err) {
+			return answer, nil
+		}
+		if ctx.Err() != nil && errors.Is(err, ErrUnknown) {
 			return fsm.Answer{}, ErrUnknown
 		}
-		if !Repeats(r.Answer, r.err) {
-			return r.Answer, nil
-		}
-		if r.err != nil && !errors.Is(r.err, ErrUnsent) {
+		if err != nil && !errors.Is(err, ErrUnsent) {
 			unsure = ErrUnknown
 		}
 		switch err := a.Check(); {
@@ -183,6 +176,22 @@ func (a *Attachment) Do(ctx context.Context, wake Signal, line string, build Bui
 		case !pause(ctx, RetryPause, wake):
 			return fsm.Answer{}, lang.New("%s cannot reach the others: %s", a.client.host.NodeName, unsure)
 		}
+	}
+}
+
+// awaitAnswer calls propose, and waits for the call of done. It returns ErrUnknown if ctx ends first.
+func awaitAnswer(ctx context.Context, propose func(done func(fsm.Answer, error))) (fsm.Answer, error) {
+	type result struct {
+		answer fsm.Answer
+		err    error
+	}
+	answered := make(chan result, 1)
+	propose(func(answer fsm.Answer, err error) { answered <- result{answer, err} })
+	select {
+	case r := <-answered:
+		return r.answer, r.err
+	case <-ctx.Done():
+		return fsm.Answer{}, ErrUnknown
 	}
 }
 

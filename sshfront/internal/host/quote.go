@@ -8,7 +8,6 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
-	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/record"
 )
@@ -20,7 +19,7 @@ const maxQuote = 300
 // a quote never has text that was deleted or replaced, or that is of another place or of a former room.
 type Quoter struct {
 	Client *Client
-	Page   []chat.Said // that has just been read, oldest first; it spares questions to the archive
+	Page   []past.Said // that has just been read, oldest first; it spares questions to the archive
 
 	// StateOnly keeps it from asking the archive. It sets that itself when the archive has failed.
 	StateOnly bool
@@ -60,7 +59,7 @@ func (f *Quoter) Quote(place string, of id.Event) (q record.Quote) {
 
 // older returns a message that the state does not have.
 func (f *Quoter) older(place string, of id.Event) (m history.Message, kept bool) {
-	if i, has := slices.BinarySearchFunc(f.Page, of, func(m chat.Said, at id.Event) int { return m.ID.Compare(at) }); has {
+	if i, has := slices.BinarySearchFunc(f.Page, of, func(m past.Said, at id.Event) int { return m.ID.Compare(at) }); has {
 		return f.Page[i].Message, f.Page[i].Place == place
 	}
 	if f.StateOnly {

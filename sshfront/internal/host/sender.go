@@ -9,7 +9,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/people"
-	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/ops"
 )
 
 // Sender acts in the cluster for a command without a terminal. Its login and logout are not
@@ -101,25 +101,24 @@ func (s *Sender) Send(ctx context.Context, place, text string) (id.Event, error)
 	if line == "" {
 		return id.Event{}, err
 	}
-	call := s.user.Call(place)
-	call.Form = s.Form
+	message := ops.Message{Text: text, Form: s.Form}
 	if s.series.number == 1 {
-		call.Target.Pick = s.ReplyTo
+		message.ReplyTo = s.ReplyTo
 	}
-	call.View(func(st *fsm.State) { call.With = chat.With(st, place, call.Who) })
-	out := chat.Say(call, text, false)
-	if out.Refused {
-		return id.Event{}, Refusal(out.Answer)
+	actor := s.user.Actor().In(place)
+	change, err := actor.Say(message)
+	if err != nil {
+		return id.Event{}, Refusal(actor.Lang.Error(err))
 	}
 	for {
-		switch a, err := s.user.Do(ctx, s.user.Wake, line, out.Propose); {
+		switch a, err := s.user.Do(ctx, s.user.Wake, line, change); {
 		case err != nil:
 			return id.Event{}, err
 		case a.Code == fsm.OK:
-			s.Note = out.Done
+			s.Note = change.Note
 			return a.Event, nil
 		case a.Code == fsm.NotThere:
-			return id.Event{}, Refusal(call.Lang.Text("The message that you reply to is not here any more."))
+			return id.Event{}, Refusal(actor.Lang.Text("The message that you reply to is not here any more."))
 		case a.Code != fsm.TooSoon || a.Refusal == nil:
 			return id.Event{}, Refusal(s.user.Texts().Refused(a))
 		default: // the room is in slow mode
@@ -130,24 +129,24 @@ func (s *Sender) Send(ctx context.Context, place, text string) (id.Event, error)
 	}
 }
 
-// Run runs a slash command that changes something. It costs a line.
-func (s *Sender) Run(ctx context.Context, line string) error {
+// Do does an operation other than a message. It costs a line.
+func (s *Sender) Do(ctx context.Context, operation func(ops.Actor) (ops.Change, error)) error {
 	if err := s.user.client.Throttle(ctx, Line); err != nil {
 		return err
 	}
-	out := chat.Parse(line).Run(s.user.Call(""))
-	if out.Refused {
-		return Refusal(out.Answer)
+	change, err := operation(s.user.Actor())
+	if err := change.Check(err); err != nil {
+		return Refusal(s.user.client.Lang().Error(err))
 	}
-	if out.Propose == nil {
+	if change.Command == nil {
 		return nil
 	}
-	a, err := s.user.Do(ctx, s.user.Wake, "", out.Propose)
+	a, err := s.user.Do(ctx, s.user.Wake, "", change)
 	if err == nil && a.Code != fsm.OK {
 		return Refusal(s.user.Texts().Refused(a))
 	}
 	if err == nil {
-		s.Note = out.Done
+		s.Note = change.Note
 	}
 	return err
 }

@@ -18,6 +18,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/profile"
+	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/render"
 )
@@ -107,9 +108,6 @@ func Present(st *fsm.State, place, name string) bool {
 	if err != nil {
 		return false
 	}
-	has := st.Lease().Name(n.Key)
-	if has.State == lease.Free { // trying all variants would be too slow for each word of a message
-		has, _ = st.Lease().Rival(lease.Nick(n), "")
-	}
-	return has.State != lease.Free && st.Rooms().In(place, has.Owner)
+	has, found := lookup.OwnerQuickly(st, lease.Nick(n))
+	return found && st.Rooms().In(place, has.Owner)
 }

@@ -17,6 +17,7 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
+	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/sshfront/lang"
 )
@@ -215,6 +216,7 @@ func (r Reader) checked(p Page) Page {
 			prefs := st.Profiles().Of(r.Who)
 			for _, row := range some {
 				if span, may := st.Readable(r.Who, row.Place); may && row.ID.After(span.After) && (r.Ignored || !prefs.Ignoring(row.From)) {
+					row.Reactions = HeardReactions(row.Reactions, prefs)
 					rows = append(rows, row)
 				}
 			}
@@ -244,4 +246,24 @@ func (r Reader) partnerIsGone(st *fsm.State, place string) bool {
 	}
 	_, known := st.People().Get(other)
 	return private && !known
+}
+
+// Said is a message and the place where it was said.
+type Said struct {
+	Place string
+	history.Message
+}
+
+// HeardReactions returns the reactions of the users whom a reader does not ignore. It does not modify all.
+func HeardReactions(all []history.Reaction, reader profile.Row) (heard []history.Reaction) {
+	if len(reader.Ignores) == 0 {
+		return all
+	}
+	for _, r := range all {
+		r.Who = slices.DeleteFunc(slices.Clone(r.Who), reader.Ignoring)
+		if len(r.Who) > 0 {
+			heard = append(heard, r)
+		}
+	}
+	return heard
 }

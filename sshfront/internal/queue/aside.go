@@ -6,12 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"moniker/sshfront/chat"
 	"moniker/sshfront/lang"
 )
 
-// InterruptionPause ends an interrupted line, because a user who pauses for so long has seen where
-// they are.
+// InterruptionPause ends an interrupted line, so that what is typed after it is not joined to that line.
 const InterruptionPause = 3 * time.Second
 
 var keptForLater = lang.New("What you typed before the question was not taken as a name. It will be in your prompt.")
@@ -29,13 +27,6 @@ type interrupted struct {
 type unaware struct {
 	title string    // of the place; empty: there is none
 	until time.Time // zero while the client has not received the news
-}
-
-// ahead is the moment after a command to go to another place was refused. A line that is begun before
-// its author can have seen the refusal is still for that place.
-type ahead struct {
-	until time.Time
-	begun bool // the draft is such a line
 }
 
 // SetAside puts all that was typed for a place into the history of the prompt, because its author
@@ -56,6 +47,7 @@ func (q *Queue) SetAside(title string) {
 		typed = append(typed, draft)
 		ed.SetDraft("")
 		q.interrupted = interrupted{begun: draft, title: title, last: time.Now()}
+		q.ahead = ahead{why: moved, next: true} // the rest may come after any pause
 	}
 	q.Shelve(title, typed...)
 }
@@ -65,7 +57,8 @@ func (q *Queue) SetAside(title string) {
 func (q *Queue) SetAsideUnaware(title string) {
 	q.SetAside(title)
 	if !q.screen.Plain() {
-		q.unaware, q.ahead = unaware{title: title}, ahead{}
+		q.unaware = unaware{title: title}
+		q.ahead = ahead{why: moved, next: q.ahead.next}
 	}
 }
 
@@ -88,22 +81,6 @@ func (q *Queue) MissedPlace() {
 		q.ReturnWaiting()
 		q.Stayed()
 	}
-}
-
-// Stayed records that the user has tried to go to another place, and may not see at once that they have not.
-func (q *Queue) Stayed() {
-	q.ahead = ahead{until: time.Now().Add(q.glance), begun: q.screen.Editor.Typed() != ""}
-}
-
-// TypedAhead reports whether an entered line is a message that was begun for a place that the user has
-// not reached. Lines after another attempt to go somewhere depend on that attempt.
-func (q *Queue) TypedAhead(l chat.Line, now time.Time) bool {
-	early := q.ahead.begun || now.Before(q.ahead.until)
-	q.ahead.begun = false
-	if l.Moves() {
-		q.ahead = ahead{}
-	}
-	return early && l.Plain()
 }
 
 // TakeMissed reports, once, that a terminal's command to go to another place was refused or dropped.
@@ -147,6 +124,9 @@ func (q *Queue) BeforeTyping(p []byte, now time.Time) {
 	}
 	l.last = now
 	up := string(p) == "\x1b[A" || string(p) == "\x1bOA" // other keys may have been typed before the news
+	if up || string(p) == "\x03" {                       // the user knows that the line is gone
+		q.ahead.next = false
+	}
 	if u := q.unaware; !u.until.IsZero() && (!now.Before(u.until) || up) {
 		q.unaware = unaware{}
 	}
@@ -171,6 +151,7 @@ func (q *Queue) EndsInterrupted(text string) bool {
 		return false
 	}
 	whole := l.begun + text
+	q.ahead.next = false
 	if l.title != "" {
 		q.Shelve(l.title, whole)
 		return true

@@ -125,25 +125,3 @@ func (q *Queue) returnDraft(l chat.Line) {
 		q.returned = slices.Insert(q.returned, 0, l.Draft)
 	}
 }
-
-// ReturnUnseen follows a move to a place that the user could not foresee. It is ReturnWaiting for the lines
-// that were entered before they saw the place, up to the next move. It reports whether there were messages.
-func (q *Queue) ReturnUnseen() bool {
-	all, before := q.waiting, len(q.returned)
-	n := slices.IndexFunc(all, func(l chat.Line) bool { return l.Moves() && !l.Parts() })
-	if n < 0 {
-		n = len(all)
-	}
-	var harmless []chat.Line
-	q.waiting = nil
-	for _, l := range all[:n] {
-		if l.Reads() {
-			harmless = append(harmless, l)
-		} else {
-			q.Push(l)
-		}
-	}
-	q.ReturnWaiting()
-	q.waiting = append(harmless, all[n:]...)
-	return len(q.returned) > before
-}

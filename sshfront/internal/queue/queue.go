@@ -11,6 +11,7 @@
 //	queue.go   lines that wait, and the one in flight
 //	return.go  lines that come back to their author
 //	drafts.go  lines that wait in other places, and the keys that go there
+//	ahead.go   lines that were begun before their writer could see the place
 //	aside.go   lines for a place that the user has lost, or from before a question
 package queue
 

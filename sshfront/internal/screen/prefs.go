@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"moniker/fsm/profile"
-	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/zone"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
@@ -55,15 +55,15 @@ func (s *Screen) SetPrefs(row profile.Row) {
 	}
 	style.Lang = p.Lang
 	s.Editor.SetLang(p.Lang)
-	zone := term.Env["TZ"]   // which few clients send
-	if chat.IsOffset(zone) { // in TZ, UTC-8 is what people call UTC+8
-		zone = ""
+	name := term.Env["TZ"]   // which few clients send
+	if zone.IsOffset(name) { // in TZ, UTC-8 is what people call UTC+8
+		name = ""
 	}
-	if name, set := row.Own(profile.Zone); set {
-		zone = name
+	if own, set := row.Own(profile.Zone); set {
+		name = own
 	}
 	was := style.Zone
-	style.Zone, p.Zoned = s.shared.zones.named(zone)
+	style.Zone, p.Zoned = s.shared.zones.named(name)
 	if was != nil && was != style.Zone {
 		s.today() // the days of another zone begin at other times
 	}
@@ -109,7 +109,7 @@ func (z *zones) named(name string) (*time.Location, bool) {
 	if known, ok := z.all[name]; ok {
 		return known, true
 	}
-	loc, err := chat.Location(name)
+	loc, err := zone.Location(name)
 	if err != nil {
 		return time.UTC, false
 	}

@@ -7,10 +7,10 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/archival"
-	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
+	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/words"
 	"moniker/sshfront/nick"
@@ -18,12 +18,6 @@ import (
 
 // Finder searches for one user. Its methods take the state's lock, so the caller must not hold it.
 type Finder struct{ past.Reader }
-
-// Said is a message with its present text, and its place.
-type Said struct {
-	Place string
-	history.Message
-}
 
 // Find returns up to limit messages that match one of the queries and are older than an event, or the
 // newest ones if that is zero. Its time and work are bounded. The first query decides how far back the page
@@ -90,11 +84,10 @@ func (f Finder) owners(names []string) (all []id.Identity) {
 	for _, name := range names {
 		n, _ := nick.Parse(name)
 		f.View(func(st *fsm.State) {
-			if has := st.Lease().Name(n.Key); has.State != lease.Free {
-				all = append(all, has.Owner)
-			} else if name == "me" {
+			has, found := lookup.Owner(st, lease.Nick(n))
+			if name == "me" && has.Key != n.Key {
 				all = append(all, f.Who)
-			} else if has, is := st.Lease().Rival(lease.Nick(n), ""); is { // as 張偉 is 张伟
+			} else if found {
 				all = append(all, has.Owner)
 			}
 		})
@@ -141,7 +134,7 @@ func undeleted(r *archival.Row) bool { return !r.Deleted() }
 // Read returns the messages of hits as they are now, in the same order. It leaves out those that are deleted
 // or expired, of an ignored user, or in a place that the user may not read any more. A hit without a place is
 // looked for in all of the user's.
-func (f Finder) Read(hits []Hit) (all []Said, missing Missing) {
+func (f Finder) Read(hits []Hit) (all []past.Said, missing Missing) {
 	for _, h := range hits {
 		p := f.Collect(archival.Query{
 			Spans: past.In(h.Place), Everywhere: h.Place == allPlaces,
@@ -158,7 +151,7 @@ func (f Finder) Read(hits []Hit) (all []Said, missing Missing) {
 // ReadFirst is Read for the first of the hits of q, which are in the order oldest first. done is how many of them it
 // has dealt with. Of many hits it reads a page by asking q again, which is faster than a query for each.
 // A message that was edited and no longer matches is left out then.
-func (f Finder) ReadFirst(q Query, hits []Hit) (all []Said, done int, missing Missing) {
+func (f Finder) ReadFirst(q Query, hits []Hit) (all []past.Said, done int, missing Missing) {
 	const fewHits, pageHits, pageBytes = 16, 500, 64 << 10
 	if len(hits) <= PageHits {
 		done = min(len(hits), fewHits)
@@ -188,16 +181,16 @@ func (f Finder) ReadFirst(q Query, hits []Hit) (all []Said, done int, missing Mi
 	})), done, missing
 }
 
-func appendRows(all []Said, rows []archival.Row) []Said {
+func appendRows(all []past.Said, rows []archival.Row) []past.Said {
 	for _, r := range rows {
-		all = append(all, Said{r.Place, r.Message})
+		all = append(all, past.Said{Place: r.Place, Message: r.Message})
 	}
 	return all
 }
 
 // Around returns a message with up to n before it and n after it, oldest first. It returns none if Read
 // would leave that message out. missing says why there are fewer before it.
-func (f Finder) Around(at id.Event, n int) (all []Said, missing Missing) {
+func (f Finder) Around(at id.Event, n int) (all []past.Said, missing Missing) {
 	hit, missing := f.Read([]Hit{{allPlaces, at}})
 	if len(hit) == 0 {
 		return nil, missing

@@ -68,12 +68,12 @@ func TestManyHitsAreReadInPages(t *testing.T) {
 	k.st.History().Clear(new(turn.Turn), place, "dave", 100)
 	view, looks := f.View, 0
 	f.View = func(look func(*fsm.State)) { looks++; view(look) }
-	var read []search.Said
+	var read []past.Said
 	for len(hits) > 0 {
 		some, done, _ := f.ReadFirst(q, hits)
 		read, hits = append(read, some...), hits[done:]
 	}
-	ordered := slices.IsSortedFunc(read, func(a, b search.Said) int { return a.ID.Compare(b.ID) })
+	ordered := slices.IsSortedFunc(read, func(a, b past.Said) int { return a.ID.Compare(b.ID) })
 	if len(read) != 1100 || !ordered || looks > 4*search.PageHits {
 		t.Errorf("%d messages were read with %d looks at the state; in order: %v", len(read), looks, ordered)
 	}

@@ -115,7 +115,7 @@ type Recall struct {
 }
 
 // With returns the recall after a page, of which some messages were shown. They are in any order.
-func (r Recall) With(p Page, shown []Said) *Recall {
+func (r Recall) With(p Page, shown []past.Said) *Recall {
 	r.Next, r.Hits = p.Next, slices.Clone(r.Hits)
 	for _, m := range shown {
 		r.Hits = append(r.Hits, m.ID)

@@ -1,16 +1,12 @@
 package texts
 
 import (
-	"time"
-
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
-	"moniker/sshfront/amount"
-	"moniker/sshfront/chat"
 	"moniker/sshfront/lang"
 )
 
@@ -20,11 +16,11 @@ func (u User) Notice(e *turn.Event, place string, row profile.Row) string {
 	here, mine := e.Place == place, e.Identity == u.Who
 	switch {
 	case e.Kind == turn.MotdSet && e.Text != "":
-		return chat.MotdIn(u.Lang, e.Nick, e.Text)
+		return MotdIn(u.Lang, e.Nick, e.Text)
 	case e.Kind == turn.Invited && e.To == u.Who:
-		return chat.InvitedIn(u.Lang, e.Nick, e.Place)
+		return InvitedIn(u.Lang, e.Nick, e.Place)
 	case e.Kind == turn.Uninvited && e.To == u.Who:
-		return u.Lang.Text("%s withdrew the invitation to %s%s", e.Nick, e.Place, chat.ReasonIn(u.Lang, e.Text))
+		return u.Lang.Text("%s withdrew the invitation to %s%s", e.Nick, e.Place, ReasonIn(u.Lang, e.Text))
 	case e.Kind == turn.TopicSet && here && e.Text == "":
 		return u.Lang.Text("%s removed the topic", e.Nick)
 	case e.Kind == turn.TopicSet && here:
@@ -42,7 +38,7 @@ func (u User) Notice(e *turn.Event, place string, row profile.Row) string {
 	case e.Kind == turn.RoomWritable && here:
 		return u.Lang.Text("%s is not read-only any more", e.Place)
 	case e.Kind == turn.RoomSlowed && here && e.For > 0:
-		return u.Lang.Text("%s put %s in slow mode: one message per user every %s", e.Nick, e.Place, span(e.For))
+		return u.Lang.Text("%s put %s in slow mode: one message per user every %s", e.Nick, e.Place, Span(e.For))
 	case e.Kind == turn.RoomSlowed && here:
 		return u.Lang.Text("%s is not in slow mode any more", e.Place)
 	case e.Kind == turn.RoomRetained && here:
@@ -89,7 +85,7 @@ func (u User) retained(e *turn.Event) string {
 	case room.KeepsNothing:
 		return u.Lang.Text("%s made %s keep no messages", by, e.Place)
 	}
-	return u.Lang.Text("%s made %s keep messages for %s", by, e.Place, span(e.For))
+	return u.Lang.Text("%s made %s keep messages for %s", by, e.Place, Span(e.For))
 }
 
 // isIn reports whether the user is in a room. It is true for "", which is the whole cluster.
@@ -126,10 +122,10 @@ func (u User) detailsWith(length id.Duration, endless bool, e *turn.Event, row p
 	if endless {
 		text += u.Lang.Text(" without an end")
 	} else if length > 0 {
-		text += u.Lang.Text(" for %s", span(length))
+		text += u.Lang.Text(" for %s", Span(length))
 	}
 	if !row.Ignoring(e.By) {
-		text += chat.ReasonIn(u.Lang, e.Text)
+		text += ReasonIn(u.Lang, e.Text)
 	}
 	return text
 }
@@ -162,9 +158,4 @@ func (u User) KeyNotice(e *turn.Event, session id.Session) string {
 		return u.Lang.Text("An operator has added %s to your keys. If that is not right: /key remove %s", key, key)
 	}
 	return u.Lang.Text("%s is a key of yours now. If you did not add it: /key remove %s", key, key)
-}
-
-// span formats a span that an operator has typed, without rounding.
-func span(d id.Duration) lang.Span {
-	return lang.Span(amount.FormatSpan(time.Duration(d) * time.Microsecond))
 }

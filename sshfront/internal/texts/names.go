@@ -8,7 +8,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
-	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/online"
 	"moniker/sshfront/lang"
 )
 
@@ -43,18 +43,18 @@ func (u User) nameTaken(n lease.Nick, refusal *fsm.Refusal) string {
 	u.View(func(st *fsm.State) {
 		now = st.Time()
 		grace = st.Settings().Span(setting.LeaseGrace)
-		here = chat.Connected(st, rival.Owner)
+		here = online.Connected(st, rival.Owner)
 	})
 	gone := rival.Until.Add(-grace)
 	text := u.Lang.Text("%s belongs to another key, and its owner is here.", n.Display)
-	until := u.Lang.Text("%s after its owner leaves, unless the owner returns", lang.Span(Ago(grace)))
+	until := u.Lang.Text("%s after its owner leaves, unless the owner returns", Lasted(grace))
 	switch rival.State {
 	case lease.Held:
 		if !here {
 			text = u.Lang.Text("%s belongs to another key; a script of its owner keeps it.", n.Display)
 		}
 	case lease.Grace:
-		text = u.Lang.Text("%s belongs to another key; its owner left %s ago.", n.Display, lang.Span(Ago(now.Sub(gone))))
+		text = u.Lang.Text("%s belongs to another key; its owner left %s ago.", n.Display, Lasted(now.Sub(gone)))
 		until = u.Lang.Text("%s from now at the earliest", lang.Span(Left(rival.Until.Sub(now))))
 	case lease.Reserved:
 		text = u.Lang.Text("%s belongs to another key; it is registered.", n.Display)
@@ -64,7 +64,7 @@ func (u User) nameTaken(n lease.Nick, refusal *fsm.Refusal) string {
 		until = u.Lang.Text("its guest leaves")
 	}
 	if rival.Key != n.Key {
-		text = u.Lang.Text("%s looks like %s%s, which belongs to another key.", n.Display, rival.Display, chat.UnlikeIn(u.Lang, n.Display, rival.Display))
+		text = u.Lang.Text("%s looks like %s%s, which belongs to another key.", n.Display, rival.Display, UnlikeIn(u.Lang, n.Display, rival.Display))
 	}
 	if u.Name.Key != "" {
 		return text
@@ -77,7 +77,7 @@ func (u User) nameTaken(n lease.Nick, refusal *fsm.Refusal) string {
 		mine = ""
 	}
 	return text + theirs + mine +
-		"\n" + u.Lang.Text("  since      %s (%s)", u.clock(rival.Wall), lang.Span(Ago(now.Sub(rival.Since)))) +
+		"\n" + u.Lang.Text("  since      %s (%s)", u.clock(rival.Wall), Lasted(now.Sub(rival.Since))) +
 		"\n" + u.Lang.Text("  until      %s", until) +
 		u.ifYours(rival)
 }
@@ -120,7 +120,7 @@ func (u User) SessionEnded(w turn.Why) string {
 		return u.Lang.Text("Your key was removed. This session has ended.")
 	case w == turn.Erased:
 		return u.Lang.Text("You were erased from this server, with your names and messages. This session has ended. If you log in again, you are a new user.") +
-			"\n" + chat.OffDisksIn(u.Lang, u.View)
+			"\n" + OffDisksIn(u.Lang, u.View)
 	case w == turn.GaveWay:
 		return u.Lang.Text("You have opened one session too many. This one has ended, because it was heard from longest ago.")
 	case u.Who.Guest():
@@ -146,7 +146,7 @@ func (u User) NameKept() string {
 	if registered {
 		return u.Lang.Text("%s is registered: it stays yours.", name)
 	}
-	return u.Lang.Text("%s stays yours for at least %s.", name, lang.Span(Ago(grace)))
+	return u.Lang.Text("%s stays yours for at least %s.", name, Lasted(grace))
 }
 
 // NameAfter says what has become of the name after the session has left the cluster. released

@@ -6,7 +6,6 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 	"moniker/fsm/profile"
-	"moniker/sshfront/chat"
 	"moniker/sshfront/lang"
 )
 
@@ -81,7 +80,7 @@ func (u User) refusal(a fsm.Answer) string {
 	case fsm.KeyTaken:
 		return u.Lang.Text("This key belongs to a user with several keys, or to an operator. It cannot be given to another user.")
 	case fsm.NoSuchCode:
-		return u.Lang.Text("This code is not valid. It is mistyped, already used, or older than %s. To get a new one, type /key add on another device of yours.", lang.Span(Ago(keyring.CodeLife)))
+		return u.Lang.Text("This code is not valid. It is mistyped, already used, or older than %s. To get a new one, type /key add on another device of yours.", Lasted(keyring.CodeLife))
 	case fsm.NotAuthor:
 		return u.Lang.Text("You can change only your own messages.")
 	case fsm.NotThere:
@@ -142,7 +141,7 @@ func (u User) NotRegistered() string {
 
 // banned says who is banned from where: the user, or a user whom they wanted to invite.
 func (u User) banned(b ban.Ban) string {
-	place, because := where(b.ID.Place), chat.BecauseIn(u.Lang, b, u.clusterTime())
+	place, because := where(b.ID.Place), BecauseIn(u.Lang, b, u.clusterTime())
 	if id.Identity(b.ID.Subject) == u.Who {
 		return u.Lang.Text("You are banned from %s%s.", place, because)
 	}
@@ -156,7 +155,7 @@ func (u User) banned(b ban.Ban) string {
 
 // Muted says where, why and for how long the user is muted.
 func Muted(l lang.Lang, b ban.Ban, now id.Time) string {
-	return l.Text("You are muted in %s%s.", where(b.ID.Place), chat.BecauseIn(l, b, now))
+	return l.Text("You are muted in %s%s.", where(b.ID.Place), BecauseIn(l, b, now))
 }
 
 // RoomClosed says why the user is not in a room any more. left reports that an event has shown
@@ -190,7 +189,7 @@ func (u User) looksLike(other string) string {
 	if other == "" {
 		return u.Lang.Text("That name looks like the name of a private room. Choose another name.")
 	}
-	return chat.LooksLikeIn(u.Lang, "", other)
+	return LooksLikeIn(u.Lang, "", other)
 }
 
 // where returns an argument for a text that names a room, or the cluster if place is "".

@@ -5,6 +5,7 @@
 //	refusals.go  why the state machine refused a command
 //	names.go     why a user did not get a name, and what becomes of it when a session ends
 //	events.go    bans, topics, invitations, keys and the like
+//	parts.go     parts of sentences: lists, reasons and look-alike names
 package texts
 
 import (
@@ -13,6 +14,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/sshfront/amount"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
@@ -49,9 +51,6 @@ func (u User) clusterTime() (now id.Time) {
 // Left returns how much longer something lasts, rounded up.
 func Left(d id.Duration) string { return render.Left(time.Duration(d) * time.Microsecond) }
 
-// Ago returns how long something has lasted.
-func Ago(d id.Duration) string { return render.Ago(time.Duration(d) * time.Microsecond) }
-
 // Count returns a number with separators between its thousands.
 func Count(n int) string { return render.Thousands(int64(n)) }
 
@@ -78,3 +77,15 @@ func NodeOf(l lang.Lang, st *fsm.State, sid id.Session) string {
 	}
 	return st.NodeName(sid.Incarnation)
 }
+
+// Duration converts a duration of cluster time.
+func Duration(d id.Duration) time.Duration { return time.Duration(d) * time.Microsecond }
+
+// Lasted returns a rounded duration as an argument of a text.
+func Lasted(d id.Duration) lang.Span { return lang.Span(render.Ago(Duration(d))) }
+
+// Exact returns a duration to the second, as an argument of a text.
+func Exact(d id.Duration) lang.Span { return lang.Span(render.Exact(Duration(d))) }
+
+// Span returns a duration that a user has typed, without rounding.
+func Span(d id.Duration) lang.Span { return lang.Span(amount.FormatSpan(Duration(d))) }

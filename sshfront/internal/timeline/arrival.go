@@ -115,7 +115,7 @@ func (t *Timeline) arrive(why occasion, left id.Wall) (arrival, recap) {
 	a := t.gather(t.Place, why)
 	t.reader.Seek(a.at)
 	if why == returned && a.motd.Text != "" && a.motd.Wall > left {
-		a.news = append(a.news, chat.MotdIn(t.screen.Prefs.Lang, a.motd.Nick, a.motd.Text))
+		a.news = append(a.news, texts.MotdIn(t.screen.Prefs.Lang, a.motd.Nick, a.motd.Text))
 	}
 	if left != 0 {
 		if oldest, cut := t.user.Client().Past().Begins(id.Event{}, left); cut {
@@ -140,7 +140,7 @@ func (t *Timeline) Welcome(before Visit) {
 	a, r := t.arrive(login, before.Left)
 	t.screen.Answer(t.greeting(&a, before))
 	if a.motd.Text != "" {
-		t.screen.Answer(chat.MotdIn(t.screen.Prefs.Lang, a.motd.Nick, a.motd.Text))
+		t.screen.Answer(texts.MotdIn(t.screen.Prefs.Lang, a.motd.Nick, a.motd.Text))
 	}
 	news := lang.New("%s you have not seen", r.count())
 	if before.Left != 0 {
@@ -157,7 +157,7 @@ func (t *Timeline) greeting(a *arrival, before Visit) string {
 	switch {
 	case len(a.others) == 1 && a.others[0].silent > 0:
 		o := a.others[0]
-		return s.Text("Welcome back, %s. %s Your terminal on %s: last heard %s ago.", name, here, o.node, lang.Span(texts.Ago(o.silent)))
+		return s.Text("Welcome back, %s. %s Your terminal on %s: last heard %s ago.", name, here, o.node, texts.Lasted(o.silent))
 	case len(a.others) == 1:
 		o := a.others[0]
 		return s.Text("Welcome back, %s. Your other terminal (%s, since %s) stays; both are you.", name, o.node, s.Clock(o.since)) + "\n" + here
@@ -174,10 +174,10 @@ func (t *Timeline) greeting(a *arrival, before Visit) string {
 	}
 	if a.kept > 0 {
 		return s.Text("Welcome, %s. The name is registered: it stays yours for %s after each visit, and others can write to you meanwhile. Times are %s. /help for more.",
-			name, lang.Span(texts.Ago(a.kept)), zone) + "\n" + here
+			name, texts.Lasted(a.kept), zone) + "\n" + here
 	}
 	return s.Text("Welcome, %s. The name is yours while you are here and for %s after; it stays yours longer if you /register. Times are %s. /help for more.",
-		name, lang.Span(texts.Ago(a.grace)), zone) + "\n" + here
+		name, texts.Lasted(a.grace), zone) + "\n" + here
 }
 
 // Continue shows a terminal what it has missed, below what it has shown before. absence is for how long
@@ -249,14 +249,15 @@ func (t *Timeline) Enter(place, with string, leaving func()) bool {
 
 // Call returns what a slash command may know of the terminal and its place.
 func (t *Timeline) Call() chat.Call {
-	c := t.user.Call(t.Place)
-	if !t.user.Access.Reads(t.Place) {
-		c.Place = "" // so that no command reads anything there
+	c := chat.CallOf(t.user.Actor())
+	if t.user.Access.Reads(t.Place) { // otherwise no command may read anything there
+		c.Place = t.Place
 	}
 	c.Room = t.Room
 	c.With = t.With
 	c.Focus = t.Focus
 	c.Wrote = t.Wrote
+	c.Opened = t.Opened
 	c.Seen = t.shown
 	c.Now, c.Searched = t.screen.Now(), t.Searched
 	c.Deleted, c.Bookmark = t.Deleted, t.bookmark

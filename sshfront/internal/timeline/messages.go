@@ -14,6 +14,7 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/mention"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/texts"
@@ -78,6 +79,7 @@ func (t *Timeline) said(e *turn.Event) {
 
 // Found shows the messages that a command has found.
 func (t *Timeline) Found(out chat.Outcome) {
+	defer t.afterListing(t.Lowest, out.Shown)
 	t.bookmark = cmp.Or(out.Bookmark, t.bookmark)
 	quoter := host.Quoter{Client: t.user.Client(), Page: out.Shown}
 	for _, m := range out.Shown {
@@ -88,6 +90,7 @@ func (t *Timeline) Found(out chat.Outcome) {
 // Hits shows what a search has found, or what was said around a hit. Nothing is read by that. At a terminal,
 // hits have their numbers.
 func (t *Timeline) Hits(out chat.Outcome) {
+	defer t.afterListing(t.Lowest, out.Shown)
 	t.Searched = out.Search
 	for _, m := range out.Shown {
 		t.message(&post{place: m.Place, Message: m.Message, bold: out.Bold, number: out.Search.Number(m.ID), apart: true})
@@ -109,6 +112,9 @@ func (t *Timeline) message(p *post) {
 	m.Reader = t.user.Name().Display
 	m.Own = own
 	m.Mentioned = !own && t.mentioned(p)
+	if len(p.Reactions) > 0 {
+		p.Reactions = past.HeardReactions(p.Reactions, t.screen.Prefs.Row)
+	}
 	m.Text, m.Note = p.textAndNote(t.screen.Prefs.Lang)
 	if p.number > 0 && !t.screen.Plain() {
 		m.Note = strings.TrimSpace(m.Note + " [" + strconv.Itoa(p.number) + "]")
@@ -136,11 +142,40 @@ func (t *Timeline) message(p *post) {
 		t.Wrote = chat.Wrote{From: p.From, Nick: p.Nick, At: p.ID}
 	}
 	t.screen.Message(&m)
+	t.recordLowest(p)
 	if !own {
 		t.alerter.alert(p, m.Mentioned || private, elsewhere)
 	}
 	if !elsewhere && !p.apart && p.edited == "" {
 		t.markShown(p.place, p.ID)
+	}
+}
+
+// recordLowest records a message that has just been shown, because a command without a pick may mean it.
+func (t *Timeline) recordLowest(p *post) {
+	switch {
+	case p.Deleted():
+	case p.From == t.who():
+		t.Lowest.Own = p.ID
+	case p.To != "":
+		t.Lowest.Other = p.ID
+		t.Lowest.Private = past.Later(t.Lowest.Private, p.ID)
+	default:
+		t.Lowest.Other = p.ID
+	}
+}
+
+// afterListing restores the lowest messages from before a listing that has ended in the user's place. So a listing can put
+// the target of a command in doubt, but never ends a doubt.
+func (t *Timeline) afterListing(before chat.Target, listed []past.Said) {
+	for _, m := range listed {
+		switch {
+		case m.Place != t.Place:
+		case m.ID == t.Lowest.Own:
+			t.Lowest.Own = before.Own
+		case m.ID == t.Lowest.Other:
+			t.Lowest.Other = before.Other
+		}
 	}
 }
 
@@ -189,7 +224,7 @@ func (t *Timeline) mentioned(p *post) bool {
 // inView reports whether the user is shown what happens to the messages of a place: they look at
 // it, or it is a conversation and they have no focus.
 func (t *Timeline) inView(place string) bool {
-	_, private := chat.Partner(place, t.who())
+	_, private := ops.Partner(place, t.who())
 	return place == t.Place || (private && !t.Focus)
 }
 

@@ -64,6 +64,8 @@ type Timeline struct {
 	Seen    screen.Marks // the newest message shown of each place
 	Earlier []id.Session // the sessions that this terminal has had, on any node
 	Deleted id.Event     // the last deletion in the place that another session has made
+	Opened  id.Event     // when another user has last opened the room to everybody
+	Lowest  chat.Target  // has only Own, Other and Private
 	Wrote   chat.Wrote   // who sent the user a private message last
 
 	Searched *search.Recall // the last search; nil if there was none

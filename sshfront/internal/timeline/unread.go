@@ -12,9 +12,9 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
-	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/mention"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/past"
 )
 
@@ -224,7 +224,7 @@ func (t *Timeline) ForUser() int { return t.unread.forUser }
 // conversation.
 func (t *Timeline) NextUnread() (place, with string) {
 	place = t.unread.first
-	t.host.View(func(st *fsm.State) { with = chat.With(st, place, t.who()) })
+	t.host.View(func(st *fsm.State) { with = ops.With(st, place, t.who()) })
 	return place, cmp.Or(with, t.unread.places[place].with)
 }
 

@@ -133,3 +133,6 @@ func closersOf(r rune) string {
 	}
 	return ""
 }
+
+// OneLine returns text without line breaks and with single blanks.
+func OneLine(text string) string { return strings.Join(strings.FieldsFunc(text, IsBlank), " ") }

@@ -1,4 +1,5 @@
-package chat
+// Package zone reads time zones as users type them.
+package zone
 
 import (
 	"fmt"
@@ -8,7 +9,7 @@ import (
 )
 
 // zoneNames are the zones that completion offers: those in zone.tab of the tz database, which
-// is in the public domain. A line is "region: places". Zone also takes old names and offsets.
+// is in the public domain. A line is "region: places". Parse also takes old names and offsets.
 const zoneNames = `
 Africa: Abidjan Accra Addis_Ababa Algiers Asmara Bamako Bangui Banjul Bissau Blantyre Brazzaville Bujumbura
 Africa: Cairo Casablanca Ceuta Conakry Dakar Dar_es_Salaam Djibouti Douala El_Aaiun Freetown Gaborone Harare
@@ -55,8 +56,8 @@ Pacific: Norfolk Noumea Pago_Pago Palau Pitcairn Pohnpei Port_Moresby Rarotonga 
 Pacific: Wake Wallis
 `
 
-// zones returns the names of the zones that completion offers, in byte order, with UTC last.
-func zones() []string {
+// Names returns the names of the zones that completion offers, in byte order, with UTC last.
+func Names() []string {
 	var all []string
 	for line := range strings.Lines(strings.TrimSpace(zoneNames)) {
 		region, places, _ := strings.Cut(strings.TrimSpace(line), ": ")
@@ -67,14 +68,14 @@ func zones() []string {
 	return append(all, "UTC")
 }
 
-// placeOf returns the last part of a zone's name.
-func placeOf(zone string) string { return zone[strings.LastIndexByte(zone, '/')+1:] }
+// PlaceOf returns the last part of a zone's name.
+func PlaceOf(zone string) string { return zone[strings.LastIndexByte(zone, '/')+1:] }
 
-// Zone returns the name of the zone that a user typed. Case does not matter, and the place is
+// Parse returns the name of the zone that a user typed. Case does not matter, and the place is
 // enough if only one zone has it. ok is false if there is no such zone.
-func Zone(typed string) (name string, ok bool) {
+func Parse(typed string) (name string, ok bool) {
 	typed = strings.ReplaceAll(strings.TrimSpace(typed), " ", "_")
-	if strings.EqualFold(placeOf(typed), "Beijing") || typed == "北京" { // which tz names after Shanghai
+	if strings.EqualFold(PlaceOf(typed), "Beijing") || typed == "北京" { // which tz names after Shanghai
 		return "Asia/Shanghai", true
 	}
 	if offset, ok := parseOffset(typed); ok {
@@ -82,11 +83,11 @@ func Zone(typed string) (name string, ok bool) {
 	}
 	var found string
 	several := false
-	for _, z := range zones() {
+	for _, z := range Names() {
 		if strings.EqualFold(z, typed) {
 			return z, true
 		}
-		if strings.EqualFold(placeOf(z), typed) {
+		if strings.EqualFold(PlaceOf(z), typed) {
 			found, several = z, found != ""
 		}
 	}
@@ -100,7 +101,7 @@ func Zone(typed string) (name string, ok bool) {
 	return typed, err == nil
 }
 
-// Location returns a zone that Zone has named.
+// Location returns a zone that Parse has named.
 func Location(name string) (*time.Location, error) {
 	if offset, ok := parseOffset(name); ok {
 		return time.FixedZone(name, offset*60), nil

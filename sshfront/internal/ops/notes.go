@@ -1,4 +1,4 @@
-package chat
+package ops
 
 import (
 	"cmp"
@@ -12,6 +12,9 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
+	"moniker/sshfront/internal/lookup"
+	"moniker/sshfront/internal/mention"
+	"moniker/sshfront/internal/online"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/render"
 )
@@ -32,83 +35,79 @@ const (
 
 // reader is a user whom a message may be meant for.
 type reader struct {
-	user
+	User
 	addressed bool // as in "bob:" or "@bob", or by a reply
 }
 
 // mentionNotes returns the notes for a message that the user has just posted to a room, or edited. Its ID
 // is zero unless it was edited. before is the message before that edit, whose readers get no note.
-func mentionNotes(c Call, m, before history.Message) string {
+func (a Actor) mentionNotes(m, before history.Message) string {
 	var notes []string
-	var noted []user
-	present := presentHere(c)
+	var noted []User
+	present := a.presentHere()
 	var search render.MentionSearch // one for all readers, so that they share its bound
-	for _, r := range readersOf(c, m) {
-		same := func(u user) bool { return u.id == r.id || u.name == r.name }
-		meant := func(m *history.Message) bool { return m.Answers == r.id || search.In(m.Text, m.Verbatim, present) }
-		search.Name = r.name
-		if r.id == c.Who || slices.ContainsFunc(noted, same) || !meant(&m) || meant(&before) {
+	for _, r := range a.readersOf(m) {
+		same := func(u User) bool { return u.ID == r.ID || u.Name == r.Name }
+		meant := func(m *history.Message) bool { return m.Answers == r.ID || search.In(m.Text, m.Verbatim, present) }
+		search.Name = r.Name
+		if r.ID == a.Who || slices.ContainsFunc(noted, same) || !meant(&m) || meant(&before) {
 			continue
 		}
 		note, said := "", []history.Message(nil)
-		c.View(func(st *fsm.State) { note, said = missing(c, st, c.Place, r) })
+		a.View(func(st *fsm.State) { note, said = a.missing(st, a.Place, r) })
 		if note == "" {
 			continue
 		}
-		if !repeats(c, said, m.ID, meant) {
+		if !a.repeats(said, m.ID, meant) {
 			notes = append(notes, note)
 		}
-		noted = append(noted, r.user)
+		noted = append(noted, r.User)
 		if len(noted) == maxNoted {
 			break
 		}
 	}
 	if len(notes) > maxNotes {
-		notes = append(notes[:maxNotes], c.Lang.Text("More of the users whom you mention are not here. /names shows who is."))
+		notes = append(notes[:maxNotes], a.Lang.Text("More of the users whom you mention are not here. /names shows who is."))
 	}
 	return strings.Join(notes, "\n")
 }
 
 // presentHere returns Present for the place that the user looks at.
-func presentHere(c Call) func(name string) bool {
+func (a Actor) presentHere() func(name string) bool {
 	return func(name string) (is bool) {
-		c.View(func(st *fsm.State) { is = Present(st, c.Place, name) })
+		a.View(func(st *fsm.State) { is = mention.Present(st, a.Place, name) })
 		return is
 	}
 }
 
 // readersOf returns the users whom a message answers or addresses, and then the members of the room under
 // each of their names. It leaves the members out if they are too many.
-func readersOf(c Call, m history.Message) (all []reader) {
+func (a Actor) readersOf(m history.Message) (all []reader) {
 	addressed := addressedNames(m.Text)
-	c.View(func(st *fsm.State) {
+	a.View(func(st *fsm.State) {
 		if p, known := st.People().Get(m.Answers); known {
-			all = append(all, reader{user{m.Answers, p.Nick}, true})
+			all = append(all, reader{User{m.Answers, p.Nick}, true})
 		}
 		for _, n := range addressed {
-			has := st.Lease().Name(n.Key)
-			if has.State == lease.Free {
-				has, _ = st.Lease().Rival(n, "")
-			}
-			if has.State != lease.Free {
-				all = append(all, reader{user{has.Owner, has.Display}, true})
+			if has, found := lookup.OwnerQuickly(st, n); found {
+				all = append(all, reader{User{has.Owner, has.Display}, true})
 			} else if was, ok := lastOwner(st, n.Key); ok && leftAs(st, was) {
-				if shares, _ := sharedRoom(c, st, was.id); shares {
+				if shares, _ := a.sharedRoom(st, was.ID); shares {
 					all = append(all, reader{was, true})
 				}
 			}
 		}
-		if n := st.Rooms().Size(c.Place); n > membersPerLock || n*len(m.Text) > maxSearched {
+		if n := st.Rooms().Size(a.Place); n > MembersPerLock || n*len(m.Text) > maxSearched {
 			return
 		}
-		for _, who := range st.Rooms().Crowd(c.Place) {
+		for _, who := range st.Rooms().Crowd(a.Place) {
 			keys := st.Lease().Owned(who)
 			for _, key := range keys {
-				all = append(all, reader{user: user{who, st.Lease().Row(key).Display}})
+				all = append(all, reader{User: User{who, st.Lease().Row(key).Display}})
 			}
 			if len(keys) == 0 {
 				p, _ := st.People().Get(who)
-				all = append(all, reader{user: user{who, p.Nick}})
+				all = append(all, reader{User: User{who, p.Nick}})
 			}
 		}
 	})
@@ -151,7 +150,7 @@ func addressedNames(text string) (all []lease.Nick) {
 
 // missing returns why a reader does not see a message in a place now, or "". said are the last
 // messages there since that is so, within notePause.
-func missing(c Call, st *fsm.State, place string, r reader) (note string, said []history.Message) {
+func (a Actor) missing(st *fsm.State, place string, r reader) (note string, said []history.Message) {
 	said = st.History().Last(place, noteBack)
 	since := func(is func(history.Message) bool) []history.Message {
 		if i := slices.IndexFunc(said, func(m history.Message) bool { return is(m) && id.Duration(st.Clock()-m.Wall) < notePause }); i >= 0 {
@@ -159,35 +158,35 @@ func missing(c Call, st *fsm.State, place string, r reader) (note string, said [
 		}
 		return nil
 	}
-	p, _ := st.People().Get(r.id)
+	p, _ := st.People().Get(r.ID)
 	_, _, private := room.Partners(place)
-	if !private && !st.Rooms().In(place, r.id) {
-		return c.Lang.Text("%s is not in %s and will not see this.", r.name, place), nil // every time, because the message is lost
+	if !private && !st.Rooms().In(place, r.ID) {
+		return a.Lang.Text("%s is not in %s and will not see this.", r.Name, place), nil // every time, because the message is lost
 	}
-	if len(st.Lease().Owned(r.id)) == 0 {
-		n, _ := nick.Parse(r.name)
+	if len(st.Lease().Owned(r.ID)) == 0 {
+		n, _ := nick.Parse(r.Name)
 		if st.Lease().Name(n.Key).State != lease.Free || (!r.addressed && st.Time().Sub(p.Seen) > longGone) {
 			return "", nil
 		}
 	}
-	if !Connected(st, r.id) {
-		return c.Lang.Text("%s left at %s and is not connected.", r.name, dayAndClock(c, p.Wall)), since(func(m history.Message) bool { return m.Wall > p.Wall })
+	if !online.Connected(st, r.ID) {
+		return a.Lang.Text("%s left at %s and is not connected.", r.Name, a.DayAndClock(p.Wall)), since(func(m history.Message) bool { return m.Wall > p.Wall })
 	}
-	if a, is := absenceFor(c, st, r.id); is {
-		if st.Profiles().Of(c.Who).Ignoring(r.id) {
-			a.Text = ""
+	if away, is := a.AbsenceFor(st, r.ID); is {
+		if st.Profiles().Of(a.Who).Ignoring(r.ID) {
+			away.Text = ""
 		}
-		return c.Lang.Text("%s is %s", r.name, a.full()), since(func(m history.Message) bool { return m.ID.Index > a.Index })
+		return a.Lang.Text("%s is %s", r.Name, away.Full()), since(func(m history.Message) bool { return m.ID.Index > away.Index })
 	}
 	return "", nil
 }
 
 // repeats reports whether the user has written another message of said that is meant for a
 // reader. edited is the message that the note is about. If it is zero, that is the user's last one.
-func repeats(c Call, said []history.Message, edited id.Event, meant func(*history.Message) bool) bool {
+func (a Actor) repeats(said []history.Message, edited id.Event, meant func(*history.Message) bool) bool {
 	skipsLast := edited == id.Event{}
 	for i := len(said) - 1; i >= 0; i-- {
-		if m := &said[i]; m.From == c.Who && m.ID != edited && meant(m) {
+		if m := &said[i]; m.From == a.Who && m.ID != edited && meant(m) {
 			if !skipsLast {
 				return true
 			}
@@ -199,17 +198,28 @@ func repeats(c Call, said []history.Message, edited id.Event, meant func(*histor
 
 // partnerNote returns the note for a message that the user has just posted to the owner of a name. If
 // the user ignores that one, it says so every time.
-func partnerNote(c Call, to lease.Status) string {
+func (a Actor) partnerNote(to lease.Status) string {
 	note, said := "", []history.Message(nil)
-	place := room.Conversation(c.Who, to.Owner)
-	c.View(func(st *fsm.State) {
-		note, said = missing(c, st, place, reader{user{to.Owner, to.Display}, true})
-		if !Connected(st, to.Owner) {
-			note = c.Lang.Text("%s is not connected and will see this at the next login.", to.Display)
+	place := room.Conversation(a.Who, to.Owner)
+	a.View(func(st *fsm.State) {
+		note, said = a.missing(st, place, reader{User{to.Owner, to.Display}, true})
+		if !online.Connected(st, to.Owner) {
+			note = a.Lang.Text("%s is not connected and will see this at the next login.", to.Display)
 		}
 	})
-	if repeats(c, said, id.Event{}, func(*history.Message) bool { return true }) {
+	if a.repeats(said, id.Event{}, func(*history.Message) bool { return true }) {
 		note = ""
 	}
-	return cmp.Or(ignoredNote(c, to.Owner, to.Display), note)
+	return cmp.Or(a.IgnoredNote(to.Owner, to.Display), note)
+}
+
+// IgnoredNote warns the author of a private message that they ignore its reader and will not
+// see an answer. It is empty if they do not.
+func (a Actor) IgnoredNote(who id.Identity, name string) (text string) {
+	a.View(func(st *fsm.State) {
+		if st.Profiles().Of(a.Who).Ignoring(who) {
+			text = a.Lang.Text("You ignore %s and will not see an answer. /unignore %s ends that.", name, name)
+		}
+	})
+	return text
 }

@@ -1,0 +1,88 @@
+package host
+
+import (
+	"context"
+	"sync"
+
+	"moniker/fsm"
+	"moniker/fsm/audit"
+	"moniker/fsm/id"
+	"moniker/sshfront/gate"
+	"moniker/sshfront/internal/ops"
+)
+
+// Apply proposes a change, with the arguments of Propose. If the change needs a line in the audit of operators, it is
+// proposed only after that line is committed.
+func (a *Attachment) Apply(line string, change ops.Change, done func(fsm.Answer, error)) {
+	if change.Audit == nil {
+		a.Propose(line, change.Command, done)
+		return
+	}
+	act := fsm.BeginAct{Who: a.client.who}
+	if from, ok := gate.AddressOf(a.client.addr); ok {
+		act.Address = from.String()
+	}
+	a.auditor.start(func(ctx context.Context) { done(a.applyAudited(ctx, change, act)) })
+}
+
+func (a *Attachment) applyAudited(ctx context.Context, change ops.Change, act fsm.BeginAct) (fsm.Answer, error) {
+	h := a.client.host
+	recorded, err := h.beginAct(ctx, act, change.Audit())
+	if err != nil {
+		return fsm.Answer{}, ErrUnsent
+	}
+	answer, err := awaitAnswer(ctx, func(done func(fsm.Answer, error)) { a.Propose("", change.Command, done) })
+	if err != nil {
+		return answer, err // the audit shows that no result came
+	}
+	var result audit.Result
+	if answer.Code != fsm.OK {
+		result = audit.Result{Exit: 1, Error: answer.Code.String()}
+	} else if recorded == (id.Event{}) { // this node may have learned only now that the room is private
+		recorded, _ = h.beginAct(ctx, act, change.Audit())
+	}
+	if recorded != (id.Event{}) {
+		_, _ = h.Cluster.Propose(ctx, fsm.EndAct{Act: recorded, Result: result})
+	}
+	return answer, nil
+}
+
+// beginAct logs a command and adds it to the audit. The event is zero if the command is "", or if the cluster's feature
+// level has no audit.
+func (h *Host) beginAct(ctx context.Context, act fsm.BeginAct, command string) (id.Event, error) {
+	if command == "" {
+		return id.Event{}, nil
+	}
+	h.Logger.Info("command of an operator", "key", act.Who, "from", act.Address, "command", command)
+	var level uint64
+	h.View(func(st *fsm.State) { level = st.Level() })
+	if level < fsm.KindBeginAct.Level() {
+		return id.Event{}, nil
+	}
+	act.Command = command
+	answer, err := h.Cluster.Propose(ctx, act)
+	if err == nil && answer.Code != fsm.OK {
+		err = ErrUnsent
+	}
+	return answer.Event, err
+}
+
+// auditor runs the goroutine of an audited change. A session has one change in flight at a time.
+type auditor struct {
+	running sync.WaitGroup
+	cancel  context.CancelFunc // nil before the first start
+}
+
+func (a *auditor) start(apply func(context.Context)) {
+	a.stop()
+	ctx, cancel := context.WithTimeout(context.Background(), maxAnswerTime)
+	a.cancel = cancel
+	a.running.Go(func() { apply(ctx) })
+}
+
+func (a *auditor) stop() {
+	if a.cancel != nil {
+		a.cancel()
+	}
+	a.running.Wait()
+}

@@ -1,0 +1,83 @@
+package ops
+
+import (
+	"unicode/utf8"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/presence"
+	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/internal/words"
+	"moniker/sshfront/lang"
+)
+
+// SetAway marks the actor as away. The reason may be empty.
+func (a Actor) SetAway(reason string) (Change, error) {
+	reason = words.OneLine(reason)
+	if n := utf8.RuneCountInString(reason); n > presence.MaxText {
+		return Change{}, &Refusal{Code: fsm.TooLong, Phrase: texts.TooLong(lang.New("A reason"), n, presence.MaxText)}
+	}
+	change := Change{Command: fsm.SetAway{Away: true, Text: reason}.By, Note: a.note("You are away. /back ends it.")}
+	if reason != "" {
+		change.Note = a.note("You are away: %s. /back ends it.", reason)
+	}
+	if now, is := a.Absence(a.Who); is && now.Marked && now.Text == reason {
+		change.Needless = lang.New("You are %s. /back ends it.", now.Full())
+	}
+	return change, a.CheckNoCode(reason)
+}
+
+// SetBack ends the actor's absence.
+func (a Actor) SetBack() (Change, error) {
+	change := Change{Command: fsm.SetAway{}.By, Note: a.note("You are back.")}
+	switch was, is := a.Absence(a.Who); {
+	case !is || !was.Marked:
+		change.Needless = lang.New("You are not away.")
+	case was.Duration >= id.Second:
+		change.Note = a.note("You are back after %s.", texts.Lasted(was.Duration))
+	}
+	return change, nil
+}
+
+// AbsenceOf reports whether a user is away, and since when.
+func AbsenceOf(st *fsm.State, who id.Identity) (away Absence, is bool) {
+	mark, is := st.Away(who)
+	return Absence{mark, st.Time().Sub(mark.At)}, is
+}
+
+// Absence calls AbsenceFor with the newest state.
+func (a Actor) Absence(who id.Identity) (away Absence, is bool) {
+	a.View(func(st *fsm.State) { away, is = a.AbsenceFor(st, who) })
+	return away, is
+}
+
+// AbsenceFor returns a user's absence. It leaves out a reason that the actor may not see.
+func (a Actor) AbsenceFor(st *fsm.State, who id.Identity) (away Absence, is bool) {
+	away, is = AbsenceOf(st, who)
+	if st.Hushed(a.Place, who, a.Who) {
+		away.Text = ""
+	}
+	return away, is
+}
+
+// Absence records that a user is away, and for how long.
+type Absence struct {
+	fsm.Away
+	Duration id.Duration
+}
+
+// Brief returns "away 9 min", or only "away" in the first minute.
+func (away Absence) Brief() *lang.Phrase {
+	if away.Duration < id.Minute {
+		return lang.New("away")
+	}
+	return lang.New("away %s", texts.Lasted(away.Duration))
+}
+
+// Full returns Brief with the user's reason, if there is one.
+func (away Absence) Full() *lang.Phrase {
+	if away.Text == "" {
+		return away.Brief()
+	}
+	return lang.New("%s: %s", away.Brief(), away.Text)
+}

@@ -1,0 +1,169 @@
+package ops
+
+import (
+	"cmp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/keycode"
+	"moniker/sshfront/lang"
+	"moniker/sshfront/markup"
+	"moniker/sshfront/safe"
+)
+
+// Message is a text to post.
+type Message struct {
+	Text    string
+	Emote   bool
+	Form    fsm.Form
+	ReplyTo id.Event // may be zero
+}
+
+// post returns the command for a message, without its place.
+func (a Actor) post(m Message) fsm.Post {
+	if m.Form != fsm.Markdown {
+		a.View(func(st *fsm.State) { m.Form = m.Form.At(st.Level()) })
+	}
+	return fsm.Post{Text: m.Text, Emote: m.Emote, Form: m.Form, ReplyTo: m.ReplyTo}
+}
+
+// Say posts a message to the actor's place. In a conversation it goes to the partner's identity, whatever name the partner
+// has now.
+func (a Actor) Say(m Message) (Change, error) {
+	if err := a.CheckNoCode(m.Text); err != nil {
+		return Change{}, err
+	}
+	if code, is := keycode.Said(m.Text); is && a.codesMayBeOpen() { // it may be an open code with a typo
+		return Change{}, refuse(fsm.BadValue, "That looks like a code of /key add. To use it: /key %s\nTo send it as a message, put a word before it.", code)
+	}
+	who, private := Partner(a.Place, a.Who)
+	if !private {
+		return a.sayInRoom(m), a.checkStillPrivate()
+	}
+	to, named := a.PartnerName()
+	if !named {
+		return Change{}, a.refuseGone(User{who, a.With}, lang.New("You cannot write to %s, who no longer has a name.", a.With))
+	}
+	return a.Write(to, m)
+}
+
+// PartnerName returns the present name of the other user in the actor's conversation. It reports false in a room, and if
+// that user has no name.
+func (a Actor) PartnerName() (to lease.Status, named bool) {
+	if who, private := Partner(a.Place, a.Who); private {
+		a.View(func(st *fsm.State) { to, named = NameOf(st, who, a.With) })
+	}
+	return to, named
+}
+
+func (a Actor) sayInRoom(m Message) Change {
+	word := a.roomWord(m.Text, m.Form)
+	if word == hereWord {
+		m.Form |= fsm.Here
+	}
+	post := a.post(m)
+	post.Room = a.Place
+	return Change{Command: post.By, Note: func() string {
+		said := history.Message{Text: m.Text, Verbatim: post.Form&fsm.Verbatim != 0}
+		if m.ReplyTo != (id.Event{}) {
+			said.Answers = a.recentMessage(m.ReplyTo).From
+		}
+		return strings.TrimSpace(a.hereNote(word, m.Text) + "\n" + a.mentionNotes(said, history.Message{}))
+	}}
+}
+
+// recentMessage returns a message of the actor's place, or zero if the state does not have it.
+func (a Actor) recentMessage(at id.Event) (m history.Message) {
+	a.View(func(st *fsm.State) { m, _ = st.History().Find(a.Place, at) })
+	return m
+}
+
+// Write posts a private message to the owner of a name. The state machine refuses it if the name has another owner by then.
+func (a Actor) Write(to lease.Status, m Message) (Change, error) {
+	post := a.post(m)
+	post.To, post.Owner = to.Key, to.Owner
+	return Change{Command: post.By, Note: func() string { return a.partnerNote(to) }}, a.CheckNoCode(m.Text)
+}
+
+// Edit replaces the text of a message in the actor's place.
+func (a Actor) Edit(of id.Event, text string) (Change, error) {
+	change := Change{Command: fsm.Amend{Place: a.Place, Of: of, Text: text}.By}
+	if a.With == "" {
+		before := a.recentMessage(of)
+		edited := before
+		edited.Text = text
+		change.Note = func() string {
+			return strings.TrimSpace(a.editedHereNote(before, text) + "\n" + a.mentionNotes(edited, before))
+		}
+	}
+	return change, cmp.Or(a.CheckNoCode(text), a.checkStillPrivate())
+}
+
+// DeleteRecent deletes one of the last messages of the actor's place.
+func (a Actor) DeleteRecent(of id.Event) Change {
+	return Change{Command: fsm.Amend{Place: a.Place, Of: of}.By}
+}
+
+// Delete deletes a message of any age and place, which the caller has read.
+func (a Actor) Delete(m past.Said) Change {
+	archived := false
+	a.View(func(st *fsm.State) { archived = st.HasArchive() })
+	if !archived {
+		return a.In(m.Place).DeleteRecent(m.ID)
+	}
+	return Change{Command: fsm.DeleteMessage{Place: m.Place, Of: m.ID, Wall: m.Wall, From: m.From, Nick: m.Nick, To: m.To, ToNick: m.ToNick}.By}
+}
+
+// DeleteAll deletes all messages of a user in the actor's room.
+func (a Actor) DeleteAll(name string) (Change, error) {
+	if err := a.CheckOperator(); err != nil {
+		return Change{}, err
+	}
+	who, err := a.Member(name)
+	if err != nil {
+		return Change{}, err
+	}
+	var span archival.Span
+	archived := false
+	a.View(func(st *fsm.State) {
+		span, _ = st.Readable(a.Who, a.Place)
+		archived = st.HasArchive()
+	})
+	n, exact := a.past().Count(archival.Query{Spans: []archival.Span{span}}.From(who.ID))
+	if n == 0 && exact {
+		return Change{}, refuse(fsm.NotThere, "%s has no message in %s that can be found.", texts.Shorten(who.Name), a.Title())
+	}
+	command := fsm.RoomClear{Room: a.Place, Who: who.ID}
+	if archived {
+		command.Counted = uint64(n)
+	}
+	return Change{Command: command.By, Repeat: !archived}, a.consentToClear(who, name, countOfMessages(n, exact))
+}
+
+// React adds the result of Reaction to a message in the actor's place, or removes it.
+func (a Actor) React(of id.Event, text string, on bool) (Change, error) {
+	return Change{Command: fsm.React{Place: a.Place, Of: of, Text: text, On: on}.By}, a.CheckNoCode(text)
+}
+
+// Reaction reads an emoji, its short code or a word. It refuses words with signs that could be read as markup.
+func Reaction(typed string) (string, error) {
+	if e, ok := markup.Emoji(typed); ok {
+		return e, nil
+	}
+	text := safe.Line(typed)
+	isSign := func(r rune) bool {
+		return r < utf8.RuneSelf && !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("+-!?'", r)
+	}
+	if text == "" || len(text) > history.MaxReaction || strings.ContainsFunc(text, isSign) {
+		return "", refuse(fsm.BadValue, "A reaction is an emoji, a short code such as :tada:, or a word of at most %d letters and digits.", history.MaxReaction)
+	}
+	return text, nil
+}

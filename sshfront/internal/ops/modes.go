@@ -1,0 +1,86 @@
+package ops
+
+import (
+	"cmp"
+	"unicode/utf8"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/room"
+	"moniker/fsm/setting"
+	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/internal/words"
+	"moniker/sshfront/lang"
+)
+
+// SetTopic sets the topic of the actor's room. An empty text removes it.
+func (a Actor) SetTopic(text string) (Change, error) {
+	text = words.OneLine(text)
+	change := Change{Command: fsm.SetTopic{Room: a.Place, Text: text}.By, Obstacle: a.CheckOperator()}
+	limit := 0
+	a.View(func(st *fsm.State) { limit = int(st.Settings().Get(setting.LimitTopic)) })
+	if n := utf8.RuneCountInString(text); n > limit || len(text) > room.MaxTopic {
+		return change, &Refusal{Code: fsm.TooLong, Phrase: texts.TooLong(lang.New("A topic"), n, limit)}
+	}
+	return change, cmp.Or(a.CheckNoCode(text), a.checkStillPrivate())
+}
+
+// SetPrivate hides the actor's room from users outside of it, or opens it.
+func (a Actor) SetPrivate(on bool) (Change, error) {
+	change := Change{Command: fsm.SetPrivate{Room: a.Place, On: on}.By, Obstacle: a.CheckOperator()}
+	switch is := a.RoomRow().Private; {
+	case a.Place == room.Lobby:
+		return change, refuse(fsm.NotAllowed, "%s is open to everybody and cannot be private.", a.Place)
+	case on && is:
+		change.Needless = lang.New("%s is already private.", a.Place)
+	case !on && !is:
+		change.Needless = lang.New("%s is already open to everybody.", a.Place)
+	case !on:
+		return change, a.consentToOpen()
+	}
+	return change, nil
+}
+
+// SetRegistered limits the actor's room to registered users, or ends that.
+func (a Actor) SetRegistered(on bool) (Change, error) {
+	change := Change{Command: fsm.SetRegistered{Room: a.Place, On: on}.By, Obstacle: a.CheckOperator()}
+	is := false
+	a.View(func(st *fsm.State) { is = st.Rooms().Registered(a.Place) })
+	switch {
+	case on && is:
+		change.Needless = lang.New("%s is already limited to registered users.", a.Place)
+	case !on && !is:
+		change.Needless = lang.New("%s is not limited to registered users.", a.Place)
+	}
+	return change, nil
+}
+
+// SetReadOnly lets only the operators of the actor's room write in it, or ends that.
+func (a Actor) SetReadOnly(on bool) (Change, error) {
+	change := Change{Command: fsm.SetReadOnly{Room: a.Place, On: on}.By, Obstacle: a.CheckOperator()}
+	switch is := a.RoomRow().ReadOnly; {
+	case on && is:
+		change.Needless = lang.New("%s is already read-only.", a.Place)
+	case !on && !is:
+		change.Needless = lang.New("%s is not read-only.", a.Place)
+	}
+	return change, nil
+}
+
+// SetSlow sets how long each user has to wait between two messages in the actor's room.
+func (a Actor) SetSlow(d id.Duration) (Change, error) {
+	change := Change{Command: fsm.SetSlow{Room: a.Place, Span: d}.By, Obstacle: a.CheckOperator()}
+	switch now := a.RoomRow().Slow; {
+	case d == now && d == 0:
+		change.Needless = lang.New("%s is not in slow mode.", a.Place)
+	case d == now:
+		change.Needless = lang.New("%s is already in slow mode: one message per user every %s.", a.Place, texts.Span(d))
+	}
+	return change, nil
+}
+
+// SetRetention sets how long the actor's room keeps its messages. typed is that period as the actor wrote it.
+func (a Actor) SetRetention(keeps id.Duration, typed string) (Change, error) {
+	change := Change{Command: fsm.RoomRetain{Room: a.Place, Keeps: keeps}.By, Obstacle: a.CheckOperator()}
+	return change, a.consentToKeep(keeps, typed)
+}

@@ -1,0 +1,224 @@
+package ops
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/room"
+	"moniker/fsm/setting"
+	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/internal/words"
+	"moniker/sshfront/lang"
+	"moniker/sshfront/nick"
+)
+
+// Join enters a room, and creates it if it does not exist. name is a result of Room.
+func (a Actor) Join(name string) (Change, error) {
+	join := JoinOrMake(a.View, name)
+	change := Change{Command: join.By, Note: a.newRoomNote(name), Audit: a.auditFromOutside(name, "join")}
+	a.View(func(st *fsm.State) { change.Obstacle = a.obstacleToJoin(st, join) })
+	return change, a.CheckNoCode(strings.TrimPrefix(name, "#"))
+}
+
+func (a Actor) obstacleToJoin(st *fsm.State, join fsm.Join) error {
+	own, all := len(st.Rooms().Of(a.Who)), st.Rooms().Len()
+	_, exists := st.Rooms().Room(join.Room)
+	other, alike := st.Rooms().Alike(join.Skeletons)
+	switch {
+	case st.Rooms().In(join.Room, a.Who):
+	case int64(own) >= st.Settings().Get(setting.LimitRooms):
+		return refuse(fsm.TooMany, "You are in %s, which is the limit. To leave one: /part #ROOM", lang.Count(own, "room"))
+	case exists:
+	case int64(all) >= st.Settings().Get(setting.LimitAllRooms):
+		return refuse(fsm.TooMany, "%s does not exist and cannot be created: the cluster has %s, which is the limit. /rooms lists them.", join.Room, lang.Count(all, "room"))
+	case alike && st.Sees(other, a.Who):
+		return refuse(fsm.Alike, "%s", texts.LooksLikeIn(a.Lang, join.Room, other))
+	}
+	return nil
+}
+
+// auditFromOutside returns the Audit of an act by which an operator of the cluster lets a user into a private room of which
+// the operator is no member. It returns nil for other users.
+func (a Actor) auditFromOutside(name, act string) func() string {
+	privileged := false
+	a.View(func(st *fsm.State) {
+		_, operator := st.Members().Operator(a.Who)
+		privileged = operator && !st.Rooms().In(name, a.Who)
+	})
+	if !privileged {
+		return nil
+	}
+	return func() string {
+		if !a.In(name).RoomRow().Private {
+			return ""
+		}
+		return fmt.Sprintf("%s %s (private room)", act, name)
+	}
+}
+
+// Leave takes the actor out of a room, on all their sessions. Leaving their only room is an Obstacle, because a terminal
+// needs a place. So only JSON can do that.
+func (a Actor) Leave(name string) (Change, error) {
+	var rooms []string
+	var archived, safely bool
+	a.View(func(st *fsm.State) {
+		r, _ := st.Rooms().Room(name)
+		rooms = slices.Clone(st.Rooms().Of(a.Who))
+		archived = st.HasArchive() && r.Keeps == 0
+		safely = a.mustAsk(name) && st.Level() >= fsm.KindPartSafely.Level()
+	})
+	change := Change{Command: fsm.Part{Room: name}.By, Note: func() string { return a.leftRoom(name, archived) }}
+	if safely { // If the other members leave first, this is refused with InUse, and the caller calls Leave again.
+		change.Command = fsm.PartSafely{Room: name}.By
+	}
+	switch {
+	case len(rooms) == 0:
+		change.Obstacle = refuse(fsm.NotInRoom, "You are not in %s, and in no other room. To enter one: /join #ROOM", name)
+	case !slices.Contains(rooms, name):
+		change.Obstacle = refuse(fsm.NotInRoom, "You are not in %s. You are in %s.", name, strings.Join(texts.AtMost(a.Lang, maxListed, rooms), a.Lang.Text(", ")))
+	case len(rooms) == 1:
+		change.Obstacle = refuse(fsm.NotAllowed, "%s is your only room. To go to another one: /join #ROOM. To leave moniker: /quit", name)
+	}
+	return change, a.consentToLeave(name)
+}
+
+// Invite invites a user to the actor's room.
+func (a Actor) Invite(who User) (Change, error) {
+	change := Change{
+		Command: fsm.Invite{Room: a.Place, Who: who.ID}.By,
+		Note:    a.note("%s is invited to %s.", who.Name, a.Place),
+		Audit:   a.auditFromOutside(a.Place, fmt.Sprint("invite ", who.ID, " to")),
+	}
+	in, invited := a.standingOf(who)
+	switch private := a.RoomRow().Private; {
+	case private && a.CheckOperator() != nil:
+		change.Obstacle = refuse(fsm.NotOperator, "Only operators can invite while %s is private. %s", a.Place, a.Operators())
+	case in:
+		change.Obstacle = refuse(fsm.Exists, "%s is already in %s.", who.Name, a.Place)
+	case invited:
+		change.Obstacle = refuse(fsm.Exists, "%s is already invited to %s.", who.Name, a.Place)
+	case private && a.Person && a.mayHaveMessages(a.Place):
+		change.Note = a.note("%s is invited to %s. A new member can read its earlier messages, too.", who.Name, a.Place)
+	}
+	return change, nil
+}
+
+// standingOf reports whether a user is a member of the actor's room, and whether they are invited to it.
+func (a Actor) standingOf(who User) (in, invited bool) {
+	a.View(func(st *fsm.State) {
+		in = st.Rooms().In(a.Place, who.ID)
+		_, invited = st.Rooms().Invitation(room.Participant{Place: a.Place, Who: who.ID})
+	})
+	return in, invited
+}
+
+// JoinRoom returns the command to join a room by its name, as Room returns it.
+func JoinRoom(name string) fsm.Join {
+	n, _ := parseRoom(name) // without skeletons the state machine refuses the name
+	return fsm.Join{Room: name, Skeletons: n.Skeletons}
+}
+
+// JoinOrMake is JoinRoom for a room that may be new. As Comparable does for users, it finds the
+// look-alikes that have skeletons of an earlier release.
+func JoinOrMake(view func(func(*fsm.State)), name string) fsm.Join {
+	join := JoinRoom(name)
+	n, _ := parseRoom(name)
+	variants := slices.Collect(nick.Variants(n))
+	view(func(st *fsm.State) {
+		for _, v := range variants {
+			if _, alike := st.Rooms().Alike(v.Skeletons); alike {
+				join.Skeletons = v.Skeletons
+				return
+			}
+		}
+	})
+	return join
+}
+
+// newRoomNote returns a function that says, after a join, that it has created the room.
+func (a Actor) newRoomNote(name string) func() string {
+	var existed, was bool
+	a.View(func(st *fsm.State) {
+		_, existed = st.Rooms().Room(name)
+		was = st.Rooms().In(name, a.Who)
+	})
+	return func() string {
+		made := false
+		a.View(func(st *fsm.State) {
+			r, _ := st.Rooms().Room(name)
+			m, in := st.Rooms().Member(room.Participant{Place: name, Who: a.Who})
+			made = in && (r.Made == m.Since || (r.Made == id.Event{} && !existed && st.Rooms().Runs(m.Participant))) // Made needs level 3
+		})
+		if !made || was || name == room.Lobby {
+			return ""
+		}
+		if meant := a.meantRoom(name); meant != "" {
+			return a.Lang.Text("%s is a new room, and you run it. If you meant %s: /part %[1]s, then /join %[2]s", name, meant)
+		}
+		return a.Lang.Text("%s is a new room, and you run it.", name)
+	}
+}
+
+// meantRoom returns a room that the user can see, and whose name begins with typed or is one edit from
+// it. The user's own rooms come first. It returns "" if there is none.
+func (a Actor) meantRoom(typed string) string {
+	var all []string
+	a.View(func(st *fsm.State) {
+		all = slices.Clone(st.Rooms().Of(a.Who))
+		for _, r := range st.Rooms().Rooms() {
+			if st.Sees(r.Name, a.Who) {
+				all = append(all, r.Name)
+			}
+		}
+	})
+	for _, name := range all {
+		_, near := words.TypoOf(typed, []string{name})
+		if name != typed && (strings.HasPrefix(name, typed) || (near && len(name) > len("#ab"))) { // shorter names are all near each other
+			return name
+		}
+	}
+	return ""
+}
+
+// leftRoom says what cannot be seen after the user left a room. archived reports that its messages outlast it.
+func (a Actor) leftRoom(name string, archived bool) string {
+	exists := false
+	a.View(func(st *fsm.State) { _, exists = st.Rooms().Room(name) })
+	switch {
+	case !exists && archived:
+		return a.Lang.Text("Nobody was left in %s, so it is closed. Only the server's operators can still export its messages.", name)
+	case !exists:
+		return a.Lang.Text("Nobody was left in %s, so it was deleted with its messages.", name)
+	case name != a.Place:
+		return a.Lang.Text("You have left %s.", name)
+	}
+	return ""
+}
+
+// Operators says who are the operators of the user's room.
+func (a Actor) Operators() string {
+	var operators []string
+	awaited := ""
+	a.View(func(st *fsm.State) {
+		r, _ := st.Rooms().Room(a.Place)
+		if p, known := st.People().Get(r.Awaits); known {
+			awaited = ToldApart(st, r.Awaits, p.Nick)
+		}
+		for _, who := range st.Rooms().Operators(a.Place) {
+			p, _ := st.People().Get(who)
+			operators = append(operators, ToldApart(st, who, p.Nick))
+		}
+	})
+	switch {
+	case a.Place == room.Lobby:
+		return a.Lang.Text("%s is run by the operators of the cluster.", a.Place)
+	case awaited != "":
+		return a.Lang.Text("%s has no operator until %s comes back, or an operator of the cluster names one.", a.Place, awaited)
+	case len(operators) == 0:
+		return a.Lang.Text("%s has no operator. An operator of the cluster can name one.", a.Place)
+	}
+	return a.Lang.Text("%s is run by %s.", a.Place, texts.AllOf(a.Lang, texts.AtMost(a.Lang, maxListed, operators)))
+}
