@@ -41,6 +41,7 @@
 //	internal/turnstile  keeps a burst of input or logins out of the run queues
 //	internal/proxy   the PROXY header, by which a load balancer names the client
 //	chat             the slash commands; internal/texts: refusals and notices
+//	internal/ops     the operations that every way in calls, with the laws Audience and Consent
 //	internal/online  lists the users who are connected
 //	internal/search  finds old messages, for /search and `ssh host search`
 //	line             the line editor; internal/queue: what was entered and is not done

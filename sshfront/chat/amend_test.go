@@ -95,7 +95,7 @@ func TestReactAddsAndRemovesReaction(t *testing.T) {
 	reads("/react +1", "mine yes!")
 	for line, want := range map[string]string{
 		"/react 3 ok":      "You can react to only 2 messages of others in #lobby.",
-		"/react dave ok":   "Nobody has the name dave.",
+		"/react dave ok":   "Nobody has the name dave. /names shows who is here.",
 		"/react **":        "A reaction is an emoji, a short code such as :tada:, or a word of at most 32 letters and digits.",
 		"/react :no-such:": "A reaction is an emoji, a short code such as :tada:, or a word of at most 32 letters and digits.",
 	} {
@@ -137,7 +137,7 @@ func TestDeleteLeavesMessagesOfFormerOwner(t *testing.T) {
 	w.connectWith("bob", identityOf("other"), 1)
 	w.wantAnswer("alice", "/delete bob", "bob has no message in #ops that can be found.")
 	w.wantAnswer("alice", "/delete bob all", "bob has no message in #ops that can be found.")
-	w.mustDo("alice", "/delete robert all")
+	w.mustConfirm("alice", "/delete robert all")
 	if m := w.State.History().Last("#ops", 1)[0]; !m.Deleted() {
 		t.Errorf("%+v is left", m)
 	}
@@ -151,7 +151,7 @@ func TestDeletedMessagesDoNotFillTheScreen(t *testing.T) {
 	}
 	w.post("alice", "#ops", "last")
 	w.post("bob", "#ops", "buy")
-	w.mustDo("alice", "/delete bob all")
+	w.mustConfirm("alice", "/delete bob all")
 	for name, most := range map[string]int{"alice": 20, "carol": 3} {
 		if got := textsOf(LastHeard(w.State, identityOf(name), "#ops", most)); got != "first last " {
 			t.Errorf("%s sees %q", name, got)

@@ -52,7 +52,6 @@ type Call struct {
 	Target  Target   // of the line
 	Sent    id.Event // the last message that this terminal has sent
 	Deleted id.Event // the last deletion in Place that another session has made
-	Opened  id.Event // when another user has last opened Place to everybody
 
 	// What the session knows of the user's other places. The functions may be nil.
 	NextUnread func() (place, with string) // returns the first unread place, or ""

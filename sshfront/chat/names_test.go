@@ -8,6 +8,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
+	"moniker/sshfront/internal/ops"
 )
 
 func TestNamesTooLongForStateAreRefused(t *testing.T) {
@@ -83,7 +84,7 @@ func TestLineBreakInNameIsCalledThat(t *testing.T) {
 }
 
 func TestLobbyHasSkeletonsOfItsName(t *testing.T) {
-	n, err := ops.parseRoom(room.Lobby)
+	n, err := ops.TypedName(strings.TrimPrefix(room.Lobby, "#"))
 	if r, _ := fsm.New().Rooms().Room(room.Lobby); err != nil || r.Skeletons != n.Skeletons {
 		t.Errorf("%q and %q, %v", r.Skeletons, n.Skeletons, err)
 	}

@@ -141,6 +141,7 @@ func TestNotesAreBounded(t *testing.T) {
 	c.View = func(f func(*fsm.State)) { looks++; f(w.State) }
 	out := Say(c, strings.Join(all[:300], " "), false)
 	w.applyFor("alice", out.Propose)
+	const maxNotes, maxNoted = 3, 10 // notes after a message, and users for whom the history is searched
 	if got := out.Done(); strings.Count(got, "\n") != maxNotes || !strings.HasSuffix(got, "/names shows who is.") || looks > 2*maxNoted {
 		t.Errorf("%d looks: %s", looks, got)
 	}

@@ -100,8 +100,8 @@ func TestLongListsLockStateForFewRowsAtATime(t *testing.T) {
 	}{
 		"/names":       {"#lobby", "#lobby, 1,002: alice, p0, p1, p10", 2 + lease.Groups + 1},
 		"/who":         {"#lobby", "NAME   CONNECTED", lease.Groups + 1},
-		"/rooms":       {"#lobby", "ROOM    YOU ", 3 + 2*2 + lease.Groups}, // two rooms
-		"/op somebody": {"#ops", "Nobody has the name somebody", 1 + 1 + 1 + 3 + 1},
+		"/rooms":       {"#lobby", "ROOM    YOU ", 5 + 2*2 + lease.Groups}, // two rooms
+		"/op somebody": {"#ops", "Nobody has the name somebody", 1 + 2 + 1 + 3 + 1},
 	} {
 		c, looks := w.callOf("alice"), 0
 		c.Place = want.place

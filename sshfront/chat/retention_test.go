@@ -44,21 +44,21 @@ func TestKeepAsksAtATerminalBeforeItErases(t *testing.T) {
 	w.post("bob", "#ops", "hello")
 	w.waitUntil("23:00:00")
 	w.renew(1)
-	run := func(line string, width int, warned string) Outcome {
+	run := func(line string, person bool, warned string) Outcome {
 		c := w.callOf("alice")
-		c.Width, c.Warned = width, warned
+		c.Person, c.Warned = person, warned
 		return Parse(line).Run(c)
 	}
 	for _, line := range []string{"/keep 1min", "/keep nothing"} {
-		asked := run(line, 200, "")
+		asked := run(line, true, "")
 		if asked.Propose != nil || !strings.HasSuffix(asked.Answer, "To do that, type again: "+line) {
 			t.Errorf("%s: %+v", line, asked)
 		}
-		if run(line, 200, asked.Warned).Propose == nil || run(line, 0, "").Propose == nil || run("/keep 2min", 200, asked.Warned).Propose != nil {
-			t.Errorf("%s: it goes ahead only when it is repeated, or without a terminal", line)
+		if run(line, true, asked.Warned).Propose == nil || run(line, false, "").Propose == nil || run("/keep 2min", true, asked.Warned).Propose != nil {
+			t.Errorf("%s: it goes ahead only when it is repeated, or for a program", line)
 		}
 	}
-	if out := run("/keep 2d", 200, ""); out.Propose == nil {
+	if out := run("/keep 2d", true, ""); out.Propose == nil {
 		t.Errorf("an age that erases nothing gives %+v", out)
 	}
 }

@@ -301,7 +301,7 @@ func TestContextIsReadFromTheNewestState(t *testing.T) {
 	w.mustDo("alice", "/kick bob")
 	const gone = "That message is deleted or no longer kept, or you cannot read it any more."
 	w.wantRefusal("bob", "/context 1", gone)
-	w.mustDo("alice", "/delete bob all")
+	w.mustConfirm("alice", "/delete bob all")
 	w.wantRefusal("alice", "/context 1", gone)
 	w.wantCauses(map[string][]string{"numbers 1 to 1": {"/context 0", "/context 2"}, "not a whole number": {"/context x"}})
 }

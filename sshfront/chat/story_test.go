@@ -30,7 +30,7 @@ func (s *story) heading(text string) {
 func (s *story) enter(name, line string) {
 	s.t.Helper()
 	p := s.users[name]
-	prompt, before := s.callOf(name).title()+" "+p.nick.Display+"> ", s.State.History().Last(p.place, 1)
+	prompt, before := s.callOf(name).actor().Title()+" "+p.nick.Display+"> ", s.State.History().Last(p.place, 1)
 	out, a := s.do(name, line)
 	if !Parse(line).Says() || out.Refused {
 		s.print(prompt + line)
@@ -51,7 +51,7 @@ func (s *story) enter(name, line string) {
 	}
 	if out.Propose == nil {
 		if out.Go != "" {
-			s.note("in " + s.callOf(name).title())
+			s.note("in " + s.callOf(name).actor().Title())
 		}
 		return
 	}
@@ -59,10 +59,10 @@ func (s *story) enter(name, line string) {
 		s.t.Fatalf("%s: refused with %d", line, a.Code)
 	}
 	if Parse(line).Says() {
-		s.message(p, Said{p.place, s.newest(p, before)})
+		s.message(p, Said{Place: p.place, Message: s.newest(p, before)})
 	}
 	if out.Go != "" {
-		s.note("in " + s.callOf(name).title())
+		s.note("in " + s.callOf(name).actor().Title())
 	}
 	if out.Done != nil {
 		if text := out.Done(); text != "" {

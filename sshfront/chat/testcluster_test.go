@@ -242,6 +242,18 @@ func (w *testCluster) mustDo(name, line string) Outcome {
 	return out
 }
 
+// mustConfirm runs a line about which the user must be asked, and repeats it.
+func (w *testCluster) mustConfirm(name, line string) Outcome {
+	w.t.Helper()
+	asked := w.run(name, line)
+	if !asked.Refused || asked.Warned == "" {
+		w.t.Fatalf("%s types %s, and is not asked: %q", name, line, asked.Answer)
+	}
+	w.call.Warned = asked.Warned
+	defer func() { w.call.Warned = "" }()
+	return w.mustDo(name, line)
+}
+
 // textAfter runs a line and returns what the user is told once it is done.
 func (w *testCluster) textAfter(name, line string) string {
 	w.t.Helper()

@@ -6,6 +6,7 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/sshfront/internal/texts"
+	"moniker/sshfront/lang"
 )
 
 func TestExactDurations(t *testing.T) {
@@ -31,7 +32,7 @@ func TestFlowBreaksOnlyBetweenItems(t *testing.T) {
 			t.Errorf("%d: %q", width, got)
 		}
 	}
-	if got := strings.Join(Call{}.atMost(2, items), ", "); got != "one two, three and 1 more" || items[1] != "three" {
+	if got := strings.Join(texts.AtMost(lang.English, 2, items), ", "); got != "one two, three and 1 more" || items[1] != "three" {
 		t.Errorf("%q of %q", got, items)
 	}
 }

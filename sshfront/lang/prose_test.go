@@ -22,7 +22,7 @@ var untranslated = map[string]string{
 	"read by programs": `bot bot/client bot/examples/irc bot/examples/remind chat.offerRefusal host.NoMajority
 		record/event.go exec.cutOff exec.notify exec.logParts exec.who exec.rooms
 		resume/decode.go resume.openSession resume.readFrame resume.In`,
-	"for operators and programmers":            "config.go host.Validate pubkey plain.read nick/makehan.go",
+	"for operators and programmers":            "config.go host.Validate ops.auditFromOutside ops.Invite pubkey plain.read nick/makehan.go",
 	"the command line of moniker is English":   "chat.Command chat.readLine",
 	"the terminal cannot show Chinese":         "session.garbled session.notUTF8",
 	"translated as a duration or a time":       "render/format.go",

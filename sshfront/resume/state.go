@@ -44,7 +44,7 @@ type Shown struct {
 	Past  id.Event `json:"past"` // the last event
 	Reads []Read   `json:"reads"`
 
-	Lowest Target `json:"lowest,omitzero"` // the lowest messages on the screen
+	Sight Target `json:"sight,omitzero"` // of a line that would begin now
 }
 
 // Read is the newest message of a place that was shown.
@@ -105,9 +105,10 @@ type Target struct {
 	Whole bool     `json:"whole,omitempty"`
 	Shown id.Event `json:"shown,omitzero"`
 
-	Own     id.Event `json:"own,omitzero"`
-	Other   id.Event `json:"other,omitzero"`
-	Private id.Event `json:"private,omitzero"`
+	Own         id.Event `json:"own,omitzero"`
+	Other       id.Event `json:"other,omitzero"`
+	Private     id.Event `json:"private,omitzero"`
+	PrivateRoom id.Event `json:"private_room,omitzero"`
 }
 
 // Tie is the pick of a text that may come back into the prompt.

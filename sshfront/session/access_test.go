@@ -157,7 +157,9 @@ func TestRestOfALineIsNotSaidInAnotherRoom(t *testing.T) {
 		synctest.Wait()
 		r.do(fsm.RoomKick{Session: bobs, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
 		synctest.Wait()
-		alice.types("one\rhello\r")
+		alice.types("one\r")
+		time.Sleep(r.host.Limits.Glance) // she has seen where she is
+		alice.types("hello\r")
 		if got := r.texts("#lobby"); got != "hello" {
 			t.Errorf("said in the lobby: %q", got)
 		}
@@ -170,8 +172,12 @@ func TestRestOfALineIsNotSaidInAnotherRoom(t *testing.T) {
 		synctest.Wait()
 		r.do(fsm.RoomKick{Session: bobs, Token: r.token("bob"), Room: "#ops", Who: idOf("alice")})
 		synctest.Wait()
-		time.Sleep(queue.InterruptionPause) // she has seen where she is
+		time.Sleep(queue.InterruptionPause) // she may not have looked up
 		alice.types("what was that\r")
+		if got := r.texts("#lobby"); got != "hello" {
+			t.Errorf("said in the lobby at the first Enter: %q", got)
+		}
+		alice.types("\r")
 		if got := r.texts("#lobby"); got != "hello|what was that" {
 			t.Errorf("said in the lobby: %q", got)
 		}

@@ -64,7 +64,6 @@ type base struct {
 	asked     string      // the name that the cluster was asked for last
 	suggested string      // the name that an empty line takes
 	mayOffer  bool        // a returned line may be put into the prompt once the queue is idle
-	guessed   bool        // the user could not know in which place the login begins
 	round     string      // the place from which /next has begun to go through the unread ones
 	doomed    string      // what the last line has warned the user of
 }

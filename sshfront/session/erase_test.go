@@ -55,7 +55,7 @@ func TestOldMessagesAreDeleted(t *testing.T) {
 		p.Keys("/search password\n", "/delete [1]\n")
 		p.Shows("An old message of yours is deleted")
 		p.As("bob", fsm.RoomOperator{Room: "#ops", Who: testkey.ID("alice"), On: true})
-		p.Keys("/delete carol all\n", "/delete carol all\n")
+		p.Keys("/delete carol all\n", "/delete carol all\n", "/delete carol all\n") // a person is asked first
 		p.Shows("alice deleted 1 message of carol.*carol has no message")
 		if p.Archived("my password") || p.Archived("lunch?") || !p.Archived("Friday?") {
 			p.Error("the archive has other messages than it should")

@@ -29,11 +29,10 @@ type keyboard struct {
 	idle   *idle
 	runner *runner
 
-	hasTyped bool      // the client has sent text, and not only answers of its terminal
-	ended    bool      // the client sends no more
-	escAt    time.Time // when a lone Esc counts as a key
-	noUTF8   bool      // the user knows that their terminal does not send UTF-8
-	paste    paste
+	ended  bool      // the client sends no more
+	escAt  time.Time // when a lone Esc counts as a key
+	noUTF8 bool      // the user knows that their terminal does not send UTF-8
+	paste  paste
 
 	// A line of moniker chat has an id, which is the same when the client sends it to another node.
 	stream  string // begins the ids
@@ -63,7 +62,6 @@ func (k *keyboard) typed(p []byte) {
 		ed.EndPaste()
 	}
 	k.queue.BeforeTyping(p, now)
-	k.hasTyped = k.hasTyped || !bytes.HasPrefix(p, []byte("\x1b"))
 	k.paste.lookAt(p, ed.Blank())
 	before, replaced := ed.Draft(), ed.Replaced()
 	for k.rest = nil; len(p) > 0 && !k.life.closing(); {
@@ -174,9 +172,6 @@ func (k *keyboard) act(a line.Action, more bool) {
 		k.screen.Clear()
 	case line.Measured:
 		k.screen.Measured()
-		if k.guessed && k.hasTyped { // the terminal answers before it draws the first prompt
-			k.queue.DraftIsUnseen()
-		}
 		if k.screen.Editor.NotUTF8() && !k.noUTF8 {
 			k.noUTF8 = true
 			k.screen.SetPrefs(k.screen.Prefs.Row) // for the language
@@ -233,11 +228,10 @@ func (k *keyboard) entered(a line.Action, more bool) {
 	k.followPaste(l, more)
 }
 
-// followPaste reports an entered line to the queue if it may be a part of a paste without brackets.
+// followPaste reports to the queue whether an entered line is a part of a paste without brackets.
 func (k *keyboard) followPaste(l chat.Line, more bool) {
-	if k.kind != pipe && (more || k.paste.endsLine) {
-		k.queue.PastedBehind(l)
-	}
+	k.queue.FollowPaste(l, k.kind != pipe && (more || k.paste.endsLine))
+	k.paste.endsLine = false
 }
 
 // goKey puts a key that goes to another place into the queue, so that it keeps its turn.

@@ -95,7 +95,11 @@ func (l *login) takeFor(line chat.Line, n lease.Nick) {
 	l.asked = n.Display
 	l.queue.Start(line, false)
 	seat, request := l.user.Seat(), l.user.NameRequest(n)
+	unsurePlace := l.life.phase == connecting && l.places.mayMeanOtherPlace(l.before)
 	l.ask(func(ctx context.Context) func() {
+		if unsurePlace { // keys that were typed during the login arrive before this answer
+			l.conn.Answers(maxSettle)
+		}
 		a, err := request(ctx)
 		return func() {
 			if seat == l.user.Seat() { // else a code has given the session another identity, which asks anew

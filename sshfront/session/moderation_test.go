@@ -371,7 +371,10 @@ func TestDraftUnderASearchIsSetAside(t *testing.T) {
 		alice.Types("/kick bob out\r")
 		bob.Sees("What you typed for #ops was not sent. To get it back, press Up.")
 		bob.Types("\x1b[27u\r") // Esc
+		time.Sleep(time.Second) // he has seen where he is
 		bob.Types("here\r")
+		bob.Sees("Enter sends it here")
+		bob.Types("\r")
 		alice.Types("/join #lobby\r")
 		alice.Sees("bob  here")
 		bob.Types("unfinished\x12")

@@ -78,15 +78,14 @@ func startOf(text string) start {
 func sumOf(text string) uint32 { return crc32.ChecksumIEEE([]byte(text)) }
 
 // seen returns what the user can have seen, as a target without a pick.
-func (p *picker) seen() (t chat.Target) {
+func (p *picker) seen() chat.Target {
 	if p.blind.Shown != (id.Event{}) && (p.sees.IsZero() || time.Now().Before(p.sees)) {
 		return p.blind
 	}
-	if !p.screen.Plain() {
-		t = p.timeline.Lowest
+	if p.screen.Plain() { // a program does not look at a screen
+		return chat.Target{Shown: p.timeline.Past()}
 	}
-	t.Shown = p.timeline.Past()
-	return t
+	return p.timeline.Sight()
 }
 
 // blindUntilInformed is called before a client is shown what it has missed. The keys that it sends first were

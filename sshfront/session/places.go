@@ -9,7 +9,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
-	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/timeline"
 	"moniker/sshfront/lang"
 )
@@ -38,8 +38,7 @@ func (p places) welcome(before timeline.Visit) {
 	}
 	p.timeline.Welcome(before)
 	p.drafts.take()
-	p.guessed = p.kind != pipe && p.mayMeanOtherPlace(before)
-	if p.guessed {
+	if p.mayMeanOtherPlace(before) {
 		p.queue.ReturnUnseen(p.timeline.Title())
 	}
 }
@@ -47,6 +46,9 @@ func (p places) welcome(before timeline.Visit) {
 // mayMeanOtherPlace reports whether a user who logs in may believe that they are in another place than the first one. They
 // may if they have several, or if another session of theirs has not said goodbye.
 func (p places) mayMeanOtherPlace(before timeline.Visit) bool {
+	if p.kind == pipe {
+		return false
+	}
 	several := false
 	p.host.View(func(st *fsm.State) { several = len(st.Rooms().Reads(p.client.Identity())) > 1 })
 	return several || before.Lost || (before.Known && before.Left == 0)
@@ -90,7 +92,7 @@ func (p places) stillThere() (open, same bool) {
 	place := p.timeline.Place
 	p.host.View(func(st *fsm.State) {
 		open = p.client.Reads(st, place)
-		same = place == room.Lobby || !host.Joined(st, place, p.client.Identity()).After(p.timeline.Past())
+		same = place == room.Lobby || !ops.Joined(st, place, p.client.Identity()).After(p.timeline.Past())
 	})
 	return open, same
 }
@@ -146,8 +148,8 @@ func (p places) follow(command chat.Line, place, with string) {
 		if place != began {
 			p.round = began
 		}
-		if p.kind != pipe {
-			p.queue.ReturnUnseen(p.timeline.Title())
+		if p.kind != pipe && !p.queue.ReturnUnseen(p.timeline.Title()) {
+			p.queue.AwaitReceipt()
 		}
 		return
 	}

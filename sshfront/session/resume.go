@@ -85,7 +85,7 @@ func (r *resumeState) restore(was *resume.State) {
 		r.timeline.Searched = (*search.Recall)(s)
 	}
 	r.timeline.SetPast(was.Shown.Past)
-	r.timeline.Lowest = chat.Target(was.Shown.Lowest)
+	r.timeline.SetSight(chat.Target(was.Shown.Sight))
 	for _, read := range first(was.Shown.Reads, maxReads) {
 		r.timeline.Seen = r.timeline.Seen.With(read.Place, read.At)
 	}
@@ -165,7 +165,7 @@ func (r *resumeState) state() resume.State {
 	if r.life.away() {
 		who.Name = r.login.absence.name.Display
 	}
-	shown := resume.Shown{Past: t.Past(), Lowest: resume.Target(t.Lowest), Reads: make([]resume.Read, 0, len(t.Seen))}
+	shown := resume.Shown{Past: t.Past(), Sight: resume.Target(t.Sight()), Reads: make([]resume.Read, 0, len(t.Seen))}
 	for _, m := range t.Seen {
 		shown.Reads = append(shown.Reads, resume.Read{Place: m.Place, At: m.At})
 	}

@@ -214,6 +214,9 @@ func (s *Session) turn() {
 	}
 	s.keeper.followState()
 	s.keeper.places.followMissed()
+	if received := b.queue.TakeReceipt(); received != nil {
+		b.whenReceived(received)
+	}
 	s.drafts.follow()
 	if !s.hostKeysChecked && b.life.phase == attached && b.kind != pipe {
 		s.hostKeysChecked = true
@@ -243,7 +246,16 @@ func (s *Session) wait() {
 		s.base.user.Await()
 		<-wake
 	}
+	if s.base.life.phase == connecting && len(s.in) > 0 { // it was typed before the first prompt
+		s.typing = true
+		s.takeInput()
+	}
 	s.awake()
+	s.takeInput()
+}
+
+// takeInput passes the next input to the keyboard, if there is room for it.
+func (s *Session) takeInput() {
 	if !s.mayType() {
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -326,18 +327,21 @@ func TestRooms(t *testing.T) {
 }
 
 func TestRoomLeftAtAnotherTerminalIsLeftHere(t *testing.T) {
-	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
-	alice, other := h.InLobby("alice"), h.InLobby("alice") // both, before one of them looks elsewhere
-	for _, p := range []*fronttest.User{alice, other} {
-		p.Types("/join ops\r")
-		p.Sees("#ops alice> ")
-	}
-	alice.Types("/part\r")
-	if s, ok := other.Out.Await(func(s string) bool { return strings.Count(s, "#lobby on n1. Here: alice.") == 2 }); !ok {
-		t.Fatalf("never went on in the lobby:\n%s", s)
-	}
-	other.Types("still here\r")
-	other.Sees("alice  still here")
+	synctest.Test(t, func(t *testing.T) {
+		h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
+		alice, other := h.InLobby("alice"), h.InLobby("alice") // both, before one of them looks elsewhere
+		for _, p := range []*fronttest.User{alice, other} {
+			p.Types("/join ops\r")
+			p.Sees("#ops alice> ")
+		}
+		alice.Types("/part\r")
+		if s, ok := other.Out.Await(func(s string) bool { return strings.Count(s, "#lobby on n1. Here: alice.") == 2 }); !ok {
+			t.Fatalf("never went on in the lobby:\n%s", s)
+		}
+		time.Sleep(time.Second) // she has seen where she is
+		other.Types("still here\r")
+		other.Sees("alice  still here")
+	})
 }
 
 func TestNamesOfACrowdAreNotListed(t *testing.T) {

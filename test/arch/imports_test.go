@@ -63,6 +63,25 @@ func TestImportsRunOnlyDownward(t *testing.T) {
 	refuses(t, r, "may import raft", example("cmd/moniker/a.go", `import "github.com/hashicorp/raft"`))
 }
 
+func TestRulesDoNotDependOnSlashCommands(t *testing.T) {
+	r := func(files []file, report reporter) {
+		for _, f := range files {
+			if f.test {
+				continue
+			}
+			if under(f.pkg, "sshfront/internal/host", "sshfront/internal/ops", "sshfront/internal/texts") && slices.Contains(f.imports(), "moniker/sshfront/chat") {
+				report("%s imports chat", f.path)
+			}
+			if under(f.pkg, "sshfront/internal/exec") && strings.Contains(f.text, "chat.Parse") {
+				report("%s builds a slash command: call package ops", f.path)
+			}
+		}
+	}
+	enforce(t, r)
+	refuses(t, r, "imports chat", example("sshfront/internal/host/a.go", `import "moniker/sshfront/chat"`))
+	refuses(t, r, "builds a slash command", example("sshfront/internal/exec/a.go", `var _ = chat.Parse("/who")`))
+}
+
 func TestFrontEndSubpackagesDoNotImportSSH(t *testing.T) {
 	r := func(files []file, report reporter) {
 		for _, f := range files {

@@ -27,7 +27,9 @@ func TestMessagesAreReadWithoutATerminal(t *testing.T) {
 	h := fronttest.StartServer(t, w.N1, nil)
 	alice := h.InLobby("alice")
 	h.InLobby("bob")
-	alice.Types("one\r/me waves\r/msg bob psst\r\x1b[200~two\nrows\x1b[201~\r")
+	alice.Types("one\r/me waves\r/msg bob psst\r")
+	alice.Sees("[to bob]")
+	alice.Types("\x1b[200~two\nrows\x1b[201~\r")
 	alice.Sees("rows")
 	fakecluster.Until(t, "the last message is kept", func() bool { return strings.HasSuffix(w.Texts(), "rows") })
 	for _, c := range []struct{ command, want string }{

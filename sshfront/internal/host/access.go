@@ -8,6 +8,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
+	"moniker/sshfront/internal/ops"
 )
 
 // Reads reports whether the client may read a place, by the state st: a room that its user is in, or
@@ -43,18 +44,12 @@ func (a *Access) load(st *fsm.State, c *Client, session id.Session) {
 	}
 	a.since, a.newest = a.since[:0], id.Event{}
 	for _, name := range a.Rooms {
-		joined := Joined(st, name, c.who)
+		joined := ops.Joined(st, name, c.who)
 		a.since = append(a.since, joined)
 		if joined.After(a.newest) {
 			a.newest = joined
 		}
 	}
-}
-
-// Joined returns the event by which a user joined a room. It is zero if they are not in it.
-func Joined(st *fsm.State, place string, who id.Identity) id.Event {
-	m, _ := st.Rooms().Member(room.Participant{Place: place, Who: who})
-	return m.Since
 }
 
 // Reads reports whether the user may read a place.

@@ -26,6 +26,8 @@ type Target struct {
 	Own     id.Event // by the user
 	Other   id.Event // by another user
 	Private id.Event // by another user, in a conversation
+
+	PrivateRoom id.Event // the result of PrivateRoom for the place in the prompt
 }
 
 // Picked reports whether the user has picked a message.
@@ -39,7 +41,6 @@ type Screen struct {
 	Target  Target
 	Sent    id.Event // the last message that this terminal has sent
 	Deleted id.Event // the last deletion in the place that another session has made
-	Opened  id.Event // when another user has last opened the room to everybody
 	Wrote   Wrote    // the newest private message that the terminal has shown
 }
 
@@ -57,41 +58,90 @@ func doubt(format string, args ...any) *Refusal {
 	return r
 }
 
-// checkStillPrivate refuses text for a room that was private when its writer began it.
-func (a Actor) checkStillPrivate() error {
-	if a.Person && a.Target.missed(a.Opened) && !a.RoomRow().Private {
-		return doubt("Not sent, because %s was opened to everybody while you typed.", a.Place)
+// PrivateRoom identifies a private room by the event in which a user has joined it. It returns zero for other places.
+func PrivateRoom(st *fsm.State, place string, who id.Identity) id.Event {
+	if r, _ := st.Rooms().Room(place); !r.Private {
+		return id.Event{}
 	}
-	return nil
+	return Joined(st, place, who)
 }
 
-// checkSameOwner asks a person at a terminal who may mean an earlier owner of a name. That is so if the name has changed
-// its owner since the line was begun, or if they have talked only to the earlier owner.
+// checkStillPrivate refuses text for a room that was private when its writer began it.
+func (a Actor) checkStillPrivate() (err error) {
+	was := a.Target.PrivateRoom
+	if was == (id.Event{}) {
+		return nil
+	}
+	a.View(func(st *fsm.State) {
+		if Joined(st, a.Place, a.Who) == was && PrivateRoom(st, a.Place, a.Who) != was {
+			err = doubt("Not sent, because %s was opened to everybody while you typed.", a.Place)
+		}
+	})
+	return err
+}
+
+// checkSameOwner asks a person at a terminal who may mean an earlier owner of a name.
 func (a Actor) checkSameOwner(now lease.Status) error {
-	question := "owner " + string(now.Owner)
+	question := "owner:" + now.Token.String()
 	if !a.mustAsk(question) || a.Target.Shown == (id.Event{}) {
 		return nil
 	}
-	changed := false
-	a.View(func(st *fsm.State) {
-		stranger := !a.hasTalkedTo(st, now.Owner)
-		earlier := map[id.Identity]bool{}
-		for _, entry := range st.OwnerLog().Of(now.Key) {
-			if entry.Identity != now.Owner && entry.Identity != a.Who {
-				earlier[entry.Identity] = true
-				changed = changed || a.Target.missed(entry.ID)
-			}
-		}
-		for who := range earlier {
-			changed = changed || (stranger && (who == a.Wrote.From || a.hasTalkedTo(st, who)))
-		}
-	})
-	if !changed {
+	inDoubt := false
+	a.View(func(st *fsm.State) { inDoubt = a.mayMeanEarlierOwner(st, now) })
+	if !inDoubt {
 		return nil
 	}
 	r := doubt("The name %s has a new owner, with the key %s. If you mean that user, enter the line again.", now.Display, texts.Short(now.Owner))
 	r.Question = question
 	return r
+}
+
+// mayMeanEarlierOwner reports whether a name has changed its owner since the line was begun, or since the actor's last
+// private message from or to that name.
+func (a Actor) mayMeanEarlierOwner(st *fsm.State, now lease.Status) bool {
+	earlier := map[id.Identity]bool{}
+	for _, entry := range st.OwnerLog().Of(now.Key) {
+		if entry.Identity == now.Owner || entry.Identity == a.Who || entry.Identity == "" {
+			continue
+		}
+		if a.Target.missed(entry.ID) {
+			return true
+		}
+		earlier[entry.Identity] = true
+	}
+	if strings.EqualFold(a.Wrote.Nick, now.Display) && a.Wrote.From != now.Owner { // the log forgets erased users
+		earlier[a.Wrote.From] = true
+	}
+	if len(earlier) == 0 {
+		return false
+	}
+	withOwner := a.lastTalk(st, now.Owner, now.Display)
+	for who := range earlier {
+		known := who == a.Wrote.From || a.hasTalkedTo(st, who)
+		if known && !withOwner.After(a.lastTalk(st, who, now.Display)) {
+			return true
+		}
+	}
+	return false
+}
+
+// lastTalk returns the last recent message that the actor had seen of their conversation with a user under a name, or zero.
+func (a Actor) lastTalk(st *fsm.State, who id.Identity, name string) id.Event {
+	for _, m := range slices.Backward(st.History().Last(room.Conversation(a.Who, who), fsm.AmendBack)) {
+		theirs := m.Nick
+		if m.From == a.Who {
+			theirs = m.ToNick
+		}
+		if a.hasSeen(&m) && strings.EqualFold(theirs, name) {
+			return m.ID
+		}
+	}
+	return id.Event{}
+}
+
+// hasSeen reports whether a message came before the line was begun, or was sent by the terminal itself.
+func (a Actor) hasSeen(m *history.Message) bool {
+	return !a.Target.missed(m.ID) || (m.From == a.Who && !m.ID.After(a.Sent))
 }
 
 // LastWriter returns a name of the user who had last written to the actor in private when the line was begun.
@@ -161,13 +211,12 @@ type Choice struct {
 	Fewer func(found int) *lang.Phrase // returns the refusal if there are fewer than N; may be nil
 }
 
-// counts returns a function that reports whether a message counts for a choice. Messages that came after the line was
-// begun do not count, except those that the terminal has sent itself.
+// counts returns a function that reports whether a message counts for a choice.
 func (a Actor) counts(c Choice) func(*history.Message) bool {
 	own := a.Profile()
 	return func(m *history.Message) bool {
 		switch {
-		case a.Target.missed(m.ID) && (m.From != a.Who || m.ID.After(a.Sent)), !strings.Contains(m.Text, c.Contains):
+		case !a.hasSeen(m), !strings.Contains(m.Text, c.Contains):
 			return false
 		case c.Author != "":
 			return m.From == c.Author

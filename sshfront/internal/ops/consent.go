@@ -72,7 +72,7 @@ func (a Actor) consentToLeave(name string) error {
 
 // consentToRemove asks an operator of the cluster who removes the last member of a room from outside.
 func (a Actor) consentToRemove(who User) error {
-	question := fmt.Sprint("remove ", a.Place, " ", who.ID)
+	question := fmt.Sprint("/kick ", a.Place, " ", who.ID)
 	if !a.mustAsk(question) || a.CheckOperator() != nil || !a.closingOf(a.Place, who.ID).loses {
 		return nil
 	}

@@ -140,3 +140,9 @@ func (a Actor) IsIn(name string) (in bool) {
 	a.View(func(st *fsm.State) { in = st.Rooms().In(name, a.Who) })
 	return in
 }
+
+// Joined returns the event by which a user joined a room. It is zero if they are not in it.
+func Joined(st *fsm.State, place string, who id.Identity) id.Event {
+	m, _ := st.Rooms().Member(room.Participant{Place: place, Who: who})
+	return m.Since
+}

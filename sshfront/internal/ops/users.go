@@ -69,10 +69,10 @@ func (u unlike) In(l lang.Lang) string { return texts.UnlikeIn(l, u.typed, u.oth
 func (a Actor) Recipient(typed string) (lease.Status, error) {
 	owned, err := a.Owner(typed)
 	switch {
+	case owned.Owner == a.Who: // also by a name that looks like theirs
+		return owned, refuse(fsm.BadValue, "%s is you.", owned.Display)
 	case err != nil:
 		return owned, err
-	case owned.Owner == a.Who:
-		return owned, refuse(fsm.BadValue, "%s is you.", owned.Display)
 	}
 	return owned, a.checkSameOwner(owned)
 }

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -27,35 +28,68 @@ type ahead struct {
 	address string // of the private text, such as "/msg bob "
 
 	until    time.Time // lines that are begun before this time are in doubt
+	lagsFrom time.Time // so are those from this time on, until the client has received the prompt; may be zero
+	asked    bool      // the client, whether it has
 	begun    bool      // so is the draft
 	next     bool      // so is the next line, however late it is begun
 	reported bool      // the user knows that lines of the paste have come back
 }
 
+// noticeableLag is the delay from which a user types on without seeing what their last key has done.
+const noticeableLag = 100 * time.Millisecond
+
+// covers reports whether a line that is begun at a time is in doubt.
+func (a *ahead) covers(now time.Time) bool {
+	return now.Before(a.until) || (!a.lagsFrom.IsZero() && now.After(a.lagsFrom))
+}
+
+// AwaitReceipt keeps new lines in doubt while a slow connection has not delivered the prompt.
+func (q *Queue) AwaitReceipt() {
+	q.ahead.why = cmp.Or(q.ahead.why, moved)
+	q.ahead.lagsFrom = time.Now().Add(noticeableLag)
+	q.ahead.asked = false
+}
+
+// TakeReceipt returns a function to call when the client has received all that is shown, once after each AwaitReceipt.
+// Otherwise it returns nil.
+func (q *Queue) TakeReceipt() func() {
+	a, from := &q.ahead, q.ahead.lagsFrom
+	if from.IsZero() || a.asked {
+		return nil
+	}
+	a.asked = true
+	return func() {
+		if !a.lagsFrom.Equal(from) {
+			return
+		}
+		a.lagsFrom = time.Time{}
+		if time.Now().After(from) { // the user needs a moment to notice a late change
+			a.until = time.Now().Add(q.glance)
+		}
+	}
+}
+
 // Stayed records that the user has tried to go to another place, and may not see at once that they have not.
 func (q *Queue) Stayed() {
 	q.ahead = ahead{why: stayed, until: time.Now().Add(q.glance), begun: q.screen.Editor.Typed() != ""}
+	q.AwaitReceipt()
 }
 
 // Surprised records that the user has been moved without a key of theirs, and may not see that at once.
 func (q *Queue) Surprised() {
 	q.ahead.why = moved
 	q.ahead.until = time.Now().Add(q.glance)
+	q.AwaitReceipt()
 }
 
-// DraftIsUnseen records that the text in the prompt was begun before the user could see their place.
-func (q *Queue) DraftIsUnseen() {
-	if q.screen.Editor.Typed() != "" && q.ahead.why != pasted {
-		q.ahead.why = moved
-		q.ahead.begun = true
-	}
-}
-
-// PastedBehind records that an entered line has come in a paste without brackets. If the line has private text, the next
-// lines of the paste belong to it.
-func (q *Queue) PastedBehind(l chat.Line) {
-	if l.Private() {
+// FollowPaste is called for each entered line. inPaste reports that it has come in a paste without
+// brackets, which may continue. After private text, the next lines of the paste are private, too.
+func (q *Queue) FollowPaste(l chat.Line, inPaste bool) {
+	switch {
+	case inPaste && l.Private():
 		q.ahead = ahead{why: pasted, address: l.Address(), until: time.Now().Add(q.glance)}
+	case !inPaste && q.ahead.why == pasted && !q.ahead.reported:
+		q.ahead = ahead{}
 	}
 }
 
@@ -66,13 +100,15 @@ func changesPlace(l chat.Line) bool { return l.NeedsPlace() && !l.Reads() }
 // user's place. Lines after another attempt to go somewhere depend on that attempt.
 func (q *Queue) HoldsBack(l chat.Line, title string) bool {
 	a := &q.ahead
-	inDoubt := a.begun || a.next || time.Now().Before(a.until)
+	inDoubt := a.begun || a.next || a.covers(time.Now())
 	a.begun, a.next = false, false
 	switch {
 	case l.Moves():
 		*a = ahead{}
 		return false
 	case !inDoubt || !changesPlace(l):
+		return false
+	case a.why == pasted && l.Points() && !l.Plain(): // /edit and the like check their target themselves
 		return false
 	case a.why == pasted:
 		q.returnPasted(l.Typed)
@@ -111,13 +147,14 @@ func (q *Queue) returnPasted(text string) {
 }
 
 // ReturnUnseen follows a move to a place that the user could not foresee. It takes back the lines for the place that were
-// begun before, up to the next move.
-func (q *Queue) ReturnUnseen(title string) {
+// begun before, up to the next move. It reports whether there is such a move.
+func (q *Queue) ReturnUnseen(title string) (movesOn bool) {
 	all, before := q.waiting, len(q.returned)
 	n := slices.IndexFunc(all, func(l chat.Line) bool { return l.Moves() && !l.Parts() })
 	if n < 0 {
 		n = len(all)
-		q.DraftIsUnseen()
+		q.ahead.why = cmp.Or(q.ahead.why, moved)
+		q.ahead.begun = q.screen.Editor.Typed() != ""
 	}
 	var harmless []chat.Line
 	q.waiting = nil
@@ -133,12 +170,13 @@ func (q *Queue) ReturnUnseen(title string) {
 	if len(q.returned) > before {
 		q.explain(moved, title)
 	}
+	return n < len(all)
 }
 
 // Ahead returns the lines in doubt, for the state of moniker chat.
 func (q *Queue) Ahead() resume.Ahead {
 	a := q.ahead
-	soon := time.Now().Before(a.until)
+	soon := a.covers(time.Now())
 	if !soon && !a.begun && !a.next {
 		return resume.Ahead{}
 	}

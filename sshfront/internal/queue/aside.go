@@ -139,7 +139,7 @@ func (q *Queue) AfterTyping() {
 		q.SetAside(q.unaware.title)
 		q.returned = here
 	}
-	q.ahead.begun = (q.ahead.begun || time.Now().Before(q.ahead.until)) && q.screen.Editor.Typed() != ""
+	q.ahead.begun = (q.ahead.begun || q.ahead.covers(time.Now())) && q.screen.Editor.Typed() != ""
 }
 
 // EndsInterrupted reports whether an entered text ends an interrupted line, and puts the whole line
@@ -154,6 +154,7 @@ func (q *Queue) EndsInterrupted(text string) bool {
 	q.ahead.next = false
 	if l.title != "" {
 		q.Shelve(l.title, whole)
+		q.Surprised() // its writer has not looked up yet
 		return true
 	}
 	if at := slices.Index(q.returned, l.begun); at >= 0 {

@@ -134,7 +134,9 @@ func TestSearchWithoutATerminal(t *testing.T) {
 	alice := h.InLobby("alice")
 	h.InLobby("bob").Types("/set zone Pago_Pago\r/me has a disk\r")
 	alice.Sees("has a disk")
-	alice.Types("the disk is full\r/msg bob use rm -rf on the disk\rlast\r")
+	alice.Types("the disk is full\r/msg bob use rm -rf on the disk\r")
+	alice.Sees("[to bob]")
+	alice.Types("last\r")
 	alice.Sees("alice  last")
 	const at = "2026-01-06 10:30:00 "
 	const emote, full, private = at + "#lobby * bob has a disk\n", at + "#lobby alice: the disk is full\n", at + "@alice alice: use rm -rf on the disk\n"

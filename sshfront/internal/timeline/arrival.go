@@ -257,7 +257,6 @@ func (t *Timeline) Call() chat.Call {
 	c.With = t.With
 	c.Focus = t.Focus
 	c.Wrote = t.Wrote
-	c.Opened = t.Opened
 	c.Seen = t.shown
 	c.Now, c.Searched = t.screen.Now(), t.Searched
 	c.Deleted, c.Bookmark = t.Deleted, t.bookmark

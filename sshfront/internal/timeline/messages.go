@@ -79,7 +79,7 @@ func (t *Timeline) said(e *turn.Event) {
 
 // Found shows the messages that a command has found.
 func (t *Timeline) Found(out chat.Outcome) {
-	defer t.afterListing(t.Lowest, out.Shown)
+	defer t.afterListing(t.sight, out.Shown)
 	t.bookmark = cmp.Or(out.Bookmark, t.bookmark)
 	quoter := host.Quoter{Client: t.user.Client(), Page: out.Shown}
 	for _, m := range out.Shown {
@@ -90,7 +90,7 @@ func (t *Timeline) Found(out chat.Outcome) {
 // Hits shows what a search has found, or what was said around a hit. Nothing is read by that. At a terminal,
 // hits have their numbers.
 func (t *Timeline) Hits(out chat.Outcome) {
-	defer t.afterListing(t.Lowest, out.Shown)
+	defer t.afterListing(t.sight, out.Shown)
 	t.Searched = out.Search
 	for _, m := range out.Shown {
 		t.message(&post{place: m.Place, Message: m.Message, bold: out.Bold, number: out.Search.Number(m.ID), apart: true})
@@ -156,12 +156,12 @@ func (t *Timeline) recordLowest(p *post) {
 	switch {
 	case p.Deleted():
 	case p.From == t.who():
-		t.Lowest.Own = p.ID
+		t.sight.Own = p.ID
 	case p.To != "":
-		t.Lowest.Other = p.ID
-		t.Lowest.Private = past.Later(t.Lowest.Private, p.ID)
+		t.sight.Other = p.ID
+		t.sight.Private = past.Later(t.sight.Private, p.ID)
 	default:
-		t.Lowest.Other = p.ID
+		t.sight.Other = p.ID
 	}
 }
 
@@ -171,10 +171,10 @@ func (t *Timeline) afterListing(before chat.Target, listed []past.Said) {
 	for _, m := range listed {
 		switch {
 		case m.Place != t.Place:
-		case m.ID == t.Lowest.Own:
-			t.Lowest.Own = before.Own
-		case m.ID == t.Lowest.Other:
-			t.Lowest.Other = before.Other
+		case m.ID == t.sight.Own:
+			t.sight.Own = before.Own
+		case m.ID == t.sight.Other:
+			t.sight.Other = before.Other
 		}
 	}
 }

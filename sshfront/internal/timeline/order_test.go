@@ -32,6 +32,8 @@ func TestOrderInARoom(t *testing.T) {
 		alice.Sees("guest7  " + text)
 	}
 	alice.Types("/delete guest7 all\r")
+	alice.Sees("This deletes 3 messages of guest7")
+	alice.Types("/delete guest7 all\r")
 	troll.Sees("--  alice deleted 3 messages of guest7")
 	bob := h.InOps("bob")
 	alice.Types("welcome\r")

@@ -23,6 +23,7 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/mention"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/search"
@@ -64,8 +65,6 @@ type Timeline struct {
 	Seen    screen.Marks // the newest message shown of each place
 	Earlier []id.Session // the sessions that this terminal has had, on any node
 	Deleted id.Event     // the last deletion in the place that another session has made
-	Opened  id.Event     // when another user has last opened the room to everybody
-	Lowest  chat.Target  // has only Own, Other and Private
 	Wrote   chat.Wrote   // who sent the user a private message last
 
 	Searched *search.Recall // the last search; nil if there was none
@@ -76,6 +75,7 @@ type Timeline struct {
 	screen *screen.Screen
 	live   bool // events are shown as they come
 
+	sight     chat.Target // see Sight
 	meant     mention.Rule
 	meantFor  string // the name that meant was made for; "" if it is out of date
 	unread    unread
@@ -106,6 +106,18 @@ func (t *Timeline) Past() id.Event { return t.reader.Position().Event }
 
 // SetPast is for a terminal that another node has shown all up to an event.
 func (t *Timeline) SetPast(e id.Event) { t.reader.Seek(host.Position{Event: e}) }
+
+// Sight returns what the terminal has shown, as the target of a line that begins now.
+func (t *Timeline) Sight() chat.Target {
+	if t.live {
+		t.host.View(func(st *fsm.State) { t.sight.PrivateRoom = ops.PrivateRoom(st, t.Place, t.who()) })
+	}
+	t.sight.Shown = t.Past()
+	return t.sight
+}
+
+// SetSight continues from the Sight of another node.
+func (t *Timeline) SetSight(sight chat.Target) { t.sight = sight }
 
 // Stop shows no more events until the user arrives again.
 func (t *Timeline) Stop() { t.live, t.older = false, older{} }
