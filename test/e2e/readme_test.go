@@ -80,11 +80,8 @@ func kindOf(t *testing.T, d *demo, own *handmade, l string) string {
 	case strings.HasPrefix(l, "moniker chat --print-config "):
 		moniker(t, d.env, strings.Fields(strings.Split(l, " > ")[0])[1:]...).Want(t, 0, "Host chat1", "ConnectTimeout")
 		return "ssh"
-	case strings.HasPrefix(l, "set -- chat1 "): // for the next line
-		return "ssh"
-	case strings.HasPrefix(l, "until ssh -F moniker.conf "):
-		script := "set -- nowhere n1 n2; " + strings.ReplaceAll(l, "moniker.conf", d.path("ssh_config")+" -l alice")
-		run(t, d.env, "hello from the loop\n", "sh", "-c", script).Want(t, 0, "hello from the loop")
+	case l == "ssh -F moniker.conf chat2":
+		run(t, d.env, "hello from n2\n", "ssh", "-T", "-F", d.path("ssh_config"), "alice@n2").Want(t, 0, "hello from n2")
 		return "ssh"
 	case regexp.MustCompile(`^(moniker (serve|admin) --dir data |head .* > secret$)`).MatchString(l):
 		own.run(t, l)
