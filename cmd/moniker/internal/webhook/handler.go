@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -122,13 +123,33 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuseUnread(http.StatusBadRequest, fmt.Sprintf("This is no Slack message: %v.", err))
 		return
 	}
-	room, _ := chat.Room(channel)
-	if !slices.Contains(h.rooms, room) {
-		room = h.rooms[0]
+	room, ok := h.roomFor(channel)
+	if !ok {
+		http.Error(w, "Not said, because the channel names a user, and this webhook posts only in rooms.", http.StatusBadRequest)
+		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), answerTime)
 	defer cancel()
 	answer(w, h.queue.say(ctx, room, text, *h.limits.Load()))
+}
+
+// slackUser matches Slack's IDs of users and of direct conversations, and also words in capitals, which have no digit.
+var slackUser = regexp.MustCompile(`^[UWD][A-Z0-9]{8,}$`)
+
+// roomFor returns the room for a post's channel. It reports false if the post is meant for a user. An unlisted
+// channel means the first room, because many senders fill in a default that their user has never chosen.
+func (h *Handler) roomFor(channel string) (string, bool) {
+	channel = strings.TrimSpace(channel)
+	room, _ := chat.Room(channel)
+	switch {
+	case strings.ContainsAny(channel, "@＠"):
+		return "", false
+	case slices.Contains(h.rooms, room):
+		return room, true
+	case slackUser.MatchString(channel) && strings.ContainsAny(channel, "0123456789"):
+		return "", false
+	}
+	return h.rooms[0], true
 }
 
 // read returns the channel and the text of a post.

@@ -121,10 +121,22 @@ func TestWrongRequestsAreRefused(t *testing.T) {
 
 func TestChannelPicksOnlyAListedRoom(t *testing.T) {
 	inFixture(t, func(f *fixture) {
-		for _, channel := range []string{"#builds", "Builds", "#lobby", "@alice", ""} {
+		for _, channel := range []string{"#builds", "Builds", "#lobby", "DEPLOYMENTS", ""} {
 			f.send(f.Context(), fmt.Sprintf(`{"text":"a","channel":%q}`, channel))
 		}
 		f.wantSaid("#builds a", "#builds a", "#ops a", "#ops a", "#ops a")
+	})
+}
+
+func TestTextForAUserIsNotSaidInARoom(t *testing.T) {
+	inFixture(t, func(f *fixture) {
+		for _, channel := range []string{`"@bob"`, `" @bob"`, `"＠bob"`, `"@ops"`, `"<@U024BE7LH>"`, `"U024BE7LH"`, `"D024BE91L"`, `"#ops,@bob"`, `["@bob"]`} {
+			w := f.send(f.Context(), `{"text":"your code is 4711","channel":`+channel+`}`)
+			if w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "names a user") {
+				f.Errorf("%s: got %d %q", channel, w.Code, w.Body)
+			}
+		}
+		f.wantSaid()
 	})
 }
 

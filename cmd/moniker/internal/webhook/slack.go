@@ -43,7 +43,11 @@ func translate(body []byte) (channel, text string, _ error) {
 	if text == "" {
 		return "", "", errors.New("there is nothing to show in text, blocks or attachments")
 	}
-	return str(m["channel"]), strings.ReplaceAll(defuse(text), alert, "@here"), nil
+	channel = str(m["channel"])
+	if list, is := m["channel"].([]any); is { // it picks no room, but it may name a user
+		channel = fmt.Sprint(list)
+	}
+	return channel, strings.ReplaceAll(defuse(text), alert, "@here"), nil
 }
 
 // object is a JSON object. It is no struct, because senders get the types of fields wrong.
