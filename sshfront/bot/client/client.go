@@ -23,6 +23,10 @@ const (
 // ErrClosed is the error of a request that has no answer when Run returns. It may have been done.
 var ErrClosed = errors.New("the client has stopped")
 
+// ErrNodeCannotAsk is the error of DoAsking at a node that treats a person as a program. That node has not got the
+// request. An earlier node may have done it, if its connection was lost before the answer.
+var ErrNodeCannotAsk = errors.New("the node cannot ask for consent")
+
 // Config says how a client connects. Only Nodes and Dial are required.
 type Config struct {
 	// Nodes returns the names that Dial takes. It is called again for each round, so the list may change.
@@ -34,6 +38,9 @@ type Config struct {
 	After string // the last event that the program has handled; empty: it begins with the login
 	Needs string // a request that a node must know; empty: a node of any release will do
 
+	// Person states that a person makes the requests. A node then asks for consent with the error "confirm", and a slash
+	// command has no default place. Nodes up to release 0.3.0 ignore it: see DoAsking.
+	Person bool
 	// Persist makes the client try until it is erased: also if it has never been let in, after a ban, and for as long
 	// as nodes lack messages that it has missed. It is for programs that no person watches.
 	Persist bool
@@ -59,6 +66,7 @@ type call struct {
 	Request
 	line      []byte
 	done      func(Event, error)
+	asking    bool // only a node that asks for consent may get it
 	written   bool // to the present connection
 	cancelled bool // it only keeps its place in the window, and is not sent again
 }
@@ -81,12 +89,22 @@ func New(c Config) *Client {
 // Do makes a request and waits for its answer. A refusal is an *Error. After the error of ctx the request may have
 // been done: to find out, send the same message again under the same ID.
 func (c *Client) Do(ctx context.Context, r Request) (Event, error) {
+	return c.await(ctx, &call{Request: r})
+}
+
+// DoAsking makes a request that may need a person's consent, and waits for its answer. It never writes the request
+// to a node that has not confirmed Config.Person, not even after a failover, and returns ErrNodeCannotAsk instead.
+func (c *Client) DoAsking(ctx context.Context, r Request) (Event, error) {
+	return c.await(ctx, &call{Request: r, asking: true})
+}
+
+func (c *Client) await(ctx context.Context, made *call) (Event, error) {
 	type result struct {
 		answer Event
 		err    error
 	}
 	answered := make(chan result, 1)
-	made := c.enqueue(r, func(e Event, err error) { answered <- result{e, err} })
+	c.enqueue(made, func(e Event, err error) { answered <- result{e, err} })
 	select {
 	case got := <-answered:
 		return got.answer, got.err
@@ -117,19 +135,19 @@ func (c *Client) Send(r Request, done func(Event, error)) {
 	if done == nil {
 		done = func(Event, error) {}
 	}
-	c.enqueue(r, done)
+	c.enqueue(&call{Request: r}, done)
 }
 
-func (c *Client) enqueue(r Request, done func(Event, error)) *call {
-	if r.ID == "" {
-		r.ID = rand.Text()
+func (c *Client) enqueue(made *call, done func(Event, error)) {
+	if made.ID == "" {
+		made.ID = rand.Text()
 	}
-	line, err := encode(r)
-	made := &call{Request: r, line: line, done: done}
+	line, err := encode(made.Request)
 	if err != nil {
 		done(Event{}, err)
-		return made
+		return
 	}
+	made.line, made.done = line, done
 	c.mu.Lock()
 	stopped := c.stopped
 	if !stopped {
@@ -141,7 +159,6 @@ func (c *Client) enqueue(r Request, done func(Event, error)) *call {
 	}
 	c.send.raise()
 	c.room.raise()
-	return made
 }
 
 // encode returns the line of a request. It refuses one that no node would answer.
@@ -158,10 +175,14 @@ func encode(r Request) ([]byte, error) {
 }
 
 // take removes the calls that match, and returns them.
-func (c *Client) take(match func(*call) bool) (taken []*call) {
+func (c *Client) take(match func(*call) bool) []*call {
 	defer c.send.raise()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.takeLocked(match)
+}
+
+func (c *Client) takeLocked(match func(*call) bool) (taken []*call) {
 	c.calls = slices.DeleteFunc(c.calls, func(one *call) bool {
 		is := match(one)
 		if is {
@@ -172,16 +193,19 @@ func (c *Client) take(match func(*call) bool) (taken []*call) {
 	return taken
 }
 
-// unwritten returns the lines that are to be written now.
-func (c *Client) unwritten() (all [][]byte) {
+// unwritten returns the lines that are to be written now. It removes and returns the calls that the node may not get.
+func (c *Client) unwritten(nodeAsks bool) (all [][]byte, withheld []*call) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if !nodeAsks {
+		withheld = c.takeLocked(func(one *call) bool { return one.asking })
+	}
 	for _, one := range c.calls[:min(window, len(c.calls))] {
 		if !one.written {
 			one.written, all = true, append(all, one.line)
 		}
 	}
-	return all
+	return all, withheld
 }
 
 // Events yields the events until ctx ends, or until Run has returned and all are taken. Each login is a hello.

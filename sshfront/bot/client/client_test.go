@@ -102,6 +102,28 @@ func TestCommandIsNotSentAgain(t *testing.T) {
 	})
 }
 
+func TestRequestThatNeedsConsentNeverReachesANodeThatCannotAsk(t *testing.T) {
+	play(t, Config{Person: true}, func(s *script) {
+		result := make(chan error, 1)
+		leave := func() {
+			_, err := s.DoAsking(s.Context(), Request{Do: "leave", ID: "a"})
+			result <- err
+		}
+		go leave()
+		p, hello := s.accept()
+		s.equal("person", hello.Person, true)
+		p.sends(strings.Replace(greeting, "{", `{"person":true,`, 1))
+		s.equal("at a node that asks", p.got(), "a")
+		s.start(Request{Do: "say", ID: "b"})
+		p.conn.Close()
+		p = s.login()
+		s.equal("after the failover", p.got(), "b")
+		s.equal("the error", <-result, ErrNodeCannotAsk)
+		leave()
+		s.equal("a later request", []any{<-result, p.got()}, []any{ErrNodeCannotAsk, ""})
+	})
+}
+
 func TestRefusalIsAnError(t *testing.T) {
 	play(t, Config{}, func(s *script) {
 		result := s.start(Request{Do: "say", ID: "a"})

@@ -35,6 +35,8 @@ type Request struct {
 
 	Bot      *bool     `json:"bot,omitempty"`
 	Commands []Command `json:"commands,omitempty"`
+
+	Person bool `json:"person,omitempty"` // of hello, which a Client writes itself from Config.Person
 }
 
 // Command is a slash command that a bot offers.
@@ -92,6 +94,7 @@ type Event struct {
 	MaxText  int      `json:"max_text"`
 	MaxLines int      `json:"max_lines"`
 	Motd     string   `json:"motd"`
+	Person   bool     `json:"person"`
 
 	// Of answers.
 	Request    string     `json:"request"`

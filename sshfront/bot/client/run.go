@@ -134,7 +134,10 @@ func (t *trip) visit(ctx context.Context, node string) (served bool, err error) 
 			hello[name] = value
 		}
 	}
-	running.Go(func() { t.write(ctx, conn, hello, v.greeted) })
+	if t.config.Person {
+		hello["person"] = true
+	}
+	running.Go(func() { v.write(ctx, conn, hello) })
 	err = v.read(ctx, conn)
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
@@ -143,15 +146,19 @@ func (t *trip) visit(ctx context.Context, node string) (served bool, err error) 
 }
 
 // write sends the hello, and then requests until ctx ends. If a write fails, so does the next read.
-func (c *Client) write(ctx context.Context, conn io.Writer, hello any, greeted <-chan struct{}) {
+func (v *visit) write(ctx context.Context, conn io.Writer, hello any) {
 	_ = json.NewEncoder(conn).Encode(hello)
-	for wake := greeted; ; wake = c.send {
+	for wake := v.greeted; ; wake = v.send {
 		select {
 		case <-wake:
 		case <-ctx.Done():
 			return
 		}
-		for _, line := range c.unwritten() {
+		lines, withheld := v.unwritten(v.asks)
+		for _, one := range withheld {
+			one.done(Event{}, ErrNodeCannotAsk)
+		}
+		for _, line := range lines {
 			_, _ = conn.Write(line)
 		}
 	}
@@ -168,13 +175,14 @@ func (c *Client) forgetConnection() {
 	}
 }
 
-// visit is the reading of one connection.
+// visit is the state of one connection.
 type visit struct {
 	*trip
 	node    string // as Config.Nodes has it
 	name    string // as it calls itself
 	end     context.CancelCauseFunc
 	greeted chan struct{}
+	asks    bool // the node asks for consent; set before greeted is closed
 	served  bool
 	timer   *time.Timer
 }
@@ -249,6 +257,7 @@ func (v *visit) greet(e Event) error {
 	}
 	v.stay()
 	v.name = e.Node
+	v.asks = e.Person
 	v.nick = e.Nick
 	v.after = cmp.Or(v.after, e.ID)
 	v.admitted = true
