@@ -31,6 +31,31 @@ func TestBridgesWorkWithNodesOfAnotherRelease(t *testing.T) {
 	})
 }
 
+// TestIRCBridgeAsksAtNodesOfEachRelease needs no help of the node, because those of 0.3.0 treat a person as a program.
+func TestIRCBridgeAsksAtNodesOfEachRelease(t *testing.T) {
+	needsReleases(t)
+	t.Parallel()
+	each(t, since("0.3.0"), func(t *testing.T, r release) {
+		n1 := newNode(t, t.TempDir(), "n1")
+		n1.start(t, build(t, r), "--init")
+		n1.admits(t)
+		irc := startIRC(t, program, n1)
+		irc.types("JOIN #notes\r\nMODE #notes +i\r\nPRIVMSG #notes :precious\r\n")
+		for _, step := range [][2]string{
+			{"MONIKER edit secret", "Name the place"},
+			{"PART #notes", "You are still in #notes"},
+			{"MONIKER #notes keep nothing", "for good"},
+			{"MODE #notes -i", "lets everybody enter"},
+			{"MODE #notes", " 324 carol #notes +nti"},
+			{"MODE #notes -i", " MODE #notes -i"},
+			{"MONIKER #notes history", "<carol> precious"},
+		} {
+			irc.types(step[0] + "\r\n")
+			irc.sees(step[1])
+		}
+	})
+}
+
 func checkBridges(t *testing.T, client, server string, withIRC bool) {
 	base := t.TempDir()
 	n1, n2 := newNode(t, base, "n1"), newNode(t, base, "n2")

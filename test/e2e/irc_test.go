@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"moniker/test/ports"
 	"moniker/test/rig"
@@ -113,4 +114,32 @@ func TestIrssiChatsWithATerminal(t *testing.T) {
 	rig.Eventually(t, waitMax, "the refusal is shown", func() bool {
 		return slices.ContainsFunc(alice.rows(), regexp.MustCompile(`bob .*(in use|belongs)`).MatchString)
 	})
+}
+
+func TestClosingAWindowOfAnIRCClientDestroysNoRoom(t *testing.T) {
+	for _, c := range []struct{ program, home, prompt, loggedIn, closes, returns string }{
+		{"weechat", "--dir", "WeeChat", "#lobby", "/close", "/buffer #notes"},
+		{"irssi", "--home", "(status)", "Act: 2", "/window close", "/window goto #notes"},
+	} {
+		t.Run(c.program, func(t *testing.T) {
+			rig.RequireTools(t, c.program)
+			d := startDemo(t)
+			alice := d.ircClient(t, c.prompt, c.program, c.home, t.TempDir())
+			alice.waitFor(c.loggedIn, waitMax)
+			alice.say("/join #notes")
+			alice.waitFor("#notes(+nt)", waitMax)
+			alice.say("precious")
+			for _, line := range []string{c.closes, "/cycle", "/cycle", c.closes} {
+				alice.say("/clear")
+				rig.Eventually(t, waitMax, "the window is empty", func() bool { return !alice.sees("still in") })
+				alice.say(line)
+				rig.Eventually(t, waitMax, "the question is shown after "+line, func() bool {
+					alice.say(c.returns)
+					return rig.Holds(time.Second, func() bool { return alice.sees("still in") })
+				})
+			}
+			alice.say("/quote MONIKER #notes history")
+			alice.waitFor("precious", waitMax)
+		})
+	}
 }

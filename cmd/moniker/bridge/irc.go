@@ -36,7 +36,9 @@ func IRC(in io.Reader, out, errs io.Writer) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		srv := &irc.Server{}
+		srv := &irc.Server{Unsent: func(lines int) {
+			fmt.Fprintf(errs, "An IRC session has ended before all its lines were sent. Lines that may be lost: %d\n", lines)
+		}}
 		if o.stdio {
 			return serveStdio(cmd.Context(), srv, nodes, in, out, errs)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/ergochat/irc-go/ircmsg"
 
 	"moniker/sshfront/bot/client"
+	"moniker/sshfront/chat"
 )
 
 // placeOf returns a room. Its Room is "" if the user knows of no such room.
@@ -160,11 +161,12 @@ func (s *session) eachChannel(list string, f func(channel string)) {
 func (s *session) join(l line) {
 	if l.param(0) == "0" {
 		for _, channel := range slices.Sorted(maps.Keys(s.roster.channels)) {
-			s.change(l, client.Request{Do: "leave", Room: channel})
+			s.leave(l, channel)
 		}
 		return
 	}
 	s.eachChannel(l.param(0), func(channel string) {
+		delete(s.consent.bounced, fold(channel))
 		if s.roster.channels[fold(channel)] == nil { // a client joins all its channels again at each start
 			s.change(l, client.Request{Do: "join", Room: channel})
 		}
@@ -172,12 +174,39 @@ func (s *session) join(l line) {
 }
 
 func (s *session) part(l line) {
-	s.eachChannel(l.param(0), func(channel string) {
-		r := client.Request{Do: "leave", Room: channel}
-		if answer, ok := s.change(l, r); ok && answer.ID == "" {
+	s.eachChannel(l.param(0), func(channel string) { s.leave(l, channel) })
+}
+
+// leave leaves a room. If that is refused, it puts the client into the channel again, because a client may have
+// closed the window without waiting for the answer.
+func (s *session) leave(l line, channel string) {
+	if room, err := chat.Room(channel); err == nil {
+		channel = room
+	}
+	r, typed := client.Request{Do: "leave", Room: channel}, l.Command == "MONIKER"
+	answer, err := s.doLeave(r, typed)
+	if err == nil {
+		s.catchUp(answer.ID)
+		if answer.ID == "" {
 			s.refused(l, r, &client.Error{Code: "not in room"})
 		}
-	})
+		return
+	}
+	if p := s.placeOf(channel); p.Joined && !typed {
+		s.enterAgain(p)
+	}
+	s.refused(l, r, err)
+}
+
+// enterAgain answers a refused PART. It completes the PART first, because weechat would otherwise finish a /cycle after
+// the user has really left. It does not do that twice in a row, because a client may answer a PART with a PART.
+func (s *session) enterAgain(p client.Place) {
+	s.consent.bounced[p.Room] = !s.consent.bounced[p.Room]
+	if s.consent.bounced[p.Room] {
+		s.send(from(s.self(), "PART", p.Room))
+	}
+	s.roster.drop(p.Room)
+	s.enter(from(s.self(), "JOIN", p.Room), p)
 }
 
 func (s *session) topic(l line) {
@@ -217,11 +246,32 @@ func (s *session) list(l line) {
 }
 
 func (s *session) invite(l line) {
-	s.eachChannel(l.param(1), func(channel string) {
-		if _, ok := s.ask(l, client.Request{Do: "invite", Room: channel, Nick: toName(l.param(0))}); ok {
-			s.reply("341", l.param(0), channel)
+	s.eachChannel(l.param(1), func(channel string) { s.inviteTo(l, channel, l.param(0)) })
+}
+
+// inviteTo invites the user who would get a private message to the nick, because an invitation opens a room's messages.
+func (s *session) inviteTo(l line, channel, nick string) {
+	meant := s.requestIn("invite", nick)
+	byName := client.Request{Do: "invite", Room: channel, Nick: nameIn(nick)}
+	r := byName
+	if meant.ToOwner != "" {
+		r.Nick, r.Owner = "", meant.ToOwner
+	}
+	if meant.ToOwner != "" && meant.To != "" {
+		found, ok := s.ask(l, client.Request{Do: "whois", Nick: meant.To})
+		if !ok {
+			return
 		}
-	})
+		if len(found.Users) == 0 || found.Users[0].Owner != meant.ToOwner {
+			s.refused(l, meant, &client.Error{Code: "other owner"})
+			return
+		}
+	}
+	if _, err := s.cluster.Do(s.ctx, r); err != nil {
+		s.refused(l, byName, err)
+		return
+	}
+	s.reply("341", nick, channel)
 }
 
 // kick takes one channel, or one for each user.

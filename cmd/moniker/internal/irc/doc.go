@@ -1,5 +1,5 @@
 // Package irc is an IRC server for one user. Each connection is a session of that user in the cluster, through
-// package client. The package translates, and decides nothing that a node decides.
+// package client. The package translates, and leaves all rights to the nodes.
 //
 // # What it guarantees
 //
@@ -7,6 +7,7 @@
 //     order of the commands, and the bridge knows the id of a message that it has sent before it sees its event.
 //   - A text never becomes a command. Every line passes encode, and every message passes pieces.
 //   - Different names stay different in both directions, and a private message never goes to a later owner of a name.
+//   - No command has a default place, and no line that a client may send by itself confirms a question.
 //
 // It follows https://modern.ircdocs.horse and https://ircv3.net/irc.
 //
@@ -23,6 +24,8 @@
 //	events.go    events become lines
 //	messages.go  messages in both directions
 //	channels.go  JOIN, PART, TOPIC, NAMES, LIST, INVITE, KICK; modes.go has MODE
-//	users.go     NICK, AWAY, WHO, WHOIS, ISON, and moniker's own slash commands
+//	users.go     NICK, AWAY, WHO, WHOIS, ISON
+//	slash.go     MONIKER, which runs moniker's own slash commands
+//	consent.go   questions before an act destroys or publishes messages
 //	history.go   CHATHISTORY, and what was unread at the login; markers.go has read positions
 package irc

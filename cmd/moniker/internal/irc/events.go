@@ -90,11 +90,7 @@ func (s *session) sourceOf(name, owner string) string {
 
 // partnerOf is sourceOf for a private conversation, in which a name stays with the user who had it first.
 func (s *session) partnerOf(name, owner string) string {
-	switch pinned := s.roster.partners[fold(name)]; {
-	case owner == s.owner || name == "":
-	case pinned == "":
-		s.roster.partners[fold(name)] = owner
-	case pinned != owner:
+	if owner != s.owner && name != "" && s.roster.pin(name, owner) != owner {
 		return maskOf(s.roster.apart(name, owner), owner)
 	}
 	return s.sourceOf(name, owner)

@@ -49,7 +49,7 @@ func (s *session) showUnread(rooms []client.Place, login string) {
 	conversations, _ := s.cluster.All(s.ctx, client.Request{Do: "conversations"})
 	all, last, _ := s.messages(client.Request{Do: "mentions", Before: login}, unreadForYou)
 	if last.Next != "" || last.Incomplete {
-		s.notice("", "There may be more messages for you than are shown. To look further back: /quote MONIKER history 500")
+		s.notice("", "There may be more messages for you than are shown. To look further back: /quote MONIKER mentions")
 	}
 	for _, p := range slices.Concat(rooms, conversations.Places) {
 		if p.Unread == 0 && !p.More {

@@ -272,15 +272,27 @@ func TestPrivateMessagesNeverGoToALaterOwner(t *testing.T) {
 	mallory.sync("PRIVMSG alice :it is me")
 	apart := strings.Split(alice.gets(":bob[...] PRIVMSG alice :it is me")[0][1:], "!")[0]
 	for _, target := range []string{"bob", "@BOB", "bob:", "ｂｏｂ"} {
-		alice.does("PRIVMSG "+target+" :secret", "401 alice ... :Not sent, because ... is another user now...")
+		alice.does("PRIVMSG "+target+" :secret", "404 alice ... :Not sent, because ... is another user now. ... "+apart)
 	}
 	alice.does("PRIVMSG " + apart + " :who?")
 	mallory.gets(":alice PRIVMSG bob :who?")
 	alice.does("PRIVMSG NickServ :identify pw", "401 alice NickServ :Not sent, because moniker has no services...")
 	alice.does("CHATHISTORY LATEST bob"+strings.Repeat("\t", 480)+" * 5", "FAIL ...")
 	alice.does("CHATHISTORY LATEST #lobby * 1", ":bob[...] PRIVMSG #lobby :by the first")
-	alice.sync("WHOIS bob", "PRIVMSG bob :hello")
-	mallory.gets(":alice PRIVMSG bob :hello")
+	alice.sync("WHOIS bob", "JOIN #vault")
+	for _, line := range []string{
+		"PRIVMSG bob :secret", "NOTICE bob :secret", "MONIKER msg bob secret", "MONIKER #vault /TELL @Bob secret", "MONIKER @bob reply secret",
+		"MONIKER @bob me secret", "INVITE bob #vault", "MONIKER #vault invite bob", "MONIKER invite bob: vault", "MONIKER invite #vault bob",
+	} {
+		alice.does(line, "... is another user now. ... "+apart)
+	}
+	for _, line := range []string{"reply secret", "#vault r secret", `#vault "msg" bob secret`, "#vault ｍsg bob secret", `msg "bob" secret`} {
+		alice.does("MONIKER "+line, "... :...")
+	}
+	mallory.gets()
+	alice.does("MONIKER @bob history", "NOTICE alice :... private <bob[...]> hi", "NOTICE ...")
+	alice.does("INVITE "+apart+" #vault", "341 ...")
+	mallory.gets(":alice INVITE bob :#vault")
 }
 
 func TestLinesAreSaidOnceWhileConnectionsBreak(t *testing.T) {
@@ -332,12 +344,15 @@ func TestLinesThatWaitAtTheEndAreShownAgain(t *testing.T) {
 	alice, bob := n.inRoom()
 	n.admin("setting", "set", "rate.burst", "1", "--yes")
 	n.admin("setting", "set", "rate.lines", "1", "--yes")
-	alice.sends(append(numbered("PRIVMSG #ops :line %d.", 0, 3), "PING read")...)
+	alice.sends(append(numbered("PRIVMSG #ops :line %d.", 0, 3), "NOTICE #ops :line 3.", "MONIKER #ops edit line 4.", "TOPIC #ops :line 5.", "PING read")...)
 	bob.until("line 0.")
 	alice.until("PONG") // the bridge has read all
 	n.admin("ban", "add", "alice", "--yes")
-	if all := strings.Join(alice.until("ERROR"), "\n"); !strings.Contains(all, "ot sent to #ops: line 1.") || !strings.Contains(all, "ot sent to #ops: line 2.") {
-		t.Error(all)
+	all := strings.Join(alice.until("ERROR"), "\n")
+	for _, want := range append(numbered("ot sent to #ops: line %d.", 1, 4), "Not done: MONIKER #ops edit line 4.", "Not done: TOPIC #ops line 5.") {
+		if !strings.Contains(all, want) {
+			t.Errorf("%q is missing:\n%s", want, all)
+		}
 	}
 }
 

@@ -22,7 +22,9 @@ func (s *session) requestIn(do, target string) client.Request {
 		return client.Request{Do: do, Room: target}
 	}
 	r := client.Request{Do: do, To: nameIn(target)}
-	r.ToOwner = s.roster.partners[fold(r.To)]
+	if owner := s.roster.meant(r.To); owner != s.owner { // the roster keeps the user's first name
+		r.ToOwner = owner
+	}
 	if r.ToOwner != "" && strings.HasSuffix(r.To, "]") { // see roster.apart
 		r.To = ""
 	}
@@ -46,8 +48,11 @@ func (s *session) privmsg(l line) {
 func (s *session) say(l line, target, body string) {
 	r, ok := s.requestIn("say", target), false
 	if r.Text, r.Emote, ok = toText(body); !ok {
-		if l.Command != "NOTICE" {
-			s.reply("404", target, "Not sent, because moniker has no CTCP but ACTION.")
+		const why = "Not sent, because moniker has no CTCP but ACTION."
+		if l.Command == "NOTICE" {
+			s.notice(fold(r.Room), why)
+		} else {
+			s.reply("404", target, why)
 		}
 		return
 	}
@@ -61,18 +66,18 @@ func (s *session) say(l line, target, body string) {
 		r.ReplyTo = "" // a tag may be dropped, and a text may not
 		answer, err = s.cluster.Do(s.ctx, r)
 	}
-	switch code, why := codeOf(err); {
+	switch code, _ := codeOf(err); {
 	case err != nil && code == "": // the session ends
-		s.notice(fold(r.Room), "Perhaps not sent to "+target+": "+r.Text)
+		s.giveBack("Perhaps not sent to "+target, r.Room, r.Text)
 		return
 	case err != nil && l.Command == "NOTICE": // it may get no error, so that two programs cannot answer each other for ever
-		if code != "not in room" {
-			s.notice(fold(r.Room), "Not sent: "+why)
-		}
+		s.notice(fold(r.Room), "Not sent: "+s.reasonFor(r, err))
 		return
 	case err != nil:
 		s.refused(l, r, err)
 		return
+	case l.Command == "MONIKER": // the client has not shown it
+		s.catchUp(answer.ID)
 	case !s.caps[capEcho]:
 		s.sent = append(s.sent, eventID(answer.ID))
 	case s.out.label != "":
@@ -184,6 +189,29 @@ func (s *session) addToDraft(l line) {
 	}
 	d.spoil()
 	s.fail(append([]string{"BATCH"}, why...)...)
+}
+
+// giveBack shows a text that the end of the session has stopped.
+func (s *session) giveBack(heading, channel, text string) {
+	s.unsent++
+	s.notice(fold(channel), heading+": "+text)
+}
+
+// giveBackWaiting shows the texts that still wait at the end of the session.
+func (s *session) giveBackWaiting(lines <-chan line) {
+	if d := s.draft; d != nil && !d.spoiled && d.text != "" {
+		s.giveBack("Not sent to "+d.open.param(2), d.open.param(2), d.text)
+	}
+	for len(lines) > 0 {
+		switch l := <-lines; {
+		case l.Command == "PRIVMSG", l.Command == "NOTICE":
+			s.giveBack("Not sent to "+l.param(0), l.param(0), l.param(1))
+		case l.Command == "MONIKER":
+			s.giveBack("Not done", "", "MONIKER "+l.rest)
+		case isAct(l):
+			s.giveBack("Not done", "", l.Command+" "+strings.Join(l.Params, " "))
+		}
+	}
 }
 
 // isEcho reports whether the client has shown an event itself when it sent it.

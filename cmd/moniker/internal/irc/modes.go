@@ -19,7 +19,7 @@ func modeOf(event string) string {
 // is both for invited users and secret.
 func slashFor(change string) string {
 	return map[string]string{
-		"+i": "/private", "+s": "/private", "-i": "/open", "-s": "/open",
+		"+i": "/private", "+s": "/private", "-i": "/open",
 		"+m": "/readonly", "-m": "/readonly off", "+R": "/registered", "-R": "/registered off",
 	}[change]
 }
@@ -61,11 +61,16 @@ func (s *session) mode(l line) {
 		case r == 'o':
 			s.reply("461", "MODE", "Not enough parameters")
 		case slashFor(sign+letter) != "":
-			s.changeRoom(p, slashFor(sign+letter))
+			s.changeRoom(l, p, slashFor(sign+letter))
+		case r == 's': // in IRC, -s leaves a channel closed
+			s.notice(p.Room, "-s changes nothing, because a private room is always secret. To open it and its messages to everybody: /mode "+p.Room+" -i")
 		case sign == "+" && (r == 'n' || r == 't'): // they always hold
 		default:
 			s.reply("472", letter, "is no mode that can be changed here")
 			return // it is not known which parameters belong to it
+		}
+		if isAct(l) && s.consent.hasAsked() { // the rest of the line must not answer the question
+			return
 		}
 	}
 }
@@ -86,13 +91,14 @@ func (s *session) showModes(p client.Place) {
 	}
 }
 
-func (s *session) changeRoom(p client.Place, command string) {
-	answer, err := s.cluster.Do(s.ctx, client.Request{Do: "command", Room: p.Room, Text: command})
-	switch code, text := codeOf(err); code {
-	case "":
+func (s *session) changeRoom(l line, p client.Place, command string) {
+	r := client.Request{Do: "command", Room: p.Room, Text: command}
+	answer, err := s.do(r)
+	switch code, text := codeOf(err); {
+	case err == nil:
 		s.catchUp(answer.ID)
-	case "not in room":
-		s.reply("442", p.Room, "You are not in "+p.Room+".")
+	case code == "", code == "not in room", code == codeConfirm:
+		s.refused(l, r, err)
 	default:
 		s.reply("482", p.Room, text)
 	}

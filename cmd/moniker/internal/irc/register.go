@@ -167,6 +167,7 @@ func (s *session) register() {
 func (s *session) logIn(name string) (client.Event, error) {
 	config := s.server.Cluster
 	config.Nick = name
+	config.Person = true
 	config.Needs = "sync"
 	config.Trouble = s.outage.report
 	c, ended := client.New(config), make(chan error, 1)

@@ -125,18 +125,37 @@ func codeOf(err error) (code, text string) {
 	return "", ""
 }
 
+// reasonFor returns the text of a refusal, in the terms of IRC where the cluster's text is for programs.
+func (s *session) reasonFor(r client.Request, err error) string {
+	code, text := codeOf(err)
+	switch code {
+	case "not in room":
+		return "You are not in " + r.Room + "."
+	case "other owner":
+		s.roster.pin(r.To, r.ToOwner) // so that the rest of a paste is refused, too
+		text = toNick(r.To) + " is another user now."
+		if u, found := s.lookUp(r.To); found && u.Owner != s.owner {
+			text += " To reach that user, use the nick " + toNick(s.roster.apart(u.Nick, u.Owner))
+		}
+	}
+	return text
+}
+
 // refused answers a line with the numeric that fits a refusal, and with the text of the cluster.
 func (s *session) refused(l line, r client.Request, err error) {
-	code, text := codeOf(err)
+	code, _ := codeOf(err)
+	text := s.reasonFor(r, err)
 	target, user := cmp.Or(r.Room, toNick(r.To), l.param(0)), toNick(r.Nick)
 	writes := r.Do == "say" || r.Do == "react" || r.Do == "unreact"
-	if code == "not in room" {
-		text = "You are not in " + r.Room + "."
-	}
 	switch {
 	case code == "": // the session ends
-	case code == "other owner":
-		s.reply("401", target, "Not sent, because "+target+" is another user now. To write to that user, first type /whois "+target)
+		if isAct(l) {
+			s.giveBack("Perhaps not done", r.Room, l.Command+" "+strings.Join(l.Params, " "))
+		}
+	case code == codeConfirm:
+		s.showQuestion(l, r, text)
+	case code == "other owner": // clients replace the text of 401 with their own
+		s.reply("404", target, "Not sent, because "+text)
 	case code == "no such name":
 		s.reply("401", cmp.Or(user, target), text)
 	case r.Do == "join":

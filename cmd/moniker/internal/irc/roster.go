@@ -1,5 +1,7 @@
 package irc
 
+import "cmp"
+
 // roster mirrors the client's lists of channels and users. IRC knows a user by one nick, and moniker by an owner that
 // may have several names.
 type roster struct {
@@ -16,9 +18,24 @@ func newRoster() roster {
 
 // apart returns a name that tells a user from another one with the same name. Private messages to it go to that user.
 func (r *roster) apart(name, owner string) string {
-	name += "[" + hostOf(owner) + "]"
-	r.partners[fold(name)] = owner
-	return name
+	distinct := name + "[" + hostOf(owner) + "]"
+	for n := 2; r.pin(distinct, owner) != owner; n++ { // all guests have one host
+		distinct = name + "[" + hostOf(owner) + number(n) + "]"
+	}
+	return distinct
+}
+
+// pin lets private messages to a name go to an owner, unless they go to one already. It returns where they go.
+func (r *roster) pin(name, owner string) string {
+	if r.partners[fold(name)] == "" {
+		r.partners[fold(name)] = owner
+	}
+	return r.partners[fold(name)]
+}
+
+// meant returns the owner whom the client knows by a name, from a conversation or else from a list, or "".
+func (r *roster) meant(name string) string {
+	return cmp.Or(r.partners[fold(name)], r.owners[fold(name)])
 }
 
 // has reports whether a user is listed in a channel.

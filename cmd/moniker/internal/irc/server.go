@@ -23,6 +23,9 @@ type Server struct {
 	Cluster client.Config
 	// Password is required of clients, by PASS or SASL PLAIN. It is empty if the listener keeps other users out.
 	Password string
+	// Unsent is called when a session ends before all its lines were sent, because its client may be gone and miss the
+	// notices. It may be nil.
+	Unsent func(lines int)
 }
 
 // Serve serves the connections of a listener until ctx ends, and closes it.

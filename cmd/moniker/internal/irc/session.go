@@ -48,6 +48,8 @@ type session struct {
 	name, owner, node, motd string
 	roster                  roster
 	markers                 markers
+	consent                 consent
+	unsent                  int    // lines that the end of the session has stopped
 	draft                   *draft // the message of several lines that the client is sending
 	edits                   []edit
 	sent                    []id.Event // messages that the client has shown itself, and whose events are still to come
@@ -110,6 +112,7 @@ func commands() map[string]command {
 // serve calls known when the client has given the password.
 func (srv *Server) serve(ctx context.Context, conn io.ReadWriteCloser, known func()) error {
 	s := &session{server: srv, wire: &wire{conn: conn, known: make(chan struct{})}, caps: map[string]bool{}, roster: newRoster(), markers: newMarkers()}
+	s.consent = newConsent()
 	s.ctx, s.end = context.WithCancelCause(ctx)
 	s.registration.onKnown = sync.OnceFunc(func() {
 		close(s.wire.known)
@@ -128,10 +131,11 @@ func (srv *Server) serve(ctx context.Context, conn io.ReadWriteCloser, known fun
 	})
 	s.running.Go(func() { s.watch(closed) })
 	s.loop(lines)
-	for len(lines) > 0 {
-		if l := <-lines; l.Command == "PRIVMSG" && s.cluster != nil {
-			s.notice(fold(l.param(0)), "Not sent to "+l.param(0)+": "+l.param(1))
-		}
+	if s.cluster != nil {
+		s.giveBackWaiting(lines)
+	}
+	if s.unsent > 0 && srv.Unsent != nil {
+		srv.Unsent(s.unsent)
 	}
 
 	why := context.Cause(s.ctx)
@@ -229,6 +233,7 @@ func (s *session) handle(table map[string]command, l line) {
 	case l.HasTag("batch"):
 		s.addToDraft(l)
 	default:
+		s.consent.begin(l)
 		c.run(s, l)
 		if !loggedIn {
 			s.register()
@@ -257,7 +262,7 @@ func (s *session) showEvents(own id.Event) {
 
 // ask makes a request. It reports false, and has answered the line, if that is refused.
 func (s *session) ask(l line, r client.Request) (client.Event, bool) {
-	answer, err := s.cluster.Do(s.ctx, r)
+	answer, err := s.do(r)
 	if err != nil {
 		s.refused(l, r, err)
 	}

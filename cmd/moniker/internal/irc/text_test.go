@@ -117,3 +117,11 @@ func TestFewLinesAreReadBeforeThePassword(t *testing.T) {
 		}
 	})
 }
+
+func TestGuestsOfOneNameStayApart(t *testing.T) {
+	r := newRoster()
+	first, second := r.apart("gus", "guest:1"), r.apart("gus", "guest:2")
+	if r.meant(first) != "guest:1" || r.meant(second) != "guest:2" || r.apart("gus", "guest:2") != second {
+		t.Errorf("%s and %s mean %v", first, second, r.partners)
+	}
+}

@@ -58,7 +58,7 @@ func (s *session) showAway(name string) bool {
 	return u.AwayMS != nil
 }
 
-// whois also lets private messages go to the user whom it shows, if the name had another owner before.
+// whois does not change where private messages go, because clients send it by themselves.
 func (s *session) whois(l line) {
 	if len(l.Params) == 0 {
 		s.reply("431", "No nickname given")
@@ -76,9 +76,6 @@ func (s *session) whois(l line) {
 	}
 	u := found.Users[0]
 	nick := toNick(u.Nick)
-	if s.roster.partners[fold(u.Nick)] != "" {
-		s.roster.partners[fold(u.Nick)] = u.Owner
-	}
 	s.reply("311", nick, userName, hostOf(u.Owner), "*", cmp.Or(u.Bio, u.Nick))
 	for i, room := range u.Rooms {
 		if s.roster.channels[room][u.Owner] {
@@ -163,31 +160,4 @@ func (s *session) isOn(l line) {
 		numeric = "302"
 	}
 	s.reply(numeric, strings.Join(entries, " "))
-}
-
-// slash runs MONIKER [#ROOM] COMMAND, which is a slash command of moniker, and shows the answer as notices.
-func (s *session) slash(l line) {
-	r, text := client.Request{Do: "command"}, l.rest
-	if isChannel(text) {
-		r.Room, text, _ = strings.Cut(text, " ")
-	}
-	r.Text = "/" + strings.TrimPrefix(cmp.Or(strings.TrimSpace(text), "help"), "/")
-	answer, err := s.cluster.Do(s.ctx, r)
-	if code, why := codeOf(err); code == "not in room" {
-		s.refused(l, r, err)
-	} else if code != "" {
-		s.notice(fold(r.Room), why)
-	}
-	if err != nil {
-		return
-	}
-	s.catchUp(answer.ID)
-	for _, m := range answer.Messages {
-		if !m.Deleted {
-			s.notice(fold(r.Room), m.At().Local().Format("2006-01-02 15:04 ")+cmp.Or(m.Room, "private")+" <"+nickIn(s.sourceOf(m.Nick, m.Owner))+"> "+strings.ReplaceAll(m.Text, "\n", "\n    "))
-		}
-	}
-	if answer.Text != "" {
-		s.notice(fold(r.Room), answer.Text)
-	}
 }
