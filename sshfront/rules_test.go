@@ -104,6 +104,16 @@ var rules = []rule{
 	{"privacy/lists of mentions", waysWith(fronttest.FollowsKey), listsOfMentionsHideWhatIsHidden},
 	{"privacy/conversations", waysWithAny(fronttest.ShowsKept | fronttest.ShowsNew), conversationsOfOthersAreHidden},
 	{"privacy/ignore", waysWithAny(fronttest.ShowsKept | fronttest.ShowsNew), ignoredUserIsHidden},
+	{"privacy/reactions of an ignored user", waysWithAny(fronttest.ShowsKept | fronttest.ShowsNew), reactionsOfAnIgnoredUserAreHidden},
+	{"privacy/invitations of an ignored user", waysWithAny(fronttest.CanList | fronttest.ShowsNew), invitationsOfAnIgnoredUserAreHidden},
+	{"privacy/operator in a private room", waysWithAny(fronttest.CanJoin | fronttest.CanSay | fronttest.ShowsKept | fronttest.ShowsNew), operatorEntersOnlyWithAnAuditLine},
+	{"privacy/text for a user", waysWith(fronttest.CanSay), textForAUserReachesNoRoom},
+
+	{"consent/last member leaves", waysWith(fronttest.CanPart), lastMemberIsAsked},
+	{"consent/other member leaves", waysWith(fronttest.CanPart), otherMemberIsNotAsked},
+	{"consent/keep", waysWith(fronttest.CanAct), needsConsent("/keep nothing", "for good", notesAreGone)},
+	{"consent/delete all", waysWith(fronttest.CanAct), needsConsent("/delete bob all", "for good", notesAreGone)},
+	{"consent/open", waysWith(fronttest.CanAct), needsConsent("/open", "everybody", notesAreOpen)},
 
 	{"moderation/mute in the cluster", waysWith(fronttest.CanSay), clusterMute.silences},
 	{"moderation/mute in the room", waysWith(fronttest.CanSay), roomMute.silences},
@@ -192,7 +202,7 @@ func TestEveryCommandIsAWayIn(t *testing.T) {
 		help := fronttest.NewScene(t, fronttest.WayNamed("help")).Try("ops")
 		help.Shows("ssh HOST send")
 		for _, m := range regexp.MustCompile(`ssh HOST (\S+)`).FindAllStringSubmatch(help.Text(), -1) {
-			if !slices.ContainsFunc(fronttest.Ways, func(w fronttest.Way) bool { return strings.Fields(w.First)[0] == m[1] }) {
+			if !slices.ContainsFunc(fronttest.Ways, func(w fronttest.Way) bool { return w.Connect == nil && strings.Fields(w.First)[0] == m[1] }) {
 				t.Errorf("the command %s has no row in ways", m[1])
 			}
 		}

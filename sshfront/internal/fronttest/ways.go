@@ -35,6 +35,8 @@ const (
 	Resumes                          // after the event {old}
 	OnlyMentions                     // of all places, so it takes no place, and stays when one is closed
 	IsRequest                        // of moniker-json, on a connection that the row "bot" stands for
+	HasPerson                        // who is asked for consent
+	IsBridge                         // which outlives nodes, and translates what they say
 
 	CanSay    // {arg} in the place
 	CanJoin   // the room {arg}
@@ -84,14 +86,23 @@ var commandRequests = map[Ability]string{
 	CanJoin:   `{"do":"command","text":"/join #{arg}"}`, CanPart: `{"do":"command","text":"/part #{arg}"}`,
 }
 
+var ircRequests = map[Ability]string{
+	CanSay: "PRIVMSG {named} :{arg}", CanJoin: "JOIN #{arg}", CanPart: "PART #{arg}", CanRead: "MONIKER {named} history 100",
+	CanList: "LIST\nWHO *\nWHOIS bob", CanSearch: "CHATHISTORY LATEST {named} * 100\nMONIKER {named} search all after:2020\nMONIKER context 1",
+	CanAct: "MONIKER {named} {typed}", CanQuit: "QUIT",
+}
+
 // Ways are the rows of TestEveryWayInKeepsEveryRule.
 var Ways = []Way{
-	{"terminal", terminalTraits | HasPrompt, (*Visit).connectTerminal, "{enter}", terminalRequests},
+	{"terminal", terminalTraits | HasPerson | HasPrompt, (*Visit).connectTerminal, "{enter}", terminalRequests},
 	{"ssh -T", terminalTraits &^ IsTerminal, (*Visit).connectPlain, "{enter}", terminalRequests},
-	{"moniker chat", terminalTraits | HasPrompt | MovesOn, (*Visit).connectChat, "{enter}", terminalRequests},
+	{"moniker chat", terminalTraits | HasPerson | HasPrompt | MovesOn, (*Visit).connectChat, "{enter}", terminalRequests},
 	{"bot", followerTraits, (*Visit).ConnectBot, botHello, botRequests},
 	{"bot with after", followerTraits | ShowsKept | Resumes, (*Visit).ConnectBot, `{"do":"hello","version":1,"after":"{old}"}`, botRequests},
 	{"bot command", requestTraits | ShowsKept, (*Visit).ConnectBot, botHello, commandRequests},
+	{"bot for a person", requestTraits | HasPerson, (*Visit).ConnectBot, `{"do":"hello","version":1,"person":true}`, botRequests},
+	{"irc", followerTraits | ShowsKept | HasPerson | IsBridge, (*Visit).connectIRC, "NICK alice\nUSER alice 0 * :alice", ircRequests},
+	{"webhook", StaysOpen | HasSession | IsBridge, (*Visit).connectWebhook, "", map[Ability]string{CanSay: `{"channel":"{named}","text":"{arg}"}`}},
 	requestWay("history", ShowsKept, CanRead, `"do":"history",{to},"limit":100`),
 	requestWay("history with after", ShowsKept|Resumes, CanRead, `"do":"history",{to},"after":"{old}","first":true`),
 	requestWay("search", ShowsKept, CanRead, `"do":"search",{to},"text":"after:2020"`),
