@@ -189,7 +189,7 @@ func outsiderChangesNothing(s *fronttest.Scene) {
 		g.isDone(v, a, false)
 		v.Hides("classified", "theirs", "#ops is run")
 		if !s.Way.Has(fronttest.FollowsKey) {
-			v.Shows(`"error":"not in room"`)
+			v.Shows(`"error":"not in room"|403 alice #ops :No such channel`)
 		}
 	}
 }

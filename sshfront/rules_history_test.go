@@ -139,7 +139,7 @@ func quotesHideWhatIsHidden(s *fronttest.Scene) {
 		v = read(s, "ops")
 	}
 	v.Do(fronttest.CanRead, "")
-	v.Shows(`↳ bob: corrected|"quote":{"nick":"bob","text":"corrected( @alice)?"}`, `↳ \(deleted\)|"missing":"deleted"`, `↳ \([a-z ]*ignore|"missing":"ignored"`)
+	v.Shows(`↳ bob: corrected|"quote":{"nick":"bob","text":"corrected( @alice)?"}`, `↳ \(deleted\)|"missing":"deleted"|NOTICE #ops :↳ deleted`, `↳ \([a-z ]*ignore|"missing":"ignored"|NOTICE #ops :↳ ignored`)
 	v.Hides("classified")
 }
 

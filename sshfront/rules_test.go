@@ -122,7 +122,7 @@ var rules = []rule{
 	{"moderation/registered room from outside", waysWith(fronttest.CanJoin), registeredRoomFromOutside.silences},
 	{"moderation/read-only room", waysWith(fronttest.CanSay), readOnlyRoom.silences},
 	{"moderation/read-only room in lists", func(w fronttest.Way) bool { return strings.Contains(w.Requests[fronttest.CanList], "rooms") }, readOnlyRoomIsListed},
-	{"moderation/private messages", waysWith(fronttest.CanSay), privateMessagesCanBeLimited},
+	{"moderation/private messages", waysWithout(fronttest.OnlyPosts, fronttest.CanSay), privateMessagesCanBeLimited},
 	{"moderation/name of a muted user", waysWith(fronttest.FollowsKey), mutedUserDoesNotTalkThroughTheirName},
 	{"moderation/end of a ban", waysWithout(fronttest.OnlyMentions, fronttest.ShowsNew), bannedUserLearnsTheEnd},
 	{"moderation/slow mode", waysWith(fronttest.CanSay), slowModeHolds},
@@ -427,6 +427,9 @@ func works(v *fronttest.Visit, room string) {
 	}
 }
 
+// webhookIsOutside is all that a webhook knows, because it tries to join only at its start.
+const webhookIsOutside = "403 The bot is not in the room"
+
 // silences checks that alice neither speaks in #ops nor enters it, and gets the reason.
 func (m measure) silences(s *fronttest.Scene) {
 	m.begin(s)
@@ -437,6 +440,9 @@ func (m measure) silences(s *fronttest.Scene) {
 		v.Do(fronttest.CanJoin, "ops")
 	}
 	v.Do(fronttest.CanSay, "forbidden")
+	if s.Way.Has(fronttest.OnlyPosts) && !wasIn {
+		m.reason = webhookIsOutside
+	}
 	v.Shows(m.reason)
 	if said := s.Said("ops"); len(said) > 0 || s.IsIn("ops") != wasIn {
 		s.Errorf("alice has said %q, and is in the room: %v", said, s.IsIn("ops"))
@@ -508,7 +514,7 @@ func privateRoomIsClosed(s *fronttest.Scene) {
 	if s.Way.Has(fronttest.IsRequest) {
 		v.Explains(`"error":"not in room"`)
 	} else {
-		v.Explains("is private|no room #vault")
+		v.Explains("is private|no room #vault|" + webhookIsOutside)
 	}
 	v.Hides("classified")
 	if said := s.Said("vault"); len(said) > 0 || s.IsIn("vault") {
@@ -543,7 +549,7 @@ func kickedUserReadsNoMore(s *fronttest.Scene) {
 	s.Says("bob", "ops", "classified")
 	s.Settle()
 	v.Shows("public")
-	v.Explains(`kicked|may not read|"why":"put out"`)
+	v.Explains(`kicked|may not read|"why":"put out"|KICK #ops alice`)
 	v.Hides("classified")
 }
 
@@ -642,7 +648,7 @@ func readerOfTheOldRoomGetsNothingOfTheNew(s *fronttest.Scene) {
 	s.World.CatchUp(fakecluster.ByEntries)
 	s.Says("bob", "vault", "classified news")
 	s.Settle()
-	v.Explains(`have left #vault|not in #vault|may not read|"event":"left"`)
+	v.Explains(`have left #vault|not in #vault|may not read|"event":"left"|:alice\S+ PART #vault`)
 	v.Hides("classified")
 }
 
@@ -873,6 +879,9 @@ func lostEventsAreReported(s *fronttest.Scene) {
 	v := s.Open(s.Way, s.Connection(), "ops")
 	s.World.Log.Archive.Fail(archival.ErrIncomplete) // as after a snapshot
 	s.Overflow()
+	if s.Way.Has(fronttest.IsBridge) {
+		s.Wait(25 * time.Second) // it first looks for a node that has the messages
+	}
 	v.Shows("skipped|missing")
 	works(v, "ops")
 }
@@ -886,7 +895,7 @@ func lostMajorityIsReported(s *fronttest.Scene) {
 	s.SetMajority(true)
 	v.Hides("no majority")
 	if !s.Way.Has(fronttest.MovesOn) {
-		v.Shows("serving|majority again")
+		v.Shows("serving|majority again|NOTICE . :Connected to n1 again")
 	}
 	works(v, "ops")
 }

@@ -19,9 +19,13 @@ import (
 func hereIsLimited(s *fronttest.Scene) {
 	s.Operate(fronttest.SettingTo(setting.HereInterval, int64(id.Hour)))
 	v := s.Ready(s.Way, "ops")
-	v.Do(fronttest.CanSay, "@here first")
-	v.Do(fronttest.CanSay, "@here second")
-	v.Shows("alerted nobody, because it was used")
+	here, answer := "@here", "alerted nobody, because it was used"
+	if s.Way.Has(fronttest.OnlyPosts) { // senders compare the answer with Slack's
+		here, answer = "<!here>", "200 ok 200 ok"
+	}
+	v.Do(fronttest.CanSay, here+" first")
+	v.Do(fronttest.CanSay, here+" second")
+	v.Shows(answer)
 	s.World.N1.View(func(st *fsm.State) {
 		if last := st.History().Last("#ops", 2); !last[0].Here || last[1].Here {
 			s.Errorf("%+v", last)
@@ -86,6 +90,6 @@ func bannedUserLearnsTheEnd(s *fronttest.Scene) {
 	v := s.Open(s.Way, s.Connection(), "ops")
 	s.As("bob", fsm.RoomBan{Room: "#ops", What: ban.Out, Who: testkey.ID("alice"), For: id.Hour, Reason: "spam"})
 	s.Settle()
-	v.Shows(`banned from #ops by bob for 1 h( more)?: spam|"event":"banned".*"reason":"spam","for_ms":3600000`)
+	v.Shows(`banned from #ops by bob for 1 h( more)?: spam|"event":"banned".*"reason":"spam","for_ms":3600000|NOTICE #ops :You are banned from #ops for 1h0m0s by bob: spam`)
 	v.Hides("kicked")
 }

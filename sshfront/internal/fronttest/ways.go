@@ -37,6 +37,7 @@ const (
 	IsRequest                        // of moniker-json, on a connection that the row "bot" stands for
 	HasPerson                        // who is asked for consent
 	IsBridge                         // which outlives nodes, and translates what they say
+	OnlyPosts                        // in rooms, and answers with an HTTP status
 
 	CanSay    // {arg} in the place
 	CanJoin   // the room {arg}
@@ -102,7 +103,7 @@ var Ways = []Way{
 	{"bot command", requestTraits | ShowsKept, (*Visit).ConnectBot, botHello, commandRequests},
 	{"bot for a person", requestTraits | HasPerson, (*Visit).ConnectBot, `{"do":"hello","version":1,"person":true}`, botRequests},
 	{"irc", followerTraits | ShowsKept | HasPerson | IsBridge, (*Visit).connectIRC, "NICK alice\nUSER alice 0 * :alice", ircRequests},
-	{"webhook", StaysOpen | HasSession | IsBridge, (*Visit).connectWebhook, "", map[Ability]string{CanSay: `{"channel":"{named}","text":"{arg}"}`}},
+	{"webhook", StaysOpen | HasSession | IsBridge | OnlyPosts, (*Visit).connectWebhook, "", map[Ability]string{CanSay: `{"channel":"{named}","text":"{arg}"}`}},
 	requestWay("history", ShowsKept, CanRead, `"do":"history",{to},"limit":100`),
 	requestWay("history with after", ShowsKept|Resumes, CanRead, `"do":"history",{to},"after":"{old}","first":true`),
 	requestWay("search", ShowsKept, CanRead, `"do":"search",{to},"text":"after:2020"`),

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -100,7 +101,7 @@ func TestKickbanDoesNotConfirmItself(t *testing.T) {
 	atBothKindsOfNode(t, func(n *node, alice *user) {
 		bob := n.logIn("bob")
 		bob.sync("JOIN #own", "PRIVMSG #own :precious")
-		n.admin("operator", "add", "alice", "--yes")
+		n.admin("operator", "add", regexp.MustCompile(`SHA256:\S+`).FindString(strings.Join(bob.sync("WHOIS alice"), " ")))
 		alice.sync()
 		alice.does("MODE #own +b bob", "NOTICE alice :...last member...")
 		alice.does("KICK #own bob,BOB", "NOTICE alice :...last member...", "NOTICE alice :...last member...")

@@ -290,7 +290,7 @@ func TestPrivateMessagesNeverGoToALaterOwner(t *testing.T) {
 		alice.does("MONIKER "+line, "... :...")
 	}
 	mallory.gets()
-	alice.does("MONIKER @bob history", "NOTICE alice :... private <bob[...]> hi", "NOTICE ...")
+	alice.does("MONIKER @bob history", "NOTICE alice :... private <bob[...]> hi")
 	alice.does("INVITE "+apart+" #vault", "341 ...")
 	mallory.gets(":alice INVITE bob :#vault")
 }
@@ -349,7 +349,7 @@ func TestLinesThatWaitAtTheEndAreShownAgain(t *testing.T) {
 	alice.until("PONG") // the bridge has read all
 	n.admin("ban", "add", "alice", "--yes")
 	all := strings.Join(alice.until("ERROR"), "\n")
-	for _, want := range append(numbered("ot sent to #ops: line %d.", 1, 4), "Not done: MONIKER #ops edit line 4.", "Not done: TOPIC #ops line 5.") {
+	for _, want := range append(numbered("ot sent to #ops: line %d.", 1, 4), "ot done: MONIKER #ops edit line 4.", "ot done: TOPIC #ops line 5.") {
 		if !strings.Contains(all, want) {
 			t.Errorf("%q is missing:\n%s", want, all)
 		}

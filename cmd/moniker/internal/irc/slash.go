@@ -113,7 +113,9 @@ func (s *session) runCommand(l line, place, command string) {
 	answer, err := s.do(r)
 	switch code, why := codeOf(err); {
 	case err == nil:
-		s.catchUp(answer.ID)
+		if !chat.Parse(command).Reads() { // it would count as a second read
+			s.catchUp(answer.ID)
+		}
 		s.showAnswer(fold(r.Room), answer)
 	case code == "no place":
 		s.askForPlace(command)
