@@ -154,6 +154,21 @@ func TestNickMeansTheUserInTheClientsList(t *testing.T) {
 	mallory.gets()
 }
 
+func TestWindowKeepsItsPartnerAcrossConnections(t *testing.T) {
+	n := startNode(t)
+	alice, bob := n.inRoom()
+	alice.sync("PRIVMSG bob :hello")
+	bob.quits()
+	alice.until("QUIT")
+	mallory := n.connect("mallory", "bob")
+	mallory.sync("PRIVMSG alice :it is me")
+	alice = n.logIn("alice")
+	refusal := strings.Fields(alice.does("PRIVMSG bob :secret", "404 alice bob :Not sent, ... bob[...]")[0])
+	alice.does("PRIVMSG " + refusal[len(refusal)-1] + " :welcome")
+	n.logIn("alice").does("PRIVMSG bob :again")
+	mallory.gets(":alice PRIVMSG bob :welcome", ":alice PRIVMSG bob :again")
+}
+
 func TestNoticeThatIsNotSentIsReported(t *testing.T) {
 	alice := startNode(t).logIn("alice")
 	alice.does("NOTICE #none :hi", "NOTICE alice :Not sent: You are not in #none.")

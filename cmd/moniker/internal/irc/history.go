@@ -45,13 +45,12 @@ func inOrder(all []client.Event) []client.Event {
 }
 
 // showUnread shows what was unread at the login, to a client that cannot ask for it.
-func (s *session) showUnread(rooms []client.Place, login string) {
-	conversations, _ := s.cluster.All(s.ctx, client.Request{Do: "conversations"})
+func (s *session) showUnread(places []client.Place, login string) {
 	all, last, _ := s.messages(client.Request{Do: "mentions", Before: login}, unreadForYou)
 	if last.Next != "" || last.Incomplete {
 		s.notice("", "There may be more messages for you than are shown. To look further back: /quote MONIKER mentions")
 	}
-	for _, p := range slices.Concat(rooms, conversations.Places) {
+	for _, p := range places {
 		if p.Unread == 0 && !p.More {
 			continue
 		}
@@ -65,6 +64,28 @@ func (s *session) showUnread(rooms []client.Place, login string) {
 	}
 	for _, m := range inOrder(all) {
 		s.showNew(m)
+	}
+}
+
+// The bounds of recallPartners. Each conversation costs a read of the rate limit.
+const (
+	recalledConversations = 20
+	recalledMessages      = 50
+)
+
+// recallPartners pins each name to the owner to whom the user has last written under it, because the windows of a
+// client outlive its connection.
+func (s *session) recallPartners(conversations []client.Place) {
+	newest := slices.SortedFunc(slices.Values(conversations), func(a, b client.Place) int { return cmp.Compare(b.LastUS, a.LastUS) })
+	var all []client.Event
+	for _, p := range newest[:min(len(newest), recalledConversations)] {
+		found, _ := s.cluster.Do(s.ctx, client.Request{Do: "history", ToOwner: p.ToOwner, Limit: recalledMessages})
+		all = append(all, found.Messages...)
+	}
+	for _, m := range slices.Backward(inOrder(all)) {
+		if m.Owner == s.owner && m.To != "" {
+			s.roster.pin(m.To, m.ToOwner)
+		}
 	}
 }
 

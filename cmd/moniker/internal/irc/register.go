@@ -198,8 +198,10 @@ func (s *session) welcome(hello client.Event) {
 		"TARGMAX=JOIN:,KICK:,LIST:,NAMES:,NOTICE:,PART:,PRIVMSG:,WHOIS:1", "UTF8ONLY", supported)
 	s.showMotd(line{})
 	places := s.matchChannels()
+	conversations, _ := s.cluster.All(s.ctx, client.Request{Do: "conversations"})
+	s.recallPartners(conversations.Places)
 	if !s.caps[capHistory] {
-		s.showUnread(places, hello.ID)
+		s.showUnread(slices.Concat(places, conversations.Places), hello.ID)
 	}
 	s.outage.begin(s.wire)
 }
