@@ -167,6 +167,7 @@ func (s *session) register() {
 func (s *session) logIn(name string) (client.Event, error) {
 	config := s.server.Cluster
 	config.Nick = name
+	config.Person = true
 	config.Needs = "sync"
 	config.Trouble = s.outage.report
 	c, ended := client.New(config), make(chan error, 1)
@@ -197,8 +198,10 @@ func (s *session) welcome(hello client.Event) {
 		"TARGMAX=JOIN:,KICK:,LIST:,NAMES:,NOTICE:,PART:,PRIVMSG:,WHOIS:1", "UTF8ONLY", supported)
 	s.showMotd(line{})
 	places := s.matchChannels()
+	conversations, _ := s.cluster.All(s.ctx, client.Request{Do: "conversations"})
+	s.recallPartners(conversations.Places)
 	if !s.caps[capHistory] {
-		s.showUnread(places, hello.ID)
+		s.showUnread(slices.Concat(places, conversations.Places), hello.ID)
 	}
 	s.outage.begin(s.wire)
 }
