@@ -40,8 +40,10 @@ func TestRelativePathsAreToldFromBlanksInAName(t *testing.T) {
 	t.Chdir(dir)
 	write(t, dir, "old", "")
 	write(t, dir, "my hosts", "")
+	write(t, dir, "a b/old", "")
 	for _, want := range [][]string{
 		{"one", "two"}, {"my hosts", "old"}, {dir + "/old", "new"}, {dir + "/new", "old"}, {"/dev/null", "new"}, {"/nonexistent/Ann Lee/.ssh/new", dir + "/old"},
+		{dir + "/a b/Ann Lee/.ssh/new"}, {dir + "/a b/Ann Lee/.ssh/new", "old"}, {dir + "/a b/old", "new"}, {"a b/new", "two"},
 	} {
 		if got := splitPaths(strings.Join(want, " "), ""); !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)

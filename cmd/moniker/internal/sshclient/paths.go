@@ -105,20 +105,22 @@ func splitPaths(list, home string) []string {
 
 // wordsOfPath returns how many of the words make up the first path.
 func wordsOfPath(words []string) int {
-	for n := len(words); n > 0; n-- {
-		last := words[n-1]
-		if n > 1 { // it is enough that the folder with the blank exists
-			last = last[:strings.IndexAny(last+"/", separators)]
-		}
-		if exists(strings.Join(append(slices.Clone(words[:n-1]), last), " ")) {
+	least := 1
+	for n := len(words); n >= least; n-- {
+		if exists(strings.Join(words[:n], " ")) {
 			return n
 		}
+		last := words[n-1]
+		last = last[:strings.IndexAny(last+"/", separators)]
+		if exists(strings.Join(append(slices.Clone(words[:n-1]), last), " ")) {
+			least = n // the folder exists, but the rest of the path may have more blanks
+		}
 	}
-	if i := slices.IndexFunc(words[1:], exists); i >= 0 {
-		return 1 + i
+	if i := slices.IndexFunc(words[least:], exists); i >= 0 {
+		return least + i
 	}
 	if !isRooted(words[0]) {
-		return 1
+		return least
 	}
 	return len(words)
 }
