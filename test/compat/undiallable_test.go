@@ -45,7 +45,7 @@ func TestOldFollowerThatCannotWinIsNotNominatedAgainAndAgain(t *testing.T) {
 	endProxy()
 	rig.Eventually(t, deadline, "n2 stays leader", func() bool {
 		n2.admin(t, "node", "demote", "n2") // it cannot finish
-		return strings.Contains(n2.Err.String(), "this node goes on leading")
+		return strings.Contains(n2.Err.String(), "this node cannot hand leadership over yet")
 	})
 }
 

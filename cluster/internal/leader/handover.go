@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"moniker/cluster/internal/base"
@@ -47,8 +46,7 @@ type Handover struct {
 
 	slot    chan struct{} // allows one handover at a time
 	wasSlow bool          // belongs to the caller of LeaveToFaster
-
-	oldElectableAt atomic.Int64 // boot clock; see lostElectionPause
+	pauses  pauses
 }
 
 // NewHandover returns a Handover, which answers peer.MsgLead and peer.MsgElectable.
@@ -173,16 +171,17 @@ func (h *Handover) reportsLeading(ctx context.Context, target id.Node) bool {
 // onRequest hands over to the node that an operator has named. It does not wait for lostElectionPause,
 // because Lead gives up by itself.
 func (h *Handover) onRequest(ctx context.Context, target id.Node) error {
-	h.oldElectableAt.Store(0)
-	return h.handOver(ctx, []id.Node{target})
+	return h.handOver(ctx, []id.Node{target}, skipPause)
 }
 
 // ToAny hands over to the first voter that is up to date, if this node leads.
-func (h *Handover) ToAny(ctx context.Context) error { return h.handOver(ctx, h.view.Voters()) }
+func (h *Handover) ToAny(ctx context.Context) error {
+	return h.handOver(ctx, h.view.Voters(), obeyPause)
+}
 
 // handOver makes one of the candidates stand for election, and returns nil when this node no longer leads.
 // Commands wait in the batcher meanwhile, and continue here if the handover fails.
-func (h *Handover) handOver(ctx context.Context, candidates []id.Node) error {
+func (h *Handover) handOver(ctx context.Context, candidates []id.Node, rule pauseRule) error {
 	select {
 	case h.slot <- struct{}{}:
 		defer func() { <-h.slot }()
@@ -197,7 +196,7 @@ func (h *Handover) handOver(ctx context.Context, candidates []id.Node) error {
 	if len(candidates) == 0 {
 		return base.ErrNotVoter
 	}
-	successor, ok := h.chooseSuccessor(ctx, candidates)
+	successor, ok := h.chooseSuccessor(ctx, candidates, rule)
 	if !ok {
 		return base.ErrNotTaken
 	}
@@ -220,8 +219,7 @@ func (h *Handover) nominate(ctx context.Context, successor id.Node, term uint64)
 	if !h.view.LeadsIn(term) {
 		return base.ErrNoLeader
 	}
-	h.oldElectableAt.Store(int64(h.env.Clock.Boot() + lostElectionPause)) // until another node leads
-	if err := h.trans.Nominate(ctx, successor); err != nil {
+	if err := h.sendNomination(ctx, successor); err != nil {
 		return fmt.Errorf("%w: %w", base.ErrNotTaken, err)
 	}
 	ctx, cancel := h.timing.Within(ctx, deposeTimeout)
@@ -230,6 +228,12 @@ func (h *Handover) nominate(ctx context.Context, successor id.Node, term uint64)
 		return base.ErrNotTaken
 	}
 	return nil
+}
+
+// sendNomination makes a successor stand for election. The pause starts first, so that a quick win ends it.
+func (h *Handover) sendNomination(ctx context.Context, successor id.Node) error {
+	h.pauses.start(successor, h.env.Clock.Boot())
+	return h.trans.Nominate(ctx, successor)
 }
 
 // LeaveToFaster hands leadership over if this node's disk is much slower than a majority. Every
@@ -248,9 +252,9 @@ func (h *Handover) LeaveToFaster() {
 		return
 	}
 	h.wasSlow = false
-	if _, ok := h.chooseSuccessor(h.env.Stopped(), []id.Node{successor}); !ok {
+	if _, ok := h.chooseSuccessor(h.env.Stopped(), []id.Node{successor}, obeyPause); !ok {
 		return
 	}
 	h.env.Log.Warn("this node hands leadership over, because its disk is slow", "write", h.timing.Write().Round(time.Millisecond), "to", h.view.NameOf(successor))
-	_ = h.trans.Nominate(h.env.Stopped(), successor) // if it fails, a later round tries again
+	_ = h.sendNomination(h.env.Stopped(), successor) // if it fails, a later round tries again
 }

@@ -55,7 +55,7 @@ func (r *Reachability) Run(ctx context.Context) {
 		case <-rounds.C:
 		}
 		cutOff := r.cutOffVoters(ctx)
-		if cutOff != nil && wasCutOff && r.handover.handOver(ctx, cutOff) == nil {
+		if cutOff != nil && wasCutOff && r.handover.handOver(ctx, cutOff, obeyPause) == nil {
 			r.env.Log.Warn("this node has stepped down as leader, because the others cannot connect to it. Check firewalls, proxies and DNS", "at", r.env.Peer)
 		}
 		wasCutOff = cutOff != nil

@@ -3,6 +3,7 @@ package leader
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"moniker/cluster/internal/base"
@@ -21,13 +22,35 @@ func answerOf(is bool) []byte {
 	return nil
 }
 
-// lostElectionPause is how long an old release counts as no successor after a nominated node has not won.
+// lostElectionPause is how long a node of an old release is passed over after its nomination, unless it wins.
 const lostElectionPause = 30 * time.Second
+
+// pauseRule says whether lostElectionPause applies to a handover.
+type pauseRule int
+
+const (
+	obeyPause pauseRule = iota
+	skipPause
+)
+
+// pauses holds one lostElectionPause for each nominee. It is safe for concurrent use.
+type pauses struct {
+	until sync.Map // by id.Node, a time.Duration on the boot clock
+}
+
+func (p *pauses) start(node id.Node, now time.Duration) { p.until.Store(node, now+lostElectionPause) }
+
+func (p *pauses) end(node id.Node) { p.until.Delete(node) }
+
+func (p *pauses) has(node id.Node, now time.Duration) bool {
+	until, ok := p.until.Load(node)
+	return ok && now < until.(time.Duration)
+}
 
 // LeaderChanged must be called when raft knows another leader, or none.
 func (h *Handover) LeaderChanged() {
-	if _, self, known := h.view.Leader(); known && !self {
-		h.oldElectableAt.Store(0)
+	if leader, _, known := h.view.Leader(); known {
+		h.pauses.end(leader)
 	}
 }
 
@@ -37,12 +60,12 @@ func (h *Handover) maySucceed(node id.Node) bool {
 }
 
 // chooseSuccessor returns the first candidate that has caught up and can be elected.
-func (h *Handover) chooseSuccessor(ctx context.Context, candidates []id.Node) (successor id.Node, ok bool) {
+func (h *Handover) chooseSuccessor(ctx context.Context, candidates []id.Node, rule pauseRule) (successor id.Node, ok bool) {
 	ctx, cancel := h.timing.Within(ctx, chooseTimeout)
 	defer cancel()
 	applied := h.view.Applied()
 	first := base.First(ctx, candidates, 1, func(ctx context.Context, node id.Node) bool {
-		return h.peers.AwaitApplied(ctx, node, func() id.Index { return applied }) && h.isElectable(ctx, node)
+		return h.peers.AwaitApplied(ctx, node, applied) && h.isElectable(ctx, node, rule)
 	})
 	if first == nil {
 		return "", false
@@ -52,10 +75,10 @@ func (h *Handover) chooseSuccessor(ctx context.Context, candidates []id.Node) (s
 
 // isElectable asks a node whether it can win an election. A successor that cannot would depose this leader for
 // nothing, again and again. Releases up to 0.3.0 do not know the question, so only an election shows it.
-func (h *Handover) isElectable(ctx context.Context, node id.Node) bool {
+func (h *Handover) isElectable(ctx context.Context, node id.Node, rule pauseRule) bool {
 	answer, err := h.peers.Call(ctx, node, peer.MsgElectable, nil)
 	if errors.As(err, new(*transport.RemoteError)) {
-		return h.env.Clock.Boot() >= time.Duration(h.oldElectableAt.Load())
+		return rule == skipPause || !h.pauses.has(node, h.env.Clock.Boot())
 	}
 	return string(answer) == yes
 }

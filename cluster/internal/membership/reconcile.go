@@ -42,12 +42,17 @@ type Reconciler struct {
 	peers   *peer.Peers
 	hooks   Hooks
 	wake    base.Signal
-	warn    rate.Sometimes // that a voter cannot be removed yet
+
+	warnRemoval  rate.Sometimes // that a voter cannot be removed yet
+	warnHandover rate.Sometimes // that this node cannot hand over yet
 }
 
 // NewReconciler returns a Reconciler.
 func NewReconciler(env *base.Env, v *view.View, m *replica.Machine, t *timing.Timing, peers *peer.Peers, hooks Hooks) *Reconciler {
-	return &Reconciler{env: env, view: v, machine: m, timing: t, peers: peers, hooks: hooks, wake: base.NewSignal(), warn: rate.Sometimes{Interval: warnEvery}}
+	return &Reconciler{
+		env: env, view: v, machine: m, timing: t, peers: peers, hooks: hooks, wake: base.NewSignal(),
+		warnRemoval: rate.Sometimes{Interval: warnEvery}, warnHandover: rate.Sometimes{Interval: warnEvery},
+	}
 }
 
 // Wake makes Run look at once. It does not block.
@@ -114,8 +119,8 @@ func (r *Reconciler) step(ctx context.Context) bool {
 func (r *Reconciler) handOver(ctx context.Context) bool {
 	err := r.hooks.HandOver(ctx)
 	if err != nil && r.view.Leads() && !r.env.IsEnding() {
-		r.warn.Do(func() {
-			r.env.Log.Warn("this node goes on leading until a voter that stays has caught up and can dial a majority")
+		r.warnHandover.Do(func() {
+			r.env.Log.Warn("this node cannot hand leadership over yet: it needs another voter that is up to date and can dial a majority")
 		})
 	}
 	return err == nil
@@ -169,7 +174,7 @@ func (r *Reconciler) canSpare(ctx context.Context, without id.Node, servers []ra
 		}
 	}
 	applied, up := r.view.Applied(), 0
-	for _, has := range base.Each(voters, func(v id.Node) bool { return r.peers.AwaitApplied(ctx, v, func() id.Index { return applied }) }) {
+	for _, has := range base.Each(voters, func(v id.Node) bool { return r.peers.AwaitApplied(ctx, v, applied) }) {
 		if has {
 			up++
 		}
@@ -177,7 +182,7 @@ func (r *Reconciler) canSpare(ctx context.Context, without id.Node, servers []ra
 	if up > len(voters)/2 {
 		return true
 	}
-	r.warn.Do(func() {
+	r.warnRemoval.Do(func() {
 		r.env.Log.Warn("a voter cannot be removed yet, because too few of the others are up to date", "node", r.view.NameOf(without), "up_to_date", up, "of", len(voters))
 	})
 	return false

@@ -179,12 +179,12 @@ func (p *Peers) Reports(ctx context.Context, nodes []id.Node) []*Report {
 	})
 }
 
-// AwaitApplied asks a node again and again until it has applied the entry that index returns. It
+// AwaitApplied asks a node again and again until it has applied the entry at index. It
 // reports false if ctx ends first.
-func (p *Peers) AwaitApplied(ctx context.Context, node id.Node, index func() id.Index) bool {
+func (p *Peers) AwaitApplied(ctx context.Context, node id.Node, index id.Index) bool {
 	return base.Retry(ctx, func() bool {
 		r, err := p.Report(ctx, node)
-		return err == nil && r.Applied >= index()
+		return err == nil && r.Applied >= index
 	})
 }
 
