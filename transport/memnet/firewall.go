@@ -2,7 +2,7 @@ package memnet
 
 import "syscall"
 
-// Firewall is what a host does with the connections that other hosts dial.
+// Firewall is a host's policy for incoming connections.
 type Firewall int
 
 // The policies of a firewall.

@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -49,7 +48,8 @@ func (w *Watcher) blocks(candidate raft.RequestPreVoteRequest) bool {
 		return false
 	}
 	term, index := lastEntry(r)
-	return cmp.Or(cmp.Compare(term, candidate.LastLogTerm), cmp.Compare(index, candidate.LastLogIndex)) > 0
+	own := opinion{logTerm: term, logIndex: index}
+	return compareLogs(own, opinion{logTerm: candidate.LastLogTerm, logIndex: candidate.LastLogIndex}) > 0
 }
 
 // majorityHasNoLeader takes the place of a pre-vote. It asks for reports, which a removed node gets too.

@@ -5,10 +5,10 @@ import (
 	"sync"
 	"time"
 
-	"moniker/cluster/internal/timing"
-
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"moniker/cluster/internal/timing"
 )
 
 // inbox stands between the network and raft's main loop. Every request of another node passes it,

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Zone is what the name server answers.
+// Zone holds the name server's records and its delay.
 type Zone struct {
 	Hosts map[string]string // IP addresses by host name
 	Delay time.Duration     // before each answer
