@@ -117,6 +117,7 @@ func TestIgnoredUserIsShownAtNoTerminal(t *testing.T) {
 	mallory.Types("alice: 5\r")
 	mallory.Sees("alice: 5\r\n")
 	again := two.Arrive("alice")
+	again.Sees("#lobby alice> ")
 	knows(again, "end")
 	again.SawNot("alice: ")
 	again.SawNot("@innocent")

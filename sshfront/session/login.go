@@ -17,6 +17,9 @@ import (
 // reattachPause is how long a session waits for the cluster before it asks for its name again.
 const reattachPause = time.Second
 
+// inputDelay is how long input that has arrived at the node may take to reach its session.
+const inputDelay = 10 * time.Millisecond
+
 // login gets the session a name. It reads from top to bottom: begin, tryName, take, and then the
 // answer, which is granted, or refused and followed by a question.
 type login struct {
@@ -99,6 +102,7 @@ func (l *login) takeFor(line chat.Line, n lease.Nick) {
 	l.ask(func(ctx context.Context) func() {
 		if unsurePlace { // keys that were typed during the login arrive before this answer
 			l.conn.Answers(maxSettle)
+			time.Sleep(inputDelay)
 		}
 		a, err := request(ctx)
 		return func() {

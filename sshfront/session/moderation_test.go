@@ -373,7 +373,7 @@ func TestDraftUnderASearchIsSetAside(t *testing.T) {
 		bob.Types("\x1b[27u\r") // Esc
 		time.Sleep(time.Second) // he has seen where he is
 		bob.Types("here\r")
-		bob.Sees("Enter sends it here")
+		bob.Sees("you typed it before you saw")
 		bob.Types("\r")
 		alice.Types("/join #lobby\r")
 		alice.Sees("bob  here")

@@ -66,6 +66,7 @@ func connect(host *Host, user string, key id.Fingerprint) *client {
 
 // connectWith begins a session with a terminal, or with a program if term has no PTY.
 func connectWith(host *Host, user string, key id.Fingerprint, term *Terminal) *client {
+	time.Sleep(inputDelay) // a login may wait for keys
 	return connectFrom(host, user, key, term, nil)
 }
 

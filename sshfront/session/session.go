@@ -246,16 +246,7 @@ func (s *Session) wait() {
 		s.base.user.Await()
 		<-wake
 	}
-	if s.base.life.phase == connecting && len(s.in) > 0 { // it was typed before the first prompt
-		s.typing = true
-		s.takeInput()
-	}
 	s.awake()
-	s.takeInput()
-}
-
-// takeInput passes the next input to the keyboard, if there is room for it.
-func (s *Session) takeInput() {
 	if !s.mayType() {
 		return
 	}
