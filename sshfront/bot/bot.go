@@ -53,7 +53,25 @@ type link struct {
 type memory struct {
 	positions positions
 	slash     slashMemory
-	question  string // that the next request can confirm; see ops.Refusal
+	question  question // that the next request can confirm
+}
+
+// question is a refusal that the same request confirms: see ops.Refusal.
+type question struct {
+	key   string
+	asked time.Time
+}
+
+// questionTTL is how long a person can confirm. Their client may show the question in a window that they never read.
+const questionTTL = 5 * time.Minute
+
+// take ends the question, and returns its key unless it has expired.
+func (q *question) take(now time.Time) (key string) {
+	if now.Sub(q.asked) < questionTTL {
+		key = q.key
+	}
+	*q = question{}
+	return key
 }
 
 // result is what the cluster has answered.

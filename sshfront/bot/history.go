@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strings"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -102,8 +103,12 @@ func (j *job) searchMessages() (s step, err error) {
 	client := j.user.Client()
 	q, err := search.Parse(j.Text, client.Now(), func(typed string) (string, error) {
 		c, err := j.actor().PlaceToRead(typed)
-		if err != nil && ops.RefusalOf(err).Code == fsm.NotInRoom {
-			return "", notIn(c.Place)
+		switch {
+		case err == nil:
+		case ops.RefusalOf(err).Code == fsm.NotInRoom:
+			err = notIn(c.Place)
+		case ops.RefusalOf(err).Code == fsm.BadName && strings.HasPrefix(typed, "@"):
+			err = noSuchName(err)
 		}
 		return c.Place, err
 	})

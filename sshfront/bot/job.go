@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -60,7 +61,7 @@ func (j *job) refusalOf(err error) (why refusal) {
 	}
 	r := ops.RefusalOf(err)
 	if r.Question != "" {
-		j.memory.question = r.Question
+		j.memory.question = question{r.Question, time.Now()}
 		return refusal{confirm, r.Error()}
 	}
 	return refusal{errorOf(r.Code), r.Error()}
@@ -80,12 +81,12 @@ func (j *job) cost() host.Cost {
 	return kindOf(j.Do).cost
 }
 
-// inRoom returns the user as a caller in the room of the request.
+// inRoom returns the actor in the room of the request.
 func (j *job) inRoom() (c ops.Actor, err error) {
 	if j.Room == "" {
 		return c, bad("The field room is missing or empty.")
 	}
-	if j.place, err = ops.Room(j.Room); err != nil {
+	if j.place, err = ops.ParseRoom(j.Room); err != nil {
 		return c, bad("%v", err)
 	}
 	return j.actor().In(j.place), nil

@@ -75,16 +75,22 @@ func (j *job) listPlaces(all []place) (s step) {
 }
 
 func (j *job) listRooms() (step, error) {
-	list := j.actor().Rooms
-	if j.Room != "" {
-		c, err := j.inRoom()
-		if err != nil {
+	var listed []ops.ListedRoom
+	switch actor := j.actor(); {
+	case j.Room != "":
+		if _, err := j.inRoom(); err != nil {
 			return step{}, err
 		}
-		list = c.ThisRoom
+		listed = actor.RoomsNamed([]string{j.place})
+	case j.Joined:
+		var own []string
+		actor.View(func(st *fsm.State) { own = slices.Sorted(slices.Values(st.Rooms().Of(actor.Who))) })
+		listed = actor.RoomsNamed(own)
+	default:
+		listed = actor.Rooms()
 	}
 	var all []place
-	for _, r := range list() {
+	for _, r := range listed {
 		if j.Joined && !r.Joined {
 			continue
 		}

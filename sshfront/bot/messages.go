@@ -64,7 +64,7 @@ func (j *job) say() (step, error) {
 	return step{change: change, note: change.Note}, nil
 }
 
-// onMessage returns the user as a caller in the place of the message that a request is about.
+// onMessage returns the actor in the place of the message that a request is about.
 func (j *job) onMessage() (ops.Actor, id.Event, error) {
 	if j.Of == (record.ID{}) {
 		return ops.Actor{}, id.Event{}, bad("The field of is missing. It is the id of a message.")

@@ -62,8 +62,8 @@ func (b *link) advance(ctx context.Context, now time.Time) error {
 			return nil
 		}
 		j.phase = paid
-		if j.Do == doCommand || (b.user.Person && j.cost() == host.Line) { // clients read by themselves
-			j.asked, b.memory.question = b.memory.question, ""
+		if b.user.Person && j.cost() == host.Line { // a client's automatic reads must not cancel a question
+			j.asked = b.memory.question.take(now)
 		}
 	}
 	switch {

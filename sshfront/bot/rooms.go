@@ -61,10 +61,11 @@ func addBan(what ban.Kind) func(*job) (step, error) {
 		if err != nil {
 			return step{}, err
 		}
-		if longest := fsm.MaxBan.Milliseconds(); j.For < 0 || j.For > longest {
-			return step{}, bad("The field for_ms must be from 1 to %d, or absent for no end.", longest)
+		change, err := c.Ban(what, who, id.Duration(j.For)*id.Millisecond, j.reason())
+		if longest := fsm.MaxBan.Milliseconds(); err == nil && (j.For < 0 || j.For > longest) {
+			err = bad("The field for_ms must be from 1 to %d, or absent for no end.", longest)
 		}
-		return proposing(c.Ban(what, who, id.Duration(j.For)*id.Millisecond, j.reason()))
+		return proposing(change, err)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"strings"
+	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/room"
@@ -66,6 +67,7 @@ func (j *job) slash() (step, error) {
 		return step{}, err
 	}
 	c := chat.CallOf(actor)
+	c.Warned = cmp.Or(j.asked, j.memory.question.key) // a bot has only the code of /forget to confirm
 	c.Now = j.user.Client().Now()
 	c.Leader = j.host.Health().Leader
 	c.Searched = m.searched
@@ -75,7 +77,7 @@ func (j *job) slash() (step, error) {
 		c.HostKeys = m.hostKeys()
 	}
 	out := line.Run(c)
-	j.memory.question = out.Warned
+	j.memory.question = question{out.Warned, time.Now()}
 	m.searched = cmp.Or(out.Search, m.searched)
 	m.bookmark = cmp.Or(out.Bookmark, m.bookmark)
 	switch {

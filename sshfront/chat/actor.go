@@ -19,7 +19,7 @@ func (c Call) actor() ops.Actor {
 	return ops.Actor{
 		View: c.View, Archive: c.Archive, Node: c.Self, Stale: c.Trouble != "", Who: c.Who, Key: c.Key, Nick: c.Nick, Lang: c.Lang, Clock: c.Clock,
 		Place: c.Place, Room: c.Room, With: c.With, Person: c.Person, Asked: c.Warned,
-		Screen: ops.Screen{Target: c.Target, Sent: c.Sent, Deleted: c.Deleted, Wrote: c.Wrote},
+		Screen: ops.Screen{Target: c.Target, Sent: c.Sent, Deleted: c.Deleted, Wrote: c.Wrote, Seen: c.Seen},
 	}
 }
 

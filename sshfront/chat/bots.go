@@ -141,10 +141,7 @@ func (o offer) call(c Call, typed, args string) Outcome {
 	if !o.here {
 		return c.refusef("/%s is a command of %s, who is not connected.", o.Name, o.nick)
 	}
-	return Outcome{
-		Propose: fsm.CallBot{Place: c.Place, Bot: o.from, Name: o.Name, Args: args}.By,
-		Done:    func() string { return c.Lang.Text("Sent to the bot %s.", o.nick) },
-	}
+	return c.outcome(c.actor().CallBot(ops.User{ID: o.from, Name: o.nick}, o.Name, args))
 }
 
 // addressed returns the name of the command together with that of its bot.

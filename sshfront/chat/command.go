@@ -138,8 +138,11 @@ type Command struct {
 	// does not count as talk. nil means that it never does.
 	Reads func(args string) bool
 
+	// NeedsPlace reports whether the command, with these arguments, depends on the place that the user looks at. If it
+	// is nil, the next three fields decide.
+	NeedsPlace func(args string) bool
+
 	OfRoom  bool // it acts on the room that the user looks at, which the first word may name, as in IRC
-	OfPlace bool // it depends on the place that the user looks at, unless an argument names a room
 	Here    bool // what it posts goes to the place that the user looks at
 	Points  bool // it acts on the picked message
 	Moves   bool // it takes the user to another place
@@ -305,6 +308,9 @@ func (l Line) Says() bool {
 	return !l.Command || (l.command.Posts != nil && l.command.Posts(l.args))
 }
 
+// BuiltIn reports whether the line is a command of the server.
+func (l Line) BuiltIn() bool { return l.known }
+
 // Posts reports whether the line writes a new message.
 func (l Line) Posts() bool { return l.Says() && !l.command.Points }
 
@@ -318,11 +324,8 @@ func (l Line) Plain() bool { return !l.Command || l.command.Here }
 func (l Line) NeedsPlace() bool {
 	cmd := l.command
 	switch {
-	case cmd.Name == "topic": // a topic can begin with #
-		_, text := cutWord(l.args)
-		return !startsWith(l.args, "#") || text != ""
-	case cmd.OfPlace:
-		return !slices.ContainsFunc(allWords(l.args), func(word string) bool { return startsWith(word, "#") })
+	case cmd.NeedsPlace != nil:
+		return cmd.NeedsPlace(l.args)
 	case !l.known:
 		return !l.Moves() && !l.Private()
 	}
@@ -417,7 +420,7 @@ func (c *Call) setArgs(args string) (why string) {
 		return why
 	}
 	if word, rest := cutWord(args); cmd.OfRoom && strings.HasPrefix(word, "#") {
-		name, err := ops.Room(word)
+		name, err := ops.ParseRoom(word)
 		switch {
 		case err != nil:
 			return c.Lang.Error(err)
@@ -490,6 +493,11 @@ func (c Call) refusef(format string, args ...any) Outcome {
 
 // hasText reports whether a command that posts its arguments has some.
 func hasText(args string) bool { return args != "" }
+
+// namesNoRoom reports whether no argument is a room.
+func namesNoRoom(args string) bool {
+	return !slices.ContainsFunc(allWords(args), func(word string) bool { return startsWith(word, "#") })
+}
 
 // always is the Reads of a command that only shows something, whatever its arguments.
 func always(string) bool { return true }

@@ -124,7 +124,7 @@ func InUse(st *fsm.State, n lease.Name) bool { return online.InUse(st, n) }
 // Name returns a nickname that no user has yet, as a user typed it to claim it.
 //
 // Deprecated: Only programs of earlier releases use it.
-func Name(typed string) (lease.Nick, error) { return ops.Name(typed) }
+func Name(typed string) (lease.Nick, error) { return ops.ParseNewName(typed) }
 
 // NameFor is Name for a user who may have the name already.
 //

@@ -16,14 +16,14 @@ import (
 // The commands of operators and the bridges cannot import package ops, so they call it through these functions.
 
 // Room returns the name of a room, typed with # or without.
-func Room(typed string) (string, error) { return ops.Room(typed) }
+func Room(typed string) (string, error) { return ops.ParseRoom(typed) }
 
 // Comparable returns a name with the skeletons to propose for a user.
 func Comparable(st *fsm.State, who id.Identity, n nick.Name) lease.Nick {
 	return ops.Comparable(st, who, n)
 }
 
-// ToldApart returns the last name of an identity.
+// ToldApart returns name, followed by the beginning of who's key if another user owns the name now.
 func ToldApart(st *fsm.State, who id.Identity, name string) string {
 	return ops.ToldApart(st, who, name)
 }

@@ -5,6 +5,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/search"
 	"moniker/sshfront/internal/texts"
 )
 
@@ -14,6 +15,10 @@ func findCommands() []Command {
 		historyCommand(),
 		{
 			Name: "search", Usage: "[all] WORDS", FreeText: true,
+			NeedsPlace: func(args string) bool {
+				_, everywhere := search.CutAll(args)
+				return args != "" && !everywhere && !strings.Contains(args, "in:")
+			},
 			Reads: always,
 			Help: "show the last 50 messages here that have all WORDS, in any order and case, also inside longer words. Quotes make a phrase. " +
 				"/search all WORDS searches all your rooms and conversations, and /search alone shows the next page. Filters: from:NAME, " +

@@ -56,6 +56,9 @@ func (c Call) bookmark() *Bookmark {
 func historyCommand() Command {
 	return Command{
 		Name: "history", Usage: "[#ROOM|@NAME] [N]", MaxWords: 3,
+		NeedsPlace: func(args string) bool {
+			return !strings.ContainsAny(fold(args), "#@") && !strings.EqualFold(args, moreWord)
+		},
 		Reads: always,
 		Help: "show the last N messages of this room and of your private conversations; in a conversation, or with #ROOM or @NAME, only " +
 			"those of that place. With a date such as 2026-03-05, 2026-03, yesterday, mon or 2d, show the first N of that time. " +

@@ -28,7 +28,7 @@ func key(c Call) Outcome {
 	case strings.EqualFold(word, "remove") && rest != "":
 		return removeKey(c, rest)
 	case ok:
-		if err := c.actor().ConsentToCode(code); err != nil {
+		if err := c.actor().ConsentToCode(code); err != nil && c.atTerminal() { // other clients of a person cannot use a code
 			return c.refused(err)
 		}
 		return Outcome{Code: code}

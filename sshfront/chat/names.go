@@ -7,7 +7,7 @@ import (
 	"moniker/sshfront/nick"
 )
 
-// WhyNot returns the text of an error of Name in a language.
+// WhyNot returns the text of an error about a name, in a language.
 func WhyNot(l lang.Lang, err error) string {
 	if e, ok := err.(*nick.Error); ok {
 		return l.Text(e.Format, e.About)

@@ -84,7 +84,7 @@ func TestLineBreakInNameIsCalledThat(t *testing.T) {
 }
 
 func TestLobbyHasSkeletonsOfItsName(t *testing.T) {
-	n, err := ops.TypedName(strings.TrimPrefix(room.Lobby, "#"))
+	n, err := ops.ParseUser(strings.TrimPrefix(room.Lobby, "#"))
 	if r, _ := fsm.New().Rooms().Room(room.Lobby); err != nil || r.Skeletons != n.Skeletons {
 		t.Errorf("%q and %q, %v", r.Skeletons, n.Skeletons, err)
 	}

@@ -21,6 +21,10 @@ const (
 func notifyCommand() Command {
 	return Command{
 		Name: "notify", Usage: "[#ROOM] [LEVEL]", MaxWords: 2,
+		NeedsPlace: func(args string) bool {
+			_, isLevel := levelNamed(fold(args))
+			return isLevel
+		},
 		Reads: bare,
 		Help: "choose which messages of this room, or of ROOM, are counted and ring, on all your terminals. LEVEL is all, " +
 			"mentions or nothing. Without arguments, list your rooms. /notify test tries notifications on the desktop. See also /set keywords, " +
@@ -128,7 +132,7 @@ func pointToNotify(c Call, args string) string {
 	if rest != "" || !strings.HasPrefix(word, "#") {
 		return ""
 	}
-	switch name, err := ops.Room(word); {
+	switch name, err := ops.ParseRoom(word); {
 	case err != nil:
 	case c.command.Name == "mute" || c.command.Name == "ignore":
 		return c.Lang.Text("/%s is for users. To silence a room for yourself: /notify %s mentions, or /notify %s nothing", c.command.Name, name, name)

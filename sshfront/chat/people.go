@@ -36,7 +36,7 @@ const (
 func peopleCommands() []Command {
 	return []Command{
 		{
-			Name: "names", Usage: "[#ROOM]", OfPlace: true,
+			Name: "names", Usage: "[#ROOM]", NeedsPlace: namesNoRoom,
 			Reads:    always,
 			Help:     "list who is connected in this room, or in another room of yours. The first 200 are named, all are counted",
 			Run:      names,
@@ -89,7 +89,7 @@ func names(c Call) Outcome {
 	}
 	if c.Args != "" {
 		var err error
-		if place, err = ops.Room(c.Args); err != nil {
+		if place, err = ops.ParseRoom(c.Args); err != nil {
 			return refuse(c.Lang.Error(err))
 		}
 	}
@@ -156,7 +156,7 @@ func whoRow(l lang.Lang, u ops.ListedUser) []string {
 	if u.Away != nil {
 		away = texts.Lasted(id.Duration(*u.Away) * id.Millisecond).In(l)
 	}
-	return []string{withMark(l, u.Nick, u.Owner, u.Bot), texts.Lasted(u.Connected).In(l), strings.Join(slices.Compact(nodes), ", "), away}
+	return []string{withMark(l, u.Nick, u.Owner, u.Bot), texts.Lasted(u.ConnectedFor).In(l), strings.Join(slices.Compact(nodes), ", "), away}
 }
 
 // Silence returns for how long a session's node has not been heard, or zero if its renewal

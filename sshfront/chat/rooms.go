@@ -41,7 +41,7 @@ func roomCommands() []Command {
 			Synonyms: []string{"enter", "channel"},
 		},
 		{
-			Name: "part", Usage: "[#ROOM]", OfPlace: true, FreeText: true, Moves: true,
+			Name: "part", Usage: "[#ROOM]", NeedsPlace: namesNoRoom, FreeText: true, Moves: true,
 			Help: "leave this room, or ROOM, on all your terminals. In a private conversation, go back to the room before. A room that all have " +
 				"left is closed, except #lobby, and no user can read its messages again. The last member is asked first",
 			Run:      part,
@@ -65,13 +65,14 @@ func roomCommands() []Command {
 		},
 		{
 			Name: "topic", Usage: "[TEXT | -]", FreeText: true,
-			Reads:    bare,
-			Help:     "show what this room is about. Its operators can change that with TEXT, and remove it with -. At most {limit.topic} characters",
-			Run:      topicOfRoom,
-			Synonyms: []string{"subject"},
+			NeedsPlace: func(args string) bool { return namesNoRoom(args) || len(allWords(args)) > 1 }, // a topic can begin with #
+			Reads:      bare,
+			Help:       "show what this room is about. Its operators can change that with TEXT, and remove it with -. At most {limit.topic} characters",
+			Run:        topicOfRoom,
+			Synonyms:   []string{"subject"},
 		},
 		{
-			Name: "invite", Usage: "NAME [#ROOM]", OfPlace: true, MaxWords: 2,
+			Name: "invite", Usage: "NAME [#ROOM]", NeedsPlace: namesNoRoom, MaxWords: 2,
 			Help: "invite NAME to this room or to ROOM, connected or not. An invitation works once. It also opens a private room, to which only operators " +
 				"can invite",
 			Run:      invite,
@@ -105,7 +106,7 @@ func join(c Call) Outcome {
 	if len(c.words) > 1 {
 		return c.refusef("/join takes one word. The name of a room has no blanks, and a room has no key: a private one needs an /invite.")
 	}
-	name, err := ops.Room(c.Args)
+	name, err := ops.ParseRoom(c.Args)
 	if err != nil {
 		return refuse(c.Lang.Error(err))
 	}
@@ -128,8 +129,8 @@ func severalRooms(c Call) string {
 		second, _ = cutWord(rest)
 	}
 	second, _, _ = strings.Cut(second, ",")
-	a, errA := ops.Room(first)
-	b, errB := ops.Room(second)
+	a, errA := ops.ParseRoom(first)
+	b, errB := ops.ParseRoom(second)
 	if errA != nil || errB != nil {
 		return ""
 	}
@@ -150,7 +151,7 @@ func part(c Call) Outcome {
 		return leave(c, c.Place, "")
 	}
 	word, parting := cutWord(c.Args)
-	name, err := ops.Room(word)
+	name, err := ops.ParseRoom(word)
 	switch {
 	case !strings.HasPrefix(word, "#") && (err != nil || parting != "" || (name != c.Place && !c.actor().IsIn(name))):
 		return c.refusef("%s is not a room of yours, and moniker shows no parting words. To leave %s: /part", texts.Shorten(c.Args), c.actor().Title())
@@ -283,7 +284,7 @@ func inOrder[T any](all []T, indexes []int) (some []T) {
 
 func topicOfRoom(c Call) Outcome {
 	if word, rest := cutWord(c.Args); startsWith(c.Args, "#") { // a room, as IRC has it, or a text such as "#1 is speed"
-		name, err := ops.Room(word)
+		name, err := ops.ParseRoom(word)
 		sees := false
 		c.View(func(st *fsm.State) {
 			_, exists := st.Rooms().Room(name)
@@ -457,12 +458,12 @@ func focus(c Call) Outcome {
 
 // ownRoom returns the name of a room that the user is in, or says why it is none.
 func ownRoom(c Call, typed string) (name, why string) {
-	name, err := ops.Room(typed)
-	switch {
-	case err != nil:
+	switch there, err := c.actor().OwnRoom(typed); {
+	case err == nil:
+		return there.Place, ""
+	case ops.RefusalOf(err).Code == fsm.NotInRoom:
+		return "", notIn(c, there.Place)
+	default:
 		return "", c.Lang.Error(err)
-	case !c.actor().IsIn(name):
-		return "", notIn(c, name)
 	}
-	return name, ""
 }

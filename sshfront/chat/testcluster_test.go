@@ -141,7 +141,7 @@ func (w *testCluster) connectWith(name string, who id.Identity, node int) *testU
 // today.
 func nickFor(t testing.TB, typed string) lease.Nick {
 	t.Helper()
-	n, err := ops.TypedName(typed)
+	n, err := ops.ParseUser(typed)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -201,7 +201,7 @@ func (p *Tape) Len() int {
 
 // Name returns a name as users type it, and panics if it is not one.
 func Name(typed string) lease.Nick {
-	n, err := ops.Name(typed)
+	n, err := ops.ParseNewName(typed)
 	if err != nil {
 		panic(err)
 	}

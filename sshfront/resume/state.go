@@ -97,6 +97,15 @@ type Pick struct {
 	OfText bool     `json:"of_text,omitempty"` // the pick has come with the text of the draft
 	Sent   id.Event `json:"sent,omitzero"`     // the last message that the terminal has sent
 	Tied   []Tie    `json:"tied,omitempty"`
+
+	Origins []Origin `json:"origins,omitempty"`
+}
+
+// Origin has the parts of a Target that stay with an unsent text.
+type Origin struct {
+	Sum         uint32   `json:"sum"` // CRC-32 of the text
+	Shown       id.Event `json:"shown,omitzero"`
+	PrivateRoom id.Event `json:"private_room,omitzero"`
 }
 
 // Target is a chat.Target.

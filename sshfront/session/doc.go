@@ -28,7 +28,7 @@
 //	codes.go       a code adds the key to another user
 //	login.go       gets a name; names.go looks up which
 //	places.go      enters a place; draft.go keeps the draft of each, also over a lost connection
-//	pick.go        which message a line is about
+//	pick.go        which message a line is about; origins.go: whom a waiting draft was begun for
 //	idle.go        reports that nothing is typed
 //	health.go      reports that the node has no majority
 //	base.go        what all parts work on; phase.go: how far the session has come; inbox.go: wake-ups

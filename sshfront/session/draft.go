@@ -8,6 +8,7 @@ import (
 	"moniker/fsm/draft"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/queue"
 	"moniker/sshfront/resume"
@@ -40,6 +41,14 @@ func (d *drafts) joined(place string) id.Event {
 // leave lets the returned lines wait in the place that the user is leaving.
 func (d *drafts) leave() {
 	place, lines := d.timeline.Place, d.queue.TakeReturned()
+	lines = slices.DeleteFunc(lines, func(text string) bool {
+		_, picked := d.pick.tieOf(place, text)
+		if picked || !amends(text) {
+			return false
+		}
+		d.queue.Shelve(d.timeline.Title(), text) // it would later act on another message
+		return true
+	})
 	if len(lines) == 0 {
 		return
 	}
@@ -207,6 +216,7 @@ func (d *drafts) take() {
 		for i, t := range k.ties {
 			if slices.Contains(p.Lines, k.Lines[i]) {
 				d.pick.tie(t)
+				d.pick.origins.add(k.Lines[i], chat.Target{Shown: id.Event{Index: k.Kept}})
 			}
 		}
 		d.forget(k)

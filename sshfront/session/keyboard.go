@@ -230,7 +230,9 @@ func (k *keyboard) entered(a line.Action, more bool) {
 
 // followPaste reports to the queue whether an entered line is a part of a paste without brackets.
 func (k *keyboard) followPaste(l chat.Line, more bool) {
-	k.queue.FollowPaste(l, k.kind != pipe && (more || k.paste.endsLine))
+	if k.kind != pipe {
+		k.queue.FollowPaste(l, more, k.paste.endsLine)
+	}
 	k.paste.endsLine = false
 }
 

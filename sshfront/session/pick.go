@@ -46,6 +46,7 @@ type picker struct {
 	ofText  bool            // the pick has come with the text of the draft, and leaves with it
 	lost    bool            // the picked message is gone; the pick stays, so that the next line for it is refused
 	tied    []resume.Tie    // the oldest first
+	origins origins
 
 	sum      uint32 // of the draft, while there is a pick
 	start    start  // of the draft, while there is a pick or a tie
@@ -125,6 +126,7 @@ func (p *picker) followDraft(draft func() string, byKey bool) {
 	p.replaced = n
 	if replaced && !byKey {
 		p.begin()
+		p.origins.restore(text, &p.target)
 	}
 	if p.ofText && (replaced || now < p.start) {
 		p.park()
@@ -282,6 +284,7 @@ func (p *picker) announce() {
 // leave is called before a key takes the draft out of the prompt to go to another place.
 func (p *picker) leave() {
 	p.afterKeys()
+	p.origins.add(p.screen.Editor.Typed(), p.target)
 	if p.sum != sumOf("") {
 		p.park()
 	}
@@ -351,6 +354,7 @@ func (p *picker) entered(text string) chat.Target {
 
 // taken ends the pick if a line that uses it has left the prompt.
 func (p *picker) taken(l chat.Line) {
+	p.origins.add(l.Typed, l.Target)
 	command := amends(l.Typed)
 	if command { // it means what it has meant last
 		p.untie(l.Typed)
@@ -366,6 +370,7 @@ func (p *picker) taken(l chat.Line) {
 
 // done forgets the pick of a message that is sent.
 func (p *picker) done(l chat.Line) {
+	p.origins.remove(l.Typed)
 	if l.Target.Picked() && !amends(l.Typed) {
 		p.untie(l.Typed)
 	}
@@ -374,6 +379,7 @@ func (p *picker) done(l chat.Line) {
 // refused follows the refusal of a line. If the message is gone, the user knows that now. Otherwise the
 // next attempt needs the pick again. comesBack reports that the text brings it.
 func (p *picker) refused(l chat.Line, comesBack bool) {
+	p.origins.remove(l.Typed) // the user decides anew
 	if !l.Target.Picked() || !l.Points() {
 		return
 	}
@@ -396,7 +402,7 @@ func (p *picker) edits(out chat.Outcome) string {
 
 // state returns what another node needs.
 func (p *picker) state() resume.Pick {
-	return resume.Pick{Target: resume.Target(p.target), OfText: p.ofText, Sent: p.sent, Tied: p.tied}
+	return resume.Pick{Target: resume.Target(p.target), OfText: p.ofText, Sent: p.sent, Tied: p.tied, Origins: p.origins}
 }
 
 // restore continues from the state of another node. The draft is in the prompt already.
@@ -404,6 +410,7 @@ func (p *picker) restore(was resume.Pick) {
 	p.set(was.Pick, was.Whole, was.OfText)
 	p.setSeen(chat.Target(was.Target))
 	p.sent = was.Sent
+	p.origins = slices.Clone(first(was.Origins, maxTied))
 	p.tied = slices.Clone(first(was.Tied, maxTied))
 	ed := p.screen.Editor
 	p.replaced = ed.Replaced()

@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/timeline"
 	"moniker/sshfront/lang"
@@ -180,7 +181,11 @@ func (p places) followMissed() {
 func (p places) leaveClosed() {
 	place, access := p.timeline.Place, &p.user.Access
 	p.timeline.CatchUp() // an event may show why
-	if len(access.Rooms) == 0 || !access.Live || access.Reads(place) {
+	if !access.Live || access.Reads(place) {
+		return
+	}
+	if len(access.Rooms) == 0 {
+		p.joinLobby()
 		return
 	}
 	p.screen.Answer(p.timeline.WhyClosed(place))
@@ -195,4 +200,24 @@ func (p places) leaveClosed() {
 		to = room.Lobby
 	}
 	p.enter(to, "")
+}
+
+// joinLobby gives the terminal a place after another client of its user has left their only room.
+func (p places) joinLobby() {
+	if p.held() {
+		return
+	}
+	p.queue.Start(chat.Line{}, false)
+	p.user.Propose("", ops.JoinRoom(room.Lobby).By, func(a fsm.Answer, err error) {
+		p.inbox.post(func() {
+			p.requestDone()
+			p.timeline.Look()
+			switch {
+			case host.Repeats(a, err): // the next turn tries again
+			case a.Code != fsm.OK:
+				p.screen.Refuse(p.texts().Refused(a))
+				p.life.finish(sessionEnded)
+			}
+		})
+	})
 }

@@ -66,8 +66,9 @@ func connect(host *Host, user string, key id.Fingerprint) *client {
 
 // connectWith begins a session with a terminal, or with a program if term has no PTY.
 func connectWith(host *Host, user string, key id.Fingerprint, term *Terminal) *client {
+	c := connectFrom(host, user, key, term, nil)
 	time.Sleep(inputDelay) // a login may wait for keys
-	return connectFrom(host, user, key, term, nil)
+	return c
 }
 
 // connectFrom is connectWith for moniker chat, which brings a state.

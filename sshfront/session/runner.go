@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/fsm/id"
 	"moniker/fsm/people"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
@@ -20,10 +21,11 @@ type runner struct {
 	codes  codes
 	keeper keeper
 
-	paused  time.Time // until then the next line waits for the rate limit; zero: it does not
-	warned  bool      // a program, of the rate limit
-	unknown bool      // whether a line was applied
-	repeats repeats
+	paused   time.Time // until then the next line waits for the rate limit; zero: it does not
+	warned   bool      // a program, of the rate limit
+	unknown  bool      // whether a line was applied
+	repeats  repeats
+	sentHere id.Event // the last message since the last command that moves
 }
 
 // advance runs the lines that wait, until one is in flight or has to wait longer.
@@ -169,6 +171,15 @@ func (r *runner) command(l chat.Line) {
 }
 
 func (r *runner) run(l chat.Line) {
+	if l.Moves() {
+		r.sentHere = id.Event{}
+	}
+	if r.kind == pipe { // a program has no screen, and means the place that it has gone to
+		l.Target.Own = r.sentHere
+	}
+	if l.Private() {
+		r.timeline.AwaitOwnMessage()
+	}
 	out := l.Run(r.call())
 	r.doomed = out.Warned
 	if out.Refused && r.typedAhead() { // only a line that is begun after a question answers it
@@ -281,7 +292,7 @@ func (r *runner) answered(p proposal, a fsm.Answer, err error) {
 	case a.Code == fsm.OK, a.Code == fsm.NotThere && p.again:
 		r.pick.done(p.line)
 		if p.line.Posts() && a.Event.After(r.pick.sent) {
-			r.pick.sent = a.Event
+			r.pick.sent, r.sentHere = a.Event, a.Event
 		}
 		r.accepted(p)
 	case a.Code == fsm.InUse && p.line.Parts(): // the user has become the last member meanwhile, and is warned now

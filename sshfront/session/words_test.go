@@ -49,6 +49,8 @@ func TestCommandWithoutAPickDoesNotGuessBetweenPlaces(t *testing.T) {
 		{"/msg bob raise 5000|/search port", "/edit raise 6000", toBob},
 		{"/msg bob raise 5000|oops|/delete", "/delete", toBob},
 		{"/join #dev|raise 5000|/join #lobby", "/edit raise 6000", inDev},
+		{"/join #dev|raise 5000|/join #lobby|later", "/edit 2 raise 6000", inDev},
+		{"/msg nobody raise 5000", "/edit raise 6000", "gone or elsewhere"},
 		{"", "/msg bob raise 5000\r/edit raise 6000", toBob},
 	} {
 		t.Run(c.before+" "+c.line, func(t *testing.T) {
@@ -196,5 +198,64 @@ func TestCodeOfAnotherUserAsksAndExportsNoEarlierText(t *testing.T) {
 		if _, out, _ := o.H1.Runs("mal", "export"); strings.Contains(out, "narwhal") || !strings.Contains(out, "my own") {
 			t.Errorf("mal's export: %s", out)
 		}
+	})
+}
+
+func TestRefusedEditDoesNotWaitInTheRoom(t *testing.T) {
+	atBothClients(t, func(o fronttest.Office, alice fronttest.Typist, screen *fake.Tape, _ *fronttest.User) {
+		o.Press(alice, "one\r", "/msg bob five\r", "/edit six\r", "/query bob\r", "\x1b[A", "\r", "/query\r")
+		o.Shows(screen, "#lobby alice>")
+		o.Has(withAlice("bob"), "six")
+	})
+}
+
+func TestWaitingDraftsKeepTheirAudience(t *testing.T) {
+	atBothClients(t, func(o fronttest.Office, alice fronttest.Typist, _ *fake.Tape, carol *fronttest.User) {
+		o.Press(o.Bob, "/private\r")
+		o.Press(carol, "/msg alice well?\r")
+		o.Press(alice, "/reply secret", "\x1b3", "between us", "\x1b2")
+		o.Press(carol, "/release\r")
+		o.Press(o.Bob, "/open\r", "/nick carol\r", "/msg alice hi\r")
+		failOver(o, alice)
+		o.Press(alice, "\x1b1", "\r", "\x1b3", "\r")
+		o.Has(withAlice("bob"))
+		o.Has("#ops")
+		o.Press(alice, "\r")
+		o.Has("#ops", "between us")
+	})
+}
+
+func TestRestOfAPrivatePasteKeepsItsAddress(t *testing.T) {
+	for keys, prompt := range map[string]string{
+		"user\rsecret|\x1b2|\x1b1":   "/msg bob secret",
+		"user\rsecret\r|\x03|\x1b[A": "/msg bob secret",
+		"user\r/join #dev\rsecret\r": "/join #dev",
+	} {
+		atBothClients(t, func(o fronttest.Office, alice fronttest.Typist, screen *fake.Tape, _ *fronttest.User) {
+			o.Press(alice, strings.Split("/msg bob |"+keys, "|")...)
+			o.Shows(screen, "#lobby alice> "+prompt)
+			o.Has("#dev")
+		})
+	}
+}
+
+func TestScriptEditsInThePlaceThatItHasGoneTo(t *testing.T) {
+	fronttest.InOffice(t, func(o fronttest.Office) {
+		script := o.H1.Come("alice", "alice", false)
+		o.Press(script, "one\n/msg bob five\n/edit six\n")
+		o.Has("#lobby", "one")
+		o.Press(script, "/join #lobby\n/edit two\n")
+		o.Has("#lobby", "two")
+	})
+}
+
+func TestTerminalGoesToTheLobbyIfAnotherClientLeavesTheOnlyRoom(t *testing.T) {
+	atBothClients(t, func(o fronttest.Office, alice fronttest.Typist, _ *fake.Tape, _ *fronttest.User) {
+		o.Press(alice, "/join #ops\r/part #dev\r/part #lobby\r")
+		client := o.H1.Bot("alice", "")
+		client.Sends(`{"do":"leave","room":"#ops"}`)
+		client.Gets("done")
+		o.Press(alice, "", "hello\r")
+		o.Has("#lobby", "hello")
 	})
 }

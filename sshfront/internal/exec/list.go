@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+	"golang.org/x/text/width"
 
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
@@ -146,7 +147,7 @@ func (c command) whois() int {
 		}
 		return c.printed(c.writeJSON(p))
 	}
-	owned, err := actor.OwnerOrSimilar(args[0])
+	owned, err := actor.OwnerOrSimilar(width.Fold.String(args[0]))
 	if err != nil {
 		return c.refuse("%v", err)
 	}

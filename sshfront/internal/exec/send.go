@@ -288,7 +288,7 @@ func (c command) changeRoom(operation func(ops.Actor, string) (ops.Change, error
 	if !ok {
 		return exit
 	}
-	name, err := ops.Room(args[0])
+	name, err := ops.ParseRoom(args[0])
 	if err != nil {
 		return c.refuse("%v", err)
 	}
@@ -298,7 +298,7 @@ func (c command) changeRoom(operation func(ops.Actor, string) (ops.Change, error
 		}
 		to := s.NewSender("", nil)
 		err := to.Do(c.ctx, func(a ops.Actor) (ops.Change, error) { return operation(a, name) })
-		if err != nil || !showNote {
+		if err != nil || !showNote || to.Note == nil {
 			return err
 		}
 		if note := to.Note(); note != "" {

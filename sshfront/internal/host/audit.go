@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"sync"
+	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/audit"
@@ -11,8 +12,12 @@ import (
 	"moniker/sshfront/internal/ops"
 )
 
+// maxResultWait is how long the answer to a change waits until its result is in the audit.
+const maxResultWait = time.Second
+
 // Apply proposes a change, with the arguments of Propose. If the change needs a line in the audit of operators, it is
-// proposed only after that line is committed.
+// proposed only after that line is committed. If this node learns only with the answer that the room is private, the line
+// follows the change.
 func (a *Attachment) Apply(line string, change ops.Change, done func(fsm.Answer, error)) {
 	if change.Audit == nil {
 		a.Propose(line, change.Command, done)
@@ -38,10 +43,12 @@ func (a *Attachment) applyAudited(ctx context.Context, change ops.Change, act fs
 	var result audit.Result
 	if answer.Code != fsm.OK {
 		result = audit.Result{Exit: 1, Error: answer.Code.String()}
-	} else if recorded == (id.Event{}) { // this node may have learned only now that the room is private
-		recorded, _ = h.beginAct(ctx, act, change.Audit())
+	} else if recorded == (id.Event{}) {
+		recorded, _ = h.beginAct(ctx, act, change.Audit()) // after an error, only the log has it
 	}
 	if recorded != (id.Event{}) {
+		ctx, cancel := context.WithTimeout(ctx, maxResultWait)
+		defer cancel()
 		_, _ = h.Cluster.Propose(ctx, fsm.EndAct{Act: recorded, Result: result})
 	}
 	return answer, nil

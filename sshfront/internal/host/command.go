@@ -80,7 +80,7 @@ func isSpare(key string) bool {
 
 // spareName returns the spare name that the user has, or a new one. No message is sent under it.
 func (c *Client) spareName() lease.Nick {
-	name, _ := ops.Name(fmt.Sprintf("%s%06d", sparePrefix, rand.N(1_000_000)))
+	name, _ := ops.ParseNewName(fmt.Sprintf("%s%06d", sparePrefix, rand.N(1_000_000)))
 	c.host.View(func(st *fsm.State) {
 		for _, key := range st.Lease().Owned(c.who) {
 			if isSpare(key) {

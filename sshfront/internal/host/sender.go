@@ -138,7 +138,7 @@ func (s *Sender) Do(ctx context.Context, operation func(ops.Actor) (ops.Change, 
 	if err := change.Check(err); err != nil {
 		return Refusal(s.user.client.Lang().Error(err))
 	}
-	if change.Command == nil {
+	if change.Command == nil || change.Needless != nil {
 		return nil
 	}
 	a, err := s.user.Do(ctx, s.user.Wake, "", change)

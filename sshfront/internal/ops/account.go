@@ -45,7 +45,7 @@ func (a Actor) SetRegistration(on bool) (Change, error) {
 
 // Release gives up a name of the actor that no session uses.
 func (a Actor) Release(name string) (Change, error) {
-	typed, err := TypedName(name)
+	typed, err := ParseUser(name)
 	if err != nil {
 		return Change{}, err
 	}

@@ -30,7 +30,7 @@ type Actor struct {
 	With  string // the partner's name; empty in a room
 
 	Person bool   // a person is here, who can be asked; the interface states this
-	Asked  string // the Question of the refusal of the actor's last act
+	Asked  string // the question that the actor's previous act raised
 	Screen        // zero without a terminal
 }
 
@@ -53,7 +53,7 @@ type Change struct {
 // Obstacle comes first, so that a person is not asked about an act that will fail.
 func (c Change) Check(err error) error { return cmp.Or(c.Obstacle, err) }
 
-// Refusal is the error of all operations.
+// Refusal is an operation's error. The parsers of names return other errors, which RefusalOf converts.
 type Refusal struct {
 	*lang.Phrase              // the reason
 	Code         fsm.Code     // the state machine's code for a reason of this kind
@@ -73,7 +73,7 @@ func (r *Refusal) hint(format string, args ...any) *Refusal {
 	return r
 }
 
-// RefusalOf returns an error of this package as a Refusal. A name that cannot be parsed gets the code BadName.
+// RefusalOf returns an error of this package as a Refusal. Any other error gets the code BadName.
 func RefusalOf(err error) *Refusal {
 	var r *Refusal
 	if errors.As(err, &r) {

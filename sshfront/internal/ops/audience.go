@@ -27,7 +27,7 @@ type Target struct {
 	Other   id.Event // by another user
 	Private id.Event // by another user, in a conversation
 
-	PrivateRoom id.Event // the result of PrivateRoom for the place in the prompt
+	PrivateRoom id.Event // the event by which the user joined the prompt's room, if that was private
 }
 
 // Picked reports whether the user has picked a message.
@@ -42,6 +42,8 @@ type Screen struct {
 	Sent    id.Event // the last message that this terminal has sent
 	Deleted id.Event // the last deletion in the place that another session has made
 	Wrote   Wrote    // the newest private message that the terminal has shown
+
+	Seen func(place string) id.Event // returns the newest message that it has shown of a place; may be nil
 }
 
 // Wrote is who wrote a private message, and when.
@@ -80,9 +82,9 @@ func (a Actor) checkStillPrivate() (err error) {
 	return err
 }
 
-// checkSameOwner asks a person at a terminal who may mean an earlier owner of a name.
-func (a Actor) checkSameOwner(now lease.Status) error {
-	question := "owner:" + now.Token.String()
+// checkSameOwner asks a person at a terminal who may mean an earlier owner of a name. act tells the questions apart.
+func (a Actor) checkSameOwner(act string, now lease.Status) error {
+	question := act + now.Token.String()
 	if !a.mustAsk(question) || a.Target.Shown == (id.Event{}) {
 		return nil
 	}
@@ -260,7 +262,7 @@ func (a Actor) rivalOf(c Choice, chosen id.Event) (archival.Row, bool) {
 	lowest := a.Target.Other
 	if c.Author == a.Who {
 		lowest = a.Target.Own
-		if a.Target.missed(a.Sent) || lowest == (id.Event{}) { // the line was typed ahead, or by a program
+		if a.Person && (a.Target.missed(a.Sent) || lowest == id.Event{}) { // the line was typed ahead
 			lowest = a.Sent
 		}
 	}
@@ -271,14 +273,18 @@ func (a Actor) rivalOf(c Choice, chosen id.Event) (archival.Row, bool) {
 	isRival := func(r *archival.Row) bool { return r.Place != a.Place && !r.Deleted() && counts(&r.Message) }
 	row, kept := a.find(lowest)
 	switch {
-	case !a.Person: // a program that has gone to a room means that room
-		return row, isRival(&row) && row.To != ""
+	case !a.Person:
+		return row, isRival(&row)
 	case !kept || isRival(&row):
 		return row, true
 	case chosen == id.Event{}:
 		return row, false
 	}
-	rows := a.past().Collect(archival.Query{Partner: a.Who, After: chosen, Match: isRival, Limit: 1}).Rows
+	onScreen := func(r *archival.Row) bool {
+		return r.To != "" || (r.From == a.Who && a.Seen != nil && !r.ID.After(a.Seen(r.Place)))
+	}
+	match := func(r *archival.Row) bool { return isRival(r) && onScreen(r) }
+	rows := a.past().Collect(archival.Query{Everywhere: true, After: chosen, Match: match, Limit: 1}).Rows
 	if len(rows) == 0 {
 		return row, false
 	}

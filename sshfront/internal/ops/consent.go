@@ -18,7 +18,7 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// mustAsk reports whether a person is here who has not just been asked a question.
+// mustAsk reports whether the actor is a person who has not just been asked this question.
 func (a Actor) mustAsk(question string) bool { return a.Person && a.Asked != question }
 
 // ask returns the refusal of an act that the person can confirm by repeating it.
@@ -28,7 +28,12 @@ func ask(question, format string, args ...any) error {
 	return r
 }
 
-// closing is what happens to a room's messages if a member leaves it.
+// closesWithout reports whether a room closes if a user leaves it.
+func closesWithout(st *fsm.State, name string, who id.Identity) bool {
+	return name != room.Lobby && st.Rooms().Size(name) == 1 && st.Rooms().In(name, who)
+}
+
+// closing describes what happens to a room's messages if a member leaves it.
 type closing struct {
 	loses    bool // the room closes, and has messages
 	archived bool // operators can still export them
@@ -39,7 +44,7 @@ func (a Actor) closingOf(name string, member id.Identity) (c closing) {
 	last, hasArchive := false, false
 	a.View(func(st *fsm.State) {
 		r, _ := st.Rooms().Room(name)
-		last = name != room.Lobby && st.Rooms().Size(name) == 1 && st.Rooms().In(name, member)
+		last = closesWithout(st, name, member)
 		hasArchive = st.HasArchive()
 		c.archived = hasArchive && r.Keeps == 0
 		c.deleted = st.PartDeletes(name, member)
@@ -185,7 +190,7 @@ func (a Actor) mayFind(q archival.Query) bool {
 	return len(p.Rows) > 0 || p.More() || p.Partial()
 }
 
-// wouldErase reports whether the room has a message that an age removes at once, or may have one.
+// wouldErase reports whether the room has a message that a retention period removes at once, or may have one.
 func (a Actor) wouldErase(keeps id.Duration, now id.Wall) bool {
 	if keeps == 0 {
 		return false
@@ -197,10 +202,10 @@ func (a Actor) wouldErase(keeps id.Duration, now id.Wall) bool {
 		slices.ContainsFunc(oldest.Rows, func(r archival.Row) bool { return keeps == room.KeepsNothing || r.Wall < now-id.Wall(keeps) })
 }
 
-// EmptiedBy returns the rooms that lose all their messages if a user leaves, because they close and have an age.
+// EmptiedBy returns the rooms that lose all their messages if a user leaves, because they close and have a retention period.
 func EmptiedBy(st *fsm.State, who id.Identity) (rooms []string) {
 	for _, name := range st.Rooms().Of(who) {
-		if r, _ := st.Rooms().Room(name); r.Keeps > 0 && name != room.Lobby && st.Rooms().Size(name) == 1 {
+		if r, _ := st.Rooms().Room(name); r.Keeps > 0 && closesWithout(st, name, who) {
 			rooms = append(rooms, name)
 		}
 	}

@@ -62,7 +62,7 @@ func (a Actor) UserGone(st *fsm.State, was User) *lang.Phrase {
 	}
 }
 
-// sharedRoom reports whether the actor is in a room with another one. writable is such a room that is
+// sharedRoom reports whether the actor shares a room with another user. writable is such a room that is
 // not read-only for the user, or "": the present room if it is one, and the lobby only if there is no other.
 func (a Actor) sharedRoom(st *fsm.State, other id.Identity) (shares bool, writable string) {
 	for _, name := range st.Rooms().Of(a.Who) {

@@ -26,8 +26,8 @@ func ViewInParts[T any](view online.View, all []T, f func(st *fsm.State, some []
 // ListedUser is a name that is in use.
 type ListedUser struct {
 	record.User
-	Operator  bool        `json:"operator,omitempty"` // of the actor's room
-	Connected id.Duration `json:"-"`                  // the age of its oldest session
+	Operator     bool        `json:"operator,omitempty"` // of the actor's room
+	ConnectedFor id.Duration `json:"-"`                  // the age of its oldest session
 }
 
 // Users returns the records of those names that are still in use. The caller takes a page of the names of online.Names or
@@ -43,7 +43,7 @@ func (a Actor) Users(names []online.Name) []ListedUser {
 			u := ListedUser{User: record.OfName(st, n), Operator: st.Runs(a.Place, n.Owner)}
 			for _, session := range st.Lease().Connections(n.Live) {
 				row, _ := st.Lease().Session(session)
-				u.Connected = max(u.Connected, st.Time().Sub(row.Since))
+				u.ConnectedFor = max(u.ConnectedFor, st.Time().Sub(row.Since))
 			}
 			all = append(all, u)
 		}
@@ -69,28 +69,30 @@ type ListedRoom struct {
 }
 
 // Rooms returns the rooms that the actor may know of, in byte order. It does not count unread messages.
-func (a Actor) Rooms() (all []ListedRoom) {
-	var rooms []room.Room
-	a.View(func(st *fsm.State) { rooms = st.Rooms().Rooms() })
-	return a.describeRooms(rooms)
+func (a Actor) Rooms() []ListedRoom {
+	var names []string
+	a.View(func(st *fsm.State) {
+		for _, r := range st.Rooms().Rooms() {
+			names = append(names, r.Name)
+		}
+	})
+	return a.RoomsNamed(names)
 }
 
-// ThisRoom returns a list with only the actor's room. It is empty if they may not know of the room.
-func (a Actor) ThisRoom() []ListedRoom { return a.describeRooms([]room.Room{a.RoomRow()}) }
-
-func (a Actor) describeRooms(rooms []room.Room) (all []ListedRoom) {
+// RoomsNamed returns those of some rooms that exist, and that the actor may know of.
+func (a Actor) RoomsNamed(names []string) (all []ListedRoom) {
 	connected := online.ByRoom(a.View)
-	ViewInParts(a.View, rooms, func(st *fsm.State, some []room.Room) {
-		for _, r := range some {
-			listed, sees := record.OfRoom(st, r.Name, a.Who)
-			_, invited := Invitation(st, r.Name, a.Who)
-			hidden := listed.Private && !invited && onlyInvited(st, r.Name, a.Who)
+	ViewInParts(a.View, names, func(st *fsm.State, some []string) {
+		for _, name := range some {
+			listed, sees := record.OfRoom(st, name, a.Who)
+			_, invited := Invitation(st, name, a.Who)
+			hidden := listed.Private && !invited && onlyInvited(st, name, a.Who)
 			if !sees || hidden {
 				continue
 			}
-			listed.Connected = connected[r.Name]
-			row, _ := st.Rooms().Room(r.Name)
-			all = append(all, ListedRoom{Room: listed, Row: row, Registered: st.Rooms().Registered(r.Name), Invited: invited})
+			listed.Connected = connected[name]
+			row, _ := st.Rooms().Room(name)
+			all = append(all, ListedRoom{Room: listed, Row: row, Registered: st.Rooms().Registered(name), Invited: invited})
 		}
 	})
 	return all

@@ -93,6 +93,12 @@ func (a Actor) Write(to lease.Status, m Message) (Change, error) {
 	return Change{Command: post.By, Note: func() string { return a.partnerNote(to) }}, a.CheckNoCode(m.Text)
 }
 
+// CallBot sends a slash command to the bot that offers it. The bot may answer in the actor's place.
+func (a Actor) CallBot(bot User, command, args string) (Change, error) {
+	call := fsm.CallBot{Place: a.Place, Bot: bot.ID, Name: command, Args: args}
+	return Change{Command: call.By, Note: a.note("Sent to the bot %s.", bot.Name)}, a.checkStillPrivate()
+}
+
 // Edit replaces the text of a message in the actor's place.
 func (a Actor) Edit(of id.Event, text string) (Change, error) {
 	change := Change{Command: fsm.Amend{Place: a.Place, Of: of, Text: text}.By}
@@ -148,7 +154,7 @@ func (a Actor) DeleteAll(name string) (Change, error) {
 	return Change{Command: command.By, Repeat: !archived}, a.consentToClear(who, name, countOfMessages(n, exact))
 }
 
-// React adds the result of Reaction to a message in the actor's place, or removes it.
+// React adds or removes a reaction to a message in the actor's place. text must come from Reaction.
 func (a Actor) React(of id.Event, text string, on bool) (Change, error) {
 	return Change{Command: fsm.React{Place: a.Place, Of: of, Text: text, On: on}.By}, a.CheckNoCode(text)
 }

@@ -19,8 +19,12 @@ func (a Actor) SetTopic(text string) (Change, error) {
 	change := Change{Command: fsm.SetTopic{Room: a.Place, Text: text}.By, Obstacle: a.CheckOperator()}
 	limit := 0
 	a.View(func(st *fsm.State) { limit = int(st.Settings().Get(setting.LimitTopic)) })
-	if n := utf8.RuneCountInString(text); n > limit || len(text) > room.MaxTopic {
-		return change, &Refusal{Code: fsm.TooLong, Phrase: texts.TooLong(lang.New("A topic"), n, limit)}
+	n := utf8.RuneCountInString(text)
+	switch tooLong := (&Refusal{Code: fsm.TooLong, Phrase: texts.TooLong(lang.New("A topic"), n, limit)}); {
+	case len(text) > room.MaxTopic: // no command can carry it
+		return change, tooLong
+	case n > limit:
+		change.Obstacle = change.Check(tooLong)
 	}
 	return change, cmp.Or(a.CheckNoCode(text), a.checkStillPrivate())
 }

@@ -15,9 +15,9 @@ import (
 	"moniker/sshfront/nick"
 )
 
-// Name returns a nickname that no user has yet, as a user typed it to claim it. The error is a text
+// ParseNewName returns a nickname that no user has yet, as a user typed it to claim it. The error is a text
 // for the user and says why it cannot be a name.
-func Name(typed string) (lease.Nick, error) {
+func ParseNewName(typed string) (lease.Nick, error) {
 	n, err := parseName(typed)
 	if err != nil {
 		return lease.Nick{}, err
@@ -31,7 +31,7 @@ func Name(typed string) (lease.Nick, error) {
 	return lease.Nick(n), nil
 }
 
-// NameFor is Name for a user who may have the name already. Names that exist stay with their owners,
+// NameFor parses a name that a user claims, and may have already. Names that exist stay with their owners,
 // whatever the rules for new ones are.
 func NameFor(st *fsm.State, who id.Identity, typed string) (lease.Nick, error) {
 	n, err := parseName(typed)
@@ -39,7 +39,7 @@ func NameFor(st *fsm.State, who id.Identity, typed string) (lease.Nick, error) {
 		return lease.Nick{}, err
 	}
 	if has := st.Lease().Name(n.Key); has.State == lease.Free || has.Owner != who {
-		if _, err := Name(typed); err != nil {
+		if _, err := ParseNewName(typed); err != nil {
 			return lease.Nick{}, err
 		}
 	}
@@ -90,9 +90,9 @@ func parseName(typed string) (nick.Name, error) {
 	return n, err
 }
 
-// TypedName returns the name of another user, typed with @ or without. A colon may follow it, as
+// ParseUser returns the name of another user, typed with @ or without. A colon may follow it, as
 // when a message is addressed.
-func TypedName(typed string) (lease.Nick, error) {
+func ParseUser(typed string) (lease.Nick, error) {
 	switch {
 	case strings.HasPrefix(typed, "#"):
 		return lease.Nick{}, lang.New("%s is a room, and not a user. To go there: /join %[1]s", texts.Shorten(typed))
@@ -104,8 +104,8 @@ func TypedName(typed string) (lease.Nick, error) {
 	return lease.Nick(n), err
 }
 
-// Room returns the name of a room, typed with # or without. The error is a text for the user.
-func Room(typed string) (string, error) {
+// ParseRoom returns the name of a room, typed with # or without. The error is a text for the user.
+func ParseRoom(typed string) (string, error) {
 	n, err := parseRoom(typed)
 	if err != nil {
 		return "", err

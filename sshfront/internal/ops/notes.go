@@ -72,7 +72,7 @@ func (a Actor) mentionNotes(m, before history.Message) string {
 	return strings.Join(notes, "\n")
 }
 
-// presentHere returns Present for the place that the user looks at.
+// presentHere returns a function that reports whether a name belongs to a member of the actor's room.
 func (a Actor) presentHere() func(name string) bool {
 	return func(name string) (is bool) {
 		a.View(func(st *fsm.State) { is = mention.Present(st, a.Place, name) })

@@ -24,10 +24,15 @@ func (a Actor) In(place string) Actor {
 // PlaceToWrite returns the actor in a place that they name: a room of theirs with # or without, or the conversation
 // with @NAME. With the code NotInRoom, the result still has the name of the room.
 func (a Actor) PlaceToWrite(typed string) (Actor, error) {
-	if strings.HasPrefix(typed, "@") {
-		return a.Conversation(typed)
+	if name, is := strings.CutPrefix(typed, "@"); is {
+		return a.Conversation(name)
 	}
-	name, err := Room(typed)
+	return a.OwnRoom(typed)
+}
+
+// OwnRoom returns the actor in a room of theirs that they name.
+func (a Actor) OwnRoom(typed string) (Actor, error) {
+	name, err := ParseRoom(typed)
 	if err != nil {
 		return a, err
 	}
@@ -58,7 +63,7 @@ func (a Actor) PlaceToRead(typed string) (Actor, error) {
 
 // FormerConversation returns the conversation that the actor has had with the last owner of @NAME, if that name is free.
 func (a Actor) FormerConversation(typed string) (place string, is bool) {
-	n, err := TypedName(typed)
+	n, err := ParseUser(typed)
 	if err != nil || !strings.HasPrefix(typed, "@") {
 		return "", false
 	}

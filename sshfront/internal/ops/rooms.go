@@ -15,7 +15,7 @@ import (
 	"moniker/sshfront/nick"
 )
 
-// Join enters a room, and creates it if it does not exist. name is a result of Room.
+// Join enters a room, and creates it if it does not exist. name is a result of ParseRoom.
 func (a Actor) Join(name string) (Change, error) {
 	join := JoinOrMake(a.View, name)
 	change := Change{Command: join.By, Note: a.newRoomNote(name), Audit: a.auditFromOutside(name, "join")}
@@ -40,8 +40,7 @@ func (a Actor) obstacleToJoin(st *fsm.State, join fsm.Join) error {
 	return nil
 }
 
-// auditFromOutside returns the Audit of an act by which an operator of the cluster lets a user into a private room of which
-// the operator is no member. It returns nil for other users.
+// auditFromOutside returns the Audit function for an operator of the cluster who is not in a room, and nil for other users.
 func (a Actor) auditFromOutside(name, act string) func() string {
 	privileged := false
 	a.View(func(st *fsm.State) {
@@ -115,7 +114,7 @@ func (a Actor) standingOf(who User) (in, invited bool) {
 	return in, invited
 }
 
-// JoinRoom returns the command to join a room by its name, as Room returns it.
+// JoinRoom returns the command to join a room by its name, as ParseRoom returns it.
 func JoinRoom(name string) fsm.Join {
 	n, _ := parseRoom(name) // without skeletons the state machine refuses the name
 	return fsm.Join{Room: name, Skeletons: n.Skeletons}

@@ -32,7 +32,7 @@ type User struct {
 // OwnerOrSimilar returns the owned name that the actor has typed, with @ or without, or else one that looks like it.
 // It is only for showing that name.
 func (a Actor) OwnerOrSimilar(typed string) (owned lease.Status, err error) {
-	n, err := TypedName(typed)
+	n, err := ParseUser(typed)
 	if err != nil {
 		return owned, err
 	}
@@ -51,7 +51,7 @@ func (a Actor) OwnerOrSimilar(typed string) (owned lease.Status, err error) {
 // nothing reaches the wrong user.
 func (a Actor) Owner(typed string) (lease.Status, error) {
 	owned, err := a.OwnerOrSimilar(typed)
-	n, _ := TypedName(typed)
+	n, _ := ParseUser(typed)
 	if err != nil || owned.Key == n.Key {
 		return owned, err
 	}
@@ -74,7 +74,7 @@ func (a Actor) Recipient(typed string) (lease.Status, error) {
 	case err != nil:
 		return owned, err
 	}
-	return owned, a.checkSameOwner(owned)
+	return owned, a.checkSameOwner("/msg", owned)
 }
 
 // Member returns the user whom a name means to an operator of the actor's room. That is the owner of the name. Without
@@ -88,7 +88,7 @@ func (a Actor) Member(typed string) (User, error) {
 		}
 		return a.onlyOne(all, lang.New("%s begins with %s.", lang.Count(len(all), "member"), texts.Shorten(typed)))
 	}
-	n, err := TypedName(typed)
+	n, err := ParseUser(typed)
 	if err != nil {
 		return User{}, err
 	}
@@ -122,7 +122,7 @@ func (a Actor) Invitee(typed string) (User, error) {
 	if err != nil {
 		return User{}, err
 	}
-	return User{owned.Owner, owned.Display}, a.checkSameOwner(owned)
+	return User{owned.Owner, owned.Display}, a.checkSameOwner("/invite", owned)
 }
 
 // Banned returns the user whom a name means among the bans or the mutes of the actor's room.

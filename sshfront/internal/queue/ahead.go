@@ -32,6 +32,7 @@ type ahead struct {
 	asked    bool      // the client, whether it has
 	begun    bool      // so is the draft
 	next     bool      // so is the next line, however late it is begun
+	surely   bool      // the address was typed by hand, so the paste is no list of commands
 	reported bool      // the user knows that lines of the paste have come back
 }
 
@@ -40,7 +41,7 @@ const noticeableLag = 100 * time.Millisecond
 
 // covers reports whether a line that is begun at a time is in doubt.
 func (a *ahead) covers(now time.Time) bool {
-	return now.Before(a.until) || (!a.lagsFrom.IsZero() && now.After(a.lagsFrom))
+	return now.Before(a.until) || (!a.lagsFrom.IsZero() && !now.Before(a.lagsFrom))
 }
 
 // AwaitReceipt keeps new lines in doubt while a slow connection has not delivered the prompt.
@@ -77,18 +78,20 @@ func (q *Queue) Stayed() {
 
 // Surprised records that the user has been moved without a key of theirs, and may not see that at once.
 func (q *Queue) Surprised() {
-	q.ahead.why = moved
+	q.ahead.why, q.ahead.reported = moved, false
 	q.ahead.until = time.Now().Add(q.glance)
 	q.AwaitReceipt()
 }
 
-// FollowPaste is called for each entered line. inPaste reports that it has come in a paste without
-// brackets, which may continue. After private text, the next lines of the paste are private, too.
-func (q *Queue) FollowPaste(l chat.Line, inPaste bool) {
-	switch {
+// FollowPaste is called for each entered line. more reports that further input came with its Enter, and behind that its end
+// came at once after a typed beginning. Either is a sign of a paste without brackets, whose next lines are private if this
+// one is.
+func (q *Queue) FollowPaste(l chat.Line, more, behind bool) {
+	switch inPaste := more || behind; {
+	case q.ahead.reported && q.ahead.covers(time.Now()): // the same paste continues
 	case inPaste && l.Private():
-		q.ahead = ahead{why: pasted, address: l.Address(), until: time.Now().Add(q.glance)}
-	case !inPaste && q.ahead.why == pasted && !q.ahead.reported:
+		q.ahead = ahead{why: pasted, address: l.Address(), surely: behind, until: time.Now().Add(q.glance)}
+	case !inPaste && q.ahead.why == pasted:
 		q.ahead = ahead{}
 	}
 }
@@ -100,26 +103,38 @@ func changesPlace(l chat.Line) bool { return l.NeedsPlace() && !l.Reads() }
 // user's place. Lines after another attempt to go somewhere depend on that attempt.
 func (q *Queue) HoldsBack(l chat.Line, title string) bool {
 	a := &q.ahead
-	inDoubt := a.begun || a.next || a.covers(time.Now())
+	begun := a.begun
+	inDoubt := begun || a.next || a.covers(time.Now())
 	a.begun, a.next = false, false
 	switch {
+	case inDoubt && a.why == pasted && q.returnsPasted(l, begun):
+		return true
 	case l.Moves():
 		*a = ahead{}
-		return false
-	case !inDoubt || !changesPlace(l):
-		return false
-	case a.why == pasted && l.Points() && !l.Plain(): // /edit and the like check their target themselves
-		return false
-	case a.why == pasted:
-		q.returnPasted(l.Typed)
-	default:
+	case inDoubt && a.why != pasted && changesPlace(l):
 		q.explain(a.why, title)
 		q.Return(l.Typed)
+		return true
 	}
-	return true
+	return false
 }
 
+// followDraft records whether the draft is in doubt. The unfinished last line of a private paste gets its address at once,
+// because it may wait as a draft.
+func (q *Queue) followDraft() {
+	a, ed := &q.ahead, q.screen.Editor
+	was, draft := a.begun, ed.Typed()
+	a.begun = (was || a.covers(time.Now())) && draft != ""
+	if a.why == pasted && a.begun && !was && !chat.Parse(draft).Command {
+		ed.SetDraft(a.address + draft)
+	}
+}
+
+// explain says why a line has come back. No further line is sent while that notice is stuck on a slow connection.
 func (q *Queue) explain(why doubt, title string) {
+	if q.ahead.lagsFrom.IsZero() {
+		q.AwaitReceipt()
+	}
 	s := q.screen
 	if why == stayed {
 		s.Refuse(s.Text("Not sent, because you are still in %s. Enter sends it here, Ctrl-C drops it.", title))
@@ -128,22 +143,37 @@ func (q *Queue) explain(why doubt, title string) {
 	}
 }
 
-// returnPasted returns the lines of a paste as one private message, so that a further Enter in the paste does no harm.
-func (q *Queue) returnPasted(text string) {
+// returnsPasted returns a line that follows private text in a paste, and reports whether it has. Text comes back as one
+// private message, so that a further Enter does no harm. A paste that has only commands so far is left to run. addressed
+// reports that followDraft may have put the address before the line.
+func (q *Queue) returnsPasted(l chat.Line, addressed bool) bool {
 	a, s := &q.ahead, q.screen
-	a.until = time.Now().Add(q.glance)
+	text, isText := l.Typed, l.Plain() || (!l.BuiltIn() && l.NeedsPlace())
+	if rest, has := strings.CutPrefix(text, a.address); has && addressed {
+		text, isText = rest, true
+	}
 	switch last := len(q.returned) - 1; {
-	case a.reported && last >= 0 && strings.HasPrefix(q.returned[last], a.address) && len(q.returned[last])+len(text) < line.DefaultLimit:
+	case !isText && !a.surely && !a.reported:
+		return false
+	case isText && a.reported && last >= 0 && strings.HasPrefix(q.returned[last], a.address) && len(q.returned[last])+len(text) < line.DefaultLimit:
 		q.returned[last] += "\n" + text
 	case q.Full():
 		s.Refuse(s.Text("Not sent: %s", text))
-	default:
+	case isText:
 		q.Return(a.address + text)
+	default:
+		q.Return(text)
 	}
+	if history := s.Editor.History(); isText && len(history) > 0 {
+		history[len(history)-1] = a.address + text // Up must not bring it back as text for the room
+		s.Editor.SetHistory(history)
+	}
+	a.until = time.Now().Add(q.glance)
 	if !a.reported {
 		a.reported = true
 		s.Refuse(s.Text("The lines after your private message were not sent, because they came with it. Enter sends them in private, Ctrl-C drops them."))
 	}
+	return true
 }
 
 // ReturnUnseen follows a move to a place that the user could not foresee. It takes back the lines for the place that were

@@ -139,7 +139,7 @@ func (q *Queue) AfterTyping() {
 		q.SetAside(q.unaware.title)
 		q.returned = here
 	}
-	q.ahead.begun = (q.ahead.begun || q.ahead.covers(time.Now())) && q.screen.Editor.Typed() != ""
+	q.followDraft()
 }
 
 // EndsInterrupted reports whether an entered text ends an interrupted line, and puts the whole line

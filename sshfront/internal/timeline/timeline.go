@@ -116,6 +116,10 @@ func (t *Timeline) Sight() chat.Target {
 	return t.sight
 }
 
+// AwaitOwnMessage records that the user has entered private text. Until a message of theirs is shown, their lowest line is
+// one that cannot be found, because the text may be refused.
+func (t *Timeline) AwaitOwnMessage() { t.sight.Own = id.Event{Sub: 1} }
+
 // SetSight continues from the Sight of another node.
 func (t *Timeline) SetSight(sight chat.Target) { t.sight = sight }
 

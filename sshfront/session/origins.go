@@ -1,0 +1,40 @@
+package session
+
+import (
+	"slices"
+
+	"moniker/fsm/id"
+	"moniker/sshfront/chat"
+	"moniker/sshfront/resume"
+)
+
+// origins records what the writer had seen when they began each private text that has left the prompt and is not sent. So a
+// draft that waits keeps its audience. The oldest record comes first.
+type origins []resume.Origin
+
+// add records a text, if its audience can grow or change.
+func (o *origins) add(text string, t chat.Target) {
+	l := chat.Parse(text)
+	if text == "" || !(l.Private() || (l.Plain() && t.PrivateRoom != id.Event{})) {
+		return
+	}
+	o.remove(text)
+	newest := (*o)[max(0, len(*o)-maxTied+1):]
+	*o = append(newest, resume.Origin{Sum: sumOf(text), Shown: t.Shown, PrivateRoom: t.PrivateRoom})
+}
+
+// remove makes a new list, because the state of moniker chat shares the old one.
+func (o *origins) remove(text string) {
+	sum := sumOf(text)
+	*o = slices.DeleteFunc(slices.Clone(*o), func(one resume.Origin) bool { return one.Sum == sum })
+}
+
+// restore sets the target of a text that comes back into the prompt.
+func (o origins) restore(text string, t *chat.Target) {
+	sum := sumOf(text)
+	for _, one := range o {
+		if one.Sum == sum {
+			t.Shown, t.PrivateRoom = one.Shown, one.PrivateRoom
+		}
+	}
+}
