@@ -24,6 +24,9 @@ var allowedImports = map[string][]string{
 // cluster implements interfaces of sshfront/internal.
 var frontHelpers = []string{"sshfront/internal/fakecluster", "sshfront/internal/fronttest", "sshfront/internal/testkey"}
 
+// bridgeHelper lets the front end's tests run the bridges, which are internal to cmd/moniker.
+const bridgeHelper = "cmd/moniker/bridge/bridgetest"
+
 // forTests reports whether a file is a test or belongs to frontHelpers.
 func (f file) forTests() bool { return f.test || under(f.pkg, frontHelpers...) }
 
@@ -38,10 +41,13 @@ func TestImportsRunOnlyDownward(t *testing.T) {
 			}
 			for _, imp := range f.imports() {
 				ours, ok := strings.CutPrefix(imp, "moniker/")
+				if ok && ours == bridgeHelper && top == "sshfront" && f.forTests() {
+					continue
+				}
 				if ok && !under(ours, allowed...) && !(f.forTests() && under(ours, "test/long", "test/memarchive", "test/memlog", "test/ports", "test/rig", "test/sources")) {
 					report("%s: %s may not import %s", f.path, top, imp)
 				}
-				if ok && under(ours, frontHelpers...) && !f.forTests() {
+				if ok && (under(ours, frontHelpers...) || ours == bridgeHelper) && !f.forTests() {
 					report("%s: only tests may import %s", f.path, imp)
 				}
 				if ok && under(f.pkg, "test/rig") && !under(ours, "test/long", "test/ports", "test/sources") {
@@ -59,6 +65,8 @@ func TestImportsRunOnlyDownward(t *testing.T) {
 	refuses(t, r, "cluster may not import", example("cluster/a.go", `import "moniker/test/ports"`))
 	refuses(t, r, "cluster may not import", example("cluster/a_test.go", `import "moniker/test/sim"`))
 	refuses(t, r, "only tests may import", example("sshfront/a.go", `import "moniker/sshfront/internal/fakecluster"`))
+	refuses(t, r, "only tests may import", example("cmd/moniker/a.go", `import "moniker/cmd/moniker/bridge/bridgetest"`))
+	refuses(t, r, "sshfront may not import", example("sshfront/a_test.go", `import "moniker/cmd/moniker/bridge"`))
 	refuses(t, r, "may import the rig", example("test/rig/a.go", `import "moniker/fsm"`))
 	refuses(t, r, "may import raft", example("cmd/moniker/a.go", `import "github.com/hashicorp/raft"`))
 }
