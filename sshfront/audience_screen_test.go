@@ -1,0 +1,205 @@
+package sshfront_test
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"moniker/test/rig"
+)
+
+const (
+	scrollWidth  = 120
+	scrollHeight = 24
+)
+
+var (
+	controlPattern = regexp.MustCompile(`^\x1b(?:\[([0-9;?]*)([@-~])|\][^\a\x1b]*(?:\a|\x1b\\))`)
+	promptPattern  = regexp.MustCompile(`^([#@]\S+)(?: \(\S+\))? \S+>(?: (.*))?$`)
+	headingPattern = regexp.MustCompile(`^(?:#\S+ on n\d|Private conversation with (\w+))`)
+	directPattern  = regexp.MustCompile(`^\d\d:\d\d.*?\[(to )?(\w+)[^\]]*\]`)
+	timedPattern   = regexp.MustCompile(`^\d\d:\d\d`)
+	// routinePattern matches the rows that say nothing about the fate of a text.
+	routinePattern = regexp.MustCompile(`^(?:$| |--|\d\d:\d\d|m\d{3}x|[#@]\S+ \S+>|#\S+ on n\d|Private conversation with|Welcome)`)
+)
+
+// scrollScreen emulates a terminal with scrollback, for narrow characters, and records when each row was drawn.
+// rig.Screen would take most of the time of a run.
+type scrollScreen struct {
+	answers chan<- []byte // the terminal's input
+
+	mu     sync.Mutex
+	output []byte
+	drawn  int // bytes of output
+	judged int // likewise
+	rows   []scrollRow
+	x, y   int
+}
+
+type scrollRow struct {
+	cells []rune
+	at    time.Time
+}
+
+func (r scrollRow) String() string { return strings.TrimRight(string(r.cells), " ") }
+
+func (s *scrollScreen) Write(p []byte) (int, error) {
+	s.mu.Lock()
+	s.output = append(s.output, p...)
+	answer := ""
+	for utf8.FullRune(s.output[s.drawn:]) {
+		r, size := utf8.DecodeRune(s.output[s.drawn:])
+		if r != '\x1b' {
+			s.drawLocked(r)
+			s.drawn += size
+			continue
+		}
+		m := controlPattern.FindSubmatch(s.output[s.drawn:])
+		if m == nil {
+			break
+		}
+		n, _ := strconv.Atoi(string(m[1])) // zero if it is left out
+		answer += s.controlLocked(string(m[2]), max(n, 1))
+		s.drawn += len(m[0])
+	}
+	s.mu.Unlock()
+	if answer != "" {
+		s.answers <- []byte(answer)
+	}
+	return len(p), nil
+}
+
+func (s *scrollScreen) rowLocked() *scrollRow {
+	for len(s.rows) <= s.y {
+		s.rows = append(s.rows, scrollRow{})
+	}
+	return &s.rows[s.y]
+}
+
+func (s *scrollScreen) drawLocked(r rune) {
+	switch r {
+	case '\a':
+	case '\b':
+		s.x = max(0, s.x-1)
+	case '\r':
+		s.x = 0
+	case '\n':
+		s.y++
+	default:
+		if s.x == scrollWidth {
+			s.x, s.y = 0, s.y+1
+		}
+		row := s.rowLocked()
+		for len(row.cells) <= s.x {
+			row.cells = append(row.cells, ' ')
+		}
+		row.cells[s.x], row.at = r, time.Now()
+		s.x++
+	}
+}
+
+func (s *scrollScreen) controlLocked(final string, n int) (answer string) {
+	switch final {
+	case "A":
+		s.y = max(0, s.y-n)
+	case "B":
+		s.y += n
+	case "C":
+		s.x = min(scrollWidth-1, s.x+n)
+	case "D":
+		s.x = max(0, s.x-n)
+	case "J", "K":
+		row := s.rowLocked()
+		row.cells = row.cells[:min(s.x, len(row.cells))]
+		if final == "J" {
+			s.rows = s.rows[:s.y+1]
+		}
+	case "n":
+		return fmt.Sprintf("\x1b[%d;%dR", min(s.y+1, scrollHeight), s.x+1)
+	}
+	return ""
+}
+
+// fresh returns the output since the last call.
+func (s *scrollScreen) fresh() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	from := s.judged
+	s.judged = len(s.output)
+	return string(s.output[from:])
+}
+
+// last returns up to n rows, the lowest first. They are valid until the next output.
+func (s *scrollScreen) last(n int) []scrollRow {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	rows := slices.Clone(s.rows[max(0, len(s.rows)-n):])
+	slices.Reverse(rows)
+	return rows
+}
+
+func (s *scrollScreen) visible() []scrollRow    { return s.last(scrollHeight) }
+func (s *scrollScreen) scrollback() []scrollRow { return s.last(1 << 20) }
+
+func (s *scrollScreen) String() string {
+	var rows []string
+	for _, row := range slices.Backward(s.visible()) {
+		rows = append(rows, row.String())
+	}
+	return strings.TrimRight(strings.Join(rows, "\n"), "\n")
+}
+
+// shownPrompt is the bottom of a screen.
+type shownPrompt struct {
+	place  string // empty if there is no prompt
+	draft  string
+	picked bool
+}
+
+func (s *scrollScreen) prompt() shownPrompt {
+	rows := s.visible()
+	below := ""
+	for i, row := range rows[:max(0, len(rows)-1)] {
+		above := rows[i+1].String()
+		if m := promptPattern.FindStringSubmatch(row.String()); m != nil {
+			return shownPrompt{m[1], m[2] + below, strings.HasPrefix(above, " ") && strings.Contains(above, "(Esc)")}
+		}
+		if !strings.HasSuffix(above, "⏎") {
+			break
+		}
+		below = row.String() + below
+	}
+	return shownPrompt{}
+}
+
+// hasNoticeSince reports whether the chat has addressed the user since a time.
+func (s *scrollScreen) hasNoticeSince(t time.Time) bool {
+	return slices.ContainsFunc(s.scrollback(), func(row scrollRow) bool {
+		return !row.at.Before(t) && !routinePattern.MatchString(row.String())
+	})
+}
+
+// hasAnswerSince reports whether a notice or the heading of a place was drawn since a time.
+func (s *scrollScreen) hasAnswerSince(t time.Time) bool {
+	return s.hasNoticeSince(t) || slices.ContainsFunc(s.visible(), func(row scrollRow) bool {
+		return !row.at.Before(t) && headingPattern.MatchString(row.String())
+	})
+}
+
+// compareWithFullEmulator checks that rig.Screen draws the same output in the same way.
+func (s *scrollScreen) compareWithFullEmulator(t *testing.T) {
+	full := rig.NewScreen(scrollWidth, scrollHeight)
+	defer full.Close()
+	if _, err := full.Write([]byte(strings.ReplaceAll(string(s.output), "\x1b[6n", ""))); err != nil {
+		t.Fatal(err)
+	}
+	if !strings.HasSuffix(s.String(), full.Text()) {
+		t.Errorf("the screen is\n%s\nand that of rig.Screen is\n%s", s, full.Text())
+	}
+}
