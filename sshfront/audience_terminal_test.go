@@ -370,6 +370,9 @@ func (p *typist) messageIn(row scrollRow) *turn.Event {
 	if !timedPattern.MatchString(s) || strings.Contains(s, "↳") {
 		return nil
 	}
+if below := string(row.below); strings.HasPrefix(below, "  ") {
+s += below
+}
 	for _, m := range p.d.marksIn(s) {
 		return m.said
 	}
@@ -473,6 +476,9 @@ func (p *typist) lastOwnMessage() audience {
 			return here
 		}
 		e := p.messageIn(row)
+if s := row.String(); e == nil && timedPattern.MatchString(s) && (strings.Contains(s, "[to ") || strings.Contains(s, p.name+"  ")) {
+break // the rest of an interrupted line, without a mark
+}
 		if e == nil || e.Identity != p.who {
 			continue
 		}
