@@ -45,7 +45,7 @@ type scrollScreen struct {
 type scrollRow struct {
 	cells []rune
 	at    time.Time
-below []rune // the next row; last sets it
+	below []rune // the next row; last sets it
 }
 
 func (r scrollRow) String() string { return strings.TrimRight(string(r.cells), " ") }
@@ -142,9 +142,9 @@ func (s *scrollScreen) last(n int) []scrollRow {
 	defer s.mu.Unlock()
 	rows := slices.Clone(s.rows[max(0, len(s.rows)-n):])
 	slices.Reverse(rows)
-for i := 1; i < len(rows); i++ {
-rows[i].below = rows[i-1].cells
-}
+	for i := 1; i < len(rows); i++ {
+		rows[i].below = rows[i-1].cells
+	}
 	return rows
 }
 

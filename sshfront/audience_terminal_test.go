@@ -286,7 +286,7 @@ func (p *typist) writeFor(meant audience, how, command string) {
 		p.types(words[0])
 		d.pause(1000, 4000)
 		if !strings.Contains(p.screen.prompt().draft, words[0]) {
-			p.record("misses the draft, and stops")
+			d.affect([]*actor{p.actor}, 0, "misses the draft, and stops") // the node cannot know that the next key begins a new text
 			return
 		}
 		p.types(" " + words[1])
@@ -370,9 +370,9 @@ func (p *typist) messageIn(row scrollRow) *turn.Event {
 	if !timedPattern.MatchString(s) || strings.Contains(s, "↳") {
 		return nil
 	}
-if below := string(row.below); strings.HasPrefix(below, "  ") {
-s += below
-}
+	if below := string(row.below); strings.HasPrefix(below, "  ") {
+		s += below
+	}
 	for _, m := range p.d.marksIn(s) {
 		return m.said
 	}
@@ -476,9 +476,9 @@ func (p *typist) lastOwnMessage() audience {
 			return here
 		}
 		e := p.messageIn(row)
-if s := row.String(); e == nil && timedPattern.MatchString(s) && (strings.Contains(s, "[to ") || strings.Contains(s, p.name+"  ")) {
-break // the rest of an interrupted line, without a mark
-}
+		if s := row.String(); e == nil && timedPattern.MatchString(s) && (strings.Contains(s, "[to ") || strings.Contains(s, p.name+"  ")) {
+			break // the rest of an interrupted line, without a mark
+		}
 		if e == nil || e.Identity != p.who {
 			continue
 		}
