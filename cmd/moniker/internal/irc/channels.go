@@ -165,12 +165,28 @@ func (s *session) join(l line) {
 		}
 		return
 	}
-	s.eachChannel(l.param(0), func(channel string) {
-		delete(s.consent.bounced, fold(channel))
-		if s.roster.channels[fold(channel)] == nil { // a client joins all its channels again at each start
-			s.change(l, client.Request{Do: "join", Room: channel})
-		}
-	})
+	keys := strings.Split(l.param(1), ",")
+	for i, word := range strings.Split(l.param(0), ",") {
+		s.eachChannel(word, func(channel string) { s.joinChannel(l, channel, i < len(keys) && keys[i] != "") })
+	}
+}
+
+// joinChannel joins a room. A user who gives a key believes that the room is locked, so a key creates none.
+func (s *session) joinChannel(l line, channel string, hasKey bool) {
+	delete(s.consent.bounced, fold(channel))
+	if s.roster.channels[fold(channel)] != nil { // a client joins all its channels again at each start
+		return
+	}
+	if hasKey && !s.exists(channel) {
+		s.reply("475", channel, "Cannot join with a key") // clients replace this text with their own
+		s.notice("", "Not joined, because moniker has no channel keys, and a new room is open to every user. "+
+			"To make a private room: /join "+channel+" without a key, then /mode "+channel+" +i")
+		return
+	}
+	_, joined := s.change(l, client.Request{Do: "join", Room: channel})
+	if joined && hasKey && !s.placeOf(channel).Private {
+		s.notice(fold(channel), "Every user can join and read "+channel+", because moniker has no channel keys.")
+	}
 }
 
 func (s *session) part(l line) {

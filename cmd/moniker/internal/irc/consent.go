@@ -65,13 +65,17 @@ func question(text string) error { return &client.Error{Code: codeConfirm, Text:
 
 // do makes a request. If that may need consent and the node cannot ask, the bridge asks.
 func (s *session) do(r client.Request) (client.Event, error) {
+	sent := r
+	if owner := s.roster.ownerApart(r.Nick); owner != "" {
+		sent.Nick, sent.Owner = "", owner
+	}
 	switch {
 	case r.Do != "leave" && r.Do != "command" && !actOf(r).removes():
-		return s.cluster.Do(s.ctx, r)
+		return s.cluster.Do(s.ctx, sent)
 	case s.consent.followsRemoval(r):
 		return client.Event{}, removalQuestion(r.Room)
 	}
-	answer, err := s.cluster.DoAsking(s.ctx, r)
+	answer, err := s.cluster.DoAsking(s.ctx, sent)
 	if err != client.ErrNodeCannotAsk {
 		return answer, err
 	}
@@ -80,7 +84,7 @@ func (s *session) do(r client.Request) (client.Event, error) {
 			return client.Event{}, err
 		}
 	}
-	return s.cluster.Do(s.ctx, r)
+	return s.cluster.Do(s.ctx, sent)
 }
 
 // doLeave makes the request leave. Only a typed MONIKER command confirms it, because clients send PART for /cycle and

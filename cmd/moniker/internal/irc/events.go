@@ -47,9 +47,7 @@ func (s *session) show(e client.Event) {
 	case "hello", "named":
 		s.node = cmp.Or(e.Node, s.node)
 		if e.Nick != s.name {
-			s.evict(e, e.Nick, s.owner)
-			s.send(from(s.self(), "NICK", toNick(e.Nick)))
-			s.name = e.Nick
+			s.showOwnRename(e)
 		}
 	case "read":
 		for _, p := range e.Positions {
@@ -75,23 +73,31 @@ func about(e client.Event, source, command string, params ...string) ircmsg.Mess
 	return m
 }
 
-// sourceOf returns a user as the source of a line. If the client knows the name as another user's, the key follows it.
+// shownName returns the name of another user for the client. If the client knows the name as a third user's or as its
+// own, the key follows it. That holds in channels too, because a client renames a window at each NICK from its nick.
+func (s *session) shownName(name, owner string) string {
+	known := s.roster.meant(name)
+	if fold(name) == fold(s.name) || (known != "" && known != owner && known != s.owner) {
+		return s.roster.apart(name, owner)
+	}
+	return name
+}
+
+// sourceOf returns a user as the source of a line.
 func (s *session) sourceOf(name, owner string) string {
-	switch listed := s.roster.owners[fold(name)]; {
+	switch {
 	case owner == s.owner:
 		return s.self()
 	case name == "":
 		return serverName
-	case fold(name) == fold(s.name), listed != "" && listed != owner && listed != s.owner:
-		name = s.roster.apart(name, owner)
 	}
-	return maskOf(name, owner)
+	return maskOf(s.shownName(name, owner), owner)
 }
 
-// partnerOf is sourceOf for a private conversation, in which a name stays with the user who had it first.
+// partnerOf returns a user as the source of a private line, and pins the nick to that user.
 func (s *session) partnerOf(name, owner string) string {
-	if owner != s.owner && name != "" && s.roster.pin(name, owner) != owner {
-		return maskOf(s.roster.apart(name, owner), owner)
+	if owner != s.owner && name != "" {
+		s.roster.pin(s.shownName(name, owner), owner)
 	}
 	return s.sourceOf(name, owner)
 }
@@ -105,12 +111,7 @@ func (s *session) authorOf(e client.Event) string {
 }
 
 // listedAs returns a user of the roster as the client knows them.
-func (s *session) listedAs(owner string) string {
-	if owner == s.owner {
-		return s.self()
-	}
-	return maskOf(s.roster.names[owner], owner)
-}
+func (s *session) listedAs(owner string) string { return s.sourceOf(s.roster.names[owner], owner) }
 
 func nickIn(source string) string {
 	nick, _, _ := strings.Cut(source, "!")
@@ -184,14 +185,26 @@ func (s *session) showRename(e client.Event, announced bool) {
 	if e.Owner == s.owner || listed == e.Nick || (!partner && (listed == "" || !announced)) {
 		return
 	}
+	old := s.shownName(cmp.Or(listed, e.Old), e.Owner)
 	s.evict(e, e.Nick, e.Owner)
-	s.send(about(e, s.sourceOf(cmp.Or(listed, e.Old), e.Owner), "NICK", toNick(e.Nick)))
+	next := s.shownName(e.Nick, e.Owner)
+	s.send(about(e, maskOf(old, e.Owner), "NICK", toNick(next)))
 	if listed != "" {
 		s.roster.rename(e.Owner, e.Nick)
 	}
-	if partner {
-		s.partnerOf(e.Nick, e.Owner)
+	if partner || s.roster.partners[fold(old)] == e.Owner {
+		s.roster.pin(next, e.Owner)
 	}
+}
+
+// showOwnRename first moves a partner's window off the new name, because it would follow the user's next NICK.
+func (s *session) showOwnRename(e client.Event) {
+	s.evict(e, e.Nick, s.owner)
+	if partner := s.roster.partners[fold(e.Nick)]; partner != "" && fold(e.Nick) != fold(s.name) {
+		s.send(from(maskOf(e.Nick, partner), "NICK", toNick(s.roster.apart(e.Nick, partner))))
+	}
+	s.send(from(s.self(), "NICK", toNick(e.Nick)))
+	s.name = e.Nick
 }
 
 func (s *session) showOperator(e client.Event, is bool) {

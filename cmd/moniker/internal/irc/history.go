@@ -73,8 +73,8 @@ const (
 	recalledMessages      = 50
 )
 
-// recallPartners pins each name to the owner to whom the user has last written under it, because the windows of a
-// client outlive its connection.
+// recallPartners pins each name to the owner to whom the user has last written under it, or else to the first who has
+// written under it, because the windows of a client outlive its connection.
 func (s *session) recallPartners(conversations []client.Place) {
 	newest := slices.SortedFunc(slices.Values(conversations), func(a, b client.Place) int { return cmp.Compare(b.LastUS, a.LastUS) })
 	var all []client.Event
@@ -82,9 +82,15 @@ func (s *session) recallPartners(conversations []client.Place) {
 		found, _ := s.cluster.Do(s.ctx, client.Request{Do: "history", ToOwner: p.ToOwner, Limit: recalledMessages})
 		all = append(all, found.Messages...)
 	}
-	for _, m := range slices.Backward(inOrder(all)) {
-		if m.Owner == s.owner && m.To != "" {
+	all = inOrder(all)
+	for _, m := range slices.Backward(all) {
+		if m.Owner == s.owner && m.ToOwner != s.owner && m.To != "" {
 			s.roster.pin(m.To, m.ToOwner)
+		}
+	}
+	for _, m := range all {
+		if m.Owner != s.owner && m.Nick != "" {
+			s.roster.pin(m.Nick, m.Owner)
 		}
 	}
 }

@@ -268,7 +268,7 @@ func TestPrivateMessagesNeverGoToALaterOwner(t *testing.T) {
 	alice.until("QUIT")
 	mallory := n.connect("mallory", "bob")
 	mallory.sync()
-	alice.sync()
+	alice.gets(":bob[...] JOIN #lobby")
 	mallory.sync("PRIVMSG alice :it is me")
 	apart := strings.Split(alice.gets(":bob[...] PRIVMSG alice :it is me")[0][1:], "!")[0]
 	for _, target := range []string{"bob", "@BOB", "bob:", "ｂｏｂ"} {
@@ -278,7 +278,7 @@ func TestPrivateMessagesNeverGoToALaterOwner(t *testing.T) {
 	mallory.gets(":alice PRIVMSG bob :who?")
 	alice.does("PRIVMSG NickServ :identify pw", "401 alice NickServ :Not sent, because moniker has no services...")
 	alice.does("CHATHISTORY LATEST bob"+strings.Repeat("\t", 480)+" * 5", "FAIL ...")
-	alice.does("CHATHISTORY LATEST #lobby * 1", ":bob[...] PRIVMSG #lobby :by the first")
+	alice.does("CHATHISTORY LATEST #lobby * 1", ":bob PRIVMSG #lobby :by the first")
 	alice.sync("WHOIS bob", "JOIN #vault")
 	for _, line := range []string{
 		"PRIVMSG bob :secret", "NOTICE bob :secret", "MONIKER msg bob secret", "MONIKER #vault /TELL @Bob secret", "MONIKER @bob reply secret",
@@ -290,7 +290,7 @@ func TestPrivateMessagesNeverGoToALaterOwner(t *testing.T) {
 		alice.does("MONIKER "+line, "... :...")
 	}
 	mallory.gets()
-	alice.does("MONIKER @bob history", "NOTICE alice :... private <bob[...]> hi")
+	alice.does("MONIKER @bob history", "NOTICE alice :... private <bob> hi")
 	alice.does("INVITE "+apart+" #vault", "341 ...")
 	mallory.gets(":alice INVITE bob :#vault")
 }

@@ -25,7 +25,7 @@ func (s *session) requestIn(do, target string) client.Request {
 	if owner := s.roster.meant(r.To); owner != s.owner { // the roster keeps the user's first name
 		r.ToOwner = owner
 	}
-	if r.ToOwner != "" && strings.HasSuffix(r.To, "]") { // see roster.apart
+	if s.roster.ownerApart(r.To) != "" {
 		r.To = ""
 	}
 	return r
@@ -59,6 +59,9 @@ func (s *session) say(l line, target, body string) {
 	if isService(r.To) {
 		s.reply("401", target, "Not sent, because moniker has no services, and any user can take that name. Your SSH key has logged you in.")
 		return
+	}
+	if r.To != "" && r.ToOwner != "" { // a NICK may come before the event of the message
+		s.roster.pin(r.To, r.ToOwner)
 	}
 	r.ReplyTo, r.Verbatim = answered(l), chat.FormOf(r.Text) == fsm.Verbatim
 	answer, err := s.cluster.Do(s.ctx, r)

@@ -1,6 +1,8 @@
 package irc
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"slices"
 	"strings"
 	"unicode"
@@ -58,11 +60,13 @@ const (
 )
 
 // hostOf returns the host of a user, which is the beginning of their key in the signs of host names. So it stays when their name changes.
+// Each guest has a host too, because irssi gives a window to a new nick that writes from the same host.
 func hostOf(owner string) string {
 	if key, is := strings.CutPrefix(owner, keyPrefix); is {
 		return strings.NewReplacer("+", "-", "/", "_").Replace(key[:min(len(key), hostSize)])
 	}
-	return "guest"
+	sum := sha256.Sum256([]byte(owner))
+	return "guest-" + hex.EncodeToString(sum[:5])
 }
 
 func maskOf(name, owner string) string { return toNick(name) + "!" + userName + "@" + hostOf(owner) }

@@ -197,9 +197,9 @@ func (s *session) welcome(hello client.Event) {
 	s.reply("005", "CLIENTTAGDENY=*,-reply,-draft/reply,-draft/react,-draft/unreact", "NETWORK=moniker", "NICKLEN=128", "PREFIX=(o)@", "TOPICLEN=300",
 		"TARGMAX=JOIN:,KICK:,LIST:,NAMES:,NOTICE:,PART:,PRIVMSG:,WHOIS:1", "UTF8ONLY", supported)
 	s.showMotd(line{})
-	places := s.matchChannels()
 	conversations, _ := s.cluster.All(s.ctx, client.Request{Do: "conversations"})
-	s.recallPartners(conversations.Places)
+	s.recallPartners(conversations.Places) // before the lists, whose nicks depend on it
+	places := s.matchChannels()
 	if !s.caps[capHistory] {
 		s.showUnread(slices.Concat(places, conversations.Places), hello.ID)
 	}

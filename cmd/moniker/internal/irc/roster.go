@@ -1,6 +1,9 @@
 package irc
 
-import "cmp"
+import (
+	"cmp"
+	"strings"
+)
 
 // roster mirrors the client's lists of channels and users. IRC knows a user by one nick, and moniker by an owner that
 // may have several names.
@@ -19,10 +22,18 @@ func newRoster() roster {
 // apart returns a name that tells a user from another one with the same name. Private messages to it go to that user.
 func (r *roster) apart(name, owner string) string {
 	distinct := name + "[" + hostOf(owner) + "]"
-	for n := 2; r.pin(distinct, owner) != owner; n++ { // all guests have one host
+	for n := 2; r.pin(distinct, owner) != owner; n++ { // two hosts may differ only in case
 		distinct = name + "[" + hostOf(owner) + number(n) + "]"
 	}
 	return distinct
+}
+
+// ownerApart returns the owner of a name that apart has made, or "". The cluster knows no such name.
+func (r *roster) ownerApart(name string) string {
+	if !strings.HasSuffix(name, "]") {
+		return ""
+	}
+	return r.partners[fold(name)]
 }
 
 // pin lets private messages to a name go to an owner, unless they go to one already. It returns where they go.

@@ -125,3 +125,12 @@ func TestGuestsOfOneNameStayApart(t *testing.T) {
 		t.Errorf("%s and %s mean %v", first, second, r.partners)
 	}
 }
+
+func TestGuestsShareNoHost(t *testing.T) {
+	if hostOf("guest:1") == hostOf("guest:2") {
+		t.Error("irssi would give the window of one guest to the other")
+	}
+	if user, _ := userInMask(maskOf("gus", "guest:1")); user != "gus" {
+		t.Errorf("the mask of a guest means %q", user)
+	}
+}

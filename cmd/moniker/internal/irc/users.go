@@ -132,8 +132,12 @@ func (s *session) who(l line) {
 		if u.Operator {
 			flags += "@"
 		}
-		if matches(mask, toNick(u.Nick)) {
-			s.reply("352", channel, userName, hostOf(u.Owner), serverName, toNick(u.Nick), flags, "0 "+u.Nick)
+		nick := toNick(u.Nick)
+		if u.Owner != s.owner {
+			nick = toNick(s.shownName(u.Nick, u.Owner))
+		}
+		if matches(mask, toNick(u.Nick)) || matches(mask, nick) {
+			s.reply("352", channel, userName, hostOf(u.Owner), serverName, nick, flags, "0 "+u.Nick)
 		}
 	}
 	s.reply("315", cmp.Or(l.param(0), "*"), "End of /WHO list")
