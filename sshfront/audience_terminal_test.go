@@ -397,7 +397,7 @@ func (p *typist) prompted() audience {
 		}
 		meant := audience{places: p.d.owners(p.actor, heading[1], row.at.Add(-maxStall), row.at), certain: true, name: name}
 		for _, below := range rows[:i] {
-			if e := p.messageIn(below); e != nil && e.To != "" && below.at.Equal(row.at) {
+			if e := p.messageIn(below); e != nil && e.To != "" && below.at.Sub(row.at) < 20*time.Millisecond {
 				meant.places = append(meant.places, e.Place)
 			}
 		}

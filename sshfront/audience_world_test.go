@@ -7,6 +7,7 @@ import (
 	"iter"
 	"maps"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -291,11 +292,20 @@ func (d *workday) dial(a *actor, name, node string) (*ssh.Client, error) {
 	d.mu.Lock()
 	d.links[a] = workdayLink{node, conn.(*fake.Conn)}
 	d.mu.Unlock()
-	c, channels, requests, err := ssh.NewClientConn(conn, node, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Of(a.login))))
+	c, channels, requests, err := ssh.NewClientConn(distantConn{conn}, node, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Of(a.login))))
 	if err != nil {
 		return nil, err
 	}
 	return ssh.NewClient(c, channels, requests), nil
+}
+
+// distantConn delays what it reads, so that a round trip takes time.
+type distantConn struct{ net.Conn }
+
+func (c distantConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	time.Sleep(time.Millisecond)
+	return n, err
 }
 
 // link returns a person's connection, which is zero from the death of its node until the next login.
