@@ -407,22 +407,28 @@ func (p *typist) prompted() audience {
 }
 
 // named returns whom a name means. That is its owner, unless the screen last showed it in a direct message with
-// another user.
+// another user. If the screen repeats old messages, the partners of newer ones count, too.
 func (p *typist) named(name string) audience {
 	owner := p.d.owners(p.actor, name, time.Now(), time.Now())
 	meant := audience{certain: true, name: name}
+	var newest *turn.Event
 	for _, row := range p.screen.visible() {
 		s := row.String()
 		if !strings.Contains(s, name) || promptPattern.MatchString(s) {
 			continue
 		}
 		if m, e := directPattern.FindStringSubmatch(s), p.messageIn(row); m != nil && m[2] == name && e != nil {
-			meant.places = append(meant.places, e.Place)
-			return meant
+			if newest == nil || originalOf(e).After(originalOf(newest)) {
+				newest = e
+				meant.places = append(meant.places, e.Place)
+			}
+		} else if newest == nil {
+			meant.places = owner
 		}
+	}
+	if newest == nil {
 		meant.places = owner
 	}
-	meant.places = owner
 	return meant
 }
 
