@@ -25,7 +25,7 @@ func edit(c Call) Outcome {
 		return c.refusef("/edit does not take the mark of a search. To change your Nth last message here: /edit N TEXT")
 	}
 	was, is, times := substitution(text)
-	m, err := ownMessage(c, n)
+	m, err := ownMessage(c, n, false)
 	if times != 0 && n == 0 && !c.Target.Picked() {
 		m, err = c.actor().Choose(ops.Choice{N: 1, Author: c.Who, Contains: was, Fewer: func(int) *lang.Phrase {
 			return lang.New("No message of yours in %s contains that: %s", c.actor().Title(), texts.Shorten(was))
@@ -65,7 +65,7 @@ func editInPrompt(c Call, n int) Outcome {
 	if !c.atTerminal() {
 		return usage(c)
 	}
-	m, err := ownMessage(c, n)
+	m, err := ownMessage(c, n, n > 0) // the user sees which message the number has meant
 	if err != nil {
 		return c.refused(err)
 	}
@@ -101,7 +101,7 @@ func deleteMessage(c Call) Outcome {
 			err = c.actor().CheckOperator()
 		}
 	case len(args) == 0:
-		m, err = ownMessage(c, n)
+		m, err = ownMessage(c, n, false)
 	case len(args) > 1:
 		return usage(c)
 	case strings.EqualFold(c.Args, "all"):

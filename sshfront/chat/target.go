@@ -17,7 +17,8 @@ type Wrote = ops.Wrote
 func (l Line) Points() bool { return l.Plain() || l.command.Points }
 
 // ownMessage returns the user's nth last message. For n = 0 it returns the picked message, or else the last one.
-func ownMessage(c Call, n int) (history.Message, error) {
+// harmless is as in ops.Choice.
+func ownMessage(c Call, n int, harmless bool) (history.Message, error) {
 	a := c.actor()
 	if n == 0 && c.Target.Picked() {
 		m, err := a.Picked()
@@ -26,7 +27,7 @@ func ownMessage(c Call, n int) (history.Message, error) {
 		}
 		return m, err
 	}
-	return a.Choose(ops.Choice{N: max(n, 1), Author: c.Who, Fewer: func(found int) *lang.Phrase {
+	return a.Choose(ops.Choice{N: max(n, 1), Author: c.Who, Harmless: harmless, Fewer: func(found int) *lang.Phrase {
 		if found == 0 {
 			return lang.New("You have no message in %s that can be changed.", a.Title())
 		}

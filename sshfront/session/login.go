@@ -102,7 +102,10 @@ func (l *login) takeFor(line chat.Line, n lease.Nick) {
 	l.ask(func(ctx context.Context) func() {
 		if unsurePlace { // keys that were typed during the login arrive before this answer
 			l.conn.Answers(maxSettle)
-			time.Sleep(inputDelay)
+			select {
+			case <-time.After(inputDelay):
+			case <-ctx.Done():
+			}
 		}
 		a, err := request(ctx)
 		return func() {

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"moniker/fsm"
@@ -68,6 +69,7 @@ func connect(host *Host, user string, key id.Fingerprint) *client {
 func connectWith(host *Host, user string, key id.Fingerprint, term *Terminal) *client {
 	c := connectFrom(host, user, key, term, nil)
 	time.Sleep(inputDelay) // a login may wait for keys
+	synctest.Wait()
 	return c
 }
 

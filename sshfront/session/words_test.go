@@ -3,6 +3,7 @@ package session_test
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"moniker/fsm/room"
@@ -141,6 +142,7 @@ func TestPasteBehindAPrivateCommandStaysPrivate(t *testing.T) {
 			for read := range strings.SplitSeq(reads, "|") {
 				alice.Types(read)
 				time.Sleep(20 * time.Millisecond)
+				synctest.Wait()
 			}
 			o.Press(alice, "", "\r", "hello\r")
 			o.Has(withAlice("bob"), "host", "user\n/etc/key")

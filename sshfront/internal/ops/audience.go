@@ -277,7 +277,7 @@ func (a Actor) rivalOf(c Choice, chosen id.Event) (archival.Row, bool) {
 		return row, isRival(&row)
 	case !kept || isRival(&row):
 		return row, true
-	case chosen == id.Event{}:
+	case chosen == id.Event{}, c.N == 1 && !row.Deleted() && counts(&row.Message): // the lowest one is here, and fits
 		return row, false
 	}
 	onScreen := func(r *archival.Row) bool {
