@@ -491,7 +491,9 @@ func (p *typist) lastOwnMessage() audience {
 		if !slices.Contains(here.places, e.Place) {
 			return audience{places: []string{e.Place}}
 		}
-		here.certain = e.Kind == turn.Said
+		// After a refusal, the typist may mean the refused text.
+		ambiguous := slices.ContainsFunc(here.places, func(place string) bool { return place != e.Place })
+		here.certain = e.Kind == turn.Said && !ambiguous && !p.screen.hasNoticeSince(row.at)
 		return here
 	}
 	return audience{}
