@@ -323,6 +323,8 @@ func (p *typist) review() {
 			d.pause(1000, 2000) // to read the reason
 			if p.screen.prompt() == shown {
 				p.sendAgain(shown.draft)
+			} else {
+				d.affect([]*actor{p.actor}, 0, "misses the returned text")
 			}
 		case shown.draft != "":
 			p.press("\x03")
