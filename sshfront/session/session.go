@@ -215,7 +215,10 @@ func (s *Session) turn() {
 	s.keeper.followState()
 	s.keeper.places.followMissed()
 	if received := b.queue.TakeReceipt(); received != nil {
-		b.whenReceived(received)
+		b.whenReceived(func() {
+			received(b.timeline.Title())
+			b.mayOffer = true
+		})
 	}
 	s.drafts.follow()
 	if !s.hostKeysChecked && b.life.phase == attached && b.kind != pipe {

@@ -51,21 +51,29 @@ func (q *Queue) AwaitReceipt() {
 	q.ahead.asked = false
 }
 
+// WaitsForReceipt reports whether a line must wait until it is known how soon the client has got the prompt.
+func (q *Queue) WaitsForReceipt(l chat.Line) bool {
+	return !q.ahead.lagsFrom.IsZero() && changesPlace(l) && !l.Moves()
+}
+
 // TakeReceipt returns a function to call when the client has received all that is shown, once after each AwaitReceipt.
-// Otherwise it returns nil.
-func (q *Queue) TakeReceipt() func() {
+// Otherwise it returns nil. The function takes the title of the user's place.
+func (q *Queue) TakeReceipt() func(title string) {
 	a, from := &q.ahead, q.ahead.lagsFrom
 	if from.IsZero() || a.asked {
 		return nil
 	}
 	a.asked = true
-	return func() {
+	return func(title string) {
 		if !a.lagsFrom.Equal(from) {
 			return
 		}
 		a.lagsFrom = time.Time{}
-		if time.Now().After(from) { // the user needs a moment to notice a late change
-			a.until = time.Now().Add(q.glance)
+		if time.Now().After(from) {
+			a.until = time.Now().Add(q.glance) // the user needs a moment to notice a late change
+			draft := q.screen.Editor.Typed()
+			a.begun = a.begun || (draft != "" && draft != q.restored.text)
+			q.returnWaitingUnseen(title)
 		}
 	}
 }
@@ -179,12 +187,19 @@ func (q *Queue) returnsPasted(l chat.Line, addressed bool) bool {
 // ReturnUnseen follows a move to a place that the user could not foresee. It takes back the lines for the place that were
 // begun before, up to the next move. It reports whether there is such a move.
 func (q *Queue) ReturnUnseen(title string) (movesOn bool) {
+	movesOn = q.returnWaitingUnseen(title)
+	if !movesOn {
+		q.ahead.why = cmp.Or(q.ahead.why, moved)
+		q.ahead.begun = q.screen.Editor.Typed() != ""
+	}
+	return movesOn
+}
+
+func (q *Queue) returnWaitingUnseen(title string) (movesOn bool) {
 	all, before := q.waiting, len(q.returned)
 	n := slices.IndexFunc(all, func(l chat.Line) bool { return l.Moves() && !l.Parts() })
 	if n < 0 {
 		n = len(all)
-		q.ahead.why = cmp.Or(q.ahead.why, moved)
-		q.ahead.begun = q.screen.Editor.Typed() != ""
 	}
 	var harmless []chat.Line
 	q.waiting = nil
