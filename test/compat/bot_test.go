@@ -100,6 +100,8 @@ func botTraffic(t *testing.T) list {
 	c.sends(`{"do":"say","id":"11","room":"#ops","text":"one"}`, "message")
 	c.sends(`{"do":"say","id":"12","room":"#ops","text":"two"}`)
 	types("/private", "private")
+	alice.types("/open\r")
+	alice.sees("This lets everybody enter #ops") // a person is asked first
 	types("/open", "public")
 	c.sends(`{"do":"leave","id":"13","room":"#ops"}`, "left")
 	types("/nick alicia", "renamed")

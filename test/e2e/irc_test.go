@@ -124,7 +124,11 @@ func TestClosingAWindowOfAnIRCClientDestroysNoRoom(t *testing.T) {
 		t.Run(c.program, func(t *testing.T) {
 			rig.RequireTools(t, c.program)
 			d := startDemo(t)
-			alice := d.ircClient(t, c.prompt, c.program, c.home, t.TempDir())
+			line := []string{c.program, c.home, t.TempDir()}
+			if c.program == "weechat" { // it asks before it takes lines that arrive together
+				line = append(line, "--run-command", "/set weechat.look.paste_max_lines -1")
+			}
+			alice := d.ircClient(t, c.prompt, line...)
 			alice.waitFor(c.loggedIn, waitMax)
 			alice.say("/join #notes")
 			alice.waitFor("#notes(+nt)", waitMax)
