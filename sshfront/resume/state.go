@@ -89,6 +89,9 @@ type Ahead struct {
 	Soon    bool   `json:"soon,omitempty"`    // lines that are begun at once
 	Begun   bool   `json:"begun,omitempty"`   // the draft
 	Next    bool   `json:"next,omitempty"`    // the next line
+
+	Surely      bool `json:"surely,omitempty"`      // commands belong to the paste, too
+	Unconfirmed bool `json:"unconfirmed,omitempty"` // the client had not confirmed the prompt
 }
 
 // Pick is which messages the draft and the unsent texts are about.
@@ -103,6 +106,7 @@ type Pick struct {
 
 // Origin has the parts of a Target that stay with an unsent text.
 type Origin struct {
+	In          uint32   `json:"in"`  // CRC-32 of the name of its place
 	Sum         uint32   `json:"sum"` // CRC-32 of the text
 	Shown       id.Event `json:"shown,omitzero"`
 	PrivateRoom id.Event `json:"private_room,omitzero"`

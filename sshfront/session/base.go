@@ -24,6 +24,9 @@ import (
 
 const maxSettle = time.Second // to write what waits, and then to hear from the client
 
+// maxRoundTrip is how long a session that needs an answer of its client waits before it asks again.
+const maxRoundTrip = 5 * time.Second
+
 // Conn is the connection under a session.
 type Conn interface {
 	Heard()                           // records a sign of life
@@ -85,7 +88,7 @@ func (b *base) whenReceived(f func()) {
 	b.inbox.post(func() {
 		b.tasks.Go(func() {
 			for b.ctx.Err() == nil {
-				if b.received() {
+				if b.received(maxRoundTrip) {
 					b.inbox.post(f)
 					return
 				}
@@ -98,15 +101,17 @@ func (b *base) whenReceived(f func()) {
 func (b *base) unlessReceived(f func()) {
 	b.inbox.post(func() {
 		b.tasks.Go(func() {
-			if !b.received() {
+			if !b.received(maxSettle) {
 				b.inbox.post(f)
 			}
 		})
 	})
 }
 
-// received waits a moment, and reports whether the client has received all that was shown.
-func (b *base) received() bool { return b.screen.Out.Settle(maxSettle) && b.conn.Answers(maxSettle) }
+// received reports whether the client has received all that was shown. It waits up to a limit for the answer.
+func (b *base) received(limit time.Duration) bool {
+	return b.screen.Out.Settle(maxSettle) && b.conn.Answers(limit)
+}
 
 // requestDone records that the request in flight is answered. The seat is looked at again, because
 // its changes have waited for that.

@@ -216,7 +216,7 @@ func (d *drafts) take() {
 		for i, t := range k.ties {
 			if slices.Contains(p.Lines, k.Lines[i]) {
 				d.pick.tie(t)
-				d.pick.origins.add(k.Lines[i], chat.Target{Shown: id.Event{Index: k.Kept}})
+				d.pick.origins.add(k.Place, k.Lines[i], chat.Target{Shown: id.Event{Index: k.Kept}})
 			}
 		}
 		d.forget(k)

@@ -13,27 +13,27 @@ import (
 type origins []resume.Origin
 
 // add records a text, if its audience can grow or change.
-func (o *origins) add(text string, t chat.Target) {
+func (o *origins) add(place, text string, t chat.Target) {
 	l := chat.Parse(text)
-	if text == "" || !(l.Private() || (l.Plain() && t.PrivateRoom != id.Event{})) {
+	if text == "" || !(l.Private() || (l.NeedsPlace() && t.PrivateRoom != id.Event{})) {
 		return
 	}
-	o.remove(text)
+	o.remove(place, text)
 	newest := (*o)[max(0, len(*o)-maxTied+1):]
-	*o = append(newest, resume.Origin{Sum: sumOf(text), Shown: t.Shown, PrivateRoom: t.PrivateRoom})
+	*o = append(newest, resume.Origin{In: sumOf(place), Sum: sumOf(text), Shown: t.Shown, PrivateRoom: t.PrivateRoom})
 }
 
 // remove makes a new list, because the state of moniker chat shares the old one.
-func (o *origins) remove(text string) {
-	sum := sumOf(text)
-	*o = slices.DeleteFunc(slices.Clone(*o), func(one resume.Origin) bool { return one.Sum == sum })
+func (o *origins) remove(place, text string) {
+	in, sum := sumOf(place), sumOf(text)
+	*o = slices.DeleteFunc(slices.Clone(*o), func(one resume.Origin) bool { return one.In == in && one.Sum == sum })
 }
 
 // restore sets the target of a text that comes back into the prompt.
-func (o origins) restore(text string, t *chat.Target) {
-	sum := sumOf(text)
+func (o origins) restore(place, text string, t *chat.Target) {
+	in, sum := sumOf(place), sumOf(text)
 	for _, one := range o {
-		if one.Sum == sum {
+		if one.In == in && one.Sum == sum {
 			t.Shown, t.PrivateRoom = one.Shown, one.PrivateRoom
 		}
 	}

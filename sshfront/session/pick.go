@@ -126,7 +126,7 @@ func (p *picker) followDraft(draft func() string, byKey bool) {
 	p.replaced = n
 	if replaced && !byKey {
 		p.begin()
-		p.origins.restore(text, &p.target)
+		p.origins.restore(p.timeline.Place, text, &p.target)
 	}
 	if p.ofText && (replaced || now < p.start) {
 		p.park()
@@ -284,7 +284,7 @@ func (p *picker) announce() {
 // leave is called before a key takes the draft out of the prompt to go to another place.
 func (p *picker) leave() {
 	p.afterKeys()
-	p.origins.add(p.screen.Editor.Typed(), p.target)
+	p.origins.add(p.timeline.Place, p.screen.Editor.Typed(), p.target)
 	if p.sum != sumOf("") {
 		p.park()
 	}
@@ -354,7 +354,7 @@ func (p *picker) entered(text string) chat.Target {
 
 // taken ends the pick if a line that uses it has left the prompt.
 func (p *picker) taken(l chat.Line) {
-	p.origins.add(l.Typed, l.Target)
+	p.origins.add(p.timeline.Place, l.Typed, l.Target)
 	command := amends(l.Typed)
 	if command { // it means what it has meant last
 		p.untie(l.Typed)
@@ -370,7 +370,7 @@ func (p *picker) taken(l chat.Line) {
 
 // done forgets the pick of a message that is sent.
 func (p *picker) done(l chat.Line) {
-	p.origins.remove(l.Typed)
+	p.origins.remove(p.timeline.Place, l.Typed)
 	if l.Target.Picked() && !amends(l.Typed) {
 		p.untie(l.Typed)
 	}
@@ -379,7 +379,7 @@ func (p *picker) done(l chat.Line) {
 // refused follows the refusal of a line. If the message is gone, the user knows that now. Otherwise the
 // next attempt needs the pick again. comesBack reports that the text brings it.
 func (p *picker) refused(l chat.Line, comesBack bool) {
-	p.origins.remove(l.Typed) // the user decides anew
+	p.origins.remove(p.timeline.Place, l.Typed) // the user decides anew
 	if !l.Target.Picked() || !l.Points() {
 		return
 	}

@@ -209,12 +209,14 @@ func (p places) joinLobby() {
 	}
 	p.queue.Start(chat.Line{}, false)
 	p.user.Propose("", ops.JoinRoom(room.Lobby).By, func(a fsm.Answer, err error) {
+		if host.Repeats(a, err) { // a later turn tries again
+			time.AfterFunc(host.RetryPause, func() { p.inbox.post(p.requestDone) })
+			return
+		}
 		p.inbox.post(func() {
 			p.requestDone()
 			p.timeline.Look()
-			switch {
-			case host.Repeats(a, err): // the next turn tries again
-			case a.Code != fsm.OK:
+			if a.Code != fsm.OK {
 				p.screen.Refuse(p.texts().Refused(a))
 				p.life.finish(sessionEnded)
 			}

@@ -261,3 +261,21 @@ func TestTerminalGoesToTheLobbyIfAnotherClientLeavesTheOnlyRoom(t *testing.T) {
 		o.Has("#lobby", "hello")
 	})
 }
+
+func TestLineAfterAltAReturnsIfTheLinkHasStalled(t *testing.T) {
+	for _, keys := range []string{"secret\r", "secret\r/join #dev\r"} {
+		fronttest.InOffice(t, func(o fronttest.Office) {
+			alice, tap := o.H1.Tapped("alice")
+			o.Press(alice, "/join #lobby\r")
+			tap.Shut() // the client still gets the next output, for which it already waits
+			o.Press(o.Bob, "news\r")
+			alice.Types("\x1ba")
+			synctest.Wait()
+			o.Press(alice, keys, "")
+			tap.Open()
+			o.Press(alice, "")
+			alice.Sees("you typed it before you saw that you are in #ops")
+			o.Has("#ops")
+		})
+	}
+}

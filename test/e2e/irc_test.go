@@ -117,16 +117,16 @@ func TestIrssiChatsWithATerminal(t *testing.T) {
 }
 
 func TestClosingAWindowOfAnIRCClientDestroysNoRoom(t *testing.T) {
-	for _, c := range []struct{ program, home, prompt, loggedIn, closes, returns string }{
-		{"weechat", "--dir", "WeeChat", "#lobby", "/close", "/buffer #notes"},
-		{"irssi", "--home", "(status)", "Act: 2", "/window close", "/window goto #notes"},
+	for _, c := range []struct{ program, home, prompt, loggedIn, clears, closes, returns string }{
+		{"weechat", "--dir", "WeeChat", "#lobby", "/buffer clear", "/close", "/buffer #notes"},
+		{"irssi", "--home", "(status)", "Act: 2", "/clear", "/window close", "/window goto #notes"},
 	} {
 		t.Run(c.program, func(t *testing.T) {
 			rig.RequireTools(t, c.program)
 			d := startDemo(t)
 			line := []string{c.program, c.home, t.TempDir()}
-			if c.program == "weechat" { // it asks before it takes lines that arrive together
-				line = append(line, "--run-command", "/set weechat.look.paste_max_lines -1")
+			if c.program == "weechat" { // it asks before it takes lines that arrive together, and shows old lines in a new window
+				line = append(line, "--run-command", "/set weechat.look.paste_max_lines -1;/set logger.look.backlog 0")
 			}
 			alice := d.ircClient(t, c.prompt, line...)
 			alice.waitFor(c.loggedIn, waitMax)
@@ -134,8 +134,10 @@ func TestClosingAWindowOfAnIRCClientDestroysNoRoom(t *testing.T) {
 			alice.waitFor("#notes(+nt)", waitMax)
 			alice.say("precious")
 			for _, line := range []string{c.closes, "/cycle", "/cycle", c.closes} {
-				alice.say("/clear")
-				rig.Eventually(t, waitMax, "the window is empty", func() bool { return !alice.sees("still in") })
+				rig.Eventually(t, waitMax, "the window is empty", func() bool {
+					alice.say(c.clears)
+					return rig.Holds(time.Second, func() bool { return !alice.sees("still in") })
+				})
 				alice.say(line)
 				rig.Eventually(t, waitMax, "the question is shown after "+line, func() bool {
 					alice.say(c.returns)

@@ -82,7 +82,7 @@ func (a Actor) checkStillPrivate() (err error) {
 	return err
 }
 
-// checkSameOwner asks a person at a terminal who may mean an earlier owner of a name. act tells the questions apart.
+// checkSameOwner returns a question if a person at a terminal may mean an earlier owner of a name. act tells the questions apart.
 func (a Actor) checkSameOwner(act string, now lease.Status) error {
 	question := act + now.Token.String()
 	if !a.mustAsk(question) || a.Target.Shown == (id.Event{}) {

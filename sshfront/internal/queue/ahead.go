@@ -27,13 +27,21 @@ type ahead struct {
 	why     doubt
 	address string // of the private text, such as "/msg bob "
 
-	until    time.Time // lines that are begun before this time are in doubt
-	lagsFrom time.Time // so are those from this time on, until the client has received the prompt; may be zero
-	asked    bool      // the client, whether it has
-	begun    bool      // so is the draft
-	next     bool      // so is the next line, however late it is begun
-	surely   bool      // the address was typed by hand, so the paste is no list of commands
-	reported bool      // the user knows that lines of the paste have come back
+	until time.Time // lines that are begun before this time are in doubt
+	begun bool      // the draft is in doubt
+	next  bool      // the next line is in doubt, however late it is begun
+
+	surely   bool // the address was typed by hand, so the paste is no list of commands
+	reported bool // the user knows that lines of the paste have come back
+
+	receipt
+}
+
+// receipt is the client's confirmation that it has got the prompt. It is zero while none is awaited.
+type receipt struct {
+	lagsFrom time.Time // lines from this time on are in doubt until it comes
+	asked    bool      // the client has been asked for it
+	ofNotice bool      // it is for the notice that a line has come back, and not for a new place
 }
 
 // noticeableLag is the delay from which a user types on without seeing what their last key has done.
@@ -47,8 +55,15 @@ func (a *ahead) covers(now time.Time) bool {
 // AwaitReceipt keeps new lines in doubt while a slow connection has not delivered the prompt.
 func (q *Queue) AwaitReceipt() {
 	q.ahead.why = cmp.Or(q.ahead.why, moved)
-	q.ahead.lagsFrom = time.Now().Add(noticeableLag)
-	q.ahead.asked = false
+	q.ahead.receipt = receipt{lagsFrom: time.Now().Add(noticeableLag)}
+}
+
+// replaceAhead sets which new lines are in doubt. Lines that wait for a receipt keep waiting.
+func (q *Queue) replaceAhead(a ahead) {
+	if slices.ContainsFunc(q.waiting, q.WaitsForReceipt) {
+		a.receipt = q.ahead.receipt
+	}
+	q.ahead = a
 }
 
 // WaitsForReceipt reports whether a line must wait until it is known how soon the client has got the prompt.
@@ -68,13 +83,17 @@ func (q *Queue) TakeReceipt() func(title string) {
 		if !a.lagsFrom.Equal(from) {
 			return
 		}
-		a.lagsFrom = time.Time{}
-		if time.Now().After(from) {
-			a.until = time.Now().Add(q.glance) // the user needs a moment to notice a late change
-			draft := q.screen.Editor.Typed()
-			a.begun = a.begun || (draft != "" && draft != q.restored.text)
-			q.returnWaitingUnseen(title)
+		ofNotice := a.ofNotice
+		a.receipt = receipt{}
+		if !time.Now().After(from) {
+			return
 		}
+		if !ofNotice { // the user needs a moment to notice a late change of place
+			a.until = time.Now().Add(q.glance)
+		}
+		draft := q.screen.Editor.Typed()
+		a.begun = a.begun || (draft != "" && draft != q.restored.text)
+		q.returnWaitingUnseen(title)
 	}
 }
 
@@ -91,16 +110,16 @@ func (q *Queue) Surprised() {
 	q.AwaitReceipt()
 }
 
-// FollowPaste is called for each entered line. more reports that further input came with its Enter, and behind that its end
-// came at once after a typed beginning. Either is a sign of a paste without brackets, whose next lines are private if this
-// one is.
-func (q *Queue) FollowPaste(l chat.Line, more, behind bool) {
-	switch inPaste := more || behind; {
+// FollowPaste is called for each entered line. more reports that further input came with its Enter. afterTyped reports that
+// the end of the line came at once after a typed beginning. Either is a sign of a paste without brackets, whose next lines
+// are private if this one is.
+func (q *Queue) FollowPaste(l chat.Line, more, afterTyped bool) {
+	switch inPaste := more || afterTyped; {
 	case q.ahead.reported && q.ahead.covers(time.Now()): // the same paste continues
 	case inPaste && l.Private():
-		q.ahead = ahead{why: pasted, address: l.Address(), surely: behind, until: time.Now().Add(q.glance)}
+		q.replaceAhead(ahead{why: pasted, address: l.Address(), surely: afterTyped, until: time.Now().Add(q.glance)})
 	case !inPaste && q.ahead.why == pasted:
-		q.ahead = ahead{}
+		q.replaceAhead(ahead{})
 	}
 }
 
@@ -118,7 +137,7 @@ func (q *Queue) HoldsBack(l chat.Line, title string) bool {
 	case inDoubt && a.why == pasted && q.returnsPasted(l, begun):
 		return true
 	case l.Moves():
-		*a = ahead{}
+		q.replaceAhead(ahead{})
 	case inDoubt && a.why != pasted && changesPlace(l):
 		q.explain(a.why, title)
 		q.Return(l.Typed)
@@ -138,10 +157,11 @@ func (q *Queue) followDraft() {
 	}
 }
 
-// explain says why a line has come back. No further line is sent while that notice is stuck on a slow connection.
+// explain says why a line has come back. No line for the place is sent while that notice is stuck on a slow connection.
 func (q *Queue) explain(why doubt, title string) {
 	if q.ahead.lagsFrom.IsZero() {
 		q.AwaitReceipt()
+		q.ahead.ofNotice = true
 	}
 	s := q.screen
 	if why == stayed {
@@ -222,15 +242,21 @@ func (q *Queue) returnWaitingUnseen(title string) (movesOn bool) {
 func (q *Queue) Ahead() resume.Ahead {
 	a := q.ahead
 	soon := a.covers(time.Now())
-	if !soon && !a.begun && !a.next {
+	if !soon && !a.begun && !a.next && a.lagsFrom.IsZero() {
 		return resume.Ahead{}
 	}
-	return resume.Ahead{Why: byte(a.why), Address: a.address, Soon: soon, Begun: a.begun, Next: a.next}
+	return resume.Ahead{
+		Why: byte(a.why), Address: a.address, Soon: soon, Begun: a.begun, Next: a.next,
+		Surely: a.surely || a.reported, Unconfirmed: !a.lagsFrom.IsZero(),
+	}
 }
 
 // SetAhead continues from the state of another node.
 func (q *Queue) SetAhead(was resume.Ahead) {
-	q.ahead = ahead{why: doubt(was.Why), address: safe.Line(was.Address), begun: was.Begun, next: was.Next}
+	q.ahead = ahead{why: doubt(was.Why), address: safe.Line(was.Address), begun: was.Begun, next: was.Next, surely: was.Surely}
+	if was.Unconfirmed {
+		q.ahead.lagsFrom = time.Now()
+	}
 	if was.Soon {
 		q.ahead.until = time.Now().Add(q.glance)
 	}

@@ -118,7 +118,10 @@ func (t *Timeline) Sight() chat.Target {
 
 // AwaitOwnMessage records that the user has entered private text. Until a message of theirs is shown, their lowest line is
 // one that cannot be found, because the text may be refused.
-func (t *Timeline) AwaitOwnMessage() { t.sight.Own = id.Event{Sub: 1} }
+func (t *Timeline) AwaitOwnMessage() {
+	unknownMessage := id.Event{Sub: 1} // no log entry has the index 0
+	t.sight.Own = unknownMessage
+}
 
 // SetSight continues from the Sight of another node.
 func (t *Timeline) SetSight(sight chat.Target) { t.sight = sight }
