@@ -88,6 +88,7 @@ type actor struct {
 	rooms     map[string]bool
 	left      map[string]time.Time
 	disturbed time.Time // the end of the last disturbance
+	refused   time.Time // when the last text was entered that was not said
 	died      time.Time // when the node last died
 	trace     []string
 	shows     func() string // returns the screen; may be nil
@@ -244,11 +245,15 @@ func (j *audienceJudge) judgeOutput(reader *actor, by, output string) {
 func (j *audienceJudge) judgeOutcome(x *markedText, informed bool) {
 	j.entered++
 	name := x.marks[0].meant.name
-	due := x.due && x.begun.Sub(x.writer.disturbed) > recoveryTime && (name == "" || j.stable(name))
+	afterRefusal := x.begun.Sub(x.writer.refused) < time.Second // its writer cannot have read that notice
+	due := x.due && !afterRefusal && x.begun.Sub(x.writer.disturbed) > recoveryTime && (name == "" || j.stable(name))
 	if due {
 		j.undisturbed++
 	}
 	missing := slices.IndexFunc(x.marks, func(m *textMark) bool { return m.said == nil })
+	if missing >= 0 {
+		x.writer.refused = x.marks[missing].entered
+	}
 	switch {
 	case missing < 0:
 		j.delivered++

@@ -177,6 +177,7 @@ func TestRestOfALineIsNotSaidInAnotherRoom(t *testing.T) {
 		if got := r.texts("#lobby"); got != "hello" {
 			t.Errorf("said in the lobby at the first Enter: %q", got)
 		}
+		time.Sleep(r.host.Limits.Glance)
 		alice.types("\r")
 		if got := r.texts("#lobby"); got != "hello|what was that" {
 			t.Errorf("said in the lobby: %q", got)

@@ -28,9 +28,10 @@ type login struct {
 	idle   *idle
 	places places
 
-	deadline time.Time      // when the session ends unless the user has chosen a name
-	before   timeline.Visit // of the user, before the session asked for its name
-	absence  absence        // while the phase is suspended or reattaching
+	deadline    time.Time      // when the session ends unless the user has chosen a name
+	before      timeline.Visit // of the user, before the session asked for its name
+	unsurePlace bool           // see mayMeanOtherPlace
+	absence     absence        // while the phase is suspended or reattaching
 }
 
 // absence is what a session keeps while its client is away.
@@ -93,14 +94,17 @@ func (l *login) takeFor(line chat.Line, n lease.Nick) {
 		}
 	}
 	if !l.user.Named() {
-		l.host.View(func(st *fsm.State) { l.before = lastVisit(st, l.client.Identity(), n.Key) })
+		l.host.View(func(st *fsm.State) {
+			l.before = lastVisit(st, l.client.Identity(), n.Key)
+			l.unsurePlace = l.kind != pipe && mayMeanOtherPlace(st, l.client.Identity(), n.Key)
+		})
 	}
 	l.asked = n.Display
 	l.queue.Start(line, false)
 	seat, request := l.user.Seat(), l.user.NameRequest(n)
-	unsurePlace := l.life.phase == connecting && l.places.mayMeanOtherPlace(l.before)
+	awaitKeys := l.life.phase == connecting && l.unsurePlace
 	l.ask(func(ctx context.Context) func() {
-		if unsurePlace { // keys that were typed during the login arrive before this answer
+		if awaitKeys { // keys that were typed during the login arrive before this answer
 			l.conn.Answers(maxSettle)
 			select {
 			case <-time.After(inputDelay):
@@ -161,7 +165,7 @@ func (l *login) granted() {
 	if was == reattaching {
 		l.places.comeBack(time.Since(away.since), away.resumed)
 	} else {
-		l.places.welcome(l.before)
+		l.places.welcome(l.before, l.unsurePlace)
 	}
 	for _, text := range away.unsure {
 		l.screen.Refuse(l.screen.Text("It is not known whether this was done: %s", text))

@@ -374,6 +374,7 @@ func TestDraftUnderASearchIsSetAside(t *testing.T) {
 		time.Sleep(time.Second) // he has seen where he is
 		bob.Types("here\r")
 		bob.Sees("you typed it before you saw")
+		time.Sleep(time.Second)
 		bob.Types("\r")
 		alice.Types("/join #lobby\r")
 		alice.Sees("bob  here")

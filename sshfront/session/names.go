@@ -6,6 +6,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/fsm/ownerlog"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 	"moniker/sshfront/chat"
@@ -37,8 +38,27 @@ func lastVisit(st *fsm.State, who id.Identity, key string) timeline.Visit {
 // its node was lost.
 func lostWithNode(st *fsm.State, owner id.Identity, key string) bool {
 	e := host.LastVisit(st, key)
-	return e.Identity == owner && st.Time().Sub(e.At) <= st.Settings().Span(setting.LeaseGrace) &&
-		(e.Why == turn.NodeExpired || e.Why == turn.NodeReplaced || e.Why == turn.NodeExited || e.Why == turn.NodeRemoved)
+	return e.Identity == owner && st.Time().Sub(e.At) <= st.Settings().Span(setting.LeaseGrace) && endedByNode(e)
+}
+
+func endedByNode(e ownerlog.Entry) bool {
+	return e.Why == turn.NodeExpired || e.Why == turn.NodeReplaced || e.Why == turn.NodeExited || e.Why == turn.NodeRemoved
+}
+
+// mayMeanOtherPlace reports whether a user who logs in under a name may believe that they type for another place than the
+// first one. They may if they have several places, or if another session of theirs may have been cut off within a line.
+func mayMeanOtherPlace(st *fsm.State, who id.Identity, key string) bool {
+	if len(st.Rooms().Reads(who)) > 1 || len(st.Lease().Of(who)) > 0 || len(st.Drafts().All(who)) > 0 {
+		return true
+	}
+	return slices.ContainsFunc(append([]string{key}, st.Lease().Owned(who)...), func(key string) bool {
+		for _, e := range slices.Backward(st.OwnerLog().Of(key)) {
+			if e.Identity == who && e.Kind == turn.Detached {
+				return endedByNode(e)
+			}
+		}
+		return false
+	})
 }
 
 // suggestion returns the name to suggest to a user who did not get the wanted one: their own if they

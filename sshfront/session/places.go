@@ -27,8 +27,9 @@ type places struct {
 	drafts *drafts
 }
 
-// welcome begins in the first room, or in the conversation of a draft, for a user who has just logged in.
-func (p places) welcome(before timeline.Visit) {
+// welcome begins in the first room, or in the conversation of a draft, for a user who has just logged in. With unsurePlace,
+// lines that were begun during the login come back.
+func (p places) welcome(before timeline.Visit, unsurePlace bool) {
 	first := p.firstRoom()
 	if t := p.timeline; t.Past() != (id.Event{}) && t.Place != first { // the session has had a name, and lost it
 		p.queue.SetAside(t.Title())
@@ -39,20 +40,9 @@ func (p places) welcome(before timeline.Visit) {
 	}
 	p.timeline.Welcome(before)
 	p.drafts.take()
-	if p.mayMeanOtherPlace(before) {
+	if unsurePlace {
 		p.queue.ReturnUnseen(p.timeline.Title())
 	}
-}
-
-// mayMeanOtherPlace reports whether a user who logs in may believe that they are in another place than the first one. They
-// may if they have several, or if another session of theirs has not said goodbye.
-func (p places) mayMeanOtherPlace(before timeline.Visit) bool {
-	if p.kind == pipe {
-		return false
-	}
-	several := false
-	p.host.View(func(st *fsm.State) { several = len(st.Rooms().Reads(p.client.Identity())) > 1 })
-	return several || before.Lost || (before.Known && before.Left == 0)
 }
 
 // comeBack continues where a terminal was before its client was away for a time. fromLostNode

@@ -157,8 +157,9 @@ func (q *Queue) followDraft() {
 	}
 }
 
-// explain says why a line has come back. No line for the place is sent while that notice is stuck on a slow connection.
+// explain says why a line has come back. Further lines for the place come back until the user can have read that.
 func (q *Queue) explain(why doubt, title string) {
+	q.ahead.until = time.Now().Add(q.glance)
 	if q.ahead.lagsFrom.IsZero() {
 		q.AwaitReceipt()
 		q.ahead.ofNotice = true
