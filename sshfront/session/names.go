@@ -48,10 +48,13 @@ func endedByNode(e ownerlog.Entry) bool {
 // mayMeanOtherPlace reports whether a user who logs in under a name may believe that they type for another place than the
 // first one. They may if they have several places, or if another session of theirs may have been cut off within a line.
 func mayMeanOtherPlace(st *fsm.State, who id.Identity, key string) bool {
-	if len(st.Rooms().Reads(who)) > 1 || len(st.Lease().Of(who)) > 0 || len(st.Drafts().All(who)) > 0 {
+	if len(st.Rooms().Reads(who)) > 1 || len(st.Drafts().All(who)) > 0 {
 		return true
 	}
 	return slices.ContainsFunc(append([]string{key}, st.Lease().Owned(who)...), func(key string) bool {
+		if n := st.Lease().Row(key); n.Owner == who && len(n.Sessions) > 0 { // also one of a node that has just ended
+			return true
+		}
 		for _, e := range slices.Backward(st.OwnerLog().Of(key)) {
 			if e.Identity == who && e.Kind == turn.Detached {
 				return endedByNode(e)
