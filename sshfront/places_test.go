@@ -449,6 +449,7 @@ func (r *placeRun) terminal(name string) *placeWay {
 		return way
 	}
 	defer synctest.Wait()
+	defer time.Sleep(50 * time.Millisecond) // a login waits a moment for keys
 	if name == "moniker chat" {
 		return r.start(name, r.chat)
 	}
