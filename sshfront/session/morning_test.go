@@ -269,7 +269,7 @@ func BenchmarkMorning(b *testing.B) {
 	}
 	host := NewHost(Config{NodeName: "n2", Cluster: cluster, Archive: &cluster.Log.Archive})
 	for b.Loop() {
-		c := connect(host, "alice", id.Fingerprint(idOf("alice")))
+		c := connectFrom(host, "alice", id.Fingerprint(idOf("alice")), wideTerminal(), nil)
 		if _, ok := c.out.Await(func(s string) bool {
 			return strings.Contains(s, "49 messages for you") && strings.Contains(s, "alice> ")
 		}); !ok {

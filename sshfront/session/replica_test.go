@@ -58,14 +58,20 @@ func (c *client) Write(b []byte) (int, error) {
 	return c.out.Write(b)
 }
 
-// connect begins a session with a terminal.
-func connect(host *Host, user string, key id.Fingerprint) *client {
+// wideTerminal returns a large terminal without colours.
+func wideTerminal() *Terminal {
 	term := &Terminal{PTY: true, Term: "xterm", Env: map[string]string{"NO_COLOR": "1"}}
 	term.Resize(250, 60)
-	return connectWith(host, user, key, term)
+	return term
 }
 
-// connectWith begins a session with a terminal, or with a program if term has no PTY.
+// connect is connectWith for a wideTerminal.
+func connect(host *Host, user string, key id.Fingerprint) *client {
+	return connectWith(host, user, key, wideTerminal())
+}
+
+// connectWith begins a session with a terminal, or with a program if term has no PTY, and lets the
+// login run. It needs a synctest bubble.
 func connectWith(host *Host, user string, key id.Fingerprint, term *Terminal) *client {
 	c := connectFrom(host, user, key, term, nil)
 	time.Sleep(inputDelay) // a login may wait for keys
@@ -73,7 +79,7 @@ func connectWith(host *Host, user string, key id.Fingerprint, term *Terminal) *c
 	return c
 }
 
-// connectFrom is connectWith for moniker chat, which brings a state.
+// connectFrom begins a session and returns at once. was is the state that moniker chat brings, or nil.
 func connectFrom(host *Host, user string, key id.Fingerprint, term *Terminal, was *resume.State) *client {
 	c := &client{keys: make(chan []byte), gone: make(chan struct{})}
 	ctx, cancel := context.WithCancel(context.Background())
