@@ -2,7 +2,6 @@ package sim
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -86,27 +85,26 @@ func TestDivergedReplicaStops(t *testing.T) {
 	})
 }
 
-// TestOnlyTheDivergedLeaderStops corrupts the leader's state. The leader must transfer leadership
-// and stop. The other two must keep running, also after a restart.
+// TestOnlyTheDivergedLeaderStops gives the leader another state than its followers. The leader must
+// stop. The other two must keep running, also after a restart.
 func TestOnlyTheDivergedLeaderStops(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		book := &logbook{}
 		c := NewLogged(t, 3, nil, book.of)
 		defer c.Close()
-		leader := c.Leader()
-		bad, good := c.Others(leader)[0], c.Others(leader)[1]
-		seat, _ := must(t, good, alice, "alice")
-		forge(t, bad, "the truth", "a big lie")
-		said(t, seat, "the truth")
-		if err := leader.Lead(context.Background(), bad.ID); err != nil {
-			t.Fatal(err)
+		bad := c.Leader()
+		sound := &Cluster{T: t, Net: c.Net, Nodes: c.Others(bad)}
+		seat, _ := must(t, sound.Nodes[0], alice, "alice")
+		// A leader replicates what is forged on its own disk, so the entry changes on both followers.
+		for _, n := range sound.Nodes {
+			forge(t, n, "a big lie", "the truth")
 		}
+		said(t, seat, "a big lie")
 		c.Await("the leader that differs stops", func() bool { return !bad.Running() })
 		if !errors.As(bad.Err, new(cluster.Diverged)) {
 			t.Errorf("it stopped because: %v", bad.Err)
 		}
-		sound := &Cluster{T: t, Net: c.Net, Nodes: []*Node{leader, good}}
 		said(t, seat, "after")
 		for range 2 {
 			for _, n := range sound.Nodes {
