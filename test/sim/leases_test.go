@@ -72,6 +72,8 @@ func TestLeaderChangesNeitherExtendNorShortenLeases(t *testing.T) {
 			c.Net.Cut(live[0].Name, live[1].Name)
 			c.Net.Cut(live[1].Name, live[0].Name)
 			time.Sleep(2500 * time.Millisecond)
+			// A round trip that spanned the last cut may have stretched the timeouts.
+			c.Await("the leader steps down", func() bool { return live[0].Counts().Leads+live[1].Counts().Leads == 0 })
 			c.Net.HealAll()
 			time.Sleep(2500 * time.Millisecond)
 		}
