@@ -84,14 +84,19 @@ type Typed struct {
 
 // Ahead selects the next lines that go back to their writer, because they may be meant for another place.
 type Ahead struct {
-	Why     byte   `json:"why"`
-	Address string `json:"address,omitempty"` // the private command that they were pasted behind
-	Soon    bool   `json:"soon,omitempty"`    // lines that are begun at once
-	Begun   bool   `json:"begun,omitempty"`   // the draft
-	Next    bool   `json:"next,omitempty"`    // the next line
+	Doubt  Window `json:"doubt,omitzero"`   // lines whose writer may not have seen the place
+	Stayed bool   `json:"stayed,omitempty"` // because a move was refused
+	Next   bool   `json:"next,omitempty"`   // the next line is in doubt, however late it is begun
 
-	Surely      bool `json:"surely,omitempty"`      // commands belong to the paste, too
-	Unconfirmed bool `json:"unconfirmed,omitempty"` // the client had not confirmed the prompt
+	Paste   Window `json:"paste,omitzero"`    // lines that follow private text in a paste
+	Address string `json:"address,omitempty"` // the command of that text
+	Surely  bool   `json:"surely,omitempty"`  // commands belong to the paste, too
+}
+
+// Window is a time in which the user types without having seen the newest output.
+type Window struct {
+	Open  bool `json:"open,omitempty"`
+	Begun bool `json:"begun,omitempty"` // the draft was begun in it
 }
 
 // Pick is which messages the draft and the unsent texts are about.

@@ -265,13 +265,22 @@ func (k *keyboard) accept(lines ...chat.Line) {
 // messages. The status row says so too, because the draft may fill the screen. If more input follows, the
 // line waits until the prompt is empty, so that the next lines do not become a part of it.
 func (k *keyboard) offerParts(text string, l chat.Line, why string, followed bool) {
+	room := k.queue.Room()
+	if followed {
+		k.mayOffer = true
+		if !k.queue.ReturnOrRefuse(text) {
+			return
+		}
+	} else {
+		k.queue.Restore(text)
+	}
 	s, n := k.screen, k.paste.makeOffer(text, l, k.host.TextLimit())
 	kept := s.Text("%s. It is still in your prompt.", why)
 	parts := lang.Count(n, "message")
 	hint := "\n" + sendFileHint.In(s.Prefs.Lang)
 	k.queue.Note = kept
 	switch {
-	case n > k.queue.Room():
+	case n > room:
 		s.Refuse(s.Text("%s It makes %s. Press Enter again when the lines before it are sent.", kept, parts))
 	case n > 0 && k.paste.cut:
 		k.queue.Note = s.Text("the end of the paste is missing; Enter sends the rest as %s", parts)
@@ -283,12 +292,6 @@ func (k *keyboard) offerParts(text string, l chat.Line, why string, followed boo
 		s.Refuse(kept + hint)
 	default:
 		s.Refuse(kept)
-	}
-	if followed {
-		k.queue.Return(text)
-		k.mayOffer = true
-	} else {
-		k.queue.Restore(text)
 	}
 }
 

@@ -31,6 +31,7 @@ type login struct {
 	deadline    time.Time      // when the session ends unless the user has chosen a name
 	before      timeline.Visit // of the user, before the session asked for its name
 	unsurePlace bool           // see mayMeanOtherPlace
+	stalled     bool           // keys that were typed during the login may still be on their way
 	absence     absence        // while the phase is suspended or reattaching
 }
 
@@ -104,20 +105,25 @@ func (l *login) takeFor(line chat.Line, n lease.Nick) {
 	seat, request := l.user.Seat(), l.user.NameRequest(n)
 	awaitKeys := l.life.phase == connecting && l.unsurePlace
 	l.ask(func(ctx context.Context) func() {
-		if awaitKeys { // keys that were typed during the login arrive before this answer
-			l.conn.Answers(maxSettle)
-			select {
-			case <-time.After(inputDelay):
-			case <-ctx.Done():
-			}
-		}
+		stalled := awaitKeys && !l.keysHaveArrived(ctx)
 		a, err := request(ctx)
 		return func() {
 			if seat == l.user.Seat() { // else a code has given the session another identity, which asks anew
+				l.stalled = stalled
 				l.answered(n, a, err)
 			}
 		}
 	})
+}
+
+// keysHaveArrived waits for the keys that were typed so far, and reports false if the link is too slow for that.
+func (l *login) keysHaveArrived(ctx context.Context) bool {
+	answers := l.conn.Answers(maxSettle) // the keys arrive before the answer
+	select {
+	case <-time.After(inputDelay):
+	case <-ctx.Done():
+	}
+	return answers
 }
 
 // answered acts on the answer to take.
@@ -165,7 +171,8 @@ func (l *login) granted() {
 	if was == reattaching {
 		l.places.comeBack(time.Since(away.since), away.resumed)
 	} else {
-		l.places.welcome(l.before, l.unsurePlace)
+		l.places.welcome(l.before)
+		l.returnEarlyLines()
 	}
 	for _, text := range away.unsure {
 		l.screen.Refuse(l.screen.Text("It is not known whether this was done: %s", text))
@@ -173,6 +180,16 @@ func (l *login) granted() {
 	l.idle.endOldAway(l.before.Left)
 	l.idle.begin(time.Now())
 	l.offer()
+}
+
+// returnEarlyLines gives back the lines that were begun during the login, if they may be meant for another place.
+func (l *login) returnEarlyLines() {
+	if !l.unsurePlace {
+		return
+	}
+	if movesOn := l.queue.ReturnUnseen(l.timeline.Title()); l.stalled && !movesOn {
+		l.queue.Surprised()
+	}
 }
 
 // refused says why the user did not get a name. If the session has none, it asks for another one, or

@@ -27,9 +27,8 @@ type places struct {
 	drafts *drafts
 }
 
-// welcome begins in the first room, or in the conversation of a draft, for a user who has just logged in. With unsurePlace,
-// lines that were begun during the login come back.
-func (p places) welcome(before timeline.Visit, unsurePlace bool) {
+// welcome begins in the first room, or in the conversation of a draft, for a user who has just logged in.
+func (p places) welcome(before timeline.Visit) {
 	first := p.firstRoom()
 	if t := p.timeline; t.Past() != (id.Event{}) && t.Place != first { // the session has had a name, and lost it
 		p.queue.SetAside(t.Title())
@@ -40,9 +39,6 @@ func (p places) welcome(before timeline.Visit, unsurePlace bool) {
 	}
 	p.timeline.Welcome(before)
 	p.drafts.take()
-	if unsurePlace {
-		p.queue.ReturnUnseen(p.timeline.Title())
-	}
 }
 
 // comeBack continues where a terminal was before its client was away for a time. fromLostNode

@@ -41,9 +41,7 @@ func TestLineAfterAJoinThatAnOutageRefusesIsNotSaid(t *testing.T) {
 
 // resumed begins a session of carol's with what moniker chat brings from another node.
 func resumed(r *run, where resume.Where, lines ...resume.Line) *client {
-	term := &Terminal{PTY: true, Term: "xterm"}
-	term.Resize(250, 60)
-	return connectFrom(r.host, "carol", idOf("carol").First(), term, &resume.State{
+	return connectFrom(r.host, "carol", idOf("carol").First(), wideTerminal(), &resume.State{
 		Who: &resume.Who{Name: "carol"}, Where: &where, Shown: &resume.Shown{}, Typed: &resume.Typed{Lines: lines}, Live: &line.Live{},
 	})
 }

@@ -81,6 +81,11 @@ func connectWith(host *Host, user string, key id.Fingerprint, term *Terminal) *c
 
 // connectFrom begins a session and returns at once. was is the state that moniker chat brings, or nil.
 func connectFrom(host *Host, user string, key id.Fingerprint, term *Terminal, was *resume.State) *client {
+	return connectOver(liveConn{}, host, user, key, term, was)
+}
+
+// connectOver is connectFrom for a given connection.
+func connectOver(conn Conn, host *Host, user string, key id.Fingerprint, term *Terminal, was *resume.State) *client {
 	c := &client{keys: make(chan []byte), gone: make(chan struct{})}
 	ctx, cancel := context.WithCancel(context.Background())
 	server, stop := context.WithCancel(context.Background())
@@ -93,7 +98,7 @@ func connectFrom(host *Host, user string, key id.Fingerprint, term *Terminal, wa
 		wg.Wait()
 	}
 	from := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1}
-	c.talk = New(host, host.NewClient(key, user, from), liveConn{}, Channel{
+	c.talk = New(host, host.NewClient(key, user, from), conn, Channel{
 		Terminal: term, Resume: was, Input: clientKeys{c}, Output: c, Errors: &c.err,
 		Context: ctx, ServerContext: server, HangUp: cancel, Go: wg.Go,
 	})

@@ -52,7 +52,7 @@ func (r *runner) advance() {
 
 // mayRun reports whether it is the turn of the next line. If so, the line counts for the rate limit.
 func (r *runner) mayRun(l chat.Line) bool {
-	return !(r.held() && l.Says()) && !r.queue.WaitsForReceipt(l) && r.keeper.maySpeak() && r.safeToRepeat(l) && !r.tooFast(l)
+	return !(r.held() && l.Says()) && r.keeper.maySpeak() && r.safeToRepeat(l) && !r.tooFast(l)
 }
 
 // tooFast reports whether a line must wait for the rate limit. Otherwise it counts as sent.

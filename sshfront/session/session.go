@@ -214,12 +214,7 @@ func (s *Session) turn() {
 	}
 	s.keeper.followState()
 	s.keeper.places.followMissed()
-	if received := b.queue.TakeReceipt(); received != nil {
-		b.whenReceived(func() {
-			received(b.timeline.Title())
-			b.mayOffer = true
-		})
-	}
+	b.queue.AskForReceipts(b.whenReceived)
 	s.drafts.follow()
 	if !s.hostKeysChecked && b.life.phase == attached && b.kind != pipe {
 		s.hostKeysChecked = true
@@ -272,7 +267,8 @@ func (s *Session) wait() {
 
 // mayType reports whether there may be input that can be taken in now.
 func (s *Session) mayType() bool {
-	return s.typing && !s.base.life.closing() && s.keyboard.mayType() && !s.base.screen.Out.Over(maxOutbox)
+	b := &s.base
+	return s.typing && !b.life.closing() && s.keyboard.mayType() && !b.queue.PausesInput() && !b.screen.Out.Over(maxOutbox)
 }
 
 // awake takes in what came with a wake-up.

@@ -29,6 +29,11 @@ type unaware struct {
 	until time.Time // zero while the client has not received the news
 }
 
+// lasts reports whether the user cannot have seen the news yet.
+func (u unaware) lasts(now time.Time) bool {
+	return u.title != "" && (u.until.IsZero() || now.Before(u.until))
+}
+
 // SetAside puts all that was typed for a place into the history of the prompt, because its author
 // has to leave the place. Nothing of it may be said elsewhere.
 func (q *Queue) SetAside(title string) {
@@ -47,7 +52,7 @@ func (q *Queue) SetAside(title string) {
 		typed = append(typed, draft)
 		ed.SetDraft("")
 		q.interrupted = interrupted{begun: draft, title: title, last: time.Now()}
-		q.ahead = ahead{why: moved, next: true} // the rest may come after any pause
+		q.doubt.stayed, q.doubt.next = false, true // the rest may come after any pause
 	}
 	q.Shelve(title, typed...)
 }
@@ -58,7 +63,7 @@ func (q *Queue) SetAsideUnaware(title string) {
 	q.SetAside(title)
 	if !q.screen.Plain() {
 		q.unaware = unaware{title: title}
-		q.ahead = ahead{why: moved, next: q.ahead.next}
+		q.doubt.window.close() // what it would return is set aside
 	}
 }
 
@@ -125,9 +130,9 @@ func (q *Queue) BeforeTyping(p []byte, now time.Time) {
 	l.last = now
 	up := string(p) == "\x1b[A" || string(p) == "\x1bOA" // other keys may have been typed before the news
 	if up || string(p) == "\x03" {                       // the user knows that the line is gone
-		q.ahead.next = false
+		q.doubt.next = false
 	}
-	if u := q.unaware; !u.until.IsZero() && (!now.Before(u.until) || up) {
+	if u := q.unaware; !u.lasts(now) || (up && !u.until.IsZero()) {
 		q.unaware = unaware{}
 	}
 }
@@ -139,7 +144,8 @@ func (q *Queue) AfterTyping() {
 		q.SetAside(q.unaware.title)
 		q.returned = here
 	}
-	q.followDraft()
+	q.doubt.window.followDraft(q.screen.Editor.Typed())
+	q.addressPastedDraft()
 }
 
 // EndsInterrupted reports whether an entered text ends an interrupted line, and puts the whole line
@@ -151,7 +157,7 @@ func (q *Queue) EndsInterrupted(text string) bool {
 		return false
 	}
 	whole := l.begun + text
-	q.ahead.next = false
+	q.doubt.next = false
 	if l.title != "" {
 		q.Shelve(l.title, whole)
 		q.Surprised() // its writer has not looked up yet

@@ -116,7 +116,7 @@ func (q *Queue) PushKey(key string) {
 		l.Draft = ""
 	}
 	q.Push(l)
-	q.replaceAhead(ahead{})
+	q.goesElsewhere()
 }
 
 // returnDraft makes the draft that a key has taken the next line for the prompt.

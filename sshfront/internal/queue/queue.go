@@ -11,7 +11,10 @@
 //	queue.go   lines that wait, and the one in flight
 //	return.go  lines that come back to their author
 //	drafts.go  lines that wait in other places, and the keys that go there
-//	ahead.go   lines that were begun before their writer could see the place
+//	ahead.go   lines that are held back when they are entered, for one of the next two reasons
+//	doubt.go   their writer may not have seen the place
+//	paste.go   they follow private text in a paste without brackets
+//	window.go  for how long either reason holds
 //	aside.go   lines for a place that the user has lost, or from before a question
 package queue
 
@@ -46,7 +49,8 @@ type Queue struct {
 
 	interrupted interrupted
 	unaware     unaware
-	ahead       ahead
+	doubt       doubt
+	paste       privatePaste
 	wrongPlace  bool // a program did not get to the place that its next lines are for
 	missed      bool // the same for a terminal, whose user may not know it yet
 }
@@ -61,7 +65,10 @@ type flight struct {
 }
 
 // New returns an empty queue. glance is how long a user needs to see a change of the screen.
-func New(s *screen.Screen, glance time.Duration) *Queue { return &Queue{screen: s, glance: glance} }
+func New(s *screen.Screen, glance time.Duration) *Queue {
+	closed := window{glance: glance}
+	return &Queue{screen: s, glance: glance, doubt: doubt{window: closed}, paste: privatePaste{window: closed}}
+}
 
 // Push adds a line that was entered.
 func (q *Queue) Push(l chat.Line) { q.waiting = append(q.waiting, l) }
@@ -116,8 +123,18 @@ func (q *Queue) Sending() string {
 // Slow reports whether the request in flight takes long.
 func (q *Queue) Slow() bool { return q.flight.slow }
 
-// Due returns when the request in flight becomes slow, or zero if it is or there is none.
-func (q *Queue) Due() time.Time {
+// Due returns when Tick has something to do, or zero.
+func (q *Queue) Due() (at time.Time) {
+	for _, t := range [...]time.Time{q.slowAt(), q.doubt.window.lateAt, q.paste.window.lateAt} {
+		if !t.IsZero() && (at.IsZero() || t.Before(at)) {
+			at = t
+		}
+	}
+	return at
+}
+
+// slowAt returns when the request in flight becomes slow, or zero if it is or there is none.
+func (q *Queue) slowAt() time.Time {
 	if !q.flight.active || q.flight.slow {
 		return time.Time{}
 	}
@@ -126,7 +143,9 @@ func (q *Queue) Due() time.Time {
 
 // Tick does what is due.
 func (q *Queue) Tick(now time.Time) {
-	if at := q.Due(); !at.IsZero() && !now.Before(at) {
+	q.doubt.window.tick(now)
+	q.paste.window.tick(now)
+	if at := q.slowAt(); !at.IsZero() && !now.Before(at) {
 		q.flight.slow = true
 	}
 }

@@ -21,6 +21,17 @@ func (q *Queue) Returned() []string { return q.returned }
 // Return gives lines back to their author.
 func (q *Queue) Return(lines ...string) { q.returned = append(q.returned, lines...) }
 
+// ReturnOrRefuse gives a line back that has just been entered, and reports whether it has. It leaves room for
+// one more line, so that the user can still enter a command. A line that does not fit is printed instead.
+func (q *Queue) ReturnOrRefuse(text string) bool {
+	if q.Room() <= 1 {
+		q.screen.Refuse(q.screen.Text("Not sent: %s", text))
+		return false
+	}
+	q.Return(text)
+	return true
+}
+
 // ReturnWaiting takes all lines that wait out of the queue. Messages are returned, and commands are
 // refused.
 func (q *Queue) ReturnWaiting() {

@@ -1,0 +1,192 @@
+package session
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"moniker/fsm"
+	"moniker/sshfront/internal/queue"
+	"moniker/sshfront/line"
+	"moniker/sshfront/resume"
+)
+
+// slowConn is a connection whose client answers after a round trip.
+type slowConn struct {
+	liveConn
+	roundTrip time.Duration
+}
+
+func (c slowConn) Answers(limit time.Duration) bool {
+	time.Sleep(min(c.roundTrip, limit))
+	return c.roundTrip <= limit
+}
+
+const (
+	altA        = "\x1ba"
+	longTrip    = 2 * time.Second
+	settled     = 10 * time.Second // all receipts have come, and the user has read the screen
+	overAGlance = 700 * time.Millisecond
+)
+
+// typesAndWaits sends input, and lets time pass.
+func (c *client) typesAndWaits(keys string, pause time.Duration) {
+	c.types(keys)
+	time.Sleep(pause)
+	synctest.Wait()
+}
+
+// slowLinkTest runs f with carol in the lobby. She has an unread message in #ops.
+func slowLinkTest(t *testing.T, roundTrip time.Duration, f func(r *run, carol *client)) {
+	t.Helper()
+	lagTest(t, func(_ *testing.T, r *run, _ *user) {
+		carol := connectOver(slowConn{roundTrip: roundTrip}, r.host, "carol", idOf("carol").First(), wideTerminal(), nil)
+		defer carol.hangUp()
+		carol.typesAndWaits("/join #ops\r/join #lobby\r", settled)
+		r.bobSays("news")
+		synctest.Wait()
+		f(r, carol)
+	})
+}
+
+// checkTexts checks what was said in a place.
+func (r *run) checkTexts(t *testing.T, at *client, place, want string) {
+	t.Helper()
+	if got := r.texts(place); got != want {
+		t.Errorf("%s has %q, want %q\n%s", place, got, want, at.out.String())
+	}
+}
+
+func TestLineAfterAltAIsSentOnlyIfThePromptCameAtOnce(t *testing.T) {
+	for roundTrip, want := range map[time.Duration]string{50 * time.Millisecond: "news|hello", longTrip: "news"} {
+		slowLinkTest(t, roundTrip, func(r *run, carol *client) {
+			carol.typesAndWaits(altA, 0)
+			carol.typesAndWaits("hello\r", settled)
+			r.checkTexts(t, carol, "#ops", want)
+			carol.typesAndWaits("\r", settled)
+			r.checkTexts(t, carol, "#ops", "news|hello")
+		})
+	}
+}
+
+func TestKeysAreShownWhileAReceiptIsLate(t *testing.T) {
+	slowLinkTest(t, longTrip, func(_ *run, carol *client) {
+		carol.typesAndWaits(altA, 0)
+		carol.typesAndWaits("walrus", 100*time.Millisecond)
+		if !strings.Contains(carol.out.String(), "walrus") {
+			t.Errorf("carol was shown\n%s", carol.out.String())
+		}
+	})
+}
+
+func TestUnseenPlaceStaysInDoubtAfterOtherCommands(t *testing.T) {
+	for _, keys := range []string{"/msg bob |password\r", "/msg bob |password\r|/who\r", "/part\r", "/part #lobby\r"} {
+		slowLinkTest(t, 2*longTrip, func(r *run, carol *client) {
+			for read := range strings.SplitSeq(altA+"|"+keys+"|/|me secret\r", "|") {
+				carol.typesAndWaits(read, overAGlance)
+			}
+			time.Sleep(settled)
+			r.checkTexts(t, carol, "#ops", "news")
+			r.checkTexts(t, carol, "#lobby", "")
+			if !r.cluster.Leader.Rooms().In("#ops", idOf("carol")) {
+				t.Errorf("after %q carol has left a room that she has not seen", keys)
+			}
+		})
+	}
+}
+
+func TestJoinEndsTheDoubtOnASlowLink(t *testing.T) {
+	for _, keys := range []string{altA + "|secret\r/join #dev\r", altA + "secret\r/join #dev\r"} {
+		slowLinkTest(t, longTrip, func(r *run, carol *client) {
+			for read := range strings.SplitSeq(keys, "|") {
+				carol.typesAndWaits(read, 80*time.Millisecond)
+			}
+			carol.typesAndWaits("for dev\r", settled)
+			r.checkTexts(t, carol, "#ops", "news")
+			r.checkTexts(t, carol, "#dev", "for dev")
+		})
+	}
+}
+
+func TestLinesComeBackUntilTheReasonCanBeRead(t *testing.T) {
+	for _, roundTrip := range []time.Duration{0, 900 * time.Millisecond} {
+		slowLinkTest(t, roundTrip, func(r *run, carol *client) {
+			carol.typesAndWaits("/join #ops\r", settled)
+			carol.typesAndWaits("the first ", 0)
+			r.do(fsm.RoomKick{Session: bobs, Token: r.token("bob"), Room: "#ops", Who: idOf("carol")})
+			time.Sleep(settled)
+			carol.typesAndWaits("secret\r", roundTrip+50*time.Millisecond)
+			carol.typesAndWaits("the second secret\r", settled)
+			r.checkTexts(t, carol, "#lobby", "")
+		})
+	}
+}
+
+func TestDelayedRestOfAPrivatePasteStaysPrivate(t *testing.T) {
+	slowLinkTest(t, longTrip, func(r *run, carol *client) {
+		carol.typesAndWaits("/msg bob ", 0)
+		carol.typesAndWaits("user\r", time.Second)
+		carol.typesAndWaits("password\r", settled)
+		r.checkTexts(t, carol, "#lobby", "")
+	})
+}
+
+func TestLineOfAStalledLoginComesBack(t *testing.T) {
+	slowLinkTest(t, 0, func(r *run, _ *client) {
+		carol := connectOver(slowConn{roundTrip: longTrip}, r.host, "carol", idOf("carol").First(), wideTerminal(), nil)
+		defer carol.hangUp()
+		time.Sleep(longTrip)
+		carol.typesAndWaits("on friday\r", settled)
+		r.checkTexts(t, carol, "#lobby", "")
+		r.checkTexts(t, carol, "#ops", "news")
+	})
+}
+
+func TestDoubtSurvivesAFailover(t *testing.T) {
+	for _, keys := range []string{altA, "/join #a,#b\r", "/msg bob one\rtwo\r"} {
+		slowLinkTest(t, longTrip, func(r *run, carol *client) {
+			carol.typesAndWaits(keys, time.Second)
+			next := connectOver(slowConn{roundTrip: longTrip}, r.host, "carol", idOf("carol").First(), wideTerminal(), &resume.State{
+				Who: &resume.Who{Name: "carol"}, Where: &resume.Where{Place: "#lobby", Room: "#lobby"}, Shown: &resume.Shown{},
+				Typed: &resume.Typed{Ahead: carol.talk.base.queue.Ahead()}, Live: &line.Live{},
+			})
+			defer next.hangUp()
+			time.Sleep(time.Second)
+			next.typesAndWaits("secret\r", settled)
+			next.typesAndWaits("\x03hello\r", settled)
+			r.checkTexts(t, next, "#lobby", "hello")
+		})
+	}
+}
+
+func TestManyReturnedLinesLeaveThePromptUsable(t *testing.T) {
+	slowLinkTest(t, 0, func(r *run, carol *client) {
+		carol.typesAndWaits("/join #a,#b\r", 0)
+		for i := range 60 {
+			carol.typesAndWaits(fmt.Sprint("line ", i, "\r"), 20*time.Millisecond)
+		}
+		if n := len(carol.talk.base.queue.Returned()); n > queue.MaxLines || !strings.Contains(carol.out.String(), "Not sent: line 59") {
+			t.Errorf("%d lines wait\n%s", n, carol.out.String())
+		}
+		carol.typesAndWaits("/join #a\r", 0)
+		carol.typesAndWaits("hello\r", settled)
+		r.checkTexts(t, carol, "#lobby", "")
+		r.checkTexts(t, carol, "#a", "hello")
+	})
+}
+
+func TestOverlongLinesOfAPasteDoNotPileUp(t *testing.T) {
+	slowLinkTest(t, 0, func(r *run, carol *client) {
+		for range 2 * queue.MaxLines {
+			for range r.host.TextLimit()/readSize + 1 {
+				carol.types(strings.Repeat("x", readSize))
+			}
+			carol.typesAndWaits("\rx", 0)
+		}
+		if n := len(carol.talk.base.queue.Returned()); n == 0 || n > queue.MaxLines {
+			t.Errorf("%d lines wait", n)
+		}
+	})
+}
