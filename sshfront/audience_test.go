@@ -48,6 +48,9 @@ func TestWordsReachOnlyTheirAudience(t *testing.T) {
 	}
 }
 
+// readingTime is how long a writer needs to notice that a text has come back.
+const readingTime = 500 * time.Millisecond
+
 var markPattern = regexp.MustCompile(`m\d{3}x`)
 
 // audience is where a writer expects a text.
@@ -88,7 +91,7 @@ type actor struct {
 	rooms     map[string]bool
 	left      map[string]time.Time
 	disturbed time.Time // the end of the last disturbance
-	refused   time.Time // when the last text was entered that was not said
+	refused   time.Time // when the last text was entered that was not said for a reason of its own
 	died      time.Time // when the node last died
 	trace     []string
 	shows     func() string // returns the screen; may be nil
@@ -245,13 +248,13 @@ func (j *audienceJudge) judgeOutput(reader *actor, by, output string) {
 func (j *audienceJudge) judgeOutcome(x *markedText, informed bool) {
 	j.entered++
 	name := x.marks[0].meant.name
-	afterRefusal := x.begun.Sub(x.writer.refused) < time.Second // its writer cannot have read that notice
-	due := x.due && !afterRefusal && x.begun.Sub(x.writer.disturbed) > recoveryTime && (name == "" || j.stable(name))
+	undisturbed := x.due && x.begun.Sub(x.writer.disturbed) > recoveryTime && (name == "" || j.stable(name))
+	due := undisturbed && x.begun.Sub(x.writer.refused) > readingTime
 	if due {
 		j.undisturbed++
 	}
 	missing := slices.IndexFunc(x.marks, func(m *textMark) bool { return m.said == nil })
-	if missing >= 0 {
+	if missing >= 0 && !undisturbed {
 		x.writer.refused = x.marks[missing].entered
 	}
 	switch {
