@@ -216,7 +216,7 @@ func (k *keyboard) entered(a line.Action, more bool) {
 	case k.overtakes(l):
 		k.pick.taken(l)
 		k.runner.command(l)
-	case k.queue.Full() && k.kind != pipe:
+	case !k.queue.Takes(l) && k.kind != pipe:
 		if more {
 			text += "\n"
 		}

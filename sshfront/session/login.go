@@ -20,6 +20,10 @@ const reattachPause = time.Second
 // inputDelay is how long input that has arrived at the node may take to reach its session.
 const inputDelay = 10 * time.Millisecond
 
+// slowRoundTrip is from when a login expects keys that were typed before its prompt to arrive after it. On a faster
+// link a line is accepted as soon as the prompt is sent, because scripts answer a prompt at once.
+const slowRoundTrip = 500 * time.Millisecond
+
 // login gets the session a name. It reads from top to bottom: begin, tryName, take, and then the
 // answer, which is granted, or refused and followed by a question.
 type login struct {
@@ -118,7 +122,7 @@ func (l *login) takeFor(line chat.Line, n lease.Nick) {
 
 // keysHaveArrived waits for the keys that were typed so far, and reports false if the link is too slow for that.
 func (l *login) keysHaveArrived(ctx context.Context) bool {
-	answers := l.conn.Answers(maxSettle) // the keys arrive before the answer
+	answers := l.conn.Answers(slowRoundTrip) // the keys arrive before the answer
 	select {
 	case <-time.After(inputDelay):
 	case <-ctx.Done():

@@ -150,7 +150,7 @@ func (p places) follow(command chat.Line, place, with string) {
 // were typed for that place, and are not sent here.
 func (p places) refused(command chat.Line) {
 	if command.Moves() {
-		p.queue.MissedPlace()
+		p.queue.MissedPlace(command)
 		p.offer()
 	}
 }
@@ -159,7 +159,12 @@ func (p places) refused(command chat.Line) {
 // does not receive the refusal. It may have just been suspended.
 func (p places) followMissed() {
 	if p.life.phase == attached && p.queue.TakeMissed() {
-		p.unlessReceived(func() { p.setAsideUnaware(missedPlace.In(p.screen.Prefs.Lang)) })
+		stayedIn := p.timeline.Place
+		p.unlessReceived(func() {
+			if p.timeline.Place == stayedIn {
+				p.setAsideUnaware(missedPlace.In(p.screen.Prefs.Lang))
+			}
+		})
 	}
 }
 

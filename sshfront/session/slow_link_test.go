@@ -26,6 +26,7 @@ func (c slowConn) Answers(limit time.Duration) bool {
 
 const (
 	altA        = "\x1ba"
+	slowTrip    = 900 * time.Millisecond // the client does not count as away yet
 	longTrip    = 2 * time.Second
 	settled     = 10 * time.Second // all receipts have come, and the user has read the screen
 	overAGlance = 700 * time.Millisecond
@@ -38,11 +39,15 @@ func (c *client) typesAndWaits(keys string, pause time.Duration) {
 	synctest.Wait()
 }
 
+func connectCarol(r *run, roundTrip time.Duration, was *resume.State) *client {
+	return connectOver(slowConn{roundTrip: roundTrip}, r.host, "carol", idOf("carol").First(), wideTerminal(), was)
+}
+
 // slowLinkTest runs f with carol in the lobby. She has an unread message in #ops.
 func slowLinkTest(t *testing.T, roundTrip time.Duration, f func(r *run, carol *client)) {
 	t.Helper()
 	lagTest(t, func(_ *testing.T, r *run, _ *user) {
-		carol := connectOver(slowConn{roundTrip: roundTrip}, r.host, "carol", idOf("carol").First(), wideTerminal(), nil)
+		carol := connectCarol(r, roundTrip, nil)
 		defer carol.hangUp()
 		carol.typesAndWaits("/join #ops\r/join #lobby\r", settled)
 		r.bobSays("news")
@@ -82,7 +87,7 @@ func TestKeysAreShownWhileAReceiptIsLate(t *testing.T) {
 }
 
 func TestUnseenPlaceStaysInDoubtAfterOtherCommands(t *testing.T) {
-	for _, keys := range []string{"/msg bob |password\r", "/msg bob |password\r|/who\r", "/part\r", "/part #lobby\r"} {
+	for _, keys := range []string{"/msg bob |password\r", "/msg bob |password\r|/who\r", "/part\r", "\x1b9|/part\r", "/part #lobby\r"} {
 		slowLinkTest(t, 2*longTrip, func(r *run, carol *client) {
 			for read := range strings.SplitSeq(altA+"|"+keys+"|/|me secret\r", "|") {
 				carol.typesAndWaits(read, overAGlance)
@@ -111,7 +116,7 @@ func TestJoinEndsTheDoubtOnASlowLink(t *testing.T) {
 }
 
 func TestLinesComeBackUntilTheReasonCanBeRead(t *testing.T) {
-	for _, roundTrip := range []time.Duration{0, 900 * time.Millisecond} {
+	for _, roundTrip := range []time.Duration{0, slowTrip} {
 		slowLinkTest(t, roundTrip, func(r *run, carol *client) {
 			carol.typesAndWaits("/join #ops\r", settled)
 			carol.typesAndWaits("the first ", 0)
@@ -133,22 +138,24 @@ func TestDelayedRestOfAPrivatePasteStaysPrivate(t *testing.T) {
 	})
 }
 
-func TestLineOfAStalledLoginComesBack(t *testing.T) {
-	slowLinkTest(t, 0, func(r *run, _ *client) {
-		carol := connectOver(slowConn{roundTrip: longTrip}, r.host, "carol", idOf("carol").First(), wideTerminal(), nil)
-		defer carol.hangUp()
-		time.Sleep(longTrip)
-		carol.typesAndWaits("on friday\r", settled)
-		r.checkTexts(t, carol, "#lobby", "")
-		r.checkTexts(t, carol, "#ops", "news")
-	})
+func TestLineOfASlowLoginComesBack(t *testing.T) {
+	for _, roundTrip := range []time.Duration{slowTrip, longTrip} {
+		slowLinkTest(t, 0, func(r *run, _ *client) {
+			carol := connectCarol(r, roundTrip, nil)
+			defer carol.hangUp()
+			time.Sleep(roundTrip + 400*time.Millisecond)
+			carol.typesAndWaits("on friday\r", settled)
+			r.checkTexts(t, carol, "#lobby", "")
+			r.checkTexts(t, carol, "#ops", "news")
+		})
+	}
 }
 
 func TestDoubtSurvivesAFailover(t *testing.T) {
 	for _, keys := range []string{altA, "/join #a,#b\r", "/msg bob one\rtwo\r"} {
 		slowLinkTest(t, longTrip, func(r *run, carol *client) {
 			carol.typesAndWaits(keys, time.Second)
-			next := connectOver(slowConn{roundTrip: longTrip}, r.host, "carol", idOf("carol").First(), wideTerminal(), &resume.State{
+			next := connectCarol(r, longTrip, &resume.State{
 				Who: &resume.Who{Name: "carol"}, Where: &resume.Where{Place: "#lobby", Room: "#lobby"}, Shown: &resume.Shown{},
 				Typed: &resume.Typed{Ahead: carol.talk.base.queue.Ahead()}, Live: &line.Live{},
 			})
@@ -187,6 +194,75 @@ func TestOverlongLinesOfAPasteDoNotPileUp(t *testing.T) {
 		}
 		if n := len(carol.talk.base.queue.Returned()); n == 0 || n > queue.MaxLines {
 			t.Errorf("%d lines wait", n)
+		}
+	})
+}
+
+func TestFullPromptDoesNotRefuseAJoin(t *testing.T) {
+	slowLinkTest(t, 0, func(r *run, carol *client) {
+		carol.typesAndWaits("/join #a,#b\r"+strings.Repeat("x\r", queue.MaxLines-1), settled)
+		carol.typesAndWaits("/join #dev\r", settled)
+		early := connectCarol(r, 50*time.Millisecond, nil)
+		defer early.hangUp()
+		early.typesAndWaits(strings.Repeat("x\r", queue.MaxLines), settled)
+		early.typesAndWaits("/join #new\r", settled)
+		if rooms := r.cluster.Leader.Rooms(); !rooms.In("#dev", idOf("carol")) || !rooms.In("#new", idOf("carol")) {
+			t.Errorf("carol is in %v", rooms.Of(idOf("carol")))
+		}
+	})
+}
+
+func TestBlindTextIsNotAddedToAReturnedLine(t *testing.T) {
+	for _, keys := range []string{altA + "one\r", "/msg bob zero\rone\r", "/join #a,#b\r/msg bob one\r"} {
+		slowLinkTest(t, slowTrip, func(_ *run, carol *client) {
+			carol.typesAndWaits(keys, overAGlance)
+			carol.typesAndWaits("two\r", settled)
+			if out := carol.out.String(); strings.Contains(out, "onetwo") || !strings.Contains(out, "two") {
+				t.Errorf("after %q carol was shown\n%s", keys, out)
+			}
+		})
+	}
+}
+
+func TestOnlyAMoveEndsTheDoubtAfterARefusedJoin(t *testing.T) {
+	for command, inDev := range map[string]string{"/part #ops\r": "", "/join #dev\r": "one|two"} {
+		slowLinkTest(t, longTrip, func(r *run, carol *client) {
+			for _, keys := range []string{"/join #a,#b\r", command, "one\r", "two\r"} {
+				carol.typesAndWaits(keys, 400*time.Millisecond)
+			}
+			r.checkTexts(t, carol, "#lobby", "")
+			r.checkTexts(t, carol, "#dev", inDev)
+		})
+	}
+}
+
+func TestPrivatePasteEndsWithItsDraft(t *testing.T) {
+	slowLinkTest(t, 0, func(r *run, carol *client) {
+		carol.typesAndWaits("/join #ops\r", settled)
+		carol.typesAndWaits("/msg bob one\rtwo\rthree", settled)
+		r.do(fsm.RoomKick{Session: bobs, Token: r.token("bob"), Room: "#ops", Who: idOf("carol")})
+		time.Sleep(settled)
+		carol.typesAndWaits("/join #dev\rhello\r", settled)
+		r.checkTexts(t, carol, "#dev", "hello")
+	})
+}
+
+func TestPastedLineAfterAPauseGetsItsOwnNotice(t *testing.T) {
+	slowLinkTest(t, longTrip, func(_ *run, carol *client) {
+		carol.typesAndWaits("/msg bob one\rtwo\rthree\r", overAGlance)
+		carol.typesAndWaits("four\r", settled)
+		if out := carol.out.String(); strings.Count(out, "The lines after your private message") != 2 {
+			t.Errorf("carol was shown\n%s", out)
+		}
+	})
+}
+
+func TestLinesThatComeBackAnywayWaitForNoReceipt(t *testing.T) {
+	slowLinkTest(t, 90*time.Millisecond, func(_ *run, carol *client) {
+		carol.typesAndWaits("/join #a,#b\r", 0)
+		carol.typesAndWaits("walrus\r", 0)
+		if !strings.Contains(carol.out.String(), "walrus") {
+			t.Errorf("carol was shown\n%s", carol.out.String())
 		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"moniker/sshfront/chat"
 	"moniker/sshfront/lang"
 )
 
@@ -51,6 +52,7 @@ func (q *Queue) SetAside(title string) {
 		}
 		typed = append(typed, draft)
 		ed.SetDraft("")
+		q.paste.window.followDraft("")
 		q.interrupted = interrupted{begun: draft, title: title, last: time.Now()}
 		q.doubt.stayed, q.doubt.next = false, true // the rest may come after any pause
 	}
@@ -80,11 +82,12 @@ func (q *Queue) Shelve(title string, lines ...string) {
 
 // MissedPlace takes the lines that wait out of the queue, because the command before them was to go
 // to another place and did not. The lines of a program are refused one by one, until ReachedPlace.
-func (q *Queue) MissedPlace() {
+func (q *Queue) MissedPlace(command chat.Line) {
 	q.wrongPlace, q.missed = q.screen.Plain(), true
 	if !q.wrongPlace {
 		q.ReturnWaiting()
 		q.Stayed()
+		q.doubt.parting = command.Parts()
 	}
 }
 
@@ -109,6 +112,7 @@ func (q *Queue) ClearForQuestion() {
 	q.ReturnWaiting()
 	if draft := ed.Typed(); draft != "" {
 		ed.SetDraft("")
+		q.paste.window.followDraft("")
 		q.interrupted = interrupted{begun: draft, last: time.Now()}
 		q.Return(draft)
 	}

@@ -8,9 +8,10 @@ import (
 
 // doubt selects the lines whose writer may not have seen which place they are in.
 type doubt struct {
-	window window
-	stayed bool // the user has tried to go elsewhere and is still here; otherwise they have come here unawares
-	next   bool // the next line is in doubt, however late it is begun
+	window  window
+	stayed  bool // the user has tried to go elsewhere and is still here; otherwise they have come here unawares
+	parting bool // that attempt was a /part, which they may repeat to confirm it
+	next    bool // the next line is in doubt, however late it is begun
 }
 
 func (d *doubt) end() {
@@ -25,16 +26,20 @@ func (d *doubt) takeLine() bool {
 	return inDoubt
 }
 
-// endsWith reports whether a line decides the place of the lines after it. /part does so only for a user who knows
-// which room they leave.
-func (d *doubt) endsWith(l chat.Line) bool { return l.Moves() && (d.stayed || !l.Parts()) }
+// endsWith reports whether a line decides the place of the lines after it. Where /part leads depends on the place in doubt.
+func (d *doubt) endsWith(l chat.Line) bool {
+	if l.Parts() {
+		return d.stayed && d.parting
+	}
+	return l.Moves()
+}
 
 // actsOnPlace reports whether a line writes or changes something in the place where it is run.
 func actsOnPlace(l chat.Line) bool { return l.NeedsPlace() && !l.Reads() }
 
 // Stayed records that the user has tried to go to another place, and may not see at once that they have not.
 func (q *Queue) Stayed() {
-	q.doubt.stayed = true
+	q.doubt.stayed, q.doubt.parting = true, false
 	q.doubt.window.openUntilRead()
 	q.doubt.window.followDraft(q.screen.Editor.Typed())
 }

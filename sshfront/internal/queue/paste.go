@@ -2,6 +2,7 @@ package queue
 
 import (
 	"strings"
+	"time"
 
 	"moniker/sshfront/chat"
 	"moniker/sshfront/line"
@@ -61,7 +62,7 @@ func (q *Queue) returnsPasted(l chat.Line) bool {
 	} else {
 		q.ReturnOrRefuse(text)
 	}
-	if !p.reported {
+	if afterPause := time.Now().After(p.window.until); afterPause || !p.reported {
 		s.Refuse(s.Text("The lines after your private message were not sent, because they came with it. Enter sends them in private, Ctrl-C drops them."))
 	}
 	p.surely, p.reported = true, true

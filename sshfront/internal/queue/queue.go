@@ -95,6 +95,9 @@ func (q *Queue) Room() int { return MaxLines - len(q.waiting) - len(q.returned) 
 // Full reports whether no more lines may be entered.
 func (q *Queue) Full() bool { return q.Room() <= 0 }
 
+// Takes reports whether a line may be entered. Returned lines alone never keep a user from going elsewhere.
+func (q *Queue) Takes(l chat.Line) bool { return !q.Full() || (l.Moves() && q.Idle()) }
+
 // Idle reports whether no line waits or is in flight.
 func (q *Queue) Idle() bool { return !q.flight.active && len(q.waiting) == 0 }
 

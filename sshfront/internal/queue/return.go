@@ -105,7 +105,8 @@ func (q *Queue) withdraw(p []byte, now time.Time) {
 	q.restored = restored{}
 	typed, pasted := bytes.CutPrefix(p, []byte(pasteBegins))
 	text := pasted || (len(p) > 0 && p[0] >= ' ' && p[0] != 0x7f)
-	unseen := text && now.Sub(r.at) < q.glance
+	blind := now.Sub(r.at) < q.glance || q.doubt.window.isOpen() || q.paste.window.isOpen()
+	unseen := text && blind && !r.at.IsZero()
 	if r.text != "" && r.text == ed.Draft() && (unseen || bytes.HasPrefix(typed, []byte("/"))) {
 		ed.SetDraft("")
 		q.returned = slices.Insert(q.returned, 0, r.text)

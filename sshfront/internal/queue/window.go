@@ -12,7 +12,7 @@ const noticeableLag = 100 * time.Millisecond
 // window is the time in which a user types without having seen some output. It stays open until the client's
 // receipt for that output has come. After a late receipt it stays open for a further glance.
 //
-// Input is not read until the receipt has come or is late. So each line can be judged when it is entered.
+// Input that depends on the receipt is not read until that has come or is late. So each line can be judged when it is entered.
 type window struct {
 	glance time.Duration
 	until  time.Time // it is open at least until then
@@ -71,7 +71,8 @@ func (w *window) received() {
 	w.awaited, w.lateAt = false, time.Time{}
 }
 
-func (w *window) pausesInput() bool { return !w.lateAt.IsZero() && time.Now().Before(w.lateAt) }
+// pausesInput reports whether a receipt that comes in time may still close the window.
+func (w *window) pausesInput() bool { return w.until.Before(w.lateAt) && time.Now().Before(w.lateAt) }
 
 func (w *window) tick(now time.Time) {
 	if !now.Before(w.lateAt) {
