@@ -194,10 +194,11 @@ func (c *client) types(p []byte) {
 		c.leave(exitNoNode, nil)
 		return
 	}
-	// A node that gets the keys later cannot see the pause after Esc, and would read Esc and A as Alt-A.
-	// So a NUL stands for the pause. Every release ignores it otherwise.
+	if string(p) == "\r" {
+		p = []byte{'\r', Pause}
+	}
 	if bytes.HasSuffix(c.typed, []byte{0x1b}) && time.Since(c.typedAt) >= escPause {
-		p = append([]byte{0}, p...)
+		p = append([]byte{Pause}, p...)
 	}
 	c.typed, c.typedAt = append(c.typed, p...), time.Now()
 	if c.local != nil {

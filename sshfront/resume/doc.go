@@ -18,7 +18,7 @@
 //
 // The client asks with ReadyRequest whether the node can take a terminal. In a session channel, it
 // sends its State with StateRequests and then ResumeRequest in place of "shell". What is typed goes
-// to the node as it is. The node sends frames: Output, then the fields of the State that have
+// to the node as it is, but for Pause. The node sends frames: Output, then the fields of the State that have
 // changed, and End when the session is over. A node refuses ResumeRequest if it has refused a piece
 // of the State, or if Decode does. The client ends with what was not sent if its State is too large.
 //

@@ -109,3 +109,7 @@ func (h held) field(name string, v any) error {
 	}
 	return json.Unmarshal(h[name], v)
 }
+
+// Pause stands for the pause after Esc or Enter, which a node cannot see if it gets many keys at once. It would read Esc
+// and A as Alt-A, and typed lines as a paste. Every release ignores this byte otherwise.
+const Pause = 0

@@ -84,13 +84,15 @@ type Typed struct {
 
 // Ahead selects the next lines that go back to their writer, because they may be meant for another place.
 type Ahead struct {
-	Doubt  Window `json:"doubt,omitzero"`   // lines whose writer may not have seen the place
-	Stayed bool   `json:"stayed,omitempty"` // because a move was refused
-	Next   bool   `json:"next,omitempty"`   // the next line is in doubt, however late it is begun
+	Doubt Window `json:"doubt,omitzero"` // lines whose writer may not have seen the place
+	Why   byte   `json:"why,omitempty"`
+	Next  bool   `json:"next,omitempty"` // the next line is in doubt, however late it is begun
 
 	Paste   Window `json:"paste,omitzero"`    // lines that follow private text in a paste
 	Address string `json:"address,omitempty"` // the command of that text
 	Surely  bool   `json:"surely,omitempty"`  // commands belong to the paste, too
+
+	News Window `json:"news,omitzero"` // lines whose writer may not have seen who gets a /reply
 }
 
 // Window is a time in which the user types without having seen the newest output.

@@ -88,29 +88,13 @@ func (b *base) whenReceived(f func()) {
 	b.inbox.post(func() {
 		b.tasks.Go(func() {
 			for b.ctx.Err() == nil {
-				if b.received(maxRoundTrip) {
+				if b.screen.Out.Settle(maxSettle) && b.conn.Answers(maxRoundTrip) {
 					b.inbox.post(f)
 					return
 				}
 			}
 		})
 	})
-}
-
-// unlessReceived has the loop call f if the client does not soon receive all that was shown so far.
-func (b *base) unlessReceived(f func()) {
-	b.inbox.post(func() {
-		b.tasks.Go(func() {
-			if !b.received(maxSettle) {
-				b.inbox.post(f)
-			}
-		})
-	})
-}
-
-// received reports whether the client has received all that was shown. It waits up to a limit for the answer.
-func (b *base) received(limit time.Duration) bool {
-	return b.screen.Out.Settle(maxSettle) && b.conn.Answers(limit)
 }
 
 // requestDone records that the request in flight is answered. The seat is looked at again, because

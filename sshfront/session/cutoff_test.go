@@ -421,17 +421,22 @@ func TestUnsentLineIsOfferedOnceTheNodeServes(t *testing.T) {
 }
 
 func TestLinesBehindAKeyDoNotReturnToThePromptOfThisPlace(t *testing.T) {
-	m, h := fronttest.NewMoody(t)
-	alice := h.InLobby("alice")
-	m.KeepsUnsent(alice, "one")
-	alice.Types("\x1b2for ops\rmark")
-	alice.Sees("#lobby alice> mark")
-	alice.Types("\x03") // it offers the next line, also if the node is back first
-	m.ComesBack(alice)
-	alice.Sees("What you typed for another place was not sent.")
-	alice.Sees("#lobby alice> one")
-	alice.Types("\r")
-	alice.Sees("alice  one")
-	alice.Types("\x1b[A\x1b[A")
-	alice.Sees("#lobby alice> for ops")
+	synctest.Test(t, func(t *testing.T) {
+		m, h := fronttest.NewMoody(t)
+		alice := h.InLobby("alice")
+		m.KeepsUnsent(alice, "one")
+		alice.Types("\x1b2for ops\rmark")
+		alice.Sees("#lobby alice> mark")
+		alice.Types("\x03") // it offers the next line, also if the node is back first
+		m.ComesBack(alice)
+		alice.Sees("What you typed for another place was not sent.")
+		alice.Sees("#lobby alice> one")
+		alice.Types("\r")
+		alice.Sees("you are still in #lobby")
+		time.Sleep(time.Second) // she has read that
+		alice.Types("\r")
+		alice.Sees("alice  one")
+		alice.Types("\x1b[A\x1b[A")
+		alice.Sees("#lobby alice> for ops")
+	})
 }

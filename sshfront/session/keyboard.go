@@ -15,6 +15,7 @@ import (
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/line"
+	"moniker/sshfront/resume"
 )
 
 const (
@@ -76,7 +77,9 @@ func (k *keyboard) typed(p []byte) {
 		case k.kind == terminal && enter >= 0:
 			n = enter + 1
 		}
-		more := n < len(p) && string(p[n:]) != "\n"
+		after, byKey := bytes.CutPrefix(p[n:], []byte{resume.Pause})
+		more := len(after) > 0 && string(after) != "\n"
+		k.paste.byKey = byKey
 		k.pick.beforeKeys()
 		ed.Feed(p[:n], func(a line.Action) { k.act(a, more) })
 		if ed.AtRest() {
@@ -111,7 +114,7 @@ func (k *keyboard) addressDraft(before string) {
 // as they are.
 func (k *keyboard) addressed(text string, target chat.Target) string {
 	rest, is := chat.CutReply(text)
-	if !is || k.kind == pipe || k.life.phase != attached || !k.user.Wait(host.Read, time.Now()).IsZero() {
+	if !is || k.kind == pipe || k.life.phase != attached || k.queue.BeforeNews() || !k.user.Wait(host.Read, time.Now()).IsZero() {
 		return text
 	}
 	call := k.call()
@@ -193,6 +196,9 @@ func (k *keyboard) entered(a line.Action, more bool) {
 	if k.queue.EndsInterrupted(text) || k.life.closing() || (strings.TrimSpace(text) == "" && !answer) {
 		return
 	}
+	if k.queue.BeforeNews() {
+		k.doomed = "" // the line cannot answer that question
+	}
 	text = k.addressed(text, target)
 	l := chat.Parse(text)
 	if a.Pasted && !answer {
@@ -231,7 +237,7 @@ func (k *keyboard) entered(a line.Action, more bool) {
 // followPaste reports to the queue whether an entered line is a part of a paste without brackets.
 func (k *keyboard) followPaste(l chat.Line, more bool) {
 	if k.kind != pipe {
-		k.queue.FollowPaste(l, more, k.paste.endsLine)
+		k.queue.FollowPaste(l, more && !k.paste.byKey, k.paste.endsLine && !k.paste.byKey)
 	}
 	k.paste.endsLine = false
 }

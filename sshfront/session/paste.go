@@ -27,6 +27,8 @@ type paste struct {
 	// endsLine reports that the last input had text and Enter at once, for a line that was begun before. Keys come one
 	// at a time, so that was a paste.
 	endsLine bool
+	// byKey reports that moniker chat has marked the present Enter as a key of its own, whatever has come with it.
+	byKey bool
 }
 
 // lookAt looks at input that the editor is about to get. blank reports that no line is begun.

@@ -150,21 +150,8 @@ func (p places) follow(command chat.Line, place, with string) {
 // were typed for that place, and are not sent here.
 func (p places) refused(command chat.Line) {
 	if command.Moves() {
-		p.queue.MissedPlace(command)
+		p.queue.MissedPlace(command, p.timeline.Title())
 		p.offer()
-	}
-}
-
-// followMissed sets aside what is typed after a command that has not led to its place, if the client
-// does not receive the refusal. It may have just been suspended.
-func (p places) followMissed() {
-	if p.life.phase == attached && p.queue.TakeMissed() {
-		stayedIn := p.timeline.Place
-		p.unlessReceived(func() {
-			if p.timeline.Place == stayedIn {
-				p.setAsideUnaware(missedPlace.In(p.screen.Prefs.Lang))
-			}
-		})
 	}
 }
 
@@ -180,11 +167,9 @@ func (p places) leaveClosed() {
 		return
 	}
 	p.screen.Answer(p.timeline.WhyClosed(place))
-	title := p.timeline.Title()
-	p.queue.SetAside(title)
+	p.queue.SetAside(p.timeline.Title())
 	if !p.screen.Plain() {
 		p.queue.Surprised()
-		p.unlessReceived(func() { p.setAsideUnaware(title) }) // the client may have just been suspended
 	}
 	to := access.Rooms[0]
 	if slices.Contains(access.Rooms, room.Lobby) {

@@ -185,6 +185,9 @@ func (r *runner) run(l chat.Line) {
 	if out.Refused && r.typedAhead() { // only a line that is begun after a question answers it
 		r.doomed = ""
 	}
+	if r.doomed != "" {
+		r.queue.ShowedNews()
+	}
 	r.show(l, out)
 	switch {
 	case out.Quit && out.GiveUp:

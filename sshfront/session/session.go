@@ -212,8 +212,16 @@ func (s *Session) turn() {
 	if changes.EarlierEnded {
 		s.drafts.forgetOwn()
 	}
+	if changes.Writer {
+		b.queue.ShowedNews()
+	}
+	if changes.Opened {
+		b.queue.Opened()
+	}
 	s.keeper.followState()
-	s.keeper.places.followMissed()
+	if b.life.phase == attached {
+		b.queue.TakeMissed() // only a client that is away misses the refusal
+	}
 	b.queue.AskForReceipts(b.whenReceived)
 	s.drafts.follow()
 	if !s.hostKeysChecked && b.life.phase == attached && b.kind != pipe {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/fsm/room"
 	"moniker/sshfront/internal/queue"
 	"moniker/sshfront/line"
 	"moniker/sshfront/resume"
@@ -265,4 +266,62 @@ func TestLinesThatComeBackAnywayWaitForNoReceipt(t *testing.T) {
 			t.Errorf("carol was shown\n%s", carol.out.String())
 		}
 	})
+}
+
+func TestReplyComesBackIfItsPartnerWasNotOnTheScreen(t *testing.T) {
+	withAlice := room.Conversation(idOf("carol"), idOf("alice"))
+	for roundTrip, want := range map[time.Duration]string{50 * time.Millisecond: "lunch?|yes", slowTrip: "lunch?"} {
+		slowLinkTest(t, roundTrip, func(r *run, carol *client) {
+			r.do(fsm.Post{Session: bobs, Token: r.token("bob"), To: "carol", Text: "well?"})
+			time.Sleep(settled)
+			r.all[0].typesAndWaits("/msg carol lunch?\r", 0)
+			carol.typesAndWaits("/re", settled)
+			carol.typesAndWaits("ply yes", 0)
+			carol.typesAndWaits("\r", settled)
+			r.checkTexts(t, carol, withAlice, want)
+			carol.typesAndWaits("\r", settled)
+			r.checkTexts(t, carol, withAlice, "lunch?|yes")
+		})
+	}
+}
+
+func TestLineComesBackIfTheOpeningOfItsRoomWasNotOnTheScreen(t *testing.T) {
+	slowLinkTest(t, slowTrip, func(r *run, carol *client) {
+		r.do(fsm.SetPrivate{Session: bobs, Token: r.token("bob"), Room: "#ops", On: true})
+		carol.typesAndWaits("/join #ops\r", settled)
+		r.do(fsm.SetPrivate{Session: bobs, Token: r.token("bob"), Room: "#ops"})
+		synctest.Wait()
+		carol.typesAndWaits("between us\r", settled)
+		r.checkTexts(t, carol, "#ops", "news")
+		carol.typesAndWaits("\r", settled)
+		r.checkTexts(t, carol, "#ops", "news|between us")
+	})
+}
+
+func TestQuestionIsNotAnsweredBeforeItArrives(t *testing.T) {
+	slowLinkTest(t, slowTrip, func(r *run, carol *client) {
+		carol.typesAndWaits("/join #mine\rnotes\r", settled)
+		carol.typesAndWaits("/part\r", overAGlance)
+		carol.typesAndWaits("/part\r", settled)
+		r.checkTexts(t, carol, "#mine", "notes")
+		carol.typesAndWaits("/part\r", settled)
+		r.checkTexts(t, carol, "#mine", "")
+	})
+}
+
+func TestLinesAfterARefusedJoinWaitInThePromptWithAReason(t *testing.T) {
+	for _, keys := range []string{"/join #a,#b\rone\rtwo\r", "/join #a,#b\r|one\r|two\r"} {
+		slowLinkTest(t, longTrip, func(r *run, carol *client) {
+			for read := range strings.SplitSeq(keys, "|") {
+				carol.typesAndWaits(read, overAGlance)
+			}
+			time.Sleep(settled)
+			if out := carol.out.String(); !strings.Contains(out, "you are still in #lobby") {
+				t.Errorf("after %q carol was shown\n%s", keys, out)
+			}
+			carol.typesAndWaits("\r", settled)
+			carol.typesAndWaits("\r", settled)
+			r.checkTexts(t, carol, "#lobby", "one|two")
+		})
+	}
 }

@@ -279,3 +279,19 @@ func TestLineAfterAltAReturnsIfTheLinkHasStalled(t *testing.T) {
 		})
 	}
 }
+
+func TestLinesThatAreTypedDuringAnOutageAreNoPaste(t *testing.T) {
+	fronttest.InOffice(t, func(o fronttest.Office) {
+		alice := fronttest.Carry(o.T, "alice", o.H1, o.H2)
+		alice.Sees("#lobby alice> ")
+		o.Press(alice, "/msg ")
+		alice.Kill("n2")
+		alice.Kill("n1")
+		o.Press(alice, "bob brb", "\r", "hello", "\r", "/msg bob ", "user\rpassword\r")
+		alice.Revive("n2")
+		alice.Sees("reconnected to n2")
+		o.Press(alice, "")
+		o.Has(withAlice("bob"), "brb", "user")
+		o.Has("#lobby", "hello")
+	})
+}

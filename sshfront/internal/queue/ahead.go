@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"slices"
 	"time"
 
 	"moniker/sshfront/chat"
@@ -11,9 +12,9 @@ import (
 // HoldsBack returns an entered line to its writer if it may not be meant for the place in the prompt, and reports
 // whether it has. title is that place. A command to go elsewhere names the place of the lines after it.
 func (q *Queue) HoldsBack(l chat.Line, title string) bool {
-	inDoubt := q.doubt.takeLine()
+	inDoubt, beforeNews := q.doubt.takeLine(), q.news.takeLine()
 	switch {
-	case q.returnsPasted(l):
+	case q.returnsPasted(l), beforeNews && q.returnsReply(l):
 		return true
 	case q.doubt.endsWith(l):
 		q.goesElsewhere()
@@ -33,16 +34,19 @@ func (q *Queue) goesElsewhere() {
 	q.paste.end()
 }
 
+func (q *Queue) windows() []*window { return []*window{&q.doubt.window, &q.paste.window, &q.news} }
+
 // AskForReceipts requests the receipts that are needed. whenReceived must call its argument once the client has
 // received all that is shown.
 func (q *Queue) AskForReceipts(whenReceived func(func())) {
-	q.doubt.window.askForReceipt(whenReceived)
-	q.paste.window.askForReceipt(whenReceived)
+	for _, w := range q.windows() {
+		w.askForReceipt(whenReceived)
+	}
 }
 
 // PausesInput reports whether input must wait for a receipt. The pause ends at Due at the latest.
 func (q *Queue) PausesInput() bool {
-	return q.doubt.window.pausesInput() || q.paste.window.pausesInput()
+	return slices.ContainsFunc(q.windows(), (*window).pausesInput)
 }
 
 // Ahead returns which lines are held back, for the state of moniker chat.
@@ -51,8 +55,9 @@ func (q *Queue) Ahead() resume.Ahead {
 	unseen := d.window.state()
 	unseen.Open = unseen.Open || q.unaware.lasts(time.Now())
 	return resume.Ahead{
-		Doubt: unseen, Stayed: d.stayed, Next: d.next,
+		Doubt: unseen, Why: byte(d.why), Next: d.next,
 		Paste: p.window.state(), Address: p.address, Surely: p.surely,
+		News: q.news.state(),
 	}
 }
 
@@ -60,7 +65,8 @@ func (q *Queue) Ahead() resume.Ahead {
 func (q *Queue) SetAhead(was resume.Ahead) {
 	d, p := &q.doubt, &q.paste
 	d.window.restore(was.Doubt)
-	d.stayed, d.next = was.Stayed, was.Next
+	d.why, d.next = reason(was.Why), was.Next
 	p.window.restore(was.Paste)
 	p.address, p.surely = safe.Line(was.Address), was.Surely
+	q.news.restore(was.News)
 }

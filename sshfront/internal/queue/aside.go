@@ -54,7 +54,7 @@ func (q *Queue) SetAside(title string) {
 		ed.SetDraft("")
 		q.paste.window.followDraft("")
 		q.interrupted = interrupted{begun: draft, title: title, last: time.Now()}
-		q.doubt.stayed, q.doubt.next = false, true // the rest may come after any pause
+		q.doubt.why, q.doubt.next = moved, true // the rest may come after any pause
 	}
 	q.Shelve(title, typed...)
 }
@@ -82,19 +82,35 @@ func (q *Queue) Shelve(title string, lines ...string) {
 
 // MissedPlace takes the lines that wait out of the queue, because the command before them was to go
 // to another place and did not. The lines of a program are refused one by one, until ReachedPlace.
-func (q *Queue) MissedPlace(command chat.Line) {
-	q.wrongPlace, q.missed = q.screen.Plain(), true
-	if !q.wrongPlace {
-		q.ReturnWaiting()
+// title is the place where the user still is.
+func (q *Queue) MissedPlace(command chat.Line, title string) {
+	q.wrongPlace = q.screen.Plain()
+	if q.wrongPlace {
+		return
+	}
+	hasText := slices.ContainsFunc(q.waiting, chat.Line.Says)
+	q.notDone(command)
+	if command.Parts() {
+		q.doubt.why = parting
+	}
+	q.ReturnWaiting()
+	if hasText {
+		q.explainDoubt(title)
+	}
+}
+
+// notDone records that a command was refused or dropped. If it was to go somewhere, the user types on for that place.
+func (q *Queue) notDone(command chat.Line) {
+	if command.Moves() && !q.screen.Plain() {
+		q.missed = true
 		q.Stayed()
-		q.doubt.parting = command.Parts()
 	}
 }
 
 // TakeMissed reports, once, that a terminal's command to go to another place was refused or dropped.
 // Until the user has seen that, they type for that place.
 func (q *Queue) TakeMissed() bool {
-	missed := q.missed && !q.screen.Plain()
+	missed := q.missed
 	q.missed = false
 	return missed
 }
@@ -149,6 +165,7 @@ func (q *Queue) AfterTyping() {
 		q.returned = here
 	}
 	q.doubt.window.followDraft(q.screen.Editor.Typed())
+	q.news.followDraft(q.screen.Editor.Typed())
 	q.addressPastedDraft()
 }
 

@@ -6,17 +6,26 @@ import (
 	"moniker/sshfront/chat"
 )
 
+// reason is what has happened to the user's place. moniker chat carries these numbers to its next node.
+type reason byte
+
+const (
+	moved   reason = iota // the user could not foresee that they come here
+	stayed                // the user has tried to go elsewhere, and is still here
+	parting               // the same after /part, which they may repeat to confirm it
+	opened                // the room is no longer private
+)
+
 // doubt selects the lines whose writer may not have seen which place they are in.
 type doubt struct {
-	window  window
-	stayed  bool // the user has tried to go elsewhere and is still here; otherwise they have come here unawares
-	parting bool // that attempt was a /part, which they may repeat to confirm it
-	next    bool // the next line is in doubt, however late it is begun
+	window window
+	why    reason
+	next   bool // the next line is in doubt, however late it is begun
 }
 
 func (d *doubt) end() {
 	d.window.close()
-	d.stayed, d.next = false, false
+	d.why, d.next = moved, false
 }
 
 // takeLine reports whether the line that has just been entered is in doubt.
@@ -29,7 +38,7 @@ func (d *doubt) takeLine() bool {
 // endsWith reports whether a line decides the place of the lines after it. Where /part leads depends on the place in doubt.
 func (d *doubt) endsWith(l chat.Line) bool {
 	if l.Parts() {
-		return d.stayed && d.parting
+		return d.why == parting
 	}
 	return l.Moves()
 }
@@ -39,15 +48,26 @@ func actsOnPlace(l chat.Line) bool { return l.NeedsPlace() && !l.Reads() }
 
 // Stayed records that the user has tried to go to another place, and may not see at once that they have not.
 func (q *Queue) Stayed() {
-	q.doubt.stayed, q.doubt.parting = true, false
+	q.doubt.why = stayed
 	q.doubt.window.openUntilRead()
 	q.doubt.window.followDraft(q.screen.Editor.Typed())
 }
 
 // Surprised records that the user is in a place that they do not expect, and may not see that at once.
 func (q *Queue) Surprised() {
-	q.doubt.stayed = false
+	q.doubt.why = moved
 	q.doubt.window.openUntilRead()
+}
+
+// Opened records that the user's room has been opened to everybody, which a slow connection shows late.
+func (q *Queue) Opened() {
+	if q.screen.Plain() {
+		return
+	}
+	if !q.doubt.window.hasLine() {
+		q.doubt.why = opened
+	}
+	q.AwaitReceipt()
 }
 
 // AwaitReceipt keeps new lines in doubt while a slow connection has not delivered the prompt.
@@ -56,7 +76,7 @@ func (q *Queue) AwaitReceipt() { q.doubt.window.openUntilReceived() }
 // ReturnUnseen follows a move to a place that the user could not foresee. It takes back the lines for the place that were
 // begun before, up to the next move. It reports whether there is such a move.
 func (q *Queue) ReturnUnseen(title string) (movesOn bool) {
-	q.doubt.stayed = false
+	q.doubt.why = moved
 	all, before := q.waiting, len(q.returned)
 	n := slices.IndexFunc(all, q.doubt.endsWith)
 	if n < 0 {
@@ -72,11 +92,13 @@ func (q *Queue) ReturnUnseen(title string) (movesOn bool) {
 		}
 	}
 	q.ReturnWaiting()
+	q.doubt.why = moved // also if a /part was among them
 	q.waiting = append(harmless, all[n:]...)
 	if len(q.returned) > before {
 		q.explainDoubt(title)
 	}
 	if n < len(all) {
+		q.doubt.end()
 		return true
 	}
 	if len(harmless) < n {
@@ -89,9 +111,12 @@ func (q *Queue) ReturnUnseen(title string) (movesOn bool) {
 // explainDoubt says why a line has come back.
 func (q *Queue) explainDoubt(title string) {
 	s := q.screen
-	if q.doubt.stayed {
+	switch q.doubt.why {
+	case opened:
+		s.Refuse(s.Text("Not sent, because %s was opened to everybody while you typed.", title))
+	case stayed, parting:
 		s.Refuse(s.Text("Not sent, because you are still in %s. Enter sends it here, Ctrl-C drops it.", title))
-	} else {
+	default:
 		s.Refuse(s.Text("Not sent, because you typed it before you saw that you are in %s. Enter sends it here, Ctrl-C drops it.", title))
 	}
 }

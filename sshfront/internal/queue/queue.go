@@ -11,10 +11,11 @@
 //	queue.go   lines that wait, and the one in flight
 //	return.go  lines that come back to their author
 //	drafts.go  lines that wait in other places, and the keys that go there
-//	ahead.go   lines that are held back when they are entered, for one of the next two reasons
+//	ahead.go   lines that are held back when they are entered, for one of the next three reasons
 //	doubt.go   their writer may not have seen the place
 //	paste.go   they follow private text in a paste without brackets
-//	window.go  for how long either reason holds
+//	news.go    their writer may not have seen who gets a /reply
+//	window.go  for how long each reason holds
 //	aside.go   lines for a place that the user has lost, or from before a question
 package queue
 
@@ -51,8 +52,9 @@ type Queue struct {
 	unaware     unaware
 	doubt       doubt
 	paste       privatePaste
-	wrongPlace  bool // a program did not get to the place that its next lines are for
-	missed      bool // the same for a terminal, whose user may not know it yet
+	news        window // see ShowedNews
+	wrongPlace  bool   // a program did not get to the place that its next lines are for
+	missed      bool   // the same for a terminal, whose user may not know it yet
 }
 
 // flight is the request that the cluster has not answered yet.
@@ -66,8 +68,8 @@ type flight struct {
 
 // New returns an empty queue. glance is how long a user needs to see a change of the screen.
 func New(s *screen.Screen, glance time.Duration) *Queue {
-	closed := window{glance: glance}
-	return &Queue{screen: s, glance: glance, doubt: doubt{window: closed}, paste: privatePaste{window: closed}}
+	closed := window{lag: noticeableLag, glance: glance}
+	return &Queue{screen: s, glance: glance, doubt: doubt{window: closed}, paste: privatePaste{window: closed}, news: window{lag: newsLag}}
 }
 
 // Push adds a line that was entered.
@@ -128,8 +130,9 @@ func (q *Queue) Slow() bool { return q.flight.slow }
 
 // Due returns when Tick has something to do, or zero.
 func (q *Queue) Due() (at time.Time) {
-	for _, t := range [...]time.Time{q.slowAt(), q.doubt.window.lateAt, q.paste.window.lateAt} {
-		if !t.IsZero() && (at.IsZero() || t.Before(at)) {
+	at = q.slowAt()
+	for _, w := range q.windows() {
+		if t := w.lateAt; !t.IsZero() && (at.IsZero() || t.Before(at)) {
 			at = t
 		}
 	}
@@ -146,8 +149,9 @@ func (q *Queue) slowAt() time.Time {
 
 // Tick does what is due.
 func (q *Queue) Tick(now time.Time) {
-	q.doubt.window.tick(now)
-	q.paste.window.tick(now)
+	for _, w := range q.windows() {
+		w.tick(now)
+	}
 	if at := q.slowAt(); !at.IsZero() && !now.Before(at) {
 		q.flight.slow = true
 	}

@@ -41,7 +41,7 @@ func (q *Queue) ReturnWaiting() {
 			q.Return(l.Typed)
 		} else {
 			q.screen.Refuse(q.screen.Text("Not done: %s", l.Typed))
-			q.missed = q.missed || l.Moves()
+			q.notDone(l)
 		}
 	}
 	q.waiting = nil
@@ -67,7 +67,7 @@ func (q *Queue) ReturnAfterOutage(node, elsewhere string) {
 		case !l.Says() || q.screen.Plain():
 			q.screen.Refuse(q.screen.Text("Not sent: %s", l.Typed))
 			q.wrongPlace = q.wrongPlace || (q.screen.Plain() && l.Moves())
-			q.missed = q.missed || l.Moves()
+			q.notDone(l)
 			continue
 		case len(q.returned) > 0:
 		case q.screen.Editor.Typed() == "":
@@ -105,7 +105,7 @@ func (q *Queue) withdraw(p []byte, now time.Time) {
 	q.restored = restored{}
 	typed, pasted := bytes.CutPrefix(p, []byte(pasteBegins))
 	text := pasted || (len(p) > 0 && p[0] >= ' ' && p[0] != 0x7f)
-	blind := now.Sub(r.at) < q.glance || q.doubt.window.isOpen() || q.paste.window.isOpen()
+	blind := now.Sub(r.at) < q.glance || slices.ContainsFunc(q.windows(), (*window).isOpen)
 	unseen := text && blind && !r.at.IsZero()
 	if r.text != "" && r.text == ed.Draft() && (unseen || bytes.HasPrefix(typed, []byte("/"))) {
 		ed.SetDraft("")

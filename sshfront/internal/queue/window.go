@@ -14,9 +14,11 @@ const noticeableLag = 100 * time.Millisecond
 //
 // Input that depends on the receipt is not read until that has come or is late. So each line can be judged when it is entered.
 type window struct {
+	lag    time.Duration // after which a receipt is late
 	glance time.Duration
-	until  time.Time // it is open at least until then
-	begun  bool      // the draft was begun in it
+
+	until time.Time // it is open at least until then
+	begun bool      // the draft was begun in it
 
 	awaited bool      // a receipt
 	lateAt  time.Time // when that becomes late; zero once it is
@@ -29,7 +31,7 @@ func (w *window) isOpen() bool { return w.awaited || time.Now().Before(w.until) 
 // openUntilReceived opens the window for output that the user expects.
 func (w *window) openUntilReceived() {
 	if !w.awaited {
-		w.lateAt = time.Now().Add(noticeableLag)
+		w.lateAt = time.Now().Add(w.lag)
 	}
 	w.awaited, w.unasked = true, true
 }
@@ -40,14 +42,17 @@ func (w *window) openUntilRead() {
 	w.until = time.Now().Add(w.glance)
 }
 
-func (w *window) close() { *w = window{glance: w.glance, asking: w.asking} }
+func (w *window) close() { *w = window{lag: w.lag, glance: w.glance, asking: w.asking} }
+
+// hasLine reports whether a part of the present line was typed in the window.
+func (w *window) hasLine() bool { return w.begun || w.isOpen() }
 
 // followDraft records whether the draft was begun in the window.
-func (w *window) followDraft(draft string) { w.begun = draft != "" && (w.begun || w.isOpen()) }
+func (w *window) followDraft(draft string) { w.begun = draft != "" && w.hasLine() }
 
 // takeLine reports whether the line that has just been entered was begun in the window.
 func (w *window) takeLine() bool {
-	inside := w.begun || w.isOpen()
+	inside := w.hasLine()
 	w.begun = false
 	return inside
 }

@@ -43,6 +43,9 @@ func (t *Timeline) show(events []*turn.Event) {
 		case turn.Forgotten, turn.RoomDeleted:
 			t.erased(e)
 			t.showNotice(e, session)
+		case turn.RoomOpened:
+			t.changes.Opened = t.changes.Opened || e.Place == t.Place
+			t.showNotice(e, session)
 		case turn.Reacted:
 			t.reacted(e)
 		default:

@@ -139,6 +139,7 @@ func (t *Timeline) message(p *post) {
 		m.Name = p.place + " " + m.Name
 	}
 	if private && !own && p.ID.After(t.Wrote.At) {
+		t.changes.Writer = t.changes.Writer || p.From != t.Wrote.From
 		t.Wrote = chat.Wrote{From: p.From, Nick: p.Nick, At: p.ID}
 	}
 	t.screen.Message(&m)

@@ -57,6 +57,8 @@ func (w Where) Title() string {
 type Changes struct {
 	Presence     bool // the user may be away or back, or the setting for that is another
 	EarlierEnded bool // a session has ended that this terminal had on another node
+	Writer       bool // /reply goes to another user than before
+	Opened       bool // the room of the prompt is no longer private
 }
 
 // Timeline belongs to the goroutine that runs its session.
