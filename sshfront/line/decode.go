@@ -72,7 +72,7 @@ func (e *Editor) End(emit func(Action)) {
 
 func (e *Editor) feed(p []byte, emit func(Action)) {
 	for _, b := range p {
-		if e.dec.cr {
+		if e.dec.cr && b != 0 { // moniker chat can put a NUL between CR and LF
 			e.dec.cr = false
 			if b == '\n' {
 				continue

@@ -111,5 +111,5 @@ func (h held) field(name string, v any) error {
 }
 
 // Pause stands for the pause after Esc or Enter, which a node cannot see if it gets many keys at once. It would read Esc
-// and A as Alt-A, and typed lines as a paste. Every release ignores this byte otherwise.
+// and A as Alt-A, and typed lines as a paste. No release takes this byte for a key.
 const Pause = 0

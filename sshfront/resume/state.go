@@ -92,7 +92,8 @@ type Ahead struct {
 	Address string `json:"address,omitempty"` // the command of that text
 	Surely  bool   `json:"surely,omitempty"`  // commands belong to the paste, too
 
-	News Window `json:"news,omitzero"` // lines whose writer may not have seen who gets a /reply
+	News  Window `json:"news,omitzero"`   // lines whose writer may not have seen who gets a /reply
+	Reply string `json:"reply,omitempty"` // the address that such a /reply has got
 }
 
 // Window is a time in which the user types without having seen the newest output.

@@ -114,12 +114,13 @@ func (k *keyboard) addressDraft(before string) {
 // as they are.
 func (k *keyboard) addressed(text string, target chat.Target) string {
 	rest, is := chat.CutReply(text)
-	if !is || k.kind == pipe || k.life.phase != attached || k.queue.BeforeNews() || !k.user.Wait(host.Read, time.Now()).IsZero() {
+	if !is || k.kind == pipe || k.life.phase != attached || !k.user.Wait(host.Read, time.Now()).IsZero() {
 		return text
 	}
 	call := k.call()
 	call.Target = target
 	if address := chat.ReplyAddress(call); address != "" {
+		k.queue.AddressedReply(address)
 		return address + rest
 	}
 	return text

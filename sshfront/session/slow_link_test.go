@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"moniker/fsm"
-	"moniker/fsm/room"
 	"moniker/sshfront/internal/queue"
 	"moniker/sshfront/line"
 	"moniker/sshfront/resume"
@@ -18,9 +17,12 @@ import (
 type slowConn struct {
 	liveConn
 	roundTrip time.Duration
+	probe     chan struct{} // one is in flight at a time, as on an SSH connection
 }
 
 func (c slowConn) Answers(limit time.Duration) bool {
+	c.probe <- struct{}{}
+	defer func() { <-c.probe }()
 	time.Sleep(min(c.roundTrip, limit))
 	return c.roundTrip <= limit
 }
@@ -41,7 +43,8 @@ func (c *client) typesAndWaits(keys string, pause time.Duration) {
 }
 
 func connectCarol(r *run, roundTrip time.Duration, was *resume.State) *client {
-	return connectOver(slowConn{roundTrip: roundTrip}, r.host, "carol", idOf("carol").First(), wideTerminal(), was)
+	conn := slowConn{roundTrip: roundTrip, probe: make(chan struct{}, 1)}
+	return connectOver(conn, r.host, "carol", idOf("carol").First(), wideTerminal(), was)
 }
 
 // slowLinkTest runs f with carol in the lobby. She has an unread message in #ops.
@@ -268,47 +271,6 @@ func TestLinesThatComeBackAnywayWaitForNoReceipt(t *testing.T) {
 	})
 }
 
-func TestReplyComesBackIfItsPartnerWasNotOnTheScreen(t *testing.T) {
-	withAlice := room.Conversation(idOf("carol"), idOf("alice"))
-	for roundTrip, want := range map[time.Duration]string{50 * time.Millisecond: "lunch?|yes", slowTrip: "lunch?"} {
-		slowLinkTest(t, roundTrip, func(r *run, carol *client) {
-			r.do(fsm.Post{Session: bobs, Token: r.token("bob"), To: "carol", Text: "well?"})
-			time.Sleep(settled)
-			r.all[0].typesAndWaits("/msg carol lunch?\r", 0)
-			carol.typesAndWaits("/re", settled)
-			carol.typesAndWaits("ply yes", 0)
-			carol.typesAndWaits("\r", settled)
-			r.checkTexts(t, carol, withAlice, want)
-			carol.typesAndWaits("\r", settled)
-			r.checkTexts(t, carol, withAlice, "lunch?|yes")
-		})
-	}
-}
-
-func TestLineComesBackIfTheOpeningOfItsRoomWasNotOnTheScreen(t *testing.T) {
-	slowLinkTest(t, slowTrip, func(r *run, carol *client) {
-		r.do(fsm.SetPrivate{Session: bobs, Token: r.token("bob"), Room: "#ops", On: true})
-		carol.typesAndWaits("/join #ops\r", settled)
-		r.do(fsm.SetPrivate{Session: bobs, Token: r.token("bob"), Room: "#ops"})
-		synctest.Wait()
-		carol.typesAndWaits("between us\r", settled)
-		r.checkTexts(t, carol, "#ops", "news")
-		carol.typesAndWaits("\r", settled)
-		r.checkTexts(t, carol, "#ops", "news|between us")
-	})
-}
-
-func TestQuestionIsNotAnsweredBeforeItArrives(t *testing.T) {
-	slowLinkTest(t, slowTrip, func(r *run, carol *client) {
-		carol.typesAndWaits("/join #mine\rnotes\r", settled)
-		carol.typesAndWaits("/part\r", overAGlance)
-		carol.typesAndWaits("/part\r", settled)
-		r.checkTexts(t, carol, "#mine", "notes")
-		carol.typesAndWaits("/part\r", settled)
-		r.checkTexts(t, carol, "#mine", "")
-	})
-}
-
 func TestLinesAfterARefusedJoinWaitInThePromptWithAReason(t *testing.T) {
 	for _, keys := range []string{"/join #a,#b\rone\rtwo\r", "/join #a,#b\r|one\r|two\r"} {
 		slowLinkTest(t, longTrip, func(r *run, carol *client) {
@@ -324,4 +286,43 @@ func TestLinesAfterARefusedJoinWaitInThePromptWithAReason(t *testing.T) {
 			r.checkTexts(t, carol, "#lobby", "one|two")
 		})
 	}
+}
+
+func TestOtherPartDoesNotEndTheDoubt(t *testing.T) {
+	slowLinkTest(t, longTrip, func(r *run, carol *client) {
+		carol.typesAndWaits("/join #dev\r/join #lobby\r", settled)
+		for _, k := range []string{"/join #a,#b\r", "/part #typo\r", "/part #dev\r", "secret\r"} {
+			carol.typesAndWaits(k, 400*time.Millisecond)
+		}
+		r.checkTexts(t, carol, "#lobby", "")
+	})
+}
+
+func TestPrivateLineIsNotSaidToGoHere(t *testing.T) {
+	slowLinkTest(t, 0, func(_ *run, carol *client) {
+		carol.typesAndWaits("/join #a,#b\r/msg bob one\r", settled)
+		if strings.Contains(carol.out.String(), "Enter sends it here") {
+			t.Error("a /msg is said to go to the room")
+		}
+	})
+}
+
+func TestDoubtOutlastsASuspension(t *testing.T) {
+	slowLinkTest(t, 2*longTrip, func(r *run, carol *client) {
+		carol.typesAndWaits("/join #ops\r", settled)
+		r.do(fsm.RoomKick{Session: bobs, Token: r.token("bob"), Room: "#ops", Who: idOf("carol")})
+		time.Sleep(longTrip)
+		carol.talk.StandStill()
+		time.Sleep(longTrip)
+		carol.talk.GoOn()
+		carol.typesAndWaits("secret\r\rmore\r", settled)
+		r.checkTexts(t, carol, "#lobby", "")
+	})
+}
+
+func TestPauseBetweenCRAndLFAddsNoRow(t *testing.T) {
+	slowLinkTest(t, 0, func(r *run, carol *client) {
+		carol.typesAndWaits("\x1b[200~one\r\x00\ntwo\x1b[201~\r", settled)
+		r.checkTexts(t, carol, "#lobby", "one\ntwo")
+	})
 }

@@ -39,9 +39,20 @@ func (q *Queue) windows() []*window { return []*window{&q.doubt.window, &q.paste
 // AskForReceipts requests the receipts that are needed. whenReceived must call its argument once the client has
 // received all that is shown.
 func (q *Queue) AskForReceipts(whenReceived func(func())) {
+	var asking []*window
 	for _, w := range q.windows() {
-		w.askForReceipt(whenReceived)
+		if w.beginAsking() {
+			asking = append(asking, w)
+		}
 	}
+	if len(asking) == 0 {
+		return
+	}
+	whenReceived(func() { // one request for all, because a connection has only one in flight
+		for _, w := range asking {
+			w.received()
+		}
+	})
 }
 
 // PausesInput reports whether input must wait for a receipt. The pause ends at Due at the latest.
@@ -57,7 +68,7 @@ func (q *Queue) Ahead() resume.Ahead {
 	return resume.Ahead{
 		Doubt: unseen, Why: byte(d.why), Next: d.next,
 		Paste: p.window.state(), Address: p.address, Surely: p.surely,
-		News: q.news.state(),
+		News: q.news.state(), Reply: q.blindReply,
 	}
 }
 
@@ -69,4 +80,5 @@ func (q *Queue) SetAhead(was resume.Ahead) {
 	p.window.restore(was.Paste)
 	p.address, p.surely = safe.Line(was.Address), was.Surely
 	q.news.restore(was.News)
+	q.blindReply = safe.Line(was.Reply)
 }

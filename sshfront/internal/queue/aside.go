@@ -51,12 +51,19 @@ func (q *Queue) SetAside(title string) {
 			draft = q.interrupted.begun + draft
 		}
 		typed = append(typed, draft)
-		ed.SetDraft("")
-		q.paste.window.followDraft("")
+		q.clearDraft()
 		q.interrupted = interrupted{begun: draft, title: title, last: time.Now()}
 		q.doubt.why, q.doubt.next = moved, true // the rest may come after any pause
 	}
 	q.Shelve(title, typed...)
+}
+
+// clearDraft empties the prompt, so that the next keys begin a line.
+func (q *Queue) clearDraft() {
+	q.screen.Editor.SetDraft("")
+	for _, w := range q.windows() {
+		w.followDraft("")
+	}
 }
 
 // SetAsideUnaware is SetAside for a user whose client was away. It also holds for all that arrives
@@ -88,9 +95,10 @@ func (q *Queue) MissedPlace(command chat.Line, title string) {
 	if q.wrongPlace {
 		return
 	}
-	hasText := slices.ContainsFunc(q.waiting, chat.Line.Says)
+	hasText := slices.ContainsFunc(q.waiting, func(l chat.Line) bool { return l.Says() && l.NeedsPlace() })
+	knowsPlace := !q.doubt.window.isOpen()
 	q.notDone(command)
-	if command.Parts() {
+	if command.Parts() && knowsPlace {
 		q.doubt.why = parting
 	}
 	q.ReturnWaiting()
@@ -127,8 +135,7 @@ func (q *Queue) ClearForQuestion() {
 	kept, ed := len(q.returned), q.screen.Editor
 	q.ReturnWaiting()
 	if draft := ed.Typed(); draft != "" {
-		ed.SetDraft("")
-		q.paste.window.followDraft("")
+		q.clearDraft()
 		q.interrupted = interrupted{begun: draft, last: time.Now()}
 		q.Return(draft)
 	}

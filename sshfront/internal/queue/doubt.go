@@ -67,6 +67,7 @@ func (q *Queue) Opened() {
 	if !q.doubt.window.hasLine() {
 		q.doubt.why = opened
 	}
+	q.keepSeenLine()
 	q.AwaitReceipt()
 }
 

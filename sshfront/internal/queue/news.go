@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"strings"
 	"time"
 
 	"moniker/sshfront/chat"
@@ -12,21 +13,35 @@ const newsLag = 250 * time.Millisecond
 // ShowedNews records output that changes what a command means: a question, or a private message from another user than
 // the last one.
 func (q *Queue) ShowedNews() {
-	if !q.screen.Plain() {
-		q.news.openUntilReceived()
+	if q.screen.Plain() {
+		return
 	}
+	if !q.BeforeNews() {
+		q.blindReply = ""
+	}
+	q.keepSeenLine()
+	q.news.openUntilReceived()
 }
 
 // BeforeNews reports whether the present line was typed before the client had the last news.
 func (q *Queue) BeforeNews() bool { return q.news.hasLine() }
 
+// AddressedReply records that /reply has become an address such as "/msg bob ".
+func (q *Queue) AddressedReply(address string) {
+	if q.BeforeNews() {
+		q.blindReply = address
+	}
+}
+
 // returnsReply returns an entered /reply whose writer cannot have seen who gets it, and reports whether it has.
 func (q *Queue) returnsReply(l chat.Line) bool {
-	if _, is := chat.CutReply(l.Typed); !is {
+	_, bare := chat.CutReply(l.Typed)
+	addressed := q.blindReply != "" && strings.HasPrefix(l.Typed, q.blindReply)
+	if !bare && !addressed {
 		return false
 	}
 	if s := q.screen; q.ReturnOrRefuse(l.Typed) {
-		s.Refuse(s.Text("Not sent, because you may not have seen who wrote to you last. Enter replies to that user, Ctrl-C drops it."))
+		s.Refuse(s.Text("Not sent, because you may not have seen who wrote to you last. Check the name. Enter sends it, Ctrl-C drops it."))
 	}
 	q.news.openUntilReceived()
 	return true

@@ -97,6 +97,18 @@ func (q *Queue) Offer() {
 	}
 }
 
+// mayBeUnseen reports whether the user may not know yet that a line is back in the prompt.
+func (q *Queue) mayBeUnseen(r restored, now time.Time) bool {
+	return !r.at.IsZero() && (now.Sub(r.at) < q.glance || slices.ContainsFunc(q.windows(), (*window).isOpen))
+}
+
+// keepSeenLine is called before others cause a window to open, which must not withdraw a line that the user has seen.
+func (q *Queue) keepSeenLine() {
+	if !q.mayBeUnseen(q.restored, time.Now()) {
+		q.restored.at = time.Time{}
+	}
+}
+
 // withdraw takes the restored line out of the prompt if p would be typed after it by mistake:
 // because it is text that was typed before the user can have seen the line, or because it begins a
 // command. The line waits until the prompt is empty.
@@ -105,8 +117,7 @@ func (q *Queue) withdraw(p []byte, now time.Time) {
 	q.restored = restored{}
 	typed, pasted := bytes.CutPrefix(p, []byte(pasteBegins))
 	text := pasted || (len(p) > 0 && p[0] >= ' ' && p[0] != 0x7f)
-	blind := now.Sub(r.at) < q.glance || slices.ContainsFunc(q.windows(), (*window).isOpen)
-	unseen := text && blind && !r.at.IsZero()
+	unseen := text && q.mayBeUnseen(r, now)
 	if r.text != "" && r.text == ed.Draft() && (unseen || bytes.HasPrefix(typed, []byte("/"))) {
 		ed.SetDraft("")
 		q.returned = slices.Insert(q.returned, 0, r.text)

@@ -57,12 +57,13 @@ func (w *window) takeLine() bool {
 	return inside
 }
 
-// askForReceipt requests the receipt, unless none is needed or a request is in flight.
-func (w *window) askForReceipt(whenReceived func(func())) {
-	if w.unasked && !w.asking {
-		w.unasked, w.asking = false, true
-		whenReceived(w.received)
+// beginAsking reports whether the caller must request a receipt, and then call received.
+func (w *window) beginAsking() bool {
+	if !w.unasked || w.asking {
+		return false
 	}
+	w.unasked, w.asking = false, true
+	return true
 }
 
 func (w *window) received() {
