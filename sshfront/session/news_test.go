@@ -103,3 +103,19 @@ func TestQuestionCostsOneRoundTrip(t *testing.T) {
 		r.checkTexts(t, carol, "#mine", "")
 	})
 }
+
+func TestReplyAfterAnAbsenceGoesToTheWriterThatCanBeSeen(t *testing.T) {
+	for reaction, partner := range map[time.Duration]string{0: "bob", 400 * time.Millisecond: "alice"} {
+		slowLinkTest(t, 0, func(r *run, carol *client) {
+			bobWritesToCarol(r)
+			carol.talk.StandStill()
+			synctest.Wait()
+			r.all[0].typesAndWaits("/msg carol well?\r", time.Second)
+			carol.talk.GoOn()
+			synctest.Wait()
+			time.Sleep(reaction)
+			carol.typesAndWaits("/reply yes\r", settled)
+			r.checkTexts(t, carol, carolWith(partner), "well?|yes")
+		})
+	}
+}

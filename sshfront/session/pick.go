@@ -90,10 +90,10 @@ func (p *picker) seen() chat.Target {
 }
 
 // blindUntilInformed is called before a client is shown what it has missed. The keys that it sends first were
-// typed without seeing that.
+// typed without seeing that. A quick reader reacts within a glance, so only half of it counts as blind.
 func (p *picker) blindUntilInformed() (informed func()) {
 	p.blind, p.sees = p.seen(), time.Time{}
-	return func() { p.sees = time.Now().Add(p.host.Limits.Glance) }
+	return func() { p.sees = time.Now().Add(p.host.Limits.Glance / 2) }
 }
 
 // beforeKeys fixes the target if the next keys begin a line.
