@@ -20,8 +20,7 @@ func TestReplyComesBackIfItsPartnerWasNotOnTheScreen(t *testing.T) {
 	withAlice := carolWith("alice")
 	for roundTrip, want := range map[time.Duration]string{50 * time.Millisecond: "lunch?|yes", slowTrip: "lunch?"} {
 		slowLinkTest(t, roundTrip, func(r *run, carol *client) {
-			r.do(fsm.Post{Session: bobs, Token: r.token("bob"), To: "carol", Text: "well?"})
-			time.Sleep(settled)
+			bobWritesToCarol(r)
 			r.all[0].typesAndWaits("/msg carol lunch?\r", 0)
 			carol.typesAndWaits("/re", settled)
 			carol.typesAndWaits("ply yes", 0)

@@ -29,7 +29,7 @@ func (c slowConn) Answers(limit time.Duration) bool {
 
 const (
 	altA        = "\x1ba"
-	slowTrip    = 900 * time.Millisecond // the client does not count as away yet
+	slowTrip    = 900 * time.Millisecond
 	longTrip    = 2 * time.Second
 	settled     = 10 * time.Second // all receipts have come, and the user has read the screen
 	overAGlance = 700 * time.Millisecond

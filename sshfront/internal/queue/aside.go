@@ -171,9 +171,10 @@ func (q *Queue) AfterTyping() {
 		q.SetAside(q.unaware.title)
 		q.returned = here
 	}
-	q.doubt.window.followDraft(q.screen.Editor.Typed())
-	q.news.followDraft(q.screen.Editor.Typed())
-	q.addressPastedDraft()
+	draft := q.screen.Editor.Typed()
+	q.doubt.window.followDraft(draft)
+	q.news.followDraft(draft)
+	q.addressPastedDraft(draft)
 }
 
 // EndsInterrupted reports whether an entered text ends an interrupted line, and puts the whole line

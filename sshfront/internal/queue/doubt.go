@@ -6,7 +6,7 @@ import (
 	"moniker/sshfront/chat"
 )
 
-// reason is what has happened to the user's place. moniker chat carries these numbers to its next node.
+// reason says why a line is in doubt. The values are stored in resume.Ahead, so they must not change.
 type reason byte
 
 const (

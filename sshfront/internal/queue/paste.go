@@ -37,12 +37,12 @@ func (q *Queue) FollowPaste(l chat.Line, more, afterTyped bool) {
 }
 
 // addressPastedDraft puts the address before the unfinished last line of a private paste, because that may wait as a draft.
-func (q *Queue) addressPastedDraft() {
-	w, ed := &q.paste.window, q.screen.Editor
-	was, draft := w.begun, ed.Typed()
+func (q *Queue) addressPastedDraft(draft string) {
+	w := &q.paste.window
+	was := w.begun
 	w.followDraft(draft)
 	if w.begun && !was && !chat.Parse(draft).Command {
-		ed.SetDraft(q.paste.address + draft)
+		q.screen.Editor.SetDraft(q.paste.address + draft)
 	}
 }
 

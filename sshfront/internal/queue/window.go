@@ -28,7 +28,7 @@ type window struct {
 
 func (w *window) isOpen() bool { return w.awaited || time.Now().Before(w.until) }
 
-// openUntilReceived opens the window for output that the user expects.
+// openUntilReceived opens the window until the client confirms the present output.
 func (w *window) openUntilReceived() {
 	if !w.awaited {
 		w.lateAt = time.Now().Add(w.lag)
