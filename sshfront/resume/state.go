@@ -93,7 +93,7 @@ type Ahead struct {
 	Surely  bool   `json:"surely,omitempty"`  // commands belong to the paste, too
 
 	News  Window `json:"news,omitzero"`   // lines whose writer may not have seen who gets a /reply
-	Reply string `json:"reply,omitempty"` // the address that such a /reply has got
+	Reply bool   `json:"reply,omitempty"` // such a /reply has become a /msg
 }
 
 // Window is a time in which the user types without having seen the newest output.

@@ -120,7 +120,7 @@ func (k *keyboard) addressed(text string, target chat.Target) string {
 	call := k.call()
 	call.Target = target
 	if address := chat.ReplyAddress(call); address != "" {
-		k.queue.AddressedReply(address)
+		k.queue.AddressedReply()
 		return address + rest
 	}
 	return text

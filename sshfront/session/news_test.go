@@ -118,3 +118,15 @@ func TestReplyAfterAnAbsenceGoesToTheWriterThatCanBeSeen(t *testing.T) {
 		})
 	}
 }
+
+func TestSecondBlindReplyDoesNotReleaseTheFirst(t *testing.T) {
+	slowLinkTest(t, longTrip, func(r *run, carol *client) {
+		r.all[0].typesAndWaits("/msg carol lunch?\r", 0)
+		carol.typesAndWaits("/reply secret\r", 300*time.Millisecond)
+		r.do(fsm.Post{Session: bobs, Token: r.token("bob"), To: "carol", Text: "well?"})
+		synctest.Wait()
+		carol.typesAndWaits("/reply two\r", 300*time.Millisecond)
+		carol.typesAndWaits("\r", settled)
+		r.checkTexts(t, carol, carolWith("alice"), "lunch?")
+	})
+}

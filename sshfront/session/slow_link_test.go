@@ -304,6 +304,9 @@ func TestPrivateLineIsNotSaidToGoHere(t *testing.T) {
 		if strings.Contains(carol.out.String(), "Enter sends it here") {
 			t.Error("a /msg is said to go to the room")
 		}
+		if !strings.Contains(carol.out.String(), "Not sent: /msg bob one") {
+			t.Error("the /msg comes back without a notice")
+		}
 	})
 }
 

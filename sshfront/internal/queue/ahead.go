@@ -80,5 +80,5 @@ func (q *Queue) SetAhead(was resume.Ahead) {
 	p.window.restore(was.Paste)
 	p.address, p.surely = safe.Line(was.Address), was.Surely
 	q.news.restore(was.News)
-	q.blindReply = safe.Line(was.Reply)
+	q.blindReply = was.Reply
 }

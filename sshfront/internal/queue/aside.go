@@ -95,7 +95,14 @@ func (q *Queue) MissedPlace(command chat.Line, title string) {
 	if q.wrongPlace {
 		return
 	}
-	hasText := slices.ContainsFunc(q.waiting, func(l chat.Line) bool { return l.Says() && l.NeedsPlace() })
+	hasText := false // for the place
+	for _, l := range q.waiting {
+		if l.Says() && l.NeedsPlace() {
+			hasText = true
+		} else if l.Says() {
+			q.screen.Refuse(q.screen.Text("Not sent: %s", l.Typed))
+		}
+	}
 	knowsPlace := !q.doubt.window.isOpen()
 	q.notDone(command)
 	if command.Parts() && knowsPlace {

@@ -1,7 +1,6 @@
 package queue
 
 import (
-	"strings"
 	"time"
 
 	"moniker/sshfront/chat"
@@ -17,7 +16,7 @@ func (q *Queue) ShowedNews() {
 		return
 	}
 	if !q.BeforeNews() {
-		q.blindReply = ""
+		q.blindReply = false
 	}
 	q.keepSeenLine()
 	q.news.openUntilReceived()
@@ -27,16 +26,16 @@ func (q *Queue) ShowedNews() {
 func (q *Queue) BeforeNews() bool { return q.news.hasLine() }
 
 // AddressedReply records that /reply has become an address such as "/msg bob ".
-func (q *Queue) AddressedReply(address string) {
+func (q *Queue) AddressedReply() {
 	if q.BeforeNews() {
-		q.blindReply = address
+		q.blindReply = true
 	}
 }
 
 // returnsReply returns an entered /reply whose writer cannot have seen who gets it, and reports whether it has.
 func (q *Queue) returnsReply(l chat.Line) bool {
 	_, bare := chat.CutReply(l.Typed)
-	addressed := q.blindReply != "" && strings.HasPrefix(l.Typed, q.blindReply)
+	addressed := q.blindReply && l.Private()
 	if !bare && !addressed {
 		return false
 	}

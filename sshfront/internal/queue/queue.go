@@ -53,7 +53,7 @@ type Queue struct {
 	doubt       doubt
 	paste       privatePaste
 	news        window // see ShowedNews
-	blindReply  string // the address that /reply has got in that window
+	blindReply  bool   // a /reply has become a /msg in that window
 	wrongPlace  bool   // a program did not get to the place that its next lines are for
 	missed      bool   // the same for a terminal, whose user may not know it yet
 }
