@@ -54,8 +54,9 @@ func (q *Sequel) Extend(b archival.Batch, s *fsm.State) {
 
 // Coverage returns what becomes of an archive's coverage with the sequel.
 func (q *Sequel) Coverage(c archival.Coverage) archival.Coverage {
-	gaps := c.Gaps.With(archival.Range{After: c.Through, Through: q.Entries.Through})
-	return archival.Coverage{Through: q.Entries.Through, Gaps: gaps.Without(q.Entries), Lost: c.Lost.Without(q.Entries)}
+	c.Gaps = c.Gaps.With(archival.Range{After: c.Through, Through: q.Entries.Through})
+	c.Through = q.Entries.Through
+	return c.Filled(q.Entries)
 }
 
 // Code implements wire.Coded.

@@ -36,6 +36,19 @@ func (rs Ranges) With(add Range) (all Ranges) {
 	return all
 }
 
+// Union returns the entries that are in either set.
+func (rs Ranges) Union(other Ranges) Ranges {
+	for _, r := range other {
+		rs = rs.With(r)
+	}
+	return rs
+}
+
+// Contains reports whether an entry is in the set.
+func (rs Ranges) Contains(index id.Index) bool {
+	return slices.ContainsFunc(rs, func(r Range) bool { return r.After < index && index <= r.Through })
+}
+
 // Coarse returns a set of few ranges that includes this one. It joins the nearest ones.
 func (rs Ranges) Coarse() Ranges {
 	for rs = slices.Clone(rs); len(rs) > fewRanges; {
@@ -82,20 +95,39 @@ func (rs *Ranges) Code(x *wire.Coder) {
 // Coverage says of which entries an archive has the rows and erasures. Zero is that of an empty archive.
 type Coverage struct {
 	Through id.Index // it has all entries up to this one, except those below
-	Gaps    Ranges   // are to be filled from other nodes
-	Lost    Ranges   // no node had them
+	Gaps    Ranges   // may lack erasures, so older rows must not be shown
+	Lost    Ranges   // may lack rows, and an operator has accepted that; release 0.3.0 also accepts it by itself
+	Holes   Ranges   // lack rows that were damaged, but no erasure, so they hide nothing
 }
 
-// Has returns the entries that the archive has.
+// Has returns the entries of which the archive has all rows and erasures.
 func (c Coverage) Has() Ranges {
-	return Ranges{}.With(Range{0, c.Through}).Without(c.Gaps...).Without(c.Lost...)
+	return Ranges{}.With(Range{0, c.Through}).Without(c.Lacks()...).Without(c.Lost...)
 }
 
-// Code implements wire.Coded.
+// Lacks returns the gaps and the holes. They stay until they are filled, or an operator accepts the loss.
+func (c Coverage) Lacks() Ranges { return c.Gaps.Union(c.Holes) }
+
+// Filled returns the coverage of an archive that has received all rows and erasures of some entries.
+func (c Coverage) Filled(entries ...Range) Coverage {
+	return Coverage{Through: c.Through, Gaps: c.Gaps.Without(entries...), Lost: c.Lost.Without(entries...), Holes: c.Holes.Without(entries...)}
+}
+
+// Code implements wire.Coded. It is the form of release 0.3.0, in which holes count as lost.
 func (c *Coverage) Code(x *wire.Coder) {
 	wire.Uint(x, &c.Through)
 	c.Gaps.Code(x)
+	lost := c.Lost.Union(c.Holes)
+	lost.Code(x)
+	if x.Reading() {
+		c.Lost = lost
+	}
+}
+
+// CodeHoles tells holes from lost ranges. It follows Code, in a place that release 0.3.0 does not read.
+func (c *Coverage) CodeHoles(x *wire.Coder) {
 	c.Lost.Code(x)
+	c.Holes.Code(x)
 }
 
 // Size is how much an archive holds.

@@ -52,12 +52,16 @@ type Archive struct {
 	Queued  uint64   // how full its queue is, in percent
 	Trouble string   // why it cannot be written, such as a full disk; empty if it can
 
-	Sought archival.Ranges // the part of its gaps that the node's log does not have
-	Waits  string          // why its gaps are not filled; empty while they are
+	Sought     archival.Ranges // the part of its gaps and holes that the node's log does not have
+	Unfillable archival.Ranges // the part that no member has; the node has copied what the others have left of it
+	Waits      string          // why the rest is not filled; empty while it is
 }
 
-// Complete reports whether the archive has all that it can get.
-func (a Archive) Complete() bool { return a.Kept && len(a.Gaps) == 0 }
+// Complete reports whether the archive has neither gaps nor holes.
+func (a Archive) Complete() bool { return a.Kept && len(a.Lacks()) == 0 }
+
+// Filling reports whether the archive has a gap that a member may still fill. Only such a gap is worth waiting for.
+func (a Archive) Filling() bool { return len(a.Gaps.Without(a.Unfillable...)) > 0 }
 
 func (a *Archive) code(x *wire.Coder) {
 	x.Bool(&a.Kept)
@@ -116,6 +120,10 @@ func (r *Report) code(x *wire.Coder, more func() bool) {
 	}
 	if more() {
 		wire.String(x, &r.Standing, maxStanding)
+	}
+	if more() {
+		r.Archive.CodeHoles(x)
+		r.Archive.Unfillable.Code(x)
 	}
 }
 
