@@ -36,7 +36,7 @@ func (d *demo) ircClient(t *testing.T, prompt string, line ...string) *terminal 
 	block = strings.NewReplacer("6667", strings.TrimPrefix(address, "127.0.0.1:"), "PASSWORD", strings.TrimSpace(string(password))).Replace(block)
 	p := newPerson(t, "alice", append(d.env, "LANG=C.UTF-8"), line...)
 	p.waitFor(prompt, waitMax)
-	if line[0] == "weechat" && !p.sees("WeeChat 3.") {
+	if line[0] == "weechat" && !strings.HasPrefix(run(t, d.env, "", "weechat", "--version").Want(t, exitDone).Out, "3.") {
 		block = strings.NewReplacer("-nossl", "-notls", "_prio_high", "").Replace(block)
 	}
 	p.press(strings.ReplaceAll(block, "\n", "\r"))
