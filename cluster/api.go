@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"moniker/cluster/internal/membership"
+	"moniker/cluster/store"
 	"moniker/fsm"
 	"moniker/fsm/id"
 )
@@ -70,6 +71,7 @@ func (n *Node) Image() *fsm.Image { return n.machine.Image() }
 // what this node knows of the cluster.
 func (n *Node) Status(ctx context.Context) Status {
 	s := n.survey.Status(ctx)
+	s.RefusesMessages = n.seats.Gate.Refuses()
 	s.Waits = n.search.Waits()
 	if !n.entry.Open().IsSet() {
 		s.Awaits = n.Awaits()
@@ -95,12 +97,18 @@ func (n *Node) Counts() Counts {
 		c.Lag = -1
 	}
 	c.Applied, c.Messages, c.SnapshotsTaken, c.FeedLost = n.machine.Counts()
+	space := n.disk.Space()
+	c.DiskReserve, c.DiskLow = space.Reserve(), gauge(space.IsLow())
+	c.RefusesMessages = gauge(n.seats.Gate.Refuses())
 	erased := n.scrubber.Report()
 	c.ErasedTextSince, c.ErasedTextOverdue = erased.Since/1000, gauge(erased.Overdue)
 	c.Proposed, c.Resent, c.OutboxPending = n.stream.Counts()
 	c.LeaderChanges, c.TimesWaiting, c.TimesReadOnly = n.judge.Counts()
 	return c
 }
+
+// Space returns the last result of Config.Space. It does not block.
+func (n *Node) Space() store.Space { return n.disk.Space() }
 
 // IsOnlyMember reports whether this node has made its cluster and knows no other member, not even a
 // removed one.

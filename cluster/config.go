@@ -37,6 +37,9 @@ type Config struct {
 
 	Archive ArchiveStore // nil for a node without an archive; Run closes it, as it does Store
 
+	// Space measures the disk of Store and Archive. It may be nil.
+	Space func() store.Space
+
 	Store  store.Store
 	Clock  Clock
 	Random func() uint64 // for incarnations

@@ -36,6 +36,10 @@ type Counts struct {
 
 	ErasedTextSince   int64 // Unix time in seconds since which its files may have erased text; zero if they have none
 	ErasedTextOverdue int64 // 1 while that is longer than erase.within, else 0
+
+	DiskReserve     int64 // bytes of its disk that new messages leave free; zero if that is not known
+	DiskLow         int64 // 1 while its disk is almost full or full, else 0
+	RefusesMessages int64 // 1 while it refuses new messages because of full disks, else 0
 }
 
 // standingGauge returns a standing as a metric value. The numbers are append-only.

@@ -36,6 +36,8 @@ var (
 	ErrNoLeader = base.ErrNoLeader
 	// ErrBusy means that too many commands wait for the leader. Nothing was changed.
 	ErrBusy = base.ErrBusy
+	// ErrDiskFull means that a Seat has refused a message, because no majority of the voters has room for it.
+	ErrDiskFull = base.ErrDiskFull
 	// ErrNotVoter means that a node cannot lead, because it is no voter.
 	ErrNotVoter = base.ErrNotVoter
 	// ErrRemoved means that this node is no longer a member of its cluster, and cannot

@@ -58,6 +58,7 @@ type Node struct {
 	archiver      *archiver.Archiver
 	snapshots     *replica.Pacer
 	scrubber      *scrub.Scrubber
+	disk          *survey.Disk
 
 	// Other nodes.
 	peers    *peer.Peers
@@ -106,6 +107,7 @@ func New(c Config) (*Node, error) {
 	n.machine = replica.New(n.env)
 	n.view = view.New(c.Self, n.machine, n.store.Log)
 	n.env.Log = n.view.NamingLog(c.Logger)
+	n.disk = survey.NewDisk(n.env, c.Space)
 	n.configuration = raftguard.NewConfiguration(c.Store.Log, c.Store.Snapshots, n.env.Log)
 	var err error
 	if n.witness, err = integrity.NewWitness(c.Store.Stable); err != nil {
@@ -215,6 +217,7 @@ func (n *Node) loops(ctx context.Context) []func() {
 			}
 		},
 		func() { n.store.Watch(ctx) },
+		func() { n.disk.Run(ctx) },
 		func() { n.machine.Run(ctx) },
 		func() { n.machine.TakeSnapshots(ctx, n.snapshots) },
 		func() { n.scrubber.Run(ctx) },
@@ -362,6 +365,9 @@ func (n *Node) leaderChanged() {
 func (n *Node) measured() {
 	n.timeouts.Update()
 	n.handover.LeaveToFaster()
+	if n.survey.SawFullDisk() {
+		n.archiver.CheckPressure()
+	}
 }
 
 // heard is called with each report of another node.
@@ -379,6 +385,7 @@ func (n *Node) report() peer.Report {
 		Write: uint64(n.timing.Write().Microseconds()), Wall: n.env.Clock.Now().UnixMilli(),
 		Admits: authority != nil, HostKeys: host.Version, Archive: n.archiver.Report(), Unscrubbed: n.scrubber.Report(),
 	}
+	r.Disk = n.disk.Space()
 	r.Leader, _, _ = n.view.Leader()
 	_, r.CA = n.port.Credentials()
 	r.Configuration, r.LostConfiguration = n.configuration.Report()

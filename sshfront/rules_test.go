@@ -161,6 +161,8 @@ var rules = []rule{
 	{"archive/earlier room", waysWith(fronttest.ShowsKept), archiveHasNothingOfTheOldRoom},
 
 	{"notice/history too short", waysWith(fronttest.Resumes), shortHistoryIsReported},
+	{"notice/disk full", waysWith(fronttest.CanSay), fullDiskIsReported},
+	{"notice/busy", waysWith(fronttest.CanSay), busyClusterIsReported},
 	{"notice/events lost", waysWith(fronttest.ShowsNew), lostEventsAreReported},
 	{"notice/majority lost", waysWith(fronttest.ShowsNew), lostMajorityIsReported},
 	{"notice/majority lost for long", waysWith(fronttest.OnlyMentions | fronttest.ShowsNew), followerOfMentionsMovesOn},

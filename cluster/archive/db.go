@@ -20,14 +20,14 @@ const File = "archive.db"
 
 const (
 	maxReaders = 4
-	walBytes   = 8 << 20  // a checkpoint follows when the WAL has grown by this
-	spareBytes = 64 << 20 // that rows leave free on the disk; less beside a small file
+	walBytes   = 8 << 20 // a checkpoint follows when the WAL has grown by this
+	writeBytes = 2 << 20 // about what one write adds to the files
 )
 
 // DB is an archive in a node's folder. cluster.ArchiveStore describes its methods.
 type DB struct {
-	// Free returns the free bytes of a folder's disk, or -1. If it is set before the first call, rows and their index leave some
-	// space, because purging, a checkpoint and the raft log need it.
+	// Free returns how many bytes rows and their index may still take in a folder, or -1. Erasures and purging ignore it.
+	// It may be set before the first call.
 	Free func(dir string) int64
 
 	path     string
@@ -218,17 +218,17 @@ func (d *DB) modify(create bool, change func(*file) error) error {
 
 // short reports whether only the spare space is left on the disk.
 func (d *DB) short() bool {
-	db, wal, _ := d.file.sizes()
-	return d.lacks(wal, db)
+	_, wal, _ := d.file.sizes()
+	return d.lacks(wal)
 }
 
-// lacks reports whether the disk has less than some bytes, and the spare space for a file of a size.
-func (d *DB) lacks(bytes, size int64) bool {
+// lacks reports whether the archive may not grow by some bytes and one more write.
+func (d *DB) lacks(bytes int64) bool {
 	if d.Free == nil {
 		return false
 	}
 	free := d.Free(filepath.Dir(d.path))
-	return free >= 0 && free < bytes+min(size+2<<20, spareBytes)
+	return free >= 0 && free < bytes+writeBytes
 }
 
 // checkpoint empties the WAL if no reader is active. With wait, it waits for them, which takes the time of one page.

@@ -43,7 +43,7 @@ func (d *DB) Rebuild(ctx context.Context) error {
 	if err := d.failure(); errors.Is(err, fs.ErrClosed) || (err == nil && d.file == nil) {
 		return err
 	}
-	if size := d.fileSize(); d.lacks(size, size) { // a copy that fills the disk would stop raft
+	if size := d.fileSize(); d.lacks(size) { // a copy that fills the disk would stop raft
 		return d.report(fmt.Errorf("%w: a copy of the damaged file needs %d MB", errFull, size/1e6+1))
 	}
 	err := d.replace(func(f *file) error {

@@ -120,13 +120,18 @@ func (b *link) propose(j *job) {
 	b.user.Apply(j.line, j.step.change, func(a fsm.Answer, err error) { b.answers <- result{a, err} })
 }
 
+// declinedWait is how long a bot should wait before it repeats a request that the node has declined.
+const declinedWait = 10 * time.Second
+
 // answered reports what became of the request. If that is not known, or if the node has lost the bot's
 // session meanwhile, the request is sent again: doing it twice has the same effect.
 func (b *link) answered(r result) error {
 	j, a := b.now, r.answer
 	j.phase = paid
 	unsure := r.err != nil && !errors.Is(r.err, host.ErrUnsent)
-	switch {
+	switch reason := host.Declined(r.err); {
+	case reason != nil:
+		return b.refuse(unreachable, b.client.Lang().Error(reason), declinedWait.Milliseconds())
 	case unsure && j.step.once:
 		return b.refuse(unknown, "It is not known whether the command was done.", 0)
 	case host.Repeats(a, r.err):

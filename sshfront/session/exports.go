@@ -57,6 +57,14 @@ var (
 	ErrUnknown = host.ErrUnknown
 )
 
+// The reasons for which a node that is not cut off declines a command. Each is also ErrUnsent by errors.Is.
+var (
+	// ErrDiskFull means that the disks have no room for new messages.
+	ErrDiskFull = host.ErrDiskFull
+	// ErrBusy means that the cluster does not keep up with its commands.
+	ErrBusy = host.ErrBusy
+)
+
 // Host is what all sessions of a node share. Its methods are safe for concurrent use.
 type Host struct {
 	*host.Host

@@ -278,7 +278,12 @@ func (r *runner) propose(p proposal) {
 // answered acts on the answer to propose.
 func (r *runner) answered(p proposal, a fsm.Answer, err error) {
 	r.requestDone()
-	switch {
+	switch reason := host.Declined(err); {
+	case reason != nil && p.message:
+		r.comesBack(p.line, r.screen.Text("%s", reason))
+	case reason != nil:
+		r.screen.Refuse(r.screen.Text("%s", reason))
+		r.places.refused(p.line)
 	case errors.Is(err, ErrUnsent):
 		r.queue.PushFront(p.line)
 		r.giveBack()

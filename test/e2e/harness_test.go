@@ -354,6 +354,7 @@ type (
 		Taken       any          `json:"other_cluster_addresses"`
 		Slow        any          `json:"slow"`
 		Degraded    bool         `json:"degraded"`
+		Refuses     bool         `json:"refuses_messages"`
 		Waits       string       `json:"waits_for_leader"`
 	}
 	nodeAnswer struct {
@@ -375,6 +376,7 @@ type (
 
 		NotServing string `json:"not_serving"`
 		Archive    any    `json:"archive"`
+		Disk       any    `json:"disk"`
 
 		ErasedSince   *string `json:"erased_text_since"`
 		ErasedOverdue bool    `json:"erased_text_overdue"`

@@ -82,7 +82,7 @@ func TestRunbookWorksOnAPackagedMachine(t *testing.T) {
 	stop := m.start("sudo -u moniker", "--name n1 --init")
 	m.sh("setpriv --reuid 4711 --regid 4711 --clear-groups moniker admin status").Want(t, exitRefused, "permission denied", "sudo moniker admin")
 	m.sh("sudo moniker admin motd set before the loss").Want(t, exitDone)
-	m.sh(runbook(t, "admin backup")).Want(t, exitDone)
+	m.sh(runbook(t, "admin backup --to moniker.backup")).Want(t, exitDone)
 	m.sh(runbook(t, "restore --check")).Want(t, exitDone, "The backup is whole")
 	stop()
 	m.sh("setpriv --reuid 4711 --regid 4711 --clear-groups moniker recover").Want(t, exitRefused, "belongs to the user nobody")

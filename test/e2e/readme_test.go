@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -50,6 +51,8 @@ func kindOf(t *testing.T, d *demo, own *handmade, l string) string {
 	switch short := strings.TrimPrefix(l, "go run ./cmd/moniker "); {
 	case l == "go run ./cmd/moniker demo": // CI runs this command
 		return "demo"
+	case slices.Contains(diskRunbook(t), l): // TestOperatorFreesThreeFullDisksByTheManual runs these
+		return "package"
 	case regexp.MustCompile(`^sudo .*moniker (admin backup|restore|recover) `).MatchString(l): // TestRunbookWorksOnAPackagedMachine runs these
 		return "package"
 	case l == "go test ./...", l == "go test -race ./...": // this is the running test
@@ -165,6 +168,14 @@ func readme(t *testing.T) string {
 		t.Fatal("docs/deploy.md has no section about load balancers")
 	}
 	return all + balancers
+}
+
+// diskRunbook returns the commands that the manual has for full disks.
+func diskRunbook(t *testing.T) []string {
+	t.Helper()
+	_, section, _ := strings.Cut(readShipped(t, "docs/troubleshooting.md"), "\n## A disk fills\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	return shellLines(section)
 }
 
 // shellLines returns the command lines in the sh blocks of a Markdown text.

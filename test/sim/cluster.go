@@ -53,6 +53,9 @@ type Cluster struct {
 // Node is one node: its data, which survives a crash, and its current process.
 type Node struct {
 	*cluster.Node
+
+	Space func() store.Space // measures the disk for processes that start from now on; may be nil
+
 	Name     string // name of its host, and its own name unless it has a Label
 	Label    string
 	Port     int      // where other nodes reach it; change it while the node is stopped to move it
@@ -314,7 +317,7 @@ func (n *Node) TryStart() error {
 			})
 		},
 		Self: n.ID, Authority: n.authority, HostKeys: n.HostKeys, Members: n.members, KeepHostKeys: n.keepHostKeys, KeepCA: n.keepCA,
-		Store: disk, Archive: archive,
+		Store: disk, Archive: archive, Space: n.Space,
 		Clock: n.Clock, Random: random, Logger: logger,
 		Tune: n.c.tune, Inspect: func(r *raft.Raft) { n.startedRaft = r },
 	})

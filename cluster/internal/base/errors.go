@@ -11,6 +11,7 @@ var (
 	ErrUnknown  = errors.New("it is not known whether it was done")
 	ErrNoLeader = errors.New("no leader")
 	ErrBusy     = errors.New("too much is waiting for the leader")
+	ErrDiskFull = errors.New("the disks have no room for new messages")
 	ErrNotVoter = errors.New("it does not count for the majority")
 	ErrRemoved  = errors.New("this node was removed from the cluster; its folder is of no use any more")
 	ErrHeldBack = errors.New("a node does not know this feature level")

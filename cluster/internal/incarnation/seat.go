@@ -227,7 +227,7 @@ func (s *Seat) reattached(session id.Session, wants lease.Nick, a fsm.Answer, er
 
 // Do proposes the command that build returns for the seat's session and token. Commands of
 // one seat are applied in the order of the calls. done is called once, from this goroutine
-// or one of the node, and must not block. ErrUnsent and ErrBusy mean that nothing was
+// or one of the node, and must not block. ErrUnsent, ErrBusy and ErrDiskFull mean that nothing was
 // changed. ErrUnknown means that the command may or may not have been applied.
 func (s *Seat) Do(build func(id.Session, id.Token) fsm.Command, done func(fsm.Answer, error)) {
 	h := s.Holds()

@@ -14,16 +14,17 @@ const maxHold = 10 * time.Second
 
 // Gate holds messages back before they get a number, while the archives do not keep up. Logins and
 // operators' commands pass, because they do not wait behind a number. A session's commands keep their order.
-// The zero value is open.
+// While the disks are full it refuses messages at once. The zero value is open.
 type Gate struct {
 	mu       sync.Mutex
-	closed   bool
+	reason   error // why it is closed; nil while it is open
 	held     []held
 	sessions map[id.Session]bool // that have a command in held
 	since    time.Time           // when the first one came
 }
 
 type held struct {
+	message bool
 	propose func()
 	done    func(fsm.Answer, error)
 }
@@ -31,17 +32,22 @@ type held struct {
 // Propose is Stream.Propose for a command of a session. A command that is held for too long, or beyond
 // MaxQueued others, gets ErrBusy.
 func (g *Gate) Propose(s *Stream, session id.Session, c fsm.Command, done func(fsm.Answer, error)) {
+	message := fillsArchive(c)
 	g.mu.Lock()
-	holds, full := g.sessions[session] || (g.closed && fillsArchive(c)), len(g.held) >= MaxQueued
+	refuses := message && g.reason == base.ErrDiskFull
+	holds := g.sessions[session] || (message && g.reason == base.ErrBusy)
+	full := len(g.held) >= MaxQueued
 	if holds && !full {
 		if g.sessions == nil {
 			g.sessions, g.since = map[id.Session]bool{}, time.Now()
 		}
 		g.sessions[session] = true
-		g.held = append(g.held, held{func() { s.Propose(session.Incarnation, c, false, done) }, done})
+		g.held = append(g.held, held{message, func() { s.Propose(session.Incarnation, c, false, done) }, done})
 	}
 	g.mu.Unlock()
 	switch {
+	case !holds && refuses:
+		done(fsm.Answer{}, base.ErrDiskFull)
 	case !holds:
 		s.Propose(session.Incarnation, c, false, done)
 	case full:
@@ -54,30 +60,39 @@ func fillsArchive(c fsm.Command) bool {
 	return c.Kind() == fsm.KindPost || c.Kind() == fsm.KindReact || (amends && amend.Text != "")
 }
 
-// Hold closes or opens the gate. One goroutine calls it, and again and again while the gate is closed.
-func (g *Gate) Hold(closed bool) {
+// Hold closes the gate for a reason, which is ErrBusy or ErrDiskFull, or opens it with nil. One goroutine calls it, and
+// again and again while the gate is closed.
+func (g *Gate) Hold(reason error) {
+	busy := reason == base.ErrBusy
 	for {
 		g.mu.Lock()
-		g.closed = closed
+		g.reason = reason
 		waiting := g.held
-		if closed && time.Since(g.since) < maxHold {
+		if busy && time.Since(g.since) < maxHold {
 			g.mu.Unlock()
 			return
 		}
 		g.held = nil
-		if len(waiting) == 0 || closed {
+		if len(waiting) == 0 || busy {
 			g.sessions = nil // not before, so that no command overtakes those that are proposed below
 		}
 		g.mu.Unlock()
 		for _, h := range waiting {
-			if closed {
-				h.done(fsm.Answer{}, base.ErrBusy)
+			if busy || (reason != nil && h.message) {
+				h.done(fsm.Answer{}, reason)
 			} else {
 				h.propose()
 			}
 		}
-		if len(waiting) == 0 || closed {
+		if len(waiting) == 0 || busy {
 			return
 		}
 	}
+}
+
+// Refuses reports whether messages are refused because of full disks.
+func (g *Gate) Refuses() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.reason == base.ErrDiskFull
 }

@@ -7,6 +7,7 @@ import (
 
 	"moniker/cluster/internal/base"
 	"moniker/cluster/internal/timing"
+	"moniker/cluster/store"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/wire"
@@ -35,6 +36,8 @@ type Report struct {
 	Archive    Archive
 	Unscrubbed Unscrubbed
 	Standing   string // the word for its incarnation.Standing; empty for releases up to 0.3.0
+
+	Disk store.Space // zero for releases up to 0.3.0
 }
 
 // Unscrubbed says whether a node's files may have text that was erased.
@@ -124,6 +127,11 @@ func (r *Report) code(x *wire.Coder, more func() bool) {
 	if more() {
 		r.Archive.CodeHoles(x)
 		r.Archive.Unfillable.Code(x)
+	}
+	if more() {
+		wire.Int(x, &r.Disk.Size)
+		wire.Int(x, &r.Disk.Free)
+		wire.Int(x, &r.Disk.Copies)
 	}
 }
 

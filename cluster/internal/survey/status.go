@@ -5,6 +5,7 @@ import (
 
 	"moniker/cluster/internal/peer"
 	"moniker/cluster/internal/timing"
+	"moniker/cluster/store"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/transport"
@@ -39,6 +40,8 @@ type NodeStatus struct {
 	ErasedOverdue bool      // for longer than erase.within
 
 	CA transport.CAVersion // the CA that it uses; zero if it did not answer or runs release 0.1.0
+
+	Disk store.Space // zero if it did not answer or runs a release up to 0.3.0
 
 	Archive *peer.Archive // nil if it did not answer or has none
 }
@@ -89,6 +92,8 @@ type Status struct {
 	Awaits  string // why the node that was asked admits no users yet; empty if it does
 	Cluster string // the cluster's id
 	Others  OtherClusters
+
+	RefusesMessages bool // the node that was asked refuses new messages because of full disks
 }
 
 // Voters returns how many voters answer, and how many there are.
@@ -115,11 +120,11 @@ func (s Status) VotersServing() (serving int) {
 	return serving
 }
 
-// Degraded returns the voters that do not serve or are behind, or whose archive is unwell. With them the cluster
-// survives fewer failures than its size promises.
+// Degraded returns the voters that do not serve or are behind, whose archive is unwell, or whose disk is low. With them
+// the cluster survives fewer failures than its size promises.
 func (s Status) Degraded() (voters []NodeStatus) {
 	for _, n := range s.Nodes {
-		if n.Voter && (!n.Serves() || n.IsBehind() || n.ArchiveIsUnwell()) {
+		if n.Voter && (!n.Serves() || n.IsBehind() || n.ArchiveIsUnwell() || n.Disk.IsLow()) {
 			voters = append(voters, n)
 		}
 	}

@@ -32,7 +32,9 @@ type statusJSON struct {
 	Behind []string         `json:"held_back_by"`           // nodes that do not know the newest level that another one knows
 	Slow   *slowJSON        `json:"slow"`                   // what makes the cluster slow; null if nothing does
 
-	Degraded bool `json:"degraded"` // there is no quorum, or a voter does not serve or is behind, or its archive is incomplete or fails
+	Degraded bool `json:"degraded"` // there is no quorum, or a voter does not serve or is behind, or its archive is incomplete or fails, or its disk is low
+
+	Refuses bool `json:"refuses_messages,omitempty"` // the node that was asked does, because of full disks
 
 	Waits   string      `json:"waits_for_leader,omitempty"` // why the node that was asked knows no leader
 	Awaits  string      `json:"admits_no_users,omitempty"`  // why the node that was asked does not
@@ -76,6 +78,8 @@ type nodeStatusJSON struct {
 	Stale     bool    `json:"stale_configuration,omitempty"`
 
 	NotServing string `json:"not_serving,omitempty"` // why a node that answers accepts no lines
+
+	Disk *diskJSON `json:"disk,omitempty"` // left out if it is not known
 
 	ErasedSince   stamp `json:"erased_text_since"` // null if its files have no erased text, or it does not answer
 	ErasedOverdue bool  `json:"erased_text_overdue,omitempty"`
@@ -131,7 +135,7 @@ func (c *call) statusCommand() *cobra.Command {
 		return degraded(s)
 	})
 	cmd.Flags().BoolVar(&check, "check", false, "without a majority, say only that and exit with 3; for monitoring")
-	cmd.Flags().BoolVar(&strict, "strict", false, "as --check, and exit with 6 if a voter does not serve or is behind, or its archive is incomplete or fails")
+	cmd.Flags().BoolVar(&strict, "strict", false, "as --check, and exit with 6 if a voter does not serve or is behind, its archive is incomplete or fails, or its disk is almost full")
 	return cmd
 }
 
@@ -139,7 +143,7 @@ func (c *call) showStatus(ctx context.Context, s cluster.Status) error {
 	if c.json {
 		return c.showJSON(statusAsJSON(s))
 	}
-	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+electionLines(s)+slowLine(s)+clockLines(s)+
+	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+electionLines(s)+slowLine(s)+clockLines(s)+diskLines(s)+
 		erasedLines(s)+archiveLines(s)+c.lossLine(ctx, s)+clusterLines(s)+levelLine(s))
 	if s.Awaits != "" {
 		fmt.Fprintf(c.Stdout, "%s admits no users yet: %s\n", s.Self, s.Awaits)
@@ -161,6 +165,8 @@ func degraded(s cluster.Status) error {
 			troubles = append(troubles, n.Name+" is at least "+render.Ago(n.Lag)+" behind")
 		case !n.Serves():
 			troubles = append(troubles, n.Name+" accepts no lines ("+n.State()+")")
+		case n.Disk.IsLow():
+			troubles = append(troubles, "the disk of "+n.Name+" is "+diskState(n.Disk))
 		case n.Archive.Trouble != "":
 			troubles = append(troubles, n.Name+" cannot write its archive")
 		default:
@@ -172,7 +178,7 @@ func degraded(s cluster.Status) error {
 	}
 	return &cli.Error{
 		Exit: cli.Degraded, What: "the cluster is degraded: " + strings.Join(troubles, ", ") + ".",
-		Do: "The chat continues. Bring all voters back before you stop another node.",
+		Do: adviceWhileDegraded(s),
 	}
 }
 
@@ -222,7 +228,7 @@ func statusAsJSON(s cluster.Status) statusJSON {
 		Leader: s.Leader, Term: s.Term, Quorum: s.Quorum,
 		Time: id.Duration(s.Time).Milliseconds(), Nodes: []nodeStatusJSON{},
 		Level: s.Level, Next: possible, Behind: []string{}, Cluster: s.Cluster, Waits: s.Waits, Awaits: s.Awaits,
-		Degraded: !s.Quorum || len(s.Degraded()) > 0,
+		Degraded: !s.Quorum || len(s.Degraded()) > 0, Refuses: s.RefusesMessages,
 	}
 	if c := s.Others.Caller; c != nil {
 		out.Caller = &callerJSON{c.Host, text(c.Cluster)}
@@ -243,6 +249,7 @@ func statusAsJSON(s cluster.Status) statusJSON {
 		j := nodeStatusJSON{
 			Name: n.Name, ID: n.ID, Leader: n.Leader, Voter: n.Voter, Leaving: n.Leaving, Reachable: n.Reachable, SSH: n.SSH, Peer: n.Peer,
 			Release: text(n.Release), Knows: n.Knows, Ahead: n.Ahead.Milliseconds(), Lag: n.Lag.Milliseconds(), Stale: n.Stale, NotServing: n.NotServing,
+			Disk: diskAsJSON(n.Disk),
 		}
 		if !n.ErasedSince.IsZero() {
 			j.ErasedSince, j.ErasedOverdue = stamp(n.ErasedSince.UnixMicro()), n.ErasedOverdue

@@ -27,8 +27,6 @@ const (
 	majorityWithin = 30 * time.Second
 	// maxSpread is the time over which nodes spread their backups, so that not all need the memory at once.
 	maxSpread = 2 * time.Minute
-	// reserve is the space that backups leave to a node on the same disk, because a node that cannot write stops.
-	reserve = 256 << 20
 )
 
 func checkBackupEvery(flag, typed string) error {
@@ -129,7 +127,7 @@ func (b backups) schedule(ctx context.Context) {
 	(&backupdir.Schedule{
 		Dir: r.BackupDir, Every: every, Keep: int(keep), Cluster: r.Cluster, Node: r.Name, Spread: min(every/10, maxSpread),
 		Sync: b.sync, Write: b.write, Now: b.clock.Now, Tally: b.tally, Log: log,
-		Room: func() error { return checkRoom(diskFree, b.folder.Dir(), r.BackupDir) },
+		Room: func() error { return checkRoom(diskFree, b.node.Space().LeftByBackups(), b.folder.Dir(), r.BackupDir) },
 	}).Run(ctx)
 }
 
@@ -143,8 +141,8 @@ func (b backups) sync(ctx context.Context) error {
 	return nil
 }
 
-// checkRoom returns an error if all folders have less than the reserve, which is how one disk that fills looks.
-func checkRoom(free func(dir string) int64, dirs ...string) error {
+// checkRoom returns an error if all folders have less than a reserve, which is how one disk that fills looks.
+func checkRoom(free func(dir string) int64, reserve int64, dirs ...string) error {
 	for _, dir := range dirs {
 		if n := free(dir); n < 0 || n >= reserve {
 			return nil

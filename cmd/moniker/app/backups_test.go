@@ -124,11 +124,12 @@ func TestBackupIntoAFileThatOthersMayReadGetsAWarning(t *testing.T) {
 }
 
 func TestBackupsLeaveRoomOnlyOnTheDiskOfTheNode(t *testing.T) {
+	const reserve = 300 << 20
 	free := func(dir string) int64 {
 		return map[string]int64{"full": reserve - 1, "large": reserve, "unknown": -1}[dir]
 	}
 	for dirs, want := range map[string]bool{"full full": true, "large full": false, "full large": false, "unknown unknown": false} {
-		if err := checkRoom(free, strings.Fields(dirs)...); errors.Is(err, syscall.ENOSPC) != want {
+		if err := checkRoom(free, reserve, strings.Fields(dirs)...); errors.Is(err, syscall.ENOSPC) != want {
 			t.Errorf("%s: %v", dirs, err)
 		}
 	}

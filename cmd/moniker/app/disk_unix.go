@@ -4,11 +4,11 @@ package app
 
 import "golang.org/x/sys/unix"
 
-// diskFree returns the bytes that can still be written to a folder, or -1 if that is not known.
-func diskFree(dir string) int64 {
+// diskBytes returns the size of a folder's disk and what can still be written to it, or zeros if that is not known.
+func diskBytes(dir string) (size, free int64) {
 	var s unix.Statfs_t
 	if unix.Statfs(dir, &s) != nil {
-		return -1
+		return 0, 0
 	}
-	return int64(s.Bavail) * int64(s.Bsize)
+	return int64(s.Blocks) * int64(s.Bsize), int64(s.Bavail) * int64(s.Bsize)
 }

@@ -2,12 +2,12 @@ package app
 
 import "golang.org/x/sys/windows"
 
-// diskFree returns the bytes that can still be written to a folder, or -1 if that is not known.
-func diskFree(dir string) int64 {
+// diskBytes returns the size of a folder's disk and what can still be written to it, or zeros if that is not known.
+func diskBytes(dir string) (size, free int64) {
 	path, err := windows.UTF16PtrFromString(dir)
-	var free uint64
-	if err != nil || windows.GetDiskFreeSpaceEx(path, &free, nil, nil) != nil {
-		return -1
+	var available, total uint64
+	if err != nil || windows.GetDiskFreeSpaceEx(path, &available, &total, nil) != nil {
+		return 0, 0
 	}
-	return int64(free)
+	return int64(total), int64(available)
 }

@@ -106,12 +106,16 @@ func (s frontSeat) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, erro
 
 func (s frontSeat) Holds() session.Holding { return session.Holding(s.Seat.Holds()) }
 
-// frontError wraps an error of cluster in one of the two that sshfront distinguishes.
+// frontError turns an error of cluster into one that sshfront distinguishes.
 func frontError(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, cluster.ErrUnsent), errors.Is(err, cluster.ErrNoLeader), errors.Is(err, cluster.ErrBusy):
+	case errors.Is(err, cluster.ErrDiskFull):
+		return session.ErrDiskFull
+	case errors.Is(err, cluster.ErrBusy):
+		return session.ErrBusy
+	case errors.Is(err, cluster.ErrUnsent), errors.Is(err, cluster.ErrNoLeader):
 		return fmt.Errorf("%w: %w", session.ErrUnsent, err)
 	}
 	return fmt.Errorf("%w: %w", session.ErrUnknown, err)

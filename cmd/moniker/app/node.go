@@ -33,7 +33,8 @@ func newNode(p *parts) (*cluster.Node, error) {
 	if err != nil {
 		return nil, errors.Join(err, disk.Close())
 	}
-	messages.Free = diskFree
+	messages.Free = func(dir string) int64 { return spaceIn(dir).ForArchive() }
+	dir := p.folder.Dir()
 	n, err := cluster.New(cluster.Config{
 		Name: p.record.Name, Cluster: p.record.Cluster, Self: id.Node(p.record.Node),
 		Peer: peerAddress(p.record), SSH: sshAddress(p.record), Found: p.record.Founder, Hints: p.hints,
@@ -46,6 +47,7 @@ func newNode(p *parts) (*cluster.Node, error) {
 		},
 		Authority: p.keys.Authority, HostKeys: host, Members: p.keys.Members, KeepHostKeys: p.keepHostKeys, KeepCA: p.folder.SetCA,
 		Store: disk, Archive: messages, Release: buildVersion(), Clock: p.clock, Random: random, Logger: p.log,
+		Space:     func() store.Space { return spaceOfNode(dir, spaceIn) },
 		Committed: p.metrics.Durations("moniker_commit_seconds", "how long it took until a command of this node was committed and applied here"),
 	})
 	if err != nil {

@@ -73,6 +73,15 @@ groups:
           description: That is expected after restore and recover. Otherwise all nodes have lost their folders. Mount their volumes, or restore a backup.
           runbook: backup.md#restore
 
+      - alert: MonikerMessagesRefused
+        expr: max by (job, namespace, cluster) (moniker_refuses_messages) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Too many disks of {{ or $labels.cluster $labels.namespace $labels.job }} are full, so users cannot write.
+          description: Enlarge the disks, or erase messages. moniker admin status names the nodes.
+          runbook: troubleshooting.md#a-disk-fills
+
       # Warnings: the chat continues.
 
       # A node that waits for its peers answers a scrape, but has no standing.
@@ -143,14 +152,15 @@ groups:
           description: Its log says why.
           runbook: troubleshooting.md#what-to-do-when
 
+      # A node of a release up to 0.3.0 does not say whether its disk is low.
       - alert: MonikerDiskAlmostFull
-        expr: moniker_disk_free_bytes >= 0 < 1e9
+        expr: (moniker_disk_free_bytes and moniker_disk_low == 1) or (moniker_disk_free_bytes >= 0 < 1e9 unless moniker_disk_low)
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The node at {{ $labels.instance }} has only {{ $value | humanize }}B of free disk space.
-          description: Make room, because a node that cannot write stops.
-          runbook: troubleshooting.md#what-to-do-when
+          description: Enlarge the disk or erase messages, before new messages are refused.
+          runbook: troubleshooting.md#a-disk-fills
 
       - alert: MonikerArchiveFails
         expr: moniker_archive_failing == 1 or moniker_archive_queue_ratio > 0.5

@@ -277,6 +277,27 @@ tests:
           - {labels: '{alertname="MonikerDiskAlmostFull", instance="n1"}', value: 1}
           - {labels: '{alertname="MonikerClockWrong", instance="n1"}', value: 1}
 
+  - name: the large disk of n1 is low, the small one of n2 is not, and later messages are refused
+    interval: 1m
+    input_series:
+      - {series: 'up{job="moniker", instance="n1"}', values: 1x60}
+      - {series: 'moniker_standing{job="moniker", instance="n1"}', values: 0x60}
+      - {series: 'moniker_disk_free_bytes{job="moniker", instance="n1"}', values: 2e9x20}
+      - {series: 'moniker_disk_low{job="moniker", instance="n1"}', values: 1x20}
+      - {series: 'moniker_disk_free_bytes{job="moniker", instance="n2"}', values: 9e8x20}
+      - {series: 'moniker_disk_low{job="moniker", instance="n2"}', values: 0x20}
+      - {series: 'moniker_refuses_messages{job="moniker", instance="n1"}', values: 0x10 1x10}
+    promql_expr_test:
+      - eval_time: 10m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="MonikerDiskAlmostFull", instance="n1"}', value: 1}
+      - eval_time: 15m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="MonikerDiskAlmostFull", instance="n1"}', value: 1}
+          - {labels: '{alertname="MonikerMessagesRefused"}', value: 1}
+
   - name: n1 is late with erased text, and n2 only for a moment
     interval: 1m
     input_series:

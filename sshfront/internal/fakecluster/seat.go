@@ -88,6 +88,10 @@ func (s *Seat) Do(build func(id.Session, id.Token) fsm.Command, done func(fsm.An
 		return
 	}
 	c := build(h.Session, h.Token)
+	if reason := s.Node.World.DeclinePosts.Load(); reason != nil && c.Kind() == fsm.KindPost {
+		done(fsm.Answer{}, *reason)
+		return
+	}
 	if s.Node.World.LoseAnswer.Swap(false) {
 		s.commit(c, func(fsm.Answer) { done(fsm.Answer{}, host.ErrUnknown) })
 		return

@@ -40,6 +40,8 @@ type World struct {
 
 	LoseAnswer atomic.Bool // the next command of a seat is committed, and its result is unknown
 
+	DeclinePosts atomic.Pointer[error] // the error with which seats decline messages; nil if they do not
+
 	BeforeSelect func() // runs before a node reads a page of the archive; may be nil
 
 	Leader  *fsm.State // has applied all entries; nil unless the replica can fall behind

@@ -243,6 +243,11 @@ func (a *Attachment) Propose(line string, build Build, done func(fsm.Answer, err
 		if err == nil && answer.Code == fsm.OK && message {
 			a.client.host.counts.linesSaid.Add(1)
 		}
+		if message && Declined(err) != nil {
+			if earlier, said := a.earlierAnswer(line); said {
+				answer, err = earlier, nil
+			}
+		}
 		done(answer, err)
 	})
 }

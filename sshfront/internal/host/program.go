@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -151,7 +152,7 @@ func Repeats(answer fsm.Answer, err error) bool {
 }
 
 // Do proposes a change and waits. It repeats the command until the state machine has
-// accepted or refused it, so it must not matter if it is applied twice. wake is the signal that
+// accepted or refused it or the node declines it, so it must not matter if it is applied twice. wake is the signal that
 // the attachment raises. An error is an *End, or ErrUnsent or ErrUnknown by errors.Is.
 func (a *Attachment) Do(ctx context.Context, wake Signal, line string, change ops.Change) (fsm.Answer, error) {
 	a.Yield()
@@ -168,9 +169,9 @@ func (a *Attachment) Do(ctx context.Context, wake Signal, line string, change op
 		if err != nil && !errors.Is(err, ErrUnsent) {
 			unsure = ErrUnknown
 		}
-		switch err := a.Check(); {
+		switch err := cmp.Or(Declined(err), a.Check()); {
 		case err != nil && unsure == ErrUnknown:
-			return fsm.Answer{}, lang.New("%s The last request was sent, and %s", err.Error(), ErrUnknown)
+			return fsm.Answer{}, lang.New("%s The last request was sent, and %s", a.client.Lang().Error(err), ErrUnknown)
 		case err != nil:
 			return fsm.Answer{}, err
 		case !pause(ctx, RetryPause, wake):

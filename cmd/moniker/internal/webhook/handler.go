@@ -184,7 +184,7 @@ func answer(w http.ResponseWriter, err error) {
 	case refused.Code == "slow mode":
 		later(http.StatusTooManyRequests, refused.Wait, refused.Error())
 	case refused.Code == "unreachable", refused.Code == "session ended":
-		later(http.StatusServiceUnavailable, time.Second, refused.Error())
+		later(http.StatusServiceUnavailable, refused.Wait, refused.Error())
 	case refused.Code == "bad request", refused.Code == "too long":
 		http.Error(w, refused.Error(), http.StatusBadRequest)
 	case refused.Code == "not in room": // the cluster's text is for authors of bots

@@ -1,0 +1,47 @@
+package sim
+
+import (
+	"errors"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"moniker/cluster"
+	"moniker/cluster/store"
+)
+
+func TestMessagesAreRefusedUnlessAMajorityHasRoom(t *testing.T) {
+	withArchives(t, 3, func(a *archiving) {
+		var used [3]atomic.Int64
+		const size = 10e9
+		for i, n := range a.Nodes[1:] { // the user's own node always has room
+			n.Stop()
+			n.Space = func() store.Space { return store.Space{Size: size, Free: size - used[i+1].Load()} }
+			n.Start()
+		}
+		expect := func(when string, want error) {
+			a.t.Helper()
+			time.Sleep(15 * time.Second)
+			asked := time.Now()
+			if o := <-say(a.seat, when); !errors.Is(o.err, want) || time.Since(asked) > time.Second {
+				a.t.Fatalf("%s: %v after %v, want %v", when, o.err, time.Since(asked), want)
+			}
+			if got := a.Nodes[0].Status(a.t.Context()).RefusesMessages; got != (want != nil) {
+				a.t.Errorf("%s: RefusesMessages is %v", when, got)
+			}
+		}
+		used[1].Store(size - 1e8)
+		expect("one is full", nil)
+		last := a.post(1, "")
+
+		used[2].Store(size - 1e8)
+		expect("two are full", cluster.ErrDiskFull)
+		must(a.t, a.Nodes[1], mallory, "mallory")
+		a.deleteLast(last)
+
+		used[2].Store(0)
+		expect("one has room again", nil)
+		a.Nodes[2].Stop()
+		expect("one is full and one is down", cluster.ErrDiskFull)
+	})
+}
