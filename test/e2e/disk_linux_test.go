@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"moniker/cluster/store"
 	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
@@ -21,7 +22,7 @@ import (
 // demoOnSmallDisks starts a demo in which each node has a file system of its own.
 func demoOnSmallDisks(t *testing.T, size string) *demo {
 	t.Helper()
-	rig.RequireTools(t, "ssh", "ssh-keygen", "cp")
+	rig.RequireTools(t, "ssh", "ssh-keygen", "cp", "du", "fallocate")
 	d := demoOfTest(t)
 	if err := d.start(); err != nil {
 		t.Fatal(err)
@@ -52,6 +53,28 @@ func demoOnSmallDisks(t *testing.T, size string) *demo {
 	return d
 }
 
+const otherFile = "other-file"
+
+// fillDisks lets otherFile grow until each disk has some bytes more than its reserve. That is faster than messages.
+// The archive's write-ahead log counts as free, because a checkpoint may empty it at any time.
+func (d *demo) fillDisks(t *testing.T, beyondReserve int64) {
+	t.Helper()
+	for _, node := range nodes() {
+		var disk syscall.Statfs_t
+		if err := syscall.Statfs(d.path(node), &disk); err != nil {
+			t.Fatal(err)
+		}
+		space := store.Space{Size: int64(disk.Blocks) * int64(disk.Bsize), Copies: store.Copies(d.path(node))}
+		size := space.Size - space.Reserve() - beyondReserve
+		used := run(t, d.env, "", "du", "-sB1", "--exclude", otherFile, "--exclude", "*-wal", d.path(node)).Out
+		var bytes int64
+		if _, err := fmt.Sscan(used, &bytes); err != nil {
+			t.Fatal(err)
+		}
+		run(t, d.env, "", "fallocate", "-l", fmt.Sprint(size-bytes), d.path(node, otherFile)).Want(t, exitDone)
+	}
+}
+
 // randomLines returns lines that are almost as long as a message may be.
 func randomLines(n int) string {
 	var text strings.Builder
@@ -65,7 +88,7 @@ func randomLines(n int) string {
 
 func TestOperatorFreesThreeFullDisksByTheManual(t *testing.T) {
 	if long.Race {
-		t.Skip("with the race detector it takes minutes to fill the disks")
+		t.Skip("with the race detector no other test runs while this one waits for retention")
 	}
 	const exitDegraded, kept = 6, 100
 	d := demoOnSmallDisks(t, "128m")
@@ -82,24 +105,29 @@ func TestOperatorFreesThreeFullDisksByTheManual(t *testing.T) {
 			}
 		}
 	}
+	for room, who := range map[string]string{"team": "alice", "logs": "bob", "builds": "bob"} {
+		d.pipe(t, who, who, "n1", "", "join", room).Want(t, exitDone)
+	}
 	send("alice", "team", strings.Repeat("worth keeping\n", kept)).Want(t, exitDone)
 	send("bob", "logs", "too little to make room\n").Want(t, exitDone)
+	send("bob", "builds", randomLines(1400)).Want(t, exitDone)
+	checkHistory()
 	d.admin(t, "status", "--strict").Want(t, exitDone)
 
 	// The warning comes first, and then the refusal.
-	var last rig.Result
-	warned := false
-	for last.Exit == exitDone {
-		last = send("bob", "builds", randomLines(200))
-		r := d.admin(t, "status", "--strict")
-		warned = warned || (last.Exit == exitDone && r.Exit == exitDegraded && strings.Contains(r.Err, "almost full"))
+	awaitDegraded := func(text string) {
+		t.Helper()
+		rig.Eventually(t, waitMax, "status --strict fails with: "+text, func() bool {
+			r := d.admin(t, "n1", "status", "--strict")
+			return r.Exit == exitDegraded && strings.Contains(r.Err, text)
+		})
 	}
-	last.Want(t, exitNoLeader, "disk is full")
-	if !warned {
-		t.Error("status --strict did not fail while messages were accepted")
-	}
-	d.admin(t, "n1", "status", "--strict").Want(t, exitDegraded, "New messages are refused", "A disk fills")
-	t.Log(d.admin(t, "n1", "status").Out)
+	d.fillDisks(t, 20e6)
+	awaitDegraded("the disk of n1 is almost full")
+	send("bob", "builds", "accepted\n").Want(t, exitDone)
+	d.fillDisks(t, -1e6)
+	awaitDegraded("New messages are refused")
+	send("bob", "builds", "refused\n").Want(t, exitNoLeader, "disk is full")
 	for _, line := range []string{"the disk is almost full", "new messages are refused"} {
 		if log, _ := os.ReadFile(d.path("n1", "log")); !strings.Contains(string(log), line) {
 			t.Errorf("the log lacks %q", line)
@@ -129,11 +157,19 @@ func TestOperatorFreesThreeFullDisksByTheManual(t *testing.T) {
 		operate(line).Want(t, exitDone)
 	}
 	inLane(t) // other tests run until retention has begun
-	rig.Eventually(t, time.Minute+2*waitMax, "the disks have room", func() bool {
-		r := operate(steps[len(steps)-1])
-		return r.Exit == exitDone && !strings.Contains(r.Out, "refused")
+	check := steps[len(steps)-1]
+	rig.Eventually(t, time.Minute+2*waitMax, "erasing has made room", func() bool {
+		r := operate(check)
+		return strings.Count(r.Out, "almost full") == len(nodes()) && !strings.Contains(r.Out, "refused")
 	})
 	carol.press("\r")
 	carol.hears("carol", "is there room", waitMax)
 	checkHistory()
+
+	for _, node := range nodes() {
+		if err := os.Remove(d.path(node, otherFile)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	rig.Eventually(t, waitMax, "the warning ends", func() bool { return operate(check).Exit == exitDone })
 }
