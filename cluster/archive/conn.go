@@ -28,7 +28,8 @@ import (
 // no records, until the transaction ends. It uses the driver directly, because database/sql is slower.
 type conn struct {
 	raw   driver.Conn
-	seed  uint32 // of checksums
+	ctx   context.Context // interrupts queries
+	seed  uint32          // of checksums
 	stmts map[string]driver.Stmt
 	args  []driver.NamedValue
 	err   error
@@ -41,7 +42,7 @@ func connect(path string, seed uint32) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &conn{raw: raw, seed: seed, stmts: map[string]driver.Stmt{}}, nil
+	return &conn{raw: raw, ctx: context.Background(), seed: seed, stmts: map[string]driver.Stmt{}}, nil
 }
 
 func (c *conn) close() error {
@@ -121,7 +122,7 @@ func (c *conn) each(query string, args ...any) iter.Seq[record] {
 		if s == nil {
 			return
 		}
-		rows, err := s.(driver.StmtQueryContext).QueryContext(context.Background(), c.args)
+		rows, err := s.(driver.StmtQueryContext).QueryContext(c.ctx, c.args)
 		if err != nil {
 			c.fail(err)
 			return
@@ -137,6 +138,7 @@ func (c *conn) each(query string, args ...any) iter.Seq[record] {
 			if !yield(r) {
 				return
 			}
+			c.fail(c.ctx.Err())
 		}
 	}
 }

@@ -42,8 +42,12 @@ type DB struct {
 	// to raft, because Go polls the network only every 10 ms while all processors are busy.
 	searches chan struct{}
 
+	checking sync.Mutex // is held by Check, and taken before writing
+
 	writing sync.Mutex // is held during I/O, so that Close waits for the writer
 	file    *file      // nil while there is none
+	raw     rawFiles
+	check   *runningCheck // nil while there is none
 
 	mu       sync.Mutex
 	fault    error // the damage, or fs.ErrClosed
@@ -85,9 +89,7 @@ func (d *DB) attach() (err error) {
 	if _, err := os.Lstat(d.path); errors.Is(err, fs.ErrNotExist) {
 		return remove(d.path+"-wal", d.path+"-shm")
 	}
-	if f, err := os.OpenFile(d.path, os.O_RDWR, 0); err != nil { // SQLite would open it for reading only
-		return err
-	} else if err := f.Close(); err != nil {
+	if d.raw.db, err = os.OpenFile(d.path, os.O_RDWR, 0); err != nil { // SQLite would open it for reading only
 		return err
 	}
 	c, err := connect(d.path, d.seed)
@@ -95,7 +97,9 @@ func (d *DB) attach() (err error) {
 		return err
 	}
 	d.file = &file{conn: c, indexer: d.indexer, path: d.path, aside: setAside(d.path)}
-	if err := d.file.load(); err != nil {
+	err = d.file.load()
+	d.raw.wal, _ = os.Open(d.path + "-wal") // a damaged file may have none
+	if err != nil {
 		return err
 	}
 	for i := range readers {
@@ -112,6 +116,7 @@ func (d *DB) attach() (err error) {
 
 // detach waits for all readers, takes them, and closes the file.
 func (d *DB) detach() (err error) {
+	d.stopCheck(archival.ErrDamaged) // after Close, Check returns the fault
 	for range maxReaders {
 		err = errors.Join(err, (<-d.readers).close())
 	}
@@ -119,7 +124,7 @@ func (d *DB) detach() (err error) {
 		err = errors.Join(err, d.file.close())
 	}
 	d.file = nil
-	return err
+	return errors.Join(err, d.raw.close())
 }
 
 // Close closes the archive.
@@ -170,7 +175,7 @@ func (d *DB) publish() error {
 	m := d.file.meta
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.coverage, d.size = m.coverage, archival.Size{Messages: m.messages, FileBytes: db + wal, Unindexed: m.unindexed}
+	d.coverage, d.size = d.file.manifest.coverage, archival.Size{Messages: m.messages, FileBytes: db + wal, Unindexed: m.unindexed}
 	return err
 }
 
@@ -201,7 +206,11 @@ func (d *DB) modify(create bool, change func(*file) error) error {
 		}
 	}
 	_, wal, err := d.file.sizes()
-	if short := d.short(); err == nil && (wal-d.file.wiped > walBytes || (short && wal > 0)) {
+	short := d.short()
+	if short && wal > walBytes {
+		d.stopCheck(errFull)
+	}
+	if err == nil && d.check == nil && (wal-d.file.wiped > walBytes || (short && wal > 0)) {
 		// Only a WAL that has grown too large for the disk makes the writer wait for readers.
 		if err = classify(d.checkpoint(short || wal > 8*walBytes)); errors.Is(err, errFull) || errors.Is(err, errBusy) {
 			err = nil // the change may still fit
@@ -243,15 +252,15 @@ func (d *DB) checkpoint(wait bool) error {
 	return d.file.checkpoint(true)
 }
 
-// Write implements cluster.ArchiveStore. Rows that come with an erasure may use the spare space.
+// Write implements cluster.ArchiveStore. Only a batch without rows may use the spare space.
 func (d *DB) Write(b archival.Batch, c archival.Coverage) error {
 	return d.modify(true, func(f *file) error {
 		if len(b.Rows) > 0 && d.short() {
 			return errFull
 		}
 		err := f.write(b, c)
-		if err == nil && len(f.aside) > 0 && c.Through > 0 && len(c.Gaps)+len(c.Lost) == 0 && remove(f.aside...) == nil {
-			f.aside = nil
+		if err == nil {
+			f.removeNeedless()
 		}
 		return err
 	})
@@ -263,13 +272,13 @@ func (d *DB) Work(ctx context.Context) (more bool, err error) {
 		return false, err
 	}
 	err = d.modify(false, func(f *file) (err error) {
-		f.short = d.short()
+		f.short = d.short() || d.check != nil
 		for _, step := range []func() (bool, error){f.purge, f.index, f.shrink} {
 			if more, err = step(); more || err != nil {
 				return err
 			}
 		}
-		if f.shrunk {
+		if f.shrunk && d.check == nil {
 			f.shrunk = false
 			if err := d.checkpoint(true); !errors.Is(err, errBusy) {
 				return err
@@ -286,6 +295,9 @@ func (d *DB) Scrub(ctx context.Context) error {
 		return err
 	}
 	return d.modify(false, func(f *file) error {
+		if d.check != nil { // the caller tries again
+			return archival.ErrPurging
+		}
 		if err := f.dropMarkedIndexes(); err != nil {
 			return err
 		}
@@ -294,7 +306,7 @@ func (d *DB) Scrub(ctx context.Context) error {
 		}
 		f.aside = setAside(d.path)
 		if len(f.aside) > 0 {
-			return fmt.Errorf("%s was kept because it may have lost messages: delete it when you have saved them", filepath.Base(f.aside[0]))
+			return fmt.Errorf("%s: %w", filepath.Base(f.aside[0]), archival.ErrSetAside)
 		}
 		return nil
 	})

@@ -5,7 +5,8 @@
 //
 // This is format 1. The schema is in file.go.
 //
-//	meta        one record: the format, the coverage and the counters
+//	meta        the format and the counters, and the manifest: the coverage and the total of all sums
+//	sums        the sums of the rows and erasures of each 256 entries, and a copy of the manifest
 //	generation  counts checkpoints, as meta does, so that an older copy of the file is noticed
 //	messages    the rows, with indexes by id, by place, by the partners of a conversation and by version
 //	erasures    the erasures, and how far each has been purged
@@ -18,6 +19,18 @@
 // find values. An event is 12 bytes in big-endian order there, and a name is a hash.
 //
 // Later formats must keep the table meta and the number at the start of its record, so that Open can refuse them.
+//
+// # Damage
+//
+// SQLite has no checksums, and does not notice a page that has fallen back to an older content. Here a record's checksum proves its
+// content, the sums prove that the records are all there, and SQLite's integrity_check proves the indexes. Each read checks the
+// first, Changes also the second, and Check all three. Rebuild then does the smallest repair:
+//
+//	a row's checksum is wrong   the row is deleted, and its entry is a hole
+//	a search index's is         that segment is indexed again
+//	anything else               the readable records go to a new file, and blocks whose sums differ are holes or gaps
+//
+// If the sums were destroyed together with records, the new file covers nothing.
 //
 // # The search index
 //

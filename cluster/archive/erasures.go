@@ -125,6 +125,7 @@ func (c *change) erase(e archival.Erasure) {
 	for r := range c.each("SELECT rowid, data FROM erasures INDEXED BY "+where, args...) {
 		if o := (archival.Erasure{}); c.decode(r.blob(1), &o) && e.Includes(o) {
 			needless = append(needless, r.int(0))
+			c.addSums(o.Version, sumsOfErasure(o).negated())
 		}
 	}
 	for _, n := range needless {
@@ -133,6 +134,7 @@ func (c *change) erase(e archival.Erasure) {
 	one, other := partners(e.Place)
 	c.exec("INSERT INTO erasures VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
 		key(e.Version), key(e.Through), hash(e.Place), hash(e.Who), one, other, key(id.Event{}), c.encode(&e))
+	c.addSums(e.Version, sumsOfErasure(e))
 	c.meta.erased, c.scopes = later(c.meta.erased, later(e.Version, e.Through)), nil
 }
 

@@ -47,7 +47,10 @@ CREATE TABLE places (name TEXT PRIMARY KEY, data BLOB) WITHOUT ROWID;
 CREATE TABLE segments (through BLOB PRIMARY KEY, marked INTEGER, data BLOB) WITHOUT ROWID;
 CREATE INDEX segments_marked ON segments (through) WHERE marked;
 CREATE TABLE postings (n INTEGER PRIMARY KEY, data BLOB);
-`
+` + sumsTable
+
+// sumsTable is missing in a file of release 0.3.0.
+const sumsTable = "CREATE TABLE IF NOT EXISTS sums (n INTEGER PRIMARY KEY, data BLOB);"
 
 // The settings of connections. max_page_count keeps the numbers of pages below those that begin like a leaf: see unused.
 const (
@@ -58,15 +61,15 @@ const (
 		PRAGMA query_only = ON`
 )
 
-// meta is the record of the table meta.
+// meta is the first record of the table meta.
 type meta struct {
 	format    uint32
-	coverage  archival.Coverage
-	fold      uint32   // the fingerprint of the function with which the index was built
-	erased    id.Event // the largest version of an erasure
-	messages  int64    // without deleted ones
-	unindexed int64    // the sum of segment.backlog
-	indexes   int64    // how many were ever built
+	coverage  archival.Coverage // for release 0.3.0; the manifest has the exact one
+	fold      uint32            // the fingerprint of the function with which the index was built
+	erased    id.Event          // the largest version of an erasure
+	messages  int64             // without deleted ones
+	unindexed int64             // the sum of segment.backlog
+	indexes   int64             // how many were ever built
 
 	generation int64 // see file.stamp
 }
@@ -96,22 +99,21 @@ func readMeta(c *conn) (m meta) {
 	return m
 }
 
-func writeMeta(c *conn, m meta) { c.exec("REPLACE INTO meta VALUES (1, ?)", c.encode(&m)) }
-
 // file is an open file with its writing connection.
 type file struct {
 	*conn
 	*indexer
-	path    string
-	meta    meta        // as committed
-	db, wal fs.FileInfo // as of the last checkpoint
-	aside   []string    // damaged files, which are deleted when this one has all entries
-	wiped   int64       // the size of the WAL at the last checkpoint
-	shrunk  bool        // pages were given back since
-	short   bool        // the disk has no space for more indexes
-	builder *builder    // the index that Work is building, or nil
-	round   time.Time   // when the last round of indexing began
-	swept   id.Event    // the segment that it has reached
+	path     string
+	meta     meta        // as committed
+	manifest manifest    // likewise
+	db, wal  fs.FileInfo // as of the last checkpoint
+	aside    []string    // damaged files that it has replaced
+	wiped    int64       // the size of the WAL at the last checkpoint
+	shrunk   bool        // pages were given back since
+	short    bool        // no index is built, because the disk is short of space or the WAL cannot be emptied
+	builder  *builder    // the index that Work is building, or nil
+	round    time.Time   // when the last round of indexing began
+	swept    id.Event    // the segment that it has reached
 }
 
 // create makes an empty archive at path, in place of what is there.
@@ -129,7 +131,7 @@ func create(path string, seed uint32, x *indexer) (*file, error) {
 	c.exec(fmt.Sprintf("PRAGMA page_size = %d; PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL", pageSize))
 	err = c.transact("BEGIN IMMEDIATE", func() {
 		c.exec(schema)
-		writeMeta(c, meta{format: format, fold: x.fingerprint()})
+		writeHeader(c, meta{format: format, fold: x.fingerprint()}, manifest{verified: true})
 		writeSegment(c, newSegment(end(), end()))
 	})
 	f := &file{conn: c, indexer: x, path: path}
@@ -147,6 +149,9 @@ func (f *file) load() (err error) {
 	f.exec(writerSettings)
 	f.meta = readMeta(f.conn)
 	if err = f.checkStamp(); err == nil {
+		err = f.loadManifest()
+	}
+	if err == nil {
 		f.db, err = os.Stat(f.path)
 	}
 	if err == nil {
@@ -182,7 +187,7 @@ func (f *file) stamp() {
 	m := f.meta
 	m.generation++
 	if f.transact("BEGIN IMMEDIATE", func() {
-		writeMeta(f.conn, m)
+		writeHeader(f.conn, m, f.manifest)
 		f.exec("UPDATE generation SET n = ?", m.generation)
 	}) == nil {
 		f.meta = m // else the disk is full, and the checkpoint must make room
@@ -224,7 +229,6 @@ var errBusy = errors.New("another program is reading it, so its write-ahead log 
 // wipe zeroes the unused part of the pages in the WAL. SQLite leaves copies of cells there when it balances a tree, also with
 // secure_delete.
 func (f *file) wipe() error {
-	const walHeader, frameHeader = 32, 24
 	wal, err := os.Open(f.path + "-wal") // SQLite has no lock on this file, which closing it would release
 	if err != nil {
 		return err

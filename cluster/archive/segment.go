@@ -111,7 +111,7 @@ func (v *view) part(s *segment, n int) []byte {
 	at := s.index*maxParts + int64(n)
 	b, ok := unseal(v.seed+uint32(at), v.one("SELECT data FROM postings WHERE n = ?", at).blob(0))
 	if !ok {
-		v.damaged("a checksum of the search index is wrong")
+		v.fail(&badRecords{indexes: []id.Event{s.through}})
 	}
 	return b
 }

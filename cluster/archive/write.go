@@ -12,6 +12,9 @@ import (
 // change is a writing transaction. It gathers the changes of counters, and writes them at its end.
 type change struct {
 	view
+	manifest manifest
+	sums     tally
+	filling  bool // the row or erasure that is being written is from a gap or a hole
 	builder  *builder
 	places   map[string]*usage
 	segments map[id.Event]*segment // by through
@@ -21,7 +24,8 @@ type change struct {
 // update runs a writing transaction.
 func (f *file) update(body func(*change)) error {
 	c := &change{
-		view:    view{conn: f.conn, indexer: f.indexer, meta: f.meta},
+		view:     view{conn: f.conn, indexer: f.indexer, meta: f.meta},
+		manifest: f.manifest.clone(), sums: tally{},
 		builder: f.builder, places: map[string]*usage{}, segments: map[id.Event]*segment{},
 	}
 	err := f.transact("BEGIN IMMEDIATE", func() {
@@ -33,16 +37,20 @@ func (f *file) update(body func(*change)) error {
 		return err
 	}
 	f.meta, f.builder = c.meta, c.builder
+	f.manifest = c.manifest
 	return nil
 }
 
 func (f *file) write(b archival.Batch, coverage archival.Coverage) error {
 	return f.update(func(c *change) {
-		c.meta.coverage = coverage
+		c.manifest.setCoverage(coverage)
+		lacks := coverage.Lacks()
 		for _, e := range b.Erasures {
+			c.filling = lacks.Contains(e.Version.Index)
 			c.erase(e)
 		}
 		for _, r := range b.Rows {
+			c.filling = lacks.Contains(r.Version.Index)
 			if r.ID != (id.Event{}) && c.stays(&r) {
 				c.put(&r)
 			}
@@ -55,6 +63,10 @@ func (c *change) put(r *archival.Row) {
 	if c.exec("INSERT OR IGNORE INTO messages (version, wall, place, one, other, data, id) VALUES (?, ?, ?, ?, ?, ?, ?)", c.columns(r)...) > 0 {
 		c.count(r, 1)
 		c.touch(r, 1, incomplete)
+		c.addSums(r.Version, sumsOfRow(r.ID, r.Version))
+		if first := sumsOfRow(r.ID, r.ID); c.manifest.missing[blockOf(r.ID)] == first { // a revision makes the missing row needless
+			c.manifest.found(blockOf(r.ID), first)
+		}
 	} else if old, found := c.row(r.ID); found && r.Version.After(old.Version) {
 		c.revise(&old, r)
 	}
@@ -75,12 +87,22 @@ func (c *change) revise(old, r *archival.Row) {
 	c.count(old, -1)
 	c.count(r, 1)
 	c.touch(r, 0, c.effect(old, r))
+	c.addSums(old.Version, sumsOfRow(old.ID, old.Version).negated())
+	c.addSums(r.Version, sumsOfRow(r.ID, r.Version))
 }
 
 func (c *change) remove(r *archival.Row) {
-	c.exec("DELETE FROM messages WHERE id = ?", key(r.ID))
 	c.count(r, -1)
+	c.delete(r)
+}
+
+// delete deletes a row, and leaves the counters of its place to the caller.
+func (c *change) delete(r *archival.Row) {
+	if c.exec("DELETE FROM messages WHERE id = ?", key(r.ID)) != 1 {
+		c.damaged("an index lacks a row")
+	}
 	c.touch(r, -1, stale)
+	c.addSums(r.Version, sumsOfRow(r.ID, r.Version).negated())
 }
 
 // usage is a record of the table places. A place with rows has bytes.
@@ -93,22 +115,31 @@ func (u *usage) Code(x *wire.Coder) {
 	wire.Int(x, &u.Bytes)
 }
 
-// count adds a row to the counters n times.
-func (c *change) count(r *archival.Row, n int64) {
-	u := c.places[r.Place]
+// add adds a row n times, and returns by how much that changes the number of messages.
+func (u *usage) add(r *archival.Row, n int64) int64 {
+	u.Bytes += n * int64(r.Cost())
+	if r.Deleted() {
+		return 0
+	}
+	u.Messages += n
+	return n
+}
+
+// usage returns the counters of a place, so that the caller can change them.
+func (c *change) usage(place string) *usage {
+	u := c.places[place]
 	if u == nil {
-		u = &usage{Place: r.Place}
-		if found := c.one("SELECT data FROM places WHERE name = ?", r.Place); found != nil {
+		u = &usage{Place: place}
+		if found := c.one("SELECT data FROM places WHERE name = ?", place); found != nil {
 			c.decode(found.blob(0), u)
 		}
-		c.places[r.Place] = u
+		c.places[place] = u
 	}
-	u.Bytes += n * int64(r.Cost())
-	if !r.Deleted() {
-		u.Messages += n
-		c.meta.messages += n
-	}
+	return u
 }
+
+// count adds a row to the counters n times.
+func (c *change) count(r *archival.Row, n int64) { c.meta.messages += c.usage(r.Place).add(r, n) }
 
 // touch records in its segment that a row was added (1), changed (0) or removed (-1).
 func (c *change) touch(r *archival.Row, rows int64, to state) {
@@ -150,5 +181,6 @@ func (c *change) flush() {
 			c.builder = nil // its range may have changed
 		}
 	}
-	writeMeta(c.conn, c.meta)
+	c.flushSums()
+	writeHeader(c.conn, c.meta, c.manifest)
 }

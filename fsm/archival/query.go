@@ -17,6 +17,9 @@ var (
 // ErrPurging means that an archive is still removing erased rows from its file.
 var ErrPurging = errors.New("erased messages are still being removed from the archive")
 
+// ErrSetAside means that an archive has scrubbed its file, but still keeps the damaged one that it has replaced.
+var ErrSetAside = errors.New("this damaged file is kept because it may have messages that the archive lacks; see moniker admin status")
+
 // Span is the messages of a place after an event. For a room, that is the event that made it.
 type Span struct {
 	Place string
