@@ -10,7 +10,7 @@ import (
 
 // Ready returns a channel that is closed when the node serves. By then its incarnation is
 // registered, so it has applied everything that was committed before. A node that has
-// joined is ready for the first time only when its archive is complete.
+// joined is ready for the first time only when its archive has all that the members can give.
 func (n *Node) Ready() <-chan struct{} { return n.entry.Ready().Done() }
 
 // Admits returns a channel that is closed when users may connect, which is never after Ready. It is closed

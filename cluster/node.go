@@ -120,7 +120,7 @@ func New(c Config) (*Node, error) {
 	if err := n.wireNetwork(c); err != nil {
 		return nil, err
 	}
-	n.archiver = archiver.New(n.env, n.machine, c.Archive)
+	n.archiver = archiver.New(n.env, n.machine, c.Archive, c.Store.Log, c.Store.Snapshots)
 	n.archiver.Serve(n.peers)
 	n.wireCommands(c)
 	if err := n.wireMembership(c); err != nil {

@@ -91,6 +91,23 @@ func (s *State) Logs() (all []archival.Log) {
 	return all
 }
 
+// KnownErasures returns the erasures up to an event that the state can still tell, for an archive that has lost them: those of
+// the last people who were forgotten, and of the rooms that keep nothing.
+func (s *State) KnownErasures(through id.Event) (all []archival.Erasure) {
+	for _, key := range s.forgotten.Keys() {
+		who := id.Identity(key)
+		if e, _ := s.forgotten.Of(who); who != forgotten.AnyUser && !e.ID.After(through) {
+			all = append(all, archival.Erasure{Version: e.ID, Who: who, Through: e.ID})
+		}
+	}
+	for _, r := range s.rooms.Rooms() {
+		if r.Keeps == room.KeepsNothing && through.After(r.Made) {
+			all = append(all, archival.Erasure{Version: through, Place: r.Name, After: r.Made, Through: through})
+		}
+	}
+	return all
+}
+
 // Readable returns the messages of a place that a user may read, and false if they may read none. Every
 // query of an archive for a user is made of such spans.
 func (s *State) Readable(who id.Identity, place string) (archival.Span, bool) {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"math"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -31,20 +33,25 @@ type Archiver struct {
 	gap     base.Signal   // there is a new gap
 	doubt   base.Signal   // a snapshot waits to learn what the other nodes have
 	busy    base.Signal   // so much was queued that the queues of the others may be full
+	copied  base.Signal   // rows or erasures have come from elsewhere
 
-	mu       sync.Mutex
-	coverage archival.Coverage // as if the queue was written
-	applied  id.Index          // by the machine; zero below feature level 3. After a start it lags behind coverage
-	revised  id.Index          // the newest entry that has changed or removed a message
-	queue    []entry           // oldest first; an entry stays until it is written
-	cost     int               // of the queue
-	traffic  int               // queued since busy was last poked
-	stored   id.Index          // Through of the stored coverage
-	builds   int               // how often the store was found damaged
-	damaged  bool              // and it is not rebuilt yet
-	failure  error             // of the last change of the store
-	search   search
-	changed  chan struct{} // closed when a write ends, or search changes
+	others     atomic.Pointer[Others] // nil until Fill runs
+	checkAhead func() error           // calls Check for the store
+
+	mu        sync.Mutex
+	coverage  archival.Coverage // as if the queue was written
+	applied   id.Index          // by the machine; zero below feature level 3. After a start it lags behind coverage
+	revised   id.Index          // the newest entry that has changed or removed a message
+	queue     []entry           // oldest first; an entry stays until it is written
+	cost      int               // of the queue
+	traffic   int               // queued since busy was last poked
+	stored    id.Index          // Through of the stored coverage
+	builds    int               // see build
+	damaged   bool              // the store waits for Rebuild
+	damagedAt time.Time         // when it was last found damaged
+	failure   error             // of the last change of the store
+	search    search
+	changed   chan struct{} // closed when a write ends, or search changes
 
 	logged base.Trouble // used with turn
 }
@@ -57,16 +64,18 @@ type entry struct {
 
 // search records where the filler has looked for the gaps.
 type search struct {
-	elsewhere archival.Ranges // other nodes have these entries, also after a crash
-	sought    archival.Ranges // this node's log does not have these
-	waits     string          // see peer.Archive
+	elsewhere  archival.Ranges // other nodes have these entries, also after a crash
+	sought     archival.Ranges // this node's log does not have these
+	unfillable archival.Ranges // see peer.Archive
+	waits      string          // see peer.Archive
 }
 
 // New returns an archiver. store is nil on a node without an archive.
-func New(env *base.Env, m *replica.Machine, store Store) *Archiver {
+func New(env *base.Env, m *replica.Machine, store Store, log raft.LogStore, snapshots raft.SnapshotStore) *Archiver {
 	a := &Archiver{
 		env: env, machine: m, store: store, turn: make(chan struct{}, 1), changed: make(chan struct{}),
 		queued: base.NewSignal(), hurry: base.NewSignal(), gap: base.NewSignal(), doubt: base.NewSignal(), busy: base.NewSignal(),
+		copied: base.NewSignal(), checkAhead: func() error { return Check(store, log, snapshots) },
 	}
 	if store != nil {
 		a.coverage = store.Coverage()
@@ -168,8 +177,8 @@ func (a *Archiver) writtenLocked() archival.Coverage {
 
 // upTo returns the part of a coverage up to an entry.
 func upTo(c archival.Coverage, index id.Index) archival.Coverage {
-	later := archival.Range{After: index, Through: everything}
-	return archival.Coverage{Through: index, Gaps: c.Gaps.Without(later), Lost: c.Lost.Without(later)}
+	c.Through = index
+	return c.Filled(archival.Range{After: index, Through: everything})
 }
 
 // notifyLocked wakes the callers of await.
@@ -202,24 +211,33 @@ func (a *Archiver) await(ctx context.Context, done func() (bool, error)) error {
 }
 
 // Report returns the condition of the archive. It does not block.
-func (a *Archiver) Report() (r peer.Archive) {
+func (a *Archiver) Report() peer.Archive {
 	a.mu.Lock()
-	r.Kept = a.applied > 0
-	if r.Kept {
-		r.Coverage, r.Queued = a.writtenLocked(), uint64(a.cost*100/queueBytes)
-		r.Gaps = a.coverage.Gaps
-		r.Sought = a.search.sought
-		r.Stored = a.stored
-		if len(r.Gaps) > 0 {
-			r.Waits = a.search.waits
-		}
-		if a.failure != nil {
-			r.Trouble = a.failure.Error()
-		}
-	}
+	r := a.reportLocked()
 	a.mu.Unlock()
 	if r.Kept {
 		r.Size = a.store.Size()
+	}
+	return r
+}
+
+func (a *Archiver) reportLocked() peer.Archive {
+	if a.applied == 0 {
+		return peer.Archive{}
+	}
+	r := peer.Archive{Kept: true, Coverage: a.writtenLocked(), Stored: a.stored, Queued: uint64(a.cost * 100 / queueBytes)}
+	r.Gaps = a.coverage.Gaps
+	if a.damaged { // only the repair shows what is left
+		r.Gaps = r.Gaps.With(archival.Range{Through: a.coverage.Through})
+		r.Stored = 0
+	}
+	if lacks := r.Lacks(); len(lacks) > 0 {
+		r.Sought = a.search.sought.Within(lacks)
+		r.Unfillable = a.search.unfillable.Within(lacks)
+		r.Waits = a.search.waits
+	}
+	if a.failure != nil {
+		r.Trouble = a.failure.Error()
 	}
 	return r
 }

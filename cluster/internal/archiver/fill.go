@@ -1,13 +1,12 @@
 package archiver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -18,7 +17,6 @@ import (
 	"moniker/cluster/internal/replica"
 	"moniker/cluster/internal/timing"
 	"moniker/cluster/internal/view"
-	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 )
@@ -62,49 +60,61 @@ func (o Others) ask(ctx context.Context, self id.Node) []report {
 	return all
 }
 
-// filler closes the gaps of an archive, and repairs it.
+// filler closes the gaps and holes of an archive. One goroutine uses it.
 type filler struct {
-	Others
+	*Others
 	a       *Archiver
-	builds  int      // when the round began
-	checked id.Event // the version up to which this pass has compared
-	logged  base.Trouble
-	copied  base.Signal // rows or erasures have come from elsewhere
+	builds  int                         // when the round began
+	taken   map[id.Node]archival.Ranges // entries whose remains were copied from a member that had sought them in vain
+	checked id.Event                    // the version up to which this pass has compared
 }
 
-// Fill closes gaps and compares with the other nodes, until ctx ends.
+func (a *Archiver) newFiller() *filler {
+	return &filler{Others: a.others.Load(), a: a, builds: a.build(), taken: map[id.Node]archival.Ranges{}}
+}
+
+// begin begins a round. Damage since the last one may have taken what was copied.
+func (f *filler) begin() {
+	if builds := f.a.build(); builds != f.builds {
+		f.builds = builds
+		clear(f.taken)
+	}
+}
+
+// Fill closes gaps and holes, checks the archive and compares it with the other nodes, until ctx ends.
 func (a *Archiver) Fill(ctx context.Context, others Others) {
-	f := &filler{Others: others, a: a, copied: base.NewSignal()}
+	if a.store == nil {
+		return
+	}
+	a.others.Store(&others)
 	var beside sync.WaitGroup
 	defer beside.Wait()
-	beside.Go(func() { f.scrub(ctx) })
-	beside.Go(func() { (&filler{Others: others, a: a}).surveyForSnapshots(ctx) })
-	compare := time.NewTicker(compareEvery)
-	defer compare.Stop()
-	for a.store != nil && ctx.Err() == nil {
+	beside.Go(func() { a.scrubAfterCopies(ctx) })
+	beside.Go(func() { a.checkRegularly(ctx) })
+	beside.Go(func() { a.newFiller().surveyForSnapshots(ctx) })
+	beside.Go(func() { a.newFiller().compareRegularly(ctx) })
+	for ctx.Err() == nil {
 		if r := a.Report(); r.Kept && !r.Complete() {
-			f.fillAll(ctx)
+			a.newFiller().fillAll(ctx)
 		}
 		select {
 		case <-ctx.Done():
 		case <-a.gap:
-		case <-compare.C:
-			f.compare(ctx)
 		}
 	}
 }
 
-// scrub scrubs the archive after a copy, until ctx ends. The node's rounds may be past an erasure that arrives only now. It
+// scrubAfterCopies scrubs the archive after a copy, until ctx ends. The node's rounds may be past an erasure that arrives only now. It
 // also scrubs once after the start, because the last process may not have done so.
-func (f *filler) scrub(ctx context.Context) {
-	for again := f.a.env.Ready.Done(); ; again = nil {
+func (a *Archiver) scrubAfterCopies(ctx context.Context) {
+	for again := a.env.Ready.Done(); ; again = nil {
 		select {
 		case <-ctx.Done():
 			return
 		case <-again:
-		case <-f.copied:
+		case <-a.copied:
 		}
-		for f.a.Scrub(ctx) != nil && ctx.Err() == nil {
+		for err := a.Scrub(ctx); err != nil && !errors.Is(err, archival.ErrSetAside) && ctx.Err() == nil; err = a.Scrub(ctx) {
 			base.Pause(ctx, compareEvery)
 		}
 	}
@@ -119,59 +129,95 @@ func (f *filler) surveyForSnapshots(ctx context.Context) {
 			return
 		case <-f.a.doubt:
 		}
-		f.builds = f.a.build()
+		f.begin()
 		f.survey(ctx)
 		base.Pause(ctx, idleWork)
 	}
 }
 
-// fillAll returns when there is no gap, or ctx ends.
+// fillAll returns when there is no gap or hole, or ctx ends.
 func (f *filler) fillAll(ctx context.Context) {
+	var logged base.Trouble
 	began, log := time.Now(), f.a.env.Log
-	log.Info("filling the archive; until then this node shows only the newest messages")
+	log.Info("filling the archive")
 	for pause := fillPause; ctx.Err() == nil; pause = min(pause+fillPause/4, maxFillPause) {
-		f.builds = f.a.build()
+		if f.builds != f.a.build() {
+			pause = fillPause
+		}
+		f.begin()
 		err := f.round(ctx)
+		waits := ""
+		if err != nil {
+			waits = err.Error()
+		}
+		f.update(func(s *search) { s.waits = waits })
 		if f.a.Report().Complete() {
-			f.logged.Ends()
 			log.Info("the archive is complete", "took", time.Since(began).Round(time.Millisecond))
 			return
 		}
-		if err != nil && ctx.Err() == nil {
-			f.update(func(s *search) { s.waits = err.Error() })
-			if time.Since(began) > pageTime && f.logged.Begins(f.a.env.Clock.Boot(), false) {
-				log.Warn("the archive cannot be filled yet", "reason", err)
-			}
+		if err != nil && ctx.Err() == nil && time.Since(began) > pageTime && logged.Begins(f.a.env.Clock.Boot(), false) {
+			log.Warn("the archive cannot be filled yet", "reason", err)
 		}
-		base.Pause(ctx, pause)
+		base.Pause(ctx, fillPause) // a full queue makes a new gap with each entry
+		select {
+		case <-ctx.Done():
+		case <-f.a.gap:
+		case <-time.After(pause - fillPause):
+		}
 	}
 }
 
-// round takes the gaps from the nodes that have them, or else from the log. It gives up what no node has.
+// round takes what the archive lacks from the nodes that have it, or else from the state and the log. It gathers the
+// remains of what no node has.
 func (f *filler) round(ctx context.Context) error {
-	reports, failed := f.survey(ctx), error(nil)
+	reports := f.survey(ctx)
 	if f.a.Report().Trouble != "" { // a replay would be in vain, and is expensive
 		return errors.New("it cannot be written")
 	}
-	for _, r := range reports {
-		for _, gap := range f.a.Report().Gaps.Within(r.Has()) {
-			if err := f.copy(ctx, r.node, versionsOf(gap)); err != nil {
-				failed = fmt.Errorf("copy from %s: %w", f.name(r.node), err)
-				break
-			}
+	if err := f.a.add(ctx, f.builds, func() error { return nil }); err != nil { // waits for a repair
+		return err
+	}
+	var failed error
+	for _, r := range f.sources(reports) {
+		if _, err := f.copyEntries(ctx, r, f.a.Report().Lacks().Within(r.Has())); err != nil {
+			failed = err
 		}
 	}
+	if err := cmp.Or(f.searchLocally(ctx), failed); err != nil {
+		return err
+	}
+	if err := f.takeRemains(ctx, reports); err != nil {
+		return err
+	}
+	waits := f.findUnfillable(ctx)
+	return cmp.Or(f.followHoles(ctx, reports), waits)
+}
+
+// sources returns the members from which rows may be taken. A hole may be the deletion of a message, and a member with a gap
+// there may still have its text. Such a member is left out while another one, which may have the deletion, does not answer.
+func (f *filler) sources(reports []report) []report {
+	if !slices.ContainsFunc(reports, func(r report) bool { return !r.Kept }) {
+		return reports
+	}
+	holes := f.a.Report().Holes
+	return slices.DeleteFunc(slices.Clone(reports), func(r report) bool { return len(holes.Within(r.Gaps)) > 0 })
+}
+
+// searchLocally takes what the state and the log have of the entries that this node has not sought yet.
+func (f *filler) searchLocally(ctx context.Context) error {
 	own := f.a.Report()
-	applied := archival.Ranges{{Through: f.View.Applied()}}
-	for _, gap := range own.Gaps.Without(own.Sought...).Within(applied) {
+	unsought := own.Lacks().Without(own.Sought...).Within(archival.Ranges{{Through: f.View.Applied()}})
+	if holes := unsought.Within(own.Holes); len(holes) > 0 {
+		if err := f.a.add(ctx, f.builds, func() error { return f.a.writeUnchanged(holes) }); err != nil {
+			return err
+		}
+	}
+	for _, gap := range unsought.Within(f.a.Report().Lacks()) {
 		if err := f.replay(ctx, gap); err != nil {
 			return fmt.Errorf("replay the log: %w", err)
 		}
 	}
-	if failed != nil || f.a.Report().Complete() {
-		return failed
-	}
-	return f.giveUp(ctx)
+	return nil
 }
 
 // survey asks the other members, and records what they have.
@@ -180,9 +226,8 @@ func (f *filler) survey(ctx context.Context) []report {
 	f.update(func(s *search) {
 		s.elsewhere = nil
 		for _, r := range reports {
-			for _, has := range upTo(r.Coverage, min(r.Through, r.Stored)).Has() {
-				s.elsewhere = s.elsewhere.With(has)
-			}
+			s.elsewhere = s.elsewhere.Union(upTo(r.Coverage, min(r.Through, r.Stored)).Has())
+			s.unfillable = s.unfillable.Without(r.Has()...)
 		}
 	})
 	return reports
@@ -204,49 +249,11 @@ func (f *filler) name(node id.Node) string {
 	return string(node)
 }
 
-// copy stores the rows and erasures that another node has between two versions. Each page closes as much
-// of the gaps as that node has, so a copy that is interrupted continues where it was.
-func (f *filler) copy(ctx context.Context, node id.Node, v versions) error {
-	has := archival.Ranges{{After: v.After.Index, Through: everything}} // what the node had during all pages
-	for v.Through.After(v.After) {
-		p, err := f.fetch(ctx, node, v)
-		if err != nil {
-			return err
-		}
-		v.After, has = p.Reached, has.Within(p.Has)
-		through := p.Reached.Index
-		if p.Reached != archival.End(through) {
-			through--
-		}
-		if err := f.store(ctx, p.Batch, has.Without(archival.Range{After: through, Through: everything})); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// fetch returns a page of another node, once this node has applied all that is in it or missing from it.
-func (f *filler) fetch(ctx context.Context, node id.Node, v versions) (p page, err error) {
-	ctx, cancel := f.Timing.Within(ctx, pageTime)
-	defer cancel()
-	answer, err := f.Peers.Call(ctx, node, peer.MsgRows, peer.Encode(&v))
-	if err == nil {
-		err = peer.Decode(answer, &p)
-	}
-	if err == nil && !p.Reached.After(v.After) {
-		err = errors.New("its page is empty")
-	}
-	if err == nil && f.a.machine.AwaitIndex(ctx, p.Newest) != nil {
-		err = errors.New("this node has not applied the log as far")
-	}
-	return p, err
-}
-
 // store writes a batch, with which the archive has some entries.
 func (f *filler) store(ctx context.Context, b archival.Batch, has archival.Ranges) error {
-	defer f.copied.Poke()
+	defer f.a.copied.Poke()
 	return f.a.add(ctx, f.builds, func() error {
-		return f.a.write(b, 0, func(c *archival.Coverage) { c.Gaps, c.Lost = c.Gaps.Without(has...), c.Lost.Without(has...) })
+		return f.a.write(b, 0, func(c *archival.Coverage) { *c = c.Filled(has...) })
 	})
 }
 
@@ -273,68 +280,4 @@ func (f *filler) replay(ctx context.Context, gap archival.Range) error {
 		f.update(func(s *search) { s.sought = s.sought.With(gap).Without(had) })
 	}
 	return err
-}
-
-// giveUp declares lost what every member has sought in vain. It returns for whom it waits otherwise.
-func (f *filler) giveUp(ctx context.Context) error {
-	asking, cancel := f.Timing.Within(ctx, base.ProgressTimeout)
-	defer cancel()
-	if err := f.Read(asking); err != nil { // so that this node knows all members
-		return fmt.Errorf("no node that answers has what it lacks: %w", err)
-	}
-	own, reports := f.a.Report(), f.survey(ctx)
-	lost, waits := own.Gaps.Within(own.Sought), []string(nil)
-	for _, r := range reports {
-		if unsure := own.Gaps.Without(r.Sought...).Without(r.Lost...).Without(r.Has()...); len(unsure) > 0 {
-			waits = append(waits, f.name(r.node))
-		}
-		lost = lost.Without(lost.Without(r.Sought...).Without(r.Lost...)...)
-	}
-	for _, r := range reports { // a loss that was accepted once needs no member's word again
-		for _, accepted := range own.Gaps.Within(own.Sought).Within(r.Lost) {
-			lost = lost.With(accepted)
-		}
-	}
-	for _, r := range reports {
-		lost = lost.Without(r.Has()...)
-	}
-	for _, gap := range lost {
-		if err := f.lose(ctx, gap, reports); err != nil {
-			return err
-		}
-	}
-	slices.Sort(waits)
-	if len(waits) > 0 {
-		return fmt.Errorf("only %s may have what it lacks: start that, or remove it to accept the loss", strings.Join(waits, " or "))
-	}
-	return nil
-}
-
-// lose closes a gap that no node has. It keeps what remains of it in the other archives, and in the state.
-func (f *filler) lose(ctx context.Context, gap archival.Range, reports []report) error {
-	for _, r := range reports {
-		if !r.Kept {
-			continue
-		}
-		if err := f.copy(ctx, r.node, versionsOf(gap)); err != nil {
-			return fmt.Errorf("copy from %s: %w", f.name(r.node), err)
-		}
-	}
-	var logs []archival.Log
-	f.a.machine.View(func(s *fsm.State) { logs = s.Logs() })
-	// A message may have changed in the gap. So it gets a version after all events of the gap, and its own.
-	version := id.Event{Index: gap.Through, Sub: math.MaxUint32 / 2}
-	return f.a.add(ctx, f.builds, func() error {
-		err := f.a.writeLogs(logs, func(m id.Event) (id.Event, bool) {
-			version.Sub++
-			return version, m.Index <= gap.Through
-		})
-		if err == nil {
-			err = f.a.write(archival.Batch{}, 0, func(c *archival.Coverage) { c.Gaps, c.Lost = c.Gaps.Without(gap), c.Lost.With(gap) })
-		}
-		if err == nil {
-			f.a.env.Log.Warn("no node has a part of the archive, so older messages of these entries are lost", "after", gap.After, "through", gap.Through)
-		}
-		return err
-	})
 }

@@ -2,65 +2,67 @@ package archiver
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
-	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 )
 
-const pageBytes = 512 << 10 // by Batch.Cost, of a page of changes; with its last version it fits a message between nodes
-
-// refusalLocked returns why the archive cannot be read, or nil.
-func (a *Archiver) refusalLocked() error {
-	switch {
-	case a.applied == 0:
-		return archival.ErrNone
-	case len(a.coverage.Gaps) > 0, a.applied < a.coverage.Through: // rights come from the state, so it may not lag
-		return archival.ErrIncomplete
-	}
-	return nil
-}
-
-// read calls f when the store has every revision that is applied, and the new messages up to an entry.
+// read calls f when the store has every revision that is applied, and the new messages up to an entry. f gets the
+// coverage of the store, with all gaps that are known.
 func (a *Archiver) read(ctx context.Context, through id.Index, f func(archival.Coverage) error) error {
 	a.mu.Lock()
-	through, builds := max(min(through, a.applied), a.revised), a.builds
+	through = max(min(through, a.applied), a.revised)
 	a.mu.Unlock()
-	var c archival.Coverage
-	err := a.await(ctx, func() (bool, error) {
-		if err := a.refusalLocked(); err != nil {
-			return false, err
+	return a.acrossRepairs(ctx, a.refilledLocked, func() error {
+		var c archival.Coverage
+		err := a.await(ctx, func() (bool, error) {
+			c = a.writtenLocked()
+			c.Gaps = a.coverage.Gaps
+			switch {
+			case a.applied == 0:
+				return false, archival.ErrNone
+			case a.damaged, a.applied < a.coverage.Through: // rights come from the state, so it may not lag
+				return false, archival.ErrIncomplete
+			case c.Through < through && a.failure != nil:
+				return false, fmt.Errorf("%w: %w", errUnwritten, a.failure)
+			}
+			return c.Through >= through, nil
+		})
+		if err != nil {
+			return err
 		}
-		c = a.writtenLocked()
-		if c.Through < through && a.failure != nil {
-			return false, fmt.Errorf("the archive cannot be written: %w", a.failure)
-		}
-		return c.Through >= through, nil
+		return f(c)
 	})
-	if err == nil {
-		err = a.noticed(f(c))
-	}
-	if a.build() != builds {
-		return archival.ErrIncomplete
-	}
-	return err
 }
 
-// Select returns a page of rows. It shows all that View has shown before the call. It returns
-// archival.ErrNone below feature level 3, and archival.ErrIncomplete while the archive has a gap, because
-// a row may have been erased in that gap.
+var errUnwritten = errors.New("the archive cannot be written")
+
+// floorOf returns the floor at the end of some ranges, and whether a query reaches below it.
+func floorOf(q archival.Query, ranges archival.Ranges) (archival.Floor, bool) {
+	if len(ranges) == 0 {
+		return archival.Floor{}, false
+	}
+	return q.Misses(archival.Erasure{Through: archival.End(ranges[len(ranges)-1].Through)})
+}
+
+// Select returns a page of rows. It shows all that View has shown before the call. It returns archival.ErrNone below
+// feature level 3, and archival.ErrIncomplete in place of rows from before the end of a gap, because they may have been
+// erased in that gap.
 func (a *Archiver) Select(ctx context.Context, q archival.Query) (p archival.Page, err error) {
 	through := everything
 	if q.Before != (id.Event{}) {
 		through = q.Before.Index
 	}
 	err = a.read(ctx, through, func(c archival.Coverage) (err error) {
-		p, err = a.store.Select(ctx, q)
-		if len(c.Lost) > 0 {
-			if floor, misses := q.Misses(archival.Erasure{Through: archival.End(c.Lost[len(c.Lost)-1].Through)}); misses {
-				p.Floors = append(p.Floors, floor)
-			}
+		if gap, reaches := floorOf(q, c.Gaps); reaches {
+			p, err = a.selectAbove(ctx, q, gap.Through)
+		} else {
+			p, err = a.store.Select(ctx, q)
+		}
+		if floor, reaches := floorOf(q, c.Lost); reaches {
+			p.Floors = append(p.Floors, floor)
 		}
 		return err
 	})
@@ -70,82 +72,72 @@ func (a *Archiver) Select(ctx context.Context, q archival.Query) (p archival.Pag
 	return p, nil
 }
 
-// Places returns what the archive has of each place. It fails as Select does. While erased rows still count,
-// it returns the places together with archival.ErrPurging.
+// selectAbove returns the page of a query that reaches into a gap, if its next rows come before that gap in its order.
+func (a *Archiver) selectAbove(ctx context.Context, q archival.Query, gap id.Event) (archival.Page, error) {
+	if q.Forward {
+		return archival.Page{}, archival.ErrIncomplete
+	}
+	q.After = gap
+	p, err := a.store.Select(ctx, q)
+	if err != nil || p.Next != (id.Event{}) {
+		return p, err
+	}
+	if len(p.Rows) == 0 {
+		return p, archival.ErrIncomplete
+	}
+	last := p.Rows[len(p.Rows)-1]
+	p.Next, p.Reach = last.ID, last.Wall
+	return p, nil
+}
+
+// Places returns what the archive has of each place. It fails as Select does, but not for a gap that no member can fill.
+// While erased rows still count, it returns the places together with archival.ErrPurging.
 func (a *Archiver) Places(ctx context.Context) (all []archival.Usage, err error) {
 	err = a.read(ctx, everything, func(archival.Coverage) (err error) {
+		if a.Report().Filling() {
+			return archival.ErrIncomplete
+		}
 		all, err = a.store.Places(ctx)
 		return err
 	})
 	return all, err
 }
 
-// Copy passes the whole archive to put, and returns an image of the state with the coverage of the copy.
-// An empty store that is given the batches has the archive as of that image. Without an archive, Copy
-// returns only an image. It fails as Select does.
-//
-// A row that changes meanwhile gets a new version, and is passed again. So Copy follows the store until
-// little is left, and stops the writer only for that rest.
-func (a *Archiver) Copy(ctx context.Context, put func(archival.Batch) error) (image *fsm.Image, c archival.Coverage, err error) {
-	image = a.machine.Image()
-	if !a.Report().Kept {
-		return image, c, nil
-	}
-	var at id.Event
-	builds := a.build()
-	for pages := 2; pages > 1; {
-		var end id.Event
-		if err := a.read(ctx, everything, func(c archival.Coverage) error {
-			end = archival.End(c.Through)
-			return nil
-		}); err != nil {
-			return nil, c, err
-		}
-		pages = 0
-		if err := a.changes(ctx, at, end, func(b archival.Batch) error {
-			pages++
-			return put(b)
-		}); err != nil {
-			return nil, c, err
-		}
-		at = end
-	}
-	var rest []archival.Batch
-	var refusal error
-	err = a.add(ctx, builds, func() error {
-		var index id.Index
-		image, index = a.machine.ImageAt()
-		if err := a.flush(index); err != nil {
-			return err
-		}
-		a.mu.Lock()
-		c, refusal = upTo(a.coverage, index), a.refusalLocked()
-		a.mu.Unlock()
-		return a.changes(ctx, at, archival.End(index), func(b archival.Batch) error {
-			rest = append(rest, b)
-			return nil
-		})
+// Stored reads rows for retention, counts and dates, never for users. It also answers while the archive has a gap, and
+// while rows cannot be written.
+type Stored struct{ a *Archiver }
+
+// Stored returns the reader of stored rows.
+func (a *Archiver) Stored() Stored { return Stored{a} }
+
+// Select returns a page of rows.
+func (s Stored) Select(ctx context.Context, q archival.Query) (p archival.Page, err error) {
+	err = s.read(ctx, func() (err error) {
+		p, err = s.a.store.Select(ctx, q)
+		return err
 	})
-	if err == nil {
-		err = refusal
-	}
-	for i := 0; i < len(rest) && err == nil; i++ {
-		err = put(rest[i])
-	}
-	return image, c, err
+	return p, err
 }
 
-// changes passes the rows and erasures between two versions to put, in pages.
-func (a *Archiver) changes(ctx context.Context, after, through id.Event, put func(archival.Batch) error) error {
-	for through.After(after) {
-		b, reached, err := a.store.Changes(ctx, after, through, pageBytes)
-		after = reached
-		if a.noticed(err) == nil && b.Len() > 0 {
-			err = put(b)
-		}
-		if err != nil {
-			return err
-		}
+// Places returns what the archive has of each place, together with archival.ErrPurging while erased rows still count.
+func (s Stored) Places(ctx context.Context) (all []archival.Usage, err error) {
+	err = s.read(ctx, func() (err error) {
+		all, err = s.a.store.Places(ctx)
+		return err
+	})
+	return all, err
+}
+
+// read calls f when the queue is written or, if that fails, its erasures are. Without them, retention would erase twice.
+func (s Stored) read(ctx context.Context, f func() error) error {
+	err := s.a.read(ctx, everything, func(archival.Coverage) error { return f() })
+	if !errors.Is(err, errUnwritten) {
+		return err
 	}
-	return nil
+	return s.a.withTurn(ctx, func() error {
+		if _, err := s.a.writeErasures(); err != nil {
+			return fmt.Errorf("%w: %w", errUnwritten, err)
+		}
+		return f()
+	})
 }

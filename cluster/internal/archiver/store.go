@@ -16,7 +16,8 @@ type Store interface {
 	// returns what an erasure of the batch removes. Its time grows with the batch, and not with the
 	// number of rows that are erased.
 	Write(archival.Batch, archival.Coverage) error
-	// Coverage returns that of the last Write, in this process or an earlier one.
+	// Coverage returns that of the last Write, in this process or an earlier one. A store that knows what damage
+	// has taken leaves out the gaps and holes of which it has all back.
 	Coverage() archival.Coverage
 
 	// Select returns a page of rows. An index makes it faster, and never changes which rows the pages have.
@@ -35,8 +36,15 @@ type Store interface {
 	// Scrub removes the last bytes of what Write has replaced and Work has purged from all files. It returns
 	// archival.ErrPurging while Work has rows to purge.
 	Scrub(context.Context) error
-	// Rebuild replaces a damaged store by one with the rows and erasures that can be saved, and zero coverage.
+	// Rebuild repairs a damaged store. It keeps the rows and erasures that can be saved, and the part of the coverage
+	// of which it is sure.
 	Rebuild(context.Context) error
 	// Close closes the store.
 	Close() error
+}
+
+// Checker is a Store that can find damage which its readers do not meet.
+type Checker interface {
+	// Check reads all that the store has, while its other methods go on.
+	Check(context.Context) error
 }

@@ -3,11 +3,12 @@ package archiver
 import (
 	"context"
 	"errors"
-	"fmt"
+	"slices"
 	"time"
 
 	"moniker/cluster/internal/base"
 	"moniker/fsm/archival"
+	"moniker/fsm/history"
 	"moniker/fsm/id"
 )
 
@@ -19,10 +20,7 @@ const (
 	syncTime   = 30 * time.Second       // that a snapshot waits for the archive
 )
 
-var (
-	errStopped = errors.New("this node stops")
-	errRebuilt = errors.New("the archive was found damaged meanwhile")
-)
+var errStopped = errors.New("this node stops")
 
 // Run writes the queue, and lets the store purge and index, until ctx ends.
 func (a *Archiver) Run(ctx context.Context) {
@@ -49,10 +47,12 @@ func (a *Archiver) Run(ctx context.Context) {
 			}
 			return err
 		})
-		if err != nil && !errors.Is(err, archival.ErrNone) {
+		if errors.Is(err, archival.ErrDamaged) { // readers wait for the repair
+			base.Pause(ctx, linger)
+		} else if err != nil && !errors.Is(err, archival.ErrNone) {
 			base.Pause(ctx, idleWork)
 		}
-		more = more && err == nil && a.Report().Complete() // filling comes before indexing
+		more = more && err == nil && !a.Report().Filling() // filling comes before indexing
 	}
 	if a.env.Leaving.IsSet() { // the log has these changes too, so an error loses nothing
 		_ = a.change(context.Background(), func() error { return nil })
@@ -69,8 +69,8 @@ func (a *Archiver) linger(ctx context.Context) {
 	}
 }
 
-// change writes the queue and then calls do, while no other goroutine changes the store.
-func (a *Archiver) change(ctx context.Context, do func() error) error {
+// withTurn calls do while no other goroutine changes the store.
+func (a *Archiver) withTurn(ctx context.Context, do func() error) error {
 	select {
 	case a.turn <- struct{}{}:
 		defer func() { <-a.turn }()
@@ -80,78 +80,50 @@ func (a *Archiver) change(ctx context.Context, do func() error) error {
 	if !a.Report().Kept {
 		return archival.ErrNone
 	}
-	err := a.rebuild(ctx)
-	if err == nil {
-		if err = a.flush(everything); err != nil && a.makeRoom(ctx) {
-			err = a.flush(everything)
+	return do()
+}
+
+// change repairs the store, writes the queue and then calls do, all with the turn.
+func (a *Archiver) change(ctx context.Context, do func() error) error {
+	return a.withTurn(ctx, func() error {
+		err := a.rebuild(ctx)
+		if err == nil {
+			if err = a.flush(everything); err != nil && a.makeRoom(ctx) {
+				err = a.flush(everything)
+			}
 		}
-	}
-	if err == nil {
-		err = do()
-	}
-	if ctx.Err() == nil && !errors.Is(err, errRebuilt) && !errors.Is(err, archival.ErrPurging) {
-		a.ended(err)
-	}
-	return err
+		if err == nil {
+			err = do()
+		}
+		if ctx.Err() == nil && !isRefusal(err) {
+			a.ended(err)
+		}
+		return err
+	})
+}
+
+// isRefusal reports whether an error says nothing about whether the store can be written.
+func isRefusal(err error) bool {
+	refusals := []error{errRebuilt, archival.ErrPurging, archival.ErrIncomplete, archival.ErrSetAside}
+	return slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) })
 }
 
 // ended records how a change of the store has ended.
 func (a *Archiver) ended(err error) {
-	a.noticed(err)
+	if errors.Is(err, archival.ErrDamaged) {
+		a.noticed(a.build(), err)
+		return
+	}
 	a.mu.Lock()
 	a.failure = err
 	a.notifyLocked()
 	a.mu.Unlock()
 	switch {
-	case errors.Is(err, archival.ErrDamaged): // rebuild logs it
 	case err != nil && a.logged.Begins(a.env.Clock.Boot(), false):
 		a.env.Log.Error("the archive cannot be written; this node serves and tries again", "error", err)
 	case err == nil && a.logged.Ends():
 		a.env.Log.Info("the archive can be written again")
 	}
-}
-
-// noticed gives up all that the store has, if err says that it is damaged. It returns err.
-func (a *Archiver) noticed(err error) error {
-	if !errors.Is(err, archival.ErrDamaged) {
-		return err
-	}
-	a.mu.Lock()
-	first := !a.damaged
-	if first {
-		a.damaged = true
-		a.builds = a.builds + 1
-		a.stored = 0
-		a.search = search{}
-		a.coverage.Lost = nil
-		a.missLocked(archival.Range{Through: a.coverage.Through})
-		a.notifyLocked()
-	}
-	a.mu.Unlock()
-	if first {
-		a.env.Log.Warn("the archive is rebuilt, and then filled from the other nodes", "error", err)
-		a.hurry.Poke()
-	}
-	return err
-}
-
-// rebuild replaces a damaged store.
-func (a *Archiver) rebuild(ctx context.Context) error {
-	a.mu.Lock()
-	damaged := a.damaged
-	a.mu.Unlock()
-	if !damaged {
-		return nil
-	}
-	if err := a.store.Rebuild(ctx); err != nil {
-		return fmt.Errorf("rebuild it: %v", err) // not ErrDamaged, so that it is logged
-	}
-	a.mu.Lock()
-	a.damaged = false
-	a.builds = a.builds + 1
-	a.stored = 0
-	a.mu.Unlock()
-	return nil
 }
 
 // flush writes the entries that are in the queue now, up to one of them.
@@ -189,6 +161,15 @@ func (a *Archiver) flush(through id.Index) error {
 // makeRoom writes the erasures of the queue before its rows, and purges, so that an operator can free a full disk
 // by erasing messages. It reports whether it has.
 func (a *Archiver) makeRoom(ctx context.Context) bool {
+	some, err := a.writeErasures()
+	for more := some; more && err == nil; {
+		more, err = a.store.Work(ctx)
+	}
+	return some && err == nil
+}
+
+// writeErasures writes the erasures of the queue, and reports whether it has any. They stay in the queue.
+func (a *Archiver) writeErasures() (bool, error) {
 	var b archival.Batch
 	a.mu.Lock()
 	for _, e := range a.queue {
@@ -196,20 +177,16 @@ func (a *Archiver) makeRoom(ctx context.Context) bool {
 	}
 	a.mu.Unlock()
 	if b.Len() == 0 {
-		return false
+		return false, nil
 	}
-	err := a.write(b, 0, nil)
-	for more := true; more && err == nil; {
-		more, err = a.store.Work(ctx)
-	}
-	return err == nil
+	return true, a.write(b, 0, nil)
 }
 
 // write stores a batch, with which the store has all of the queue up to an entry, or as much as before if that is
 // zero. edit changes the gaps with it, and may be nil.
 func (a *Archiver) write(b archival.Batch, through id.Index, edit func(*archival.Coverage)) error {
 	a.mu.Lock()
-	c, builds := upTo(a.coverage, max(through, a.writtenLocked().Through)), a.builds
+	c := upTo(a.coverage, max(through, a.stored, a.writtenLocked().Through))
 	a.mu.Unlock()
 	if edit != nil {
 		edit(&c)
@@ -217,15 +194,15 @@ func (a *Archiver) write(b archival.Batch, through id.Index, edit func(*archival
 	if err := a.store.Write(b, c); err != nil {
 		return err
 	}
+	regained := c.Lacks().Without(a.store.Coverage().Lacks()...)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if builds != a.builds {
-		return errRebuilt
-	}
 	a.stored = c.Through
 	if edit != nil {
 		edit(&a.coverage)
 	}
+	a.coverage.Gaps = a.coverage.Gaps.Without(regained...)
+	a.coverage.Holes = a.coverage.Holes.Without(regained...)
 	return nil
 }
 
@@ -239,12 +216,12 @@ func (a *Archiver) storeCoverage() error {
 }
 
 // writeLogs stores messages of the state. version returns that of a message, or false to leave it out.
-func (a *Archiver) writeLogs(logs []archival.Log, version func(message id.Event) (id.Event, bool)) error {
+func (a *Archiver) writeLogs(logs []archival.Log, version func(*history.Message) (id.Event, bool)) error {
 	var b archival.Batch
 	cost := 0
 	for _, l := range logs {
 		for _, m := range l.Messages {
-			if v, wanted := version(m.ID); wanted {
+			if v, wanted := version(&m); wanted {
 				b.Rows, cost = append(b.Rows, archival.Row{Place: l.Place, Version: v, Message: m}), cost+m.Cost()
 			}
 			if cost >= batchBytes {
@@ -262,7 +239,7 @@ func (a *Archiver) writeLogs(logs []archival.Log, version func(message id.Event)
 }
 
 // ownVersion is the version of a message with which the archive begins.
-func ownVersion(message id.Event) (id.Event, bool) { return message, true }
+func ownVersion(m *history.Message) (id.Event, bool) { return m.ID, true }
 
 // add calls write with the turn, unless the store was found damaged since builds was read.
 func (a *Archiver) add(ctx context.Context, builds int, write func() error) error {
@@ -274,20 +251,14 @@ func (a *Archiver) add(ctx context.Context, builds int, write func() error) erro
 	})
 }
 
-// build returns a number that changes when the store loses what it had.
-func (a *Archiver) build() int {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.builds
-}
-
 // sync returns nil when the log up to an entry may be deleted, because this archive or another has its changes.
 func (a *Archiver) sync(index id.Index) error {
 	ctx, cancel := context.WithTimeout(a.env.Stopped(), syncTime)
 	defer cancel()
 	unsaved := a.change(ctx, func() error { return a.write(archival.Batch{}, 0, nil) })
 	err := a.await(ctx, func() (bool, error) {
-		lacks := a.coverage.Gaps.With(archival.Range{After: a.stored, Through: index})
+		own := a.reportLocked()
+		lacks := own.Lacks().With(archival.Range{After: own.Stored, Through: index})
 		lacks = lacks.Without(archival.Range{After: index, Through: everything}).Without(a.search.elsewhere...).Without(a.search.sought...)
 		if len(lacks) > 0 {
 			a.doubt.Poke()
@@ -301,13 +272,13 @@ func (a *Archiver) sync(index id.Index) error {
 }
 
 // Scrub returns when the archive's files have no byte of what was erased in the entries that this node
-// has applied. It waits until gaps are filled. Without an archive it returns nil.
+// has applied. It waits for gaps that a member may fill. Without an archive it returns nil.
 func (a *Archiver) Scrub(ctx context.Context) error {
 	if !a.Report().Kept {
 		return nil
 	}
 	for {
-		err := a.await(ctx, func() (bool, error) { return len(a.coverage.Gaps) == 0, nil })
+		err := a.await(ctx, func() (bool, error) { return !a.reportLocked().Filling(), nil })
 		if err == nil {
 			err = a.change(ctx, func() error { return a.store.Scrub(ctx) })
 		}

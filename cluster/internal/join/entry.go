@@ -134,7 +134,7 @@ func (e *Entry) missing() string {
 	if !e.env.Ready.IsSet() { // so it does not know its gaps
 		return "it is catching up with the leader"
 	}
-	if len(e.cluster.Archive().Gaps) > 0 {
+	if e.cluster.Archive().Filling() {
 		return "it is copying the archive from the other nodes"
 	}
 	return ""

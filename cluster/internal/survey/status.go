@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"slices"
 	"time"
 
 	"moniker/cluster/internal/peer"
@@ -43,7 +44,7 @@ type NodeStatus struct {
 	Archive *peer.Archive // nil if it did not answer or has none
 }
 
-// ArchiveIsUnwell reports whether the node's archive has a gap or cannot be written.
+// ArchiveIsUnwell reports whether the node's archive has a gap or a hole, or cannot be written.
 func (s NodeStatus) ArchiveIsUnwell() bool {
 	return s.Archive != nil && (!s.Archive.Complete() || s.Archive.Trouble != "")
 }
@@ -127,10 +128,11 @@ func (s Status) Degraded() (voters []NodeStatus) {
 }
 
 // OnlyOn returns the entries whose messages are lost with a node, because no other one that answers has them
-// in its archive. A node that does not answer may have all that the others still look for.
+// in its archive. That includes entries of which the node has only a part, until another node has copied that. A node that
+// does not answer may have all that the others still look for.
 func (s Status) OnlyOn(node id.Node) archival.Ranges {
 	var own *peer.Archive
-	var has, lost archival.Ranges
+	var has, remains archival.Ranges
 	var newest id.Index // the other nodes have later entries in their logs
 	for _, n := range s.Nodes {
 		switch {
@@ -142,15 +144,16 @@ func (s Status) OnlyOn(node id.Node) archival.Ranges {
 				c.Through = max(c.Through, n.Applied)
 			}
 			has = append(has, c.Has()...)
-			lost = append(lost, c.Lost...)
+			remains = slices.Concat(remains, c.Accepted(), n.Archive.Unfillable)
 			newest = max(newest, n.Applied)
 		}
 	}
 	lacked := archival.Ranges{}.With(archival.Range{Through: newest}).Without(has...)
 	if own != nil {
-		return lacked.Within(own.Has())
+		lacked = lacked.Within(archival.Ranges{{Through: own.Through}})
+		remains = remains.Without(own.Has()...)
 	}
-	return lacked.Without(lost...)
+	return lacked.Without(remains...)
 }
 
 // Levels returns the feature level to which the cluster can be raised, which is the newest
