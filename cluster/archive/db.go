@@ -316,8 +316,6 @@ func (d *DB) read(ctx context.Context, look func(*view)) error {
 		return err
 	}
 	return d.report(c.transact("BEGIN", func() {
-		v := &view{conn: c, indexer: d.indexer, meta: readMeta(c)}
-		v.clean = !v.purging()
-		look(v)
+		look(&view{conn: c, indexer: d.indexer, meta: readMeta(c)})
 	}))
 }

@@ -1,40 +1,13 @@
 package archive
 
 import (
+	"maps"
 	"slices"
 
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 )
-
-// scope is the Place and Who of erasures.
-type scope struct {
-	place string
-	who   id.Identity
-}
-
-// erasures returns the erasures of a scope, and perhaps others.
-func (v *view) erasures(s scope) []archival.Erasure {
-	found, known := v.scopes[s]
-	if !known {
-		found = v.findErasures("erasures_place WHERE place = ? AND who = ?", hash(s.place), hash(s.who))
-		if v.scopes == nil {
-			v.scopes = map[scope][]archival.Erasure{}
-		}
-		v.scopes[s] = found
-	}
-	return found
-}
-
-func (v *view) findErasures(where string, args ...any) (found []archival.Erasure) {
-	for r := range v.each("SELECT data FROM erasures INDEXED BY "+where, args...) {
-		if e := (archival.Erasure{}); v.decode(r.blob(0), &e) {
-			found = append(found, e)
-		}
-	}
-	return found
-}
 
 // people returns the identities whose erasure removes or changes a row.
 func people(r *archival.Row) []id.Identity {
@@ -53,16 +26,19 @@ func people(r *archival.Row) []id.Identity {
 
 // stays applies the erasures to a row, and reports whether it stays.
 func (v *view) stays(r *archival.Row) bool {
-	if v.clean || r.ID.After(v.meta.erased) {
+	if r.ID.After(v.meta.erased) {
 		return true
 	}
-	scopes := []scope{{}, {place: r.Place}, {r.Place, r.From}}
-	for _, who := range people(r) {
-		scopes = append(scopes, scope{who: who})
-	}
-	for _, s := range scopes {
-		if slices.ContainsFunc(v.erasures(s), func(e archival.Erasure) bool { return !e.Apply(r) }) {
+	for _, s := range []scope{{}, {place: r.Place}, {r.Place, r.From}} {
+		if v.covers(s, r.ID) {
 			return false
+		}
+	}
+	for _, who := range people(r) {
+		for _, e := range v.ofPerson(who) {
+			if !e.Apply(r) {
+				return false
+			}
 		}
 	}
 	return true
@@ -70,34 +46,32 @@ func (v *view) stays(r *archival.Row) bool {
 
 // floors returns the floors of a query. It also narrows the query to what lies above them, so that a page does not spend its
 // work on rows that wait to be purged.
-func (v *view) floors(q *archival.Query) (floors []archival.Floor) {
-	var all []archival.Erasure
-	if q.Everywhere {
-		all = v.findErasures("erasures_through WHERE through > ? AND who = 0", key(q.After))
-	} else {
-		all = slices.Clone(v.erasures(scope{}))
-		for _, s := range q.Spans {
-			all = append(all, v.erasures(scope{place: s.Place})...)
+func (v *view) floors(q *archival.Query) []archival.Floor {
+	asked := *q
+	var found []archival.Erasure
+	above := func(place string, after id.Event) id.Event {
+		e := v.lastBelow(scope{place: place}, end())
+		if e.Through.After(asked.After) {
+			found = append(found, e)
 		}
-		if q.Partner != "" {
-			all = append(all, v.findErasures("erasures_one WHERE one = ?", hash(q.Partner))...)
-			all = append(all, v.findErasures("erasures_other WHERE other = ?", hash(q.Partner))...)
+		if e.After.After(after) {
+			return after
 		}
+		return later(after, e.Through)
 	}
-	seen, above := map[archival.Erasure]bool{}, map[string]id.Event{}
-	for _, e := range all {
-		if floor, misses := q.Misses(e); misses && !seen[e] {
-			floors, seen[e] = append(floors, floor), true
-			if e.After == (id.Event{}) {
-				above[e.Place] = later(above[e.Place], e.Through)
+	q.After = above("", q.After)
+	q.Spans = slices.Clone(q.Spans)
+	for i, s := range q.Spans {
+		q.Spans[i].After = above(s.Place, later(s.After, q.After))
+	}
+	if q.Partner != "" {
+		for _, index := range []string{"erasures_floor_one WHERE one = ?", "erasures_floor_other WHERE other = ?"} {
+			for _, e := range v.findErasures(index+" AND through > ? AND "+notEndOfGuest, hash(q.Partner), key(asked.After)) {
+				found = append(found, e)
 			}
 		}
 	}
-	q.After, q.Spans = later(q.After, above[""]), slices.Clone(q.Spans)
-	for i, s := range q.Spans {
-		q.Spans[i].After = later(s.After, above[s.Place])
-	}
-	return floors
+	return asked.Floors(found)
 }
 
 // purging reports whether an erasure waits to be purged.
@@ -107,33 +81,66 @@ func (v *view) purging() bool {
 
 // erase stores an erasure unless another one includes it, and drops those that it includes.
 func (c *change) erase(e archival.Erasure) {
-	for _, s := range []scope{{}, {place: e.Place}, {who: e.Who}, {e.Place, e.Who}} {
-		if slices.ContainsFunc(c.erasures(s), func(o archival.Erasure) bool { return o.Includes(e) }) {
-			return
+	if !e.Valid() || c.includes(e) {
+		return
+	}
+	needless := c.includedBy(e)
+	for _, n := range slices.Sorted(maps.Keys(needless)) {
+		c.deleteErasure(n, needless[n])
+	}
+	c.insertErasure(e)
+}
+
+// includes reports whether a stored erasure includes e.
+func (v *view) includes(e archival.Erasure) bool {
+	scopes := []scope{{}, {e.Place, e.Who}}
+	if e.Place != "" && e.Who != "" {
+		scopes = append(scopes, scope{place: e.Place}, scope{who: e.Who})
+	}
+	for _, s := range scopes {
+		for o := range v.around(s, e.After, e.Through) {
+			if o.Includes(e) {
+				return true
+			}
 		}
 	}
-	where, args := "erasures_through WHERE through <= ?", []any{key(e.Through)}
+	return false
+}
+
+// includedBy returns the stored erasures that e includes, by the numbers of their records.
+func (v *view) includedBy(e archival.Erasure) map[int64]archival.Erasure {
+	where, args := "erasures_through WHERE", []any{}
 	switch {
 	case e.Place != "" && e.Who != "":
-		where, args = "erasures_place WHERE place = ? AND who = ?", []any{hash(e.Place), hash(e.Who)}
+		where, args = "erasures_scope WHERE place = ? AND who = ? AND", []any{hash(e.Place), hash(e.Who)}
 	case e.Place != "":
-		where, args = "erasures_place WHERE place = ?", []any{hash(e.Place)}
+		where, args = "erasures_place_through WHERE place = ? AND", []any{hash(e.Place)}
 	case e.Who != "":
-		where, args = "erasures_who WHERE who = ?", []any{hash(e.Who)}
+		where, args = "erasures_who WHERE who = ? AND", []any{hash(e.Who)}
 	}
-	var needless []int64
-	for r := range c.each("SELECT rowid, data FROM erasures INDEXED BY "+where, args...) {
-		if o := (archival.Erasure{}); c.decode(r.blob(1), &o) && e.Includes(o) {
-			needless = append(needless, r.int(0))
+	included := map[int64]archival.Erasure{}
+	for n, o := range v.findErasures(where+" through BETWEEN ? AND ?", append(args, key(e.After), key(e.Through))...) {
+		if e.Includes(o) {
+			included[n] = o
 		}
 	}
-	for _, n := range needless {
-		c.exec("DELETE FROM erasures WHERE rowid = ?", n)
-	}
+	return included
+}
+
+// insertErasure adds the record of an erasure, which then waits to be purged.
+func (c *change) insertErasure(e archival.Erasure) {
 	one, other := partners(e.Place)
 	c.exec("INSERT INTO erasures VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
 		key(e.Version), key(e.Through), hash(e.Place), hash(e.Who), one, other, key(id.Event{}), c.encode(&e))
-	c.meta.erased, c.scopes = later(c.meta.erased, later(e.Version, e.Through)), nil
+	c.scopes.add(hash(e.Place), hash(e.Who))
+	c.meta.erased = later(c.meta.erased, later(e.Version, e.Through))
+	c.cached = lookups{}
+}
+
+// deleteErasure deletes record n, which has the erasure e.
+func (c *change) deleteErasure(n int64, e archival.Erasure) {
+	c.exec("DELETE FROM erasures WHERE rowid = ?", n)
+	c.cached = lookups{}
 }
 
 // purge removes some erased rows, and reports whether there were any erasures to work on.

@@ -147,6 +147,9 @@ func (f *file) load() (err error) {
 	f.exec(writerSettings)
 	f.meta = readMeta(f.conn)
 	if err = f.checkStamp(); err == nil {
+		err = f.loadScopes()
+	}
+	if err == nil {
 		f.db, err = os.Stat(f.path)
 	}
 	if err == nil {

@@ -12,8 +12,7 @@ type view struct {
 	*conn
 	*indexer
 	meta   meta
-	clean  bool                         // all erasures have been applied to the rows that are read
-	scopes map[scope][]archival.Erasure // those that were read
+	cached lookups
 }
 
 // row returns the stored row of a message.
@@ -122,7 +121,7 @@ func (v *view) changed(version id.Event, kind int64, data []byte) (one archival.
 func (d *DB) Places(ctx context.Context) (all []archival.Usage, err error) {
 	var stale error
 	err = d.read(ctx, func(v *view) {
-		if !v.clean {
+		if v.purging() {
 			stale = archival.ErrPurging
 		}
 		for r := range v.each("SELECT data FROM places ORDER BY name") {

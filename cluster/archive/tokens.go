@@ -55,13 +55,14 @@ func appendTrigrams(tokens []token, text string) []token {
 	return tokens
 }
 
-// indexer has the settings of the search index.
+// indexer has the settings of the search index, and the filter of erasures. All connections share it.
 type indexer struct {
 	fold        func(string) string
 	fingerprint func() uint32 // changes with fold
 	segmentRows int64
 	stepWork    int
 	pause       time.Duration // between the beginnings of two rounds of indexing
+	scopes      scopeFilter
 }
 
 func newIndexer(fold func(string) string) *indexer {

@@ -2,6 +2,7 @@ package archival
 
 import (
 	"errors"
+	"maps"
 	"slices"
 
 	"moniker/fsm/id"
@@ -83,6 +84,26 @@ func (q *Query) Misses(e Erasure) (Floor, bool) {
 	return Floor{e.Place, e.Through}, in && e.Who == "" && e.Through.After(after) && e.Through.After(q.After)
 }
 
+// Floors returns the floors of a page: the highest that the erasures leave in each place. Users can make any number
+// of places. So a query with Everywhere gets only the floor of all places, and the end of a guest's conversation
+// counts only if a span names it.
+func (q *Query) Floors(erasures []Erasure) (floors []Floor) {
+	highest := map[string]id.Event{}
+	for _, e := range erasures {
+		named := func(s Span) bool { return s.Place == e.Place }
+		if (q.Everywhere && e.Place != "") || (e.endsGuest() && !slices.ContainsFunc(q.Spans, named)) {
+			continue
+		}
+		if f, misses := q.Misses(e); misses && f.Through.After(highest[f.Place]) {
+			highest[f.Place] = f.Through
+		}
+	}
+	for _, place := range slices.Sorted(maps.Keys(highest)) {
+		floors = append(floors, Floor{place, highest[place]})
+	}
+	return floors
+}
+
 // Continued returns the query for the page after p.
 func (q Query) Continued(p Page) Query {
 	if q.Forward {
@@ -137,7 +158,7 @@ type Page struct {
 	Next  id.Event // the last message that was looked at; zero if no more can follow
 	Reach id.Wall  // the time of that message, if Next is set
 
-	Floors []Floor // of the whole query, in any order
+	Floors []Floor // of the whole query, in any order; see Query.Floors
 }
 
 // Floor says that messages of a place up to an event may have expired or be lost.

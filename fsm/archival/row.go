@@ -52,6 +52,16 @@ func (e *Erasure) Code(x *wire.Coder) {
 	e.Through.Code(x)
 }
 
+// Valid reports whether After and Through are in order. An archive ignores any other erasure, which covers no row.
+func (e Erasure) Valid() bool { return !e.After.After(e.Through) }
+
+// endsGuest reports whether the erasure is the end of a guest's conversation. One that comes from retention ends
+// before its version.
+func (e Erasure) endsGuest() bool {
+	one, other, private := room.Partners(e.Place)
+	return private && (one.Guest() || other.Guest()) && e.Through == e.Version
+}
+
 // OfPerson reports whether the erasure is of a person in all places.
 func (e Erasure) OfPerson() bool { return e.Place == "" && e.Who != "" }
 

@@ -51,7 +51,7 @@ func (a *Archive) Write(b archival.Batch, c archival.Coverage) error {
 	}
 	a.coverage = c
 	for _, e := range b.Erasures {
-		if slices.ContainsFunc(a.erasures, func(o archival.Erasure) bool { return o.Includes(e) }) {
+		if !e.Valid() || slices.ContainsFunc(a.erasures, func(o archival.Erasure) bool { return o.Includes(e) }) {
 			continue
 		}
 		a.erasures = append(slices.DeleteFunc(a.erasures, e.Includes), e)
@@ -94,11 +94,7 @@ func (a *Archive) Select(_ context.Context, q archival.Query) (p archival.Page, 
 	if a.fault != nil {
 		return p, a.fault
 	}
-	for _, e := range a.erasures {
-		if floor, misses := q.Misses(e); misses {
-			p.Floors = append(p.Floors, floor)
-		}
-	}
+	p.Floors = q.Floors(a.erasures)
 	walk := slices.Backward(a.rows)
 	if q.Forward {
 		walk = slices.All(a.rows)
