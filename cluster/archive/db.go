@@ -38,9 +38,9 @@ type DB struct {
 
 	readers chan *conn // the idle ones; each is nil while there is no file
 
-	// searches has a value for each page of a search that is read. They leave a reader to history, and a processor
+	// searches has a slot for each search that may read at once. The slots leave a reader to history, and a processor
 	// to raft, because Go polls the network only every 10 ms while all processors are busy.
-	searches chan struct{}
+	searches *scheduler
 
 	writing sync.Mutex // is held during I/O, so that Close waits for the writer
 	file    *file      // nil while there is none
@@ -63,7 +63,7 @@ func Open(dir, owner string, fold func(string) string, log hclog.Logger) (*DB, e
 	}
 	d := &DB{
 		path: path, seed: checksum(0, []byte(owner)), log: log, indexer: newIndexer(fold), pageWork: pageWork,
-		readers: make(chan *conn, maxReaders), searches: make(chan struct{}, max(1, min(runtime.GOMAXPROCS(0)/2, maxReaders-1))),
+		readers: make(chan *conn, maxReaders), searches: newScheduler(max(1, min(runtime.GOMAXPROCS(0)/2, maxReaders-1))),
 	}
 	if err := d.report(d.attach()); err != nil && !errors.Is(err, archival.ErrDamaged) {
 		return nil, errors.Join(err, d.Close())

@@ -29,40 +29,6 @@ func (v *view) decodeRow(data []byte, at id.Event, r *archival.Row) bool {
 	return v.err == nil
 }
 
-// Select implements cluster.ArchiveStore.
-func (d *DB) Select(ctx context.Context, q archival.Query) (p archival.Page, err error) {
-	if len(q.Terms)+len(q.Authors)+len(q.Names) > 0 {
-		select {
-		case d.searches <- struct{}{}:
-			defer func() { <-d.searches }()
-		case <-ctx.Done():
-			return p, ctx.Err()
-		}
-	}
-	err = d.read(ctx, func(v *view) {
-		p.Floors = v.floors(&q)
-		w := &walk{view: v, q: &q, after: q.After, through: end(), clauses: clausesOf(&q), budget: d.pageWork}
-		if q.Before != (id.Event{}) {
-			w.through = archival.Previous(q.Before)
-		}
-		bytes := 0
-		w.visit = func(r *archival.Row) {
-			if v.stays(r) && q.Selects(r) {
-				p.Rows, bytes = append(p.Rows, *r), bytes+len(r.Text)
-				w.full = len(p.Rows) >= q.Limit || (q.Bytes > 0 && bytes >= q.Bytes)
-			}
-		}
-		p.Next = w.run()
-		if p.Next != (id.Event{}) {
-			p.Reach = w.reach
-		}
-	})
-	if err != nil {
-		return archival.Page{}, err
-	}
-	return p, nil
-}
-
 // changesQuery merges three indexes in the order of versions. The second column tells rows (0, 1) from erasures (2), and
 // marks a row that comes again under its version (-1).
 const changesQuery = `

@@ -3,10 +3,12 @@ package archive
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -43,5 +45,63 @@ func TestSearchesLeaveAReaderToHistory(t *testing.T) {
 		}
 		cancel()
 		wg.Wait()
+	})
+}
+
+// slowSearch returns a search of the lobby that takes some virtual time for each row.
+func slowSearch(who id.Identity, term string, perRow time.Duration) archival.Query {
+	return archival.Query{For: who, Spans: []archival.Span{{Place: "lobby"}}, Terms: []string{term}, Limit: 1000, Match: func(r *archival.Row) bool {
+		<-time.After(perRow)
+		return strings.Contains(r.Text, term)
+	}}
+}
+
+func TestCostlySearchesDoNotMakeAnotherMiss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := open(t, t.TempDir(), 1<<rowBits)
+		d.searches = newScheduler(1)
+		write(t, d, append(chatter(2, 200).Rows, row(1, "lobby", "ann", "zebrafish"))...)
+		ctx, cancel := context.WithCancel(t.Context())
+		var crowd sync.WaitGroup
+		for i := range 40 {
+			crowd.Go(func() {
+				for ctx.Err() == nil {
+					within, cancel := context.WithTimeout(ctx, 5*time.Second)
+					p, err := d.Select(within, slowSearch(id.Identity(fmt.Sprint(i)), "zz", 5*time.Millisecond))
+					cancel()
+					if ctx.Err() == nil && (err != nil || p.Next == id.Event{}) {
+						t.Errorf("a costly search gets %+v, %v; want a short page", p, err)
+					}
+				}
+			})
+		}
+		<-time.After(9 * time.Second)
+		// This takes 100 ms, which is more than an equal share of searchPatience.
+		if p, err := d.Select(ctx, slowSearch("ann", "zebrafish", time.Millisecond)); err != nil || len(p.Rows) != 1 {
+			t.Errorf("%+v, %v", p, err)
+		}
+		cancel()
+		crowd.Wait()
+		same(t, "free slots and waiters", []int{d.searches.free, len(d.searches.waiting)}, []int{1, 0})
+	})
+}
+
+func TestInterruptedSearchesFindEachRowOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := open(t, t.TempDir(), 32)
+		d.searches = newScheduler(1)
+		write(t, d, chatter(1, 300).Rows...)
+		finishWork(t, d)
+		var all sync.WaitGroup
+		for i := range 4 {
+			q := slowSearch(id.Identity(fmt.Sprint(i)), []string{word(3), "e"}[i/2], 7*time.Millisecond)
+			q.Forward = i%2 == 0
+			want, _ := selectAll(t, d, matching(q))
+			all.Go(func() {
+				got, _ := selectAll(t, d, q)
+				same(t, "rows", got, want)
+			})
+		}
+		all.Wait()
 	})
 }

@@ -25,23 +25,27 @@ type walk struct {
 	clauses        []clause // what the index must have for a row
 	budget         int
 	visit          func(*archival.Row)
-	full           bool // set by visit to end the walk
+	full           bool        // set by visit to end the walk
+	yield          func() bool // if set, reports that run should return early; another run continues the walk
 
-	moved bool
-	reach id.Wall
+	probed bool // the scan that precedes the use of the index is done
+	moved  bool
+	reach  id.Wall
 }
 
 // run returns the position from which the next page continues, or zero if nothing is left.
 func (w *walk) run() (next id.Event) {
+	w.moved = false
 	if len(w.clauses) == 0 && w.q.Since == 0 && w.q.Until == 0 {
 		w.scan(w.after, w.through, false)
 	} else {
-		if len(w.clauses) > 0 && !w.q.Everywhere {
+		if len(w.clauses) > 0 && !w.q.Everywhere && !w.probed {
 			// The rows of quiet places are spread over many segments, so a scan finds them sooner than the index does.
 			rest := w.budget - w.budget/8
 			w.budget -= rest
 			w.scan(w.after, w.through, false)
 			w.budget += rest
+			w.probed = true
 		}
 		for w.through.After(w.after) && !w.spent() {
 			w.passSegments()
@@ -59,7 +63,12 @@ func (w *walk) run() (next id.Event) {
 }
 
 // spent reports whether the walk must end. It always makes progress first.
-func (w *walk) spent() bool { return w.err != nil || w.full || (w.moved && w.budget <= 0) }
+func (w *walk) spent() bool {
+	if w.err != nil || w.full {
+		return true
+	}
+	return w.moved && (w.budget <= 0 || (w.yield != nil && w.yield()))
+}
 
 func (w *walk) left(at id.Event) bool { return at.After(w.after) && !at.After(w.through) }
 

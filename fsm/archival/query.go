@@ -45,10 +45,15 @@ type Query struct {
 	Authors []id.Identity
 	Names   []string
 
+	For id.Identity // the user who asks, if any. An archive shares its time for searches among users.
+
 	Forward bool // the oldest first; else the newest first
 	Limit   int  // rows in a page; at least 1
 	Bytes   int  // a page ends with the row that brings its texts to this size; zero is no bound
 }
+
+// Searches reports whether the query looks for words or authors.
+func (q *Query) Searches() bool { return len(q.Terms)+len(q.Authors)+len(q.Names) > 0 }
 
 // Bounds reports whether a row is in the places, events and times of the query.
 func (q *Query) Bounds(r *Row) bool {

@@ -104,7 +104,7 @@ func (x Export) person(ctx context.Context, who id.Identity, authors func(*fsm.S
 		return Result{}, nil
 	}
 	var head any
-	q := archival.Query{Everywhere: true}
+	q := archival.Query{Everywhere: true, For: who}
 	x.View(func(s *fsm.State) {
 		q = q.From(authors(s, who)...)
 		if p, known := personOf(s, who); known {

@@ -16,6 +16,9 @@ import (
 // pageWork is the most that one page scans of the state's messages, in bytes as Message.Cost counts them.
 const pageWork = 16 << 20
 
+// searchWork is the most that a search for words scans of them while the archive answers.
+const searchWork = 64 << 10
+
 // kept is what the state has for a query.
 type kept struct {
 	query    archival.Query // with the spans that the user may read, and without ignored users
@@ -34,6 +37,7 @@ func never() id.Event { return archival.End(math.MaxUint64) }
 // places only.
 func (r Reader) look(q archival.Query) *kept {
 	k, asked := &kept{query: q}, slices.Clone(q.Spans)
+	k.query.For = r.Who
 	k.query.Spans = nil
 	k.query.Partner = ""
 	k.query.Everywhere = false
@@ -126,6 +130,23 @@ func (k *kept) lacks(st *fsm.State, after id.Event) {
 // mayBeWhole reports whether a scan can give a page that needs no archive.
 func (k *kept) mayBeWhole() bool {
 	return k.wholeFrom == id.Event{} || (!k.query.Forward && k.wholeFrom != never())
+}
+
+// costly reports whether a search is better left to the archive, which has an index and limits the searches that run at once.
+func (k *kept) costly() bool {
+	if !k.archived || len(k.query.Terms) == 0 {
+		return false
+	}
+	work := 0
+	for _, l := range k.logs {
+		for i := range l.Messages {
+			work += l.Messages[i].Cost()
+			if work > searchWork {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // whole reports whether the state has all messages of a page that a scan has ended at next.

@@ -1,7 +1,8 @@
 // Package past reads old messages for a user. Only it and package export ask the archive.
 //
 //   - The state decides what the user may read, before the read and again after it.
-//   - A page comes from the state if that evidently has all of it, and else from the archive.
+//   - A page comes from the state if that evidently has all of it, and else from the archive. A costly search
+//     asks the archive first.
 //   - If the archive gives no answer, the page has what the state has, and says why.
 //   - The work and the time for a page are bounded, and the state's lock is not held meanwhile.
 package past
@@ -111,7 +112,7 @@ func In(places ...string) []archival.Span {
 func (r Reader) Select(q archival.Query) Page {
 	k := r.look(q)
 	var p Page
-	scanned := k.mayBeWhole()
+	scanned := k.mayBeWhole() && !k.costly()
 	if scanned {
 		p.Page = k.scan()
 		if k.whole(p.Next) {
@@ -130,6 +131,9 @@ func (r Reader) Select(q archival.Query) Page {
 	}
 	if !scanned {
 		p.Page = k.scan()
+		if k.mayBeWhole() && k.whole(p.Next) {
+			return r.checked(Page{Page: p.Page})
+		}
 	}
 	p.Floors = k.floors
 	return r.checked(p)
@@ -174,6 +178,7 @@ func (r Reader) Find(place string, at id.Event) (row archival.Row, found bool) {
 func (r Reader) Count(q archival.Query) (n int, exact bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), collectTime)
 	defer cancel()
+	q.For = r.Who
 	archived := false
 	r.View(func(st *fsm.State) { archived = r.Archive != nil && st.HasArchive() })
 	n, err := q.Count(func(q archival.Query) (archival.Page, error) {

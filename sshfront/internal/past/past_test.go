@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,12 +19,13 @@ import (
 
 // talk is a node at which alice and bob are in #ops. That has the messages 0 to 39, and the state keeps 20.
 type talk struct {
-	t      *testing.T
-	log    *memlog.Log
-	tokens map[id.Identity]id.Token
-	said   []id.Event
-	asked  int    // pages of the archive
-	during func() // runs after the archive has read a page
+	t        *testing.T
+	log      *memlog.Log
+	tokens   map[id.Identity]id.Token
+	said     []id.Event
+	asked    int         // pages of the archive
+	askedFor id.Identity // by the last of them
+	during   func()      // runs after the archive has read a page
 }
 
 const alice, bob = id.Identity("SHA256:a"), id.Identity("SHA256:b")
@@ -70,6 +72,7 @@ func (k *talk) as(who id.Identity, c interface {
 
 func (k *talk) Select(ctx context.Context, q archival.Query) (archival.Page, error) {
 	k.asked++
+	k.askedFor = q.For
 	defer k.during()
 	return k.log.Archive.Select(ctx, q)
 }
@@ -106,6 +109,21 @@ func TestStateAnswersIfTheArchiveDoesNot(t *testing.T) {
 		floor, _ := p.Floor("#ops")
 		if len(p.Rows) != 20 || !errors.Is(p.Why, why) || p.Partial() != partial || past.Next(floor) != k.said[20] {
 			t.Errorf("%v: %d rows, %v, %v", why, len(p.Rows), p.Why, p.Floors)
+		}
+	}
+}
+
+func TestCostlySearchAsksTheArchiveFirst(t *testing.T) {
+	k := newTalk(t)
+	for range 20 {
+		k.as(bob, fsm.Post{Room: "#ops", Text: strings.Repeat("long ", 790) + "end"})
+	}
+	for _, failure := range []error{nil, archival.ErrIncomplete} {
+		k.askedFor = ""
+		k.log.Archive.Fail(failure)
+		p := k.reader().Collect(archival.Query{Spans: past.In("#ops"), Terms: []string{"long"}, Limit: 3})
+		if len(p.Rows) != 3 || p.Why != nil || k.askedFor != alice {
+			t.Errorf("with the error %v: %d rows, %v, asked for %q", failure, len(p.Rows), p.Why, k.askedFor)
 		}
 	}
 }
