@@ -13,8 +13,7 @@ type view struct {
 	*conn
 	*indexer
 	meta   meta
-	clean  bool                         // all erasures have been applied to the rows that are read
-	scopes map[scope][]archival.Erasure // those that were read
+	cached lookups
 }
 
 // row returns the stored row of a message.
@@ -31,40 +30,6 @@ func (v *view) decodeRow(data []byte, at id.Event, r *archival.Row) bool {
 		v.damaged("an index points to the wrong row")
 	}
 	return v.err == nil
-}
-
-// Select implements cluster.ArchiveStore.
-func (d *DB) Select(ctx context.Context, q archival.Query) (p archival.Page, err error) {
-	if len(q.Terms)+len(q.Authors)+len(q.Names) > 0 {
-		select {
-		case d.searches <- struct{}{}:
-			defer func() { <-d.searches }()
-		case <-ctx.Done():
-			return p, ctx.Err()
-		}
-	}
-	err = d.read(ctx, func(v *view) {
-		p.Floors = v.floors(&q)
-		w := &walk{view: v, q: &q, after: q.After, through: end(), clauses: clausesOf(&q), budget: d.pageWork}
-		if q.Before != (id.Event{}) {
-			w.through = archival.Previous(q.Before)
-		}
-		bytes := 0
-		w.visit = func(r *archival.Row) {
-			if v.stays(r) && q.Selects(r) {
-				p.Rows, bytes = append(p.Rows, *r), bytes+len(r.Text)
-				w.full = len(p.Rows) >= q.Limit || (q.Bytes > 0 && bytes >= q.Bytes)
-			}
-		}
-		p.Next = w.run()
-		if p.Next != (id.Event{}) {
-			p.Reach = w.reach
-		}
-	})
-	if err != nil {
-		return archival.Page{}, err
-	}
-	return p, nil
 }
 
 // changesQuery merges three indexes in the order of versions. The second column tells rows (0, 1) from erasures (2), and
@@ -141,7 +106,7 @@ func (v *view) changed(of record) (one archival.Batch) {
 func (d *DB) Places(ctx context.Context) (all []archival.Usage, err error) {
 	var stale error
 	err = d.read(ctx, func(v *view) {
-		if !v.clean {
+		if v.purging() {
 			stale = archival.ErrPurging
 		}
 		for r := range v.each("SELECT data FROM places ORDER BY name") {

@@ -3,7 +3,7 @@ package archive
 import (
 	"cmp"
 	"context"
-	"errors"
+	"iter"
 	"slices"
 
 	"moniker/fsm/archival"
@@ -18,66 +18,81 @@ const (
 
 // remains is what a damaged file has beside its rows.
 type remains struct {
-	purged, pending []archival.Erasure
-	sums            tally
-	manifests       []manifest
+	erasures  []archival.Erasure
+	sums      tally
+	manifests []manifest
 }
 
 // salvage copies the erasures and rows whose checksums are right to a new file, and gives it the coverage that the old sums prove.
 func salvage(ctx context.Context, from *pageReader, to *file) error {
 	old, err := readRemains(ctx, from, to.conn)
+	if err == nil {
+		err = to.write(archival.Batch{Erasures: old.erasures}, archival.Coverage{})
+	}
 	if err != nil {
 		return err
 	}
-	write := func(b archival.Batch) error {
-		err := to.write(b, archival.Coverage{})
+	erased := tally{}
+	for rows := range readableRows(from, to.conn) {
+		err := to.update(func(c *change) {
+			for _, r := range rows {
+				if c.stays(&r) {
+					c.put(&r)
+				} else {
+					erased.add(blockOf(r.Version), sumsOfRow(r.ID, r.Version))
+				}
+			}
+		})
 		if err == nil {
 			err = to.checkpoint(true)
 		}
-		return errors.Join(classify(err), ctx.Err())
-	}
-	// The old sums include the rows of pending erasures, and not those of purged ones. This order makes the new sums alike.
-	b := archival.Batch{Erasures: old.purged}
-	bytes := 0
-	for record := range from.records() {
-		var r archival.Row
-		if len(record.sizes) != messageColumns || !to.intact(record.data, &r) {
-			continue
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return err
 		}
-		b.Rows = append(b.Rows, r)
-		bytes += len(record.data)
-		if bytes > 1<<20 {
-			if err := write(b); err != nil {
-				return err
+	}
+	return to.update(func(c *change) {
+		saved := c.storedSums(0, blockOf(end()))
+		c.manifest = old.prove(saved, erased)
+		c.manifest.total = saved.total()
+	})
+}
+
+// readableRows returns the rows whose checksums are right, in batches.
+func readableRows(from *pageReader, c *conn) iter.Seq[[]archival.Row] {
+	return func(yield func([]archival.Row) bool) {
+		var rows []archival.Row
+		bytes := 0
+		for record := range from.records() {
+			var r archival.Row
+			if record.columns == messageColumns && c.intact(record.data, &r) {
+				rows = append(rows, r)
+				bytes += len(record.data)
 			}
-			b, bytes = archival.Batch{}, 0
+			if bytes > 1<<20 {
+				if !yield(rows) {
+					return
+				}
+				rows, bytes = nil, 0
+			}
 		}
+		yield(rows)
 	}
-	if err := errors.Join(write(b), write(archival.Batch{Erasures: old.pending})); err != nil {
-		return err
-	}
-	return to.update(func(c *change) { c.manifest = old.prove(c.storedSums(0, blockOf(end()))) })
 }
 
 func readRemains(ctx context.Context, from *pageReader, c *conn) (remains, error) {
-	const purgedColumn = 6
 	old := remains{sums: tally{}}
 	for record := range from.records() {
 		var e archival.Erasure
 		var b blockSums
 		var m manifest
-		switch columns := len(record.sizes); {
+		switch {
 		case ctx.Err() != nil:
 			return old, ctx.Err()
-		case columns == erasureColumns && c.intact(record.data, &e):
-			if record.sizes[purgedColumn] == 0 {
-				old.purged = append(old.purged, e)
-			} else {
-				old.pending = append(old.pending, e)
-			}
-		case columns == keyedColumns && c.intact(record.data, &b):
+		case record.columns == erasureColumns && c.intact(record.data, &e):
+			old.erasures = append(old.erasures, e)
+		case record.columns == keyedColumns && c.intact(record.data, &b):
 			old.sums[b.block] = b.sums
-		case columns == keyedColumns && c.intact(record.data, &m) && m.verified:
+		case record.columns == keyedColumns && c.intact(record.data, &m) && m.verified:
 			old.manifests = append(old.manifests, m)
 		}
 	}
@@ -85,21 +100,23 @@ func readRemains(ctx context.Context, from *pageReader, c *conn) (remains, error
 	return old, nil
 }
 
-// prove returns the manifest of the saved records. It covers nothing if the old file cannot show what it had.
-func (old remains) prove(saved tally) manifest {
+// prove returns the manifest of the saved records. It covers nothing if the old file cannot show what it had. The old sums
+// include an erased row if it was not purged yet, and not if it has come back.
+func (old remains) prove(saved, erased tally) manifest {
 	for _, m := range old.manifests {
 		switch m.total {
-		case saved.total():
+		case saved.total(), saved.total().plus(erased.total()):
 			return m
 		case old.sums.total():
-			taken := old.sums.minus(saved)
-			for _, b := range taken.blocks() {
-				// In place of a missing revision, the file may have the text that it has replaced.
-				m.lose(b, b.entries(), taken[b], taken[b].revisions != 0 || taken[b].erasures != 0)
+			unsaved := old.sums.minus(saved)
+			for _, b := range unsaved.blocks() {
+				if taken := unsaved[b].plus(erased[b].negated()); taken != (sums{}) {
+					// In place of a missing revision, the file may have the text that it has replaced.
+					m.lose(b, b.entries(), taken, taken.revisions != 0 || taken.erasures != 0)
+				}
 			}
-			m.total = saved.total()
 			return m
 		}
 	}
-	return manifest{total: saved.total(), missing: tally{}, verified: true}
+	return manifest{missing: tally{}, verified: true}
 }
