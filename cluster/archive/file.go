@@ -152,6 +152,9 @@ func (f *file) load() (err error) {
 		err = f.loadManifest()
 	}
 	if err == nil {
+		err = f.loadScopes()
+	}
+	if err == nil {
 		f.db, err = os.Stat(f.path)
 	}
 	if err == nil {

@@ -86,8 +86,8 @@ func (p *pageReader) page(n int64) []byte {
 
 // rawRecord is what looks like a record whose last column is data. Only the checksum in data can confirm it.
 type rawRecord struct {
-	sizes []int // of its columns, in bytes
-	data  []byte
+	columns int
+	data    []byte
 }
 
 // records returns the records of all pages. It tries each offset, so it needs neither the trees nor the headers of pages.
@@ -119,9 +119,9 @@ func (p *pageReader) recordAt(b []byte) (r rawRecord, found bool) {
 	if b[1] != rowidType && (b[1] != eventType || b[header] != 0) {
 		return r, false
 	}
-	r.sizes = columnSizes(b[1:header])
+	sizes := columnSizes(b[1:header])
 	size := header
-	for _, s := range r.sizes {
+	for _, s := range sizes {
 		size += s
 	}
 	if size > maxRecord {
@@ -131,8 +131,7 @@ func (p *pageReader) recordAt(b []byte) (r rawRecord, found bool) {
 	if whole == nil {
 		return r, false
 	}
-	r.data = whole[size-r.sizes[len(r.sizes)-1]:]
-	return r, true
+	return rawRecord{columns: len(sizes), data: whole[size-sizes[len(sizes)-1]:]}, true
 }
 
 // columnSizes returns the sizes that the serial types of a record's header stand for.

@@ -2,6 +2,7 @@ package archival
 
 import (
 	"errors"
+	"maps"
 	"slices"
 
 	"moniker/fsm/id"
@@ -47,10 +48,15 @@ type Query struct {
 	Authors []id.Identity
 	Names   []string
 
+	For id.Identity // the user who asks, if any. An archive shares its time for searches among users.
+
 	Forward bool // the oldest first; else the newest first
 	Limit   int  // rows in a page; at least 1
 	Bytes   int  // a page ends with the row that brings its texts to this size; zero is no bound
 }
+
+// Searches reports whether the query looks for words or authors.
+func (q *Query) Searches() bool { return len(q.Terms)+len(q.Authors)+len(q.Names) > 0 }
 
 // Bounds reports whether a row is in the places, events and times of the query.
 func (q *Query) Bounds(r *Row) bool {
@@ -84,6 +90,26 @@ func (q *Query) Misses(e Erasure) (Floor, bool) {
 		in = q.Everywhere || q.Partner != "" || slices.ContainsFunc(q.Spans, func(s Span) bool { return e.Through.After(s.After) })
 	}
 	return Floor{e.Place, e.Through}, in && e.Who == "" && e.Through.After(after) && e.Through.After(q.After)
+}
+
+// Floors returns the floors of a page: the highest that the erasures leave in each place. Users can make any number
+// of places. So a query with Everywhere gets only the floor of all places, and the end of a guest's conversation
+// counts only if a span names it.
+func (q *Query) Floors(erasures []Erasure) (floors []Floor) {
+	highest := map[string]id.Event{}
+	for _, e := range erasures {
+		named := func(s Span) bool { return s.Place == e.Place }
+		if (q.Everywhere && e.Place != "") || (e.endsGuest() && !slices.ContainsFunc(q.Spans, named)) {
+			continue
+		}
+		if f, misses := q.Misses(e); misses && f.Through.After(highest[f.Place]) {
+			highest[f.Place] = f.Through
+		}
+	}
+	for _, place := range slices.Sorted(maps.Keys(highest)) {
+		floors = append(floors, Floor{place, highest[place]})
+	}
+	return floors
 }
 
 // Continued returns the query for the page after p.
@@ -140,7 +166,7 @@ type Page struct {
 	Next  id.Event // the last message that was looked at; zero if no more can follow
 	Reach id.Wall  // the time of that message, if Next is set
 
-	Floors []Floor // of the whole query, in any order
+	Floors []Floor // of the whole query, in any order; see Query.Floors
 }
 
 // Floor says that messages of a place up to an event may have expired or be lost.

@@ -261,7 +261,7 @@ func TestOnlyNodeRebuildsItsArchiveFromItsLog(t *testing.T) {
 	})
 }
 
-func TestRangeIsLostOnlyWhenEveryMemberLacksIt(t *testing.T) {
+func TestRangeIsLostOnlyWhenEveryMemberLacksItAndAnOperatorAgrees(t *testing.T) {
 	for _, returns := range []bool{true, false} {
 		t.Run(fmt.Sprint("returns=", returns), func(t *testing.T) {
 			withArchives(t, 3, func(a *archiving) {
@@ -276,12 +276,21 @@ func TestRangeIsLostOnlyWhenEveryMemberLacksIt(t *testing.T) {
 				if r := n.Archive().Report(); r.Complete() || len(r.Lost) > 0 || !strings.Contains(r.Waits, "only n3 ") {
 					a.t.Fatalf("while n3 is down: %+v", r)
 				}
+				gaps := n.Archive().Report().Gaps
+				if err := n.Archive().AcceptLoss(a.t.Context(), gaps); !errors.Is(err, archival.ErrIncomplete) {
+					a.t.Fatalf("the loss was accepted while n3 is down: %v", err)
+				}
 				if returns {
 					last.Start()
 					a.complete(a.Nodes...)
 					return
 				}
 				a.must(n.Do(fsm.RemoveMember{Node: last.ID}))
+				time.Sleep(5 * time.Minute)
+				if r := n.Archive().Report(); len(r.Lost) > 0 || !slices.Equal(r.Unfillable, gaps) {
+					a.t.Fatalf("without an operator: %+v", r)
+				}
+				a.must(n.Archive().AcceptLoss(a.t.Context(), gaps))
 				for _, n := range []*Node{n, a.Nodes[1], a.Join(member.Voter)} {
 					a.Await("the loss is accepted", func() bool { return n.Archive().Report().Complete() })
 					if texts, p, err := a.texts(n); !slices.Equal(texts, a.want[10:]) || len(p.Floors) != 1 {
