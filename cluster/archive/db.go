@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/go-hclog"
@@ -26,7 +27,7 @@ const (
 
 // DB is an archive in a node's folder. cluster.ArchiveStore describes its methods.
 type DB struct {
-	// Free returns how many bytes rows and their index may still take in a folder, or -1. Erasures and purging ignore it.
+	// Free returns how many bytes rows and their index may still take in a folder, or -1. Erasures and deletions ignore it.
 	// It may be set before the first call.
 	Free func(dir string) int64
 
@@ -252,10 +253,11 @@ func (d *DB) checkpoint(wait bool) error {
 	return d.file.checkpoint(true)
 }
 
-// Write implements cluster.ArchiveStore. Only a batch without rows may use the spare space.
+// Write implements cluster.ArchiveStore. Only erasures and deletions may use the spare space.
 func (d *DB) Write(b archival.Batch, c archival.Coverage) error {
 	return d.modify(true, func(f *file) error {
-		if len(b.Rows) > 0 && d.short() {
+		grows := slices.ContainsFunc(b.Rows, func(r archival.Row) bool { return !r.Deleted() })
+		if grows && d.short() {
 			return errFull
 		}
 		err := f.write(b, c)

@@ -360,6 +360,16 @@ func TestFullDiskIsNamedAndCanBePurged(t *testing.T) {
 	same(t, "rows", len(everything(t, d)), 110)
 }
 
+func TestDeletionMayUseTheSpareSpace(t *testing.T) {
+	t.Parallel()
+	d := open(t, t.TempDir(), 64)
+	rows := chatter(1, 2).Rows
+	write(t, d, rows...)
+	d.Free = func(string) int64 { return 0 }
+	rows[0].Version, rows[0].Text = at(3), ""
+	write(t, d, rows[0])
+}
+
 func TestRowsLeaveSpaceForPurging(t *testing.T) {
 	t.Parallel()
 	d := open(t, t.TempDir(), 64)

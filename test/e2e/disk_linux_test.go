@@ -22,8 +22,8 @@ import (
 // demoOnSmallDisks starts a demo in which each node has a file system of its own.
 func demoOnSmallDisks(t *testing.T, size string) *demo {
 	t.Helper()
-	rig.RequireTools(t, "ssh", "ssh-keygen", "cp", "du", "fallocate")
-	d := demoOfTest(t)
+	rig.RequireTools(t, "cp", "du", "fallocate")
+	d := unstartedDemo(t)
 	if err := d.start(); err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +88,7 @@ func randomLines(n int) string {
 
 func TestOperatorFreesThreeFullDisksByTheManual(t *testing.T) {
 	if long.Race {
-		t.Skip("with the race detector no other test runs while this one waits for retention")
+		t.Skip("the race detector makes megabytes of messages slow, and test/sim has the same refusals")
 	}
 	const exitDegraded, kept = 6, 100
 	d := demoOnSmallDisks(t, "128m")
@@ -156,7 +156,6 @@ func TestOperatorFreesThreeFullDisksByTheManual(t *testing.T) {
 	for _, line := range steps[:len(steps)-1] {
 		operate(line).Want(t, exitDone)
 	}
-	inLane(t) // other tests run until retention has begun
 	check := steps[len(steps)-1]
 	rig.Eventually(t, time.Minute+2*waitMax, "erasing has made room", func() bool {
 		r := operate(check)
