@@ -57,7 +57,7 @@ var (
 	ErrUnknown = host.ErrUnknown
 )
 
-// The reasons for which a node that is not cut off declines a command. Each is also ErrUnsent by errors.Is.
+// The reasons for which a node that is not cut off declines a command. A Seat wraps one together with ErrUnsent.
 var (
 	// ErrDiskFull means that the disks have no room for new messages.
 	ErrDiskFull = host.ErrDiskFull

@@ -112,9 +112,9 @@ func frontError(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, cluster.ErrDiskFull):
-		return session.ErrDiskFull
+		return fmt.Errorf("%w: %w", session.ErrUnsent, session.ErrDiskFull)
 	case errors.Is(err, cluster.ErrBusy):
-		return session.ErrBusy
+		return fmt.Errorf("%w: %w", session.ErrUnsent, session.ErrBusy)
 	case errors.Is(err, cluster.ErrUnsent), errors.Is(err, cluster.ErrNoLeader):
 		return fmt.Errorf("%w: %w", session.ErrUnsent, err)
 	}

@@ -134,7 +134,7 @@ func (c command) exit(err error) int {
 		c.state.reported = true
 	case cause != nil: // the client has left, or Run reports an exclusion
 		return exitRefused
-	case errors.Is(err, host.ErrUnsent):
+	case errors.Is(err, host.ErrUnsent), host.Declined(err) != nil:
 		c.refuse("%v", err)
 		return exitUnreachable
 	}

@@ -2,6 +2,7 @@ package fakecluster
 
 import (
 	"context"
+	"errors"
 	"sync"
 
 	"moniker/fsm"
@@ -89,7 +90,7 @@ func (s *Seat) Do(build func(id.Session, id.Token) fsm.Command, done func(fsm.An
 	}
 	c := build(h.Session, h.Token)
 	if reason := s.Node.World.DeclinePosts.Load(); reason != nil && c.Kind() == fsm.KindPost {
-		done(fsm.Answer{}, *reason)
+		done(fsm.Answer{}, errors.Join(host.ErrUnsent, *reason))
 		return
 	}
 	if s.Node.World.LoseAnswer.Swap(false) {

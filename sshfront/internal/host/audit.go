@@ -1,8 +1,8 @@
 package host
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -35,7 +35,7 @@ func (a *Attachment) applyAudited(ctx context.Context, change ops.Change, act fs
 	h := a.client.host
 	recorded, err := h.beginAct(ctx, act, change.Audit())
 	if err != nil {
-		return fsm.Answer{}, cmp.Or(Declined(err), ErrUnsent)
+		return fsm.Answer{}, errors.Join(ErrUnsent, Declined(err))
 	}
 	answer, err := awaitAnswer(ctx, func(done func(fsm.Answer, error)) { a.Propose("", change.Command, done) })
 	if err != nil {

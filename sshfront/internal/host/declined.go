@@ -7,23 +7,21 @@ import (
 	"moniker/sshfront/lang"
 )
 
-// The reasons for which a node that is not cut off declines a command. Each is also ErrUnsent by errors.Is.
+// The reasons for which a node that is not cut off declines a command. A Seat wraps one together with ErrUnsent.
 var (
 	// ErrDiskFull means that the disks have no room for new messages.
-	ErrDiskFull error = declined{lang.New("The server's disk is full, so it takes no messages until an operator makes room.")}
+	ErrDiskFull error = lang.New("The server's disk is full, so it takes no messages until an operator makes room.")
 	// ErrBusy means that the cluster does not keep up with its commands.
-	ErrBusy error = declined{lang.New("The server is too busy to take this now. Try again in a moment.")}
+	ErrBusy error = lang.New("The server is too busy to take this now. Try again in a moment.")
 )
-
-type declined struct{ *lang.Phrase }
-
-func (declined) Is(target error) bool { return target == ErrUnsent }
 
 // Declined returns ErrDiskFull or ErrBusy if err is one of them, and otherwise nil. The caller shows that reason to
 // the user, and does not repeat the command.
 func Declined(err error) error {
-	if reason, is := errors.AsType[declined](err); is {
-		return reason
+	for _, reason := range []error{ErrDiskFull, ErrBusy} {
+		if errors.Is(err, reason) {
+			return reason
+		}
 	}
 	return nil
 }

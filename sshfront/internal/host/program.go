@@ -153,7 +153,7 @@ func Repeats(answer fsm.Answer, err error) bool {
 
 // Do proposes a change and waits. It repeats the command until the state machine has
 // accepted or refused it or the node declines it, so it must not matter if it is applied twice. wake is the signal that
-// the attachment raises. An error is an *End, or ErrUnsent or ErrUnknown by errors.Is.
+// the attachment raises. An error is an *End, a result of Declined, or ErrUnsent or ErrUnknown by errors.Is.
 func (a *Attachment) Do(ctx context.Context, wake Signal, line string, change ops.Change) (fsm.Answer, error) {
 	a.Yield()
 	ctx, cancel := context.WithTimeout(ctx, maxAnswerTime)

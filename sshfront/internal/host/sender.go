@@ -15,7 +15,7 @@ import (
 // Sender acts in the cluster for a command without a terminal. Its login and logout are not
 // announced, and the user's terminals stay as they are. It belongs to one goroutine.
 //
-// Its errors are a Refusal by errors.As, or ErrOtherText, ErrUnsent or ErrUnknown by errors.Is.
+// Its errors are a Refusal by errors.As, a result of Declined, or ErrOtherText, ErrUnsent or ErrUnknown by errors.Is.
 type Sender struct {
 	Form    fsm.Form      // of its messages
 	Note    func() string // returns what a terminal would show after the last message or command; may be nil
