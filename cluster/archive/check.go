@@ -65,7 +65,10 @@ func (d *DB) stopCheck(why error) {
 }
 
 // checkStructure runs one of SQLite's checks, and reports its first finding as damage.
-func (c *conn) checkStructure(pragma string) {
+func (c *conn) checkStructure(ctx context.Context, pragma string) {
+	before := c.ctx
+	defer func() { c.ctx = before }()
+	c.ctx = ctx
 	if result := column[string](c.one(pragma), 0); result != "ok" {
 		c.damaged("SQLite reports: " + strings.Join(strings.Fields(result), " "))
 	}
@@ -81,7 +84,7 @@ type findings struct {
 }
 
 func inspect(v *view) (f findings) {
-	v.checkStructure("PRAGMA integrity_check(1)")
+	v.checkStructure(v.ctx, "PRAGMA integrity_check(1)")
 	m := readManifest(v.conn)
 	stored := v.storedSums(0, blockOf(end()))
 	f.sums = v.actualSums(0, blockOf(end())).minus(stored)

@@ -220,7 +220,7 @@ func TestChangesNoticeThatARowHasVanished(t *testing.T) {
 	d := open(t, t.TempDir(), 64)
 	write(t, d, chatter(1, 30).Rows...)
 	d.file.exec("DELETE FROM messages WHERE id = ?", key(at(20)))
-	_, _, err := d.Changes(t.Context(), id.Event{}, end(), 1)
+	_, _, err := d.Changes(t.Context(), at(10), end(), 1)
 	wantError(t, err, archival.ErrDamaged)
 }
 
@@ -292,4 +292,52 @@ func TestDamagedFileIsKeptUntilTheLossIsAccepted(t *testing.T) {
 	same(t, "files set aside", setAside(d.path), []string{ofOlderRelease})
 	must(t, d.Write(archival.Batch{}, archival.Coverage{Through: 9}))
 	must(t, d.Scrub(t.Context()))
+}
+
+func TestReplacedTextDoesNotFillTheHoleOfADamagedEdit(t *testing.T) {
+	t.Parallel()
+	first := row(1, "lobby", "ann", "a secret")
+	edit := edited(first, 5, "harmless")
+	d := open(t, t.TempDir(), 64)
+	write(t, d, first, edit)
+	d.file.exec("UPDATE messages SET data = zeroblob(length(data))")
+	repair(t, d)
+	must(t, d.Write(archival.Batch{Rows: []archival.Row{first}}, d.Coverage()))
+	same(t, "text", everything(t, d)[0].Text, "")
+	same(t, "coverage", d.Coverage(), archival.Coverage{Through: 5, Holes: archival.Ranges{{After: 4, Through: 5}}})
+	must(t, d.Write(archival.Batch{Rows: []archival.Row{edit}}, d.Coverage()))
+	same(t, "rows", everything(t, d), []archival.Row{edit})
+	same(t, "coverage", d.Coverage(), archival.Coverage{Through: 5})
+}
+
+func TestSalvageLeavesOutTheFramesThatSQLiteHasRejected(t *testing.T) {
+	t.Parallel()
+	d, killed := open(t, t.TempDir(), 64), t.TempDir()
+	for i := range 5 {
+		write(t, d, chatter(1+i, 1).Rows...)
+	}
+	must(t, os.CopyFS(killed, os.DirFS(filepath.Dir(d.path))))
+	wal, err := os.ReadFile(d.path + "-wal")
+	must(t, err)
+	wal[len(wal)/3] ^= 1
+	must(t, os.WriteFile(filepath.Join(killed, File+"-wal"), wal, 0o600))
+
+	d = open(t, killed, 64)
+	write(t, d, row(9, "lobby", "ann", "after the start"))
+	before := everything(t, d)
+	must(t, d.Rebuild(t.Context()))
+	same(t, "rows", everything(t, d), before)
+}
+
+func TestFileThatHasLostItsManifestKeepsItsHoles(t *testing.T) {
+	t.Parallel()
+	d, c := open(t, t.TempDir(), 64), archival.Coverage{Through: 9, Holes: archival.Ranges{{After: 4, Through: 5}}}
+	must(t, errors.Join(d.Write(chatter(1, 3), c), d.Close()))
+	other, err := connect(d.path, d.seed)
+	must(t, err)
+	other.exec("DELETE FROM meta WHERE n = 2")
+	must(t, errors.Join(other.done(), other.close()))
+	d = open(t, filepath.Dir(d.path), 64)
+	repair(t, d)
+	same(t, "coverage", d.Coverage(), c)
 }

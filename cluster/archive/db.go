@@ -9,10 +9,12 @@ import (
 	"path/filepath"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/go-hclog"
 
 	"moniker/fsm/archival"
+	"moniker/fsm/id"
 )
 
 // File is the name of the archive in a node's folder. The names of its other files begin with it.
@@ -48,6 +50,8 @@ type DB struct {
 	file    *file      // nil while there is none
 	raw     rawFiles
 	check   *runningCheck // nil while there is none
+
+	lastPage atomic.Pointer[id.Event] // where the last page of Changes has ended
 
 	mu       sync.Mutex
 	fault    error // the damage, or fs.ErrClosed
@@ -99,6 +103,7 @@ func (d *DB) attach() (err error) {
 	d.file = &file{conn: c, indexer: d.indexer, path: d.path, aside: setAside(d.path)}
 	err = d.file.load()
 	d.raw.wal, _ = os.Open(d.path + "-wal") // a damaged file may have none
+	d.raw.walIndex, _ = os.Open(d.path + "-shm")
 	if err != nil {
 		return err
 	}
@@ -131,7 +136,8 @@ func (d *DB) detach() (err error) {
 func (d *DB) Close() error {
 	d.writing.Lock()
 	defer d.writing.Unlock()
-	if d.file != nil && d.file.wal != nil && d.failure() == nil {
+	fault := d.failure()
+	if d.file != nil && d.file.wal != nil && (fault == nil || errors.As(fault, new(*badRecords))) {
 		_ = d.file.wipe() // closing makes a checkpoint
 		d.file.stamp()
 	}
@@ -205,10 +211,10 @@ func (d *DB) modify(create bool, change func(*file) error) error {
 			return d.report(err)
 		}
 	}
-	_, wal, err := d.file.sizes()
+	db, wal, err := d.file.sizes()
 	short := d.short()
-	if short && wal > walBytes {
-		d.stopCheck(errFull)
+	if (short && wal > walBytes) || wal > db+8*walBytes {
+		d.stopCheck(errors.New("the check was stopped, because the write-ahead log has grown too large meanwhile"))
 	}
 	if err == nil && d.check == nil && (wal-d.file.wiped > walBytes || (short && wal > 0)) {
 		// Only a WAL that has grown too large for the disk makes the writer wait for readers.

@@ -63,7 +63,8 @@ func codeTag(x *wire.Coder, want string) {
 // readManifest returns an empty manifest if only release 0.3.0 has written the file.
 func readManifest(c *conn) manifest {
 	m := manifest{missing: tally{}}
-	if r := c.one("SELECT data FROM meta WHERE n = 2"); r != nil {
+	r := c.one("SELECT data FROM meta WHERE n = 2")
+	if r != nil || c.one("SELECT 1 FROM sqlite_schema WHERE name = 'sums'") != nil {
 		c.decode(r.blob(0), &m)
 	}
 	return m

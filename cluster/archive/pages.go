@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"iter"
-	"maps"
 	"os"
 )
 
@@ -18,12 +17,12 @@ const (
 	maxRecord   = 1 << 20                   // far more than the archive writes
 )
 
-// rawFiles is the file and its WAL. They stay open so that they can be read after another program has deleted them, and because
-// closing the file would release SQLite's locks. Either may be nil.
-type rawFiles struct{ db, wal *os.File }
+// rawFiles is the file, its WAL and the index of that. They stay open so that they can be read after another program has deleted
+// them, and because closing them would release SQLite's locks. Each may be nil.
+type rawFiles struct{ db, wal, walIndex *os.File }
 
 func (r *rawFiles) close() (err error) {
-	for _, f := range []*os.File{r.db, r.wal} {
+	for _, f := range []*os.File{r.db, r.wal, r.walIndex} {
 		if f != nil {
 			err = errors.Join(err, f.Close())
 		}
@@ -35,9 +34,8 @@ func (r *rawFiles) close() (err error) {
 // pageReader reads records without SQLite, which reads nothing below a damaged page, and nothing at all without the first one.
 type pageReader struct {
 	rawFiles
-	inFile int64           // pages
-	count  int64           // pages as of the last commit
-	inWAL  map[int64]int64 // the offset of each page's last committed copy
+	count int64
+	inWAL map[int64]int64 // the offset of each page's last committed copy
 }
 
 func newPageReader(files rawFiles) (*pageReader, error) {
@@ -45,30 +43,26 @@ func newPageReader(files rawFiles) (*pageReader, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &pageReader{rawFiles: files, inFile: (info.Size() + pageSize - 1) / pageSize, inWAL: map[int64]int64{}}
-	p.count = p.inFile
+	p := &pageReader{rawFiles: files, count: (info.Size() + pageSize - 1) / pageSize, inWAL: map[int64]int64{}}
 	p.readWAL()
 	return p, nil
 }
 
-// readWAL finds the committed pages of the WAL, as far as it is readable.
+// readWAL finds the pages of the frames that SQLite counts as committed, as far as they are readable.
 func (p *pageReader) readWAL() {
-	var salt [8]byte
-	if _, err := p.wal.ReadAt(salt[:], 16); err != nil {
+	var header [24]byte // see https://www.sqlite.org/walformat.html
+	if _, err := p.walIndex.ReadAt(header[:], 0); err != nil {
 		return
 	}
-	var header [frameHeader]byte
-	uncommitted := map[int64]int64{}
-	for at := int64(walHeader); ; at += frameHeader + pageSize {
-		if _, err := p.wal.ReadAt(header[:], at); err != nil || !bytes.Equal(header[8:16], salt[:]) {
+	frames, pages := binary.NativeEndian.Uint32(header[16:]), binary.NativeEndian.Uint32(header[20:])
+	for n := range int64(frames) {
+		var number [4]byte
+		at := walHeader + n*(frameHeader+pageSize)
+		if _, err := p.wal.ReadAt(number[:], at); err != nil {
 			return
 		}
-		uncommitted[int64(binary.BigEndian.Uint32(header[:]))] = at + frameHeader
-		if count := int64(binary.BigEndian.Uint32(header[4:])); count > 0 {
-			p.count = count
-			maps.Copy(p.inWAL, uncommitted)
-			clear(uncommitted)
-		}
+		p.inWAL[int64(binary.BigEndian.Uint32(number[:]))] = at + frameHeader
+		p.count = int64(pages)
 	}
 }
 
@@ -94,9 +88,6 @@ type rawRecord struct {
 func (p *pageReader) records() iter.Seq[rawRecord] {
 	return func(yield func(rawRecord) bool) {
 		for n := int64(1); n <= p.count; n++ {
-			if n > p.inFile && p.inWAL[n] == 0 {
-				continue
-			}
 			page := p.page(n)
 			for at := range page {
 				if r, found := p.recordAt(page[at:]); found && !yield(r) {

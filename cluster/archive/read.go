@@ -40,16 +40,19 @@ SELECT version, 1, data, id FROM messages INDEXED BY messages_version WHERE vers
 SELECT version, 2, data, NULL FROM erasures INDEXED BY erasures_version WHERE version > ?1 AND version <= ?2 ORDER BY 1`
 
 // Changes implements cluster.ArchiveStore. A node or a backup relies on getting all, so it verifies the sums of each block where a
-// run of pages enters it, leaves it or ends.
+// run of pages begins, enters it, leaves it or ends.
 func (d *DB) Changes(ctx context.Context, after, through id.Event, bytes int) (archival.Batch, id.Event, error) {
 	b, reached, err := d.changes(ctx, after, through, bytes)
 	first, last := blockOf(after), blockOf(reached)
-	if err == nil && (first != last || after.Index == 0 || reached == through) {
+	previous := d.lastPage.Swap(nil)
+	begins := previous == nil || *previous != after
+	if err == nil && (begins || first != last || reached == through) {
 		err = d.read(ctx, func(v *view) { v.verifySums(first, last) })
 	}
 	if err != nil {
 		return archival.Batch{}, id.Event{}, err
 	}
+	d.lastPage.Store(&reached)
 	return b, reached, nil
 }
 

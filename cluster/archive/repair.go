@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
+	"slices"
 
 	"moniker/fsm/archival"
+	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/wire"
 )
@@ -33,15 +36,19 @@ func (d *DB) Rebuild(ctx context.Context) error {
 		return fault
 	}
 	if bad, is := errors.AsType[*badRecords](fault); is {
-		if err := d.report(d.drop(bad)); !errors.Is(err, archival.ErrDamaged) {
+		if err := d.report(d.drop(ctx, bad)); !errors.Is(err, archival.ErrDamaged) {
 			return err
 		}
 	}
 	return d.report(d.rewrite(ctx))
 }
 
-func (d *DB) drop(bad *badRecords) error {
+func (d *DB) drop(ctx context.Context, bad *badRecords) error {
+	d.stopCheck(bad) // it would report these records again
 	err := d.file.update(func(c *change) {
+		if slices.ContainsFunc(bad.rows, c.overflows) { // the damage may be in a link, and deleting would then zero the pages of others
+			c.checkStructure(ctx, "PRAGMA quick_check(1)")
+		}
 		for _, at := range bad.rows {
 			c.dropRow(at)
 		}
@@ -58,11 +65,16 @@ func (d *DB) drop(bad *badRecords) error {
 	return err
 }
 
+// overflows reports whether a row may continue in further pages.
+func (v *view) overflows(at id.Event) bool {
+	const otherColumns = 80 // bytes at most
+	return v.one("SELECT length(data) FROM messages WHERE id = ?", key(at)).int(0) > maxInPage-otherColumns
+}
+
 // dropRow deletes a row whose checksum is wrong, and leaves a hole. It can trust the row's other columns, because SQLite refuses
 // to delete a row that its indexes list under other values.
 func (c *change) dropRow(at id.Event) {
 	const query = "SELECT id, ifnull(version, id), wall, place, data FROM messages WHERE rowid = (SELECT rowid FROM messages WHERE id = ?)"
-	const otherColumns = 80 // bytes at most
 	stored := c.one(query, key(at))
 	if stored.event(0) != at {
 		c.damaged("an index points to the wrong row")
@@ -75,23 +87,37 @@ func (c *change) dropRow(at id.Event) {
 		c.put(&r)
 		return
 	}
-	if len(data) > maxInPage-otherColumns { // the damage may be in a link, and deleting would then zero the pages of others
-		c.checkStructure("PRAGMA quick_check(1)")
-	}
-	r.Code(wire.NewDecoder(data).Coder()) // as far as it goes; Check corrects the counters if that was wrong
+	x := wire.NewDecoder(data[:max(0, len(data)-crc32.Size)]).Coder()
+	r.Code(x) // as far as it goes; Check corrects the counters if that was wrong
 	r.ID, r.Version = at, stored.event(1)
 	r.Wall = id.Wall(stored.int(2))
-	if hash(r.Place) == stored.int(3) {
-		c.count(&r, -1)
-	} else {
-		r.Place = ""
-		c.meta.messages--
+	if hash(r.Place) != stored.int(3) {
+		r.Place = c.placeWith(stored.int(3))
 	}
-	c.delete(&r)
-	if c.stays(&r) {
-		entry := archival.Range{After: r.Version.Index - 1, Through: r.Version.Index}
-		c.manifest.lose(blockOf(r.Version), entry, sumsOfRow(r.ID, r.Version), false)
+	c.remove(&r)
+	if !c.stays(&r) {
+		return
 	}
+	taken := sumsOfRow(r.ID, r.Version)
+	if r.Version != r.ID && (r.Edited || r.Deleted() || x.Done() != nil) {
+		// Another node or a backup may have the text that this row has replaced. A deleted row wins against that, and loses
+		// against the true one.
+		blank := archival.Row{Place: r.Place, Version: archival.Previous(r.Version), Message: history.Message{ID: r.ID, Wall: r.Wall, Edited: true}}
+		c.put(&blank)
+		taken = taken.plus(sumsOfRow(blank.ID, blank.Version).negated())
+	}
+	c.manifest.lose(blockOf(r.Version), archival.Range{After: r.Version.Index - 1, Through: r.Version.Index}, taken, false)
+}
+
+// placeWith returns the name of the place that has rows and a hash.
+func (v *view) placeWith(sought int64) string {
+	for r := range v.each("SELECT name FROM places") {
+		if name := column[string](r, 0); hash(name) == sought {
+			return name
+		}
+	}
+	v.damaged("a row has no place")
+	return ""
 }
 
 // rewrite replaces the file by a new one with all that is readable.

@@ -93,11 +93,6 @@ func (c *change) revise(old, r *archival.Row) {
 
 func (c *change) remove(r *archival.Row) {
 	c.count(r, -1)
-	c.delete(r)
-}
-
-// delete deletes a row, and leaves the counters of its place to the caller.
-func (c *change) delete(r *archival.Row) {
 	if c.exec("DELETE FROM messages WHERE id = ?", key(r.ID)) != 1 {
 		c.damaged("an index lacks a row")
 	}

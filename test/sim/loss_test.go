@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
+	"moniker/fsm/setting"
 )
 
 // putBack gives the first node another archive, and returns when no member can fill what that lacks.
@@ -140,5 +142,65 @@ func TestNewNodeCopiesMoreErasuresOfOneVersionThanFitAMessage(t *testing.T) {
 		if copied, _, _ := joined.memory().Changes(a.t.Context(), id.Event{}, at, 1<<30); len(copied.Erasures) != len(b.Erasures) {
 			a.t.Errorf("it has %d of %d erasures", len(copied.Erasures), len(b.Erasures))
 		}
+	})
+}
+
+// withHole returns the first node's archive without the row of a message that was never changed.
+func (a *archiving) withHole(at id.Event) ArchiveCopy {
+	c := a.Nodes[0].Backup().archive
+	c.Batch.Rows = slices.DeleteFunc(c.Batch.Rows, func(r archival.Row) bool { return r.ID == at })
+	c.Coverage.Holes = archival.Ranges{{After: at.Index - 1, Through: at.Index}}
+	return c
+}
+
+// A backup has these rows under their true versions, and could not repair them under others.
+func TestAcceptedLossLeavesSoundRowsAsTheyAre(t *testing.T) {
+	withArchives(t, 1, func(a *archiving) {
+		n := a.Nodes[0]
+		a.post(3, "")
+		a.putBack(a.withHole(a.post(1, "")))
+		a.must(n.Archive().AcceptLoss(a.t.Context(), n.Archive().Report().Unfillable))
+		texts, p, err := a.texts(n)
+		if !slices.Equal(texts, a.want) || (archival.Batch{Rows: p.Rows}).Revises() {
+			a.t.Errorf("%+v, %v", p.Rows, err)
+		}
+	})
+}
+
+func TestBackupsGoOnWhileAGapWaitsForANodeThatIsDown(t *testing.T) {
+	withArchives(t, 3, func(a *archiving) {
+		a.post(30, "")
+		a.cutLog(a.Nodes...)
+		a.Nodes[2].Stop()
+		for _, n := range a.Nodes[:2] {
+			n.memory().Fail(archival.ErrDamaged)
+		}
+		time.Sleep(time.Minute)
+		if c := a.Nodes[0].Backup().archive.Coverage; len(c.Gaps) == 0 {
+			a.t.Errorf("the backup claims %+v", c)
+		}
+	})
+}
+
+func TestLogFillsAHoleFromBeforeTheArchiveBegan(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a := &archiving{Cluster: NewAtLevel(t, 1, 2), t: t}
+		defer a.Close()
+		n := a.Nodes[0]
+		n.Stop()
+		n.Level = fsm.Newest
+		n.Start()
+		a.Await("it serves", n.Serves)
+		a.must(n.Do(fsm.SetSetting{Name: setting.LimitRoomMessages, Value: 20}))
+		a.seat, _ = must(t, n, alice, "alice")
+		early := a.post(3, "")
+		a.must(n.RaiseLevel(t.Context(), 3, alice))
+		a.post(30, "")
+		damaged := a.withHole(early)
+		n.Stop()
+		n.ArchiveFile.Put(damaged)
+		n.Start()
+		a.complete(n)
 	})
 }

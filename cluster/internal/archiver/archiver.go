@@ -210,6 +210,11 @@ func (a *Archiver) await(ctx context.Context, done func() (bool, error)) error {
 	}
 }
 
+// awaitFilled returns nil when the archive has no gap that a member may fill.
+func (a *Archiver) awaitFilled(ctx context.Context) error {
+	return a.await(ctx, func() (bool, error) { return !a.reportLocked().Filling(), nil })
+}
+
 // Report returns the condition of the archive. It does not block.
 func (a *Archiver) Report() peer.Archive {
 	a.mu.Lock()

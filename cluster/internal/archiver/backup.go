@@ -51,7 +51,7 @@ type copier struct {
 
 // next reads a page from a store that has a coverage, and reports whether it has reached the end of that.
 func (c *copier) next(ctx context.Context, has archival.Coverage) (b archival.Batch, caughtUp bool, err error) {
-	if c.a.Report().Filling() {
+	if c.a.expectsRows() {
 		return b, false, archival.ErrIncomplete
 	}
 	end := archival.End(has.Through)

@@ -150,7 +150,7 @@ func (a *Archiver) checkRegularly(ctx context.Context) {
 	case <-ctx.Done():
 	case <-a.env.Ready.Done():
 	}
-	for ctx.Err() == nil {
+	for a.awaitFilled(ctx) == nil && ctx.Err() == nil {
 		pause := checkEvery
 		if _, err := a.Check(ctx); err != nil && !errors.Is(err, archival.ErrNone) && ctx.Err() == nil {
 			a.env.Log.Warn("the archive could not be checked, so this node tries again", "error", err)

@@ -59,7 +59,7 @@ func (f *filler) fetch(ctx context.Context, node id.Node, v versions) (page, err
 		}
 		p.Add(part.Batch)
 		p.NextPlace, p.Has = part.NextPlace, p.Has.Within(part.Has)
-		p.Gaps = p.Gaps.Union(part.Gaps)
+		p.Gaps, p.Holes = p.Gaps.Union(part.Gaps), p.Holes.Union(part.Holes)
 	}
 	return p, err
 }

@@ -178,7 +178,7 @@ func (f *filler) round(ctx context.Context) error {
 		return err
 	}
 	var failed error
-	for _, r := range f.sources(reports) {
+	for _, r := range reports {
 		if _, err := f.copyEntries(ctx, r, f.a.Report().Lacks().Within(r.Has())); err != nil {
 			failed = err
 		}
@@ -191,16 +191,6 @@ func (f *filler) round(ctx context.Context) error {
 	}
 	waits := f.findUnfillable(ctx)
 	return cmp.Or(f.followHoles(ctx, reports), waits)
-}
-
-// sources returns the members from which rows may be taken. A hole may be the deletion of a message, and a member with a gap
-// there may still have its text. Such a member is left out while another one, which may have the deletion, does not answer.
-func (f *filler) sources(reports []report) []report {
-	if !slices.ContainsFunc(reports, func(r report) bool { return !r.Kept }) {
-		return reports
-	}
-	holes := f.a.Report().Holes
-	return slices.DeleteFunc(slices.Clone(reports), func(r report) bool { return len(holes.Within(r.Gaps)) > 0 })
 }
 
 // searchLocally takes what the state and the log have of the entries that this node has not sought yet.

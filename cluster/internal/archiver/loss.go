@@ -17,7 +17,7 @@ func (f *filler) takeRemains(ctx context.Context, reports []report) error {
 	for _, r := range reports {
 		lacked = lacked.Without(r.Has()...)
 	}
-	for _, r := range f.sources(reports) {
+	for _, r := range reports {
 		if err := f.follow(ctx, r, lacked.Within(r.Accepted())); err != nil {
 			return err
 		}
@@ -131,7 +131,7 @@ func (a *Archiver) AcceptLoss(ctx context.Context, entries archival.Ranges) erro
 	}
 	last := entries[len(entries)-1].Through
 	defer a.copied.Poke()
-	err := a.add(ctx, f.builds, func() error { return a.writeState(last) })
+	err := a.add(ctx, f.builds, func() error { return a.writeState(ctx, entries) })
 	if err == nil {
 		err = f.inherit(ctx, archival.Coverage{Lost: entries}, entries)
 	}

@@ -90,11 +90,19 @@ func (a *Archiver) selectAbove(ctx context.Context, q archival.Query, gap id.Eve
 	return p, nil
 }
 
-// Places returns what the archive has of each place. It fails as Select does, but not for a gap that no member can fill.
+// expectsRows reports whether a gap may be filled soon, from the log or from a member that answers.
+func (a *Archiver) expectsRows() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	stalled := a.search.sought.Without(a.search.elsewhere...)
+	return len(a.coverage.Gaps.Without(stalled...)) > 0
+}
+
+// Places returns what the archive has of each place. It fails as Select does, but not for a gap that no running member can fill.
 // While erased rows still count, it returns the places together with archival.ErrPurging.
 func (a *Archiver) Places(ctx context.Context) (all []archival.Usage, err error) {
 	err = a.read(ctx, everything, func(archival.Coverage) (err error) {
-		if a.Report().Filling() {
+		if a.expectsRows() {
 			return archival.ErrIncomplete
 		}
 		all, err = a.store.Places(ctx)

@@ -1,8 +1,11 @@
 package archiver
 
 import (
+	"context"
 	"math"
+	"slices"
 
+	"moniker/cluster/internal/peer"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/history"
@@ -19,29 +22,58 @@ func (a *Archiver) stateLogs() (logs []archival.Log) {
 	return logs
 }
 
-// writeUnchanged stores the state's messages of some entries that are as they were posted, so that their versions are known.
+// isAsPosted reports whether a message may have its id as its version.
+func isAsPosted(m *history.Message) bool { return !m.Edited && len(m.Reactions) == 0 }
+
+// writeUnchanged stores the state's messages of some entries that are as they were posted.
 func (a *Archiver) writeUnchanged(entries archival.Ranges) error {
 	return a.writeLogs(a.stateLogs(), func(m *history.Message) (id.Event, bool) {
-		return m.ID, entries.Contains(m.ID.Index) && !m.Edited && len(m.Reactions) == 0
+		return m.ID, entries.Contains(m.ID.Index) && isAsPosted(m)
 	})
 }
 
-// writeState stores what the state knows of the entries up to one that is lost. A message may have changed in that entry, so it
-// gets a version after all its events.
-func (a *Archiver) writeState(lost id.Index) error {
-	if err := a.writeKnownErasures(lost); err != nil {
+// writeState stores the state's messages in place of lost entries. A message that still differs from its row has changed in one
+// of them, so it gets a version after all their events.
+func (a *Archiver) writeState(ctx context.Context, lost archival.Ranges) error {
+	err := a.writeUnchanged(lost)
+	logs := a.stateLogs()
+	for i := 0; i < len(logs) && err == nil; i++ {
+		logs[i], err = a.withoutStored(ctx, logs[i])
+	}
+	if err != nil {
 		return err
 	}
-	version := madeUpVersion(lost)
-	return a.writeLogs(a.stateLogs(), func(m *history.Message) (id.Event, bool) {
+	version := madeUpVersion(lost[len(lost)-1].Through)
+	return a.writeLogs(logs, func(m *history.Message) (id.Event, bool) {
 		version.Sub++
-		return version, m.ID.Index <= lost
+		return version, version.After(m.ID)
 	})
+}
+
+// withoutStored returns the messages of a place that the store lacks, or has with another content.
+func (a *Archiver) withoutStored(ctx context.Context, l archival.Log) (archival.Log, error) {
+	if len(l.Messages) == 0 {
+		return l, nil
+	}
+	stored := map[string]bool{}
+	q := archival.Query{Spans: []archival.Span{{Place: l.Place}}, After: archival.Previous(l.Messages[0].ID), Forward: true, Limit: len(l.Messages)}
+	for more := true; more; {
+		p, err := a.store.Select(ctx, q)
+		if err != nil {
+			return l, err
+		}
+		for _, r := range p.Rows {
+			stored[string(peer.Encode(&r.Message))] = true
+		}
+		q, more = q.Continued(p), p.Next != id.Event{}
+	}
+	l.Messages = slices.DeleteFunc(slices.Clone(l.Messages), func(m history.Message) bool { return stored[string(peer.Encode(&m))] })
+	return l, nil
 }
 
 func (a *Archiver) writeKnownErasures(through id.Index) error {
 	var b archival.Batch
-	a.machine.View(func(s *fsm.State) { b.Erasures = s.KnownErasures(madeUpVersion(through)) })
+	a.machine.View(func(s *fsm.State) { b.Erasures = s.KnownErasures(madeUpVersion(min(through, s.Applied()))) })
 	if b.Len() == 0 {
 		return nil
 	}

@@ -278,7 +278,7 @@ func (a *Archiver) Scrub(ctx context.Context) error {
 		return nil
 	}
 	for {
-		err := a.await(ctx, func() (bool, error) { return !a.reportLocked().Filling(), nil })
+		err := a.awaitFilled(ctx)
 		if err == nil {
 			err = a.change(ctx, func() error { return a.store.Scrub(ctx) })
 		}

@@ -60,7 +60,7 @@ type Archive struct {
 // Complete reports whether the archive has neither gaps nor holes.
 func (a Archive) Complete() bool { return a.Kept && len(a.Lacks()) == 0 }
 
-// Filling reports whether the archive has a gap that a member may still fill. Only such a gap is worth waiting for.
+// Filling reports whether the archive has a gap that a member may still fill.
 func (a Archive) Filling() bool { return len(a.Gaps.Without(a.Unfillable...)) > 0 }
 
 func (a *Archive) code(x *wire.Coder) {

@@ -25,7 +25,7 @@ func Replay(ctx context.Context, log raft.LogStore, snapshots raft.SnapshotStore
 	if state.HasArchive() { // else the archive begins later, with all that there is
 		had.After = max(r.After, from)
 	}
-	for index := from + 1; index <= r.Through; index++ {
+	for index := from + 1; index <= r.Through || !state.HasArchive(); index++ {
 		var l raft.Log
 		if err := errors.Join(ctx.Err(), log.GetLog(uint64(index), &l)); err != nil {
 			return had, fmt.Errorf("read entry %d: %w", index, err)
