@@ -28,25 +28,26 @@ type scope struct {
 	who   id.Identity
 }
 
-const filterBits = 21
+const filterBits = 15 // of the number of a word, so the filter has 256 KiB
 
 // scopeFilter is a Bloom filter of the scopes that have had erasures. It saves a page two lookups for each author. The
 // writer adds a scope before it commits and never removes one, so the filter is valid for every transaction.
-type scopeFilter [1 << filterBits / 64]atomic.Uint64
+type scopeFilter [1 << filterBits]atomic.Uint64
 
-func (f *scopeFilter) bit(place, who int64) (word *atomic.Uint64, mask uint64) {
-	n := (uint64(place)*golden + uint64(who)) * golden >> (64 - filterBits)
-	return &f[n/64], 1 << (n % 64)
+// bits returns the three bits of a scope, which are in one word.
+func (f *scopeFilter) bits(place, who int64) (word *atomic.Uint64, mask uint64) {
+	n := (uint64(place)*golden + uint64(who)) * golden
+	return &f[n>>(64-filterBits)], 1<<(n>>30%64) | 1<<(n>>36%64) | 1<<(n>>42%64)
 }
 
 func (f *scopeFilter) add(place, who int64) {
-	word, mask := f.bit(place, who)
+	word, mask := f.bits(place, who)
 	word.Or(mask)
 }
 
 func (f *scopeFilter) mayHave(s scope) bool {
-	word, mask := f.bit(hash(s.place), hash(s.who))
-	return word.Load()&mask != 0
+	word, mask := f.bits(hash(s.place), hash(s.who))
+	return word.Load()&mask == mask
 }
 
 // loadScopes prepares a file for the lookups of erasures.

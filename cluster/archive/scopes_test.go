@@ -12,7 +12,7 @@ import (
 	"moniker/test/memarchive"
 )
 
-func guest(n int) id.Identity { return id.Identity(fmt.Sprint("guest:", n)) }
+func guest(n int) id.Identity { return id.Guest(fmt.Sprint(n)) }
 
 // pile returns erasures of each kind that users can repeat, with versions from first on. None includes another.
 func pile(first, rounds int) (all []archival.Erasure) {
