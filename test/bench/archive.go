@@ -81,6 +81,11 @@ func (g *group) footprint(messages int) (f footprint, err error) {
 		return f, err
 	}
 	f.start = millis(time.Since(began))
+	if g.authority != nil { // a node, and not plain SQLite
+		if _, err := p.ask("check"); err != nil {
+			return f, err
+		}
+	}
 	if _, err := p.ask(fmt.Sprint("questions ", messages)); err != nil {
 		return f, err
 	}
@@ -126,7 +131,7 @@ func measureFill(b *bench) error {
 			return err
 		}
 		r := &restored{archive: b.archive}
-		if err := g.addNodes(1, r); err != nil {
+		if err := g.addCheckedNodes(1, r); err != nil {
 			return err
 		}
 		r.archive = ""
@@ -149,7 +154,7 @@ func measurePosts(b *bench) error {
 		if err != nil {
 			return err
 		}
-		if err := g.addNodes(3, &restored{archive: b.archive}); err != nil {
+		if err := g.addCheckedNodes(3, &restored{archive: b.archive}); err != nil {
 			return err
 		}
 		nodes, err := g.leaderFirst()

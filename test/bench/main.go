@@ -23,6 +23,9 @@
 //	reads.go      Tab and the state's lock with a large state
 //	search.go     pages of history and searches, in a generated archive (generate.go)
 //	archive.go    nodes with that archive: their start, their memory, filling a new one, and posts
+//	erasures.go   posts and pages in that archive after many erasures
+//	searchers.go  a search in it while many users search
+//	repair.go     a full check of it, and the repair of one row
 //	snapshots.go  writing and reading a state
 //
 // What it is compared with is in raft.go, bare.go and plain.go. process.go runs the processes, probe.go
@@ -64,6 +67,7 @@ func parts() []part {
 		{"room", measureRooms}, {"storm", measureStorm}, {"rush", measureRush}, {"crowd", measureHall}, {"elsewhere", measureElsewhere},
 		{"size", measureSize}, {"reads", measureReads},
 		{"generate", (*bench).generate}, {"search", measureSearch}, {"start", measureStart}, {"fill", measureFill}, {"posts", measurePosts},
+		{"erasures", measureErasures}, {"searchers", measureSearchers}, {"repair", measureRepair},
 	}
 }
 
@@ -90,7 +94,7 @@ func run(args []string, out io.Writer) error {
 	front := flags.Int("front", 0, "short for -only front -users N")
 	snapshots := flags.String("snapshots", "", "print the table of snapshots instead, for states with so many names, such as 10000,100000")
 	flags.IntVar(&b.kills, "kills", 5, "how often the leader is killed, frozen and stopped gracefully")
-	flags.IntVar(&b.users, "users", 1000, "users in a room; rush has 3 times as many, crowd and elsewhere 5 times, size 10 times, and size and reads 100 times as many names")
+	flags.IntVar(&b.users, "users", 1000, "users in a room; rush has 3 times as many, crowd and elsewhere 5 times, size 10 times, and size and reads 100 times as many names; erasures has 30 erasures for each")
 	flags.IntVar(&b.messages, "messages", 10_000, "messages in the generated archive")
 	flags.StringVar(&b.archive, "archive", "", "folder in which the generated archive is kept, used again and extended")
 	flags.StringVar(&b.profiles, "profile", "", "folder for a CPU profile of each process in each load")

@@ -130,6 +130,7 @@ func runNode(dir string) error {
 	all.addLoad("post", post)
 	all.addGap(post)
 	all.addArchive(n.Archive(), l.post)
+	all.addRepair(n.Archive())
 	go obey(all)
 	return <-done
 }

@@ -1,0 +1,134 @@
+package main
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"moniker/cluster"
+	"moniker/cluster/archive"
+	"moniker/fsm/archival"
+)
+
+// repairCost holds the figures of one size of archive.
+type repairCost struct {
+	check, checkCPU float64   // seconds
+	row, rowCPU     []float64 // milliseconds for each damaged row
+}
+
+// measureRepair measures a full check and the repair of single rows on three nodes, with the generated archive and with a tenth of it.
+func measureRepair(b *bench) error {
+	large, err := b.repairCost()
+	if err != nil {
+		return err
+	}
+	return b.withGroup(func(g *group) error {
+		tenth := &bench{messages: (b.messages + 9) / 10, archive: g.dir}
+		small, err := tenth.repairCost()
+		if err != nil {
+			return err
+		}
+		name := fmt.Sprintf("%d messages", tenth.messages)
+		b.add(fmt.Sprintf("%d messages: a full check", b.messages), "s", large.check).beside(name, small.check)
+		b.add("CPU of that check", "s", large.checkCPU).beside(name, small.checkCPU)
+		b.add("from reading a bad row until it is served again, p50", "ms", percentile(large.row, 50)).beside(name, percentile(small.row, 50))
+		b.add("CPU of all nodes for that repair, p50", "ms", percentile(large.rowCPU, 50)).beside(name, percentile(small.rowCPU, 50))
+		return nil
+	})
+}
+
+func (b *bench) repairCost() (cost repairCost, err error) {
+	const rows = 5
+	if err := b.generate(); err != nil {
+		return cost, err
+	}
+	err = b.withGroup(func(g *group) error {
+		if err := g.addCheckedNodes(3, &restored{archive: b.archive}); err != nil {
+			return err
+		}
+		cpu, err := g.cpu("check", func() (err error) {
+			cost.check, err = g.nodes[0].ask("check")
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		cost.checkCPU = cpu[0]
+		for i := range rows {
+			message := b.messages * (i + 1) / (rows + 1)
+			if err := flipBit(g.folder(0), message); err != nil {
+				return err
+			}
+			cpu, err := g.cpu("repair", func() error {
+				took, err := g.nodes[0].ask(fmt.Sprint("read-until-served ", message))
+				cost.row = append(cost.row, took)
+				if err == nil {
+					_, err = g.nodes[0].ask("settle")
+				}
+				return err
+			})
+			if err != nil {
+				return err
+			}
+			cost.rowCPU = append(cost.rowCPU, 1e3*sum(cpu))
+		}
+		return nil
+	})
+	return cost, err
+}
+
+// addCheckedNodes adds nodes and waits until they have checked their archives, so that the check after a start is not measured.
+func (g *group) addCheckedNodes(count int, past *restored) error {
+	if err := g.addNodes(count, past); err != nil {
+		return err
+	}
+	_, err := g.askAll("check")
+	return err
+}
+
+// flipBit damages a generated message in the archive of a running node. It writes through SQLite, so that no cache hides the damage.
+func flipBit(dir string, message int) error {
+	db, err := sql.Open("sqlite", filepath.Join(dir, archive.File)+"?_pragma=busy_timeout(10000)&_pragma=wal_autocheckpoint(0)")
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	key := plainKey(generatedID(message))
+	var data []byte
+	if err := db.QueryRow("SELECT data FROM messages WHERE id = ?", key).Scan(&data); err != nil {
+		return err
+	}
+	data[len(data)-16] ^= 1
+	_, err = db.Exec("UPDATE messages SET data = ? WHERE id = ?", data, key)
+	return err
+}
+
+// addRepair adds the commands check, which answers in seconds, and read-until-served, which answers in milliseconds.
+func (c commands) addRepair(a *cluster.Archive) {
+	ctx := context.Background()
+	c["check"] = func(string) (float64, error) {
+		began := time.Now()
+		found, err := a.Check(ctx)
+		if found != "" {
+			err = errors.New(found)
+		}
+		return time.Since(began).Seconds(), err
+	}
+	c["read-until-served"] = func(args string) (float64, error) {
+		message, err := strconv.Atoi(args)
+		if err != nil {
+			return 0, err
+		}
+		q := archival.Query{Everywhere: true, After: archival.Previous(generatedID(message)), Before: generatedID(message + 1), Limit: 1}
+		began := time.Now()
+		for tick := time.Tick(10 * time.Millisecond); ; <-tick { // the parent limits the time
+			if p, _ := a.Select(ctx, q); len(p.Rows) > 0 && a.Report().Complete() {
+				return millis(time.Since(began)), nil
+			}
+		}
+	}
+}
