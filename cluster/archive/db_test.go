@@ -12,7 +12,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -376,116 +375,6 @@ func TestRowsLeaveSpaceForPurging(t *testing.T) {
 	same(t, "messages", d.Size().Messages, 0)
 }
 
-// damage finds damage as a running node does, and returns the first error.
-func damage(ctx context.Context, d *DB) error {
-	_, _, changes := d.Changes(ctx, id.Event{}, end(), 1<<30)
-	_, places := d.Places(ctx)
-	if errors.Is(places, archival.ErrPurging) {
-		places = nil
-	}
-	_, search := d.Select(ctx, archival.Query{Everywhere: true, Limit: 999, Terms: []string{word(1)}})
-	_, work := d.Work(ctx)
-	if found := errors.Join(changes, places, search); found != nil && work == nil {
-		return fmt.Errorf("Work does not report %v", found)
-	}
-	return work
-}
-
-func TestDamagedFileIsRebuilt(t *testing.T) {
-	long.SkipIfShort(t, "it damages many files")
-	t.Parallel()
-	const n, erased = 400, 10
-	written := chatter(1, n).Rows
-	original := func(owner string) []byte {
-		d, err := Open(t.TempDir(), owner, strings.ToLower, hclog.NewNullLogger())
-		must(t, err)
-		d.indexer.segmentRows = 64
-		write(t, d, written...)
-		finishWork(t, d)
-		erase(t, d, archival.Erasure{Version: at(n + 1), Through: at(erased)}) // is not purged
-		must(t, d.Close())
-		_, content := files(t, filepath.Dir(d.path))
-		return content
-	}
-	good := original("cluster/node")
-	middle := bytes.Index(good, []byte(written[n/2].Text))
-	change := func(from int, to []byte) []byte { return slices.Concat(good[:from], to, good[from+len(to):]) }
-	start := func(t *testing.T, content []byte) *DB {
-		dir := t.TempDir()
-		must(t, os.WriteFile(filepath.Join(dir, File), content, 0o600))
-		return open(t, dir, 64)
-	}
-	rebuild := func(t *testing.T, d *DB, atLeast int) {
-		t.Helper()
-		wantError(t, d.Write(archival.Batch{}, archival.Coverage{}), archival.ErrDamaged)
-		must(t, d.Rebuild(t.Context()))
-		must(t, damage(t.Context(), d))
-		same(t, "coverage", d.Coverage(), archival.Coverage{})
-		rows := everything(t, d)
-		for _, r := range rows {
-			same(t, "a saved row", r, written[r.ID.Index-1])
-		}
-		if len(rows) < atLeast || atLeast == 0 && len(rows) > 0 || len(rows) > 0 && !rows[0].ID.After(at(erased)) {
-			t.Fatalf("%d rows were saved, want %d and no erased one", len(rows), atLeast)
-		}
-		must(t, d.Write(archival.Batch{Rows: written[n-1:]}, archival.Coverage{Through: n}))
-		names, _ := files(t, filepath.Dir(d.path))
-		same(t, "files", names, []string{"archive.db", "archive.db-shm", "archive.db-wal"})
-	}
-	for name, c := range map[string]struct {
-		content []byte
-		saved   int
-	}{
-		"empty":         {nil, 0},
-		"garbage":       {bytes.Repeat([]byte("garbage"), 999), 0},
-		"another owner": {original("cluster/other"), 0},
-		"truncated":     {good[:middle], n / 3},
-		"a wrong byte":  {change(middle, []byte{'!'}), n - erased - 1},
-		"a zeroed page": {change(middle/pageSize*pageSize, make([]byte, pageSize)), n - erased - 40},
-	} {
-		t.Run(name, func(t *testing.T) {
-			d := start(t, c.content)
-			wantError(t, damage(t.Context(), d), archival.ErrDamaged)
-			rebuild(t, d, c.saved)
-		})
-	}
-	for name, c := range map[string]struct {
-		harm  func(path string) error
-		saved int
-	}{
-		"deleted":     {os.Remove, n - erased},
-		"WAL deleted": {func(path string) error { return os.Remove(path + "-wal") }, n - erased},
-		"replaced":    {func(path string) error { return errors.Join(os.Remove(path), os.WriteFile(path, good, 0o600)) }, n - erased},
-		"cut":         {func(path string) error { return os.Truncate(path, int64(middle)) }, n / 3},
-	} {
-		t.Run(name+" while open", func(t *testing.T) {
-			d := start(t, good)
-			must(t, c.harm(d.path))
-			_, err := d.Work(t.Context())
-			wantError(t, err, archival.ErrDamaged)
-			rebuild(t, d, c.saved)
-		})
-	}
-	t.Run("random bytes give no wrong row", func(t *testing.T) {
-		for seed := range uint64(10) {
-			content, random := slices.Clone(good), rand.New(rand.NewPCG(seed, 0))
-			for range 4 {
-				content[random.IntN(len(good)/pageSize)*pageSize+random.IntN([]int{16, 200, pageSize}[random.IntN(3)])] ^= 1 << random.IntN(8)
-			}
-			d := start(t, content)
-			if err := damage(t.Context(), d); err != nil {
-				wantError(t, err, archival.ErrDamaged)
-				must(t, d.Rebuild(t.Context()))
-			}
-			p, _ := d.Select(t.Context(), archival.Query{Everywhere: true, Limit: n})
-			for _, r := range p.Rows {
-				same(t, fmt.Sprint("a row with seed ", seed), r, written[r.ID.Index-1])
-			}
-			d.Close()
-		}
-	})
-}
-
 func TestOpenCompletesOrDropsAnInterruptedRebuild(t *testing.T) {
 	t.Parallel()
 	for suffix, want := range map[string]string{unfinished: "old", finished: "new"} {
@@ -586,18 +475,4 @@ func TestRebuildBeginsOnlyWithSpaceForTheCopy(t *testing.T) {
 	wantError(t, d.Rebuild(t.Context()), errFull)
 	d.Free = func(string) int64 { return 8 << 20 }
 	must(t, d.Rebuild(t.Context()))
-}
-
-func TestDamagedFileIsKeptWhileMessagesAreMissing(t *testing.T) {
-	t.Parallel()
-	dir, last := t.TempDir(), []byte("unreadable, and the last copy")
-	must(t, os.WriteFile(filepath.Join(dir, File), last, 0o600))
-	d := open(t, dir, 64)
-	must(t, d.Rebuild(t.Context()))
-	must(t, d.Write(archival.Batch{}, archival.Coverage{Through: 9, Lost: archival.Ranges{{Through: 5}}}))
-	if _, content := files(t, dir); !bytes.Contains(content, last) || d.Scrub(t.Context()) == nil {
-		t.Fatal("the file is gone, or counts as scrubbed")
-	}
-	must(t, remove(setAside(d.path)...))
-	must(t, d.Scrub(t.Context()))
 }

@@ -132,6 +132,7 @@ func (c *change) insertErasure(e archival.Erasure) {
 	one, other := partners(e.Place)
 	c.exec("INSERT INTO erasures VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
 		key(e.Version), key(e.Through), hash(e.Place), hash(e.Who), one, other, key(id.Event{}), c.encode(&e))
+	c.addSums(e.Version, sumsOfErasure(e))
 	c.scopes.add(hash(e.Place), hash(e.Who))
 	c.meta.erased = later(c.meta.erased, later(e.Version, e.Through))
 	c.cached = lookups{}
@@ -140,6 +141,7 @@ func (c *change) insertErasure(e archival.Erasure) {
 // deleteErasure deletes record n, which has the erasure e.
 func (c *change) deleteErasure(n int64, e archival.Erasure) {
 	c.exec("DELETE FROM erasures WHERE rowid = ?", n)
+	c.addSums(e.Version, sumsOfErasure(e).negated())
 	c.cached = lookups{}
 }
 
