@@ -138,7 +138,7 @@ func (p *process) start() error {
 			p.out <- s.Text()
 		}
 	}()
-	_, err = p.answer()
+	_, err = p.answer(patience)
 	return err
 }
 
@@ -156,10 +156,13 @@ func (p *process) ask(command string) (float64, error) {
 	if _, err := fmt.Fprintln(p.in, command); err != nil {
 		return 0, fmt.Errorf("%s: %w", p.name, err)
 	}
-	return p.answer()
+	if command == "check" { // it reads the whole archive, after the check that follows a start
+		return p.answer(time.Hour)
+	}
+	return p.answer(patience)
 }
 
-func (p *process) answer() (float64, error) {
+func (p *process) answer(limit time.Duration) (float64, error) {
 	select {
 	case s, alive := <-p.out:
 		if !alive {
@@ -169,8 +172,8 @@ func (p *process) answer() (float64, error) {
 			return n, nil
 		}
 		return 0, fmt.Errorf("%s: %s", p.name, s)
-	case <-time.After(patience):
-		return 0, fmt.Errorf("%s did not answer within %s", p.name, patience)
+	case <-time.After(limit):
+		return 0, fmt.Errorf("%s did not answer within %s", p.name, limit)
 	}
 }
 
