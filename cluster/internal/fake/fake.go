@@ -76,9 +76,12 @@ type Log struct {
 }
 
 // NewLog returns a log whose first entry has founded a cluster with the node founder.
-func NewLog(t testing.TB, m Machine, founder id.Node) *Log {
+func NewLog(t testing.TB, m Machine, founder id.Node) *Log { return NewLogAt(t, m, founder, 0) }
+
+// NewLogAt returns a log whose first entry has founded a cluster at a feature level.
+func NewLogAt(t testing.TB, m Machine, founder id.Node, level uint64) *Log {
 	l := &Log{t: t, machine: m}
-	l.Apply(0, fsm.Found{Cluster: "c", Node: founder, Name: string(founder), Peer: string(founder) + ":1"})
+	l.Apply(0, fsm.Found{Cluster: "c", Node: founder, Name: string(founder), Peer: string(founder) + ":1", Level: level})
 	return l
 }
 

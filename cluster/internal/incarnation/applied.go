@@ -82,11 +82,11 @@ func (k *Keeper) Restored() {
 // incarnation is applied later. Only the goroutine that applies the end closes the stream,
 // after it has completed all callers whose commands were applied before.
 func (k *Keeper) began(inc id.Incarnation) {
-	live := false
+	live, ready := false, false
 	k.machine.View(func(s *fsm.State) {
 		live = s.Lease().Live(inc)
 		if live {
-			k.stream.Open(inc)
+			ready = k.openStream(s, inc)
 		}
 	})
 	if !live {
@@ -97,7 +97,9 @@ func (k *Keeper) began(inc id.Incarnation) {
 	k.env.Log.Info("serving", "incarnation", inc)
 	k.hooks.Began()
 	k.seats.reattachAll(inc)
-	k.env.Ready.Set()
+	if ready {
+		k.env.Ready.Set()
+	}
 }
 
 // ended is called when the state has ended this node's incarnation. sent is the error for commands

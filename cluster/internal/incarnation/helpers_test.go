@@ -40,7 +40,9 @@ func (n *testNode) SendUrgent(_ context.Context, _ id.Incarnation, c fsm.Command
 	return nil
 }
 
-func newTestNode(t *testing.T) *testNode {
+func newTestNode(t *testing.T) *testNode { return newTestNodeAt(t, 0) }
+
+func newTestNodeAt(t *testing.T, level uint64) *testNode {
 	n := &testNode{clock: fake.NewClock()}
 	n.env = fake.Env("me", n.clock)
 	n.machine = replica.New(n.env)
@@ -48,7 +50,7 @@ func newTestNode(t *testing.T) *testNode {
 	n.seats = NewSeats(n.env, n.machine, n.stream)
 	n.keeper = NewKeeper(n.seats, timing.New(), n, rand.NewPCG(1, 2).Uint64, Hooks{Began: func() {}})
 	n.machine.Hooks = replica.Hooks{Applied: n.keeper.Applied, Restored: n.keeper.Restored}
-	n.Log = fake.NewLog(t, n.machine, "me")
+	n.Log = fake.NewLogAt(t, n.machine, "me", level)
 	return n
 }
 

@@ -53,12 +53,24 @@ func New(clock base.Clock, t *timing.Timing, level func() uint64) *Stream {
 // the end of inc finds the stream open and closes it.
 func (s *Stream) Open(inc id.Incarnation) {
 	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.openLocked(inc)
+}
+
+// OpenWith opens the stream with a first command, which no other caller can overtake.
+func (s *Stream) OpenWith(inc id.Incarnation, first fsm.Command, done func(fsm.Answer, error)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.openLocked(inc)
+	_ = s.addLocked(inc, first, true, done) // an open stream takes a command that must be sent
+}
+
+func (s *Stream) openLocked(inc id.Incarnation) {
 	s.inc = inc
 	s.next = 1
 	s.sent = 0
 	s.progress = s.clock.Boot()
 	s.afterGap = false
-	s.mu.Unlock()
 }
 
 // Close ends the stream and completes all callers. Commands that were never sent get
@@ -107,6 +119,10 @@ func (s *Stream) Propose(inc id.Incarnation, c fsm.Command, must bool, done func
 func (s *Stream) Add(inc id.Incarnation, c fsm.Command, must bool, done func(fsm.Answer, error)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.addLocked(inc, c, must, done)
+}
+
+func (s *Stream) addLocked(inc id.Incarnation, c fsm.Command, must bool, done func(fsm.Answer, error)) error {
 	switch {
 	case s.inc == 0 || s.inc != inc:
 		return base.ErrUnsent
