@@ -80,6 +80,7 @@ type Node struct {
 	handover     *leader.Handover
 	reachability *leader.Reachability
 	expirer      *retention.Expirer
+	tally        *retention.Tally
 
 	// Membership.
 	secrets    *secrets.Keeper
@@ -185,7 +186,10 @@ func (n *Node) wireCommands(c Config) {
 		Began: func() { n.secrets.Wake() }, Committed: c.Committed,
 	})
 	n.judge = incarnation.NewJudge(n.keeper, n.view)
-	n.expirer = retention.New(n.env, n.view, n.machine, n.timing, n.peers, n.archiver, retention.Hooks{Read: n.reader.Read, Propose: n.keeper.Propose})
+	n.tally = retention.NewTally(c.Store.Stable)
+	n.expirer = retention.New(n.env, n.view, n.machine, n.timing, n.peers, n.archiver.Stored(), retention.Hooks{
+		Report: n.archiver.Report, Propose: n.keeper.Propose, ErasedBySize: n.tally.Add,
+	})
 }
 
 // wireMembership makes the parts that admit, find and remove nodes.
@@ -233,6 +237,7 @@ func (n *Node) loops(ctx context.Context) []func() {
 		func() { n.keeper.Run(ctx) },
 		func() { n.judge.Run(ctx) },
 		func() { n.expirer.Run(ctx) },
+		func() { n.tally.Run(ctx, n.store.Write) },
 		func() { n.comparer.Run(ctx, n.retire) },
 		func() { n.witness.Keep(ctx, n.view.IsMember, n.store.Write) },
 		func() { n.survey.Run(ctx, n.measured) },
@@ -367,6 +372,7 @@ func (n *Node) measured() {
 // heard is called with each report of another node.
 func (n *Node) heard(node id.Node, r peer.Report) {
 	n.witness.Record(node, r.Applied)
+	n.tally.Merge(r.ErasedBySize)
 	n.configuration.Compare(r.Configuration, r.LostConfiguration)
 }
 
@@ -380,6 +386,7 @@ func (n *Node) report() peer.Report {
 		Admits: authority != nil, HostKeys: host.Version, Archive: n.archiver.Report(), Unscrubbed: n.scrubber.Report(),
 	}
 	r.Leader, _, _ = n.view.Leader()
+	r.ErasedBySize = n.tally.Get()
 	_, r.CA = n.port.Credentials()
 	r.Configuration, r.LostConfiguration = n.configuration.Report()
 	r.Standing = n.judge.LastStanding().String()

@@ -78,7 +78,7 @@ func TestMessagesExpireByAgeAndNotByOneClock(t *testing.T) {
 func TestRoomWithAnAgeLosesAllItsOldMessagesSoon(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := New(t, 1)
+		c := New(t, 2) // a single node does not follow a jump of its clock
 		defer c.Close()
 		seat, _ := must(t, c.Leader(), alice, "alice")
 		for range 600 { // more than one command removes
@@ -95,24 +95,79 @@ func TestRoomWithAnAgeLosesAllItsOldMessagesSoon(t *testing.T) {
 	})
 }
 
-func TestAnotherMemberKeepsTheSizeIfTheLeadersArchiveFails(t *testing.T) {
+func TestSizeIsKeptAndCountedWhileTheLeadersArchiveFails(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3)
 		defer c.Close()
 		leader := c.Leader()
 		seat, _ := must(t, leader, alice, "alice")
-		leader.ArchiveFile.Fail(syscall.ENOSPC)
 		for _, text := range []string{"one", "two", "six", "ten"} { // each costs 99 bytes
 			said(t, seat, text)
 		}
+		awaitKept(t, c.Nodes, "one", "two", "six", "ten")
+		leader.ArchiveFile.Fail(syscall.ENOSPC)
+		said(t, seat, "new")
+		c.Await("the archive fails", func() bool { return leader.Archive().Report().Trouble != "" })
 		since := leader.Feed().Head()
 		c.must(leader.Do(fsm.SetSetting{Name: setting.RetentionBytes, Value: 250}))
-		awaitKept(t, c.Others(leader), "six", "ten")
+		awaitKept(t, c.Others(leader), "six", "ten", "new")
+		time.Sleep(110 * time.Second) // virtual time
 		leader.ArchiveFile.Fail(nil)
-		awaitKept(t, c.Nodes, "six", "ten")
-		if n := leader.count(since, turn.Expired); n != 1 {
-			t.Errorf("%d floors were proposed, want 1", n)
+		awaitKept(t, c.Nodes, "ten", "new")
+		if n := leader.count(since, turn.Expired); n != 2 {
+			t.Errorf("%d floors were proposed, want 2", n)
 		}
+
+		time.Sleep(30 * time.Second)
+		for _, n := range c.Nodes {
+			n.Crash()
+		}
+		for _, n := range c.Others(leader) {
+			n.Start()
+		}
+		for _, n := range c.Leader().Status(t.Context()).Nodes {
+			if n.Reachable && n.ErasedBySize.Messages != 3 {
+				t.Errorf("%s has counted %+v", n.Name, n.ErasedBySize)
+			}
+		}
+	})
+}
+
+func TestJumpOfTheOnlyClockErasesNothing(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 1)
+		defer c.Close()
+		seat, _ := must(t, c.Leader(), alice, "alice")
+		said(t, seat, "young")
+		setTime(t, c.Leader(), setting.RetentionAge, 30*oneDay)
+		c.skewAll(365 * oneDay)
+		time.Sleep(3 * time.Minute) // virtual time
+		awaitKept(t, c.Nodes, "young")
+	})
+}
+
+func TestNewClusterHasNoSizeUntilAnOperatorSetsOne(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, 1)
+		defer c.Close()
+		n := c.Leader()
+		wantSize := func(want int64) {
+			t.Helper()
+			n.View(func(s *fsm.State) {
+				if got := s.Retention().Bytes; got != want {
+					t.Errorf("retention.bytes is %d, want %d", got, want)
+				}
+			})
+		}
+		<-n.Ready()
+		wantSize(0)
+		c.must(n.Do(fsm.SetSetting{Name: setting.RetentionBytes, Value: 4e9}))
+		n.Crash()
+		n.Start()
+		c.Await("it serves", n.Serves)
+		wantSize(4e9)
 	})
 }

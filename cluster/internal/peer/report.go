@@ -35,6 +35,20 @@ type Report struct {
 	Archive    Archive
 	Unscrubbed Unscrubbed
 	Standing   string // the word for its incarnation.Standing; empty for releases up to 0.3.0
+
+	ErasedBySize ErasedBySize
+}
+
+// ErasedBySize is what retention.bytes has erased in the cluster, as far as a node knows.
+type ErasedBySize struct {
+	Messages int64
+	Last     id.Wall // when it has last erased some
+}
+
+// Code implements wire.Coded.
+func (e *ErasedBySize) Code(x *wire.Coder) {
+	wire.Int(x, &e.Messages)
+	wire.Int(x, &e.Last)
 }
 
 // Unscrubbed says whether a node's files may have text that was erased.
@@ -124,6 +138,7 @@ func (r *Report) code(x *wire.Coder, more func() bool) {
 	if more() {
 		r.Archive.CodeHoles(x)
 		r.Archive.Unfillable.Code(x)
+		r.ErasedBySize.Code(x)
 	}
 }
 

@@ -2,8 +2,8 @@ package retention
 
 import (
 	"slices"
+	"time"
 
-	"moniker/fsm/archival"
 	"moniker/fsm/id"
 )
 
@@ -57,28 +57,26 @@ func (a *ageing) add(at id.Event, stamp id.Wall) (more bool) {
 // floor returns the newest message that has expired, or zero.
 func (a *ageing) floor() id.Event { return a.last }
 
-// margin is the part of retention.bytes that is freed beyond the limit, so that a full archive does not
-// need an erasure every minute.
-const margin = 100
+// distrustJump is how long the operator of a single node has to correct a clock that has jumped ahead.
+const distrustJump = 24 * time.Hour
 
-// share returns how many bytes each place may keep, so that the largest places lose first. It reports false
-// if all fit into limit.
-func share(places []archival.Usage, limit int64) (most int64, over bool) {
-	sizes, total := make([]int64, len(places)), int64(0)
-	for i, u := range places {
-		sizes[i], total = u.Bytes, total+u.Bytes
+// steadyClock is the wall clock of a node that has no other one to compare with. It follows a jump ahead only
+// when that has lasted for distrustJump.
+type steadyClock struct {
+	booted  id.Wall       // the wall clock minus the boot clock, when it was last trusted
+	trusted time.Duration // the boot clock then
+}
+
+func newSteadyClock(wall id.Wall, boot time.Duration) steadyClock {
+	return steadyClock{booted: wall - id.Wall(boot.Microseconds()), trusted: boot}
+}
+
+// read takes the present readings of both clocks, and returns the time to go by.
+func (c *steadyClock) read(wall id.Wall, boot time.Duration) id.Wall {
+	expected := c.booted + id.Wall(boot.Microseconds())
+	if wall > expected+slack && boot-c.trusted < distrustJump {
+		return expected
 	}
-	if total <= limit {
-		return 0, false
-	}
-	slices.Sort(sizes)
-	left := limit - limit/margin
-	for i, size := range sizes {
-		most = left / int64(len(sizes)-i)
-		if size > most {
-			break
-		}
-		left -= size
-	}
-	return most, true
+	*c = newSteadyClock(wall, boot)
+	return wall
 }

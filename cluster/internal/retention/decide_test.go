@@ -2,15 +2,18 @@ package retention
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
+	"moniker/fsm/room"
 	"moniker/test/memarchive"
 )
 
@@ -110,16 +113,62 @@ func filled() *memarchive.Archive {
 	return a
 }
 
+var allOpen = OpenRooms{made: map[string]id.Event{"#quiet": {}, "#busy": {}, "#noisy": {}}, at: 135}
+
+func TestClosedRoomsLoseFirst(t *testing.T) {
+	busyClosed := map[string]id.Event{"#quiet": {}, "#noisy": {}}
+	for name, c := range map[string]struct {
+		open  OpenRooms
+		limit int64
+		lose  map[string]int64
+	}{
+		"a part is enough":          {OpenRooms{busyClosed, 135}, 12_000, map[string]int64{"#busy": 17}},
+		"all is not enough":         {OpenRooms{busyClosed, 135}, 10_000, map[string]int64{"#busy": 30, "#noisy": 6}},
+		"it has opened since":       {OpenRooms{busyClosed, 15}, 10_000, map[string]int64{"#busy": 10, "#noisy": 26}},
+		"an open room has its name": {OpenRooms{map[string]id.Event{"#quiet": {}, "#busy": {Index: 16}, "#noisy": {}}, 135}, 10_000, map[string]int64{"#busy": 10, "#noisy": 26}},
+	} {
+		cuts, err := bySize(t.Context(), filled(), c.open, c.limit)
+		lost := map[string]int64{}
+		for _, cut := range cuts {
+			lost[cut.had.Place] = cut.messages
+		}
+		if err != nil || !maps.Equal(lost, c.lose) {
+			t.Errorf("%s: the places lose %v, %v", name, lost, err)
+		}
+	}
+}
+
+func TestConversationIsNoClosedRoom(t *testing.T) {
+	a := filled()
+	add(a, 136, room.Conversation("ann", "bob"), today)
+	if cuts, _ := bySize(t.Context(), a, OpenRooms{allOpen.made, 136}, 10_000); len(cuts) != 1 || cuts[0].had.Place != "#noisy" {
+		t.Errorf("the cuts are %v", cuts)
+	}
+}
+
+func TestSteadyClockFollowsAJumpAheadAfterADay(t *testing.T) {
+	const hour = id.Wall(id.Hour)
+	clock := newSteadyClock(today, 0)
+	for _, c := range []struct{ boot, ahead, want id.Wall }{
+		{hour, 99 * day, 0}, {2 * hour, 0, 0}, {25 * hour, 9 * day, 0}, {26 * hour, 9 * day, 9 * day}, {27 * hour, -day, -day},
+	} {
+		right := today + c.boot
+		if got := clock.read(right+c.ahead, time.Duration(c.boot)*time.Microsecond) - right; got != c.want {
+			t.Errorf("%+v: it is ahead by %d", c, got)
+		}
+	}
+}
+
 func TestLargestPlacesLoseFirst(t *testing.T) {
 	for limit, want := range map[int64][3]int64{13_500: {30, 100, 5}, 10_000: {30, 64, 5}, 4_600: {20, 20, 5}, 1_000: {3, 3, 3}} {
 		a := filled()
-		floors, _ := bySize(t.Context(), a, limit)
-		erase(a, floors)
+		cuts, _ := bySize(t.Context(), a, allOpen, limit)
+		erase(a, floorsOf(cuts))
 		left, _ := a.Places(t.Context())
 		if got := [3]int64{left[0].Messages, left[1].Messages, left[2].Messages}; got != want {
 			t.Errorf("%d bytes leave %v, want %v", limit, got, want)
 		}
-		if again, _ := bySize(t.Context(), a, limit); len(again) > 0 {
+		if again, _ := bySize(t.Context(), a, allOpen, limit); len(again) > 0 {
 			t.Errorf("%d bytes: the next look has %v", limit, again)
 		}
 	}
@@ -146,9 +195,9 @@ func TestStaleCountsRemoveNothing(t *testing.T) {
 		for _, s := range []stale{{times: 1}, {times: 5, err: archival.ErrPurging}, {times: 1e6, err: archival.ErrPurging}} {
 			s.Archive = filled()
 			s.counts, _ = s.Archive.Places(t.Context())
-			floors, _ := bySize(t.Context(), s.Archive, 10_000)
-			erase(s.Archive, floors)
-			if again, _ := bySize(t.Context(), &s, 10_000); len(again) > 0 {
+			cuts, _ := bySize(t.Context(), s.Archive, allOpen, 10_000)
+			erase(s.Archive, floorsOf(cuts))
+			if again, _ := bySize(t.Context(), &s, allOpen, 10_000); len(again) > 0 {
 				t.Errorf("counts with the error %v give %v", s.err, again)
 			}
 		}

@@ -19,11 +19,11 @@ import (
 const (
 	lookEvery    = time.Minute
 	restBetween  = 2 * time.Second        // two looks, however often the rules change
-	answerWithin = 10 * time.Second       // for a read or a proposal
+	answerWithin = 10 * time.Second       // for a proposal
 	purgePoll    = 250 * time.Millisecond // while erased rows still count
 )
 
-// Archive is this node's archive. See archiver.Archiver.
+// Archive is this node's archive. See archiver.Stored.
 type Archive interface {
 	Select(context.Context, archival.Query) (archival.Page, error)
 	Places(context.Context) ([]archival.Usage, error)
@@ -31,8 +31,9 @@ type Archive interface {
 
 // Hooks are what an Expirer needs of other parts.
 type Hooks struct {
-	Read    func(context.Context) error
-	Propose func(context.Context, fsm.Command) (fsm.Answer, error)
+	Report       func() peer.Archive
+	Propose      func(context.Context, fsm.Command) (fsm.Answer, error)
+	ErasedBySize func(messages int64, at id.Wall)
 }
 
 // Expirer proposes the floors of retention.
@@ -45,11 +46,18 @@ type Expirer struct {
 	archive Archive
 	hooks   Hooks
 	wake    base.Signal
+
+	// These belong to the goroutine of Run.
+	clock steadyClock
+	jump  base.Trouble
 }
 
 // New returns an Expirer.
 func New(env *base.Env, v *view.View, m *replica.Machine, t *timing.Timing, peers *peer.Peers, a Archive, h Hooks) *Expirer {
-	return &Expirer{env, v, m, t, peers, a, h, base.NewSignal()}
+	return &Expirer{
+		env: env, view: v, machine: m, timing: t, peers: peers, archive: a, hooks: h, wake: base.NewSignal(),
+		clock: newSteadyClock(id.Wall(env.Clock.Now().UnixMicro()), env.Clock.Boot()),
+	}
 }
 
 // Wake makes Run look soon, because the rules may have changed. It does not block.
@@ -78,15 +86,11 @@ func (x *Expirer) Run(ctx context.Context) {
 // errLater ends a look for a reason that needs no warning, because it passes or is logged elsewhere.
 var errLater = errors.New("retention has to wait")
 
-// look applies the ages and then the size, if that is up to this node.
+// look applies the ages and then the size, if this node leads.
 func (x *Expirer) look(ctx context.Context) error {
-	if !x.acts(ctx) {
+	steady := x.clock.read(x.wall(), x.env.Clock.Boot())
+	if own := x.hooks.Report(); !x.view.Leads() || !own.Kept || own.Filling() {
 		return nil
-	}
-	within, cancel := x.timing.Within(ctx, answerWithin)
-	defer cancel()
-	if !x.view.Leads() && x.hooks.Read(within) != nil {
-		return errLater
 	}
 	var rules fsm.Retention
 	var rooms []fsm.Floor
@@ -99,7 +103,7 @@ func (x *Expirer) look(ctx context.Context) error {
 		}
 	})
 	if rules.Age > 0 || len(rooms) > 0 {
-		if now, known := x.now(ctx); known {
+		if now, known := x.now(ctx, steady); known {
 			floors, err := byAge(ctx, x.archive, now, rules.Age, rooms)
 			if err = errors.Join(err, x.propose(ctx, rules, floors)); err != nil {
 				return err
@@ -109,34 +113,29 @@ func (x *Expirer) look(ctx context.Context) error {
 	if rules.Bytes == 0 {
 		return nil
 	}
-	floors, err := bySize(ctx, x.archive, rules.Bytes)
-	if len(floors) > 0 {
-		x.env.Log.Info("the archive has reached retention.bytes, and its largest places lose their oldest messages", "places", len(floors))
-	}
-	return errors.Join(err, x.propose(ctx, rules, floors))
+	return x.applySize(ctx, rules)
 }
 
-// acts reports whether retention is up to this node.
-func (x *Expirer) acts(ctx context.Context) bool {
-	ctx, cancel := x.timing.Within(ctx, base.AskTimeout)
-	defer cancel()
-	sound := func(r *peer.Report) bool { return r != nil && r.Archive.Complete() && r.Archive.Trouble == "" }
-	leader, self, known := x.view.Leader()
-	if !known || !sound(new(x.peers.Hooks.Own())) {
-		return false
+// applySize erases what exceeds retention.bytes, and counts it.
+func (x *Expirer) applySize(ctx context.Context, rules fsm.Retention) error {
+	var open OpenRooms
+	x.machine.View(func(s *fsm.State) { open = OpenRoomsOf(s) })
+	cuts, err := bySize(ctx, x.archive, open, rules.Bytes)
+	if len(cuts) == 0 {
+		return err
 	}
-	if self {
-		return true
+	for some := range slices.Chunk(cuts, fsm.MaxFloors) {
+		if err := x.propose(ctx, rules, floorsOf(some)); err != nil {
+			return err
+		}
+		x.hooks.ErasedBySize(messagesOf(some), x.wall())
 	}
-	if r, err := x.peers.Report(ctx, leader); err != nil || sound(&r) {
-		return false
-	}
-	before := slices.DeleteFunc(x.view.Nodes(), func(n id.Node) bool { return n >= x.env.Self })
-	return !slices.ContainsFunc(x.peers.Reports(ctx, before), sound)
+	x.env.Log.Info("the archive has reached retention.bytes, and old messages are erased", "messages", messagesOf(cuts), "places", len(cuts))
+	return nil
 }
 
-// now asks all nodes for their clocks, and returns the present.
-func (x *Expirer) now(ctx context.Context) (now id.Wall, known bool) {
+// now asks all nodes for their clocks, and returns the present. A node that is alone goes by its steady clock.
+func (x *Expirer) now(ctx context.Context, steady id.Wall) (now id.Wall, known bool) {
 	ctx, cancel := x.timing.Within(ctx, base.AskTimeout)
 	defer cancel()
 	var clocks []id.Wall
@@ -145,9 +144,26 @@ func (x *Expirer) now(ctx context.Context) (now id.Wall, known bool) {
 			clocks = append(clocks, id.Wall(r.Wall*int64(id.Millisecond)))
 		}
 	}
+	if len(clocks) == 1 {
+		x.logJump(clocks[0] - steady)
+		clocks[0] = steady
+	}
 	x.machine.View(func(s *fsm.State) { now = s.Clock() })
 	return present(clocks, len(x.view.Voters()), now)
 }
+
+// logJump warns if the wall clock is ahead of the steady one.
+func (x *Expirer) logJump(ahead id.Wall) {
+	if ahead <= slack {
+		x.jump.Ends()
+	} else if x.jump.Begins(x.env.Clock.Boot(), false) {
+		x.env.Log.Warn("the clock has jumped ahead; if it is wrong, correct it, because messages expire by it after a day or a restart",
+			"by", base.Duration(id.Duration(ahead)).Round(time.Second))
+	}
+}
+
+// wall returns this node's wall clock.
+func (x *Expirer) wall() id.Wall { return id.Wall(x.env.Clock.Now().UnixMicro()) }
 
 // propose returns when this node has applied the floors, and the state has no message below them.
 func (x *Expirer) propose(ctx context.Context, under fsm.Retention, floors []fsm.Floor) error {

@@ -38,6 +38,8 @@ type NodeStatus struct {
 	ErasedSince   time.Time // since when its files may have erased text; zero if they have none, or it did not answer
 	ErasedOverdue bool      // for longer than erase.within
 
+	ErasedBySize peer.ErasedBySize // zero if it did not answer
+
 	CA transport.CAVersion // the CA that it uses; zero if it did not answer or runs release 0.1.0
 
 	Archive *peer.Archive // nil if it did not answer or has none

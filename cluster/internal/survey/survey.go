@@ -152,6 +152,7 @@ func (s *Survey) nodes(reports map[id.Node]*peer.Report, asked time.Duration) []
 		n.Admits = r.Admits
 		n.HostKeys = r.HostKeys
 		n.CA = r.CA
+		n.ErasedBySize = r.ErasedBySize
 		n.Stale = r.LostConfiguration != 0
 		if u := r.Unscrubbed; u.Since != 0 {
 			n.ErasedSince, n.ErasedOverdue = time.UnixMilli(u.Since), u.Overdue
