@@ -84,7 +84,7 @@ func Span(typed string) (time.Duration, error) {
 		case n == nil || (apart && unit >= before): // "10m 2h" is two spans
 			return 0, wrong(typed, cmp.Or(why, noSpan))
 		case m[3] == "M" && before != time.Hour:
-			return 0, wrong(typed, lang.New("can mean minutes or months: write min or months"))
+			return 0, wrong(typed, minutesOrMonths)
 		}
 		total.Add(total, n.Mul(n, big.NewRat(int64(unit), 1)))
 		s = s[len(m[0]):]

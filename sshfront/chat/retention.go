@@ -5,10 +5,11 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/amount"
-	"moniker/sshfront/internal/search"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 )
@@ -17,7 +18,7 @@ import (
 // The error is a sentence for people.
 func Keeps(typed string, cluster fsm.Retention) (id.Duration, error) {
 	word := strings.ToLower(fold(typed))
-	long, err := amount.Span(typed)
+	long, err := amount.Age(typed)
 	_, notSwitch := amount.Switch(typed)
 	switch keeps := id.Duration(long / time.Microsecond); {
 	case word == "nothing":
@@ -26,8 +27,6 @@ func Keeps(typed string, cluster fsm.Retention) (id.Duration, error) {
 		return 0, nil
 	case notSwitch == nil: // "off" and "0" can mean either
 		return 0, lang.New("%.40s is not clear. Write a span such as 30d, nothing, or default.", typed)
-	case search.MinOrMonths(word, typed) != nil:
-		return 0, search.MinOrMonths(word, typed)
 	case err != nil:
 		return 0, lang.New("%v, or nothing, or default.", err)
 	case keeps == 0 || !cluster.Allows(keeps):
@@ -70,3 +69,10 @@ func keep(c Call) Outcome {
 	}
 	return c.outcome(c.actor().SetRetention(keeps, c.Args))
 }
+
+// Cutoff returns the Until of a query for the messages that an age erases now. The age is positive, or room.KeepsNothing.
+func Cutoff(now id.Wall, keeps id.Duration) id.Wall { return ops.Cutoff(now, keeps) }
+
+// ErasedWith returns the queries for the messages of other users that are erased with a person. all comes from
+// fsm.State.MayForget.
+func ErasedWith(st *fsm.State, all []id.Identity) []archival.Query { return ops.ErasedWith(st, all) }

@@ -71,3 +71,31 @@ func TestForgetNamesTheRoomsThatLoseAllMessages(t *testing.T) {
 		t.Errorf("got %+v", out)
 	}
 }
+
+func TestCommandsThatEraseSayHowManyMessages(t *testing.T) {
+	w := keeping(t)
+	w.post("bob", "#ops", "one")
+	w.post("bob", "#ops", "two")
+	w.mustDo("bob", "/part #ops")
+	w.mustDo("alice", "/keep 1y")
+	w.waitUntil("23:00:00")
+	w.renew(1)
+	for line, want := range map[string]string{
+		"/keep 6mo":     "An age of 180 d erases 0 messages now.",
+		"/keep 6min":    "older than 6 min for good: 2 messages now.",
+		"/keep 1y6m":    "can mean minutes or months",
+		"/keep nothing": "for good: 2 messages.",
+		"/part":         "leaving erases 2 messages",
+		"/forget":       "That also erases 2 messages of other users.",
+	} {
+		c := w.callOf("alice")
+		c.Person = true
+		out := Parse(line).Run(c)
+		if out.Propose != nil {
+			out.Answer = out.Done()
+		}
+		if !strings.Contains(out.Answer, want) {
+			t.Errorf("%s: %q", line, out.Answer)
+		}
+	}
+}

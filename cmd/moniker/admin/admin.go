@@ -94,6 +94,7 @@ type Config struct {
 	Age      func() time.Duration // time since this node last had the newest state for sure
 	Feed     Feed
 	Archive  Archive               // nil: the node has none
+	Stored   Archive               // for counts; it also answers while the disk is full; nil: Archive
 	Secret   string                // the fingerprint of this node's shared secret; empty: it has none
 	Backup   func(io.Writer) error // writes a backup of what this node has applied, without the archive
 	Stopping <-chan struct{}       // closed when the node is about to stop; nil: never
@@ -145,6 +146,9 @@ func New(node Node, whole Cluster, config Config) *Commands {
 	}
 	if config.Archive == nil {
 		config.Archive = noArchive{}
+	}
+	if config.Stored == nil {
+		config.Stored = config.Archive
 	}
 	return &Commands{node, whole, config, make(chan struct{}, maxWatches)}
 }

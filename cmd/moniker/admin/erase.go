@@ -75,7 +75,7 @@ func (c *call) messageDelete(cmd *cobra.Command, typed, only string) error {
 	var unread error
 	for _, name := range slices.Sorted(maps.Keys(open)) {
 		for _, author := range all {
-			n, err := c.count(ctx, archival.Query{Spans: []archival.Span{{Place: name, After: open[name]}}}.From(author))
+			n, err := c.count(ctx, c.config.Archive, archival.Query{Spans: []archival.Span{{Place: name, After: open[name]}}}.From(author))
 			unread = cmp.Or(unread, err)
 			if n > 0 {
 				if err := c.clear(ctx, fsm.Clear{Room: name, Who: author, By: c.Who}, n); err != nil {
@@ -133,12 +133,12 @@ func (c *call) parseAuthor(cmd *cobra.Command, typed string) (who banArg, err er
 }
 
 // count returns how many messages of a query are not deleted. With an error there are at least so many.
-func (c *call) count(ctx context.Context, q archival.Query) (int, error) {
+func (c *call) count(ctx context.Context, a Archive, q archival.Query) (int, error) {
 	return q.Count(func(q archival.Query) (archival.Page, error) {
 		if err := ctx.Err(); err != nil {
 			return archival.Page{}, err
 		}
-		return c.config.Archive.Select(ctx, q)
+		return a.Select(ctx, q)
 	}, func() (kept []archival.Log) {
 		c.node.View(func(s *fsm.State) {
 			if q.Everywhere {
@@ -159,12 +159,16 @@ type erasedJSON struct {
 	OffDisksBy stamp `json:"off_disks_by"` // on the nodes that run
 }
 
-// countQuickly counts the messages of a query within countWithin.
-func (c *call) countQuickly(ctx context.Context, q archival.Query) erasedJSON {
+// countQuickly counts the messages of queries within countWithin.
+func (c *call) countQuickly(ctx context.Context, queries ...archival.Query) (sum erasedJSON) {
 	ctx, cancel := context.WithTimeout(ctx, countWithin)
 	defer cancel()
-	n, err := c.count(ctx, q)
-	return erasedJSON{Messages: n, AtLeast: err != nil}
+	for _, q := range queries {
+		n, err := c.count(ctx, c.config.Archive, q)
+		sum.Messages += n
+		sum.AtLeast = sum.AtLeast || err != nil
+	}
+	return sum
 }
 
 func (e erasedJSON) messages() string {
@@ -222,6 +226,7 @@ func (c *call) personForget(cmd *cobra.Command, args []string) error {
 	var all []id.Identity
 	var may fsm.Answer
 	var emptied []string
+	var ofOthers []archival.Query
 	addresses := 0
 	former := false
 	known := false
@@ -237,6 +242,7 @@ func (c *call) personForget(cmd *cobra.Command, args []string) error {
 			former = who.key.Print == "" && s.Lease().Name(who.name.Key).State == lease.Free
 			_, known = s.People().Get(all[0])
 			emptied = chat.EmptiedBy(s, all[0])
+			ofOthers = chat.ErasedWith(s, all)
 		}
 	})
 	switch {
@@ -269,6 +275,9 @@ func (c *call) personForget(cmd *cobra.Command, args []string) error {
 			safe.Line(found.shortName()), safe.Line(strings.Join(emptied, ", ")))
 	} else if !known && out.erasedJSON == (erasedJSON{}) {
 		fmt.Fprintf(c.Stderr, "No user and no message of %s is stored. Check it for a typo, unless it was erased before.\n", safe.Line(found.fullName()))
+	}
+	if others := c.countQuickly(ctx, ofOthers...); others.Messages > 0 {
+		fmt.Fprintf(c.Stderr, "Erasing %s also erases %s of other users.\n", safe.Line(found.shortName()), others.messages())
 	}
 	if err := c.confirmErasure(ctx, warning, found.shortName()); err != nil {
 		return err

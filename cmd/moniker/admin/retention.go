@@ -2,9 +2,7 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -51,15 +49,17 @@ func (c *call) roomKeep(cmd *cobra.Command, args []string) error {
 	case !exists:
 		return noSuchRoom(name)
 	}
-	if r.Keeps == 0 || keeps < r.Keeps {
-		if err := c.confirmAge(cmd.Context(), archival.Span{Place: name, After: r.Made}, keeps); err != nil {
+	ctx := cmd.Context()
+	cost := c.costOfAge(ctx, archival.Span{Place: name, After: r.Made}, keeps)
+	if isStricter(int64(keeps), int64(r.Keeps)) {
+		if err := c.confirmCost(ctx, name+" "+describeKeeps(keeps), cost); err != nil {
 			return err
 		}
 	}
-	if err := c.propose(cmd.Context(), fsm.Retain{Room: name, Keeps: keeps, By: c.Who}, "room "+name); err != nil || c.json {
+	if err := c.propose(ctx, fsm.Retain{Room: name, Keeps: keeps, By: c.Who}, "room "+name); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.Stderr, "%s %s.\n", name, describeKeeps(keeps))
+	fmt.Fprintf(c.Stderr, "%s %s. That %s.\n", name, describeKeeps(keeps), cost)
 	if keeps > 0 && name != room.Lobby {
 		fmt.Fprintln(c.Stderr, "All of them are erased when its last member leaves.")
 	}
@@ -77,60 +77,46 @@ func describeKeeps(keeps id.Duration) string {
 	return "keeps messages for " + exactSpan(keeps)
 }
 
-// confirmRetention asks before a setting gets a value that erases messages at once.
-func (c *call) confirmRetention(ctx context.Context, name setting.Name, value int64) error {
-	var was int64
-	c.node.View(func(s *fsm.State) { was = s.Settings().Get(name) })
+// setRetention sets retention.age or retention.bytes, and says what that erases.
+func (c *call) setRetention(ctx context.Context, d setting.Definition, value int64) error {
+	var cost expiry
 	switch {
-	case value <= 0 || (was > 0 && value >= was): // a script may repeat a limit
-	case name == setting.RetentionAge && id.Duration(value) < fsm.MinKeeps:
+	case value <= 0:
+	case d.Name == setting.RetentionAge && id.Duration(value) < fsm.MinKeeps:
 		return &cli.Error{Exit: cli.Usage, What: "retention.age is a minute at least.", Do: "Write a span such as 90d, or 0 for no limit."}
-	case name == setting.RetentionAge:
-		return c.confirmAge(ctx, archival.Span{}, id.Duration(value))
-	case name == setting.RetentionBytes && value < minRetentionBytes:
+	case d.Name == setting.RetentionAge:
+		cost = c.costOfAge(ctx, archival.Span{}, id.Duration(value))
+	case value < minRetentionBytes:
 		return &cli.Error{Exit: cli.Usage, What: fmt.Sprintf("%s would keep next to nothing.", render.Plural(int(value), "byte")), Do: "Write 1MB or more, such as 10GB, or 0 for no limit."}
-	case name == setting.RetentionBytes:
-		places, err := c.config.Archive.Places(ctx)
-		total := int64(0)
-		for _, u := range places {
-			total += u.Bytes
-		}
-		if total > value {
-			return c.confirmExpiry(ctx, nil, fmt.Sprintf("about %s of the %s bytes of messages, the oldest of the largest places", render.Thousands(total-value), render.Thousands(total)))
-		} else if err != nil && !errors.Is(err, archival.ErrPurging) {
-			return c.confirmExpiry(ctx, err, "the oldest messages of the largest places")
+	default:
+		cost = c.costOfSize(ctx, value)
+	}
+	var was int64
+	c.node.View(func(s *fsm.State) { was = s.Settings().Get(d.Name) })
+	rule := fmt.Sprintf("%s is %s", d.Name, describeSetting(d, value))
+	if isStricter(value, was) {
+		if err := c.confirmCost(ctx, rule, cost); err != nil {
+			return err
 		}
 	}
+	if err := c.propose(ctx, fsm.SetSetting{Name: d.Name, Value: value, By: c.Who}, string(d.Name)); err != nil {
+		return err
+	}
+	fmt.Fprintf(c.Stderr, "%s. That %s.\n", rule, cost)
 	return nil
 }
 
-// confirmAge asks if an age erases messages of a room at once. The empty place stands for all.
-func (c *call) confirmAge(ctx context.Context, in archival.Span, keeps id.Duration) error {
-	var now id.Wall
-	c.node.View(func(s *fsm.State) { now = s.Clock() })
-	oldest, err := c.config.Archive.Select(ctx, archival.Query{Spans: []archival.Span{in}, Everywhere: in.Place == "", Forward: true, Limit: 20})
-	old := func(r archival.Row) bool { return keeps == room.KeepsNothing || r.Wall < now-id.Wall(keeps) }
-	if keeps == 0 || (err == nil && !slices.ContainsFunc(oldest.Rows, old)) {
-		return nil
-	}
-	what := "all messages"
-	if in.Place != "" {
-		what += " of " + in.Place
-	}
-	if keeps > 0 {
-		what += " from before " + stamp(now-id.Wall(keeps)).time().Format("2006-01-02 15:04") + " UTC"
-	}
-	return c.confirmExpiry(ctx, err, what)
-}
+// isStricter reports whether a limit keeps less than the one before it. Zero is no limit. Only a stricter limit needs
+// consent, so that a script can repeat one.
+func isStricter(limit, was int64) bool { return limit != 0 && (was == 0 || limit < was) }
 
-// confirmExpiry asks whether to erase something. unsure is why the archive cannot say whether it has any of it.
-func (c *call) confirmExpiry(ctx context.Context, unsure error, what string) error {
-	verb := "erases"
-	if errors.Is(unsure, archival.ErrNone) { // the command is refused
+// confirmCost asks before a rule erases messages, or may do so.
+func (c *call) confirmCost(ctx context.Context, rule string, cost expiry) error {
+	archived := false // without an archive the rule is refused
+	c.node.View(func(s *fsm.State) { archived = s.HasArchive() })
+	if !archived || (cost.messages == 0 && cost.uncounted == nil) {
 		return nil
-	} else if unsure != nil {
-		verb = "may erase"
 	}
-	warning := &cli.Error{What: fmt.Sprintf("this %s %s, on every node.", verb, what), Do: "Only a backup can bring them back."}
+	warning := &cli.Error{What: fmt.Sprintf("if %s, that %s.", rule, cost), Do: "They are erased on every node. Only backups keep them."}
 	return c.insist(ctx, warning, "Erase them? [y/N] ", "y", "yes")
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"moniker/cluster"
 	"moniker/fsm"
 )
 
@@ -22,10 +23,10 @@ func aged(t *testing.T) *fake {
 
 func TestRetentionAsksOnlyIfItErases(t *testing.T) {
 	for line, want := range map[string]string{
-		"setting set retention.age 1w":    "this erases all messages from before 2026-01-09 10:31 UTC, on every node.",
-		"setting set retention.bytes 1MB": "this erases about 200,000 of the 1,200,000 bytes of messages",
-		"room keep ops 1d":                "this erases all messages of #ops from before 2026-01-15 10:31 UTC",
-		"room keep ops nothing":           "this erases all messages of #ops, on every node.",
+		"setting set retention.age 1w":    "if retention.age is 7 d, that erases 300 messages now, those from before 2026-01-09 10:31 UTC.",
+		"setting set retention.bytes 1MB": "if retention.bytes is 1,000,000 bytes, that erases 53 messages now",
+		"room keep ops 1d":                "if #ops keeps messages for 1 d, that erases 300 messages now, those from before 2026-01-15 10:31 UTC",
+		"room keep ops nothing":           "if #ops keeps no messages, that erases 300 messages now.",
 
 		"setting set retention.age 90d": "", "setting set retention.age 1d --yes": "", "setting set retention.bytes 10GB": "",
 		"setting set retention.bytes 0": "", "room keep ops 1y": "", "room keep new nothing": "",
@@ -55,13 +56,16 @@ func TestRetentionAsksOnlyIfItErases(t *testing.T) {
 
 func TestRetentionRefusesWhatIsNotClear(t *testing.T) {
 	f := aged(t)
-	golden(t, f.run(0, "setting set retention.age 30d"), 0, "", "")
-	for _, line := range []string{"setting set retention.bytes 10", "setting set retention.age 90", "setting set retention.age 5s", "room keep ops 0", "room keep ops 31d", "room keep ops forever"} {
+	golden(t, f.run(0, "setting set retention.age 30d"), 0, "", "retention.age is 30 d. That erases 0 messages now.\n")
+	for _, line := range []string{
+		"setting set retention.age 6m --yes", "setting set retention.age 1y6m", "room keep ops 1w6m", "setting set retention.bytes 4G",
+		"setting set retention.bytes 10", "setting set retention.age 90", "setting set retention.age 5s", "room keep ops 0", "room keep ops 31d", "room keep ops forever",
+	} {
 		if r := f.run(0, line); r.exit != 2 {
 			t.Errorf("%s: %+v", line, r)
 		}
 	}
-	golden(t, f.run(0, "setting set retention.age forever"), 0, "", "retention.age is 0, which is no limit.\n")
+	golden(t, f.run(0, "setting set retention.age forever"), 0, "", "retention.age is 0, which is no limit. That erases 0 messages now.\n")
 	if got := f.State.Retention(); got != (fsm.Retention{Bytes: 4e9}) {
 		t.Errorf("the retention is %+v", got)
 	}
@@ -69,7 +73,7 @@ func TestRetentionRefusesWhatIsNotClear(t *testing.T) {
 
 func TestRoomShowHasTheAgeAndTheArchive(t *testing.T) {
 	f := aged(t)
-	golden(t, f.run(0, "room keep ops 30d"), 0, "", "#ops keeps messages for 30 d.\nAll of them are erased when its last member leaves.\n")
+	golden(t, f.run(0, "room keep ops 30d"), 0, "", "#ops keeps messages for 30 d. That erases 0 messages now.\nAll of them are erased when its last member leaves.\n")
 	if r := f.run(0, "room show ops"); !strings.Contains(r.out, "; keeps messages for 30 d\n") || !strings.Contains(r.out, "300 messages, 1,200,000 bytes\n") {
 		t.Errorf("got %s", r.out)
 	}
@@ -84,5 +88,51 @@ func TestErasureNamesTheRoomsThatLoseAllMessages(t *testing.T) {
 	f.run(0, "room keep ops 1y")
 	if r := f.run(0, "person forget alice"); !strings.HasPrefix(r.err, "alice is the last member of #ops. ") {
 		t.Errorf("got %+v", r)
+	}
+}
+
+func TestRetentionSaysItsCostWithoutAQuestion(t *testing.T) {
+	for line, want := range map[string]string{
+		"setting set retention.age 6mo":                "retention.age is 180 d. That erases 0 messages now.",
+		"setting set retention.age 6min --yes":         "retention.age is 6 min. That erases 300 messages now",
+		"setting set retention.bytes 1MB --yes --json": "retention.bytes is 1,000,000 bytes. That erases 53 messages now",
+		"room keep ops nothing --yes":                  "#ops keeps no messages. That erases 300 messages now.",
+	} {
+		if r := aged(t).run(0, line); r.exit != 0 || r.out != "" || !strings.HasPrefix(r.err, want) {
+			t.Errorf("%s: %+v", line, r)
+		}
+	}
+}
+
+func TestLimitOfMemorySaysItsCostWithoutAnArchive(t *testing.T) {
+	for level, want := range map[uint64]string{2: "limit.history.messages is 20. The cluster has no archive yet, so that erases about 5 messages.\n", 3: ""} {
+		f, u := talking(t, level)
+		u[0].join("#ops")
+		for range 25 {
+			u[0].say("#ops", "hello")
+		}
+		golden(t, f.run(0, "setting set limit.history.messages 20"), 0, "", want)
+	}
+}
+
+func TestUpgradeNamesASizeThatNoOperatorHasSet(t *testing.T) {
+	f := aged(t)
+	if r := f.run(0, "upgrade"); !strings.HasPrefix(r.err, "This cluster keeps its limit of 4") {
+		t.Errorf("got %+v", r)
+	}
+	f.run(0, "setting set retention.bytes 4GB")
+	if r := f.run(0, "upgrade"); r.err != "" {
+		t.Errorf("got %+v", r)
+	}
+}
+
+func TestStatusShowsWhatTheSizeHasErased(t *testing.T) {
+	f := upgrading(t, cluster.NodeStatus{})
+	f.status.Nodes[0].ErasedBySize.Messages = 7
+	f.status.Nodes[1].ErasedBySize.Messages = 1200
+	for line, want := range map[string]string{"status": "retention.bytes has erased 1,200 messages so far", "status --json": `"erased_by_size":{"messages":1200,`} {
+		if r := f.run(0, line); !strings.Contains(r.out, want) {
+			t.Errorf("%s: %+v", line, r)
+		}
 	}
 }

@@ -55,7 +55,7 @@ func (c *call) settings(cmd *cobra.Command) ([]settingJSON, error) {
 		if d.Level > level {
 			continue
 		}
-		in := func(v int64) string { return setting.Format(d.Unit, v) }
+		in := func(v int64) string { return formatSetting(d, v) }
 		all = append(all, settingJSON{
 			Name: d.Name, Value: in(values[d.Name]), Default: in(d.Default), Min: in(d.Min), Max: in(d.Max),
 			Help: d.Help, By: text(rows[d.Name].By), At: stamp(rows[d.Name].Wall),
@@ -117,19 +117,27 @@ func (c *call) settingSet(cmd *cobra.Command, args []string) error {
 	if err := c.changeBlind(cmd.Context()); err != nil {
 		return err
 	}
-	if err := c.confirmRetention(cmd.Context(), d.Name, value); err != nil {
-		return err
+	if isRetention(d) {
+		return c.setRetention(cmd.Context(), d, value)
 	}
+	beyond, erases := int64(0), false
+	c.node.View(func(s *fsm.State) { beyond, erases = beyondMemoryLimit(s, d.Name, value) })
 	if err := c.propose(cmd.Context(), fsm.SetSetting{Name: d.Name, Value: value, By: c.Who}, name); err != nil {
 		return err
 	}
-	if typed != setting.Format(d.Unit, value) && !c.json {
+	if erases {
+		fmt.Fprintf(c.Stderr, "%s is %s. The cluster has no archive yet, so that erases about %s.\n", name, describeSetting(d, value), render.Plural(int(beyond), "message"))
+	} else if typed != setting.Format(d.Unit, value) && !c.json {
 		fmt.Fprintf(c.Stderr, "%s is %s.\n", name, describeSetting(d, value))
 	}
 	if d.Name == setting.Allowlist {
 		c.warnIfAllowlistEmpty()
 	}
 	return nil
+}
+
+func isRetention(d setting.Definition) bool {
+	return d.Name == setting.RetentionAge || d.Name == setting.RetentionBytes
 }
 
 func isSwitch(d setting.Definition) bool { return d.Min == 0 && d.Max == 1 }
@@ -139,11 +147,14 @@ func isSize(d setting.Definition) bool { return strings.HasSuffix(string(d.Name)
 // parseSetting reads a value in the unit of its setting. The state machine checks the range.
 func parseSetting(d setting.Definition, typed string) (int64, error) {
 	switch n, notNumber := amount.Number(typed); {
-	case d.Unit == setting.Span:
-		span, err := amount.Span(typed)
-		if span == amount.Forever && d.Name == setting.RetentionAge {
+	case d.Name == setting.RetentionAge:
+		age, err := amount.Age(typed)
+		if age == amount.Forever {
 			return 0, nil
 		}
+		return age.Microseconds(), err
+	case d.Unit == setting.Span:
+		span, err := amount.Span(typed)
 		return span.Microseconds(), err
 	case isSize(d):
 		return amount.Size(typed)
@@ -157,10 +168,19 @@ func parseSetting(d setting.Definition, typed string) (int64, error) {
 	return 0, err
 }
 
+// formatSetting returns a value in a form that parseSetting accepts.
+func formatSetting(d setting.Definition, value int64) string {
+	formatted := setting.Format(d.Unit, value)
+	if d.Name == setting.RetentionAge && amount.MayMeanMonths(formatted) {
+		return formatted + "0s"
+	}
+	return formatted
+}
+
 // describeSetting returns a value with its unit, for the answer that repeats it.
 func describeSetting(d setting.Definition, value int64) string {
 	switch {
-	case value == 0 && (d.Name == setting.RetentionAge || d.Name == setting.RetentionBytes):
+	case value == 0 && isRetention(d):
 		return "0, which is no limit"
 	case d.Unit == setting.Span:
 		return exactSpan(id.Duration(value))

@@ -39,6 +39,8 @@ type statusJSON struct {
 	Cluster string      `json:"cluster_id,omitempty"`
 	Caller  *callerJSON `json:"other_cluster_calls,omitempty"`     // a node of another cluster has dialled this one lately
 	Taken   []takenJSON `json:"other_cluster_addresses,omitempty"` // members' addresses at which another cluster answers
+
+	ErasedBySize erasedBySizeJSON `json:"erased_by_size,omitzero"`
 }
 
 type callerJSON struct {
@@ -139,7 +141,7 @@ func (c *call) showStatus(ctx context.Context, s cluster.Status) error {
 	if c.json {
 		return c.showJSON(statusAsJSON(s))
 	}
-	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+electionLines(s)+slowLine(s)+clockLines(s)+
+	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+electionLines(s)+slowLine(s)+clockLines(s)+erasedBySizeLine(s)+
 		erasedLines(s)+archiveLines(s)+c.lossLine(ctx, s)+clusterLines(s)+levelLine(s))
 	if s.Awaits != "" {
 		fmt.Fprintf(c.Stdout, "%s admits no users yet: %s\n", s.Self, s.Awaits)
@@ -224,6 +226,7 @@ func statusAsJSON(s cluster.Status) statusJSON {
 		Level: s.Level, Next: possible, Behind: []string{}, Cluster: s.Cluster, Waits: s.Waits, Awaits: s.Awaits,
 		Degraded: !s.Quorum || len(s.Degraded()) > 0,
 	}
+	out.ErasedBySize = erasedBySize(s)
 	if c := s.Others.Caller; c != nil {
 		out.Caller = &callerJSON{c.Host, text(c.Cluster)}
 	}

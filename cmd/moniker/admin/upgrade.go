@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -41,6 +42,7 @@ func (c *call) upgradeCommand() *cobra.Command {
 				return err
 			}
 		}
+		defer c.warnOfInheritedSize()
 		switch {
 		case c.json:
 			return c.showJSON(upgradeJSON{Was: s.Level, Is: possible})
@@ -75,6 +77,20 @@ func (c *call) retentionLines(was uint64) string {
 	}
 	return "From now on every node archives all messages, private ones too. They are kept\n" + kept + ", so the nodes' folders and the backups grow.\n" +
 		"To change that: moniker admin setting set retention.age 90d, or retention.bytes 1GB\n"
+}
+
+// warnOfInheritedSize says so if the cluster erases by a size that no operator has set.
+func (c *call) warnOfInheritedSize() {
+	var limit int64
+	isSet := false
+	c.node.View(func(s *fsm.State) {
+		limit = s.Retention().Bytes
+		isSet = slices.ContainsFunc(s.Settings().Rows(), func(r setting.Row) bool { return r.Name == setting.RetentionBytes })
+	})
+	if limit > 0 && !isSet {
+		fmt.Fprintf(c.Stderr, "This cluster keeps its limit of %s of messages, and erases old ones beyond that, so a flood\n"+
+			"can push history out. A new cluster has no limit. To lift it: moniker admin setting set retention.bytes 0\n", archivetext.Size(limit))
+	}
 }
 
 func (c *call) raiseLevel(ctx context.Context, level uint64) error {

@@ -200,8 +200,8 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 	defer stopSSH()
 	backups := newBackups(p, node)
 	commands := admin.New(node, node, admin.Config{
-		Archive: node.Archive(),
-		Self:    p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(), Ready: node.Ready(),
+		Archive: node.Archive(), Stored: node.Archive().Stored(),
+		Self: p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(), Ready: node.Ready(),
 		Age:    func() time.Duration { return node.Health().Away },
 		Backup: backups.writeState, BackupAll: backups.write, BackupEnded: backups.ended,
 		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys, Secret: p.secret.Fingerprint(),

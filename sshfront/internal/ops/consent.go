@@ -72,31 +72,23 @@ func (a Actor) consentToLeave(name string) error {
 	case c.deleted > 0:
 		return ask(name, "You are the last member of %s, so leaving deletes it with its %s. To do that, type again: /part %[1]s", name, lang.Count(c.deleted, "message"))
 	}
-	return ask(name, "You are the last member of %s, so leaving erases all its messages, for good. To do that, type again: /part %[1]s", name)
+	return ask(name, "You are the last member of %s, so leaving erases %s, for good. To do that, type again: /part %[1]s", name, countOfMessages(a.countIn(0, name)))
 }
 
 // consentToRemove asks an operator of the cluster who removes the last member of a room from outside.
 func (a Actor) consentToRemove(who User) error {
 	question := fmt.Sprint("/kick ", a.Place, " ", who.ID)
-	if !a.mustAsk(question) || a.CheckOperator() != nil || !a.closingOf(a.Place, who.ID).loses {
+	if !a.mustAsk(question) || a.CheckOperator() != nil {
 		return nil
+	}
+	switch c := a.closingOf(a.Place, who.ID); {
+	case !c.loses:
+		return nil
+	case !c.archived:
+		return ask(question, "This removes the last member of %s, so it closes, which erases %s for good. To do that, repeat the command.",
+			a.Place, countOfMessages(a.countIn(0, a.Place)))
 	}
 	return ask(question, "This removes the last member of %s, so it closes, and no user can read its messages again. To do that, repeat the command.", a.Place)
-}
-
-// consentToKeep asks before a retention period erases messages. typed is that period as the actor wrote it.
-func (a Actor) consentToKeep(keeps id.Duration, typed string) error {
-	var now id.Wall
-	archived := false
-	a.View(func(st *fsm.State) { now, archived = st.Clock(), st.HasArchive() })
-	switch question := fmt.Sprint("/keep ", a.Place, " ", keeps); {
-	case !a.mustAsk(question) || !archived || !a.wouldErase(keeps, now):
-		return nil
-	case keeps == room.KeepsNothing:
-		return ask(question, "This erases all messages of %s, for good. To do that, type again: /keep %s", a.Place, typed)
-	default:
-		return ask(question, "This erases the messages of %s that are older than %s, for good. To do that, type again: /keep %s", a.Place, texts.Span(keeps), typed)
-	}
 }
 
 // consentToOpen asks before the messages of a private room become public.
@@ -161,6 +153,9 @@ func (a Actor) ForgetQuestion() (text, question string, err error) {
 	if len(emptied) > 0 {
 		text += "\n" + a.Lang.Text("You are the last member of %s, so the messages of others there are erased, too.", strings.Join(emptied, ", "))
 	}
+	if n, exact := a.countOfOthers(all); n > 0 {
+		text += "\n" + a.Lang.Text("That also erases %s of other users.", countOfMessages(n, exact))
+	}
 	if closed {
 		text += "\n" + a.Lang.Text("You cannot log in again until an operator lets you in.")
 	}
@@ -188,18 +183,6 @@ func (a Actor) mayFind(q archival.Query) bool {
 	q.Limit = 1
 	p := reader.Select(q)
 	return len(p.Rows) > 0 || p.More() || p.Partial()
-}
-
-// wouldErase reports whether the room has a message that a retention period removes at once, or may have one.
-func (a Actor) wouldErase(keeps id.Duration, now id.Wall) bool {
-	if keeps == 0 {
-		return false
-	}
-	reader := a.past()
-	reader.Ignored = true
-	oldest := reader.Collect(archival.Query{Spans: past.In(a.Place), Forward: true, Limit: 20, Match: func(r *archival.Row) bool { return !r.Deleted() }})
-	return oldest.Partial() || (len(oldest.Rows) == 0 && oldest.More()) ||
-		slices.ContainsFunc(oldest.Rows, func(r archival.Row) bool { return keeps == room.KeepsNothing || r.Wall < now-id.Wall(keeps) })
 }
 
 // EmptiedBy returns the rooms that lose all their messages if a user leaves, because they close and have a retention period.

@@ -82,9 +82,3 @@ func (a Actor) SetSlow(d id.Duration) (Change, error) {
 	}
 	return change, nil
 }
-
-// SetRetention sets how long the actor's room keeps its messages. typed is that period as the actor wrote it.
-func (a Actor) SetRetention(keeps id.Duration, typed string) (Change, error) {
-	change := Change{Command: fsm.RoomRetain{Room: a.Place, Keeps: keeps}.By, Obstacle: a.CheckOperator()}
-	return change, a.consentToKeep(keeps, typed)
-}

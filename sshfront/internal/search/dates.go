@@ -16,7 +16,6 @@ var (
 	// The year comes first, because 3/4 is a day in March for some users and in April for others.
 	calendarDate = regexp.MustCompile(`^((?:19|20)\d\d)(?:[-/.年](\d\d?)(?:[-/.月](\d\d?)日?|月)?|年)?$`)
 	wholeDays    = regexp.MustCompile(`^(\d{1,4}) ?(?:d|days?|天)$`)
-	minOrMonths  = regexp.MustCompile(`^[\d.,]+ ?m$`)
 	dateOrSpan   = regexp.MustCompile(`^\d+[月日]`) // 3月 is March to most users, and 5日 the fifth
 )
 
@@ -66,8 +65,8 @@ func periodOf(filter, value string, now time.Time) (p Period, is bool, err error
 		return p, true, lang.New("%.40s can mean today or a week ago. Write today or the date.", typed)
 	case value == "" || value[0] < '0' || value[0] > '9':
 		return p, false, nil
-	case MinOrMonths(value, typed) != nil:
-		return p, true, MinOrMonths(value, typed)
+	case amount.MayMeanMonths(value):
+		return p, true, lang.New("%.40s can mean minutes or months. Write min or mo.", typed)
 	case err != nil || d == 0 || dateOrSpan.MatchString(value):
 		return p, true, lang.New("%.40s is not a clear date. Write the year first, as in 2026-03-05 or 2026-03, or today, yesterday or 2d.", typed)
 	case filter == "on":
@@ -133,13 +132,4 @@ func dayStart(t time.Time, days int) time.Time {
 		_, start = start.ZoneBounds()
 	}
 	return start
-}
-
-// MinOrMonths returns an error for a span such as 6m, which people write for minutes and for months. typed is the
-// word that it stands in.
-func MinOrMonths(span, typed string) error {
-	if minOrMonths.MatchString(span) {
-		return lang.New("%.40s can mean minutes or months. Write min or mo.", typed)
-	}
-	return nil
 }
