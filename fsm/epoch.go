@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/audit"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
+	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 )
 
@@ -63,6 +64,21 @@ func (s *State) RecordAct(a audit.Act) {
 	s.step(func(t *tx) {
 		a.ID = t.Emit(turn.Event{Kind: turn.ActBegun})
 		t.acts.Begin(t.Turn, a)
+	})
+}
+
+// ClearAges ends retention.age and the ages of rooms, so that an old state loses no messages when it runs again.
+// Rooms that keep nothing stay so. Like BeginEpoch, which it follows, it is not a command.
+func (s *State) ClearAges() {
+	s.step(func(t *tx) {
+		if t.Retention().Age > 0 {
+			SetSetting{Name: setting.RetentionAge}.run(t)
+		}
+		for _, r := range t.rooms.Rooms() {
+			if r.Keeps > 0 {
+				Retain{Room: r.Name}.run(t)
+			}
+		}
 	})
 }
 

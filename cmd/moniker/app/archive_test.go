@@ -102,7 +102,7 @@ func TestNewEpochsNameTheirLossFirst(t *testing.T) {
 	}
 	adminOf(t, partial, "setting", "set", "retention.age", "1y")
 	_, said = restored(t, adminOf(t, partial, "backup"))
-	wantIn(t, said, "had lost messages before", "is erased a minute after")
+	wantIn(t, said, "had lost messages before", "setting set retention.age 365d")
 
 	rotten, _ := restored(t, adminOf(t, first, "backup"))
 	file := filepath.Join(rotten.Dir, archive.File)

@@ -36,6 +36,7 @@ type epoch struct {
 	host    cluster.HostKeys
 	command string         // for `admin audit`
 	files   *folder.Folder // the replacement, if it is begun
+	cleared *ages          // gets the ages of an old state; nil: the ages stay
 }
 
 // beginEpoch makes the node of a folder the only one of a new cluster, which continues with the
@@ -71,6 +72,9 @@ func beginEpoch(f *folder.Folder, e epoch, errs io.Writer) error {
 	})
 	if err != nil {
 		return err
+	}
+	if e.cleared != nil {
+		e.cleared.takeFrom(state)
 	}
 	state.RecordAct(localAct(e.command, r.Name, began))
 	e.sequel.Extend(changes, state)

@@ -101,11 +101,17 @@ func recoverNode(ctx context.Context, dir string, yes, copied bool, s Streams) e
 	}
 	command += fmt.Sprintf(" (cluster %s up to entry %d of term %d)", r.Cluster, left.Index, left.Term)
 	r.ArchiveOwner = archiveOwner(r)
-	if err := beginEpoch(f, epoch{record: r, state: left.State, sequel: left.Archive, host: hostKeysOf(keys), command: command}, s.Err); err != nil {
+	next := epoch{record: r, state: left.State, sequel: left.Archive, host: hostKeysOf(keys), command: command}
+	var cleared ages
+	if copied {
+		next.cleared = &cleared
+	}
+	if err := beginEpoch(f, next, s.Err); err != nil {
 		return err
 	}
 	printHostKeys(s.Out, hostKeysOf(keys), r.Name)
 	printBegun(s.Out, dir, r)
+	io.WriteString(s.Out, cleared.advice(dir))
 	return nil
 }
 

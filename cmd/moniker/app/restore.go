@@ -24,10 +24,8 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/archivetext"
-	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/member"
-	"moniker/fsm/room"
 	"moniker/sshfront/render"
 	"moniker/sshfront/safe"
 )
@@ -100,9 +98,10 @@ func restore(ctx context.Context, c Config, from string, s Streams) error {
 	if err := target.finish(b); err != nil {
 		return err
 	}
-	warning := lossWarning(ctx, b) + expiryWarning(b.State)
+	warning := lossWarning(ctx, b)
+	var cleared ages
 	if err := beginEpoch(target.folder, epoch{
-		record: r, state: b.State, sequel: cluster.SequelOf(b.State), host: hostKeysIn(b.Header), files: target.files,
+		record: r, state: b.State, sequel: cluster.SequelOf(b.State), host: hostKeysIn(b.Header), files: target.files, cleared: &cleared,
 		command: fmt.Sprintf("restore (cluster %s as of %s)", b.State.Cluster(), b.Made.UTC().Format(time.RFC3339)),
 	}, s.Err); err != nil {
 		return err
@@ -110,6 +109,7 @@ func restore(ctx context.Context, c Config, from string, s Streams) error {
 	fmt.Fprintf(s.Out, "%sRestored the backup that %s made on %s: %s.\n", warning, safe.Line(b.Node), day(b.Made), contents(b.State, b.Messages))
 	printHostKeys(s.Out, hostKeysIn(b.Header), "the backup")
 	printBegun(s.Out, c.Dir, r)
+	io.WriteString(s.Out, cleared.advice(c.Dir))
 	return nil
 }
 
@@ -201,16 +201,6 @@ func lossWarning(ctx context.Context, b backup.Contents) string {
 	return gapWarning(ctx, nil, b.Coverage.Gaps, "the backup")
 }
 
-// expiryWarning returns the lines about the ages in a backup, if it has any.
-func expiryWarning(s *fsm.State) string {
-	if s.Retention().Age == 0 && !slices.ContainsFunc(s.Rooms().Rooms(), func(r room.Room) bool { return r.Keeps > 0 }) {
-		return ""
-	}
-	return "The backup has retention.age, or rooms with an age. What is older by now is erased a minute after\n" +
-		"the node starts. To keep it, end that at once: moniker admin setting set retention.age 0, and\n" +
-		"moniker admin room keep ROOM default\n"
-}
-
 // onHost returns c with the defaults of restore. The addresses matter only until serve is given others. If the node
 // will start with --peers, it finds its address in that list, so --peer need not have a host.
 func onHost(c Config, host string, withPeers bool) Config {
@@ -277,7 +267,7 @@ func checkBackup(ctx context.Context, from string, s Streams) error {
 	row := func(label, format string, args ...any) {
 		fmt.Fprintf(&out, "%-14s %s\n", label, safe.Line(fmt.Sprintf(format, args...)))
 	}
-	out.WriteString("The backup is whole, and this release can restore it.\n" + lossWarning(ctx, b) + expiryWarning(b.State))
+	out.WriteString("The backup is whole, and this release can restore it.\n" + lossWarning(ctx, b))
 	row("made", "%s (%s ago) by %s, release %s", day(h.Made), render.Ago(max(time.Since(h.Made), 0)), h.Node, h.Release)
 	row("cluster id", "%s", state.Cluster())
 	row("nodes", "%s", strings.Join(nodes, ", "))
@@ -286,6 +276,9 @@ func checkBackup(ctx context.Context, from string, s Streams) error {
 	signers, _ := parseHostKeys(hostKeysIn(h)) // readBackup has checked them
 	for i, signer := range signers {
 		row([]string{"host key", "next host key"}[i], "%s", ssh.FingerprintSHA256(signer.PublicKey()))
+	}
+	for _, args := range agesOf(state) {
+		row("restore clears", "%s", args)
 	}
 	if _, err := io.WriteString(s.Out, out.String()); err != nil {
 		return cli.Failf("", "cannot write to standard output: %s.", cli.Reason(err))
