@@ -286,6 +286,7 @@ func TestSameAnswersAsTheArchiveInMemory(t *testing.T) {
 				must(t, d.Close())
 				reopen()
 			}
+			must(t, d.Check(t.Context()))
 			w.compare(d, model)
 		}
 		compareCounters(t, d, model)
