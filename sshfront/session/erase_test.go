@@ -146,7 +146,7 @@ func TestLastMemberLearnsWhetherTheMessagesStay(t *testing.T) {
 		p.Keys("/join #diary\n", "mine\n", "/part\n", "/part\n")
 		p.Shows("can export them until.*can still export")
 		p.Keys("/join #diary\n", "/keep 1y\n", "mine\n", "/part\n", "/part\n")
-		p.Shows("leaving erases all.*deleted with its messages")
+		p.Shows("leaving erases 1 message.*deleted with its messages")
 	}, "terminal")
 }
 

@@ -136,3 +136,11 @@ func TestStatusShowsWhatTheSizeHasErased(t *testing.T) {
 		}
 	}
 }
+
+func TestErasureCountsTheMessagesOfOthers(t *testing.T) {
+	f, u := talking(t, 3)
+	u[1].do(fsm.Post{To: "alice", Text: "hello"}.By)
+	if r := f.run(0, "person forget alice --yes"); !strings.Contains(r.err, "Erasing alice also erases 1 message of other users.") {
+		t.Errorf("got %+v", r)
+	}
+}

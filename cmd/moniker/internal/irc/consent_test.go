@@ -93,7 +93,7 @@ func TestErasingAndOpeningNeedConsent(t *testing.T) {
 		}
 		alice.does("MODE #notes -i", ":alice MODE #notes -i")
 		alice.does("MONIKER #notes keep nothing", "NOTICE #notes :...for good...")
-		alice.does("MONIKER #notes keep nothing", "NOTICE #notes :#notes keeps nothing.")
+		alice.does("MONIKER #notes keep nothing", "NOTICE #notes :#notes keeps nothing.", "NOTICE #notes :Keeping nothing erases 1 message now.")
 	})
 }
 
