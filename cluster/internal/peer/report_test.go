@@ -68,10 +68,10 @@ func TestReportKeepsItsBytes(t *testing.T) {
 			Kept: true, Coverage: archival.Coverage{Through: 12, Gaps: archival.Ranges{{After: 1, Through: 2}}}, Size: archival.Size{Messages: 1},
 			Stored: 11, Queued: 13, Trouble: "t", Waits: "w",
 		},
-		Unscrubbed: Unscrubbed{Since: 7, Overdue: true}, Standing: "s",
+		Unscrubbed: Unscrubbed{Since: 7, Overdue: true}, Standing: "s", ErasedBySize: ErasedBySize{Messages: 2, Last: 3},
 	}
 	if got, want := string(r.encode(true)), "\x01\x02\x03\x01l\x01r\x04\x05\x06\x0e\x01\x08\x09\x01f\x0a\x0b"+
-		"\x01\x0c\x01\x01\x02\x00\x02\x00\x00\x0b\x0d\x01t\x00\x01w"+"\x0e\x01"+"\x01s"; got != want {
+		"\x01\x0c\x01\x01\x02\x00\x02\x00\x00\x0b\x0d\x01t\x00\x01w"+"\x0e\x01"+"\x01s"+"\x00\x00\x00"+"\x04\x06"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
