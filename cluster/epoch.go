@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -34,11 +35,36 @@ type Remains struct {
 	Archive Sequel
 }
 
+// Later reads what an archive has from after the state. It returns the number of messages, which the sequel erases,
+// and rows that undo the later edits of older messages, which the caller adds to the sequel.
+func (r Remains) Later(ctx context.Context, a ArchiveStore) (messages int64, undo archival.Batch, err error) {
+	last, end := archival.End(r.State.Applied()), archival.End(math.MaxInt64)
+	for at := last; err == nil && end.After(at); {
+		var b archival.Batch
+		b, at, err = a.Changes(ctx, at, end, 1<<20)
+		for _, row := range b.Rows {
+			was, known := r.State.History().Find(row.Place, row.ID) // only a message of the state can be edited
+			switch {
+			case row.Deleted():
+			case row.ID.After(last):
+				messages++
+			case known && was.Text != row.Text:
+				row.Message = was
+				row.Version.Sub += math.MaxUint32 / 4 // after all events of its entry
+				undo.Rows = append(undo.Rows, row)
+			}
+		}
+	}
+	return messages, undo, err
+}
+
 // Sequel is the rows and erasures of some entries. The archive of a stopped node or of a backup needs it to
 // continue with a later state, such as that of a new epoch.
 type Sequel struct {
 	Entries archival.Range
 	archival.Batch
+
+	recovered bool // the archive may have rows of entries that the state has never applied
 }
 
 // SequelOf returns the empty sequel that begins after a state.
@@ -47,7 +73,15 @@ func SequelOf(s *fsm.State) Sequel {
 }
 
 // Extend adds what has changed until the state s. So the jump of the index in a new epoch is no gap.
+//
+// The sequel of Remains also erases all messages in that jump. The archive may be newer than the log, and the rights
+// to such messages are unknown. The erasure does not depend on the archive's coverage, which may be unreadable.
 func (q *Sequel) Extend(b archival.Batch, s *fsm.State) {
+	if q.recovered && s.Applied() > q.Entries.Through {
+		at := id.Event{Index: s.Applied()}
+		q.Erasures = append(q.Erasures, archival.Erasure{Version: at, After: archival.End(q.Entries.Through), Through: at})
+		q.recovered = false
+	}
 	q.Add(b)
 	q.Entries.Through = s.Applied()
 }
@@ -118,6 +152,7 @@ func ReadStore(ctx context.Context, s store.Store, self id.Node, progress func(d
 		return Remains{}, err
 	}
 	left.Known = known.Known()
+	left.Archive.recovered = true
 	for _, server := range servers {
 		left.Alone = left.Alone && (server.Suffrage != raft.Voter || id.Node(server.ID) == self)
 	}

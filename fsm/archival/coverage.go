@@ -108,6 +108,9 @@ func (c Coverage) Has() Ranges {
 // Lacks returns the gaps and the holes. They stay until they are filled, or an operator accepts the loss.
 func (c Coverage) Lacks() Ranges { return c.Gaps.Union(c.Holes) }
 
+// Missing returns the gaps, the holes and the lost ranges. A backup can fill all three.
+func (c Coverage) Missing() Ranges { return c.Lacks().Union(c.Lost) }
+
 // Filled returns the coverage of an archive that has received all rows and erasures of some entries.
 func (c Coverage) Filled(entries ...Range) Coverage {
 	return Coverage{Through: c.Through, Gaps: c.Gaps.Without(entries...), Lost: c.Lost.Without(entries...), Holes: c.Holes.Without(entries...)}

@@ -10,7 +10,7 @@ import (
 // Why an archive gives no answer. A reader then uses the messages that the state has.
 var (
 	ErrNone       = errors.New("there is no archive below feature level 3")
-	ErrIncomplete = errors.New("the archive of this node is being filled from the other nodes")
+	ErrIncomplete = errors.New("the archive of this node has a gap")
 	ErrDamaged    = errors.New("the archive is damaged")
 )
 
@@ -74,8 +74,12 @@ func (q *Query) start(place string) (after id.Event, in bool) {
 }
 
 // Misses returns the floor that an erasure leaves in the query's range. It reports false if there is
-// none. The erasure of a user's messages leaves no floor, as a deleted message leaves none.
+// none. The erasure of a user's messages leaves no floor, as a deleted message leaves none. Nor does that of
+// the entries which a recovery has left behind, because they are no part of this cluster's history.
 func (q *Query) Misses(e Erasure) (Floor, bool) {
+	if e.Place == "" && e.After != (id.Event{}) {
+		return Floor{}, false
+	}
 	after, in := q.start(e.Place)
 	if e.Place == "" {
 		in = q.Everywhere || q.Partner != "" || slices.ContainsFunc(q.Spans, func(s Span) bool { return e.Through.After(s.After) })

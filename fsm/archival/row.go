@@ -32,7 +32,7 @@ func (r *Row) Code(x *wire.Coder) {
 // Erasure removes the messages after After, up to and including Through.
 //
 //	Place  Who  it removes
-//	-      -    all messages: the cluster's retention
+//	-      -    all messages: the cluster's retention, or with After, what is newer than a recovered state
 //	set    -    those of a place: its retention, a deleted room, a conversation of a guest
 //	set    set  those of one author in a place
 //	-      set  a person: their messages, their conversations, and their traces in other messages
