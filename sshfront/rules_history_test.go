@@ -47,7 +47,7 @@ func incompleteArchiveIsReported(s *fronttest.Scene) {
 	s.Operate(fronttest.SettingTo(setting.LimitRoomMessages, 1000)) // so that the state does not look full
 	s.World.Events.Lose()
 	s.World.Log.Archive.Fail(archival.ErrIncomplete)
-	read(s, "ops").Shows(`still copying|"incomplete":true`, `line 29\.`)
+	read(s, "ops").Shows(`lacks a part|"incomplete":true`, `line 29\.`)
 }
 
 func archiveHasNothingOfTheOldRoom(s *fronttest.Scene) {

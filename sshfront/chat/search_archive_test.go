@@ -145,7 +145,7 @@ func TestSearchSaysThatOlderMessagesHaveExpired(t *testing.T) {
 }
 
 func TestSearchSaysWhyTheArchiveGivesNoAnswer(t *testing.T) {
-	for fault, want := range map[error]string{archival.ErrIncomplete: "still copying them", errors.New("disk"): "cannot read its archive"} {
+	for fault, want := range map[error]string{archival.ErrIncomplete: "lacks a part of its archive", errors.New("disk"): "cannot read its archive"} {
 		w := newArchivedOps(t)
 		w.post("bob", "#ops", "the old contract")
 		w.bury(20)

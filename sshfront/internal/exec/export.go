@@ -37,13 +37,16 @@ func (c command) export() int {
 	case c.ctx.Err() != nil && err != nil:
 		exit = c.exit(err)
 	case errors.Is(err, archival.ErrIncomplete):
-		exit = c.refuse("%s is still copying messages from the other nodes. Use another node, or try later.", c.Host.NodeName)
+		exit = c.refuse("%s lacks a part of its archive. Use another node, try later, or ask an operator.", c.Host.NodeName)
 	case err != nil:
 		exit = c.refuse("%s cannot read its archive. Use another node, or try later.", c.Host.NodeName)
 	case !done.Known && done.Messages == 0:
 		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("Nothing is stored about you."))
 	case done.StateOnly:
 		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("This cluster has no archive yet, so it has only the newest messages."))
+	}
+	if a, knows := c.Host.Archive.(interface{ MayLackRows() bool }); err == nil && knows && a.MayLackRows() {
+		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("The export may lack messages, because a part of the archive was damaged or lost."))
 	}
 	if err != nil && done.Begun {
 		c.refuse("The export is not whole.")

@@ -67,7 +67,7 @@ func (p Page) Note() *lang.Phrase {
 	case !p.Partial():
 		return nil
 	case errors.Is(p.Why, archival.ErrIncomplete):
-		return lang.New("Older messages may be missing for now, because this node is still copying them from the others.")
+		return lang.New("Older messages may be missing for now, because this node lacks a part of its archive.")
 	}
 	return lang.New("Older messages may be missing for now, because this node cannot read its archive.")
 }
