@@ -94,6 +94,7 @@ type Config struct {
 	Age      func() time.Duration // time since this node last had the newest state for sure
 	Feed     Feed
 	Archive  Archive               // nil: the node has none
+	Stored   Archive               // for counts; it also answers while the disk is full; nil: Archive
 	Secret   string                // the fingerprint of this node's shared secret; empty: it has none
 	Backup   func(io.Writer) error // writes a backup of what this node has applied, without the archive
 	Stopping <-chan struct{}       // closed when the node is about to stop; nil: never
@@ -103,7 +104,7 @@ type Config struct {
 	// all entries after its last snapshot, and Age says nothing about it. nil: it has caught up.
 	Ready <-chan struct{}
 
-	// BackupAll is Backup with the archive. It writes nothing while that has a gap, and returns
+	// BackupAll is Backup with the archive. It writes nothing while that is being filled, and returns
 	// archival.ErrIncomplete. nil: Backup is used.
 	BackupAll func(context.Context, io.Writer) error
 
@@ -114,12 +115,19 @@ type Config struct {
 	// FetchHostKeys returns nil once Cluster.HostKeys has the newest keys of the cluster, or one of cluster's
 	// errors. If it is nil, this node's keys count as the newest.
 	FetchHostKeys func(context.Context) error
+
+	Repairer  Repairer              // nil: the commands of `archive` fail
+	Spool     func() (Spool, error) // makes a temporary file; it is needed with Repairer
+	Ancestors func() []string       // returns the audit's lines of restore and recover, which the state may have dropped; it is needed with Repairer
 }
 
 // Validate reports a missing field.
 func (c Config) Validate() error {
 	if c.Self == "" || c.Age == nil || c.Feed == nil || c.Backup == nil {
 		return errors.New("admin config: Self, Age, Feed or Backup is missing")
+	}
+	if c.Repairer != nil && (c.Spool == nil || c.Ancestors == nil) {
+		return errors.New("admin config: Repairer needs Spool and Ancestors")
 	}
 	return nil
 }
@@ -145,6 +153,9 @@ func New(node Node, whole Cluster, config Config) *Commands {
 	}
 	if config.Archive == nil {
 		config.Archive = noArchive{}
+	}
+	if config.Stored == nil {
+		config.Stored = config.Archive
 	}
 	return &Commands{node, whole, config, make(chan struct{}, maxWatches)}
 }
@@ -201,7 +212,7 @@ func (c *call) tree() *cobra.Command {
 		c.statusCommand(), c.nickCommand(), c.personCommand(), c.keyCommand(), c.botCommand(), c.sessionCommand(), c.roomCommand(), c.messageCommand(),
 		c.banCommand(), c.muteCommand(), c.allowCommand(), c.motdCommand(),
 		c.nodeCommand(), c.tokenCommand(), c.operatorCommand(), c.settingCommand(), c.hostKeyCommand(), c.caCommand(),
-		c.upgradeCommand(), c.watchCommand(), c.auditCommand(), c.backupCommand())
+		c.upgradeCommand(), c.watchCommand(), c.auditCommand(), c.backupCommand(), c.archiveCommand())
 	root.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: "moniker admin"}
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.CompletionOptions.DisableDefaultCmd = true
@@ -227,6 +238,9 @@ const (
 	endless = "endless" // it runs until the caller stops it
 	file    = "file"    // its answer is a file, not text
 	grants  = "grants"  // its keys get a right, so they must pass pubkey.Key.Check
+
+	slow        = "slow"         // it writes its progress to standard error
+	readsBackup = "reads backup" // from standard input
 )
 
 func granting(cmd *cobra.Command) *cobra.Command {

@@ -90,6 +90,9 @@ func (c *call) backup(cmd *cobra.Command, confirm, stateOnly bool) error {
 	if !c.stale && !stateOnly && c.config.BackupEnded != nil {
 		c.config.BackupEnded(err == nil)
 	}
+	if err == nil && !stateOnly {
+		c.noteMissing(cmd.Context(), "backup")
+	}
 	return err
 }
 
@@ -151,10 +154,12 @@ func notForTerminal(do string) error {
 type counter struct {
 	io.Writer
 	written atomic.Int64
+	err     error // the first one
 }
 
 func (c *counter) Write(p []byte) (int, error) {
 	n, err := c.Writer.Write(p)
 	c.written.Add(int64(n))
+	c.err = cmp.Or(c.err, err)
 	return n, err
 }

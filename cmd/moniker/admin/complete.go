@@ -76,6 +76,12 @@ func Endless(args []string) bool { return annotated(args, endless) }
 // WritesFile reports whether the answer to a command is a file and not text.
 func WritesFile(args []string) bool { return annotated(args, file) }
 
+// IsSlow reports whether a command writes its progress to standard error.
+func IsSlow(args []string) bool { return annotated(args, slow) }
+
+// ReadsBackup reports whether a command reads a backup from standard input.
+func ReadsBackup(args []string) bool { return annotated(args, readsBackup) }
+
 // Changes reports whether a command may change something. It returns true for a command
 // that does not exist.
 func Changes(args []string) bool { return !annotated(args, query) }

@@ -164,10 +164,7 @@ func (c *call) submit(ctx context.Context, command fsm.Command) (answer fsm.Answ
 // change records the operator's act and then runs gather on the newest state. Every command
 // that changes something calls it first. It refuses --stale.
 func (c *call) change(ctx context.Context, gather func(*fsm.State)) error {
-	if c.stale {
-		return &cli.Error{Exit: cli.Usage, What: "--stale is for commands that only read.", Do: "Leave --stale out."}
-	}
-	if err := c.readNewest(ctx, func(*fsm.State) {}, seeNodes); err != nil {
+	if err := c.mayChange(ctx); err != nil {
 		return err
 	}
 	if err := c.beginAct(ctx); err != nil {
@@ -175,6 +172,14 @@ func (c *call) change(ctx context.Context, gather func(*fsm.State)) error {
 	}
 	c.node.View(gather)
 	return nil
+}
+
+// mayChange returns an error unless there is a leader, and the caller may change something. It records nothing.
+func (c *call) mayChange(ctx context.Context) error {
+	if c.stale {
+		return &cli.Error{Exit: cli.Usage, What: "--stale is for commands that only read.", Do: "Leave --stale out."}
+	}
+	return c.readNewest(ctx, func(*fsm.State) {}, seeNodes)
 }
 
 // changeBlind is change for commands that need nothing from the state.

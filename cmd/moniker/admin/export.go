@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/archivetext"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
@@ -125,7 +125,7 @@ func (c *call) exported(ctx context.Context, of string, done export.Result, err 
 		if done.StateOnly {
 			fmt.Fprintln(c.Stderr, "There is no archive below feature level 3, so these are only the newest messages.")
 		} else {
-			fmt.Fprint(c.Stderr, strings.TrimLeft(c.lossLine(ctx, c.briefStatus(ctx)), " "))
+			c.noteMissing(ctx, "export")
 		}
 		return nil
 	}
@@ -146,12 +146,16 @@ func (c *call) briefStatus(ctx context.Context) cluster.Status {
 	return c.cluster.Status(ctx)
 }
 
-// otherArchive names another node whose archive is complete.
+// otherArchive names another node whose archive is complete, or says what else to do.
 func (c *call) otherArchive(ctx context.Context) string {
-	for _, n := range c.briefStatus(ctx).Nodes {
+	s := c.briefStatus(ctx)
+	for _, n := range s.Nodes {
 		if n.Name != c.config.Self && n.Archive != nil && !n.ArchiveIsUnwell() {
 			return "Run this on " + n.Name + ", whose archive is complete."
 		}
+	}
+	if own := archiveOfSelf(s); len(own.Gaps) > 0 && !own.Filling() {
+		return "No member can fill the gap.\n" + archivetext.WaysOut
 	}
 	return "No node that answers has a complete archive. To see what they wait for: moniker admin status"
 }

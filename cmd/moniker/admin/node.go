@@ -14,6 +14,7 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/archivetext"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
@@ -133,6 +134,9 @@ func (c *call) nodeRemove(ctx context.Context, name string, acceptLoss bool) err
 	if err := c.propose(ctx, fsm.RemoveMember{Node: node}, name); err != nil {
 		return err
 	}
+	if len(s.OnlyOn(node)) > 0 {
+		fmt.Fprintf(c.Stderr, "What only %s had stays a gap in the archive, which hides older messages.\n%s\n", name, archivetext.WaysOut)
+	}
 	return c.awaitRemoval(ctx, node, name)
 }
 
@@ -142,7 +146,7 @@ func (c *call) mayRemove(s cluster.Status, node id.Node, name string, acceptLoss
 	if err != nil || acceptLoss || len(s.OnlyOn(node)) == 0 {
 		return err
 	}
-	return cli.Failf("Keep it running, or start it, until another archive is complete: moniker admin status\n"+
+	return cli.Failf("Keep it running, or start it, until the other nodes have copied them: moniker admin status\n"+
 		"If its folder is lost: moniker admin node remove --accept-loss "+name, "%s may have messages that no other running node has.", name)
 }
 
@@ -155,7 +159,7 @@ func removalWarning(s cluster.Status, node id.Node, name string) *cli.Error {
 		}
 	}
 	if len(s.OnlyOn(node)) > 0 {
-		state += " Messages that only it has are lost."
+		state += " Messages that only it has are lost, unless a backup has them."
 	}
 	s.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(n cluster.NodeStatus) bool { return n.ID == node })
 	up, all := s.Voters()

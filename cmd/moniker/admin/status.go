@@ -88,11 +88,21 @@ type archiveJSON struct {
 	Bytes     int64       `json:"file_bytes"`
 	Unindexed int64       `json:"unindexed"`
 	Queued    uint64      `json:"queue_percent"`
-	Complete  bool        `json:"complete"` // it has no gaps
-	Gaps      []rangeJSON `json:"gaps"`     // are being filled from other nodes
-	Lost      []rangeJSON `json:"lost"`     // no node had them
+	Complete  bool        `json:"complete"` // it has neither gaps nor holes
+	Gaps      []rangeJSON `json:"gaps"`     // may lack erasures, so they hide older messages
+	Lost      []rangeJSON `json:"lost"`     // their loss was accepted
 	Waits     text        `json:"waits"`    // why the gaps are not filled; null while they are
 	Trouble   text        `json:"trouble"`  // why it cannot be written; null if it can
+
+	Holes      []rangeJSON `json:"holes"`      // lack damaged messages, and hide nothing
+	Unfillable []rangeJSON `json:"unfillable"` // the part of the gaps and holes that no member has
+}
+
+func archiveAsJSON(a cluster.ArchiveReport) *archiveJSON {
+	return &archiveJSON{
+		Messages: a.Messages, Bytes: a.FileBytes, Unindexed: a.Unindexed, Queued: a.Queued, Complete: a.Complete(), Waits: text(a.Waits), Trouble: text(a.Trouble),
+		Gaps: rangesAsJSON(a.Gaps), Lost: rangesAsJSON(a.Lost), Holes: rangesAsJSON(a.Holes), Unfillable: rangesAsJSON(a.Unfillable),
+	}
 }
 
 // rangeJSON is entries of the log.
@@ -140,7 +150,7 @@ func (c *call) showStatus(ctx context.Context, s cluster.Status) error {
 		return c.showJSON(statusAsJSON(s))
 	}
 	io.WriteString(c.Stdout, statusLine(s, c.Width, c.Color)+statusTable(s).Text(c.Width, c.Color)+electionLines(s)+slowLine(s)+clockLines(s)+
-		erasedLines(s)+archiveLines(s)+c.lossLine(ctx, s)+clusterLines(s)+levelLine(s))
+		erasedLines(s)+c.gapLines(ctx, s.Nodes...)+archiveLines(s)+c.lossLine(ctx, archiveOfSelf(s))+clusterLines(s)+levelLine(s))
 	if s.Awaits != "" {
 		fmt.Fprintf(c.Stdout, "%s admits no users yet: %s\n", s.Self, s.Awaits)
 	}
@@ -164,16 +174,17 @@ func degraded(s cluster.Status) error {
 		case n.Archive.Trouble != "":
 			troubles = append(troubles, n.Name+" cannot write its archive")
 		default:
-			troubles = append(troubles, "the archive of "+n.Name+" is being filled")
+			troubles = append(troubles, "the archive of "+n.Name+" "+archivetext.Condition(*n.Archive))
 		}
 	}
 	if len(troubles) == 0 {
 		return nil
 	}
-	return &cli.Error{
-		Exit: cli.Degraded, What: "the cluster is degraded: " + strings.Join(troubles, ", ") + ".",
-		Do: "The chat continues. Bring all voters back before you stop another node.",
+	do := "The chat continues. Bring all voters back before you stop another node."
+	if slices.ContainsFunc(s.Nodes, func(n cluster.NodeStatus) bool { return n.Archive != nil && len(n.Archive.Unfillable) > 0 }) {
+		do = "The chat continues. Keep the earlier backups.\n" + archivetext.WaysOut
 	}
+	return &cli.Error{Exit: cli.Degraded, What: "the cluster is degraded: " + strings.Join(troubles, ", ") + ".", Do: do}
 }
 
 // noMajority returns the error of --check. It names the voters that do not answer.
@@ -254,7 +265,7 @@ func statusAsJSON(s cluster.Status) statusJSON {
 			j.Sessions = new(n.Sessions)
 		}
 		if a := n.Archive; a != nil {
-			j.Archive = &archiveJSON{a.Messages, a.FileBytes, a.Unindexed, a.Queued, a.Complete(), rangesAsJSON(a.Gaps), rangesAsJSON(a.Lost), text(a.Waits), text(a.Trouble)}
+			j.Archive = archiveAsJSON(*a)
 		}
 		out.Nodes = append(out.Nodes, j)
 	}
@@ -376,11 +387,7 @@ func archiveLines(s cluster.Status) (lines string) {
 		switch a, of := n.Archive, "The archive of "+n.Name; {
 		case a.Trouble != "":
 			lines += fmt.Sprintf("%s cannot be written: %s.\n", of, safe.Line(a.Trouble))
-		case !a.Complete():
-			lines += fmt.Sprintf("%s is being filled, and has %s so far.\n  Users of %s see only the newest messages until then.\n", of, render.Plural(int(a.Messages), "message"), n.Name)
-			if a.Waits != "" {
-				lines += "  It waits: " + safe.Line(a.Waits) + ".\n"
-			}
+		case a.Filling(): // gapLines has it
 		case a.Queued >= 50:
 			lines += fmt.Sprintf("%s does not keep up: its queue is %d%% full.\n", of, a.Queued)
 		case a.Unindexed >= manyUnindexed:
@@ -388,16 +395,6 @@ func archiveLines(s cluster.Status) (lines string) {
 		}
 	}
 	return lines + fmt.Sprintf("archive %s, %s\n", render.Plural(int(messages), "message"), archivetext.Size(bytes))
-}
-
-// lossLine returns a line about the messages that no node had any more, if there are any.
-func (c *call) lossLine(ctx context.Context, s cluster.Status) string {
-	for _, n := range s.Nodes {
-		if n.Name == s.Self && n.Archive != nil && len(n.Archive.Lost) > 0 {
-			return "  Messages " + archivetext.When(ctx, c.config.Archive, n.Archive.Lost) + " may be missing, because no node had them.\n"
-		}
-	}
-	return ""
 }
 
 // clusterLines returns the warnings of other clusters, and the id of this one.

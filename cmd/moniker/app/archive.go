@@ -58,14 +58,25 @@ func addSequel(f *folder.Folder, db cluster.ArchiveStore) error {
 		return folder.Damaged(f.Path(sequelFile), d.Done().Error())
 	}
 	if db.Coverage().Through < q.Entries.Through {
-		if err = db.Write(q.Batch, q.Coverage(db.Coverage())); errors.Is(err, archival.ErrDamaged) {
-			if err = db.Rebuild(context.Background()); err == nil {
-				err = db.Write(q.Batch, q.Coverage(db.Coverage()))
-			}
-		}
+		err = repairing(context.Background(), db, func() error { return db.Write(q.Batch, q.Coverage(db.Coverage())) })
 	}
 	if err == nil {
 		f.Remove(sequelFile)
+	}
+	return err
+}
+
+// maxRepairs ends the repairs of an archive on a disk that damages all that is written.
+const maxRepairs = 1000
+
+// repairing calls use until it meets no damage. One repair may remove only one damaged row.
+func repairing(ctx context.Context, db cluster.ArchiveStore, use func() error) error {
+	err := use()
+	for n := 0; n < maxRepairs && errors.Is(err, archival.ErrDamaged); n++ {
+		if err := db.Rebuild(ctx); err != nil {
+			return err
+		}
+		err = use()
 	}
 	return err
 }

@@ -48,7 +48,7 @@ func awaitArchive(t *testing.T, c Config, messages int) (status string) {
 	t.Helper()
 	if !rig.Holds(time.Minute, func() bool {
 		status = adminOf(t, c, "status")
-		return strings.Contains(status, fmt.Sprintf("\narchive %d messages, ", messages)) && !strings.Contains(status, "being filled")
+		return strings.Contains(status, fmt.Sprintf("\narchive %d messages, ", messages)) && !strings.Contains(status, "The archive of")
 	}) {
 		t.Fatalf("want %d messages:\n%s", messages, status)
 	}
@@ -64,7 +64,7 @@ func recovered(t *testing.T, c Config) string {
 	return out
 }
 
-const mayBeMissing = " may be missing, because no node had them.\n"
+const mayBeMissing = " may be missing, and erased text may be back, because a loss was accepted.\n"
 
 func TestNewEpochsKeepTheArchive(t *testing.T) {
 	t.Parallel()
@@ -96,8 +96,11 @@ func TestNewEpochsNameTheirLossFirst(t *testing.T) {
 	if said := recovered(t, damaged); !strings.HasPrefix(said, "The archive of n5 lacks messages ") || !strings.Contains(said, "may come back") {
 		t.Errorf("recover says:\n%s", said)
 	}
+	ready(t, partial)
+	ready(t, damaged)
+	awaitStatus(t, damaged, "no member can fill")
+	adminOf(t, damaged, "archive", "accept-loss", "--yes")
 	for _, c := range []Config{partial, damaged} {
-		ready(t, c)
 		wantIn(t, awaitArchive(t, c, 20), mayBeMissing)
 	}
 	adminOf(t, partial, "setting", "set", "retention.age", "1y")
@@ -105,10 +108,7 @@ func TestNewEpochsNameTheirLossFirst(t *testing.T) {
 	wantIn(t, said, "had lost messages before", "is erased a minute after")
 
 	rotten, _ := restored(t, adminOf(t, first, "backup"))
-	file := filepath.Join(rotten.Dir, archive.File)
-	data, err := os.ReadFile(file)
-	must(t, err)
-	must(t, os.WriteFile(file, []byte(strings.ReplaceAll(string(data), "a line", "a lane")), 0o600))
+	replaceInArchive(t, rotten, "a line", "a lane")
 	wantIn(t, recovered(t, rotten), "The archive of n5 is damaged.", "even if its term is lower")
 }
 
@@ -169,6 +169,8 @@ func TestLastCopyOfOldMessagesIsGivenUpOnlyByAnOperator(t *testing.T) {
 	}
 	adminOf(t, n1, "node", "remove", "n3", "--accept-loss")
 	out.Await(t, "n4 is ready")
+	awaitStatus(t, n1, "n5 has a gap that no member can fill")
+	adminOf(t, n1, "archive", "accept-loss", "--yes")
 	wantIn(t, awaitArchive(t, n4, 20), mayBeMissing)
 }
 

@@ -90,12 +90,26 @@ func (b backups) writeState(w io.Writer) error { return backup.Write(w, b.header
 
 // write is writeState with the archive. Below feature level 3 there is none, and release 0.2.0 can read the file.
 func (b backups) write(ctx context.Context, w io.Writer) error {
+	_, err := b.writeCovered(ctx, w)
+	return err
+}
+
+// writeCovered writes a backup with the archive, and returns its coverage.
+func (b backups) writeCovered(ctx context.Context, w io.Writer) (has archival.Coverage, err error) {
 	if image := b.node.Image(); !b.node.Archive().Report().Kept { // the image is older, so it is of no higher level
-		return backup.Write(w, b.header(), image)
+		return has, backup.Write(w, b.header(), image)
 	}
-	return backup.WriteAll(w, b.header(), func(put func(archival.Batch) error) (*fsm.Image, archival.Coverage, error) {
-		return b.node.Archive().Copy(ctx, func(batch archival.Batch) error { return cmp.Or(ctx.Err(), put(batch)) })
+	err = backup.WriteAll(w, b.header(), func(put func(archival.Batch) error) (image *fsm.Image, _ archival.Coverage, err error) {
+		image, has, err = b.node.Archive().Copy(ctx, func(batch archival.Batch) error { return cmp.Or(ctx.Err(), put(batch)) })
+		return image, has, err
 	})
+	return has, err
+}
+
+// readCoverage checks a backup, and returns its coverage.
+func readCoverage(ctx context.Context, r io.Reader) (archival.Coverage, error) {
+	b, err := backup.ReadAll(&countedFile{Reader: r, ctx: ctx}, nil)
+	return b.Coverage, err
 }
 
 // ended records the result of an `admin backup`.
@@ -128,7 +142,7 @@ func (b backups) schedule(ctx context.Context) {
 	}
 	(&backupdir.Schedule{
 		Dir: r.BackupDir, Every: every, Keep: int(keep), Cluster: r.Cluster, Node: r.Name, Spread: min(every/10, maxSpread),
-		Sync: b.sync, Write: b.write, Now: b.clock.Now, Tally: b.tally, Log: log,
+		Sync: b.sync, Write: b.writeCovered, Read: readCoverage, Now: b.clock.Now, Tally: b.tally, Log: log,
 		Room: func() error { return checkRoom(diskFree, b.folder.Dir(), r.BackupDir) },
 	}).Run(ctx)
 }

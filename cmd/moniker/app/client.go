@@ -52,6 +52,8 @@ func adminCommand(s Streams, exit *int) *cobra.Command {
 				*exit, err = watch(cmd.Context(), dir, call, s)
 			case admin.WritesFile(args):
 				*exit, err = save(cmd.Context(), dir, call, s)
+			case admin.IsSlow(args):
+				*exit, err = askSlow(cmd.Context(), dir, call, s)
 			default:
 				*exit, err = ask(cmd.Context(), dir, call, s)
 				explainUnread(s, *exit)

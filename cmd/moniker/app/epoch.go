@@ -41,8 +41,8 @@ type epoch struct {
 // beginEpoch makes the node of a folder the only one of a new cluster, which continues with the
 // state of an old one and has its SSH host keys. The nodes of the old cluster are strangers to
 // it, because it has another CA. The folder has the old files or the new ones, whenever this
-// is interrupted. The new ones are read back before they count. Gaps of the archive stay gaps: the
-// node gives them up when it starts, because it is the only member.
+// is interrupted. The new ones are read back before they count. Gaps of the archive stay gaps,
+// until an operator fills them or accepts the loss.
 func beginEpoch(f *folder.Folder, e epoch, errs io.Writer) error {
 	began := time.Now()
 	r := e.record
@@ -152,13 +152,20 @@ func printHostKeys(out io.Writer, host cluster.HostKeys, source string) {
 		"warned of a changed key, and you should rotate again: moniker admin hostkey rotate\n", source)
 }
 
-// gapWarning returns the lines about the gaps of an archive, which no node can fill in a new epoch. whose names it.
-func gapWarning(ctx context.Context, a archivetext.Archive, gaps archival.Ranges, whose string) string {
-	if len(gaps) == 0 {
+// gapWarning returns the lines about the gaps and holes of an archive, which no node can fill in a new epoch. whose
+// names it.
+func gapWarning(ctx context.Context, a archivetext.Archive, c archival.Coverage, whose string) (lines string) {
+	if len(c.Gaps) > 0 {
+		lines = fmt.Sprintf("The archive of %s lacks messages %s.\nThat gap stays, and hides older messages, until you fill it or accept the loss on the running node.\n"+
+			"Text that was deleted or erased in a lost time may come back.\n", whose, archivetext.When(ctx, a, c.Gaps))
+	}
+	if len(c.Holes) > 0 {
+		lines += fmt.Sprintf("The archive of %s lacks damaged messages %s.\n", whose, archivetext.When(ctx, a, c.Holes))
+	}
+	if lines == "" {
 		return ""
 	}
-	return fmt.Sprintf("The archive of %s lacks messages %s.\nThey are lost, except for the newest of each room and conversation. Older messages that were\n"+
-		"deleted or erased in that time may come back.\n", whose, archivetext.When(ctx, a, gaps))
+	return lines + archivetext.WaysOut + "\n"
 }
 
 // printBegun prints how to continue with a folder after beginEpoch.

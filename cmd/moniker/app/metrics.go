@@ -69,6 +69,10 @@ func nodeMetrics(c cluster.Counts) []metrics.Metric {
 func archiveMetrics(a cluster.ArchiveReport) []metrics.Metric {
 	queue := gauge("moniker_archive_queue_ratio", "how full the queue of messages is that wait to be archived, from 0 to 1", int64(a.Queued)*10)
 	queue.Milli = true
+	waiting := gauge("moniker_archive_waiting", "1 while a gap or hole cannot be filled yet, as when a member is down, else 0", 0)
+	if a.Waits != "" && len(a.Lacks().Without(a.Unfillable...)) > 0 {
+		waiting.Value = 1
+	}
 	failing := gauge("moniker_archive_failing", "1 while the archive cannot be written, else 0", 0)
 	if a.Trouble != "" {
 		failing.Value = 1
@@ -76,8 +80,11 @@ func archiveMetrics(a cluster.ArchiveReport) []metrics.Metric {
 	return []metrics.Metric{
 		gauge("moniker_archive_messages", "messages in this node's archive", a.Messages),
 		gauge("moniker_archive_bytes", "size of the archive on the disk", a.FileBytes),
-		gauge("moniker_archive_gaps", "ranges of the log that the archive is being filled with; 0 if it is complete", int64(len(a.Gaps))),
-		gauge("moniker_archive_lost_ranges", "ranges of the log whose messages no node had any more", int64(len(a.Lost))),
+		gauge("moniker_archive_gaps", "ranges of the log that the archive lacks, and that hide older messages", int64(len(a.Gaps))),
+		gauge("moniker_archive_holes", "ranges of the log in which the archive lacks damaged messages", int64(len(a.Holes))),
+		gauge("moniker_archive_unfillable_ranges", "gaps and holes that no member can fill, so that they need an operator", int64(len(a.Unfillable))),
+		waiting,
+		gauge("moniker_archive_lost_ranges", "ranges of the log whose loss was accepted", int64(len(a.Lost))),
 		gauge("moniker_archive_unindexed_messages", "messages that are not in the index yet, so that a search is slower", a.Unindexed),
 		queue, failing,
 	}

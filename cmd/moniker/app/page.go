@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"moniker/cluster"
+	"moniker/cmd/moniker/internal/archivetext"
 	"moniker/cmd/moniker/page"
 	"moniker/fsm"
 	"moniker/fsm/lease"
@@ -67,7 +68,9 @@ func archiveCell(a *cluster.ArchiveReport) string {
 	case a.Trouble != "":
 		return "failing"
 	case !a.Complete():
-		return "being filled"
+		return strings.TrimPrefix(archivetext.Condition(*a), "is ")
+	case len(a.Lost) > 0:
+		return render.Thousands(a.Messages) + ", after a loss"
 	}
 	return render.Thousands(a.Messages)
 }

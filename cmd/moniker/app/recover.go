@@ -13,12 +13,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"moniker/cluster"
-	"moniker/cluster/archive"
 	"moniker/cluster/store"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/lineage"
 	"moniker/fsm"
-	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/sshfront/render"
@@ -99,7 +98,10 @@ func recoverNode(ctx context.Context, dir string, yes, copied bool, s Streams) e
 	if !yes && !strings.EqualFold(cli.Ask(ctx, s.In, s.Out, "Type yes to go on: "), "yes") {
 		return cli.Failf("", "nothing was changed.")
 	}
-	command += fmt.Sprintf(" (cluster %s up to entry %d of term %d)", r.Cluster, left.Index, left.Term)
+	if err := undoLaterEdits(ctx, f, r, &left); err != nil {
+		return err
+	}
+	command = lineage.Recovered(command, r.Cluster, left.Index, left.Term)
 	r.ArchiveOwner = archiveOwner(r)
 	if err := beginEpoch(f, epoch{record: r, state: left.State, sequel: left.Archive, host: hostKeysOf(keys), command: command}, s.Err); err != nil {
 		return err
@@ -128,49 +130,6 @@ func readRemains(ctx context.Context, dir string, r folder.Record, errs io.Write
 		done.Store(n)
 		all.Store(of)
 	})
-}
-
-// inspectArchive returns a warning if the archive of a stopped node and its log lack messages, and about how many
-// they have.
-func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, left cluster.Remains, errs io.Writer) (warning string, messages int64, err error) {
-	if !left.State.HasArchive() {
-		return "", 0, nil
-	}
-	db, err := openArchive(f, r, hclog.NewNullLogger())
-	if err != nil {
-		return "", 0, err
-	}
-	has, messages := db.Coverage(), db.Size().Messages
-	for _, row := range left.Archive.Rows {
-		if row.Version == row.ID && row.ID.After(archival.End(has.Through)) {
-			messages++
-		}
-	}
-	warning = gapWarning(ctx, db, left.Archive.Coverage(has).Gaps, r.Name)
-	if warning == "" {
-		if err = readArchive(ctx, db, errs); errors.Is(err, archival.ErrDamaged) {
-			warning, err = "The archive of "+r.Name+" is damaged. The messages that are unreadable are lost.\n", nil
-		}
-	}
-	if warning != "" {
-		warning += "If a node with a whole archive is left, recover that one, even if its term is lower: it lacks\n" +
-			"only the last entries. Its archive.db is of no use in this folder. A backup may have them, too.\n\n"
-	}
-	return warning, messages, errors.Join(err, db.Close())
-}
-
-// readArchive reads all rows, because damage shows only then.
-func readArchive(ctx context.Context, db *archive.DB, errs io.Writer) (err error) {
-	var rows atomic.Int64
-	defer cli.Progress(errs, func() string {
-		return "checking the archive: " + render.Plural(int(rows.Load()), "message") + " so far"
-	})()
-	for at, end := (id.Event{}), archival.End(db.Coverage().Through); err == nil && end.After(at); {
-		var b archival.Batch
-		b, at, err = db.Changes(ctx, at, end, 1<<20)
-		rows.Add(int64(len(b.Rows)))
-	}
-	return err
 }
 
 // forecast says what a recovered node has, and what is lost.

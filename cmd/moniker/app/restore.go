@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"net"
 	"os"
 	"slices"
@@ -24,8 +25,10 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/archivetext"
+	"moniker/cmd/moniker/internal/lineage"
 	"moniker/fsm"
 	"moniker/fsm/archival"
+	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/fsm/room"
 	"moniker/sshfront/render"
@@ -103,7 +106,7 @@ func restore(ctx context.Context, c Config, from string, s Streams) error {
 	warning := lossWarning(ctx, b) + expiryWarning(b.State)
 	if err := beginEpoch(target.folder, epoch{
 		record: r, state: b.State, sequel: cluster.SequelOf(b.State), host: hostKeysIn(b.Header), files: target.files,
-		command: fmt.Sprintf("restore (cluster %s as of %s)", b.State.Cluster(), b.Made.UTC().Format(time.RFC3339)),
+		command: lineage.Restored(b),
 	}, s.Err); err != nil {
 		return err
 	}
@@ -165,6 +168,9 @@ func (r *restoration) open() (err error) {
 func (r *restoration) finish(b backup.Contents) error {
 	err := r.open()
 	if err == nil && b.State.HasArchive() {
+		if b.Coverage.Through == 0 {
+			r.held, b.Coverage = archiveOfState(b.State)
+		}
 		err = r.write(b.Coverage)
 	}
 	if err != nil {
@@ -173,6 +179,19 @@ func (r *restoration) finish(b backup.Contents) error {
 	db := r.db
 	r.db = nil
 	return db.Close()
+}
+
+// archiveOfState returns the archive for a backup that has none. The operator has chosen to leave the older messages
+// out, so they are lost and no gap. A whole backup can still fill them.
+func archiveOfState(s *fsm.State) (b archival.Batch, c archival.Coverage) {
+	version := id.Event{Index: s.Applied(), Sub: math.MaxUint32 / 2} // newer than the rows of such a backup
+	for _, l := range s.Logs() {
+		for _, m := range l.Messages {
+			version.Sub++
+			b.Rows = append(b.Rows, archival.Row{Place: l.Place, Version: version, Message: m})
+		}
+	}
+	return b, archival.Coverage{Through: s.Applied(), Lost: archival.Ranges{{Through: s.Applied()}}}
 }
 
 // close deletes the replacement, unless it counts by now.
@@ -190,15 +209,16 @@ func (r *restoration) close() {
 
 // lossWarning returns the lines about the messages that a backup lacks, if it does.
 func lossWarning(ctx context.Context, b backup.Contents) string {
+	const fillLater = "The running node can take them from an earlier backup: moniker admin archive fill --from FILE\n"
 	switch {
 	case !b.State.HasArchive():
 		return ""
 	case b.Coverage.Through == 0:
-		return "The backup was made without the archive. It has only the newest messages of each room and\nconversation.\n"
-	case len(b.Coverage.Gaps) == 0 && len(b.Coverage.Lost) > 0:
-		return "Its cluster had lost messages before the backup was made. An earlier backup may have them.\n"
+		return "The backup was made without the archive. It has only the newest messages of each room and\nconversation. The others count as lost.\n" + fillLater
+	case len(b.Coverage.Lacks()) == 0 && len(b.Coverage.Lost) > 0:
+		return "Its cluster had lost messages before the backup was made.\n" + fillLater
 	}
-	return gapWarning(ctx, nil, b.Coverage.Gaps, "the backup")
+	return gapWarning(ctx, nil, b.Coverage, "the backup")
 }
 
 // expiryWarning returns the lines about the ages in a backup, if it has any.

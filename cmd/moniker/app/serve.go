@@ -16,6 +16,7 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/lineage"
 	"moniker/cmd/moniker/metrics"
 	"moniker/cmd/moniker/page"
 	"moniker/cmd/moniker/socket"
@@ -200,11 +201,13 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 	defer stopSSH()
 	backups := newBackups(p, node)
 	commands := admin.New(node, node, admin.Config{
-		Archive: node.Archive(),
-		Self:    p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(), Ready: node.Ready(),
+		Archive: node.Archive(), Stored: node.Archive().Stored(),
+		Self: p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(), Ready: node.Ready(),
 		Age:    func() time.Duration { return node.Health().Away },
 		Backup: backups.writeState, BackupAll: backups.write, BackupEnded: backups.ended,
 		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys, Secret: p.secret.Fingerprint(),
+		Repairer: node.Archive(), Spool: spoolIn(p.folder, func() error { return checkRoom(diskFree, p.folder.Dir()) }),
+		Ancestors: func() []string { return lineage.Load(p.folder) },
 	})
 	front, err := newFront(p, node, commands)
 	if err != nil {
@@ -247,6 +250,7 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 		}
 	})
 	all.Go(func() { backups.schedule(sshCtx) })
+	all.Go(func() { rememberAncestors(sshCtx, node, p) })
 	all.Go(func() { recordLevel(operatorCtx, node, p) })
 	all.Go(func() { systemd().follow(node, sshCtx.Done(), operatorCtx.Done()) })
 	if p.scrape != nil {

@@ -15,7 +15,7 @@ import (
 
 // The archive in a backup is one stream of zstd, with this content:
 //
-//	archive = { item } 0 coverage
+//	archive = { item } 0 coverage [ holes ]           release 0.3.0 skips the holes, and takes them as lost
 //	item    = length batch                            a batch with one row or erasure
 //
 // A row that was changed during the backup may be there twice. The coverage comes last, because only the end
@@ -60,6 +60,9 @@ func writeArchive(w io.Writer, from Source) (*fsm.Image, error) {
 	}
 	items.Blob(nil)
 	add(&coverage)
+	if len(coverage.Holes) > 0 {
+		add(holes{&coverage})
+	}
 	if err := flush(); err != nil {
 		return nil, err
 	}
@@ -101,8 +104,17 @@ func (c *Contents) readArchive(r io.Reader, put func(archival.Batch) error) erro
 	if found, err := in.next(&c.Coverage); err != nil || !found {
 		return errors.Join(errors.New("its archive has no coverage"), err)
 	}
+	if _, err := in.next(holes{&c.Coverage}); err != io.EOF {
+		return err
+	}
 	return nil
 }
+
+// holes is the item that tells the holes of a coverage from its lost ranges.
+type holes struct{ of *archival.Coverage }
+
+// Code implements wire.Coded.
+func (h holes) Code(x *wire.Coder) { h.of.CodeHoles(x) }
 
 type itemReader struct {
 	in   *bufio.Reader

@@ -172,7 +172,7 @@ func archiveOf(t *testing.T, rows int, text string) (Source, archival.Batch, arc
 		all.Rows = append(all.Rows, archival.Row{Place: "#lobby", Version: at, Message: history.Message{ID: at, From: "SHA256:a", Text: text}})
 	}
 	all.Rows[0].Text = "" // deleted
-	coverage := archival.Coverage{Through: 2, Lost: archival.Ranges{{After: 0, Through: 1}}}
+	coverage := archival.Coverage{Through: 2, Lost: archival.Ranges{{After: 0, Through: 1}}, Holes: archival.Ranges{{After: 1, Through: 2}}}
 	return func(put func(archival.Batch) error) (*fsm.Image, archival.Coverage, error) {
 		return s.Image(), coverage, put(all)
 	}, all, coverage

@@ -163,13 +163,22 @@ groups:
 
       # A new node copies 10 million messages in less time.
       - alert: MonikerArchiveIncomplete
-        expr: moniker_archive_gaps > 0
+        expr: (moniker_archive_gaps > 0 or moniker_archive_holes > 0) unless moniker_archive_unfillable_ranges > 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: The archive of the node at {{ $labels.instance }} is still being filled, so its users see only the newest messages.
+          summary: The archive of the node at {{ $labels.instance }} still lacks messages that another node may have.
           description: moniker admin status says what it waits for. Keep the other nodes and their folders until it is complete.
           runbook: troubleshooting.md#the-size-and-state-of-the-archive
+
+      - alert: MonikerArchiveUnfillable
+        expr: max by (job, namespace, cluster) (moniker_archive_unfillable_ranges) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The archive of {{ or $labels.cluster $labels.namespace $labels.job }} lacks messages that no member has.
+          description: Take them from a backup with moniker admin archive fill, or give them up with moniker admin archive accept-loss.
+          runbook: backup.md#damage-and-gaps
 
       - alert: MonikerMessagesLost
         expr: |
@@ -178,7 +187,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: Old messages of {{ or $labels.cluster $labels.namespace $labels.job }} are lost, because no node had them any more.
+          summary: Old messages of {{ or $labels.cluster $labels.namespace $labels.job }} may be missing, and erased text may be back, because a loss was accepted.
           description: moniker admin status says of which time. Keep the earlier backups, because they may have them.
           runbook: troubleshooting.md#the-size-and-state-of-the-archive
 

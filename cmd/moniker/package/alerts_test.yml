@@ -395,6 +395,21 @@ tests:
         exp_samples:
           - {labels: '{alertname="MonikerAllRefused", instance="n1"}', value: 1}
 
+  - name: no member can fill the gap of n1, and n2 waits for damaged messages
+    interval: 1m
+    input_series:
+      - {series: 'up{job="moniker", instance="n1"}', values: 1x70}
+      - {series: 'moniker_standing{job="moniker", instance="n1"}', values: 0x70}
+      - {series: 'moniker_archive_gaps{job="moniker", cluster="a", instance="n1"}', values: 1x70}
+      - {series: 'moniker_archive_unfillable_ranges{job="moniker", cluster="a", instance="n1"}', values: 1x70}
+      - {series: 'moniker_archive_holes{job="moniker", instance="n2"}', values: 1x70}
+    promql_expr_test:
+      - eval_time: 61m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="MonikerArchiveUnfillable", cluster="a"}', value: 1}
+          - {labels: '{alertname="MonikerArchiveIncomplete", instance="n2"}', value: 1}
+
   - name: the archive of n1 fails, that of n2 stays incomplete, and b loses messages while a only learns of an old loss
     interval: 1m
     input_series:

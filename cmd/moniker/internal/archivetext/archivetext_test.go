@@ -21,7 +21,7 @@ func TestEntriesGetTheDatesOfTheMessagesAroundThem(t *testing.T) {
 		{After: 20, Through: 29}: "from between 2 Jan 2026 09:00 UTC and 3 Jan 2026 09:00 UTC",
 		{After: 0, Through: 20}:  "from before 3 Jan 2026 09:00 UTC",
 		{After: 35, Through: 50}: "from after 3 Jan 2026 09:00 UTC",
-		{After: 0, Through: 50}:  "of the entries 1 to 50",
+		{After: 0, Through: 50}:  "of any date (entries 1 to 50)",
 	} {
 		if got := When(t.Context(), &a, archival.Ranges{r}); got != want {
 			t.Errorf("%v: %q, want %q", r, got, want)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -40,15 +41,17 @@ type Schedule struct {
 	Cluster, Node string
 	Spread        time.Duration // no backup begins for a random time below this, so that nodes that start together do not stay in step
 
-	Sync  func(context.Context) error            // returns nil once the node has all that a majority has accepted
-	Write func(context.Context, io.Writer) error // writes a backup
-	Room  func() error                           // returns an error if no more may be written to Dir
-	Now   func() time.Time                       // the wall clock
+	Sync  func(context.Context) error                                 // returns nil once the node has all that a majority has accepted
+	Write func(context.Context, io.Writer) (archival.Coverage, error) // writes a backup
+	Read  func(context.Context, io.Reader) (archival.Coverage, error) // reads a whole backup
+	Room  func() error                                                // returns an error if no more may be written to Dir
+	Now   func() time.Time                                            // the wall clock
 	Tally *Tally
 	Log   hclog.Logger
 
-	earliest time.Time           // of a backup
-	grown    map[entry]time.Time // when each unfinished file was first seen with its size
+	earliest  time.Time                   // of a backup
+	grown     map[entry]time.Time         // when each unfinished file was first seen with its size
+	coverages map[entry]archival.Coverage // of the backups that were read
 }
 
 // Run makes backups until ctx ends. It leaves its goroutine behind if that hangs in the file system, as on a
@@ -67,6 +70,7 @@ func (s *Schedule) Run(ctx context.Context) {
 }
 
 func (s *Schedule) loop(ctx context.Context) {
+	s.coverages = map[entry]archival.Coverage{}
 	s.earliest = time.Now().Add(s.firstPause())
 	retry, filling := time.Duration(0), false
 	for ctx.Err() == nil {
@@ -77,7 +81,7 @@ func (s *Schedule) loop(ctx context.Context) {
 		case errors.Is(err, archival.ErrIncomplete): // no failure, because it ends by itself
 			wait = min(fillRetry, s.Every)
 			if !filling {
-				s.Log.Warn("a backup is due, and waits until the archive of this node is complete")
+				s.Log.Warn("a backup is due, and waits until the archive of this node is filled")
 			}
 			filling = true
 		case ctx.Err() == nil:
@@ -143,14 +147,18 @@ func (s *Schedule) look(ctx context.Context) (wait time.Duration, err error) {
 		return wait, err
 	}
 	out := &guarded{to: file, check: func() error { return errors.Join(ctx.Err(), s.Room()) }}
-	if err := s.Write(ctx, out); err != nil {
+	has, err := s.Write(ctx, out)
+	if err != nil {
 		return 0, err
 	}
 	if err := file.Commit(); err != nil {
 		return 0, err
 	}
 	s.Log.Info("made a backup", "file", path, "bytes", out.written)
-	s.prune(before)
+	if len(has.Lacks()) > 0 {
+		s.Log.Warn("the backup lacks messages, as the archive does: see moniker admin status", "file", path)
+	}
+	s.prune(ctx, before, has)
 	_, wait, err = s.turn(ctx, "")
 	return max(wait, min(s.Every, lookEvery)/2), err // a pause, in case the backup took longer than the interval
 }
@@ -188,8 +196,9 @@ func (s *Schedule) turn(ctx context.Context, claim string) (l listing, wait time
 }
 
 // prune deletes what a new backup has made needless. before is the folder without that backup.
-func (s *Schedule) prune(before listing) {
-	for _, e := range slices.Concat(before.whole[:max(0, len(before.whole)+1-s.Keep)], before.unfinished) {
+func (s *Schedule) prune(ctx context.Context, before listing, newest archival.Coverage) {
+	maps.DeleteFunc(s.coverages, func(e entry, _ archival.Coverage) bool { return !slices.Contains(before.whole, e) })
+	for _, e := range slices.Concat(s.needless(ctx, before.whole, newest), before.unfinished) {
 		s.remove(e)
 	}
 	if before.foreign > 0 {

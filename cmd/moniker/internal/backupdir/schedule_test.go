@@ -41,10 +41,10 @@ func newNode(t *testing.T, dir, name string) *node {
 	n.Schedule = &Schedule{
 		Dir: dir, Every: every, Keep: 3, Cluster: "c1", Node: name, Now: now, Tally: NewTally(f, now), Log: hclog.New(&hclog.LoggerOptions{Output: &n.log}),
 		Sync: func(context.Context) error { return nil }, Room: func() error { return nil },
-		Write: func(_ context.Context, w io.Writer) error {
+		Write: func(_ context.Context, w io.Writer) (archival.Coverage, error) {
 			pass(time.Second)
 			_, err := io.WriteString(w, "a backup")
-			return err
+			return archival.Coverage{}, err
 		},
 	}
 	return n
@@ -141,7 +141,10 @@ func TestNodeThatHangsInABackupStopsAndIsTakenOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir, thaw := t.TempDir(), make(chan struct{})
 		hangs := newNode(t, dir, "n2")
-		hangs.Write = func(_ context.Context, w io.Writer) error { <-thaw; return nil }
+		hangs.Write = func(_ context.Context, w io.Writer) (archival.Coverage, error) {
+			<-thaw
+			return archival.Coverage{}, nil
+		}
 		hangs.run(t, time.Minute)
 		claim := names(t, dir)
 		n := newNode(t, dir, "n1").start(t)
@@ -234,9 +237,9 @@ func TestBackupFollowsSoonAfterTheArchiveIsFilled(t *testing.T) {
 		dir, filled := t.TempDir(), time.Now().Add(40*time.Minute)
 		n := newNode(t, dir, "n1")
 		write := n.Write
-		n.Write = func(ctx context.Context, w io.Writer) error {
+		n.Write = func(ctx context.Context, w io.Writer) (archival.Coverage, error) {
 			if time.Now().Before(filled) {
-				return archival.ErrIncomplete
+				return archival.Coverage{}, archival.ErrIncomplete
 			}
 			return write(ctx, w)
 		}

@@ -1,0 +1,79 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"moniker/cluster"
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/archivetext"
+	"moniker/fsm/archival"
+	"moniker/sshfront/render"
+)
+
+// inspectArchive returns a warning if the archive of a stopped node and its log lack messages, or if a recovery erases
+// some, and about how many messages remain.
+func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, left cluster.Remains, errs io.Writer) (warning string, messages int64, err error) {
+	if !left.State.HasArchive() {
+		return "", 0, nil
+	}
+	db, err := openArchive(f, r, hclog.NewNullLogger())
+	if err != nil {
+		return "", 0, err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	has, messages := db.Coverage(), db.Size().Messages
+	for _, row := range left.Archive.Rows {
+		if row.Version == row.ID && row.ID.After(archival.End(has.Through)) {
+			messages++
+		}
+	}
+	began := time.Now()
+	defer cli.Progress(errs, func() string { return "checking the archive: " + render.Ago(time.Since(began)) + " so far" })()
+	warning = gapWarning(ctx, db, left.Archive.Coverage(has), r.Name)
+	later, undo, err := left.Later(ctx, db)
+	if err == nil {
+		err = db.Check(ctx)
+	}
+	if errors.Is(err, archival.ErrDamaged) {
+		warning += "The archive of " + r.Name + " is damaged. The node saves what is readable, and `admin status` then shows\n" +
+			"what it lacks. Any messages in it that are newer than the log are erased.\n"
+	} else if err != nil {
+		return "", 0, err
+	}
+	if warning != "" {
+		warning += "If a node with a whole archive is left, recover that one, even if its term is lower: it lacks\n" +
+			"only the last entries. Its archive.db is of no use in this folder.\n\n"
+	}
+	if later > 0 || undo.Len() > 0 {
+		when := archivetext.When(ctx, db, archival.Ranges{{After: left.State.Applied(), Through: max(has.Through, left.State.Applied()+1)}})
+		warning += fmt.Sprintf("The archive of %s is newer than its log. This erases %s and %s %s,\n"+
+			"because it is not known who may read them. To keep them, recover a newer folder or restore a newer backup.\n\n",
+			r.Name, render.Plural(int(later), "message"), render.Plural(undo.Len(), "edit"), when)
+	}
+	return warning, messages - later, nil
+}
+
+// undoLaterEdits adds the rows to the sequel that undo edits from after the state.
+func undoLaterEdits(ctx context.Context, f *folder.Folder, r folder.Record, left *cluster.Remains) error {
+	if !left.State.HasArchive() {
+		return nil
+	}
+	db, err := openArchive(f, r, hclog.NewNullLogger())
+	if err != nil {
+		return err
+	}
+	var undo archival.Batch
+	err = repairing(ctx, db, func() (err error) {
+		_, undo, err = left.Later(ctx, db)
+		return err
+	})
+	left.Archive.Add(undo)
+	return errors.Join(err, db.Close())
+}
