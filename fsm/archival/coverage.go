@@ -111,6 +111,9 @@ func (c Coverage) Lacks() Ranges { return c.Gaps.Union(c.Holes) }
 // Missing returns the gaps, the holes and the lost ranges. A backup can fill all three.
 func (c Coverage) Missing() Ranges { return c.Lacks().Union(c.Lost) }
 
+// Accepted returns the lost entries that have lost nothing more since.
+func (c Coverage) Accepted() Ranges { return c.Lost.Without(c.Lacks()...) }
+
 // Filled returns the coverage of an archive that has received all rows and erasures of some entries.
 func (c Coverage) Filled(entries ...Range) Coverage {
 	return Coverage{Through: c.Through, Gaps: c.Gaps.Without(entries...), Lost: c.Lost.Without(entries...), Holes: c.Holes.Without(entries...)}
