@@ -38,9 +38,9 @@ type DB struct {
 
 	readers chan *conn // the idle ones; each is nil while there is no file
 
-	// searches has a value for each page of a search that is read. They leave a reader to history, and a processor
+	// searches has a slot for each search that may read at once. The slots leave a reader to history, and a processor
 	// to raft, because Go polls the network only every 10 ms while all processors are busy.
-	searches chan struct{}
+	searches *scheduler
 
 	checking sync.Mutex // is held by Check, and taken before writing
 
@@ -67,7 +67,7 @@ func Open(dir, owner string, fold func(string) string, log hclog.Logger) (*DB, e
 	}
 	d := &DB{
 		path: path, seed: checksum(0, []byte(owner)), log: log, indexer: newIndexer(fold), pageWork: pageWork,
-		readers: make(chan *conn, maxReaders), searches: make(chan struct{}, max(1, min(runtime.GOMAXPROCS(0)/2, maxReaders-1))),
+		readers: make(chan *conn, maxReaders), searches: newScheduler(max(1, min(runtime.GOMAXPROCS(0)/2, maxReaders-1))),
 	}
 	if err := d.report(d.attach()); err != nil && !errors.Is(err, archival.ErrDamaged) {
 		return nil, errors.Join(err, d.Close())
@@ -328,8 +328,6 @@ func (d *DB) read(ctx context.Context, look func(*view)) error {
 		return err
 	}
 	return d.report(c.transact("BEGIN", func() {
-		v := &view{conn: c, indexer: d.indexer, meta: readMeta(c)}
-		v.clean = !v.purging()
-		look(v)
+		look(&view{conn: c, indexer: d.indexer, meta: readMeta(c)})
 	}))
 }
