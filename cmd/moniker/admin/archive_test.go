@@ -118,6 +118,7 @@ func TestFillImportsOnlyAWholeBackupOfThisCluster(t *testing.T) {
 	r.want("archive fill", backupOf(t, fsm.New()), cli.Failed, "of another cluster")
 	r.want("archive fill", written(t, func(w io.Writer) error { return backup.Write(w, backup.Header{}, r.State.Image()) }), cli.Failed, "without the archive")
 	r.want("archive fill --from file", whole, cli.Usage, "opens no files")
+	r.want("archive fill file", whole, cli.Usage, "--from FILE")
 	r.want("archive fill --stale", whole, cli.Usage, "--stale")
 	r.diskFull = true
 	r.want("archive fill", whole, cli.Failed, "cannot store a copy of the backup")

@@ -42,6 +42,12 @@ func (c *call) fillCommand() *cobra.Command {
 		"It fills gaps, damaged messages and accepted losses. Newer messages stay, and the other nodes\n" +
 		"follow. The backup must be of this cluster, or from before its restore or recovery. The node\n" +
 		"checks the whole file first, and needs the space for a copy of it."
+	cmd.Args = func(_ *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return nil
+		}
+		return &cli.Error{Exit: cli.Usage, What: "fill takes no file name as an argument.", Do: "Use --from FILE, or over SSH: " + fillOverSSH}
+	}
 	cmd.Annotations = map[string]string{slow: "yes", readsBackup: "yes"}
 	cmd.Flags().StringVar(&from, "from", "", "file with the backup, which may be compressed with gzip or zstd; without it, standard input")
 	return cmd

@@ -93,9 +93,10 @@ func TestNewEpochsNameTheirLossFirst(t *testing.T) {
 	}
 	damaged, _ := restored(t, adminOf(t, first, "backup"))
 	must(t, os.WriteFile(filepath.Join(damaged.Dir, archive.File), []byte(strings.Repeat("damage", 1000)), 0o600))
-	if said := recovered(t, damaged); !strings.HasPrefix(said, "The archive of n5 lacks messages ") || !strings.Contains(said, "may come back") {
+	if said := recovered(t, damaged); !strings.HasPrefix(said, "The archive of n5 is damaged.") || !strings.Contains(said, "may come back") {
 		t.Errorf("recover says:\n%s", said)
 	}
+	wantIn(t, recovered(t, damaged), "The archive of n5 lacks messages ", "That gap stays", "may come back")
 	ready(t, partial)
 	ready(t, damaged)
 	awaitStatus(t, damaged, "no member can fill")

@@ -42,8 +42,12 @@ func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, left
 		err = db.Check(ctx)
 	}
 	if errors.Is(err, archival.ErrDamaged) {
+		if has.Through == 0 { // the coverage is unreadable, and only the repair shows whether there is a gap
+			warning = ""
+		}
 		warning += "The archive of " + r.Name + " is damaged. The node saves what is readable, and `admin status` then shows\n" +
-			"what it lacks. Any messages in it that are newer than the log are erased.\n"
+			"what it lacks. That stays missing until you fill it from a backup or accept the loss, with which\n" +
+			"erased text may come back. Any messages that are newer than the log are erased.\n"
 	} else if err != nil {
 		return "", 0, err
 	}
