@@ -50,7 +50,12 @@ func (v *view) floors(q *archival.Query) []archival.Floor {
 	asked := *q
 	var found []archival.Erasure
 	above := func(place string, after id.Event) id.Event {
-		e := v.lastBelow(scope{place: place}, end())
+		var e archival.Erasure
+		for e = range v.inScope(scope{place: place}, below, end()) {
+			if !e.OfRecovery() { // which leaves no floor, and must not hide that of retention
+				break
+			}
+		}
 		if e.Through.After(asked.After) {
 			found = append(found, e)
 		}

@@ -130,3 +130,12 @@ func TestRowThatAPurgeHasMissedStaysHidden(t *testing.T) {
 		same(t, "rows of a file with the indexes of 0.3.0", everything(t, open(t, dir, 8)), []archival.Row{})
 	}
 }
+
+func TestRecoveryNeitherLeavesNorHidesAFloor(t *testing.T) {
+	d := open(t, t.TempDir(), 1<<rowBits)
+	erase(t, d, archival.Erasure{Version: at(6), Through: at(5)}, archival.Erasure{Version: at(20), After: at(10), Through: at(20)})
+	p, err := d.Select(t.Context(), archival.Query{Everywhere: true, Limit: 1})
+	if err != nil || len(p.Floors) != 1 || p.Floors[0].Through != at(5) {
+		t.Errorf("got %v, %v", p.Floors, err)
+	}
+}

@@ -86,7 +86,7 @@ func (q *Query) start(place string) (after id.Event, in bool) {
 // none. The erasure of a user's messages leaves no floor, as a deleted message leaves none. Nor does that of
 // the entries which a recovery has left behind, because they are no part of this cluster's history.
 func (q *Query) Misses(e Erasure) (Floor, bool) {
-	if e.Place == "" && e.After != (id.Event{}) {
+	if e.OfRecovery() {
 		return Floor{}, false
 	}
 	after, in := q.start(e.Place)

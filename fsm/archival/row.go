@@ -65,6 +65,9 @@ func (e Erasure) endsGuest() bool {
 // OfPerson reports whether the erasure is of a person in all places.
 func (e Erasure) OfPerson() bool { return e.Place == "" && e.Who != "" }
 
+// OfRecovery reports whether the erasure is of the entries that were newer than a recovered state.
+func (e Erasure) OfRecovery() bool { return e.Place == "" && e.Who == "" && e.After != id.Event{} }
+
 // Covers reports whether the erasure removes a row.
 func (e Erasure) Covers(r *Row) bool {
 	if !r.ID.After(e.After) || r.ID.After(e.Through) || (e.Place != "" && e.Place != r.Place) {
