@@ -28,7 +28,7 @@ func TestScriptsRunEveryListedCommand(t *testing.T) {
 
 func TestHelpAndManualsMentionOnlyListedCommands(t *testing.T) {
 	const (
-		inText    = `moniker (admin [a-z]+(?: [a-z]+)?)`
+		inText    = `moniker (admin [a-z]+(?: [a-z][a-z-]*)?)`
 		inQuotes  = "`([^`\n]+)`"
 		atPrompt  = `(?m)^n1.*> (\S.*)$` // of the demo
 		inAManual = inQuotes + "|" + atPrompt + "|" + inText

@@ -61,7 +61,11 @@ func TestLastNodeWithSomeMessagesIsRemovedOnlyWithTheOption(t *testing.T) {
 		"only it has a range":   {func(n1, _, n3 *cluster.NodeStatus) { n1.Archive.Gaps, n3.Archive.Gaps = early, early }, true},
 		"none has it": {func(n1, n2, n3 *cluster.NodeStatus) {
 			n1.Archive.Gaps, n2.Archive.Gaps, n3.Archive.Gaps = early, early, early
+			n1.Archive.Unfillable = early
 		}, false},
+		"its remains are not copied yet": {func(n1, n2, n3 *cluster.NodeStatus) {
+			n1.Archive.Gaps, n2.Archive.Gaps, n3.Archive.Gaps = early, early, early
+		}, true},
 		"it may have it":     {func(n1, n2, n3 *cluster.NodeStatus) { n1.Archive.Gaps, n2.Archive, n3.Archive.Gaps = early, nil, early }, true},
 		"it was lost before": {func(n1, n2, n3 *cluster.NodeStatus) { n1.Archive.Lost, n2.Archive, n3.Archive.Lost = early, nil, early }, false},
 		"the others are full": {func(n1, n2, n3 *cluster.NodeStatus) {
