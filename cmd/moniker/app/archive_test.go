@@ -150,12 +150,13 @@ func TestLastCopyOfOldMessagesIsGivenUpOnlyByAnOperator(t *testing.T) {
 	_, stopThird := start(t, n3)
 	awaitReason(t, n3, "the old folder of n3 may have the rest")
 	must(t, stopThird())
-	for line, want := range map[string]string{"node remove n3": "n3 may have messages that no other running node has", "backup": "the archive of n5 is being filled"} {
-		exit, out, errs := command(t, append([]string{"admin", "--dir", n1.Dir}, strings.Fields(line)...)...)
-		if exit != cli.Failed || out != "" || !strings.Contains(errs, want) {
-			t.Errorf("%s: exit status %d, %q, %s", line, exit, out, errs)
-		}
+	if exit, out, errs := command(t, "admin", "--dir", n1.Dir, "node", "remove", "n3"); exit != cli.Failed || out != "" || !strings.Contains(errs, "n3 may have messages that no other running node has") {
+		t.Errorf("node remove: exit status %d, %q, %s", exit, out, errs)
 	}
+	rig.Eventually(t, time.Minute, "a backup succeeds, and names the gap", func() bool {
+		exit, _, errs := command(t, "admin", "--dir", n1.Dir, "backup")
+		return exit == cli.Done && strings.Contains(errs, "This backup may lack messages.") && strings.Contains(errs, "only n3 may have")
+	})
 
 	n4 := joiner(t, n1, "n4", "--non-voter")
 	n4.Metrics = ports.FreeAddr(t)
