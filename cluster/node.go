@@ -229,7 +229,7 @@ func (n *Node) loops(ctx context.Context) []func() {
 		func() { n.peers.KeepAddresses(ctx, n.store.Write) },
 		func() { n.archiver.Run(ctx) },
 		func() { n.archiver.Fill(ctx, others) },
-		func() { n.archiver.Throttle(ctx, others, n.seats.Gate.Hold) },
+		func() { n.archiver.WatchPressure(ctx, others, n.seats.Gate.Hold) },
 		func() { n.gate.Run(ctx) },
 		func() { n.trans.Run(ctx) },
 		func() { n.failover.Run(ctx) },

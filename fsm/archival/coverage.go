@@ -102,11 +102,14 @@ type Coverage struct {
 
 // Has returns the entries of which the archive has all rows and erasures.
 func (c Coverage) Has() Ranges {
-	return Ranges{}.With(Range{0, c.Through}).Without(c.Lacks()...).Without(c.Lost...)
+	return Ranges{}.With(Range{0, c.Through}).Without(c.Missing()...)
 }
 
 // Lacks returns the gaps and the holes. They stay until they are filled, or an operator accepts the loss.
 func (c Coverage) Lacks() Ranges { return c.Gaps.Union(c.Holes) }
+
+// Missing returns the gaps, the holes and the lost ranges. A backup can fill all three.
+func (c Coverage) Missing() Ranges { return c.Lacks().Union(c.Lost) }
 
 // Accepted returns the lost entries that have lost nothing more since.
 func (c Coverage) Accepted() Ranges { return c.Lost.Without(c.Lacks()...) }

@@ -32,7 +32,7 @@ func (r *Row) Code(x *wire.Coder) {
 // Erasure removes the messages after After, up to and including Through.
 //
 //	Place  Who  it removes
-//	-      -    all messages: the cluster's retention
+//	-      -    all messages: the cluster's retention, or with After, what is newer than a recovered state
 //	set    -    those of a place: its retention, a deleted room, a conversation of a guest
 //	set    set  those of one author in a place
 //	-      set  a person: their messages, their conversations, and their traces in other messages
@@ -64,6 +64,9 @@ func (e Erasure) endsGuest() bool {
 
 // OfPerson reports whether the erasure is of a person in all places.
 func (e Erasure) OfPerson() bool { return e.Place == "" && e.Who != "" }
+
+// OfRecovery reports whether the erasure is of the entries that were newer than a recovered state.
+func (e Erasure) OfRecovery() bool { return e.Place == "" && e.Who == "" && e.After != id.Event{} }
 
 // Covers reports whether the erasure removes a row.
 func (e Erasure) Covers(r *Row) bool {
@@ -153,6 +156,10 @@ func (b Batch) Revises() bool {
 
 // End returns a position after all events of an entry, and before those of the next.
 func End(index id.Index) id.Event { return id.Event{Index: index, Sub: math.MaxUint32} }
+
+// MadeUpVersion returns a version after all events of an entry, for a row whose true version is not known. Further
+// rows count its Sub up.
+func MadeUpVersion(entry id.Index) id.Event { return id.Event{Index: entry, Sub: math.MaxUint32 / 2} }
 
 // Previous returns the position just before an event, which must not be zero.
 func Previous(e id.Event) id.Event {

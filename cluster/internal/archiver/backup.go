@@ -103,7 +103,7 @@ func (a *Archiver) Import(ctx context.Context, has archival.Coverage, read func(
 	f := a.newFiller()
 	own := a.Report()
 	has = upTo(has, min(has.Through, own.Through))
-	wanted := own.Lacks().Union(own.Lost).Within(archival.Ranges{{Through: has.Through}})
+	wanted := own.Missing().Within(archival.Ranges{{Through: has.Through}})
 	err := read(func(b archival.Batch) error {
 		b.Erasures = slices.DeleteFunc(slices.Clone(b.Erasures), func(e archival.Erasure) bool { return e.Version.Index > has.Through })
 		b.Rows = slices.DeleteFunc(slices.Clone(b.Rows), func(r archival.Row) bool { return !wanted.Contains(r.Version.Index) })

@@ -93,7 +93,7 @@ func (a *Archiver) repairedLocked() bool { return !a.damaged }
 
 // refilledLocked reports whether the store also has all back that a member can give.
 func (a *Archiver) refilledLocked() bool {
-	return !a.damaged && len(a.coverage.Lacks().Without(a.search.unfillable...)) == 0
+	return !a.damaged && !a.reportLocked().Seeking()
 }
 
 // acrossRepairs calls read, and again after each repair that has interrupted it. It first waits for ready, as awaitRepair does.

@@ -14,13 +14,13 @@ const (
 	askWhileFull = time.Second
 )
 
-// CheckPressure makes Throttle ask the voters soon. It does not block.
+// CheckPressure makes WatchPressure ask the voters soon. It does not block.
 func (a *Archiver) CheckPressure() { a.busy.Poke() }
 
-// Throttle calls hold again and again while no majority of the voters can archive new messages, and then hold(nil),
+// WatchPressure calls hold again and again while no majority of the voters can archive new messages, and then hold(nil),
 // until ctx ends. The reason is ErrDiskFull, or ErrBusy for queues that are over half full. All nodes queue the same
 // changes. So a node asks the others only when a part of its own queue has been filled again, and after CheckPressure.
-func (a *Archiver) Throttle(ctx context.Context, others Others, hold func(reason error)) {
+func (a *Archiver) WatchPressure(ctx context.Context, others Others, hold func(reason error)) {
 	var busy, full base.Trouble
 	defer hold(nil) // the stream completes the callers
 	for {

@@ -90,6 +90,12 @@ func (a *Archiver) selectAbove(ctx context.Context, q archival.Query, gap id.Eve
 	return p, nil
 }
 
+// MayLackRows reports whether the answers of Select may lack rows that were damaged or lost.
+func (a *Archiver) MayLackRows() bool {
+	r := a.Report()
+	return len(r.Holes)+len(r.Lost) > 0
+}
+
 // expectsRows reports whether a gap may be filled soon, from the log or from a member that answers.
 func (a *Archiver) expectsRows() bool {
 	a.mu.Lock()

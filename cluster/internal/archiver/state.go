@@ -2,7 +2,6 @@ package archiver
 
 import (
 	"context"
-	"math"
 	"slices"
 
 	"moniker/cluster/internal/peer"
@@ -13,9 +12,6 @@ import (
 )
 
 // The state has the newest messages and knows some erasures, but not their versions. The functions that write need the turn.
-
-// madeUpVersion returns a version after all true events of an entry.
-func madeUpVersion(entry id.Index) id.Event { return id.Event{Index: entry, Sub: math.MaxUint32 / 2} }
 
 func (a *Archiver) stateLogs() (logs []archival.Log) {
 	a.machine.View(func(s *fsm.State) { logs = s.Logs() })
@@ -43,7 +39,7 @@ func (a *Archiver) writeState(ctx context.Context, lost archival.Ranges) error {
 	if err != nil {
 		return err
 	}
-	version := madeUpVersion(lost[len(lost)-1].Through)
+	version := archival.MadeUpVersion(lost[len(lost)-1].Through)
 	return a.writeLogs(logs, func(m *history.Message) (id.Event, bool) {
 		version.Sub++
 		return version, version.After(m.ID)
@@ -73,7 +69,7 @@ func (a *Archiver) withoutStored(ctx context.Context, l archival.Log) (archival.
 
 func (a *Archiver) writeKnownErasures(through id.Index) error {
 	var b archival.Batch
-	a.machine.View(func(s *fsm.State) { b.Erasures = s.KnownErasures(madeUpVersion(min(through, s.Applied()))) })
+	a.machine.View(func(s *fsm.State) { b.Erasures = s.KnownErasures(archival.MadeUpVersion(min(through, s.Applied()))) })
 	if b.Len() == 0 {
 		return nil
 	}

@@ -79,6 +79,9 @@ func (a Archive) Complete() bool { return a.Kept && len(a.Lacks()) == 0 }
 // Filling reports whether the archive has a gap that a member may still fill.
 func (a Archive) Filling() bool { return len(a.Gaps.Without(a.Unfillable...)) > 0 }
 
+// Seeking reports whether the archive has a gap or a hole that a member may still fill.
+func (a Archive) Seeking() bool { return len(a.Lacks().Without(a.Unfillable...)) > 0 }
+
 func (a *Archive) code(x *wire.Coder) {
 	x.Bool(&a.Kept)
 	a.Coverage.Code(x)

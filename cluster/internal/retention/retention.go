@@ -89,8 +89,13 @@ var errLater = errors.New("retention has to wait")
 // look applies the ages and then the size, if this node leads.
 func (x *Expirer) look(ctx context.Context) error {
 	steady := x.clock.read(x.wall(), x.env.Clock.Boot())
-	if own := x.hooks.Report(); !x.view.Leads() || !own.Kept || own.Filling() {
+	switch own := x.hooks.Report(); {
+	case !x.view.Leads() || !own.Kept:
 		return nil
+	case own.Filling() && own.Waits != "":
+		return errors.New("the leader's archive has a gap: " + own.Waits)
+	case own.Filling():
+		return errLater
 	}
 	var rules fsm.Retention
 	var rooms []fsm.Floor

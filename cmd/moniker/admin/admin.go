@@ -104,7 +104,7 @@ type Config struct {
 	// all entries after its last snapshot, and Age says nothing about it. nil: it has caught up.
 	Ready <-chan struct{}
 
-	// BackupAll is Backup with the archive. It writes nothing while that has a gap, and returns
+	// BackupAll is Backup with the archive. It writes nothing while that is being filled, and returns
 	// archival.ErrIncomplete. nil: Backup is used.
 	BackupAll func(context.Context, io.Writer) error
 
@@ -115,12 +115,19 @@ type Config struct {
 	// FetchHostKeys returns nil once Cluster.HostKeys has the newest keys of the cluster, or one of cluster's
 	// errors. If it is nil, this node's keys count as the newest.
 	FetchHostKeys func(context.Context) error
+
+	Repairer  Repairer              // nil: the commands of `archive` fail
+	Spool     func() (Spool, error) // makes a temporary file; it is needed with Repairer
+	Ancestors func() []string       // returns the audit's lines of restore and recover, which the state may have dropped; it is needed with Repairer
 }
 
 // Validate reports a missing field.
 func (c Config) Validate() error {
 	if c.Self == "" || c.Age == nil || c.Feed == nil || c.Backup == nil {
 		return errors.New("admin config: Self, Age, Feed or Backup is missing")
+	}
+	if c.Repairer != nil && (c.Spool == nil || c.Ancestors == nil) {
+		return errors.New("admin config: Repairer needs Spool and Ancestors")
 	}
 	return nil
 }
@@ -205,7 +212,7 @@ func (c *call) tree() *cobra.Command {
 		c.statusCommand(), c.nickCommand(), c.personCommand(), c.keyCommand(), c.botCommand(), c.sessionCommand(), c.roomCommand(), c.messageCommand(),
 		c.banCommand(), c.muteCommand(), c.allowCommand(), c.motdCommand(),
 		c.nodeCommand(), c.tokenCommand(), c.operatorCommand(), c.settingCommand(), c.hostKeyCommand(), c.caCommand(),
-		c.upgradeCommand(), c.watchCommand(), c.auditCommand(), c.backupCommand())
+		c.upgradeCommand(), c.watchCommand(), c.auditCommand(), c.backupCommand(), c.archiveCommand())
 	root.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: "moniker admin"}
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.CompletionOptions.DisableDefaultCmd = true
@@ -231,6 +238,9 @@ const (
 	endless = "endless" // it runs until the caller stops it
 	file    = "file"    // its answer is a file, not text
 	grants  = "grants"  // its keys get a right, so they must pass pubkey.Key.Check
+
+	slow        = "slow"         // it writes its progress to standard error
+	readsBackup = "reads backup" // from standard input
 )
 
 func granting(cmd *cobra.Command) *cobra.Command {

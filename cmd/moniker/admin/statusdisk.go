@@ -49,16 +49,3 @@ func diskLines(s cluster.Status) (lines string) {
 	}
 	return lines + "  " + diskAdvice + "\n"
 }
-
-// adviceWhileDegraded returns what --strict tells the operator to do.
-func adviceWhileDegraded(s cluster.Status) string {
-	if s.RefusesMessages {
-		return "New messages are refused. " + diskAdvice
-	}
-	for _, n := range s.Degraded() {
-		if !n.Serves() || !n.Disk.IsLow() {
-			return "The chat continues. Bring all voters back before you stop another node."
-		}
-	}
-	return diskAdvice
-}

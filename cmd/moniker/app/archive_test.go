@@ -48,7 +48,7 @@ func awaitArchive(t *testing.T, c Config, messages int) (status string) {
 	t.Helper()
 	if !rig.Holds(time.Minute, func() bool {
 		status = adminOf(t, c, "status")
-		return strings.Contains(status, fmt.Sprintf("\narchive %d messages, ", messages)) && !strings.Contains(status, "being filled")
+		return strings.Contains(status, fmt.Sprintf("\narchive %d messages, ", messages)) && !strings.Contains(status, "The archive of")
 	}) {
 		t.Fatalf("want %d messages:\n%s", messages, status)
 	}
@@ -64,7 +64,7 @@ func recovered(t *testing.T, c Config) string {
 	return out
 }
 
-const mayBeMissing = " may be missing, because no node had them.\n"
+const mayBeMissing = " may be missing, and erased text may be back, because a loss was accepted.\n"
 
 func TestNewEpochsKeepTheArchive(t *testing.T) {
 	t.Parallel()
@@ -93,11 +93,15 @@ func TestNewEpochsNameTheirLossFirst(t *testing.T) {
 	}
 	damaged, _ := restored(t, adminOf(t, first, "backup"))
 	must(t, os.WriteFile(filepath.Join(damaged.Dir, archive.File), []byte(strings.Repeat("damage", 1000)), 0o600))
-	if said := recovered(t, damaged); !strings.HasPrefix(said, "The archive of n5 lacks messages ") || !strings.Contains(said, "may come back") {
+	if said := recovered(t, damaged); !strings.HasPrefix(said, "The archive of n5 is damaged.") || !strings.Contains(said, "may come back") {
 		t.Errorf("recover says:\n%s", said)
 	}
+	wantIn(t, recovered(t, damaged), "The archive of n5 lacks messages ", "That gap stays", "may come back")
+	ready(t, partial)
+	ready(t, damaged)
+	awaitStatus(t, damaged, "no member can fill")
+	adminOf(t, damaged, "archive", "accept-loss", "--yes")
 	for _, c := range []Config{partial, damaged} {
-		ready(t, c)
 		wantIn(t, awaitArchive(t, c, 20), mayBeMissing)
 	}
 	adminOf(t, partial, "setting", "set", "retention.age", "1y")
@@ -105,10 +109,7 @@ func TestNewEpochsNameTheirLossFirst(t *testing.T) {
 	wantIn(t, said, "had lost messages before", "setting set retention.age 365d")
 
 	rotten, _ := restored(t, adminOf(t, first, "backup"))
-	file := filepath.Join(rotten.Dir, archive.File)
-	data, err := os.ReadFile(file)
-	must(t, err)
-	must(t, os.WriteFile(file, []byte(strings.ReplaceAll(string(data), "a line", "a lane")), 0o600))
+	replaceInArchive(t, rotten, "a line", "a lane")
 	wantIn(t, recovered(t, rotten), "The archive of n5 is damaged.", "even if its term is lower")
 }
 
@@ -149,12 +150,13 @@ func TestLastCopyOfOldMessagesIsGivenUpOnlyByAnOperator(t *testing.T) {
 	_, stopThird := start(t, n3)
 	awaitReason(t, n3, "the old folder of n3 may have the rest")
 	must(t, stopThird())
-	for line, want := range map[string]string{"node remove n3": "n3 may have messages that no other running node has", "backup": "the archive of n5 is being filled"} {
-		exit, out, errs := command(t, append([]string{"admin", "--dir", n1.Dir}, strings.Fields(line)...)...)
-		if exit != cli.Failed || out != "" || !strings.Contains(errs, want) {
-			t.Errorf("%s: exit status %d, %q, %s", line, exit, out, errs)
-		}
+	if exit, out, errs := command(t, "admin", "--dir", n1.Dir, "node", "remove", "n3"); exit != cli.Failed || out != "" || !strings.Contains(errs, "n3 may have messages that no other running node has") {
+		t.Errorf("node remove: exit status %d, %q, %s", exit, out, errs)
 	}
+	rig.Eventually(t, time.Minute, "a backup succeeds, and names the gap", func() bool {
+		exit, _, errs := command(t, "admin", "--dir", n1.Dir, "backup")
+		return exit == cli.Done && strings.Contains(errs, "This backup may lack messages.") && strings.Contains(errs, "only n3 may have")
+	})
 
 	n4 := joiner(t, n1, "n4", "--non-voter")
 	n4.Metrics = ports.FreeAddr(t)
@@ -169,6 +171,8 @@ func TestLastCopyOfOldMessagesIsGivenUpOnlyByAnOperator(t *testing.T) {
 	}
 	adminOf(t, n1, "node", "remove", "n3", "--accept-loss")
 	out.Await(t, "n4 is ready")
+	awaitStatus(t, n1, "n5 has a gap that no member can fill")
+	adminOf(t, n1, "archive", "accept-loss", "--yes")
 	wantIn(t, awaitArchive(t, n4, 20), mayBeMissing)
 }
 
