@@ -336,6 +336,7 @@ func (n *Node) applied(out fsm.Outcome) {
 		case turn.SettingSet, turn.RoomRetained:
 			n.expirer.Wake()
 		case turn.MemberRemoved:
+			n.archiver.MemberRemoved()
 			n.gate.DropRemoved()
 			n.reconciler.Wake()
 		}

@@ -93,6 +93,9 @@ func (f *filler) findUnfillable(ctx context.Context) error {
 	return nil
 }
 
+// MemberRemoved makes Fill ask the members soon, because a gap may have waited for that one. It does not block.
+func (a *Archiver) MemberRemoved() { a.gap.Poke() }
+
 // followHoles turns unfillable gaps into holes, where another member lacks only rows.
 func (f *filler) followHoles(ctx context.Context, reports []report) error {
 	for _, r := range reports {

@@ -73,7 +73,7 @@ func (c *call) archiveCheck(cmd *cobra.Command, _ []string) error {
 	if found != "" {
 		done.summary = fmt.Sprintf("The check has found damage in the archive of %s, and removed it: %s.\n", c.config.Self, safe.Line(found))
 	}
-	after := c.settledArchive(ctx)
+	after := c.settledArchive(ctx, patience)
 	if err := c.showRepair(ctx, done, after); err != nil || after.Complete() {
 		return err
 	}
@@ -85,7 +85,7 @@ func (c *call) acceptLoss(cmd *cobra.Command, _ []string) error {
 	if err := c.mayRepair(ctx); err != nil {
 		return err
 	}
-	own := c.settledArchive(ctx)
+	own := c.settledArchive(ctx, patience)
 	lost := own.Unfillable
 	if len(lost) > 0 {
 		c.act.command += " (" + archivetext.Entries(lost) + ")"
@@ -110,13 +110,15 @@ func (c *call) acceptLoss(cmd *cobra.Command, _ []string) error {
 		return cli.Failf(seeArchives, "the loss was not accepted: %s.", err)
 	}
 	done := repair{summary: "The loss of messages " + when + " is accepted. The other nodes follow.\n", accepted: lost}
-	return c.showRepair(ctx, done, c.settledArchive(ctx))
+	return c.showRepair(ctx, done, c.settledArchive(ctx, patience))
 }
+
+const settleAfterRemoval = 30 * time.Second
 
 // acceptLossOf accepts the loss of the entries that only a removed node had. It says how to continue if this node cannot do
 // that, because it is the removed one or because the members still compare what they have.
 func (c *call) acceptLossOf(ctx context.Context, entries archival.Ranges) {
-	lacked := entries.Within(c.settledArchive(ctx).Unfillable)
+	lacked := entries.Within(c.settledArchive(ctx, settleAfterRemoval).Unfillable)
 	if len(lacked) == 0 || c.config.Repairer == nil || c.config.Repairer.AcceptLoss(ctx, lacked) != nil {
 		fmt.Fprintf(c.Stderr, "What only that node had stays a gap for now: see moniker admin status on a member.\n%s\n", archivetext.WaysOut)
 		return
@@ -161,10 +163,10 @@ func (c *call) mayRepair(ctx context.Context) error {
 	return nil
 }
 
-// settledArchive returns the report of this node's archive, after a short wait for the node to ask the other members
-// for what it lacks.
-func (c *call) settledArchive(ctx context.Context) cluster.ArchiveReport {
-	waiting, cancel := context.WithTimeout(ctx, patience)
+// settledArchive returns the report of this node's archive, when the node has asked the other members for what it
+// lacks, or after a limit.
+func (c *call) settledArchive(ctx context.Context, limit time.Duration) cluster.ArchiveReport {
+	waiting, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {
 		own := c.ownArchive(ctx)

@@ -82,7 +82,7 @@ func (c *call) fill(ctx context.Context) error {
 	if err := c.importBackup(ctx, has, spool); err != nil {
 		return cli.Failf("What was filled stays, and the command can be repeated.", "the backup was not imported to its end: %s.", err)
 	}
-	after := c.settledArchive(ctx)
+	after := c.settledArchive(ctx, patience)
 	done := repair{summary: "The backup has closed no gap.\n", filled: before.Missing().Without(after.Missing()...)}
 	if len(done.filled) > 0 {
 		done.summary = "Filled the messages " + c.when(ctx, done.filled) + ". The other nodes follow.\n"

@@ -171,8 +171,6 @@ func TestLastCopyOfOldMessagesIsGivenUpOnlyByAnOperator(t *testing.T) {
 	}
 	adminOf(t, n1, "node", "remove", "n3", "--accept-loss")
 	out.Await(t, "n4 is ready")
-	awaitStatus(t, n1, "n5 has a gap that no member can fill")
-	adminOf(t, n1, "archive", "accept-loss", "--yes")
 	wantIn(t, awaitArchive(t, n4, 20), mayBeMissing)
 }
 
