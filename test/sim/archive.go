@@ -3,6 +3,7 @@ package sim
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math"
 	"os"
 	"path/filepath"
@@ -17,7 +18,8 @@ import (
 
 // ArchiveFile is the file of a node's archive, with the faults of its disk. It outlives a process.
 type ArchiveFile struct {
-	node *Node
+	node  *Node
+	owner string // the mark of the file, which a recovered node keeps
 
 	mu      sync.Mutex
 	slow    time.Duration
@@ -55,7 +57,7 @@ func (f *ArchiveFile) change(do func()) {
 func (f *ArchiveFile) Delete() {
 	f.node.Archived = new(memarchive.Archive)
 	if f.node.c.archiveDir != "" {
-		f.node.c.must(os.RemoveAll(f.dir()))
+		f.node.c.must(os.RemoveAll(f.Dir()))
 	}
 	f.change(func() { f.damaged, f.has = false, nil })
 }
@@ -83,13 +85,31 @@ func (f *ArchiveFile) Put(c ArchiveCopy) {
 	f.change(func() { f.has = c.Coverage.Has() })
 }
 
-func (f *ArchiveFile) dir() string { return filepath.Join(f.node.c.archiveDir, f.node.Name) }
+// extend adds a sequel to the file of a node that does not run, as the first start in a new epoch does.
+func (f *ArchiveFile) extend(q cluster.Sequel) {
+	s, err := f.open()
+	f.node.c.must(err)
+	err = s.Write(q.Batch, q.Coverage(s.Coverage()))
+	if errors.Is(err, archival.ErrDamaged) {
+		f.node.c.must(s.Rebuild(context.Background()))
+		err = s.Write(q.Batch, q.Coverage(s.Coverage()))
+	}
+	f.change(func() { f.has = s.Coverage().Has() })
+	f.node.c.must(errors.Join(err, s.Close()))
+}
+
+// Dir returns the folder that Options.OpenArchive is given.
+func (f *ArchiveFile) Dir() string { return filepath.Join(f.node.c.archiveDir, f.node.Name) }
+
+// Owner returns the owner that Options.OpenArchive is given.
+func (f *ArchiveFile) Owner() string { return f.owner }
 
 // open returns the store without faults.
 func (f *ArchiveFile) open() (cluster.ArchiveStore, error) {
 	if c := f.node.c; c.openArchive != nil {
-		c.must(os.MkdirAll(f.dir(), 0o700))
-		s, err := c.openArchive(f.dir(), f.node.owner())
+		c.must(os.MkdirAll(f.Dir(), 0o700))
+		f.owner = cmp.Or(f.owner, f.node.owner())
+		s, err := c.openArchive(f.Dir(), f.owner)
 		if err != nil {
 			return nil, err
 		}
@@ -154,6 +174,17 @@ func (a openArchive) Rebuild(ctx context.Context) error {
 	err := a.write(func() error { return a.ArchiveStore.Rebuild(ctx) })
 	a.file.change(func() { a.file.damaged = a.file.damaged && err != nil })
 	return err
+}
+
+// Check reads the whole store, if that has such a method.
+func (a openArchive) Check(ctx context.Context) error {
+	if err := a.readable(); err != nil {
+		return err
+	}
+	if s, ok := a.ArchiveStore.(interface{ Check(context.Context) error }); ok {
+		return s.Check(ctx)
+	}
+	return nil
 }
 
 // Select implements cluster.ArchiveStore.

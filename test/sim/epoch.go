@@ -28,9 +28,7 @@ func (c *Cluster) Recover(n *Node) {
 	left, err := cluster.ReadStore(context.Background(), s, n.ID, func(uint64, uint64) {})
 	c.must(err)
 	c.must(s.Close())
-	archive, err := n.ArchiveFile.Copy()
-	c.must(err)
-	c.begin(n, left.State, archive, left.Archive)
+	c.begin(n, left.State, left.Archive)
 }
 
 // Backup is the state and the archive as of one entry.
@@ -42,13 +40,24 @@ type Backup struct {
 // Backup takes a backup of a node that runs.
 func (n *Node) Backup() *Backup {
 	n.c.T.Helper()
-	b := new(Backup)
-	image, coverage, err := n.Archive().Copy(context.Background(), func(some archival.Batch) error { b.archive.Batch.Add(some); return nil })
+	b, err := n.TryBackup()
 	n.c.must(err)
-	b.archive.Coverage = coverage
-	n.c.must(cluster.WriteSnapshot(&b.state, image))
 	return b
 }
+
+// TryBackup takes a backup, or returns why the node refuses it.
+func (n *Node) TryBackup() (*Backup, error) {
+	b := new(Backup)
+	image, coverage, err := n.Archive().Copy(context.Background(), func(some archival.Batch) error { b.archive.Batch.Add(some); return nil })
+	if err != nil {
+		return nil, err
+	}
+	b.archive.Coverage = coverage
+	return b, cluster.WriteSnapshot(&b.state, image)
+}
+
+// Archive returns the archive of the backup.
+func (b *Backup) Archive() ArchiveCopy { return b.archive }
 
 // State returns the state of the backup.
 func (b *Backup) State() (*fsm.State, error) {
@@ -63,7 +72,8 @@ func (c *Cluster) Restore(b *Backup) *Node {
 	c.must(err)
 	c.crashAll()
 	n := c.add(c.newName())
-	c.begin(n, s, b.archive, cluster.SequelOf(s))
+	n.ArchiveFile.Put(b.archive)
+	c.begin(n, s, cluster.SequelOf(s))
 	return n
 }
 
@@ -75,8 +85,8 @@ func (c *Cluster) crashAll() {
 	}
 }
 
-// begin makes n the only node of a new cluster and starts it.
-func (c *Cluster) begin(n *Node, s *fsm.State, archive ArchiveCopy, sequel cluster.Sequel) {
+// begin makes n the only node of a new cluster and starts it. The node keeps its archive.
+func (c *Cluster) begin(n *Node, s *fsm.State, sequel cluster.Sequel) {
 	c.T.Helper()
 	var err error
 	c.epochs++
@@ -95,10 +105,8 @@ func (c *Cluster) begin(n *Node, s *fsm.State, archive ArchiveCopy, sequel clust
 	c.must(cluster.WriteStore(n.Dir(), s))
 	sequel.Extend(changes, s)
 	if s.HasArchive() {
-		archive.Batch.Add(sequel.Batch)
-		archive.Coverage = sequel.Coverage(archive.Coverage)
+		n.ArchiveFile.extend(sequel)
 	}
-	n.ArchiveFile.Put(archive)
 	n.founder, n.opened, c.Nodes = true, true, []*Node{n}
 	n.Start()
 	c.Await(n.Name+" serves", n.Serves)
