@@ -1,6 +1,7 @@
 package linear
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -89,7 +90,7 @@ func (a *archives) newest() (at id.Index) {
 	return at
 }
 
-// startClients starts two writers, and a reader that also asks nodes that are cut off or behind.
+// startClients starts two writers, a reader that also asks nodes that are cut off or behind, and an operator.
 func (a *archives) startClients(all *sync.WaitGroup, seed uint64) {
 	every := func(lane uint64, least, most int, do func(*cluster.Node), end func()) {
 		c := &client{w: a.w, rand: rand.New(rand.NewPCG(seed, 200+lane))}
@@ -107,6 +108,19 @@ func (a *archives) startClients(all *sync.WaitGroup, seed uint64) {
 		every(lane, 20, 200, writer.Act, writer.Leave)
 	}
 	every(2, 100, 900, func(n *cluster.Node) { _ = a.book.Look(n, a.lost) }, func() {})
+	every(3, 1000, 5000, a.acceptLoss, func() {})
+}
+
+// acceptLoss gives up those gaps of a node in which a fault has destroyed a last copy.
+func (a *archives) acceptLoss(n *cluster.Node) {
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
+	defer cancel()
+	for _, gap := range n.Archive().Report().Unfillable {
+		entries := archival.Ranges{gap}
+		if len(entries.Within(a.lost())) > 0 && n.Archive().AcceptLoss(ctx, entries) == nil {
+			a.w.rec.note("the loss of %v is accepted on %s", entries, n.Name())
+		}
+	}
 }
 
 // didEnough reports whether the writers have done every kind of act.
@@ -167,7 +181,11 @@ func (a *archives) finish(hosts []*hostNode) (broken []string) {
 	end := time.Now().Add(fillTime)
 	for _, h := range hosts {
 		var err error
-		a.w.await(max(time.Until(end), time.Second), func() bool { err = a.book.Look(h.Node.Node, a.lost); return err == nil })
+		a.w.await(max(time.Until(end), time.Second), func() bool {
+			a.acceptLoss(h.Node.Node)
+			err = a.book.Look(h.Node.Node, a.lost)
+			return err == nil
+		})
 		r := h.Archive().Report()
 		// A gap that no member has stays open while a member gives no answer, such as one that has never run.
 		waits := len(r.Gaps) > 0 && len(r.Gaps.Without(a.lost()...)) == 0 && len(a.w.c.Nodes) > len(a.w.all())
