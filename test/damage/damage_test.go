@@ -1,0 +1,87 @@
+package damage
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"moniker/test/long"
+	"moniker/test/sim"
+)
+
+var (
+	seedCount = flag.Int("seeds", 0, "how many seeds TestSeeds runs; 0: a few, and more with MONIKER_LONG=1")
+	firstSeed = flag.Uint64("from", 1, "the first of them")
+	logs      = flag.Bool("logs", false, "print what the nodes log")
+)
+
+const (
+	longRun       = 40 // seeds
+	excusedAlarms = "excused: gaps for want of a proof"
+)
+
+func TestMain(m *testing.M) { sim.Main(m) }
+
+func TestSeeds(t *testing.T) {
+	long.SkipIfShort(t, "it simulates clusters with SQLite")
+	seeds := cmp.Or(*seedCount, long.Size(0, 4, longRun))
+	var mu sync.Mutex
+	reached := map[string]int{}
+	t.Run("all", func(t *testing.T) {
+		for seed := *firstSeed; seed < *firstSeed+uint64(seeds); seed++ {
+			t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+				t.Parallel()
+				r := newResult()
+				defer func() {
+					if t.Failed() || len(r.broken) > 0 {
+						t.Errorf("seed %d:\n%s", seed, strings.Join(r.story, "\n"))
+					}
+				}()
+				r.play(t, seed, nil)
+				mu.Lock()
+				defer mu.Unlock()
+				reached["seeds"]++
+				for what, n := range r.reached {
+					reached[what] += n
+				}
+				for l := range r.broken {
+					reached["seeds that break: "+string(l)]++
+				}
+			})
+		}
+	})
+	for _, what := range slices.Sorted(maps.Keys(reached)) {
+		t.Logf("%6d %s", reached[what], what)
+	}
+	if reached["seeds"] >= longRun {
+		requireEffort(t, reached)
+	}
+}
+
+// requireEffort fails a run that has reached too little, or has excused too much.
+func requireEffort(t *testing.T, reached map[string]int) {
+	needed := []string{
+		"edits", "reactions", "deletions", "forgotten people", "deleted rooms", "cleared authors", "cut logs",
+		"joins", "removals", "backups", "restores", "recoveries", "imports of a last copy", "accepted losses",
+		"destroyed last copies", "reads beside a bad row", "checks with nothing lacking", "checks with a node down",
+	}
+	for _, f := range faults {
+		needed = append(needed, f.name)
+	}
+	for _, a := range aims {
+		needed = append(needed, "damage in "+a.name)
+	}
+	for _, what := range needed {
+		if reached[what] <= reached["seeds"]/100 {
+			t.Errorf("the run is inconclusive: %d times %q", reached[what], what)
+		}
+	}
+	if reached[excusedAlarms] > reached["checks with nothing lacking"]/5 {
+		t.Errorf("the run is inconclusive: %d times %q", reached[excusedAlarms], excusedAlarms)
+	}
+}
