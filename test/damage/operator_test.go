@@ -95,7 +95,7 @@ func (w *world) acceptLoss(n *sim.Node) error {
 	r := n.Archive().Report()
 	open := r.Unfillable
 	for _, other := range w.c.Others(n) {
-		open = open.Without(other.Archive().Report().Lost...)
+		open = open.Without(other.Archive().Report().Accepted()...)
 	}
 	if len(open) > 0 {
 		err := n.Archive().AcceptLoss(w.patience(), r.Unfillable)
