@@ -100,7 +100,7 @@ func (w *world) look(n *sim.Node, wanted func(*message) bool) (failure error) {
 			if err != nil && failure == nil {
 				failure = fmt.Errorf("fails in %s: %w", way.name, err)
 			}
-			for _, r := range p.Rows {
+			for _, r := range slices.DeleteFunc(p.Rows, isBlank) {
 				m := w.past.find(r.ID)
 				if m == nil || m.rankOf(r.Message) == 0 {
 					w.t.Fatalf("%s shows a message that was never sent: %+v", n.Name, r)

@@ -44,6 +44,9 @@ func (m *message) coveredBy(e archival.Erasure) bool {
 	return e.Covers(&archival.Row{Place: m.place, Message: history.Message{ID: m.id, From: m.from.identity()}})
 }
 
+// isBlank reports whether a row only stands in for a damaged one, so that an older text cannot return. It is no copy.
+func isBlank(r archival.Row) bool { return r.From == "" && r.Text == "" }
+
 // past is what users and operators were told.
 type past struct {
 	messages []*message // in the order of their ids
@@ -77,7 +80,7 @@ func (p *past) ranks(b archival.Batch) map[*message]rank {
 	known := make(map[*message]rank, len(p.messages))
 	for _, r := range b.Rows {
 		m := p.find(r.ID)
-		if m == nil {
+		if m == nil || isBlank(r) {
 			continue
 		}
 		has := m.rankOf(r.Message)
