@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -22,14 +23,14 @@ const File = "archive.db"
 
 const (
 	maxReaders = 4
-	walBytes   = 8 << 20  // a checkpoint follows when the WAL has grown by this
-	spareBytes = 64 << 20 // that rows leave free on the disk; less beside a small file
+	walBytes   = 8 << 20 // a checkpoint follows when the WAL has grown by this
+	writeBytes = 2 << 20 // about what one write adds to the files
 )
 
 // DB is an archive in a node's folder. cluster.ArchiveStore describes its methods.
 type DB struct {
-	// Free returns the free bytes of a folder's disk, or -1. If it is set before the first call, rows and their index leave some
-	// space, because purging, a checkpoint and the raft log need it.
+	// Free returns how many bytes rows and their index may still take in a folder, or -1. Erasures and deletions ignore it.
+	// It may be set before the first call.
 	Free func(dir string) int64
 
 	path     string
@@ -233,17 +234,17 @@ func (d *DB) modify(create bool, change func(*file) error) error {
 
 // short reports whether only the spare space is left on the disk.
 func (d *DB) short() bool {
-	db, wal, _ := d.file.sizes()
-	return d.lacks(wal, db)
+	_, wal, _ := d.file.sizes()
+	return d.lacks(wal)
 }
 
-// lacks reports whether the disk has less than some bytes, and the spare space for a file of a size.
-func (d *DB) lacks(bytes, size int64) bool {
+// lacks reports whether the archive may not grow by some bytes and one more write.
+func (d *DB) lacks(bytes int64) bool {
 	if d.Free == nil {
 		return false
 	}
 	free := d.Free(filepath.Dir(d.path))
-	return free >= 0 && free < bytes+min(size+2<<20, spareBytes)
+	return free >= 0 && free < bytes+writeBytes
 }
 
 // checkpoint empties the WAL if no reader is active. With wait, it waits for them, which takes the time of one page.
@@ -258,10 +259,11 @@ func (d *DB) checkpoint(wait bool) error {
 	return d.file.checkpoint(true)
 }
 
-// Write implements cluster.ArchiveStore. Only a batch without rows may use the spare space.
+// Write implements cluster.ArchiveStore. Only erasures and deletions may use the spare space.
 func (d *DB) Write(b archival.Batch, c archival.Coverage) error {
 	return d.modify(true, func(f *file) error {
-		if len(b.Rows) > 0 && d.short() {
+		grows := slices.ContainsFunc(b.Rows, func(r archival.Row) bool { return !r.Deleted() })
+		if grows && d.short() {
 			return errFull
 		}
 		err := f.write(b, c)

@@ -122,7 +122,7 @@ func (v *view) placeWith(sought int64) string {
 
 // rewrite replaces the file by a new one with all that is readable.
 func (d *DB) rewrite(ctx context.Context) error {
-	if size := d.fileSize(); d.lacks(size, size) { // a copy that fills the disk would stop raft
+	if size := d.fileSize(); d.lacks(size) { // a copy that fills the disk would stop raft
 		return fmt.Errorf("%w: a copy of the damaged file needs %d MB", errFull, size/1e6+1)
 	}
 	if d.raw.db == nil { // an earlier call has replaced the file, and could not open the new one

@@ -7,6 +7,7 @@ import (
 
 	"moniker/cluster/internal/base"
 	"moniker/cluster/internal/timing"
+	"moniker/cluster/store"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/wire"
@@ -36,6 +37,7 @@ type Report struct {
 	Unscrubbed Unscrubbed
 	Standing   string // the word for its incarnation.Standing; empty for releases up to 0.3.0
 
+	Disk         store.Space // zero for releases up to 0.3.0
 	ErasedBySize ErasedBySize
 }
 
@@ -139,6 +141,11 @@ func (r *Report) code(x *wire.Coder, more func() bool) {
 		r.Archive.CodeHoles(x)
 		r.Archive.Unfillable.Code(x)
 		r.ErasedBySize.Code(x)
+	}
+	if more() {
+		wire.Int(x, &r.Disk.Size)
+		wire.Int(x, &r.Disk.Free)
+		wire.Int(x, &r.Disk.Copies)
 	}
 }
 
