@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+	"time"
 
 	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
@@ -33,6 +34,8 @@ type conn struct {
 	stmts map[string]driver.Stmt
 	args  []driver.NamedValue
 	err   error
+
+	cachedAt time.Time // the file's time of change when a reader has last dropped its cache
 }
 
 // connect opens a file that exists.
@@ -62,6 +65,9 @@ func (c *conn) fail(err error) {
 }
 
 func (c *conn) damaged(what string) { c.fail(fmt.Errorf("%w: %s", archival.ErrDamaged, what)) }
+
+// dropCache makes the next pages come from the disk.
+func (c *conn) dropCache() { c.exec("PRAGMA shrink_memory") }
 
 // done returns the first error, and clears it.
 func (c *conn) done() (err error) {

@@ -54,10 +54,11 @@ type DB struct {
 
 	lastPage atomic.Pointer[id.Event] // where the last page of Changes has ended
 
-	mu       sync.Mutex
-	fault    error // the damage, or fs.ErrClosed
-	coverage archival.Coverage
-	size     archival.Size
+	mu         sync.Mutex
+	fault      error // the damage, or fs.ErrClosed
+	coverage   archival.Coverage
+	size       archival.Size
+	generation int64 // see file.stamp
 }
 
 // Open opens the archive in a folder. The file is created by the first Write. owner names the cluster and the node, and fold
@@ -182,6 +183,7 @@ func (d *DB) publish() error {
 	m := d.file.meta
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.generation = m.generation
 	d.coverage, d.size = d.file.manifest.coverage, archival.Size{Messages: m.messages, FileBytes: db + wal, Unindexed: m.unindexed}
 	return err
 }
@@ -335,7 +337,18 @@ func (d *DB) read(ctx context.Context, look func(*view)) error {
 	if err := d.failure(); err != nil || c == nil {
 		return err
 	}
+	// Readers must not wait for the writer to notice an older copy, because another node would take it for all there is.
+	if info, err := d.raw.db.Stat(); err == nil && !info.ModTime().Equal(c.cachedAt) {
+		c.cachedAt = info.ModTime()
+		c.dropCache()
+	}
+	d.mu.Lock()
+	generation := d.generation
+	d.mu.Unlock()
 	return d.report(c.transact("BEGIN", func() {
+		if readGeneration(c) < generation {
+			c.damaged(olderCopy)
+		}
 		look(&view{conn: c, indexer: d.indexer, meta: readMeta(c)})
 	}))
 }

@@ -475,6 +475,23 @@ func TestOlderCopyOfTheFileIsDamage(t *testing.T) {
 	wantError(t, err, archival.ErrDamaged)
 }
 
+func TestReaderNoticesAnOlderCopyBeforeTheWriterDoes(t *testing.T) {
+	t.Parallel()
+	d, rows := open(t, t.TempDir(), 64), chatter(1, 2).Rows
+	write(t, d, rows[0])
+	must(t, d.Scrub(t.Context()))
+	old, err := os.ReadFile(d.path)
+	must(t, err)
+	write(t, d, rows[1])
+	must(t, d.Scrub(t.Context()))
+	for range maxReaders { // fills their caches
+		everything(t, d)
+	}
+	must(t, errors.Join(os.WriteFile(d.path, old, 0o600), os.Chtimes(d.path, time.Time{}, time.Now().Add(time.Hour))))
+	_, err = d.Places(t.Context())
+	wantError(t, err, archival.ErrDamaged)
+}
+
 // A copy that filled the disk would stop raft too.
 func TestRebuildBeginsOnlyWithSpaceForTheCopy(t *testing.T) {
 	t.Parallel()

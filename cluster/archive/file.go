@@ -197,10 +197,14 @@ func (f *file) stamp() {
 	}
 }
 
+const olderCopy = "it was replaced by an older copy"
+
+func readGeneration(c *conn) int64 { return c.one("SELECT n FROM generation").int(0) }
+
 func (f *file) checkStamp() error {
-	f.exec("PRAGMA shrink_memory") // so that the page comes from the disk
-	if f.one("SELECT n FROM generation").int(0) != f.meta.generation {
-		f.damaged("it was replaced by an older copy")
+	f.dropCache()
+	if readGeneration(f.conn) != f.meta.generation {
+		f.damaged(olderCopy)
 	}
 	return f.done()
 }

@@ -43,8 +43,8 @@ func (f *file) update(body func(*change)) error {
 
 func (f *file) write(b archival.Batch, coverage archival.Coverage) error {
 	return f.update(func(c *change) {
+		lacks := c.manifest.coverage.Lacks()
 		c.manifest.setCoverage(coverage)
-		lacks := coverage.Lacks()
 		for _, e := range b.Erasures {
 			c.filling = lacks.Contains(e.Version.Index)
 			c.erase(e)

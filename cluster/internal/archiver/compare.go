@@ -26,7 +26,7 @@ func (f *filler) compareRegularly(ctx context.Context) {
 
 // compare compares the next part of the archive with one other node, and takes that node's rows if they
 // differ. The other node repairs itself in the same way. Reading also checks the rows' checksums, so a
-// node that is alone reads as well. compare also fills lost ranges, if a node turns out to have them.
+// node that is alone reads as well.
 func (f *filler) compare(ctx context.Context) {
 	f.begin()
 	own := f.a.Report()
@@ -36,11 +36,9 @@ func (f *filler) compare(ctx context.Context) {
 	var with report
 	through := own.Through
 	for _, r := range f.survey(ctx) {
-		if !r.Kept || len(r.Gaps.Without(own.Gaps...)) > 0 { // it may have rows that were erased
-			continue
+		if r.knowsAsMuchAs(own) {
+			with, through = r, min(own.Through, r.Through)
 		}
-		_, _ = f.copyEntries(ctx, r, f.a.Report().Lost.Within(r.Has())) // the next comparison tries again
-		with, through = r, min(own.Through, r.Through)
 	}
 	v := versions{f.checked, archival.End(through)}
 	p, err := f.a.page(ctx, v, compareBytes)

@@ -44,6 +44,11 @@ type report struct {
 	peer.Archive
 }
 
+// knowsAsMuchAs reports whether the member has no gap that an archive does not have. Otherwise it may have rows that were erased.
+func (r report) knowsAsMuchAs(own peer.Archive) bool {
+	return r.Kept && len(r.Gaps.Without(own.Gaps...)) == 0
+}
+
 // ask returns the reports of the other members, in a random order.
 func (o Others) ask(ctx context.Context, self id.Node) []report {
 	ctx, cancel := o.Timing.Within(ctx, base.AskTimeout)
@@ -93,6 +98,7 @@ func (a *Archiver) Fill(ctx context.Context, others Others) {
 	beside.Go(func() { a.checkRegularly(ctx) })
 	beside.Go(func() { a.newFiller().surveyForSnapshots(ctx) })
 	beside.Go(func() { a.newFiller().compareRegularly(ctx) })
+	beside.Go(func() { a.newFiller().refillLost(ctx) })
 	for ctx.Err() == nil {
 		if r := a.Report(); r.Kept && !r.Complete() {
 			a.newFiller().fillAll(ctx)

@@ -93,6 +93,21 @@ func (f *filler) findUnfillable(ctx context.Context) error {
 	return nil
 }
 
+// refillLost copies lost entries from a member that turns out to have them, as from a backup, until ctx ends.
+func (f *filler) refillLost(ctx context.Context) {
+	for ; ctx.Err() == nil; base.Pause(ctx, maxFillPause) {
+		if len(f.a.Report().Accepted()) == 0 {
+			continue
+		}
+		f.begin()
+		for _, r := range f.survey(ctx) {
+			if own := f.a.Report(); r.knowsAsMuchAs(own) {
+				_, _ = f.copyEntries(ctx, r, own.Accepted().Within(r.Has())) // the next round tries again
+			}
+		}
+	}
+}
+
 // MemberRemoved makes Fill ask the members soon, because a gap may have waited for that one. It does not block.
 func (a *Archiver) MemberRemoved() { a.gap.Poke() }
 

@@ -118,8 +118,11 @@ const settleAfterRemoval = 30 * time.Second
 // acceptLossOf accepts the loss of the entries that only a removed node had. It says how to continue if this node cannot do
 // that, because it is the removed one or because the members still compare what they have.
 func (c *call) acceptLossOf(ctx context.Context, entries archival.Ranges) {
+	if c.config.Repairer == nil {
+		return
+	}
 	lacked := entries.Within(c.settledArchive(ctx, settleAfterRemoval).Unfillable)
-	if len(lacked) == 0 || c.config.Repairer == nil || c.config.Repairer.AcceptLoss(ctx, lacked) != nil {
+	if len(lacked) == 0 || c.config.Repairer.AcceptLoss(ctx, lacked) != nil {
 		fmt.Fprintf(c.Stderr, "What only that node had stays a gap for now: see moniker admin status on a member.\n%s\n", archivetext.WaysOut)
 		return
 	}

@@ -182,5 +182,6 @@ func TestKindsOfMissingMessagesAreToldApart(t *testing.T) {
 	r.own.Unfillable = nil
 	r.want("room export lobby", nil, cli.Done, "This export may lack messages.", "asks the other nodes")
 	r.status.Nodes[2].Archive.Gaps = some
-	r.want("node remove n2 --accept-loss", nil, cli.Done, "archive accept-loss")
+	r.own.Unfillable = some
+	r.want("node remove n2 --accept-loss", nil, cli.Done, "because a loss was accepted")
 }

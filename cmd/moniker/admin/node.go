@@ -164,6 +164,9 @@ func removalWarning(s cluster.Status, node id.Node, name string) *cli.Error {
 	s.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(n cluster.NodeStatus) bool { return n.ID == node })
 	up, all := s.Voters()
 	back := "It can join again only with an empty folder, after `token secret permit " + name + "` or with a new token."
+	if len(s.Nodes) == 1 && s.Nodes[0].Archive != nil {
+		back += "\n" + s.Nodes[0].Name + " then has the only archive, so run this there first: moniker admin archive check"
+	}
 	return cli.Failf(back, "%s Without it, %d of %d voters are up.", state, up, all)
 }
 

@@ -59,8 +59,8 @@ func harmArchive(begin, end func(*node, *random) (string, error)) func(context.C
 					return err
 				}
 				var last error
-				if poll(ctx, func(ctx context.Context) bool { _, last = n.admin(ctx, "room", "export", "lobby"); return last == nil }) != nil {
-					return fmt.Errorf("the archive of %s cannot be read: %w", n.name, last)
+				if poll(ctx, func(ctx context.Context) bool { _, last = n.admin(ctx, "archive", "check"); return last == nil }) != nil {
+					return fmt.Errorf("the archive of %s is not complete: %w", n.name, last)
 				}
 				return nil
 			})
