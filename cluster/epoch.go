@@ -35,27 +35,35 @@ type Remains struct {
 	Archive Sequel
 }
 
-// Later reads what an archive has from after the state. It returns the number of messages, which the sequel erases,
-// and rows that undo the later edits of older messages, which the caller adds to the sequel.
-func (r Remains) Later(ctx context.Context, a ArchiveStore) (messages int64, undo archival.Batch, err error) {
+// LaterChanges is what an archive has from after the state of its node.
+type LaterChanges struct {
+	Messages int64          // which the sequel erases
+	Undo     archival.Batch // rows that undo the edits of older messages, for the sequel
+	Erased   archival.Batch // deletions and erasures, for fsm.State.RepeatErasures
+}
+
+// Later reads what an archive has from after the state.
+func (r Remains) Later(ctx context.Context, a ArchiveStore) (later LaterChanges, err error) {
 	last, end := archival.End(r.State.Applied()), archival.End(math.MaxInt64)
 	for at := last; err == nil && end.After(at); {
 		var b archival.Batch
 		b, at, err = a.Changes(ctx, at, end, 1<<20)
+		later.Erased.Erasures = append(later.Erased.Erasures, b.Erasures...)
 		for _, row := range b.Rows {
 			was, known := r.State.History().Find(row.Place, row.ID) // only a message of the state can be edited
 			switch {
 			case row.Deleted():
+				later.Erased.Rows = append(later.Erased.Rows, row)
 			case row.ID.After(last):
-				messages++
+				later.Messages++
 			case known && was.Text != row.Text:
 				row.Message = was
 				row.Version.Sub += math.MaxUint32 / 4 // after all events of its entry
-				undo.Rows = append(undo.Rows, row)
+				later.Undo.Rows = append(later.Undo.Rows, row)
 			}
 		}
 	}
-	return messages, undo, err
+	return later, err
 }
 
 // Sequel is the rows and erasures of some entries. The archive of a stopped node or of a backup needs it to

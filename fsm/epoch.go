@@ -7,6 +7,7 @@ import (
 
 	"moniker/fsm/archival"
 	"moniker/fsm/audit"
+	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/fsm/setting"
@@ -80,6 +81,35 @@ func (s *State) ClearAges() {
 			}
 		}
 	})
+}
+
+// RepeatErasures removes from the history what a newer archive knows to be deleted or erased. Like BeginEpoch, which it
+// follows, it is not a command.
+func (s *State) RepeatErasures(b archival.Batch) {
+	s.step(func(t *tx) {
+		for _, r := range b.Rows {
+			emptied, _ := t.history.Replace(t.Turn, r.Place, r.Message, t.historyLimits())
+			t.outgrown(emptied)
+		}
+		for _, e := range b.Erasures {
+			t.repeatErasure(e)
+		}
+		t.textErased()
+	})
+}
+
+func (t *tx) repeatErasure(e archival.Erasure) {
+	if e.OfPerson() {
+		t.endConversations(t.history.Forget(t.Turn, []id.Identity{e.Who}))
+		return
+	}
+	places := []string{e.Place}
+	if e.Place == "" {
+		places = t.history.Keys()
+	}
+	for _, place := range places {
+		t.history.Remove(t.Turn, place, func(m *history.Message) bool { return e.Covers(&archival.Row{Place: place, Message: *m}) })
+	}
 }
 
 // step changes the state as an entry of its own does, so that the events of a large state are

@@ -37,6 +37,7 @@ type epoch struct {
 	command string         // for `admin audit`
 	files   *folder.Folder // the replacement, if it is begun
 	cleared *ages          // gets the ages of an old state; nil: the ages stay
+	erased  archival.Batch // what the archive has deleted or erased after the state
 }
 
 // beginEpoch makes the node of a folder the only one of a new cluster, which continues with the
@@ -72,6 +73,9 @@ func beginEpoch(f *folder.Folder, e epoch, errs io.Writer) error {
 	})
 	if err != nil {
 		return err
+	}
+	if e.erased.Len() > 0 {
+		state.RepeatErasures(e.erased)
 	}
 	if e.cleared != nil {
 		e.cleared.takeFrom(state)

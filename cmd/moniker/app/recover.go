@@ -98,12 +98,14 @@ func recoverNode(ctx context.Context, dir string, yes, copied bool, s Streams) e
 	if !yes && !strings.EqualFold(cli.Ask(ctx, s.In, s.Out, "Type yes to go on: "), "yes") {
 		return cli.Failf("", "nothing was changed.")
 	}
-	if err := undoLaterEdits(ctx, f, r, &left); err != nil {
+	later, err := readLater(ctx, f, r, left)
+	if err != nil {
 		return err
 	}
+	left.Archive.Add(later.Undo)
 	command = lineage.Recovered(command, r.Cluster, left.Index, left.Term)
 	r.ArchiveOwner = archiveOwner(r)
-	next := epoch{record: r, state: left.State, sequel: left.Archive, host: hostKeysOf(keys), command: command}
+	next := epoch{record: r, state: left.State, sequel: left.Archive, host: hostKeysOf(keys), command: command, erased: later.Erased}
 	var cleared ages
 	if copied {
 		next.cleared = &cleared

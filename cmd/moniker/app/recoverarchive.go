@@ -37,7 +37,7 @@ func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, left
 	began := time.Now()
 	defer cli.Progress(errs, func() string { return "checking the archive: " + render.Ago(time.Since(began)) + " so far" })()
 	warning = gapWarning(ctx, db, left.Archive.Coverage(has), r.Name)
-	later, undo, err := left.Later(ctx, db)
+	later, err := left.Later(ctx, db)
 	if err == nil {
 		err = db.Check(ctx)
 	}
@@ -55,29 +55,27 @@ func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, left
 		warning += "If a node with a whole archive is left, recover that one, even if its term is lower: it lacks\n" +
 			"only the last entries. Its archive.db is of no use in this folder.\n\n"
 	}
-	if later > 0 || undo.Len() > 0 {
+	if later.Messages > 0 || later.Undo.Len() > 0 {
 		when := archivetext.When(ctx, db, archival.Ranges{{After: left.State.Applied(), Through: max(has.Through, left.State.Applied()+1)}})
 		warning += fmt.Sprintf("The archive of %s is newer than its log. This erases %s and %s %s,\n"+
 			"because it is not known who may read them. To keep them, recover a newer folder or restore a newer backup.\n\n",
-			r.Name, render.Plural(int(later), "message"), render.Plural(undo.Len(), "edit"), when)
+			r.Name, render.Plural(int(later.Messages), "message"), render.Plural(later.Undo.Len(), "edit"), when)
 	}
-	return warning, messages - later, nil
+	return warning, messages - later.Messages, nil
 }
 
-// undoLaterEdits adds the rows to the sequel that undo edits from after the state.
-func undoLaterEdits(ctx context.Context, f *folder.Folder, r folder.Record, left *cluster.Remains) error {
+// readLater returns what the archive has from after the state. It repairs the archive if it must.
+func readLater(ctx context.Context, f *folder.Folder, r folder.Record, left cluster.Remains) (later cluster.LaterChanges, err error) {
 	if !left.State.HasArchive() {
-		return nil
+		return later, nil
 	}
 	db, err := openArchive(f, r, hclog.NewNullLogger())
 	if err != nil {
-		return err
+		return later, err
 	}
-	var undo archival.Batch
 	err = repairing(ctx, db, func() (err error) {
-		_, undo, err = left.Later(ctx, db)
+		later, err = left.Later(ctx, db)
 		return err
 	})
-	left.Archive.Add(undo)
-	return errors.Join(err, db.Close())
+	return later, errors.Join(err, db.Close())
 }

@@ -41,3 +41,27 @@ func TestRecoverErasesWhatIsNewerThanTheLog(t *testing.T) {
 		must(t, stop())
 	}
 }
+
+func TestRecoverKeepsErasedWhatOnlyTheArchiveKnowsToBe(t *testing.T) {
+	t.Parallel()
+	c, stop := talkative(t)
+	overSSH(t, c, "dave", "", "a forgotten secret\n")
+	overSSH(t, c, "erin", "", "a cleared secret\n")
+	overSSH(t, c, "alice", "", "a deleted secret\n")
+	must(t, stop())
+	older := c
+	older.Dir = filepath.Join(t.TempDir(), "copy")
+	must(t, os.CopyFS(older.Dir, os.DirFS(c.Dir)))
+	_, stop = ready(t, c)
+	overSSH(t, c, "alice", "", "/delete\n")
+	adminOf(t, c, "person", "forget", "dave", "--yes")
+	adminOf(t, c, "message", "delete", "erin")
+	must(t, stop())
+	must(t, os.Rename(filepath.Join(c.Dir, archive.File), filepath.Join(older.Dir, archive.File)))
+
+	recovered(t, older)
+	ready(t, older)
+	if got := overSSH(t, older, "alice", "tail -n 3 lobby", ""); got == "" || strings.Contains(got, "secret") {
+		t.Errorf("after recover:\n%s", got)
+	}
+}
