@@ -3,6 +3,8 @@ package sshfront_test
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/fronttest"
@@ -11,7 +13,22 @@ import (
 
 func fullDiskIsReported(s *fronttest.Scene) { reasonIsShown(s, session.ErrDiskFull, "disk is full") }
 
-func busyClusterIsReported(s *fronttest.Scene) { reasonIsShown(s, session.ErrBusy, "too busy") }
+// A bot's message waits instead, because released clients do not repeat a refused one.
+func busyClusterIsReported(s *fronttest.Scene) {
+	if !slices.Contains([]string{"bot", "bot command", "bot with after", "webhook"}, s.Way.Name) {
+		reasonIsShown(s, session.ErrBusy, "too busy")
+		return
+	}
+	v := s.Ready(s.Way, "ops")
+	s.World.DeclinePosts.Store(new(session.ErrBusy))
+	v.Do(fronttest.CanSay, "delayed")
+	s.World.DeclinePosts.Store(nil)
+	time.Sleep(5 * time.Second) // virtual time
+	synctest.Wait()
+	if said := s.Said("ops"); !slices.Equal(said, []string{"delayed"}) {
+		s.Errorf("alice has said %q", said)
+	}
+}
 
 func reasonIsShown(s *fronttest.Scene, reason error, text string) {
 	v := s.Ready(s.Way, "ops")

@@ -144,7 +144,7 @@ const (
 	notAllowed   = "not allowed"   // banned, not on the allowlist, or the key was removed
 	sessionEnded = "session ended" // by an operator, by a ban or a removed key, or because the bot has too many sessions
 	erased       = "erased"        // the bot was erased, and does not connect again
-	unreachable  = "unreachable"   // the node has no answer from the others, or declines a request for now; clients of all releases try again
+	unreachable  = "unreachable"   // the node has no answer from the others, or declines a request for now
 	stopping     = "stopping"      // the node stops
 	silent       = "silent"        // the bot sent no hello, or did not answer for too long
 	confirm      = "confirm"       // the person is asked, and the same request again is done

@@ -130,7 +130,7 @@ func (b *link) answered(r result) error {
 	j.phase = paid
 	unsure := r.err != nil && !errors.Is(r.err, host.ErrUnsent)
 	switch reason := host.Declined(r.err); {
-	case reason != nil:
+	case reason == host.ErrDiskFull, reason != nil && b.user.Person: // a bot relies on the node to wait while the cluster is busy
 		return b.refuse(unreachable, b.client.Lang().Error(reason), declinedWait.Milliseconds())
 	case unsure && j.step.once:
 		return b.refuse(unknown, "It is not known whether the command was done.", 0)
