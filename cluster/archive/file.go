@@ -24,7 +24,6 @@ const (
 const schema = `
 CREATE TABLE meta (n INTEGER PRIMARY KEY, data BLOB);
 CREATE TABLE generation (n INTEGER);
-INSERT INTO generation VALUES (0);
 
 CREATE TABLE messages (id BLOB, version BLOB, wall INTEGER, place INTEGER, one INTEGER, other INTEGER, data BLOB);
 CREATE UNIQUE INDEX messages_id ON messages (id);
@@ -117,7 +116,7 @@ type file struct {
 }
 
 // create makes an empty archive at path, in place of what is there.
-func create(path string, seed uint32, x *indexer) (*file, error) {
+func create(path string, seed uint32, x *indexer, generation int64) (*file, error) {
 	if err := remove(path, path+"-wal", path+"-shm", path+"-journal"); err != nil {
 		return nil, err
 	}
@@ -131,7 +130,8 @@ func create(path string, seed uint32, x *indexer) (*file, error) {
 	c.exec(fmt.Sprintf("PRAGMA page_size = %d; PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL", pageSize))
 	err = c.transact("BEGIN IMMEDIATE", func() {
 		c.exec(schema)
-		writeHeader(c, meta{format: format, fold: x.fingerprint()}, manifest{verified: true})
+		c.exec("INSERT INTO generation VALUES (?)", generation)
+		writeHeader(c, meta{format: format, fold: x.fingerprint(), generation: generation}, manifest{verified: true})
 		writeSegment(c, newSegment(end(), end()))
 	})
 	f := &file{conn: c, indexer: x, path: path}

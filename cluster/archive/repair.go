@@ -123,7 +123,7 @@ func (v *view) placeWith(sought int64) string {
 // rewrite replaces the file by a new one with all that is readable.
 func (d *DB) rewrite(ctx context.Context) error {
 	if size := d.fileSize(); d.lacks(size) { // a copy that fills the disk would stop raft
-		return fmt.Errorf("%w: a copy of the damaged file needs %d MB", errFull, size/1e6+1)
+		return fmt.Errorf(`%w: a copy of the damaged file needs %d MB, and erasing messages does not help; see "A damaged archive" in troubleshooting.md`, errFull, size/1e6+1)
 	}
 	if d.raw.db == nil { // an earlier call has replaced the file, and could not open the new one
 		return d.reattach()

@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"time"
 
 	"moniker/fsm/archival"
 )
@@ -51,7 +52,8 @@ func (f *file) removeNeedless() {
 // replace puts a new file, which fill has written, in the place of the present one.
 func (d *DB) replace(fill func(*file) error) error {
 	path := d.path + unfinished
-	f, err := create(path, d.seed, d.indexer)
+	generation := max(d.generation+1, time.Now().UnixMicro()) // so that copies of earlier files are older, too
+	f, err := create(path, d.seed, d.indexer, generation)
 	if err == nil {
 		if err = fill(f); err == nil {
 			err = f.checkpoint(true)

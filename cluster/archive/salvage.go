@@ -32,17 +32,15 @@ func salvage(ctx context.Context, from *pageReader, to *file) error {
 	if err != nil {
 		return err
 	}
-	erased := tally{}
+	read := tally{}
+	for _, e := range old.erasures {
+		read.add(blockOf(e.Version), sumsOfErasure(e))
+	}
 	for rows := range readableRows(from, to.conn) {
-		err := to.update(func(c *change) {
-			for _, r := range rows {
-				if c.stays(&r) {
-					c.put(&r)
-				} else {
-					erased.add(blockOf(r.Version), sumsOfRow(r.ID, r.Version))
-				}
-			}
-		})
+		for _, r := range rows {
+			read.add(blockOf(r.Version), sumsOfRow(r.ID, r.Version))
+		}
+		err := to.write(archival.Batch{Rows: rows}, archival.Coverage{})
 		if err == nil {
 			err = to.checkpoint(true)
 		}
@@ -52,7 +50,7 @@ func salvage(ctx context.Context, from *pageReader, to *file) error {
 	}
 	return to.update(func(c *change) {
 		saved := c.storedSums(0, blockOf(end()))
-		c.manifest = old.prove(saved, erased)
+		c.manifest = old.prove(read, saved)
 		c.manifest.total = saved.total()
 	})
 }
@@ -100,19 +98,20 @@ func readRemains(ctx context.Context, from *pageReader, c *conn) (remains, error
 	return old, nil
 }
 
-// prove returns the manifest of the saved records. It covers nothing if the old file cannot show what it had. The old sums
-// include an erased row if it was not purged yet, and not if it has come back.
-func (old remains) prove(saved, erased tally) manifest {
+// prove returns the manifest of the saved records. It covers nothing if the old file cannot show what it had.
+//
+// A record that is erased or replaced is read, but not saved. The old sums include it if it was not deleted yet, and not if a
+// lost write has brought it back. So either tally is a proof.
+func (old remains) prove(read, saved tally) manifest {
 	for _, m := range old.manifests {
 		switch m.total {
-		case saved.total(), saved.total().plus(erased.total()):
+		case read.total(), saved.total():
 			return m
 		case old.sums.total():
-			unsaved := old.sums.minus(saved)
+			unread, unsaved := old.sums.minus(read), old.sums.minus(saved)
 			for _, b := range unsaved.blocks() {
-				if taken := unsaved[b].plus(erased[b].negated()); taken != (sums{}) {
-					// In place of a missing revision, the file may have the text that it has replaced.
-					m.lose(b, b.entries(), taken, taken.revisions != 0 || taken.erasures != 0)
+				if unread[b] != (sums{}) {
+					m.lose(b, b.entries(), unsaved[b], unread[b].erases() && unsaved[b].erases())
 				}
 			}
 			return m

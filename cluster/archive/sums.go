@@ -62,6 +62,9 @@ func (s sums) plus(o sums) sums {
 
 func (s sums) negated() sums { return sums{-s.posts, -s.revisions, -s.erasures} }
 
+// erases reports whether the records may erase or replace text.
+func (s sums) erases() bool { return s.revisions != 0 || s.erasures != 0 }
+
 func (s *sums) code(x *wire.Coder) {
 	wire.Uint(x, &s.posts)
 	wire.Uint(x, &s.revisions)

@@ -53,10 +53,12 @@ type Query struct {
 	Forward bool // the oldest first; else the newest first
 	Limit   int  // rows in a page; at least 1
 	Bytes   int  // a page ends with the row that brings its texts to this size; zero is no bound
+
+	counts bool // it is a page of Count
 }
 
-// Searches reports whether the query looks for words or authors.
-func (q *Query) Searches() bool { return len(q.Terms)+len(q.Authors)+len(q.Names) > 0 }
+// Searches reports whether the query may read many rows for a short answer, because it counts or looks for words or authors.
+func (q *Query) Searches() bool { return q.counts || len(q.Terms)+len(q.Authors)+len(q.Names) > 0 }
 
 // Bounds reports whether a row is in the places, events and times of the query.
 func (q *Query) Bounds(r *Row) bool {
@@ -136,6 +138,7 @@ func (q Query) From(authors ...id.Identity) Query {
 // caller bounds the time. It then counts in kept, the messages of the state, too. With an error there are at least n.
 func (q Query) Count(page func(Query) (Page, error), kept func() []Log) (n int, err error) {
 	q.Limit, q.Bytes = 1000, 1<<20
+	q.counts = true
 	for next := q; err == nil; {
 		var p Page
 		p, err = page(next)

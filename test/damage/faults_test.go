@@ -14,6 +14,7 @@ import (
 
 	"moniker/cluster/archive"
 	"moniker/fsm/archival"
+	"moniker/fsm/id"
 	"moniker/test/sim"
 )
 
@@ -221,6 +222,11 @@ func (w *world) overwrite(n *sim.Node, bad image) {
 	if d.destroyed == nil {
 		d.destroyed = map[*message]bool{}
 	}
+	// A lost write can bring back a row that the node has given up. The node cannot tell that from a wrong row.
+	lacking := w.past.lacking(after)
+	d.proofless = d.proofless || slices.ContainsFunc(w.past.lacking(before), func(entries []id.Index) bool {
+		return !slices.ContainsFunc(lacking, func(still []id.Index) bool { return slices.Equal(still, entries) })
+	})
 	left := w.past.ranks(after)
 	for m, had := range w.past.ranks(before) {
 		if left[m] < had {

@@ -244,5 +244,10 @@ func (w *world) recover() {
 	w.reached["recoveries"]++
 	w.excuse(w.copies(w.c.Nodes...), w.copies(n))
 	w.c.Recover(n)
+	for _, e := range w.copies(n).Erasures {
+		if e.OfRecovery() && !slices.Contains(w.past.erasures, e) {
+			w.past.erasures = append(w.past.erasures, e)
+		}
+	}
 	w.catchUp()
 }

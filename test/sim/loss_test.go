@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -145,11 +146,13 @@ func TestNewNodeCopiesMoreErasuresOfOneVersionThanFitAMessage(t *testing.T) {
 	})
 }
 
-// withHole returns the first node's archive without the row of a message that was never changed.
+// withHole returns the first node's archive without the row of a message.
 func (a *archiving) withHole(at id.Event) ArchiveCopy {
 	c := a.Nodes[0].Backup().archive
-	c.Batch.Rows = slices.DeleteFunc(c.Batch.Rows, func(r archival.Row) bool { return r.ID == at })
-	c.Coverage.Holes = archival.Ranges{{After: at.Index - 1, Through: at.Index}}
+	i := slices.IndexFunc(c.Batch.Rows, func(r archival.Row) bool { return r.ID == at })
+	entry := c.Batch.Rows[i].Version.Index
+	c.Batch.Rows = slices.Delete(c.Batch.Rows, i, i+1)
+	c.Coverage.Holes = archival.Ranges{{After: entry - 1, Through: entry}}
 	return c
 }
 
@@ -167,7 +170,7 @@ func TestAcceptedLossLeavesSoundRowsAsTheyAre(t *testing.T) {
 	})
 }
 
-func TestBackupsGoOnWhileAGapWaitsForANodeThatIsDown(t *testing.T) {
+func TestBackupsAndScrubsGoOnWhileAGapWaitsForANodeThatIsDown(t *testing.T) {
 	withArchives(t, 3, func(a *archiving) {
 		a.post(30, "")
 		a.cutLog(a.Nodes...)
@@ -179,6 +182,9 @@ func TestBackupsGoOnWhileAGapWaitsForANodeThatIsDown(t *testing.T) {
 		if c := a.Nodes[0].Backup().archive.Coverage; len(c.Gaps) == 0 {
 			a.t.Errorf("the backup claims %+v", c)
 		}
+		ctx, cancel := context.WithTimeout(a.t.Context(), time.Minute)
+		defer cancel()
+		a.must(a.Nodes[0].Archive().Scrub(ctx))
 	})
 }
 
@@ -202,5 +208,35 @@ func TestLogFillsAHoleFromBeforeTheArchiveBegan(t *testing.T) {
 		n.ArchiveFile.Put(damaged)
 		n.Start()
 		a.complete(n)
+	})
+}
+
+func TestBackupRestoresAMessageWhoseLaterReactionIsLost(t *testing.T) {
+	withArchives(t, 1, func(a *archiving) {
+		n, h := a.Nodes[0], a.seat.Holds()
+		liked := a.post(3, "")
+		backup := n.Backup().archive
+		a.must(n.Do(fsm.React{Session: h.Session, Token: h.Token, Place: "#lobby", Of: liked, Text: "+", On: true}))
+		a.post(30, "")
+		a.putBack(a.withHole(liked))
+		a.fillFrom(backup)
+		a.must(n.Archive().AcceptLoss(a.t.Context(), n.Archive().Report().Unfillable))
+		if texts, _, err := a.texts(n); !slices.Equal(texts, a.want) {
+			a.t.Errorf("%d of %d messages, %v", len(texts), len(a.want), err)
+		}
+	})
+}
+
+func TestSizeErasesNothingWhileErasedRowsMayCount(t *testing.T) {
+	withArchives(t, 1, func(a *archiving) {
+		n := a.Nodes[0]
+		a.post(30, "")
+		a.putBack(n.Backup().archive)
+		a.post(30, "")
+		a.must(n.Do(fsm.SetSetting{Name: setting.RetentionBytes, Value: 5000}))
+		time.Sleep(2 * time.Minute)
+		if rows := n.Archive().Report().Messages; rows != 60 {
+			a.t.Errorf("%d of 60 rows are left", rows)
+		}
 	})
 }

@@ -8,6 +8,8 @@ import (
 
 	"moniker/cluster"
 	"moniker/cluster/store"
+	"moniker/fsm"
+	"moniker/fsm/id"
 )
 
 func TestMessagesAreRefusedUnlessAMajorityHasRoom(t *testing.T) {
@@ -38,6 +40,11 @@ func TestMessagesAreRefusedUnlessAMajorityHasRoom(t *testing.T) {
 		expect("two are full", cluster.ErrDiskFull)
 		must(a.t, a.Nodes[1], mallory, "mallory")
 		a.deleteLast(last)
+		kept := make(chan error, 1)
+		a.seat.Do(fsm.RoomRetain{Room: "#lobby", Keeps: id.Hour}.By, func(_ fsm.Answer, err error) { kept <- err })
+		if err := <-kept; !errors.Is(err, cluster.ErrDiskFull) {
+			a.t.Errorf("an age, with which users can multiply erasures: %v", err)
+		}
 
 		used[2].Store(0)
 		expect("one has room again", nil)

@@ -210,9 +210,9 @@ func (a *Archiver) await(ctx context.Context, done func() (bool, error)) error {
 	}
 }
 
-// awaitFilled returns nil when the archive has no gap that a member may fill.
+// awaitFilled returns nil when the archive has no gap that may be filled soon.
 func (a *Archiver) awaitFilled(ctx context.Context) error {
-	return a.await(ctx, func() (bool, error) { return !a.reportLocked().Filling(), nil })
+	return a.await(ctx, func() (bool, error) { return !a.expectsRowsLocked(), nil })
 }
 
 // Report returns the condition of the archive. It does not block.
@@ -243,6 +243,9 @@ func (a *Archiver) reportLocked() peer.Archive {
 	}
 	if a.failure != nil {
 		r.Trouble = a.failure.Error()
+		if !r.Complete() {
+			r.Waits = errUnwritten.Error()
+		}
 	}
 	return r
 }

@@ -103,10 +103,15 @@ func (a *Archiver) Import(ctx context.Context, has archival.Coverage, read func(
 	f := a.newFiller()
 	own := a.Report()
 	has = upTo(has, min(has.Through, own.Through))
-	wanted := own.Missing().Within(archival.Ranges{{Through: has.Through}})
+	wanted := own.Missing()
+	if len(wanted) == 0 {
+		return nil
+	}
+	// Older rows are wanted too, because a missing row may be a later version of one. The archive ignores those that it has.
+	newest := min(has.Through, wanted[len(wanted)-1].Through)
 	err := read(func(b archival.Batch) error {
 		b.Erasures = slices.DeleteFunc(slices.Clone(b.Erasures), func(e archival.Erasure) bool { return e.Version.Index > has.Through })
-		b.Rows = slices.DeleteFunc(slices.Clone(b.Rows), func(r archival.Row) bool { return !wanted.Contains(r.Version.Index) })
+		b.Rows = slices.DeleteFunc(slices.Clone(b.Rows), func(r archival.Row) bool { return r.Version.Index > newest })
 		if b.Len() == 0 {
 			return ctx.Err()
 		}

@@ -30,7 +30,7 @@ func (f *filler) compareRegularly(ctx context.Context) {
 func (f *filler) compare(ctx context.Context) {
 	f.begin()
 	own := f.a.Report()
-	if !own.Kept || own.Filling() {
+	if !own.Kept || f.a.expectsRows() {
 		return
 	}
 	var with report

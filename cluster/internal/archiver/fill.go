@@ -178,7 +178,7 @@ func (f *filler) fillAll(ctx context.Context) {
 func (f *filler) round(ctx context.Context) error {
 	reports := f.survey(ctx)
 	if f.a.Report().Trouble != "" { // a replay would be in vain, and is expensive
-		return errors.New("it cannot be written")
+		return errUnwritten
 	}
 	if err := f.a.add(ctx, f.builds, func() error { return nil }); err != nil { // waits for a repair
 		return err

@@ -100,6 +100,10 @@ func (a *Archiver) MayLackRows() bool {
 func (a *Archiver) expectsRows() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	return a.expectsRowsLocked()
+}
+
+func (a *Archiver) expectsRowsLocked() bool {
 	stalled := a.search.sought.Without(a.search.elsewhere...)
 	return len(a.coverage.Gaps.Without(stalled...)) > 0
 }

@@ -52,7 +52,7 @@ func (a *Archiver) Run(ctx context.Context) {
 		} else if err != nil && !errors.Is(err, archival.ErrNone) {
 			base.Pause(ctx, idleWork)
 		}
-		more = more && err == nil && !a.Report().Filling() // filling comes before indexing
+		more = more && err == nil && !a.expectsRows() // filling comes before indexing
 	}
 	if a.env.Leaving.IsSet() { // the log has these changes too, so an error loses nothing
 		_ = a.change(context.Background(), func() error { return nil })
@@ -272,7 +272,7 @@ func (a *Archiver) sync(index id.Index) error {
 }
 
 // Scrub returns when the archive's files have no byte of what was erased in the entries that this node
-// has applied. It waits for gaps that a member may fill. Without an archive it returns nil.
+// has applied. It waits for gaps that may be filled soon. Without an archive it returns nil.
 func (a *Archiver) Scrub(ctx context.Context) error {
 	if !a.Report().Kept {
 		return nil

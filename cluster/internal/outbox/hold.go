@@ -55,9 +55,18 @@ func (g *Gate) Propose(s *Stream, session id.Session, c fsm.Command, done func(f
 	}
 }
 
+// fillsArchive reports whether a user can repeat a command to make the archives grow. A room with an age leaves an erasure, even
+// if it has had no message.
 func fillsArchive(c fsm.Command) bool {
-	amend, amends := c.(fsm.Amend)
-	return c.Kind() == fsm.KindPost || c.Kind() == fsm.KindReact || (amends && amend.Text != "")
+	switch c := c.(type) {
+	case fsm.Post, fsm.React:
+		return true
+	case fsm.Amend:
+		return c.Text != ""
+	case fsm.RoomRetain:
+		return c.Keeps != 0
+	}
+	return false
 }
 
 // Hold closes the gate for a reason, which is ErrBusy or ErrDiskFull, or opens it with nil. One goroutine calls it, and

@@ -2,8 +2,8 @@
 //
 // # Invariants
 //
-//   - The leader does it, from the rows that it has stored, so a full disk does not stop it. It waits only
-//     while a member may still fill a gap of its archive. A floor can be applied twice.
+//   - The leader does it, from the rows that it has stored, so a full disk does not stop it. A gap that
+//     stays does not stop the ages, but the size is unknown until it is closed. A floor can be applied twice.
 //   - A look that finds nothing writes no entry.
 //   - The present is a time that most of the clocks have reached (steadyClock if there is one). The stamp of
 //     a message counts only if it fits its neighbours (ageing). In doubt, a message stays longer.

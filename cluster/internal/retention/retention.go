@@ -89,13 +89,9 @@ var errLater = errors.New("retention has to wait")
 // look applies the ages and then the size, if this node leads.
 func (x *Expirer) look(ctx context.Context) error {
 	steady := x.clock.read(x.wall(), x.env.Clock.Boot())
-	switch own := x.hooks.Report(); {
-	case !x.view.Leads() || !own.Kept:
+	own := x.hooks.Report()
+	if !x.view.Leads() || !own.Kept || (own.Filling() && own.Waits == "") {
 		return nil
-	case own.Filling() && own.Waits != "":
-		return errors.New("the leader's archive has a gap: " + own.Waits)
-	case own.Filling():
-		return errLater
 	}
 	var rules fsm.Retention
 	var rooms []fsm.Floor
@@ -117,6 +113,9 @@ func (x *Expirer) look(ctx context.Context) error {
 	}
 	if rules.Bytes == 0 {
 		return nil
+	}
+	if len(own.Gaps) > 0 { // rows that were erased in the gap would count, and push live ones out
+		return errors.New("retention.bytes waits until the gap in the archive of the leader is closed")
 	}
 	return x.applySize(ctx, rules)
 }

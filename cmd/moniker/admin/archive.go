@@ -135,8 +135,10 @@ func lossWarning(a cluster.ArchiveReport, when string) string {
 	if len(a.Unfillable.Within(a.Gaps)) > 0 {
 		warning += " Older text that was deleted or erased in that time may return."
 	}
-	return warning + " The nodes delete the files that they have set aside (archive.db-damaged-*)."
+	return warning + " " + deletesDamagedFiles
 }
+
+const deletesDamagedFiles = "The nodes delete the files that they have set aside (archive.db-damaged-*)."
 
 func (c *call) mayStillBeFilled(own cluster.ArchiveReport) error {
 	do := "Nothing was changed. " + seeArchives

@@ -185,3 +185,11 @@ func TestKindsOfMissingMessagesAreToldApart(t *testing.T) {
 	r.own.Unfillable = some
 	r.want("node remove n2 --accept-loss", nil, cli.Done, "because a loss was accepted")
 }
+
+func TestRuleOfRetentionNeedsConsentWhileMessagesCannotBeCounted(t *testing.T) {
+	r := repairing(t)
+	r.own.Gaps = archival.Ranges{{Through: 9}}
+	for _, rule := range []string{"setting set retention.bytes 1MB", "setting set retention.age 1d", "room keep lobby nothing"} {
+		r.want(rule, nil, cli.Failed, "could not be counted: the archive of this node has a gap")
+	}
+}

@@ -133,11 +133,13 @@ func (c *call) nodeRemove(ctx context.Context, name string, acceptLoss bool) err
 	if err := c.propose(ctx, fsm.RemoveMember{Node: node}, name); err != nil {
 		return err
 	}
-	err = c.awaitRemoval(ctx, node, name)
+	if err := c.awaitRemoval(ctx, node, name); err != nil {
+		return err
+	}
 	if only := s.OnlyOn(node); len(only) > 0 { // mayRemove has seen --accept-loss
 		c.acceptLossOf(ctx, only)
 	}
-	return err
+	return nil
 }
 
 // mayRemove returns an error if the cluster needs the node.
@@ -147,7 +149,8 @@ func (c *call) mayRemove(s cluster.Status, node id.Node, name string, acceptLoss
 		return err
 	}
 	return cli.Failf("Keep it running, or start it, until the other nodes have copied them: moniker admin status\n"+
-		"If its folder is lost: moniker admin node remove --accept-loss "+name, "%s may have messages that no other running node has.", name)
+		"If its folder is lost, first try a backup: moniker admin archive fill --from FILE\n"+
+		"To give the rest up: moniker admin node remove --accept-loss "+name, "%s may have messages that no other running node has.", name)
 }
 
 // removalWarning says what the removal of a node costs.
@@ -159,7 +162,7 @@ func removalWarning(s cluster.Status, node id.Node, name string) *cli.Error {
 		}
 	}
 	if len(s.OnlyOn(node)) > 0 {
-		state += " Messages that only it has are lost, unless a backup has them, and erased text may return."
+		state += " Messages that only it has are lost, and erased text may return. " + deletesDamagedFiles
 	}
 	s.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(n cluster.NodeStatus) bool { return n.ID == node })
 	up, all := s.Voters()

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,18 +49,29 @@ func (c *call) costOfAge(ctx context.Context, in archival.Span, keeps id.Duratio
 	if q.Until != 0 {
 		e.which = ", those from before " + stamp(q.Until).time().Format("2006-01-02 15:04") + " UTC"
 	}
+	gap := c.gapError(ctx)
 	ctx, cancel := context.WithTimeout(ctx, countWithin)
 	defer cancel()
-	e.messages, e.uncounted = c.count(ctx, c.config.Stored, q)
+	n, err := c.count(ctx, c.config.Stored, q)
+	e.messages, e.uncounted = n, cmp.Or(gap, err)
 	return e
+}
+
+// gapError returns an error if this node lacks messages that a rule would erase on other nodes, or in a backup that fills them in.
+func (c *call) gapError(ctx context.Context) error {
+	if len(c.ownArchive(ctx).Lacks()) > 0 {
+		return archival.ErrIncomplete
+	}
+	return nil
 }
 
 // costOfSize counts the messages that exceed a value of retention.bytes.
 func (c *call) costOfSize(ctx context.Context, limit int64) expiry {
+	gap := c.gapError(ctx)
 	ctx, cancel := context.WithTimeout(ctx, countWithin)
 	defer cancel()
 	n, err := cluster.CostOfSize(ctx, c.config.Stored, c.node.View, limit)
-	return expiry{int(n), ", first those of closed rooms, then the oldest of the largest places", err}
+	return expiry{int(n), ", first those of closed rooms, then the oldest of the largest places", cmp.Or(gap, err)}
 }
 
 // beyondMemoryLimit returns about how many messages exceed a limit of the history in memory. It reports false if the
