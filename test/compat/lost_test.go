@@ -86,7 +86,7 @@ func TestHistoryThatTheReleaseCallsLostStaysAndIsFilled(t *testing.T) {
 
 	for from, n := range map[string]*node{own: n1, ofAncestor: restore(t, program, marked)} {
 		n.exports(t, archivedLines-1)
-		n.reports(t, "no damage", "archive", "check")
+		n.reports(t, "no new damage", "archive", "check")
 		n.reports(t, "may be missing", "status", "--strict")
 		n2 := newNode(t, t.TempDir(), "n2")
 		n2.join(t, program, n)
@@ -118,7 +118,7 @@ func TestReleaseOpensAnArchiveAndABackupWithAHole(t *testing.T) {
 
 	n.start(t, program)
 	n.reports(t, "is complete", "archive", "fill", "--from", whole, "--yes")
-	n.reports(t, "no damage", "archive", "check")
+	n.reports(t, "no new damage", "archive", "check")
 	n.exports(t, archivedLines+1)
 	if log := n.Out.String() + n.Err.String(); strings.Contains(log, "is damaged") {
 		t.Errorf("the check after the start takes the release's writes for damage:\n%s", log)

@@ -205,6 +205,9 @@ func TestErasureFreesAFullArchive(t *testing.T) {
 		a.post(30, "")
 		a.complete(n)
 		a.post(1, "")
+		if rows := len(n.Backup().archive.Batch.Rows); rows != 31 {
+			a.t.Errorf("the backup before the erasure has %d of 31 rows", rows)
+		}
 		a.must(n.Do(fsm.DeleteRoom{Room: "#lobby"}))
 		a.want = nil
 		a.post(5, "")

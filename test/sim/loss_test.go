@@ -53,7 +53,7 @@ func TestUnfillableGapHidesOlderRowsAndStopsNothingElse(t *testing.T) {
 		joined := a.Join(member.Voter)
 		<-joined.Ready()
 		b := joined.Backup().archive
-		if len(b.Batch.Rows) != 55 || !slices.Equal(b.Coverage.Gaps, n.Archive().Report().Gaps) {
+		if len(b.Batch.Rows) != 30+20+25 || !slices.Equal(b.Coverage.Gaps, n.Archive().Report().Gaps) {
 			a.t.Errorf("the backup of a new node has %d rows, %+v", len(b.Batch.Rows), b.Coverage)
 		}
 	})
@@ -237,6 +237,22 @@ func TestSizeErasesNothingWhileErasedRowsMayCount(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		if rows := n.Archive().Report().Messages; rows != 60 {
 			a.t.Errorf("%d of 60 rows are left", rows)
+		}
+	})
+}
+
+func TestMessagesOfTheStateOutlastALongGap(t *testing.T) {
+	withArchives(t, 1, func(a *archiving) {
+		n, h := a.Nodes[0], a.seat.Holds()
+		last := a.post(2, "")
+		older := n.Backup().archive
+		a.deleteLast(last)
+		a.must(n.Do(fsm.React{Session: h.Session, Token: h.Token, Place: "#lobby", Of: a.post(10, ""), Text: "+", On: true}))
+		a.putBack(older)
+		a.post(30, "")
+		a.must(n.Archive().AcceptLoss(a.t.Context(), n.Archive().Report().Unfillable))
+		if texts, _, err := a.texts(n); !slices.Equal(texts, a.want) {
+			a.t.Errorf("%d of %d messages, %v", len(texts), len(a.want), err)
 		}
 	})
 }

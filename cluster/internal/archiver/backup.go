@@ -2,6 +2,7 @@ package archiver
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"moniker/fsm"
@@ -11,7 +12,8 @@ import (
 
 // Copy passes the whole archive to put, and returns an image of the state with the coverage of the copy.
 // An empty store that is given the batches has the archive as of that image. Without an archive, Copy
-// returns only an image. It fails as Places does.
+// returns only an image. It returns archival.ErrIncomplete while a gap is being filled. If the store cannot be written,
+// the copy takes the rest from the queue.
 //
 // A row that changes meanwhile gets a new version, and is passed again. So Copy follows the store until
 // little is left, and stops the writer only for that rest.
@@ -20,11 +22,15 @@ func (a *Archiver) Copy(ctx context.Context, put func(archival.Batch) error) (*f
 	if !a.Report().Kept {
 		return image, archival.Coverage{}, nil
 	}
+	// The queue is written first, so that the copy has no text that was erased before the call.
+	if err := a.read(ctx, everything, func(archival.Coverage) error { return nil }); err != nil && !errors.Is(err, errUnwritten) {
+		return nil, archival.Coverage{}, err
+	}
 	c := &copier{a: a}
 	for caughtUp := false; !caughtUp; {
 		var b archival.Batch
-		err := a.read(ctx, everything, func(has archival.Coverage) (err error) {
-			b, caughtUp, err = c.next(ctx, has)
+		err := a.acrossRepairs(ctx, a.refilledLocked, func() (err error) {
+			b, caughtUp, err = c.next(ctx, a.Report().Coverage)
 			return err
 		})
 		if err == nil && b.Len() > 0 {
@@ -68,18 +74,23 @@ func (c *copier) next(ctx context.Context, has archival.Coverage) (b archival.Ba
 	return b, c.reached == end, nil
 }
 
-// finish stops the writer, and returns an image of the state and the pages up to it.
+// finish stops the writer, and returns an image of the state and the pages and the queue up to it.
 func (c *copier) finish(ctx context.Context) (image *fsm.Image, rest []archival.Batch, err error) {
 	a := c.a
-	err = a.change(ctx, func() error {
+	err = a.withTurn(ctx, func() error {
 		var index id.Index
 		image, index = a.machine.ImageAt()
-		if err := a.flush(index); err != nil {
-			return err
-		}
 		a.mu.Lock()
-		has := upTo(a.coverage, index)
+		has, queue := upTo(a.coverage, index), a.queue
 		a.mu.Unlock()
+		for _, e := range queue {
+			if e.Begins {
+				return errUnwritten
+			}
+			if e.index <= index {
+				rest = append(rest, e.Batch)
+			}
+		}
 		for {
 			b, caughtUp, err := c.next(ctx, has)
 			if b.Len() > 0 {

@@ -203,10 +203,11 @@ func (f *filler) round(ctx context.Context) error {
 func (f *filler) searchLocally(ctx context.Context) error {
 	own := f.a.Report()
 	unsought := own.Lacks().Without(own.Sought...).Within(archival.Ranges{{Through: f.View.Applied()}})
-	if holes := unsought.Within(own.Holes); len(holes) > 0 {
-		if err := f.a.add(ctx, f.builds, func() error { return f.a.writeUnchanged(holes) }); err != nil {
-			return err
-		}
+	if len(unsought) == 0 {
+		return nil
+	}
+	if err := f.a.add(ctx, f.builds, func() error { return f.a.rescue(unsought) }); err != nil {
+		return err
 	}
 	for _, gap := range unsought.Within(f.a.Report().Lacks()) {
 		if err := f.replay(ctx, gap); err != nil {

@@ -82,6 +82,10 @@ func (f *filler) findUnfillable(ctx context.Context) error {
 		}
 	}
 	if len(unfillable) > 0 {
+		// The state may have dropped these messages, and their deletions, by the time that an operator acts.
+		if err := f.a.add(ctx, f.builds, func() error { return f.a.writeState(ctx, unfillable) }); err != nil {
+			return err
+		}
 		f.update(func(s *search) { s.unfillable = s.unfillable.Union(unfillable) })
 		f.a.env.Log.Error("no node has a part of the archive; fill it from a backup, or accept the loss: see moniker admin archive --help",
 			"after", unfillable[0].After, "through", unfillable[len(unfillable)-1].Through)

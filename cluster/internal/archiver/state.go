@@ -18,26 +18,28 @@ func (a *Archiver) stateLogs() (logs []archival.Log) {
 	return logs
 }
 
-// isAsPosted reports whether a message may have its id as its version.
-func isAsPosted(m *history.Message) bool { return !m.Edited && len(m.Reactions) == 0 }
-
-// writeUnchanged stores the state's messages of some entries that are as they were posted.
-func (a *Archiver) writeUnchanged(entries archival.Ranges) error {
+// rescue stores the state's messages of some entries, before newer ones push them out. A changed message gets a version
+// that wins against its first one, and loses against those of later entries.
+func (a *Archiver) rescue(entries archival.Ranges) error {
 	return a.writeLogs(a.stateLogs(), func(m *history.Message) (id.Event, bool) {
-		return m.ID, entries.Contains(m.ID.Index) && isAsPosted(m)
+		version := m.ID
+		if m.Edited || len(m.Reactions) > 0 {
+			version = archival.Superseding(m.ID)
+		}
+		return version, entries.Contains(m.ID.Index)
 	})
 }
 
-// writeState stores the state's messages in place of lost entries. A message that still differs from its row has changed in one
+// writeState stores the state's messages in place of lost entries. A message that differs from its row has changed in one
 // of them, so it gets a version after all their events.
 func (a *Archiver) writeState(ctx context.Context, lost archival.Ranges) error {
-	err := a.writeUnchanged(lost)
+	defer a.copied.Poke()
 	logs := a.stateLogs()
-	for i := 0; i < len(logs) && err == nil; i++ {
-		logs[i], err = a.withoutStored(ctx, logs[i])
-	}
-	if err != nil {
-		return err
+	for i := range logs {
+		var err error
+		if logs[i], err = a.withoutStored(ctx, logs[i]); err != nil {
+			return err
+		}
 	}
 	version := archival.MadeUpVersion(lost[len(lost)-1].Through)
 	return a.writeLogs(logs, func(m *history.Message) (id.Event, bool) {

@@ -69,7 +69,7 @@ func (c *call) archiveCheck(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return c.unlessStopping(cli.Failf(seeArchives, "the archive of %s was not checked to its end: %s.", c.config.Self, err))
 	}
-	done := repair{summary: "The check has found no damage in the archive of " + c.config.Self + ".\n", damage: found}
+	done := repair{summary: "The check has found no new damage in the archive of " + c.config.Self + ".\n", damage: found}
 	if found != "" {
 		done.summary = fmt.Sprintf("The check has found damage in the archive of %s, and removed it: %s.\n", c.config.Self, safe.Line(found))
 	}

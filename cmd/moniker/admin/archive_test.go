@@ -22,10 +22,11 @@ import (
 // repairs is a cluster whose node n1 has an archive that consists of its report.
 type repairs struct {
 	*fake
-	own      *cluster.ArchiveReport
-	found    string
-	changes  int // calls of Import and AcceptLoss
-	diskFull bool
+	own       *cluster.ArchiveReport
+	found     string
+	unnoticed archival.Ranges // holes that Check finds
+	changes   int             // calls of Import and AcceptLoss
+	diskFull  bool
 }
 
 func repairing(t *testing.T) *repairs {
@@ -34,7 +35,10 @@ func repairing(t *testing.T) *repairs {
 	return &repairs{fake: f, own: f.status.Nodes[0].Archive}
 }
 
-func (r *repairs) Check(context.Context) (string, error) { return r.found, nil }
+func (r *repairs) Check(context.Context) (string, error) {
+	r.own.Holes = r.own.Holes.Union(r.unnoticed)
+	return r.found, nil
+}
 
 func (r *repairs) close(entries archival.Ranges) {
 	r.changes++
@@ -158,7 +162,7 @@ func TestLossIsAcceptedOnlyIfNoMemberHasItAndTheOperatorAgrees(t *testing.T) {
 
 func TestCheckFailsIfMessagesAreMissingAfterwards(t *testing.T) {
 	r := repairing(t)
-	r.want("archive check", nil, cli.Done, "no damage", "is complete")
+	r.want("archive check", nil, cli.Done, "no new damage", "is complete")
 	r.found = "a bad row"
 	r.want("archive check --json", nil, cli.Done, `"damage":"a bad row"`)
 	r.own.Holes = archival.Ranges{{Through: 9}}
@@ -192,4 +196,11 @@ func TestRuleOfRetentionNeedsConsentWhileMessagesCannotBeCounted(t *testing.T) {
 	for _, rule := range []string{"setting set retention.bytes 1MB", "setting set retention.age 1d", "room keep lobby nothing"} {
 		r.want(rule, nil, cli.Failed, "could not be counted: the archive of this node has a gap")
 	}
+}
+
+func TestLastArchiveIsCheckedBeforeTheOtherIsRemoved(t *testing.T) {
+	r := repairing(t)
+	r.unnoticed = archival.Ranges{{Through: 9}}
+	r.status.Nodes[2].Archive = nil
+	r.want("node remove n2", nil, cli.Failed, "n2 may have messages that no other running node has")
 }

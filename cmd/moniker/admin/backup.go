@@ -115,10 +115,10 @@ func (c *call) sendBackup(ctx context.Context, confirm, stateOnly bool) error {
 			"no backup was made, because the archive of %s is being filled or repaired.", c.config.Self)
 	}
 	if errors.Is(err, backup.ErrUnreadable) {
-		return cli.Failf("Delete the file, and keep the earlier backups. Try another node, and report this as a bug.", "the backup cannot be restored: %s.", err)
+		return cli.Failf(discardBackup+" Try another node, and report this as a bug.", "the backup cannot be restored: %s.", err)
 	}
 	if err != nil {
-		return cli.Failf("Delete the file, and make another backup.", "the backup is not whole: %s.", err)
+		return cli.Failf(discardBackup+" Then try again.", "the backup is not whole: %s.", err)
 	}
 	if !confirm {
 		return nil
@@ -131,6 +131,8 @@ func (c *call) sendBackup(ctx context.Context, confirm, stateOnly bool) error {
 }
 
 const (
+	discardBackup = "With --to, no file was changed. Otherwise discard the output, and keep the earlier backups."
+
 	toFile  = "Write it to a file: moniker admin backup --to FILE"
 	overSSH = "Write it to a private file on your machine: (umask 077; ssh HOST admin backup > FILE)"
 )

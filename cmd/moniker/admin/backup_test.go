@@ -53,7 +53,7 @@ func TestBackupThatIsNotWholeFails(t *testing.T) {
 	f := empty(t)
 	var errs strings.Builder
 	exit := f.commands().RunLocal(t.Context(), Request{Args: []string{"backup"}, Stdout: goneReader{}, Stderr: &errs}, nil)
-	if want := secretNote + "moniker: the backup is not whole: broken pipe.\n  Delete the file, and make another backup.\n"; exit != cli.Failed || errs.String() != want {
+	if want := secretNote + "moniker: the backup is not whole: broken pipe.\n  " + discardBackup + " Then try again.\n"; exit != cli.Failed || errs.String() != want {
 		t.Errorf("exit status %d\n%s", exit, errs.String())
 	}
 }

@@ -118,6 +118,12 @@ func (c *call) nodeRemove(ctx context.Context, name string, acceptLoss bool) err
 		}
 		return err
 	}
+	if c.keepsOnlyArchive(s, node) && !acceptLoss { // damage that it has not noticed would be a loss
+		if _, err := c.config.Repairer.Check(ctx); err != nil {
+			return cli.Failf(seeArchives, "%s is not removed, because the archive of %s could not be checked: %s.", name, s.Self, err)
+		}
+		s = c.cluster.Status(ctx)
+	}
 	if err := c.mayRemove(s, node, name, acceptLoss); err != nil {
 		return err
 	}
@@ -140,6 +146,12 @@ func (c *call) nodeRemove(ctx context.Context, name string, acceptLoss bool) err
 		c.acceptLossOf(ctx, only)
 	}
 	return nil
+}
+
+// keepsOnlyArchive reports whether this node has the only archive that answers after the removal of one that still does.
+func (c *call) keepsOnlyArchive(s cluster.Status, removed id.Node) bool {
+	others := slices.DeleteFunc(slices.Clone(s.Nodes), func(n cluster.NodeStatus) bool { return n.Archive == nil || n.Name == s.Self })
+	return c.config.Repairer != nil && archiveOfSelf(s).Complete() && len(others) == 1 && others[0].ID == removed
 }
 
 // mayRemove returns an error if the cluster needs the node.
@@ -167,7 +179,7 @@ func removalWarning(s cluster.Status, node id.Node, name string) *cli.Error {
 	s.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(n cluster.NodeStatus) bool { return n.ID == node })
 	up, all := s.Voters()
 	back := "It can join again only with an empty folder, after `token secret permit " + name + "` or with a new token."
-	if len(s.Nodes) == 1 && s.Nodes[0].Archive != nil {
+	if len(s.Nodes) == 1 && s.Nodes[0].Archive != nil && s.Nodes[0].Name != s.Self {
 		back += "\n" + s.Nodes[0].Name + " then has the only archive, so run this there first: moniker admin archive check"
 	}
 	return cli.Failf(back, "%s Without it, %d of %d voters are up.", state, up, all)
