@@ -58,7 +58,7 @@ func (r Remains) Later(ctx context.Context, a ArchiveStore) (later LaterChanges,
 				later.Messages++
 			case known && was.Text != row.Text:
 				row.Message = was
-				row.Version = archival.Superseding(row.Version)
+				row.Version.Sub += math.MaxUint32 / 4 // after all events of its entry
 				later.Undo.Rows = append(later.Undo.Rows, row)
 			}
 		}

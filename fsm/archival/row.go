@@ -161,9 +161,6 @@ func End(index id.Index) id.Event { return id.Event{Index: index, Sub: math.MaxU
 // rows count its Sub up.
 func MadeUpVersion(entry id.Index) id.Event { return id.Event{Index: entry, Sub: math.MaxUint32 / 2} }
 
-// Superseding returns a version that wins against an event and all others of its entry, and loses against MadeUpVersion.
-func Superseding(e id.Event) id.Event { return id.Event{Index: e.Index, Sub: e.Sub + math.MaxUint32/4} }
-
 // Previous returns the position just before an event, which must not be zero.
 func Previous(e id.Event) id.Event {
 	if e.Sub == 0 {

@@ -175,7 +175,10 @@ func (w *world) judgeChecked(n *sim.Node) {
 // judgeAlarms requires that checked nodes become complete if they have everything between them. It makes an exception
 // if no member can prove that.
 func (w *world) judgeAlarms() {
-	whole := len(w.past.lacking(w.copies(w.c.Nodes...))) == 0
+	records := w.copies(w.c.Nodes...)
+	// A row from the state has the right text, but the record that was destroyed is still missing.
+	records.Rows = slices.DeleteFunc(slices.Clone(records.Rows), func(r archival.Row) bool { return r.Version.After(archival.MadeUpVersion(r.Version.Index)) })
+	whole := len(w.past.lacking(records)) == 0
 	provable := slices.ContainsFunc(w.c.Nodes, func(n *sim.Node) bool { return !w.disks[n].proofless })
 	switch {
 	case whole && provable:

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"moniker/cluster"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
@@ -254,5 +255,36 @@ func TestMessagesOfTheStateOutlastALongGap(t *testing.T) {
 		if texts, _, err := a.texts(n); !slices.Equal(texts, a.want) {
 			a.t.Errorf("%d of %d messages, %v", len(texts), len(a.want), err)
 		}
+	})
+}
+
+func TestDeletionThatOnlyTheStateKnewWinsAgainstALaterImport(t *testing.T) {
+	withArchives(t, 1, func(a *archiving) {
+		n, h := a.Nodes[0], a.seat.Holds()
+		older := n.Backup().archive
+		secret := a.post(1, "")
+		a.must(n.Do(fsm.React{Session: h.Session, Token: h.Token, Place: "#lobby", Of: secret, Text: "+", On: true}))
+		backup := n.Backup().archive
+		a.deleteLast(secret)
+		a.putBack(older)
+		a.post(30, "")
+		a.fillFrom(backup)
+		a.must(n.Archive().AcceptLoss(a.t.Context(), n.Archive().Report().Unfillable))
+		if texts, _, err := a.texts(n); !slices.Equal(texts, a.want) {
+			a.t.Errorf("%q, %v", texts, err)
+		}
+	})
+}
+
+func TestGapOnAFullDiskStopsNoBackupOrSnapshot(t *testing.T) {
+	withArchives(t, 1, func(a *archiving) {
+		n := a.Nodes[0]
+		a.post(30, "")
+		older := n.Backup().archive
+		a.post(5, "")
+		a.PlantInArchive = func(cluster.ArchiveStore) cluster.ArchiveStore { return cramped{n.memory()} }
+		a.putBack(older)
+		n.Backup()
+		a.cutLog(n)
 	})
 }

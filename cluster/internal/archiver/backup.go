@@ -22,7 +22,7 @@ func (a *Archiver) Copy(ctx context.Context, put func(archival.Batch) error) (*f
 	if !a.Report().Kept {
 		return image, archival.Coverage{}, nil
 	}
-	// The queue is written first, so that the copy has no text that was erased before the call.
+	// The queue is written first if it can be, so that the copy has no text that was erased before the call.
 	if err := a.read(ctx, everything, func(archival.Coverage) error { return nil }); err != nil && !errors.Is(err, errUnwritten) {
 		return nil, archival.Coverage{}, err
 	}

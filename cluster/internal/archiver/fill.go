@@ -71,6 +71,7 @@ type filler struct {
 	a       *Archiver
 	builds  int                         // when the round began
 	taken   map[id.Node]archival.Ranges // entries whose remains were copied from a member that had sought them in vain
+	saved   archival.Ranges             // entries whose remains were taken from the state
 	checked id.Event                    // the version up to which this pass has compared
 }
 
@@ -83,6 +84,7 @@ func (f *filler) begin() {
 	if builds := f.a.build(); builds != f.builds {
 		f.builds = builds
 		clear(f.taken)
+		f.saved = nil
 	}
 }
 
@@ -173,8 +175,8 @@ func (f *filler) fillAll(ctx context.Context) {
 	}
 }
 
-// round takes what the archive lacks from the nodes that have it, or else from the state and the log. It gathers the
-// remains of what no node has.
+// round takes what the archive lacks from the nodes that have it, or else from the log. Of the rest it gathers
+// what remains in the other archives and in the state.
 func (f *filler) round(ctx context.Context) error {
 	reports := f.survey(ctx)
 	if f.a.Report().Trouble != "" { // a replay would be in vain, and is expensive
@@ -189,27 +191,22 @@ func (f *filler) round(ctx context.Context) error {
 			failed = err
 		}
 	}
-	if err := cmp.Or(f.searchLocally(ctx), failed); err != nil {
+	if err := cmp.Or(f.searchLog(ctx), failed); err != nil {
 		return err
 	}
 	if err := f.takeRemains(ctx, reports); err != nil {
 		return err
 	}
+	f.takeFromState(ctx, reports)
 	waits := f.findUnfillable(ctx)
 	return cmp.Or(f.followHoles(ctx, reports), waits)
 }
 
-// searchLocally takes what the state and the log have of the entries that this node has not sought yet.
-func (f *filler) searchLocally(ctx context.Context) error {
+// searchLog takes what the log has of the entries that this node has not sought yet.
+func (f *filler) searchLog(ctx context.Context) error {
 	own := f.a.Report()
 	unsought := own.Lacks().Without(own.Sought...).Within(archival.Ranges{{Through: f.View.Applied()}})
-	if len(unsought) == 0 {
-		return nil
-	}
-	if err := f.a.add(ctx, f.builds, func() error { return f.a.rescue(unsought) }); err != nil {
-		return err
-	}
-	for _, gap := range unsought.Within(f.a.Report().Lacks()) {
+	for _, gap := range unsought {
 		if err := f.replay(ctx, gap); err != nil {
 			return fmt.Errorf("replay the log: %w", err)
 		}

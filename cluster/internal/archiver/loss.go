@@ -31,6 +31,20 @@ func (f *filler) takeRemains(ctx context.Context, reports []report) error {
 	return nil
 }
 
+// takeFromState stores what the state has of the entries that no running member has, before newer messages push it out. After an
+// error, such as that of a full disk, the next round tries again.
+func (f *filler) takeFromState(ctx context.Context, reports []report) {
+	entries := f.a.Report().Sought
+	for _, r := range reports {
+		if r.Kept {
+			entries = entries.Within(f.taken[r.node])
+		}
+	}
+	if len(entries.Without(f.saved...)) > 0 && f.a.add(ctx, f.builds, func() error { return f.a.writeState(ctx, entries) }) == nil {
+		f.saved = entries
+	}
+}
+
 // follow copies entries from another node, and then lacks of them what that node lacks.
 func (f *filler) follow(ctx context.Context, from report, entries archival.Ranges) error {
 	had, err := f.copyEntries(ctx, from, entries)
@@ -45,6 +59,7 @@ func (f *filler) inherit(ctx context.Context, source archival.Coverage, entries 
 	if len(entries) == 0 {
 		return nil
 	}
+	defer f.a.copied.Poke()
 	return f.a.add(ctx, f.builds, func() error {
 		entries = entries.Within(f.a.Report().Lacks()).Without(source.Gaps...)
 		lost, holes := entries.Within(source.Lost), entries.Within(source.Holes)
@@ -82,10 +97,6 @@ func (f *filler) findUnfillable(ctx context.Context) error {
 		}
 	}
 	if len(unfillable) > 0 {
-		// The state may have dropped these messages, and their deletions, by the time that an operator acts.
-		if err := f.a.add(ctx, f.builds, func() error { return f.a.writeState(ctx, unfillable) }); err != nil {
-			return err
-		}
 		f.update(func(s *search) { s.unfillable = s.unfillable.Union(unfillable) })
 		f.a.env.Log.Error("no node has a part of the archive; fill it from a backup, or accept the loss: see moniker admin archive --help",
 			"after", unfillable[0].After, "through", unfillable[len(unfillable)-1].Through)
@@ -152,7 +163,6 @@ func (a *Archiver) AcceptLoss(ctx context.Context, entries archival.Ranges) erro
 		return nil
 	}
 	last := entries[len(entries)-1].Through
-	defer a.copied.Poke()
 	err := a.add(ctx, f.builds, func() error { return a.writeState(ctx, entries) })
 	if err == nil {
 		err = f.inherit(ctx, archival.Coverage{Lost: entries}, entries)

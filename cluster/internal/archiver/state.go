@@ -18,20 +18,8 @@ func (a *Archiver) stateLogs() (logs []archival.Log) {
 	return logs
 }
 
-// rescue stores the state's messages of some entries, before newer ones push them out. A changed message gets a version
-// that wins against its first one, and loses against those of later entries.
-func (a *Archiver) rescue(entries archival.Ranges) error {
-	return a.writeLogs(a.stateLogs(), func(m *history.Message) (id.Event, bool) {
-		version := m.ID
-		if m.Edited || len(m.Reactions) > 0 {
-			version = archival.Superseding(m.ID)
-		}
-		return version, entries.Contains(m.ID.Index)
-	})
-}
-
-// writeState stores the state's messages in place of lost entries. A message that differs from its row has changed in one
-// of them, so it gets a version after all their events.
+// writeState stores the state's messages in place of entries that no running member has. A message that differs from its row
+// and is not as it was posted has changed in one of them, so it gets a version after all their events.
 func (a *Archiver) writeState(ctx context.Context, lost archival.Ranges) error {
 	defer a.copied.Poke()
 	logs := a.stateLogs()
@@ -43,6 +31,9 @@ func (a *Archiver) writeState(ctx context.Context, lost archival.Ranges) error {
 	}
 	version := archival.MadeUpVersion(lost[len(lost)-1].Through)
 	return a.writeLogs(logs, func(m *history.Message) (id.Event, bool) {
+		if lost.Contains(m.ID.Index) && !m.Edited && len(m.Reactions) == 0 {
+			return m.ID, true
+		}
 		version.Sub++
 		return version, version.After(m.ID)
 	})

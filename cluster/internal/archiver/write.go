@@ -88,8 +88,8 @@ func (a *Archiver) change(ctx context.Context, do func() error) error {
 	return a.withTurn(ctx, func() error {
 		err := a.rebuild(ctx)
 		if err == nil {
-			if err = a.flush(everything); err != nil && a.makeRoom(ctx) {
-				err = a.flush(everything)
+			if err = a.flush(); err != nil && a.makeRoom(ctx) {
+				err = a.flush()
 			}
 		}
 		if err == nil {
@@ -126,10 +126,10 @@ func (a *Archiver) ended(err error) {
 	}
 }
 
-// flush writes the entries that are in the queue now, up to one of them.
-func (a *Archiver) flush(through id.Index) error {
+// flush writes the entries that are in the queue now.
+func (a *Archiver) flush() error {
 	a.mu.Lock()
-	through = min(through, a.coverage.Through)
+	through := a.coverage.Through
 	a.mu.Unlock()
 	for {
 		var c archival.Changes

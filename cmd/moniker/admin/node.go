@@ -118,14 +118,16 @@ func (c *call) nodeRemove(ctx context.Context, name string, acceptLoss bool) err
 		}
 		return err
 	}
+	if err := c.mayRemove(s, node, name, acceptLoss); err != nil {
+		return err
+	}
 	if c.keepsOnlyArchive(s, node) && !acceptLoss { // damage that it has not noticed would be a loss
 		if _, err := c.config.Repairer.Check(ctx); err != nil {
 			return cli.Failf(seeArchives, "%s is not removed, because the archive of %s could not be checked: %s.", name, s.Self, err)
 		}
-		s = c.cluster.Status(ctx)
-	}
-	if err := c.mayRemove(s, node, name, acceptLoss); err != nil {
-		return err
+		if err := c.mayRemove(c.cluster.Status(ctx), node, name, acceptLoss); err != nil {
+			return err
+		}
 	}
 	err = c.confirm(ctx, removalWarning(s, node, name), "Remove "+name+" for good?", func() error {
 		if now, err := c.findNode(ctx, name); err == nil && now != node {
@@ -151,7 +153,7 @@ func (c *call) nodeRemove(ctx context.Context, name string, acceptLoss bool) err
 // keepsOnlyArchive reports whether this node has the only archive that answers after the removal of one that still does.
 func (c *call) keepsOnlyArchive(s cluster.Status, removed id.Node) bool {
 	others := slices.DeleteFunc(slices.Clone(s.Nodes), func(n cluster.NodeStatus) bool { return n.Archive == nil || n.Name == s.Self })
-	return c.config.Repairer != nil && archiveOfSelf(s).Complete() && len(others) == 1 && others[0].ID == removed
+	return c.config.Repairer != nil && archiveOfSelf(s).Kept && len(others) == 1 && others[0].ID == removed
 }
 
 // mayRemove returns an error if the cluster needs the node.
