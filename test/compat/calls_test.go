@@ -508,6 +508,9 @@ func (c *caller) members(n2 *node) {
 	c.local("backup", "")
 	c.local("backup", "--without-archive")
 	c.local("backup", "--to $dir.backup")
+	c.admin("archive check", "")
+	c.local("archive fill", "--from $dir.backup -o json")
+	c.admin("archive accept-loss", "--yes")
 	c.succeeds("node demote", "n2")
 	c.admin("token secret set", "") // n1 has none
 	c.admin("token secret revoke", "")
