@@ -55,6 +55,11 @@ func kindOf(t *testing.T, d *demo, own *handmade, l string) string {
 		return "package"
 	case regexp.MustCompile(`^sudo .*moniker (admin backup|restore|recover) `).MatchString(l): // TestRunbookWorksOnAPackagedMachine runs these
 		return "package"
+	case strings.Contains(l, " admin archive "):
+		runArchiveCommand(t, d, l)
+		return "admin"
+	case strings.HasPrefix(l, "go test ./cluster/archive -run '^$' -bench "): // CI runs all benchmarks
+		return "bench"
 	case l == "go test ./...", l == "go test -race ./...": // this is the running test
 		return "tests"
 	case l == "go install ./cmd/moniker":
@@ -104,6 +109,20 @@ func kindOf(t *testing.T, d *demo, own *handmade, l string) string {
 	}
 	t.Errorf("a page has a command that nothing tests: %s", l)
 	return "unknown"
+}
+
+// runArchiveCommand runs a command of `admin archive` on the demo, with a backup of it.
+func runArchiveCommand(t *testing.T, d *demo, l string) {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "moniker.backup")
+	moniker(t, d.env, "admin", "--dir", d.dir, "backup", "--to", file).Want(t, 0)
+	l = strings.NewReplacer("moniker.backup", file, "HOST", "-F "+d.path("ssh_config")+" alice@n1").Replace(l)
+	if local, is := strings.CutPrefix(l, "sudo moniker "); is {
+		moniker(t, d.env, inDemo(d, strings.Fields(local))...).Want(t, 0, "is complete")
+		return
+	}
+	moniker(t, d.env, "admin", "--dir", d.dir, "operator", "add", d.path("keys", "alice.pub")).Want(t, 0)
+	run(t, d.env, "", "sh", "-c", l).Want(t, 0, "is complete")
 }
 
 // inDemo adds the demo's folder to the arguments of an admin command.
