@@ -341,3 +341,17 @@ func TestFileThatHasLostItsManifestKeepsItsHoles(t *testing.T) {
 	repair(t, d)
 	same(t, "coverage", d.Coverage(), c)
 }
+
+func TestTrueVersionFillsTheHoleOfARowFromTheState(t *testing.T) {
+	t.Parallel()
+	edit := edited(row(2, "lobby", "ann", "first"), 5, "second")
+	fromState := edit
+	fromState.Version = archival.MadeUpVersion(9)
+	d := open(t, t.TempDir(), 64)
+	write(t, d, fromState)
+	d.file.exec("UPDATE messages SET data = zeroblob(length(data))")
+	repair(t, d)
+	same(t, "holes", d.Coverage().Holes, archival.Ranges{{After: 1, Through: 9}})
+	must(t, d.Write(archival.Batch{Rows: []archival.Row{edit}}, d.Coverage()))
+	same(t, "rows", everything(t, d), []archival.Row{edit})
+}

@@ -98,6 +98,12 @@ func (c *change) dropRow(at id.Event) {
 	if !c.stays(&r) {
 		return
 	}
+	if archival.IsMadeUp(r.Version) { // other nodes may have the row under its true version, which can be any since the message
+		wider := c.manifest.coverage
+		wider.Holes = wider.Holes.With(archival.Range{After: r.ID.Index - 1, Through: min(r.Version.Index, wider.Through)}).Coarse()
+		c.manifest.setCoverage(wider)
+		return
+	}
 	taken := sumsOfRow(r.ID, r.Version)
 	if r.Version != r.ID && (r.Edited || r.Deleted() || x.Done() != nil) {
 		// Another node or a backup may have the text that this row has replaced. A deleted row wins against that, and loses

@@ -161,6 +161,9 @@ func End(index id.Index) id.Event { return id.Event{Index: index, Sub: math.MaxU
 // rows count its Sub up.
 func MadeUpVersion(entry id.Index) id.Event { return id.Event{Index: entry, Sub: math.MaxUint32 / 2} }
 
+// IsMadeUp reports whether a version comes from MadeUpVersion.
+func IsMadeUp(version id.Event) bool { return !MadeUpVersion(version.Index).After(version) }
+
 // Previous returns the position just before an event, which must not be zero.
 func Previous(e id.Event) id.Event {
 	if e.Sub == 0 {

@@ -177,7 +177,7 @@ func (w *world) judgeChecked(n *sim.Node) {
 func (w *world) judgeAlarms() {
 	records := w.copies(w.c.Nodes...)
 	// A row from the state has the right text, but the record that was destroyed is still missing.
-	records.Rows = slices.DeleteFunc(slices.Clone(records.Rows), func(r archival.Row) bool { return r.Version.After(archival.MadeUpVersion(r.Version.Index)) })
+	records.Rows = slices.DeleteFunc(slices.Clone(records.Rows), func(r archival.Row) bool { return archival.IsMadeUp(r.Version) })
 	whole := len(w.past.lacking(records)) == 0
 	provable := slices.ContainsFunc(w.c.Nodes, func(n *sim.Node) bool { return !w.disks[n].proofless })
 	switch {

@@ -197,7 +197,6 @@ func (f *filler) round(ctx context.Context) error {
 	if err := f.takeRemains(ctx, reports); err != nil {
 		return err
 	}
-	f.takeFromState(ctx, reports)
 	waits := f.findUnfillable(ctx)
 	return cmp.Or(f.followHoles(ctx, reports), waits)
 }

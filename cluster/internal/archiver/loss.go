@@ -31,8 +31,8 @@ func (f *filler) takeRemains(ctx context.Context, reports []report) error {
 	return nil
 }
 
-// takeFromState stores what the state has of the entries that no running member has, before newer messages push it out. After an
-// error, such as that of a full disk, the next round tries again.
+// takeFromState stores what the state has of the entries that no running member has, before newer messages push it out. An
+// error, such as that of a full disk, holds nothing back, because AcceptLoss tries again.
 func (f *filler) takeFromState(ctx context.Context, reports []report) {
 	entries := f.a.Report().Sought
 	for _, r := range reports {
@@ -88,9 +88,12 @@ func (f *filler) findUnfillable(ctx context.Context) error {
 	if err := f.Read(asking); err != nil { // so that this node knows all members
 		return fmt.Errorf("no node that answers has what it lacks: %w", err)
 	}
+	reports := f.survey(ctx)
+	f.takeFromState(ctx, reports)
+	open = open.Within(f.a.Report().Lacks())
 	var waits []string
 	unfillable := open
-	for _, r := range f.survey(ctx) {
+	for _, r := range reports {
 		unfillable = unfillable.Within(f.taken[r.node]).Without(r.Has()...)
 		if !r.Kept && len(open.Without(f.taken[r.node]...)) > 0 {
 			waits = append(waits, f.name(r.node))
