@@ -352,6 +352,8 @@ func TestTrueVersionFillsTheHoleOfARowFromTheState(t *testing.T) {
 	d.file.exec("UPDATE messages SET data = zeroblob(length(data))")
 	repair(t, d)
 	same(t, "holes", d.Coverage().Holes, archival.Ranges{{After: 1, Through: 9}})
+	must(t, d.Write(archival.Batch{Rows: []archival.Row{row(2, "lobby", "ann", "first")}}, d.Coverage()))
+	same(t, "the replaced text", everything(t, d)[0].Text, "")
 	must(t, d.Write(archival.Batch{Rows: []archival.Row{edit}}, d.Coverage()))
 	same(t, "rows", everything(t, d), []archival.Row{edit})
 }

@@ -98,17 +98,25 @@ func (c *change) dropRow(at id.Event) {
 	if !c.stays(&r) {
 		return
 	}
+	// Another node or a backup may have the text that this row has replaced. A blank row wins against that, and loses
+	// against the true one.
+	unreadable := x.Done() != nil
+	replaces := r.Version != r.ID && (r.Edited || r.Deleted() || unreadable)
+	blank := archival.Row{Place: r.Place, Version: archival.Previous(r.Version), Message: history.Message{ID: r.ID, Wall: r.Wall, Edited: true}}
 	if archival.IsMadeUp(r.Version) { // other nodes may have the row under its true version, which can be any since the message
+		if unreadable || !r.Deleted() {
+			blank.Version = id.Event{Index: r.ID.Index, Sub: r.ID.Sub + 1}
+		}
+		if replaces {
+			c.put(&blank)
+		}
 		wider := c.manifest.coverage
 		wider.Holes = wider.Holes.With(archival.Range{After: r.ID.Index - 1, Through: min(r.Version.Index, wider.Through)}).Coarse()
 		c.manifest.setCoverage(wider)
 		return
 	}
 	taken := sumsOfRow(r.ID, r.Version)
-	if r.Version != r.ID && (r.Edited || r.Deleted() || x.Done() != nil) {
-		// Another node or a backup may have the text that this row has replaced. A deleted row wins against that, and loses
-		// against the true one.
-		blank := archival.Row{Place: r.Place, Version: archival.Previous(r.Version), Message: history.Message{ID: r.ID, Wall: r.Wall, Edited: true}}
+	if replaces {
 		c.put(&blank)
 		taken = taken.plus(sumsOfRow(blank.ID, blank.Version).negated())
 	}

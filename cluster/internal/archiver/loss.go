@@ -32,7 +32,7 @@ func (f *filler) takeRemains(ctx context.Context, reports []report) error {
 }
 
 // takeFromState stores what the state has of the entries that no running member has, before newer messages push it out. An
-// error, such as that of a full disk, holds nothing back, because AcceptLoss tries again.
+// error, such as that of a full disk, holds nothing back, and the next round tries again.
 func (f *filler) takeFromState(ctx context.Context, reports []report) {
 	entries := f.a.Report().Sought
 	for _, r := range reports {
@@ -80,7 +80,7 @@ func (f *filler) inherit(ctx context.Context, source archival.Coverage, entries 
 func (f *filler) findUnfillable(ctx context.Context) error {
 	own := f.a.Report()
 	open := own.Sought.Without(own.Unfillable...)
-	if len(open) == 0 {
+	if len(open) == 0 && len(own.Sought.Without(f.saved...)) == 0 {
 		return nil
 	}
 	asking, cancel := f.Timing.Within(ctx, base.ProgressTimeout)
