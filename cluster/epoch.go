@@ -35,7 +35,7 @@ type Remains struct {
 	Archive Sequel
 }
 
-// LaterChanges is what an archive has from after the state of its node.
+// LaterChanges holds the changes in an archive that are newer than the state of its node.
 type LaterChanges struct {
 	Messages int64          // which the sequel erases
 	Undo     archival.Batch // rows that undo the edits of older messages, for the sequel

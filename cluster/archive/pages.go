@@ -78,7 +78,7 @@ func (p *pageReader) page(n int64) []byte {
 	return page
 }
 
-// rawRecord is what looks like a record whose last column is data. Only the checksum in data can confirm it.
+// rawRecord is a possible record whose last column is data. Only the checksum in data can confirm it.
 type rawRecord struct {
 	columns int
 	data    []byte

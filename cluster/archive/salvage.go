@@ -16,7 +16,7 @@ const (
 	erasureColumns = 8
 )
 
-// remains is what a damaged file has beside its rows.
+// remains holds the readable erasures, sums and manifests of a damaged file.
 type remains struct {
 	erasures  []archival.Erasure
 	sums      tally

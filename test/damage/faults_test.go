@@ -18,7 +18,7 @@ import (
 	"moniker/test/sim"
 )
 
-// disk is what the oracle knows of a node's file.
+// disk is the oracle's record of a node's file.
 type disk struct {
 	older     []image
 	unchecked bool // it was damaged after the last check
@@ -26,7 +26,7 @@ type disk struct {
 	wounds
 }
 
-// wounds is what has happened to a file since a check last found it whole.
+// wounds records the damage to a file since a check last found it whole.
 type wounds struct {
 	destroyed         map[*message]bool
 	destroyedErasures []archival.Erasure

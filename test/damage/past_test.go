@@ -47,7 +47,7 @@ func (m *message) coveredBy(e archival.Erasure) bool {
 // isBlank reports whether a row only stands in for a damaged one, so that an older text cannot return. It is no copy.
 func isBlank(r archival.Row) bool { return r.From == "" && r.Text == "" }
 
-// past is what users and operators were told.
+// past records the changes that were acknowledged to users and operators.
 type past struct {
 	messages []*message // in the order of their ids
 	erasures []archival.Erasure

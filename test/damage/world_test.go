@@ -22,7 +22,7 @@ import (
 // repairTime bounds each wait. It allows for a few comparisons between nodes, which are a minute apart.
 const repairTime = 3 * time.Minute
 
-// result is what a seed has done and found.
+// result holds the steps and findings of one seed.
 type result struct {
 	story   []string
 	reached map[string]int

@@ -41,7 +41,7 @@ type Report struct {
 	ErasedBySize ErasedBySize
 }
 
-// ErasedBySize is what retention.bytes has erased in the cluster, as far as a node knows.
+// ErasedBySize counts the messages that retention.bytes has erased in the cluster, as far as a node knows.
 type ErasedBySize struct {
 	Messages int64
 	Last     id.Wall // when it has last erased some

@@ -41,7 +41,7 @@ func (o OpenRooms) closedBefore(place string) id.Event {
 	return archival.End(o.at) // a room of that name may have opened since
 }
 
-// cut is what a size takes from one place.
+// cut describes the rows that a size limit erases in one place.
 type cut struct {
 	had      archival.Usage
 	through  id.Event

@@ -34,7 +34,7 @@ type repairJSON struct {
 	Archive  *archiveJSON `json:"archive"`  // afterwards
 }
 
-// repair is what a command of `archive` has done.
+// repair is the result of a command of `archive`.
 type repair struct {
 	summary          string
 	damage           string

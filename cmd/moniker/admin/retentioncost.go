@@ -16,7 +16,7 @@ import (
 	"moniker/sshfront/render"
 )
 
-// expiry is what a rule of retention erases at once.
+// expiry counts the messages that a rule of retention erases at once.
 type expiry struct {
 	messages  int
 	which     string // may be empty
@@ -101,7 +101,7 @@ func beyondMemoryLimit(s *fsm.State, name setting.Name, limit int64) (n int64, e
 	return n, true
 }
 
-// erasedBySizeJSON is what retention.bytes has erased so far.
+// erasedBySizeJSON counts the messages that retention.bytes has erased so far.
 type erasedBySizeJSON struct {
 	Messages int64 `json:"messages"`
 	Last     stamp `json:"last_at"`

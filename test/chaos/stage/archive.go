@@ -59,7 +59,11 @@ func harmArchive(begin, end func(*node, *random) (string, error)) func(context.C
 					return err
 				}
 				var last error
-				if poll(ctx, func(ctx context.Context) bool { _, last = n.admin(ctx, "archive", "check"); return last == nil }) != nil {
+				complete := func(ctx context.Context) bool {
+					_, last = n.admin(ctx, "archive", "check")
+					return last == nil
+				}
+				if poll(ctx, complete) != nil {
 					return fmt.Errorf("the archive of %s is not complete: %w", n.name, last)
 				}
 				return nil
