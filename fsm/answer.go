@@ -50,7 +50,7 @@ const (
 	NotOperator       // the identity is not an operator of the room
 	LastOperator      // the room would have no operator left
 	IsOperator        // this cannot be done to an operator of the cluster
-	NotAllowed        // the identity is not on the allowlist
+	NotAllowed        // the key is not on the allowlist
 	Alike             // another room looks like it (Refusal.Room)
 	Outdated          // Register: the node does not know the feature level of the state
 	HeldBack          // RaiseLevel: a member does not know the level
@@ -60,6 +60,8 @@ const (
 	Unregistered      // only users with a registered name may do that
 	ReadOnly          // only the operators of the room write in it
 	Unwelcome         // the other user takes no private messages from the identity (Refusal.Why)
+	OfTeam            // the name belongs to the team, and only LeaveTeam takes it from its owner
+	NoForget          // the setting forget is 0
 
 	codes // one more than the last code
 )
@@ -90,6 +92,7 @@ func (c Code) String() string {
 		Full:       "the state is full",
 		Unwanted:   "operators refuse the name", Unregistered: "not registered",
 		ReadOnly: "the room is read-only", Unwelcome: "not welcome in private",
+		OfTeam: "a name of the team", NoForget: "users cannot erase themselves",
 	}
 	if int(c) < len(words) && words[c] != "" {
 		return words[c]

@@ -90,6 +90,9 @@ const (
 	KindForgetSelf
 	KindDeleteRoom
 	KindDeleteMessage
+	KindDisallowKey
+	KindJoinTeam
+	KindLeaveTeam
 	kinds // the number of kinds plus one; keep it last
 )
 
@@ -267,6 +270,12 @@ func (k Kind) command() (blank Command, level uint64) {
 		return DeleteRoom{}, 3
 	case KindDeleteMessage:
 		return DeleteMessage{}, 3
+	case KindDisallowKey:
+		return DisallowKey{}, 4
+	case KindJoinTeam:
+		return JoinTeam{}, 4
+	case KindLeaveTeam:
+		return LeaveTeam{}, 4
 	}
 	return nil, 0
 }

@@ -14,7 +14,7 @@
 //   - A numbered command is executed exactly once (package stream).
 //   - Bans and mutes hold on every node until they end. They do not apply to operators of
 //     the cluster, so that somebody can always lift them.
-//   - A room has an operator while it has members, unless all were muted when the last operator
+//   - A room has an operator while it has members, unless all were muted or unlisted when the last operator
 //     left. Then it waits until that user enters again, or an operator of the cluster names
 //     another. The operators of the cluster run all rooms, and they alone run the lobby.
 //   - Everything is bounded. A command that reaches a limit is refused, and the refusal is
@@ -29,7 +29,8 @@
 // State.Apply (apply.go) takes the stamp of an entry and runs its commands. The commands
 // stand in files by subject: names.go, sessions.go, messages.go, rooms.go, bans.go,
 // people.go, notify.go, drafts.go, bots.go, erase.go, keys.go, hostkeys.go, members.go, nodes.go,
-// settings.go, retention.go and acts.go. rights.go decides who may do what in a room. State.BeginEpoch (epoch.go) is no
+// allowlist.go, team.go, settings.go, retention.go and acts.go.
+// rights.go decides who may do what in a room. State.BeginEpoch (epoch.go) is no
 // command: it makes the state of a new cluster from that of a lost one.
 //
 // Commands change tables. Each table is a small package: lease (names, sessions and node
@@ -103,6 +104,13 @@
 //     Retain and room.Room.Keeps
 //   - erasure (erase.go): ForgetPerson, ForgetSelf, DeleteRoom and the table of package forgotten. Clear and
 //     RoomClear erase all at once, and messages of any age can be deleted: DeleteMessage
+//
+// Level 4 adds:
+//
+//   - an allowlist of keys instead of users (allowlist.go), and DisallowKey
+//   - names of the team, which do not expire (team.go): JoinTeam, LeaveTeam and lease.Name.Team
+//   - a deputy for a room whose operators the allowlist keeps out (rights.go)
+//   - the setting forget, and ForgetSelf in the audit
 //
 // To add a command, write its type with the methods Kind, fields and run in the file of its
 // subject. Append its number, and its line in Kind.command with its feature level, to

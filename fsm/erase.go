@@ -5,11 +5,13 @@ import (
 	"strconv"
 
 	"moniker/fsm/archival"
+	"moniker/fsm/audit"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/internal/forgotten"
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
+	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 	"moniker/fsm/wire"
 )
@@ -188,7 +190,8 @@ const (
 	forgetAny   = 10 * id.Second
 )
 
-// ForgetSelf is ForgetPerson for the identity of a session. It is also refused with TooSoon.
+// ForgetSelf is ForgetPerson for the identity of a session. It is also refused with TooSoon, and from level 4 on
+// with NoForget. From that level on, the audit records it.
 type ForgetSelf struct {
 	Session id.Session
 	Token   id.Token
@@ -213,16 +216,30 @@ func (c ForgetSelf) run(t *tx) Answer {
 	if !ok {
 		return a
 	}
-	all, a := t.MayForget(s.Identity)
+	all, a := t.MayForgetSelf(s.Identity)
 	if a.Code != OK {
 		return a
 	}
 	if wait := max(t.forgotten.Wait(s.Identity, forgetAgain, t.Now), t.forgotten.Wait(forgotten.AnyUser, forgetAny, t.Now)); wait > 0 {
 		return Answer{Code: TooSoon, Refusal: &Refusal{Wait: wait, Why: "erasure"}}
 	}
+	name, _ := t.TeamName(s.Identity) // other names are erased with their user
 	at := t.erasePerson(all, turn.Event{})
+	if t.meta.level >= 4 {
+		t.acts.AddByUser(t.Turn, audit.Act{
+			ID: at, Wall: t.Wall, Who: s.Identity, Name: name.Display, Node: t.NodeName(t.from), Command: "/forget", Ended: true,
+		})
+	}
 	t.forgotten.Record(t.Turn, forgotten.AnyUser, forgotten.Entry{ID: at, At: t.Now})
 	return done(at)
+}
+
+// MayForgetSelf returns what ForgetSelf would erase, and its answer unless that is TooSoon.
+func (s *State) MayForgetSelf(who id.Identity) ([]id.Identity, Answer) {
+	if s.meta.level >= 4 && s.setting.Get(setting.Forget) == 0 {
+		return nil, refuse(NoForget)
+	}
+	return s.MayForget(who)
 }
 
 // erasePerson erases the identities that MayForget has returned. It emits e for each, after all other events.

@@ -72,7 +72,7 @@ func (t *tx) roomForKey(who id.Identity, codes int) (Answer, bool) {
 // AddKey adds a key to the identity that opened the code. The key has authenticated on the
 // node that proposes this. The identity that the key had by itself is dissolved: its
 // sessions end and its names are free. The command is refused if the key was removed from
-// another identity, belongs to one with several keys, belongs to an operator, or is
+// another identity, belongs to one with several keys, belongs to an operator or a user of the team, or is
 // banned.
 type AddKey struct {
 	Key   id.Fingerprint
@@ -108,7 +108,9 @@ func (c AddKey) run(t *tx) Answer {
 	if own := c.Key.Own(); own != code.Who {
 		t.dropIdentity(own)
 	}
-	return done(t.keys.Redeem(t.Turn, code, c.Key))
+	at := t.keys.Redeem(t.Turn, code, c.Key)
+	t.listAddedKey(code.Who, c.Key, code.Who)
+	return done(at)
 }
 
 // mayHaveKey reports whether a key may be added to an identity, and the refusal if not.
@@ -122,6 +124,9 @@ func (t *tx) mayHaveKey(who id.Identity, key id.Fingerprint) (Answer, bool) {
 	_, already := t.members.Operator(who)
 	if (known && is != who) || (!known && operator && !already) {
 		return refuse(KeyTaken), false
+	}
+	if _, ofTeam := t.TeamName(is); ofTeam && is != who {
+		return refuse(OfTeam), false
 	}
 	if b, barred := t.Barred("", ban.Out, key.Own()); barred {
 		return Answer{Code: Barred, Refusal: &Refusal{Ban: b}}, false
@@ -193,7 +198,7 @@ func (c RemoveKey) run(t *tx) Answer {
 
 // removeKey removes a key from an identity, and ends the sessions that came by it. It is refused
 // if the identity does not have the key, or has no other. From level 3 on it also closes the
-// identity's code, because a thief of the key may have opened that.
+// identity's code, because a thief of the key may have opened that. From level 4 on it takes the key off the allowlist.
 func (t *tx) removeKey(who id.Identity, key id.Fingerprint, by keyring.Change) Answer {
 	if is, admitted := t.keys.Who(key); !admitted || is != who {
 		return refuse(NotThere)
@@ -207,6 +212,9 @@ func (t *tx) removeKey(who id.Identity, key id.Fingerprint, by keyring.Change) A
 	k, _ := t.keys.Key(key)
 	at := t.keys.Remove(t.Turn, k, int(t.setting.Get(setting.LimitKeys)), by)
 	t.lease.Drop(t.Turn, who, key, t.keep())
+	if t.listsKeys() && t.isListed(key) {
+		t.bans.DisallowKey(t.Turn, key, who, by.By)
+	}
 	return done(at)
 }
 
@@ -254,7 +262,9 @@ func (c AssignKey) run(t *tx) Answer {
 		}
 		t.dropIdentity(own)
 	}
-	return done(t.keys.Add(t.Turn, c.Who, c.Key, keyring.Change{Why: turn.ByOperator, By: c.By, NoLogin: t.meta.level >= 3}))
+	at := t.keys.Add(t.Turn, c.Who, c.Key, keyring.Change{Why: turn.ByOperator, By: c.By, NoLogin: t.meta.level >= 3})
+	t.listAddedKey(c.Who, c.Key, c.By)
+	return done(at)
 }
 
 // RevokeKey is RemoveKey on behalf of an operator.

@@ -16,7 +16,7 @@ import (
 // Newest is the newest feature level that this code knows. A node reports it when it
 // registers. Everything that changes what an entry does asks State.Level, so that all
 // replicas change at the same entry. The package documentation lists what each level has.
-const Newest = 3
+const Newest = 4
 
 // TooNew is the error of a replica that meets a feature level that it does not know.
 type TooNew struct{ Level uint64 }
@@ -57,6 +57,9 @@ func (c RaiseLevel) run(t *tx) Answer {
 // raise sets the feature level.
 func (t *tx) raise(level uint64, by id.Identity) id.Event {
 	before := t.meta.level
+	if before < KeyListLevel && level >= KeyListLevel {
+		t.bans.ReplaceAllowances(t.Turn, t.ListedKeys()) // the same keys can log in
+	}
 	t.meta.level = level
 	t.setting.Raise(level)
 	at := t.Emit(turn.Event{Kind: turn.LevelRaised, Identity: by, Text: strconv.FormatUint(level, 10)})

@@ -104,6 +104,9 @@ func (c KeepName) run(t *tx) Answer {
 	if s.Identity.Guest() {
 		return refuse(NoKey)
 	}
+	if !c.Keep && t.lease.Row(s.Nick).Team {
+		return refuse(OfTeam)
+	}
 	at, _ := t.lease.Register(t.Turn, s.Nick, c.Keep, "")
 	return done(at)
 }
@@ -140,6 +143,8 @@ func (c GiveUp) run(t *tx) Answer {
 	switch {
 	case n.State == lease.Free || n.Owner != s.Identity:
 		return refuse(NoSuchName)
+	case n.Team:
+		return refuse(OfTeam)
 	case n.State == lease.Held:
 		return refuse(InUse)
 	}
@@ -212,6 +217,9 @@ func (c SetKept) run(t *tx) Answer {
 	if c.Keep && t.lease.Name(c.Key).Owner.Guest() {
 		return refuse(NoKey)
 	}
+	if !c.Keep && t.lease.Row(c.Key).Team {
+		return refuse(OfTeam)
+	}
 	at, ok := t.lease.Register(t.Turn, c.Key, c.Keep, c.By)
 	if !ok {
 		return refuse(NoSuchName)
@@ -236,6 +244,9 @@ func (c FreeName) fields(x *wire.Coder) Command {
 }
 
 func (c FreeName) run(t *tx) Answer {
+	if t.lease.Row(c.Key).Team {
+		return refuse(OfTeam)
+	}
 	at, ok := t.lease.Expel(t.Turn, c.Key, turn.ByOperator, c.By)
 	if !ok {
 		return refuse(NoSuchName)
@@ -270,6 +281,8 @@ func (c RenameName) run(t *tx) Answer {
 		return refuse(BadName)
 	case was.State == lease.Free:
 		return refuse(NoSuchName)
+	case was.Team && c.To.Key != c.Key:
+		return refuse(OfTeam)
 	case was.State != lease.Held:
 		return refuse(NotThere)
 	}
@@ -340,6 +353,15 @@ func (c PermitName) run(t *tx) Answer {
 // refusal returns the row that refuses a name to an identity, or to everybody if who is empty.
 func refusal(n lease.Nick, who, by id.Identity) refused.Name {
 	return refused.Name{ID: refused.ID{Key: n.Key, Who: who}, Display: n.Display, Skeletons: n.Skeletons, By: by}
+}
+
+// MayReserve returns the refusal of ReserveName because of a rival or a limit of names, or the code OK.
+func (s *State) MayReserve(who id.Identity, n lease.Nick) Answer {
+	t := &tx{State: s}
+	if a, ok := t.mayHave(who, n, ""); !ok {
+		return a
+	}
+	return Answer{Code: OK}
 }
 
 // mayTake is mayHave for a name that the identity itself asks for, which operators may refuse.

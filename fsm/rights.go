@@ -16,7 +16,31 @@ import (
 // operators of every room.
 func (s *State) Runs(name string, who id.Identity) bool {
 	_, exists := s.rooms.Room(name)
-	return exists && (s.operator(who) || s.rooms.Runs(room.Participant{Place: name, Who: who}))
+	return exists && (s.operator(who) || s.rooms.Runs(room.Participant{Place: name, Who: who}) || s.isDeputy(name, who))
+}
+
+// RoomOperators returns the members who run a room, in byte order: its deputy, or else its operators.
+func (s *State) RoomOperators(name string) []id.Identity {
+	if deputy, ok := s.deputy(name); ok {
+		return []id.Identity{deputy}
+	}
+	return s.rooms.Operators(name)
+}
+
+// deputy returns the member who runs a room while the allowlist keeps all its operators out. That is the
+// member who would inherit the room. Nothing is stored, so an operator who is listed again has the room back.
+func (s *State) deputy(name string) (id.Identity, bool) {
+	operators := s.rooms.Operators(name)
+	hasAccess := func(who id.Identity) bool { return !s.Unlisted(who) }
+	if !s.listsKeys() || len(operators) == 0 || slices.ContainsFunc(operators, hasAccess) {
+		return "", false
+	}
+	return s.rooms.Longest(name, s.fitToRun(name))
+}
+
+func (s *State) isDeputy(name string, who id.Identity) bool {
+	deputy, ok := s.deputy(name)
+	return ok && deputy == who
 }
 
 // Sees reports whether an identity may know that a room exists. Private rooms are visible
@@ -60,12 +84,6 @@ func (s *State) Hushed(place string, who, reader id.Identity) bool {
 	return muted && who != reader && !s.operator(reader) && !s.Runs(place, reader)
 }
 
-// Unlisted reports whether the allowlist is in force and keeps an identity out.
-func (s *State) Unlisted(who id.Identity) bool {
-	_, allowed := s.bans.Allowance(who)
-	return s.setting.Get(setting.Allowlist) == 1 && !allowed && !s.operator(who)
-}
-
 // Unregistered reports whether only registered users may log in, and an identity is none of them.
 func (s *State) Unregistered(who id.Identity) bool {
 	return s.setting.Get(setting.Registered) == 1 && !s.registered(who) && !s.operator(who)
@@ -92,12 +110,12 @@ func (s *State) operator(who id.Identity) bool {
 	return ok
 }
 
-// mayEnterCluster reports whether an identity may log in, and the refusal if not.
-func (t *tx) mayEnterCluster(who id.Identity) (Answer, bool) {
+// mayEnterCluster reports whether an identity may log in with one of its keys, and the refusal if not.
+func (t *tx) mayEnterCluster(who id.Identity, key id.Fingerprint) (Answer, bool) {
 	if b, barred := t.Barred("", ban.Out, who); barred {
 		return Answer{Code: Barred, Refusal: &Refusal{Ban: b}}, false
 	}
-	if t.Unlisted(who) {
+	if t.UnlistedKey(key) {
 		return refuse(NotAllowed), false
 	}
 	if t.Unregistered(who) {
@@ -184,9 +202,12 @@ func (s *State) acquainted(who, other id.Identity) bool {
 }
 
 // fitToRun returns a function that reports whether a member may be left in charge of a room. From
-// level 3 on, a muted one may not.
+// level 3 on, a muted one may not, and from level 4 on, one whom the allowlist keeps out.
 func (s *State) fitToRun(name string) func(id.Identity) bool {
 	return func(who id.Identity) bool {
+		if s.listsKeys() && s.Unlisted(who) {
+			return false
+		}
 		_, muted := s.Barred(name, ban.Mute, who)
 		return !muted || s.meta.level < 3
 	}

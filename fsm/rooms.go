@@ -1,6 +1,9 @@
 package fsm
 
 import (
+	"slices"
+	"unicode/utf8"
+
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
@@ -8,8 +11,6 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/fsm/wire"
-	"slices"
-	"unicode/utf8"
 )
 
 // Join puts the session's identity into a room. If there is none, it creates the room and
@@ -470,6 +471,9 @@ func (c RoomOperator) run(t *tx) Answer {
 		return tooMany(limit)
 	case !c.On && (len(operators) == 1 || (fit(c.Who) && !otherIsFit)):
 		return refuse(LastOperator)
+	}
+	if c.On && c.Who != by.Who && t.isDeputy(c.Room, by.Who) { // the new operator would end the deputy's rights
+		t.rooms.SetOperator(t.Turn, room.Participant{Place: c.Room, Who: by.Who}, true, by.Nick, room.Actor{})
 	}
 	return done(t.rooms.SetOperator(t.Turn, seat, c.On, t.nickOf(c.Who), by))
 }

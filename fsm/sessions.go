@@ -14,7 +14,7 @@ import (
 )
 
 // Attach creates a session and puts it on a name. The owner of the name keeps its token; a
-// free name is granted under a new one. Attach is refused if the identity is banned or not
+// free name is granted under a new one. Attach is refused if the identity is banned, if its key is not
 // on the allowlist, or if another identity has the name or one that looks like it. If the
 // identity has too many sessions, one of them ends or Attach is refused, as displaced decides.
 // The node may not know yet that a key has moved to another identity, so the key is checked
@@ -87,7 +87,8 @@ func (c Attach) run(t *tx) Answer {
 	if a, ok := t.guestAllowed(c.Identity); !ok {
 		return a
 	}
-	if a, ok := t.mayEnterCluster(c.Identity); !ok {
+	key := cmp.Or(c.By, c.Identity.First())
+	if a, ok := t.mayEnterCluster(c.Identity, key); !ok {
 		return a
 	}
 	if a, ok := t.mayTake(c.Identity, c.Nick, ""); !ok {
@@ -123,7 +124,7 @@ func (c Attach) run(t *tx) Answer {
 	} else {
 		t.people.See(t.Turn, c.Identity, c.Nick.Display)
 	}
-	t.keys.Use(t.Turn, cmp.Or(c.By, c.Identity.First()))
+	t.keys.Use(t.Turn, key)
 	if c.Address != "" && t.meta.level >= 2 {
 		t.origins.Note(t.Turn, c.Identity, origin.Login{Session: c.Session, Address: c.Address}, t.hasSession)
 	}
@@ -298,7 +299,7 @@ func (p Parting) Leave(session id.Session, reads []Position, level uint64) Comma
 
 // Release ends a session because its user gave the name up. If it was the last session on its
 // name, the name is free, or reserved if it is registered. While State.RegistersNames holds, it is
-// free in any case, because its user has not asked for the registration.
+// free even then, because its user has not asked for the registration. A name of the team stays reserved.
 type Release struct {
 	Session id.Session
 	Reads   []Position // what it has read; the session numbers in them are its own
@@ -338,7 +339,7 @@ func (c Release) run(t *tx) Answer {
 		return refuse(NoSession)
 	}
 	t.readTo(c.Session.Incarnation, c.Reads)
-	if t.RegistersNames() && len(t.lease.Name(s.Nick).Live) == 1 {
+	if n := t.lease.Name(s.Nick); t.RegistersNames() && len(n.Live) == 1 && !n.Team {
 		t.lease.Register(t.Turn, s.Nick, false, "")
 	}
 	return done(t.lease.Release(t.Turn, s, t.keep(), turn.Quit))

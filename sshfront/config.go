@@ -41,12 +41,13 @@ type AdminRequest struct {
 	Line           string   // the command as it was typed, if it came over SSH
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
-	Who            id.Identity // empty if it came through the node's socket
-	Address        string      // of the client of Who
-	UID            uint32      // of the local user, if Who is empty
-	User           string      // the name of the local user, if it has one
-	Width          int         // of the terminal; 0 if there is none
-	Color          bool        // the terminal wants colour
+	Who            id.Identity    // empty if it came through the node's socket
+	Key            id.Fingerprint // with which Who has logged in
+	Address        string         // of the client of Who
+	UID            uint32         // of the local user, if Who is empty
+	User           string         // the name of the local user, if it has one
+	Width          int            // of the terminal; 0 if there is none
+	Color          bool           // the terminal wants colour
 
 	// Ask shows a question and returns the line that the operator types. It is nil without a user's terminal.
 	// A command asks before it changes anything.

@@ -46,6 +46,7 @@ func (h *channel) admin(ctx context.Context, ch exec.Channel, r AdminRequest) in
 	r.Stdout = ch.Out
 	r.Stderr = ch.Err
 	r.Who = h.client.Identity()
+	r.Key = h.client.Key()
 	r.Width = ch.Width
 	r.Color = h.term.Color()
 	return h.conn.srv.admin(ctx, r)

@@ -90,7 +90,7 @@ func (k *keyChoice) fits(user string, key id.Fingerprint) (fits bool) {
 	k.view(func(st *fsm.State) {
 		who, admitted := st.Keys().Who(key)
 		_, operator := st.Members().Operator(who)
-		admitted = admitted && !st.Unlisted(who) && !st.Unregistered(who)
+		admitted = admitted && !st.UnlistedKey(key) && !st.Unregistered(who)
 		fits = admitted && (operator || err != nil || !ops.HasOther(st, who, lease.Nick(name)))
 	})
 	return fits

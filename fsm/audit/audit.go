@@ -1,10 +1,13 @@
 // Package audit is the record of operators' acts: who gave which command, when and from
 // where, and what came of it. An act is recorded when it begins, so that it is kept if its
 // node dies before it ends. The record is bounded in number and in bytes. Nothing is decided
-// by it.
+// by it. It also records that a user has erased themselves, under a bound of its own, so that
+// users cannot push the acts of operators out.
 package audit
 
 import (
+	"slices"
+
 	"moniker/fsm/boundedlog"
 	"moniker/fsm/id"
 	"moniker/fsm/table"
@@ -22,9 +25,10 @@ const (
 
 // Bounds of all acts.
 const (
-	MaxActs  = 10_000
-	MaxBytes = 4 << 20
-	overhead = 256 // bytes of an act beside its texts
+	MaxActs    = 10_000
+	MaxBytes   = 4 << 20
+	MaxByUsers = 1_000 // beside MaxActs
+	overhead   = 256   // bytes of an act beside its texts
 )
 
 // BySecret is the Name of an act that the shared secret has allowed. It has no Who, and the node's Address.
@@ -77,16 +81,20 @@ func (r *Result) Code(x *wire.Coder) {
 	wire.String(x, &r.Error, MaxError)
 }
 
-// Table holds all acts, under one key. It has pointers, because adding a result copies the
+// Table holds all acts. It has pointers, because adding a result copies the
 // list.
 type Table struct{ log actLog }
 
 type actLog boundedlog.Methods[*Act]
 
-const key = ""
+// The keys of the log.
+const (
+	key     = "" // operators
+	userKey = "user"
+)
 
 func limits() boundedlog.Limits {
-	return boundedlog.Limits{PerKey: MaxActs, BytesPerKey: MaxBytes, All: MaxActs}
+	return boundedlog.Limits{PerKey: MaxActs, BytesPerKey: MaxBytes, All: MaxActs + MaxByUsers}
 }
 
 // New returns an empty table.
@@ -101,6 +109,13 @@ func New() *Table {
 
 // Begin adds an act and drops the oldest ones over the limits.
 func (t *Table) Begin(tn *turn.Turn, a Act) { t.log.Append(tn, key, &a, limits()) }
+
+// AddByUser adds the finished act of a user, and drops the oldest such acts over MaxByUsers.
+func (t *Table) AddByUser(tn *turn.Turn, a Act) {
+	ofUsers := limits()
+	ofUsers.PerKey = MaxByUsers
+	t.log.Append(tn, userKey, &a, ofUsers)
+}
 
 // End adds the result of an act. It reports false if the act has one or is not remembered.
 func (t *Table) End(tn *turn.Turn, act id.Event, r Result) bool {
@@ -117,9 +132,10 @@ func (t *Table) End(tn *turn.Turn, act id.Event, r Result) bool {
 // Acts returns all acts, oldest first.
 func (t *Table) Acts() []Act {
 	var all []Act
-	for _, a := range t.log.From(key, id.Event{}) {
+	for _, a := range slices.Concat(t.log.From(key, id.Event{}), t.log.From(userKey, id.Event{})) {
 		all = append(all, *a)
 	}
+	slices.SortFunc(all, func(a, b Act) int { return a.ID.Compare(b.ID) })
 	return all
 }
 

@@ -147,9 +147,9 @@ func remove[T any](list []T, v T, compare func(a, b T) int) []T {
 	return append(append(out, list[:at]...), list[at+1:]...)
 }
 
-// noteGrace keeps the queue of names without sessions.
+// noteGrace keeps the queue of names whose grace or reservation will end.
 func (x *index) noteGrace(n Name) {
-	if len(n.Sessions) > 0 {
+	if len(n.Sessions) > 0 || (n.Team && n.ReservedUntil > 0) {
 		x.graces.Delete(n.Nick.Key)
 	} else {
 		x.graces.Set(n.Nick.Key, n.ends())

@@ -2,6 +2,7 @@ package lease
 
 import (
 	"moniker/fsm/id"
+	"moniker/fsm/table"
 	"moniker/fsm/turn"
 )
 
@@ -37,4 +38,23 @@ func (t *Table) Reserve(tn *turn.Turn, n Nick, owner id.Identity, keep Keep, by 
 	return tn.Emit(turn.Event{
 		Kind: turn.Reserved, Why: turn.ByOperator, Identity: owner, Key: n.Key, Nick: n.Display, Token: row.Token, By: by,
 	})
+}
+
+// SetTeam marks a registered name as one of the team, or removes the mark. A reservation begins anew.
+func (t *Table) SetTeam(tn *turn.Turn, key string, on bool, keep Keep) {
+	r, _ := t.names.Get(key)
+	r.Team = on
+	if r.ReservedUntil > 0 {
+		r.ReservedUntil = tn.Now.Add(keep.Reserved)
+	}
+	t.putName(tn, r.Name)
+	r.codeTeam(tn.Journal.Put(table.TeamNames))
+}
+
+// Team returns the names of the team in byte order of their keys. It visits all names.
+func (t *Table) Team() (all []Name) {
+	for _, r := range t.names.Where(func(r row) bool { return r.Team }) {
+		all = append(all, r.Name)
+	}
+	return all
 }

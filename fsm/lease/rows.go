@@ -144,7 +144,10 @@ type Name struct {
 
 	Registered    bool    // it is reserved after the grace, instead of free
 	ReservedUntil id.Time // while it is reserved: the end of the reservation
+	Team          bool    // it is registered, and its reservation does not end; from feature level 4 on
 }
+
+func (n *row) codeTeam(x *wire.Coder) { x.Bool(&n.Team) }
 
 func (n row) cost() int {
 	return 720 + len(n.Display) + len(n.Nick.Key) + len(n.Skeletons[0]) + len(n.Skeletons[1])

@@ -42,6 +42,7 @@ func (t *Table) Parts() []table.Part {
 		},
 		table.ColumnPart(table.Purposes, t.sessions, (*Session).codePurpose, nil),
 		table.ColumnPart(table.SessionsBegan, t.sessions, (*Session).codeBegan, nil),
+		table.ColumnPart(table.TeamNames, t.names, (*row).codeTeam, func(r row) { t.ix.noteGrace(r.Name) }),
 	}
 }
 
@@ -91,6 +92,9 @@ func (t *Table) checkNames() error {
 		}
 		if n.ReservedUntil > 0 && (!n.Registered || len(n.Sessions) > 0) {
 			return fmt.Errorf("lease: %q is reserved until %d: registered %v, with %d sessions", n.Key(), n.ReservedUntil, n.Registered, len(n.Sessions))
+		}
+		if n.Team && !n.Registered {
+			return fmt.Errorf("lease: %q is a name of the team and not registered", n.Key())
 		}
 		if !slices.IsSortedFunc(n.Sessions, id.Session.Compare) {
 			return fmt.Errorf("lease: %q has its sessions out of order: %v", n.Key(), n.Sessions)

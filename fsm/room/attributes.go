@@ -164,13 +164,13 @@ func (t *Table) inherit(tn *turn.Turn, name string, fit func(id.Identity) bool) 
 	for _, who := range t.operators[name] {
 		t.SetOperator(tn, Participant{name, who}, false, "", Actor{})
 	}
-	if heir, some := t.longest(name, fit); some {
+	if heir, some := t.Longest(name, fit); some {
 		t.SetOperator(tn, Participant{name, heir}, true, "", Actor{})
 	}
 }
 
-// longest returns the member of a room who has been there longest, of those who are fit.
-func (t *Table) longest(name string, fit func(id.Identity) bool) (heir id.Identity, some bool) {
+// Longest returns the member of a room who has been there longest, of those who are fit. The room must have a member.
+func (t *Table) Longest(name string, fit func(id.Identity) bool) (heir id.Identity, some bool) {
 	if first, _, _ := t.byRoom[name].First(); fit(first) {
 		return first, true
 	}

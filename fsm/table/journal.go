@@ -54,6 +54,7 @@ const (
 	RoomAges
 	Erased
 	Forgotten
+	TeamNames // from here on, of level 4
 )
 
 // Level returns the feature level from which on snapshots have the section.
@@ -63,8 +64,10 @@ func (s Section) Level() uint64 {
 		return 1
 	case s <= Removals:
 		return 2
+	case s <= Forgotten:
+		return 3
 	}
-	return 3
+	return 4
 }
 
 // Journal collects the changes of one log entry for the rolling hash, so that replicas

@@ -87,8 +87,8 @@ const (
 	Unbanned                          // the ban or mute of Key has ended
 	Muted                             // Key is muted in Place, or in the cluster (For, Text)
 	Unmuted                           // the ban or mute of Key has ended
-	Allowed                           // Identity is on the allowlist
-	NotAllowed                        // Identity is off the allowlist
+	Allowed                           // Identity is on the allowlist; from feature level 4 on, its key Key
+	NotAllowed                        // Identity is off the allowlist; likewise
 	MotdSet                           // Identity set the message of the day to Text; empty: none
 	Uninvited                         // Identity withdrew the invitation of To to Place
 	LevelRaised                       // the feature level is Text (Identity: who raised it)

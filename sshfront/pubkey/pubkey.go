@@ -116,7 +116,7 @@ func (k Key) In(st *fsm.State) id.Fingerprint {
 		return person || row
 	}
 	_, barred := st.Barred("", ban.Out, k.Print.Own())
-	if known(k.Certificate) && !known(k.Print) && !barred && !st.Unlisted(k.Certificate.Own()) {
+	if known(k.Certificate) && !known(k.Print) && !barred && !st.UnlistedKey(k.Certificate) {
 		return k.Certificate
 	}
 	return k.Print

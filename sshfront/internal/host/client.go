@@ -31,7 +31,7 @@ type Client struct {
 	who    id.Identity    // whose key it was at the last call of Identify
 	user   string         // the name that the client logged in with
 	addr   net.Addr
-	listed atomic.Bool  // the user was on the allowlist, or an operator, when it last let them in
+	listed atomic.Bool  // the key was on the allowlist, or an operator's, when it was last admitted
 	lang   atomic.Value // of lang.Lang
 
 	// Bare is the key in the certificate that Key returns the fingerprint of, and "" if that is
@@ -97,7 +97,7 @@ type verdict struct {
 	ban     ban.Ban
 	now     id.Time
 
-	delisted bool // the user was taken off the allowlist, which is in force
+	delisted bool // the key was taken off the allowlist, which is in force
 
 	// These keep new sessions and commands out, and leave open sessions alone.
 	unlisted, unregistered, noGuests bool
@@ -132,7 +132,7 @@ func (c *Client) judge(st *fsm.State) verdict {
 	_, operator := st.Members().Operator(who)
 	v := verdict{
 		who: who, removed: !admitted, now: st.Time(),
-		unlisted: st.Unlisted(who), unregistered: st.Unregistered(who), noGuests: who.Guest() && st.Settings().Get(setting.Guests) == 0,
+		unlisted: st.UnlistedKey(c.key), unregistered: st.Unregistered(who), noGuests: who.Guest() && st.Settings().Get(setting.Guests) == 0,
 	}
 	v.ban, v.banned = st.Barred("", ban.Out, who)
 	if list := st.Bans().Networks(); !v.banned && !operator && list != nil && len(list.List) > 0 {
@@ -143,7 +143,7 @@ func (c *Client) judge(st *fsm.State) verdict {
 		}
 	}
 	if !v.unlisted {
-		_, listed := st.Bans().Allowance(who)
+		_, listed := st.Listing(c.key)
 		c.listed.Store(listed || operator)
 	}
 	v.delisted = v.unlisted && c.listed.Load()
@@ -179,7 +179,7 @@ func (c *Client) whyNotAdmitted(v verdict) string {
 }
 
 // NotAllowed returns why a client that has a session may not stay, or "" if it may: because its key
-// was removed, because of a ban, or because its user was taken off the allowlist.
+// was removed, because of a ban, or because its key was taken off the allowlist.
 func (c *Client) NotAllowed() string { return c.whyNotAllowed(c.verdict()) }
 
 func (c *Client) whyNotAllowed(v verdict) string {
