@@ -60,12 +60,11 @@ func clean(text string) string {
 // It skips empty lines and those that begin with #. Everything else is an *Error, so that no key is
 // passed over. Text without a key is no error.
 func Parse(text string) ([]Key, error) {
-	text = clean(text)
-	if HasPrivate(text) {
-		return nil, &Error{What: "this is a private key, which must stay secret", Do: "Give the public key, which is in the .pub file. To print it: ssh-keygen -yf FILE"}
+	all, err := splitLines(text)
+	if err != nil {
+		return nil, err
 	}
 	var keys []Key
-	all := strings.Split(strings.TrimRight(text, " \n"), "\n")
 	for at := 0; at < len(all); {
 		found, used, err := next(all[at:])
 		if err != nil {
@@ -77,6 +76,15 @@ func Parse(text string) ([]Key, error) {
 		keys, at = append(keys, found...), at+used
 	}
 	return keys, nil
+}
+
+// splitLines returns the lines of a text as they are shown, or an *Error if it has a private key.
+func splitLines(text string) ([]string, error) {
+	text = clean(text)
+	if HasPrivate(text) {
+		return nil, &Error{What: "this is a private key, which must stay secret", Do: "Give the public key, which is in the .pub file. To print it: ssh-keygen -yf FILE"}
+	}
+	return strings.Split(strings.TrimRight(text, " \n"), "\n"), nil
 }
 
 // ParseWords is Parse for the arguments of a command, of which a shell or ssh may have lost the line

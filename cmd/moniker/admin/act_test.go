@@ -21,10 +21,12 @@ import (
 )
 
 // recorded returns the cluster of peopled, with n1 started again and the record of acts.
-func recorded(t *testing.T) *fake {
+func recorded(t *testing.T) *fake { return recordedAt(t, fsm.Newest) }
+
+func recordedAt(t *testing.T, level uint64) *fake {
 	f := peopled(t)
 	f.again()
-	f.ok(0, fsm.RaiseLevel{Level: fsm.Newest})
+	f.ok(0, fsm.RaiseLevel{Level: level})
 	f.ok(inc3, fsm.AddOperator{Identity: alice})
 	return f
 }

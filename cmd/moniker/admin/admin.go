@@ -210,7 +210,7 @@ func Tree() *cobra.Command { return (&call{program: true}).tree() }
 func (c *call) tree() *cobra.Command {
 	root := cli.Group("admin", "inspect and change the cluster",
 		c.statusCommand(), c.nickCommand(), c.personCommand(), c.keyCommand(), c.botCommand(), c.sessionCommand(), c.roomCommand(), c.messageCommand(),
-		c.banCommand(), c.muteCommand(), c.allowCommand(), c.motdCommand(),
+		c.banCommand(), c.muteCommand(), c.allowCommand(), c.teamCommand(), c.motdCommand(),
 		c.nodeCommand(), c.tokenCommand(), c.operatorCommand(), c.settingCommand(), c.hostKeyCommand(), c.caCommand(),
 		c.upgradeCommand(), c.watchCommand(), c.auditCommand(), c.backupCommand(), c.archiveCommand())
 	root.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: "moniker admin"}

@@ -94,7 +94,7 @@ func TestEveryCommandNeedsAnOperator(t *testing.T) {
 
 func TestWrongUsageMessages(t *testing.T) {
 	f := empty(t)
-	const all = "  Commands: allow, archive, audit, backup, ban, bot, ca, hostkey, key, message, motd, mute, nick, node, operator, person, room, session, setting, status, token, upgrade, watch\n"
+	const all = "  Commands: allow, archive, audit, backup, ban, bot, ca, hostkey, key, message, motd, mute, nick, node, operator, person, room, session, setting, status, team, token, upgrade, watch\n"
 	for _, c := range []struct{ line, err string }{
 		{"lits", "moniker: unknown command: moniker admin lits.\n" + all},
 		{"nick lits", "moniker: unknown command: moniker admin nick lits.\n  Did you mean moniker admin nick list?\n  Commands: history, list, permit, refuse, refused, register, release, rename, reserve, show, unregister\n"},
@@ -141,8 +141,8 @@ func TestNodeCommandsTakeNameOrID(t *testing.T) {
 		"moniker: n1 is the last voter, and the cluster needs one.\n  Make another node a voter first: moniker admin node promote NAME\n")
 	golden(t, f.run(80, "node list"), 0, ""+
 		"NODE  ROLE       SSH             PEER            LEVEL  KEY              RELEASE\n"+
-		"n1    voter      127.0.0.1:2201  127.0.0.1:7201      3  SHA256:n1n1n1n1  -\n"+
-		"n2    non-voter  127.0.0.1:2202  127.0.0.1:7202      3  SHA256:n2n2n2n2  -\n"+
+		"n1    voter      127.0.0.1:2201  127.0.0.1:7201      4  SHA256:n1n1n1n1  -\n"+
+		"n2    non-voter  127.0.0.1:2202  127.0.0.1:7202      4  SHA256:n2n2n2n2  -\n"+
 		"feature level 2\n", "")
 	golden(t, f.run(80, "node promote "+string(node2)), 0, "", "")
 	golden(t, f.run(80, "node remove n2"), 0, "", removedN2)
@@ -159,7 +159,7 @@ func TestNodeCommandsTakeNameOrID(t *testing.T) {
 	golden(t, f.run(80, "node remove n1"), 1, "",
 		"moniker: n1 is the leader and cannot be removed.\n  Make another node the leader first: moniker admin node lead NAME\n")
 	golden(t, f.run(40, "node list --json"), 0,
-		`[{"name":"n1","id":"SHA256:n1n1n1n1n1n1","role":"voter","version":3,"ssh":"127.0.0.1:2201","peer":"127.0.0.1:7201","since":"2026-01-06T10:31:00Z","release":null,"holds_back":false}]`+"\n", "")
+		`[{"name":"n1","id":"SHA256:n1n1n1n1n1n1","role":"voter","version":4,"ssh":"127.0.0.1:2201","peer":"127.0.0.1:7201","since":"2026-01-06T10:31:00Z","release":null,"holds_back":false}]`+"\n", "")
 }
 
 func TestTokenSecretIsShownOnce(t *testing.T) {

@@ -215,7 +215,7 @@ func TestAllowlist(t *testing.T) {
 		"KEY                                                 NAME     NOTE   SINCE (UTC)  BY\n"+
 		string(mallory)+"  mallory  phone  10:52:08     a local user\n", "")
 	golden(t, f.run(80, "allow list -o json"), 0,
-		`[{"identity":"`+string(mallory)+`","nick":"mallory","note":"phone","by":null,"since":"2026-01-06T10:52:08Z"}]`+"\n", "")
+		`[{"identity":"`+string(mallory)+`","nick":"mallory","note":"phone","by":null,"since":"2026-01-06T10:52:08Z","key":"`+string(mallory)+`"}]`+"\n", "")
 	golden(t, f.run(0, "allow remove "+string(mallory)), 0, "", "")
 	golden(t, f.run(80, "allow remove "+string(mallory)), 1, "", "moniker: there is no SHA256:wKSXdhsX on the allowlist.\n")
 	golden(t, f.run(80, "setting set allowlist 0"), 0, "", "")

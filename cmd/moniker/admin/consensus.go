@@ -222,6 +222,8 @@ func refusal(a fsm.Answer, subject string) error {
 			"%s is a guest without a key, who would be a new person at the next login.", subject)
 	case fsm.KeyDenied:
 		return cli.Failf("Use the person's name or another of their keys.", "the owner of %s has removed this key, and it cannot log in.", subject)
+	case fsm.OfTeam:
+		return errOfTeam(subject)
 	case fsm.NeedsLevel:
 		return cli.Failf("", "this needs feature level %d: run 'moniker admin upgrade' when all nodes run this release.", limit)
 	case fsm.BadName:

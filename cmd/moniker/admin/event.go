@@ -34,6 +34,7 @@ type eventJSON struct {
 	Network text     `json:"network"` // for "banned" and "unbanned" of a network
 	For     *int64   `json:"for_ms"`  // null: permanent
 	Reason  text     `json:"reason"`
+	Key     text     `json:"key,omitempty"` // for "allowed" and "not allowed", from feature level 4 on
 }
 
 // skippedJSON takes the place of events that were lost.
@@ -134,7 +135,7 @@ func (w *watcher) appendEvent(out []byte, e *turn.Event) []byte {
 	if subjectOf(e) == ofModeration {
 		name, why = cmp.Or(j.Nick, j.Network), text(moderationDetails(e))
 	}
-	key := j.Owner
+	key := cmp.Or(j.Key, j.Owner)
 	if e.Kind == turn.SettingSet || e.Kind == turn.LevelRaised {
 		key = j.By
 	}
@@ -300,8 +301,8 @@ func (w *watcher) copyModeration(j *eventJSON, e *turn.Event) {
 		if e.Identity == "" {
 			j.Network = text(e.Key)
 		}
-	case turn.Allowed:
-		j.Value = text(e.Text)
+	case turn.Allowed, turn.NotAllowed:
+		j.Key, j.Value = text(e.Key), text(e.Text)
 		return
 	}
 	j.Reason = text(e.Text)

@@ -20,7 +20,7 @@ func TestWatchShowsKeysAndUpgrades(t *testing.T) {
 		f.ok(inc3, fsm.AssignKey{Who: alice, Key: "SHA256:phone"})
 		f.ok(inc3, fsm.RevokeKey{Who: alice, Key: "SHA256:phone"})
 		synctest.Wait()
-		const upgraded = "10:52:08    upgraded  -             -  SHA256:JKd708Me  -     to feature level 3\n"
+		const upgraded = "10:52:08    upgraded  -             -  SHA256:JKd708Me  -     to feature level 4\n"
 		const keys = "10:52:08    key added  alice        -  SHA256:JKd708Me  -     SHA256:phone\n" +
 			"10:52:08    key removed  alice      -  SHA256:JKd708Me  -     SHA256:phone\n"
 		golden(t, all.end(), 0, watchHeader+upgraded+keys, "")
@@ -58,7 +58,7 @@ func TestEveryRefusalHasAText(t *testing.T) {
 		fsm.Stale, fsm.Superseded, fsm.Denied, fsm.NoSession, fsm.Fenced, fsm.NotInRoom, fsm.InUse, fsm.NotTheirs, fsm.NotByKey,
 		fsm.NoSuchCode, fsm.LastKey, fsm.KeyTaken, fsm.NotAuthor, fsm.TooOld, fsm.NoGuests, fsm.Barred, fsm.Silenced, fsm.TooSoon,
 		fsm.Uninvited, fsm.NotOperator, fsm.LastOperator, fsm.NotAllowed, fsm.Alike, fsm.Outdated, fsm.HeldBack, fsm.Unwanted,
-		fsm.Unregistered, fsm.ReadOnly, fsm.Unwelcome,
+		fsm.Unregistered, fsm.ReadOnly, fsm.Unwelcome, fsm.NoForget,
 	}
 	for _, code := range fsm.Codes()[1:] {
 		text := refusal(fsm.Answer{Code: code, Refusal: &fsm.Refusal{}}, "x").Error()

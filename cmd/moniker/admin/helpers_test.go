@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -201,6 +202,9 @@ func (f *fake) call(r Request) result {
 	r.Stdout, r.Stderr = &out, &errs
 	if r.Stdin == nil {
 		r.Stdin = strings.NewReader(newKey) // for the tests that run every command
+		if slices.Contains(r.Args, "team") {
+			r.Stdin = strings.NewReader("tess " + generateKey("tess").line)
+		}
 	}
 	return result{run(f.t.Context(), f.commands(), r), out.String(), errs.String()}
 }

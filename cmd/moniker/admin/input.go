@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/team"
 	"moniker/sshfront"
 	"moniker/sshfront/plain"
 	"moniker/sshfront/pubkey"
@@ -28,6 +29,7 @@ type Operand string
 const (
 	Keys   Operand = "keys"   // keys or files of keys; standard input if it is missing
 	Person Operand = "person" // a name, a key, or the path of a file with one key
+	Team   Operand = "team"   // a file of names and keys; standard input if it is missing
 	Text   Operand = "text"   // free text; standard input if it is missing
 )
 
@@ -129,6 +131,9 @@ func FileIn(kind Operand, word string) (path string, sure bool) {
 		return "", false
 	}
 	path, marked := strings.CutPrefix(word, "@")
+	if kind == Team {
+		return path, true
+	}
 	inFolder, pub := strings.ContainsAny(path, "/"+string(filepath.Separator)), strings.HasSuffix(path, ".pub") && !strings.Contains(path, "@")
 	if kind == Keys {
 		return path, marked || inFolder || pub || strings.HasPrefix(path, "authorized_keys") || strings.HasSuffix(path, ".keys")
@@ -143,15 +148,30 @@ func FileIn(kind Operand, word string) (path string, sure bool) {
 // ReadKeys returns the text of a file or a stream, and the keys in it. There is at least one. name
 // is for the errors.
 func ReadKeys(r io.Reader, name string) (string, []pubkey.Key, error) {
+	return readList(r, name, pubkey.Parse)
+}
+
+// ReadFile returns the text of a file or a stream with keys, if it is valid for an operand of this kind.
+func ReadFile(kind Operand, r io.Reader, name string) (text string, err error) {
+	if kind == Team {
+		text, _, err = readList(r, name, team.Parse)
+	} else {
+		text, _, err = ReadKeys(r, name)
+	}
+	return text, err
+}
+
+// readList returns the text of a file or a stream, and the items that parse finds in it. There is at least one.
+func readList[T any](r io.Reader, name string, parse func(string) ([]T, error)) (string, []T, error) {
 	text, err := plain.ReadList(r, pubkey.MaxInput)
 	if err != nil {
 		return "", nil, cli.Failf("", "cannot read %s: %s.", name, err)
 	}
-	keys, err := pubkey.Parse(text)
-	if err == nil && len(keys) == 0 {
+	items, err := parse(text)
+	if err == nil && len(items) == 0 {
 		return "", nil, &cli.Error{Exit: cli.Usage, What: name + " has no key.", Do: "Nothing was changed."}
 	}
-	return text, keys, keyError(name, err)
+	return text, items, keyError(name, err)
 }
 
 // ReadText returns the free text of a stream. It has visible characters.
@@ -187,6 +207,19 @@ func oneLine(typed string) string { return strings.TrimSpace(safe.Line(plain.Tex
 // adds it.
 func (c *call) piped(words []string) bool {
 	return (len(words) == 0 && !c.local) || (len(words) == 1 && words[0] == "-")
+}
+
+// checkWholeList returns an error unless the operand of a command that replaces a whole list is standard input.
+func (c *call) checkWholeList(cmd *cobra.Command, words []string) error {
+	switch {
+	case c.piped(words):
+		return nil
+	case len(words) == 0:
+		return missing(cmd)
+	case pubkey.Resembles(strings.Join(words, " ")): // a key that was meant to be added would empty the list
+		return cli.UsageErrorf(cmd, "this command takes a file with the whole list, and no key.")
+	}
+	return isFile(cmd, words[0])
 }
 
 // missing returns the error for an operand that is not there.
@@ -261,7 +294,7 @@ func (c *call) confirmErasure(ctx context.Context, warning, word string) error {
 func (c *call) insist(ctx context.Context, warning *cli.Error, question string, yes ...string) error {
 	err := c.ask(ctx, warning, question, func() error { return nil }, yes...)
 	if errors.Is(err, sshfront.ErrNoKeyboard) {
-		return cli.Failf("Nothing was changed. To go on without a terminal, add --yes", "%s", warning.What)
+		return cli.Failf(strings.TrimSpace(warning.Do+"\nNothing was changed. To go on without a terminal, add --yes"), "%s", warning.What)
 	}
 	return err
 }
@@ -359,9 +392,7 @@ func (c *call) keys(cmd *cobra.Command, words []string) (keys []pubkey.Key, err 
 				return nil, keyError("", err)
 			}
 		}
-		if slices.ContainsFunc(keys, func(k pubkey.Key) bool { return k.Certificate != "" }) {
-			fmt.Fprintln(c.Stderr, "A certificate counts as the key in it. Its issuer, principals and dates are ignored.")
-		}
+		c.warnOfCertificates(keys)
 	}
 	seen := map[[2]string]bool{}
 	keys = slices.DeleteFunc(keys, func(k pubkey.Key) bool {
@@ -378,6 +409,12 @@ func (c *call) keys(cmd *cobra.Command, words []string) (keys []pubkey.Key, err 
 		c.act.input = strings.Join(prints, " ")
 	}
 	return keys, nil
+}
+
+func (c *call) warnOfCertificates(keys []pubkey.Key) {
+	if slices.ContainsFunc(keys, func(k pubkey.Key) bool { return k.Certificate != "" }) {
+		fmt.Fprintln(c.Stderr, "A certificate counts as the key in it. Its issuer, principals and dates are ignored.")
+	}
 }
 
 // typedKeys returns the keys in the arguments of a command.

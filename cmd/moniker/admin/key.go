@@ -36,7 +36,7 @@ func (c *call) keyCommand() *cobra.Command {
 	add := granting(takes(Keys, cli.Command("add NAME KEY", "give a person a new key, for example instead of a lost one", c.keyAdd)))
 	add.Long = "Add a key to a person. Whoever logs in with it is that person, with the same names, rooms,\n" +
 		"private messages and settings. If the key has been used before, the user that it was is\n" +
-		"gone, with their name and rooms. To lock out a lost key, remove it afterwards." + whoHasKeys + "\n" + keyForms
+		"gone, with their name and rooms. The key of a person on the allowlist is listed too.\nTo lock out a lost key, remove it afterwards." + whoHasKeys + "\n" + keyForms
 	remove := takes(Keys, cli.Command("remove NAME KEY", "lock out a key of a person who has another one", c.keyRemove))
 	remove.Long = "Remove a key from a person. Its sessions end, and it cannot log in any more, unless the\n" +
 		"person gets it again." + whoHasKeys + "\n" + keyForms
@@ -148,6 +148,9 @@ func (c *call) changeKey(
 	if err := c.keyRefusal(answer, found, key); err != nil {
 		return err
 	}
+	var warnings []string
+	c.node.View(func(s *fsm.State) { warnings = keyWarnings(s, id.Identity(found.subject)) })
+	defer c.warn(warnings)
 	text, ended := done(found, key)
 	if c.json {
 		return c.showJSON(changedKeyJSON{found.nick, id.Identity(found.subject), key, ended})
@@ -157,6 +160,15 @@ func (c *call) changeKey(
 	}
 	fmt.Fprintln(c.Stdout, text)
 	return nil
+}
+
+// keyWarnings returns the warnings for a user whose keys have changed.
+func keyWarnings(s *fsm.State, who id.Identity) []string {
+	warnings := teamWarning(s, who)
+	if s.Unlisted(who) {
+		warnings = append(warnings, nameOf(s, who)+" cannot log in, because none of their keys is on the allowlist. To add one: moniker admin allow add KEY")
+	}
+	return warnings
 }
 
 // keyRefusal is refusal for a command about a key of a person.
@@ -177,6 +189,8 @@ func (c *call) keyRefusal(a fsm.Answer, who banTarget, key id.Fingerprint) error
 		other := a.Refusal.Rival.Display
 		return cli.Failf("If they are the same person: moniker admin nick unregister "+other,
 			"%s is the key of %s, who has registered this name and would be gone.", short(key), other)
+	case fsm.OfTeam:
+		return cli.Failf("Use a new key.", "%s is the key of another user of the team.", short(key))
 	case fsm.KeyTaken:
 		return c.keyTaken(key)
 	}

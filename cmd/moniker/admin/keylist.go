@@ -3,11 +3,9 @@ package admin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -19,17 +17,27 @@ import (
 	"moniker/sshfront/render"
 )
 
-// maxInFlight is how many changes of a list are proposed at a time, so that they share entries.
-const maxInFlight = 128
-
-// keyList is the allowlist or the list of operators. Its entries are people, whom any of their keys names.
+// keyList is the allowlist or the list of operators.
 type keyList struct {
 	entry  string // names an entry in an error; with %s
 	limit  setting.Name
 	len    func(*fsm.State) int
-	note   func(*fsm.State, id.Identity) (note string, listed bool)
-	add    func(who id.Identity, note string) fsm.Command
-	remove func(who id.Identity) fsm.Command
+	ofKeys func(*fsm.State) bool // an entry is one key; otherwise it is a user, whom any of their keys names
+	note   func(s *fsm.State, entry id.Identity) (note string, listed bool)
+	add    func(entry id.Identity, note string) fsm.Command
+	remove func(s *fsm.State, entry id.Identity) fsm.Command
+
+	// warnings returns what the changes for some keys do beyond these keys, or fail to do. It may be nil.
+	warnings func(*fsm.State, []pubkey.Key, []changeJSON) []string
+}
+
+// entryOf returns the entry that a key has, or would have.
+func (l keyList) entryOf(s *fsm.State, key id.Fingerprint) id.Identity {
+	if l.ofKeys(s) {
+		return key.Own()
+	}
+	who, _ := s.Keys().Who(key)
+	return who
 }
 
 // What a command does with an entry.
@@ -44,27 +52,39 @@ const (
 type changeJSON struct {
 	Change   string         `json:"change"`
 	Key      id.Fingerprint `json:"key"`
-	Identity id.Identity    `json:"identity"` // of the entry
+	Identity id.Identity    `json:"identity"` // of the user
 	Nick     text           `json:"nick"`     // the latest name of this identity; null if it never logged in
 	Note     text           `json:"note"`
 
-	shared bool // an earlier key is of the same person, so this one needs no command
+	entry   id.Identity
+	command fsm.Command
+	shared  bool // an earlier key has the same entry, so this one needs no command
 }
 
-func newChange(s *fsm.State, change string, key id.Fingerprint, who id.Identity, note string) changeJSON {
-	p, _ := s.People().Get(who)
-	return changeJSON{Change: change, Key: key, Identity: who, Nick: text(p.Nick), Note: text(note)}
-}
-
-// put returns the change by which a person is on the list with a note.
-func (l keyList) put(s *fsm.State, key id.Fingerprint, who id.Identity, note string) changeJSON {
-	switch was, listed := l.note(s, who); {
-	case !listed:
-		return newChange(s, added, key, who, note)
-	case was != note:
-		return newChange(s, changed, key, who, note)
+func (l keyList) newChange(s *fsm.State, change string, key id.Fingerprint, entry id.Identity, note string) changeJSON {
+	ch := changeJSON{Change: change, Key: key, Identity: entry, Note: text(note), entry: entry, command: l.add(entry, note)}
+	if change == removed {
+		ch.command = l.remove(s, entry)
 	}
-	return newChange(s, unchanged, key, who, note)
+	if l.ofKeys(s) {
+		ch.Key = entry.First()
+		ch.Identity, _ = s.Keys().Who(ch.Key)
+	}
+	p, _ := s.People().Get(ch.Identity)
+	ch.Nick = text(p.Nick)
+	return ch
+}
+
+// put returns the change by which a key is on the list with a note.
+func (l keyList) put(s *fsm.State, key id.Fingerprint, note string) changeJSON {
+	entry := l.entryOf(s, key)
+	switch was, listed := l.note(s, entry); {
+	case !listed:
+		return l.newChange(s, added, key, entry, note)
+	case was != note:
+		return l.newChange(s, changed, key, entry, note)
+	}
+	return l.newChange(s, unchanged, key, entry, note)
 }
 
 // planAdd returns a change for each key, or why one of them cannot be made. The comments are the notes.
@@ -72,14 +92,14 @@ func (l keyList) planAdd(s *fsm.State, keys []pubkey.Key) (changes []changeJSON,
 	first := map[id.Identity]changeJSON{}
 	for _, k := range keys {
 		key := k.In(s)
-		who, admitted := s.Keys().Who(key)
-		if !admitted && who != key.Own() {
+		who, valid := s.Keys().Who(key)
+		if !valid && (who != key.Own() || l.ofKeys(s)) { // a removed first key still names its user
 			return nil, refusal(fsm.Answer{Code: fsm.KeyDenied}, short(key))
 		}
-		ch, shared := first[who]
+		ch, shared := first[l.entryOf(s, key)]
 		if !shared {
-			ch = l.put(s, key, who, k.Comment)
-			first[who] = ch
+			ch = l.put(s, key, k.Comment)
+			first[ch.entry] = ch
 		}
 		ch.Key, ch.shared = key, shared
 		changes = append(changes, ch)
@@ -87,26 +107,34 @@ func (l keyList) planAdd(s *fsm.State, keys []pubkey.Key) (changes []changeJSON,
 	return changes, l.fits(s, changes)
 }
 
-// planRemove returns a change for each key, or an error if one is not on the list.
+// planRemove returns the changes that take the users of some keys off the list, or an error if one is not on it.
 func (l keyList) planRemove(s *fsm.State, keys []pubkey.Key) (changes []changeJSON, err error) {
 	seen := map[id.Identity]bool{}
 	for _, k := range keys {
-		before := len(changes)
-		for _, key := range []id.Fingerprint{k.Print, k.Certificate} { // 0.2.0 listed the fingerprint of a whole certificate
-			who, _ := s.Keys().Who(key)
-			for _, entry := range slices.Compact([]id.Identity{who, key.Own()}) { // a key may have been listed before it was added to a person
-				if note, listed := l.note(s, entry); listed && key != "" {
-					ch := newChange(s, removed, key, entry, note)
-					ch.shared, seen[entry] = seen[entry], true
-					changes = append(changes, ch)
-				}
-			}
-		}
-		if len(changes) == before {
+		found := slices.Concat(l.removals(s, k.Print), l.removals(s, k.Certificate)) // 0.2.0 listed the fingerprint of a whole certificate
+		if len(found) == 0 {
 			return nil, refusal(fsm.Answer{Code: fsm.NotThere}, fmt.Sprintf(l.entry, short(k.Print)))
+		}
+		for _, ch := range found {
+			ch.shared = seen[ch.entry]
+			seen[ch.entry] = true
+			if !ch.shared || !l.ofKeys(s) { // each key is shown once
+				changes = append(changes, ch)
+			}
 		}
 	}
 	return changes, nil
+}
+
+// removals returns a change for each entry of a key's user.
+func (l keyList) removals(s *fsm.State, key id.Fingerprint) (changes []changeJSON) {
+	who, _ := s.Keys().Who(key)
+	for _, other := range s.Keys().Prints(who) { // in a list of users too, a key may have an entry from before it was added
+		if note, listed := l.note(s, other.Own()); listed {
+			changes = append(changes, l.newChange(s, removed, key, other.Own(), note))
+		}
+	}
+	return changes
 }
 
 // fits returns an error if the changes add an entry and leave more than the limit.
@@ -176,18 +204,20 @@ func (c *call) removeCommand(l keyList, short string) *cobra.Command {
 // a terminal, because scripts expect no output then.
 func (c *call) changeList(cmd *cobra.Command, l keyList, args []string, keys []pubkey.Key, plan func(*fsm.State, []pubkey.Key) ([]changeJSON, error)) error {
 	var changes []changeJSON
-	var refused *cli.Error
+	var warnings []string
+	var refused error
 	if err := c.change(cmd.Context(), func(s *fsm.State) {
-		var err error
-		changes, err = plan(s, keys)
-		errors.As(err, &refused)
+		changes, refused = plan(s, keys)
+		if l.warnings != nil {
+			warnings = l.warnings(s, keys, changes)
+		}
 	}); err != nil {
 		return err
 	}
+	if refused != nil && len(keys) > 1 {
+		return nothingChanged(refused)
+	}
 	if refused != nil {
-		if len(keys) > 1 {
-			refused.Do = strings.TrimSpace("Nothing was changed. " + refused.Do)
-		}
 		return refused
 	}
 	if cmd.Flags().Lookup("note") == nil && len(args) > 1 && len(keys) == 1 && strings.Contains(keys[0].Comment, " ") {
@@ -195,59 +225,34 @@ func (c *call) changeList(cmd *cobra.Command, l keyList, args []string, keys []p
 	}
 	made, err := c.apply(cmd.Context(), l, changes)
 	if (len(keys) > 1 || c.piped(args) || c.Width > 0) && len(made) > 0 {
-		return cmp.Or(err, c.showChanges(made))
+		err = cmp.Or(err, c.showChanges(made))
+	}
+	if err == nil {
+		c.warn(warnings)
 	}
 	return err
 }
 
-// apply makes changes, the removals first, and returns those that were made. It stops after a failure.
-func (c *call) apply(ctx context.Context, l keyList, changes []changeJSON) (made []changeJSON, err error) {
-	done := map[id.Identity]bool{}
-	for _, kinds := range [][]string{{removed}, {added, changed}} {
-		todo := slices.DeleteFunc(slices.Clone(changes), func(ch changeJSON) bool { return ch.shared || !slices.Contains(kinds, ch.Change) })
-		for batch := range slices.Chunk(todo, maxInFlight) {
-			if err == nil && ctx.Err() != nil {
-				err = cli.Failf("", "the command was interrupted.")
-			}
-			if err != nil {
-				break
-			}
-			for i, failure := range c.proposeAll(ctx, l, batch) {
-				var e *cli.Error
-				if failure == nil {
-					done[batch[i].Identity] = true
-				} else if err == nil || (errors.As(failure, &e) && e.Exit == cli.Unknown) {
-					err = failure
-				}
-			}
-		}
+func (c *call) warn(warnings []string) {
+	for _, warning := range warnings {
+		fmt.Fprintln(c.Stderr, warning)
 	}
-	if err == nil {
-		return changes, nil
-	}
-	var e *cli.Error
-	if len(done) > 0 && errors.As(err, &e) {
-		e.Do = "Only the changes that are shown are known to be made. Check the list before you repeat the command."
-		if e.Exit == cli.NoLeader { // that status promises that nothing was changed
-			e.Exit = cli.Failed
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(changes), func(ch changeJSON) bool { return !done[ch.Identity] }), err
 }
 
-// proposeAll proposes changes at the same time, and returns the result of each.
-func (c *call) proposeAll(ctx context.Context, l keyList, changes []changeJSON) []error {
-	results := make([]error, len(changes))
-	var all sync.WaitGroup
-	for i, ch := range changes {
-		command := l.add(ch.Identity, string(ch.Note))
-		if ch.Change == removed {
-			command = l.remove(ch.Identity)
-		}
-		all.Go(func() { results[i] = c.propose(ctx, command, fmt.Sprintf(l.entry, short(ch.Key))) })
+// apply makes changes, the removals first, and returns those that were made. It stops after a failure.
+func (c *call) apply(ctx context.Context, l keyList, changes []changeJSON) ([]changeJSON, error) {
+	ofKinds := func(kinds ...string) []changeJSON {
+		return slices.DeleteFunc(slices.Clone(changes), func(ch changeJSON) bool { return ch.shared || !slices.Contains(kinds, ch.Change) })
 	}
-	all.Wait()
-	return results
+	propose := func(ch changeJSON) error { return c.propose(ctx, ch.command, fmt.Sprintf(l.entry, short(ch.Key))) }
+	made, err := inBatches(ctx, propose, ofKinds(removed), ofKinds(added, changed))
+	switch {
+	case err == nil:
+		return changes, nil
+	case len(made) == 0:
+		return nil, err
+	}
+	return made, unfinished(err, "Only the changes that are shown are known to be made. Check the list before you repeat the command.")
 }
 
 func (c *call) showChanges(changes []changeJSON) error {

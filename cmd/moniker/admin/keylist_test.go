@@ -255,8 +255,8 @@ func TestSyncMakesTheListEqualToAFile(t *testing.T) {
 	}
 }
 
-func TestSyncCountsAPersonWithSeveralKeysOnce(t *testing.T) {
-	f, phone, laptop := recorded(t), generateKey("phone"), generateKey("laptop")
+func TestSyncCountsAPersonWithSeveralKeysOnceAtLevel3(t *testing.T) {
+	f, phone, laptop := recordedAt(t, 3), generateKey("phone"), generateKey("laptop")
 	f.with("allow", "add", phone.line, string(alice)) // before the key is mallory's
 	f.with("key", "add", "mallory", phone.line)
 	f.with("key", "add", "mallory", laptop.line)

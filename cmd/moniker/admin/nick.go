@@ -28,7 +28,7 @@ type nameJSON struct {
 	State      string        `json:"state"`
 	Registered bool          `json:"registered"`
 	Token      string        `json:"token"`
-	Expires    *int64        `json:"expires_in_ms"`
+	Expires    *int64        `json:"expires_in_ms"` // null for a reserved name of the team
 	Sessions   []sessionItem `json:"sessions"`
 }
 
@@ -73,10 +73,18 @@ func (c *call) nickList(cmd *cobra.Command, _ []string) error {
 			{Title: "NAME"}, {Title: "STATE"}, {Title: "TOKEN", Right: true}, {Title: "LEFT"}, {Title: "KEY"}, {Title: "SESSIONS"},
 		}}
 		for _, n := range names {
-			t.Rows = append(t.Rows, []string{n.Nick, n.State, n.Token, left(*n.Expires), short(n.Owner), text(strings.Join(n.nodes(), ", ")).orDash()})
+			t.Rows = append(t.Rows, []string{n.Nick, n.State, n.Token, n.left(), short(n.Owner), text(strings.Join(n.nodes(), ", ")).orDash()})
 		}
 		return t
 	})
+}
+
+// left returns how long the name stays in its state.
+func (n nameJSON) left() string {
+	if n.Expires == nil {
+		return "-"
+	}
+	return left(*n.Expires)
 }
 
 // nodes returns the nodes that the name's sessions are on, sorted.
@@ -95,6 +103,9 @@ func copyName(s *fsm.State, n lease.Status) nameJSON {
 	j := nameJSON{
 		Nick: n.Display, Owner: n.Owner, State: record.StateName(n.State), Registered: n.Registered, Token: n.Token.String(),
 		Expires: new(until(n.Until, s.Time())), Sessions: []sessionItem{},
+	}
+	if n.Team && n.State == lease.Reserved {
+		j.Expires = nil
 	}
 	for _, sid := range n.Live {
 		row, _ := s.Lease().Session(sid)
@@ -137,7 +148,11 @@ func describeName(n nameJSON, grace id.Duration, now stamp) string {
 	case n.State == "grace" && n.Registered:
 		then = "reserved: it is registered"
 	}
-	out := label(n.Nick) + fmt.Sprintf("%s, token %s; %s left, then %s\n", n.State, n.Token, left(*n.Expires), then)
+	future := n.left() + " left, then " + then
+	if n.Expires == nil {
+		future = "a name of the team does not expire"
+	}
+	out := label(n.Nick) + fmt.Sprintf("%s, token %s; %s\n", n.State, n.Token, future)
 	out += label("key") + string(n.Owner) + "\n"
 	for _, s := range n.Sessions {
 		out += label("session") + fmt.Sprintf("%s on %s since %s UTC\n", s.ID, s.Node, s.Since.clock(now))

@@ -93,6 +93,8 @@ func (c *call) nickRename(cmd *cobra.Command, args []string) error {
 	switch {
 	case was.State == lease.Free:
 		return was.notInUse()
+	case was.Team && to.Key != was.Key:
+		return errOfTeam(was.Display)
 	case was.State != lease.Held:
 		return cli.Failf("To free it: moniker admin nick release "+was.Display, "%s has no open session.", was.Display)
 	case rival.State != lease.Free:
@@ -109,6 +111,9 @@ func (c *call) nickRename(cmd *cobra.Command, args []string) error {
 }
 
 func belongsToAnother(n lease.Status) error {
+	if n.Team {
+		return errOfTeam(n.Display)
+	}
 	return cli.Failf("To free it: moniker admin nick release "+n.Display, "%s belongs to another key, %s.", n.Display, n.Owner)
 }
 
@@ -136,10 +141,10 @@ func (c *call) nickReserve(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	var owner id.Identity
-	var ttl id.Duration
+	var ends string
 	var rival lease.Status
 	if err := c.change(cmd.Context(), func(s *fsm.State) {
-		ttl = s.Settings().Span(setting.RegistrationTTL)
+		ends = registrationEnd(s, n.Key)
 		owner = key.In(s).Own()
 		person, _ := s.Keys().Who(owner.First())
 		n = nick.Name(chat.Comparable(s, person, n))
@@ -156,7 +161,7 @@ func (c *call) nickReserve(cmd *cobra.Command, args []string) error {
 	if c.json {
 		return c.showJSON(registeredJSON{n.Display, owner, true})
 	}
-	fmt.Fprintf(c.Stdout, "%s is registered for %s. The registration ends when the name is unused for %s.\n", n.Display, short(owner), formatSpan(ttl))
+	fmt.Fprintf(c.Stdout, "%s is registered for %s. %s\n", n.Display, short(owner), ends)
 	return nil
 }
 
@@ -167,10 +172,11 @@ func (c *call) nickRegister(cmd *cobra.Command, typed string, on bool) error {
 		return err
 	}
 	var was foundName
-	var ttl, grace id.Duration
+	var ends string
+	var grace id.Duration
 	if err := c.change(cmd.Context(), func(s *fsm.State) {
 		was = lookUp(s, n)
-		ttl, grace = s.Settings().Span(setting.RegistrationTTL), s.Settings().Span(setting.LeaseGrace)
+		ends, grace = registrationEnd(s, n.Key), s.Settings().Span(setting.LeaseGrace)
 	}); err != nil {
 		return err
 	}
@@ -184,11 +190,19 @@ func (c *call) nickRegister(cmd *cobra.Command, typed string, on bool) error {
 	case c.json:
 		return c.showJSON(registeredJSON{was.Display, was.Owner, on})
 	case on:
-		fmt.Fprintf(c.Stdout, "%s is registered. The registration ends when the name is unused for %s.\n", was.Display, formatSpan(ttl))
+		fmt.Fprintf(c.Stdout, "%s is registered. %s\n", was.Display, ends)
 	case was.State == lease.Reserved:
 		fmt.Fprintf(c.Stdout, "%s is free.\n", was.Display)
 	default:
 		fmt.Fprintf(c.Stdout, "%s is no longer registered. It is free %s after its owner leaves.\n", was.Display, formatSpan(grace))
 	}
 	return nil
+}
+
+// registrationEnd says when the registration of a name ends.
+func registrationEnd(s *fsm.State, key string) string {
+	if s.Lease().Row(key).Team {
+		return "It is a name of the team, and does not expire."
+	}
+	return "The registration ends when the name is unused for " + formatSpan(s.Settings().Span(setting.RegistrationTTL)) + "."
 }

@@ -21,7 +21,8 @@ type operatorJSON struct {
 func (c *call) operatorCommand() *cobra.Command {
 	list := keyList{
 		entry: "operator %s", limit: setting.LimitOperators,
-		len: func(s *fsm.State) int { return s.Members().OperatorsLen() },
+		len:    func(s *fsm.State) int { return s.Members().OperatorsLen() },
+		ofKeys: func(*fsm.State) bool { return false },
 		note: func(s *fsm.State, who id.Identity) (string, bool) {
 			o, listed := s.Members().Operator(who)
 			return o.Note, listed
@@ -29,7 +30,7 @@ func (c *call) operatorCommand() *cobra.Command {
 		add: func(who id.Identity, note string) fsm.Command {
 			return fsm.AddOperator{Identity: who, Note: note, By: c.Who}
 		},
-		remove: func(who id.Identity) fsm.Command { return fsm.RemoveOperator{Identity: who} },
+		remove: func(_ *fsm.State, who id.Identity) fsm.Command { return fsm.RemoveOperator{Identity: who} },
 	}
 	return cli.Group("operator", "keys that may use admin over SSH",
 		queryCommand("list", "list all operators", c.operatorList),
@@ -56,4 +57,9 @@ func (c *call) operatorList(cmd *cobra.Command, _ []string) error {
 		}
 		return t
 	})
+}
+
+func isOperator(s *fsm.State, who id.Identity) bool {
+	_, is := s.Members().Operator(who)
+	return is
 }

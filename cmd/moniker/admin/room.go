@@ -235,13 +235,14 @@ func copyRoomShown(s *fsm.State, name string) (roomShownJSON, bool) {
 
 // addMembers adds some members of the room.
 func (r *roomShownJSON) addMembers(s *fsm.State, some []id.Identity) {
+	operators := s.RoomOperators(r.Room)
 	for _, who := range some {
 		p, _ := s.People().Get(who)
 		connected := s.Lease().Present(who)
 		if connected {
 			r.Connected++
 		}
-		operator := s.Rooms().Runs(room.Participant{Place: r.Room, Who: who})
+		operator := slices.Contains(operators, who)
 		r.People = append(r.People, personJSON{Nick: text(p.Nick), Identity: who, Connected: connected, Operator: operator, shown: chat.ToldApart(s, who, p.Nick)})
 	}
 }

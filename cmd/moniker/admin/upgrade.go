@@ -41,6 +41,7 @@ func (c *call) upgradeCommand() *cobra.Command {
 			if err := c.raiseLevel(ctx, possible); err != nil {
 				return err
 			}
+			defer c.warnOfKeyList(s.Level)
 		}
 		defer c.warnOfInheritedSize()
 		switch {
@@ -77,6 +78,20 @@ func (c *call) retentionLines(was uint64) string {
 	}
 	return "From now on every node archives all messages, private ones too. They are kept\n" + kept + ", so the nodes' folders and the backups grow.\n" +
 		"To change that: moniker admin setting set retention.age 90d, or retention.bytes 1GB\n"
+}
+
+// warnOfKeyList says so if the allowlist had users at the feature level was, and has keys now.
+func (c *call) warnOfKeyList(was uint64) {
+	keys := 0
+	c.node.View(func(s *fsm.State) {
+		if was < fsm.KeyListLevel && listsKeys(s) {
+			keys = s.Bans().AllowedLen()
+		}
+	})
+	if keys > 0 {
+		fmt.Fprintf(c.Stderr, "The allowlist holds keys now, and has the %s that it admitted before. A file for\n"+
+			"`allow sync` needs every key of a user. To compare: moniker admin allow sync --dry-run FILE\n", render.Plural(keys, "key"))
+	}
 }
 
 // warnOfInheritedSize says so if the cluster erases by a size that no operator has set.

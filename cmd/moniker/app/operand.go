@@ -31,6 +31,9 @@ func readOperand(ctx context.Context, args []string, s Streams) ([]string, io.Re
 	if !slices.Equal(words, []string{"-"}) && !areFiles(kind, words) {
 		return args, s.In, nil
 	}
+	if kind == admin.Team && len(words) > 1 { // the node's errors name lines, and no files
+		return nil, nil, &cli.Error{Exit: cli.Usage, What: "this command takes one file.", Do: "To use several: cat FILE... | moniker admin team sync -"}
+	}
 	s.In = admin.Announce(s.In, s.Err)
 	type result struct {
 		text string
@@ -50,8 +53,11 @@ func readOperand(ctx context.Context, args []string, s Streams) ([]string, io.Re
 	case <-ctx.Done():
 		return nil, nil, cli.Failf("Nothing was changed.", "interrupted before the end of the input.")
 	case r := <-read:
-		if kind == admin.Text {
+		switch kind {
+		case admin.Text:
 			return append(rest, r.text), nil, r.err
+		case admin.Team:
+			return append(rest, "-"), strings.NewReader(r.text), r.err
 		}
 		return append(rest, "-"), keyFiles{strings.NewReader(r.text)}, r.err
 	}
@@ -118,6 +124,5 @@ func readKeyFile(kind admin.Operand, word string, in io.Reader) (string, error) 
 		defer file.Close()
 		in = file
 	}
-	text, _, err := admin.ReadKeys(in, name)
-	return text, err
+	return admin.ReadFile(kind, in, name)
 }

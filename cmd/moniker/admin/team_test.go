@@ -1,0 +1,222 @@
+package admin
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"unicode/utf16"
+
+	"moniker/fsm"
+	"moniker/fsm/ban"
+	"moniker/fsm/id"
+	"moniker/fsm/setting"
+)
+
+// teamFile returns the lines for pairs such as "ann laptop", whose second word names a generated key.
+func teamFile(pairs ...string) string {
+	var file strings.Builder
+	for _, pair := range pairs {
+		name, key, _ := strings.Cut(pair, " ")
+		file.WriteString(name + " " + generateKey(key).line + "\n")
+	}
+	return file.String()
+}
+
+func printOf(key string) id.Fingerprint { return id.Fingerprint(generateKey(key).print) }
+
+func teamRequest(options, file string) Request {
+	return Request{Args: strings.Fields("team sync - " + options), Stdin: strings.NewReader(file)}
+}
+
+func (f *fake) syncTeam(options string, pairs ...string) result {
+	return f.call(teamRequest(options, teamFile(pairs...)))
+}
+
+// loginOf returns the user as whom a generated key logs in, or "" if it is kept out.
+func (f *fake) loginOf(key string) id.Identity {
+	who, valid := f.State.Keys().Who(printOf(key))
+	if !valid || f.State.UnlistedKey(printOf(key)) {
+		return ""
+	}
+	return who
+}
+
+// expectNoChange runs a call that must not propose anything.
+func (f *fake) expectNoChange(r Request, exit int, parts ...string) {
+	f.t.Helper()
+	index := f.Index
+	expect(f.t, f.call(r), exit, parts...)
+	if f.Index != index {
+		f.t.Errorf("the call with %q has proposed something", parts)
+	}
+}
+
+func TestTeamSyncShowsItsChanges(t *testing.T) {
+	f := recorded(t)
+	file := teamFile("ann laptop", "ann phone")
+	table := "" +
+		"CHANGE        NAME  KEY              NOTE\n" +
+		"joined        ann   -                -\n" +
+		"key added     ann   " + short(printOf("laptop")) + "  laptop\n" +
+		"key added     ann   " + short(printOf("phone")) + "  phone\n" +
+		"allowlist on  -     -                -\n"
+	f.expectNoChange(teamRequest("--dry-run", file), 0, table, "dry run")
+	golden(t, f.call(teamRequest("", file)), 0,
+		table+"The team has 1 user with 2 keys.\nThe allowlist is on now, so only these keys and operators can log in.\n",
+		"alice is not in the file, but is an operator and can log in. --yes removes this operator.\n")
+	if got := f.lastAct(); !strings.HasPrefix(got, "team sync - < 4 changes: ann joined, ann key added SHA256:") {
+		t.Errorf("the audit has %s", got)
+	}
+	f.expectNoChange(teamRequest("--json", file), 0, `{"changes":[],"users":1,"keys":2,"dry_run":false}`)
+	expect(t, f.run(0, "nick show ann"), 0, "does not expire")
+	for _, line := range []string{"nick release ann", "nick unregister ann", "nick rename ann anna", "nick reserve ann " + newKey} {
+		expect(t, f.run(0, line), 1, "ann is a name of the team", "team sync")
+	}
+	expect(t, f.run(0, "key add ann "+newKey), 0, "Change its file too")
+}
+
+func TestTeamFileIsReadHoweverItWasSaved(t *testing.T) {
+	file := teamFile("zoë laptop", "zoë phone", "张伟 desk")
+	wide := []byte{0xff, 0xfe}
+	for _, unit := range utf16.Encode([]rune(file)) {
+		wide = append(wide, byte(unit), byte(unit>>8))
+	}
+	want := recorded(t).call(teamRequest("", file))
+	for name, saved := range map[string]string{
+		"UTF-16":         string(wide),
+		"Windows":        "\ufeff" + strings.ReplaceAll(file, "\n", "\r\n"),
+		"only CR":        strings.ReplaceAll(file, "\n", "\r"),
+		"tabs":           strings.ReplaceAll(file, " ", "\t"),
+		"no-break space": strings.ReplaceAll(file, " ", "\u00a0"),
+		"comments":       "# our team\n\n  " + strings.ReplaceAll(file, "\n", "  \n # next\n\n"),
+		"colons":         strings.ReplaceAll(file, " ssh-", ": ssh-"),
+		"two columns":    strings.ReplaceAll(file, " ssh-", ",ssh-"),
+		"wrapped":        strings.ReplaceAll(file, " AAAAC3Nza", "\nAAAAC3\nNza"),
+		"decomposed":     strings.Replace(file, "ë", "e\u0308", 1),
+		"twice":          file + strings.ReplaceAll(file, "zoë", "Zoë"),
+	} {
+		t.Run(name, func(t *testing.T) { golden(t, recorded(t).call(teamRequest("", saved)), 0, want.out, want.err) })
+	}
+}
+
+func TestBadLineOfATeamFileChangesNothing(t *testing.T) {
+	f, key := recorded(t), generateKey("desk")
+	for line, why := range map[string]string{
+		key.line:                            "does not begin with a name",
+		key.print:                           "does not begin with a name",
+		"256 " + key.print + " x (ED25519)": "does not begin with a name",
+		"no-pty " + key.line:                "does not begin with a name",
+		"ben":                               "has no key",
+		"ben # soon":                        "has no key",
+		"Ben Smith " + key.line:             "a name of one word",
+		"ben " + key.line[:40]:              "damaged",
+		"ben! " + key.line:                  "not a valid name",
+		"bi1l " + key.line:                  "looks like bill",
+		`ben from="192.0.2.1" ` + key.line:  "option from",
+		"ben " + key.line + " " + newKey:    "has another key",
+		teamFile("ben laptop"):              "a key that bill has too",
+	} {
+		f.expectNoChange(teamRequest("--yes", teamFile("bill laptop")+line), 2, "line 2: ", why)
+	}
+	f.expectNoChange(teamRequest("--yes", "# nobody\n"), 2, "has no key")
+}
+
+func TestTeamSyncChecksEverythingFirst(t *testing.T) {
+	f := recorded(t)
+	f.syncTeam("", "ann laptop", "ben desk")
+	f.ok(inc3, fsm.Ban{What: ban.Out, Subject: string(printOf("banned"))})
+	f.ok(inc3, fsm.AddOperator{Identity: printOf("root").Own()})
+	f.ok(inc3, fsm.SetSetting{Name: setting.LimitKeys, Value: 2})
+	f.ok(inc3, fsm.SetSetting{Name: setting.LimitAllowed, Value: 5})
+	for why, pairs := range map[string][]string{
+		"belongs to ben, and ann is another account": {"ann desk"},
+		"would be one account":                       {"ann phone", "anna laptop"},
+		"this key is banned":                         {"ann banned"},
+		"the key of an operator":                     {"ann root"},
+		"limit.keys 3":                               {"ann one", "ann two"},
+		"limit.allowed 6":                            {"cat one", "dan two", "eve three"},
+	} {
+		f.expectNoChange(teamRequest("--yes", teamFile("new first")+teamFile(pairs...)), 1, why, "Nothing was changed.")
+	}
+	recordedAt(t, 3).expectNoChange(teamRequest("", teamFile("ann laptop")), 1, "needs feature level 4")
+}
+
+func TestTeamSyncAsksBeforeAnAccountChangesHands(t *testing.T) {
+	for why, c := range map[string]struct {
+		pair    string
+		account id.Identity
+	}{
+		"existing account of mallory": {"mallory new", mallory},
+		"existing account of ben":     {"ben new", printOf("desk").Own()},
+		"of ben gets the name cat":    {"cat desk", printOf("desk").Own()},
+		"of ann gets the name anna":   {"anna phone", printOf("lost").Own()},
+		"was removed from ann":        {"ann lost", printOf("lost").Own()},
+	} {
+		f := recorded(t)
+		f.syncTeam("", "ann lost", "ben desk")
+		expect(t, f.syncTeam("", "ann phone"), 0, "left")
+		f.expectNoChange(teamRequest("", teamFile(c.pair)), 1, why, "add --yes")
+		f.expectNoChange(teamRequest("--dry-run", teamFile(c.pair)), 0, why)
+		r := teamRequest("", teamFile(c.pair))
+		r.Ask = func(context.Context, string) (string, error) { return "y", nil }
+		expect(t, f.call(r), 0)
+		if got := f.loginOf(strings.Fields(c.pair)[1]); got != c.account {
+			t.Errorf("%s: the key logs in as %q", c.pair, got)
+		}
+		if !isOperator(f.State, alice) {
+			t.Error("an answer has removed an operator, which only --yes may")
+		}
+	}
+}
+
+func TestConsentHoldsOnlyForThePlanThatWasShown(t *testing.T) {
+	f := recorded(t)
+	r := teamRequest("", teamFile("mallory one", "ann two"))
+	r.Ask = func(context.Context, string) (string, error) {
+		f.run(0, "nick reserve ann "+newKey)
+		return "y", nil
+	}
+	expect(t, f.call(r), 1, "have changed while the question was open")
+}
+
+func TestTeamSyncAndOperators(t *testing.T) {
+	f := recorded(t)
+	f.with("operator", "add", generateKey("phone").line, generateKey("desk").line)
+	expect(t, f.syncTeam("", "ann laptop", "ann phone", "ben desk"), 0)
+	ann := f.loginOf("laptop")
+	for _, pair := range []string{"ann phone", "ben desk"} {
+		r := teamRequest("", teamFile(pair))
+		r.Who, r.Key = ann, printOf("laptop")
+		f.expectNoChange(r, 1, "Your own", "--yes")
+	}
+	expect(t, f.syncTeam("", "ann laptop"), 0, "was an operator")
+	if f.loginOf("phone") != "" || f.loginOf("desk") != "" || !isOperator(f.State, ann) || !isOperator(f.State, alice) {
+		t.Errorf("the operators are %v", f.State.Members().Operators())
+	}
+	expect(t, f.syncTeam("--yes", "ann laptop"), 0, "operator removed  alice")
+	if isOperator(f.State, alice) || len(f.State.Lease().Of(alice)) > 0 {
+		t.Error("alice is still an operator, or still connected")
+	}
+}
+
+func TestTeamSyncCanBeRepeatedAfterAFailureAtAnyStep(t *testing.T) {
+	after := []string{"ann phone", "cat one", "cat two"}
+	for steps := id.Index(1); ; steps++ {
+		f := recorded(t)
+		f.syncTeam("", "ann lost", "ben desk")
+		f.failsFrom = f.Index + steps
+		got := f.syncTeam("", after...)
+		if got.exit == 0 {
+			return
+		}
+		expect(t, got, 1, "Repeat the command")
+		if f.loginOf("lost") == "" && f.loginOf("phone") == "" {
+			t.Errorf("after %d steps ann has no key", steps)
+		}
+		f.failsFrom = 0
+		expect(t, f.syncTeam("", after...), 0)
+		if f.loginOf("phone") != printOf("lost").Own() || f.loginOf("two") != printOf("one").Own() || len(f.State.ListedKeys()) != 3 {
+			t.Fatalf("after %d steps and a repeat the list is %v", steps, f.State.ListedKeys())
+		}
+	}
+}
