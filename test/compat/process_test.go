@@ -31,7 +31,8 @@ func environment(more ...string) []string {
 		}
 		env = append(env, v)
 	}
-	env = append(env, "MONIKER_INIT_WAIT=0") // no other cluster knows the ports of a test
+	env = append(env, "MONIKER_INIT_WAIT=0")       // no other cluster knows the ports of a test
+	env = append(env, "XDG_DATA_HOME="+os.DevNull) // so that no test starts the developer's own server
 	return append(env, more...)
 }
 

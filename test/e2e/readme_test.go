@@ -51,6 +51,8 @@ func kindOf(t *testing.T, d *demo, own *handmade, l string) string {
 	switch short := strings.TrimPrefix(l, "go run ./cmd/moniker "); {
 	case l == "go run ./cmd/moniker demo": // CI runs this command
 		return "demo"
+	case l == "moniker serve --init": // TestOneLineRunsAChat runs it
+		return "one server"
 	case slices.Contains(diskRunbook(t), l): // TestOperatorFreesThreeFullDisksByTheManual runs these
 		return "package"
 	case regexp.MustCompile(`^sudo .*moniker (admin backup|restore|recover) `).MatchString(l): // TestRunbookWorksOnAPackagedMachine runs these
@@ -175,8 +177,11 @@ func (h *handmade) run(t *testing.T, line string) {
 func readme(t *testing.T) string {
 	t.Helper()
 	all := readShipped(t, "README.md")
+	all += strings.NewReplacer( // TestOneServerGrowsToThree runs these sections
+		installSection(t, "One server"), "", installSection(t, "Grow to three nodes"), "",
+	).Replace(readShipped(t, "docs/install.md"))
 	for _, topic := range []string{
-		"install", "reference", "troubleshooting", "access", "nodes", "keys", "retention", "backup", "upgrade",
+		"reference", "troubleshooting", "access", "nodes", "keys", "retention", "backup", "upgrade",
 		"chat", "unread", "search", "rooms", "connect", "scripts",
 	} {
 		all += readShipped(t, "docs/"+topic+".md")

@@ -223,7 +223,7 @@ func (c *call) tree() *cobra.Command {
 	flags.BoolVar(&c.json, "json", false, "the same as -o json")
 	flags.BoolVar(&c.stale, "stale", false, "read this node's own copy, which may be out of date; works without a majority")
 	if c.program {
-		flags.String("dir", "", "folder of the node to ask, or of a demo; without it, MONIKER_DIR, then ./moniker-demo, then /var/lib/moniker")
+		flags.String("dir", "", "folder of the node to ask, or of a demo; without it, MONIKER_DIR, or else the first in which a node runs of ./moniker-demo, /var/lib/moniker and that of serve --init")
 	}
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		c.act = describe(cmd, args)

@@ -170,7 +170,8 @@ func TestTokenSecretIsShownOnce(t *testing.T) {
 		t.Fatalf("%q: %v", got.out, err)
 	}
 	golden(t, got, 0, token.Text()+"\n",
-		"One node can join with this token within 1 min 30 s: moniker serve ... --join ADDR --token @FILE\n")
+		"One node can join with this token within 1 min 30 s: moniker serve ... --join ADDR --token @FILE\n"+
+			"Other machines cannot reach n1 at 127.0.0.1:7201. For a node there, first restart n1 with: --peer :7201 --advertise-peer HOST:7201\n")
 	k, ok := f.State.Members().Token(token.ID)
 	if !ok || k.Expires != f.Now.Add(90*id.Second) {
 		t.Fatalf("token is %+v", k)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"net"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -67,7 +68,8 @@ func (c *call) tokenCreate() *cobra.Command {
 }
 
 func (c *call) makeToken(ctx context.Context, role member.Role, ttl id.Duration) error {
-	if err := c.changeBlind(ctx); err != nil {
+	var self member.Member
+	if err := c.change(ctx, func(s *fsm.State) { self, _ = s.Members().Named(c.config.Self) }); err != nil {
 		return err
 	}
 	token, err := transport.NewJoinToken(rand.Reader)
@@ -83,6 +85,9 @@ func (c *call) makeToken(ctx context.Context, role member.Role, ttl id.Duration)
 	}
 	fmt.Fprintln(c.Stdout, token.Text())
 	fmt.Fprintf(c.Stderr, "One node can join with this token within %s: moniker serve ... --join ADDR --token @FILE\n", exactSpan(ttl))
+	if host, port, _ := net.SplitHostPort(self.Peer); host == "localhost" || net.ParseIP(host).IsLoopback() {
+		fmt.Fprintf(c.Stderr, "Other machines cannot reach %s at %s. For a node there, first restart %[1]s with: --peer :%[3]s --advertise-peer HOST:%[3]s\n", self.Name, self.Peer, port)
+	}
 	return nil
 }
 

@@ -148,16 +148,6 @@ func TestFolderOfBackupsIsRememberedAsAnAbsolutePath(t *testing.T) {
 	}
 }
 
-func TestAdminLooksForADemoAndThenForTheService(t *testing.T) {
-	a, b, none := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "none")
-	for _, c := range [][3]string{{a, b, a}, {none, b, b}, {none, none + "2", none}} {
-		var notice strings.Builder
-		if got := usualFolder(&notice, c[0], c[1]); got != c[2] || strings.Contains(notice.String(), "--dir "+c[1]) != (c[0] == a) {
-			t.Errorf("of %s and %s it takes %s, and says %q", c[0], c[1], got, &notice)
-		}
-	}
-}
-
 func TestNodeThatStartsWithoutAMajorityMakesNoStaleBackup(t *testing.T) {
 	t.Parallel()
 	n1, _, stop := pair(t)

@@ -39,7 +39,7 @@ func adminCommand(s Streams, exit *int) *cobra.Command {
 				return nil
 			}
 			if dir == "" {
-				dir = usualFolder(s.Err, defaultDir, packagedDir)
+				dir = dirToAsk(s.Err)
 			}
 			s, question := s, questioner(s)
 			if args, s.In, err = readOperand(cmd.Context(), args, s); err != nil {
@@ -68,7 +68,9 @@ func adminCommand(s Streams, exit *int) *cobra.Command {
 			if err != nil {
 				return nil, cobra.ShellCompDirectiveNoFileComp
 			}
-			dir = cmp.Or(dir, usualFolder(io.Discard, defaultDir, packagedDir))
+			if dir == "" {
+				dir = dirToAsk(io.Discard)
+			}
 			return append(admin.Complete(args, prefix), completions(cmd.Context(), dir, args, prefix)...), cobra.ShellCompDirectiveNoFileComp
 		},
 	}
@@ -199,30 +201,10 @@ func (c *countingReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// packagedDir is the folder of the systemd service.
-const packagedDir = "/var/lib/moniker"
-
 // takeDir removes the option --dir from args. Without it, the folder is MONIKER_DIR, which may be empty.
 func takeDir(args []string) (dir string, rest []string, err error) {
 	dir, rest, err = takePath(args, "--dir", "The folder of a node or a demo: --dir DIR")
 	return cmp.Or(dir, cli.ExpandPath(variable("MONIKER_DIR"))), rest, err
-}
-
-// usualFolder returns the folder of the demo, unless only that of the service exists. If both exist, it
-// writes a notice to w.
-func usualFolder(w io.Writer, demo, service string) string {
-	exists := func(dir string) bool {
-		info, err := os.Stat(dir)
-		return err == nil && info.IsDir()
-	}
-	switch {
-	case !exists(service):
-	case !exists(demo):
-		return service
-	default:
-		fmt.Fprintf(w, "Using the demo in %s. For the service: --dir %s\n", demo, service)
-	}
-	return demo
 }
 
 // takePath removes an option for this process from args, wherever it is before "--", and returns its value

@@ -51,21 +51,23 @@ type Config struct {
 // Validate reports values that are not possible. It touches nothing.
 func (c Config) Validate() error {
 	switch {
-	case c.Dir == "":
-		return usageError("--dir is missing.", "A node stores its data in a folder: --dir DIR")
 	case c.InitWait < 0:
 		return usageError("--init-wait is negative.", "It is a time such as 30s, or 0.")
 	case c.Init && c.Join != "":
 		return usageError("--init and --join exclude each other.", "--init makes a new cluster, and --join joins an existing one.")
 	case c.isComplete() && (c.Join != "" || (c.Init && len(splitList(c.Peers)) > 1)): // --init may confirm a list of one
 		return usageError("--peers excludes --init and --join.", "Leave them out. With --peers, the nodes found a cluster or join theirs by themselves.")
-	case c.isComplete() && c.SecretText == "" && (c.Secret == "" || c.Secret == unset):
-		return usageError("--peers requires a secret: --secret @FILE, or MONIKER_SECRET.", makeSecret)
 	}
-	if err := c.checkOptions(); err != nil || c.Join == "" {
+	if err := c.checkOptions(); err != nil {
 		return err
 	}
-	return checkAddresses("--join", c.Join)
+	switch {
+	case c.Dir == "" || c.lacksSecret(): // no folder can add these
+		return c.checkMissing(c.record(folder.Record{}))
+	case c.Join != "":
+		return checkAddresses("--join", c.Join)
+	}
+	return nil
 }
 
 func usageError(what, do string) error { return &cli.Error{Exit: cli.Usage, What: what, Do: do} }
@@ -79,52 +81,35 @@ func (c Config) othersToJoin(r folder.Record) []string {
 	return splitList(c.Join)
 }
 
-// merge returns the folder's record with the changes of c. known reports whether the folder
-// has a record.
-func (c Config) merge(was folder.Record, known bool) (folder.Record, error) {
-	r := c.applyOptions(was)
-	if c.isComplete() {
-		var err error
-		if r, err = c.withDefaults(was); err != nil {
-			return r, err
-		}
+// record returns the folder's record with the changes of c, and with the defaults of its way to start.
+func (c Config) record(was folder.Record) folder.Record {
+	switch {
+	case c.isComplete():
+		return c.withDefaults(was)
+	case c.Init:
+		return withInitDefaults(c.applyOptions(was), hostName())
 	}
+	return c.applyOptions(was)
+}
+
+// merge returns the record of this start, and an error if the node cannot start with it. known reports
+// whether the folder has a record.
+func (c Config) merge(was folder.Record, known bool) (folder.Record, error) {
+	r := c.record(was)
 	if r.BackupDir != "" && isInside(r.BackupDir, c.Dir) {
 		return r, usageError("--backup-dir is in the node's folder, "+cli.Path(c.Dir)+".", "That folder is emptied before a restore. Choose one outside of it, best on another disk.")
 	}
 	if known && was.Node != "" && r.Name != was.Name {
 		return r, cli.Failf("Start it as "+was.Name+", or use another folder: --dir OTHER", "%s is the folder of %s.", cli.Path(c.Dir), was.Name)
 	}
-	for _, f := range []struct{ flag, value string }{{"--name", r.Name}, {"--ssh", r.SSH}, {"--peer", r.Peer}} {
-		if f.value == "" {
-			return r, usageError(f.flag+" is missing.", "The first start with a folder needs --peers and --secret, or --name, --ssh and --peer.")
-		}
-	}
-	if host, _, _ := net.SplitHostPort(r.Peer); r.Advertise == "" && isWildcard(host) && r.Peers == "" {
-		return r, usageError("other nodes cannot connect to "+r.Peer+".", "Add the address that they can use: --advertise-peer HOST:PORT")
-	}
 	if isNew(r) && c.isComplete() && r.Advertise != "" && ownEntry(r) == "" {
 		return r, usageError("--peers does not have "+r.Advertise+", the address of this node.", "It must name all voters.")
 	}
-	if isNew(r) && !c.Init && c.Join == "" && !c.isComplete() {
-		return r, notInCluster(r)
-	}
-	if isNew(r) && c.Join != "" && c.Token == nil {
-		return r, noToken()
-	}
-	return r, nil
+	return r, c.checkMissing(r)
 }
 
 // isNew reports whether a node is in no cluster yet.
 func isNew(r folder.Record) bool { return !r.Initialised && r.Cluster == "" }
-
-func noToken() error {
-	return usageError("--join requires a token.", "On a node of the cluster: moniker admin token create\nThen here: --token @FILE, or MONIKER_TOKEN")
-}
-
-func notInCluster(r folder.Record) error {
-	return usageError(r.Name+" is not in a cluster yet.", "To make a new cluster: --init\nTo join a cluster: --join ADDR --token @FILE\nFor both, the same on all nodes: --peers ADDR,ADDR,ADDR --secret @FILE")
-}
 
 // isWildcard reports whether a listener on host accepts connections to every address.
 func isWildcard(host string) bool {

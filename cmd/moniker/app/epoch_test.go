@@ -259,7 +259,7 @@ func TestEpochThatCannotBeReadBackReplacesNothing(t *testing.T) {
 
 func TestRestoredNodeIsNamedAfterItsHost(t *testing.T) {
 	for peer, want := range map[string]string{"": "chat2.example.org:7201", ":7300": "chat2.example.org:7300", "10.0.0.2:1": "10.0.0.2:1"} {
-		r, err := onHost(Config{Init: true, Peer: peer}, "chat2.example.org", true).merge(folder.Record{}, false)
+		r, err := onHost(Config{Dir: "x", Init: true, Peer: peer}, "chat2.example.org", true).merge(folder.Record{}, false)
 		if err != nil || r.Name != "chat2" || r.SSH != ":2222" || peerAddress(r) != want {
 			t.Errorf("with --peer %q: %+v, %v", peer, r, err)
 		}

@@ -88,7 +88,7 @@ func (e enrolment) admit(ctx context.Context, r folder.Record, keys folder.Keys)
 	case c.Join != "":
 		return join(ctx, c, r, keys, e.network)
 	}
-	return r, keys, notInCluster(r)
+	return r, keys, e.config.notInCluster(r)
 }
 
 // newCluster makes a cluster's id and its CA, and the SSH host key that all its nodes share

@@ -35,11 +35,11 @@ type option struct {
 func options(c *Config, r *folder.Record) []option {
 	return []option{
 		{flag: "name", given: &c.Name, kept: &r.Name, check: checkName,
-			usage: "name of the node, such as n1; with --peers, the host's name by default"},
+			usage: "name of the node, such as n1; with --init or --peers, the host's name by default"},
 		{flag: "ssh", given: &c.SSH, kept: &r.SSH, check: checkAddress,
-			usage: "HOST:PORT to listen on for users; with --peers, :2222 by default"},
+			usage: "HOST:PORT to listen on for users; with --init or --peers, :2222 by default"},
 		{flag: "peer", given: &c.Peer, kept: &r.Peer, check: checkAddress,
-			usage: "HOST:PORT to listen on for other nodes; with --peers, the port of that list by default"},
+			usage: "HOST:PORT to listen on for other nodes; by default " + loopbackPeer + " with --init, and with --peers the port that all of them have"},
 		{flag: "advertise-peer", given: &c.AdvertisePeer, kept: &r.Advertise, check: checkAddress, optional: true,
 			usage: "HOST:PORT that other nodes connect to, if it differs from --peer; off: --peer"},
 		{flag: "advertise-ssh", given: &c.AdvertiseSSH, kept: &r.AdvertiseSSH, check: checkUsersAddress, optional: true,

@@ -55,7 +55,7 @@ func TestEveryOptionGivenTwiceIsUsedOrRefused(t *testing.T) {
 	}
 	wantUsage(t, "--output is given twice", "admin", "-ojson", "status", "--output", "table")
 	wantUsage(t, "--dir is given twice", "admin", "--dir", "a", "status", "--dir=b")
-	wantUsage(t, "--name is missing", "serve", "--dir", "none", "--dir=none", "--init", "--init=true")
+	wantUsage(t, "--peer is missing", "serve", "--dir", "none", "--dir=none", "--init", "--init=true", "--advertise-peer=a:1")
 }
 
 func TestEmptyValueIsRefusedUnlessItIsHarmless(t *testing.T) {
@@ -157,11 +157,11 @@ func TestEnvironmentAsFilesLeaveIt(t *testing.T) {
 	t.Setenv("MONIKER_METRICS", "\"127.0.0.1:7202\" \r")
 	t.Setenv("MONIKER_INIT_WAIT", "0\r")
 	t.Setenv("MONIKER_DIR", "none")
-	wantUsage(t, "moniker: --name is missing.\n", "serve")
+	wantUsage(t, "moniker: the node of ./none is not in a cluster yet.\n", "serve")
 	t.Setenv("MONIKER_JOIN", "'n1:7201'")
 	t.Setenv("MONIKER_INIT", "Yes")
 	wantUsage(t, "--init and --join exclude each other.", "serve")
-	wantUsage(t, "--name is missing.", "serve", "--init=false")
+	wantUsage(t, "--join requires a token.", "serve", "--init=false")
 	t.Setenv("MONIKER_INIT", "perhaps")
 	wantUsage(t, "invalid MONIKER_INIT: perhaps.", "serve")
 }

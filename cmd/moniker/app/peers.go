@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"os"
 	"slices"
 	"strings"
 
@@ -47,41 +46,36 @@ func checkPeers(flag, list string) error {
 // outside of them, so the folder adds nothing to it but the node's name.
 func (c Config) isComplete() bool { return c.Peers != "" && c.Peers != unset }
 
-// withDefaults returns the record of a complete configuration.
-func (c Config) withDefaults(was folder.Record) (folder.Record, error) {
+// withDefaults returns the record of a complete configuration. An option without a default stays empty.
+func (c Config) withDefaults(was folder.Record) folder.Record {
 	r := was
 	for _, o := range options(new(Config), &r) {
 		*o.kept = ""
 	}
 	r = c.applyOptions(r)
-	r.Name = cmp.Or(r.Name, was.Name)
-	if r.Name == "" {
-		host, _ := os.Hostname()
-		r.Name, _, _ = strings.Cut(host, ".")
-		if r.Name == "" || checkName("", r.Name) != nil {
-			return r, usageError("--name is missing.", "The name of this host cannot be that of a node.")
-		}
-	}
+	r.Name = cmp.Or(r.Name, was.Name, nodeName(hostName()))
 	r.SSH = cmp.Or(r.SSH, defaultSSH)
-	if r.Peer != "" {
-		return r, nil
-	}
-	list := peersOf(r)
-	if r.Advertise != "" {
-		list = []string{r.Advertise}
-	}
-	for _, addr := range list {
+	r.Peer = cmp.Or(r.Peer, commonPort(cmp.Or(r.Advertise, r.Peers)))
+	return r
+}
+
+// commonPort returns :PORT if all addresses of a list have that port, or else "".
+func commonPort(list string) (common string) {
+	for _, addr := range splitList(list) {
 		_, port, _ := net.SplitHostPort(addr)
-		if r.Peer != "" && r.Peer != ":"+port {
-			return r, usageError("--peer is missing.", "The addresses of --peers have different ports, so each node needs its own: --peer HOST:PORT")
+		if common != "" && common != ":"+port {
+			return ""
 		}
-		r.Peer = ":" + port
+		common = ":" + port
 	}
-	return r, nil
+	return common
 }
 
 // forgotten returns the options of the last start that a complete configuration lacks.
 func (c Config) forgotten(was, r folder.Record) (all []string) {
+	if was.Peer == loopbackPeer { // a single server must give it up to grow
+		was.Peer = ""
+	}
 	now := options(&c, &r)
 	for i, o := range options(new(Config), &was) {
 		if c.isComplete() && *o.kept != "" && *now[i].given == "" && *now[i].kept != *o.kept && o.flag != "advertise-peer" && o.flag != "secret" {
@@ -142,6 +136,7 @@ func (e enrolment) locate(ctx context.Context, r folder.Record, key transport.No
 		return at(r, addr)
 	}
 	if host, _, _ := net.SplitHostPort(peerAddress(r)); isWildcard(host) {
+		e.standby.out.log.Warn("this node does not reach itself at an entry of --peers, so its address stays " + peerAddress(e.was) + ". To name its entry: --advertise-peer HOST:PORT")
 		return at(r, peerAddress(e.was))
 	}
 	return r

@@ -121,8 +121,7 @@ func styleOfConfig(c Config) logStyle {
 	if c.Dir != "" {
 		was, _, _ = folder.ReadRecord(c.Dir) // serve reports the error
 	}
-	r, _ := c.merge(was, false)
-	return styleOf(r)
+	return styleOf(c.record(was))
 }
 
 // styleOfArgs returns the style for a command line of serve that could not be parsed.
@@ -135,6 +134,7 @@ func styleOfArgs(args []string) logStyle {
 	c.defineOptions(flags)
 	flags.Parse(args)
 	readEnvironment(flags)
+	c.Dir = c.dirToServe()
 	return styleOfConfig(c)
 }
 

@@ -127,7 +127,7 @@ func TestServeWritesOnlyJSONIfAsked(t *testing.T) {
 		{[]string{"--dir", c.Dir, "--name=", "--ssh", busyAddress(t)}, []string{"warn --name is empty", "is in use by another program"}},
 		{[]string{"--dir", c.Dir, "--ssh", "22"}, []string{"error exiting: invalid address for --ssh"}},
 		{[]string{"--shh", ":22", "--dir", c.Dir}, []string{"error exiting: moniker serve has no option --shh"}},
-		{[]string{"--dir", empty, "--log-format", "json"}, []string{"error exiting: --name is missing"}},
+		{[]string{"--dir", empty, "--log-format", "json"}, []string{"error exiting: the node of " + empty + " is not in a cluster yet"}},
 		{[]string{"--init-wait", "soon", "--log-format=json"}, []string{"error exiting: "}},
 	} {
 		exit, out, errs := command(t, append([]string{"serve"}, run.args...)...)

@@ -70,11 +70,12 @@ func restore(ctx context.Context, c Config, from string, s Streams) error {
 	if host, err := os.Hostname(); err == nil {
 		c = onHost(c, host, variable("MONIKER_PEERS") != "")
 	}
-	if err := c.Validate(); err != nil {
-		return err
-	}
+	wrong := c.Validate()
 	if from == "" {
-		return usageError("--from is missing.", "To make a backup: moniker admin backup --to FILE\nThen here: --from FILE")
+		wrong = joinUsage(wrong, usageError("--from is missing.", "To make a backup: moniker admin backup --to FILE\nThen here: --from FILE"))
+	}
+	if wrong != nil {
+		return wrong
 	}
 	r, err := c.merge(folder.Record{}, false)
 	if err != nil {
@@ -223,9 +224,7 @@ func lossWarning(ctx context.Context, b backup.Contents) string {
 // onHost returns c with the defaults of restore. The addresses matter only until serve is given others. If the node
 // will start with --peers, it finds its address in that list, so --peer need not have a host.
 func onHost(c Config, host string, withPeers bool) Config {
-	name, _, _ := strings.Cut(host, ".")
-	c.Name = cmp.Or(c.Name, name)
-	c.SSH = cmp.Or(c.SSH, defaultSSH)
+	c.Name = cmp.Or(c.Name, nodeName(host))
 	c.Peer = cmp.Or(c.Peer, net.JoinHostPort(host, "7201"))
 	if listens, port, err := net.SplitHostPort(c.Peer); err == nil && isWildcard(listens) && withPeers {
 		c.AdvertisePeer = cmp.Or(c.AdvertisePeer, net.JoinHostPort(host, port))

@@ -88,6 +88,7 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 		hangup := make(chan os.Signal, 1)
 		signal.Notify(hangup, syscall.SIGHUP)
 		defer signal.Stop(hangup)
+		c.Dir = c.dirToServe()
 		style := styleOfConfig(c)
 		out, errs := newOutput(s.Out, style), newOutput(s.Err, style)
 		c.Hangup = hangup
@@ -107,6 +108,8 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 	})
 	cmd.Long = "Run a node. The same command line works for the first start and for every later one.\n" +
 		"The folder remembers the options, so this is enough later: moniker serve --dir DIR\n\n" +
+		"--init alone runs a chat on this machine, on port 2222. Its folder is moniker/node in your\n" +
+		"place for data, such as ~/.local/share. serve and admin find it there without --dir.\n\n" +
 		"With --peers, all nodes have the same options, and start in any order. They found a\n" +
 		"cluster once, and a node with an empty folder replaces itself. Such a command line is\n" +
 		"complete: the options of earlier starts do not count.\n\n" +
@@ -114,10 +117,11 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 		"--advertise-ssh is MONIKER_ADVERTISE_SSH. The command line wins.\n\n" +
 		"The log goes to standard error and to DIR/log, which is renamed to DIR/log.old at\n" +
 		"8 MiB. SIGHUP reopens DIR/log, for logrotate. SIGTERM and Ctrl-C stop the node."
-	cmd.Example = "  head -c 32 /dev/urandom | base64 > secret    # once; copy it to each machine\n" +
+	cmd.Example = "  moniker serve --init                         # one server\n\n" +
+		"  head -c 32 /dev/urandom | base64 > secret    # once; copy it to each machine\n" +
 		"  moniker serve --dir data --peers chat1:7201,chat2:7201,chat3:7201 --secret @secret"
 	flags := cmd.Flags()
-	cli.PathVar(flags, &c.Dir, "dir", "folder for the data of the node")
+	cli.PathVar(flags, &c.Dir, "dir", "folder for the data of the node; by default moniker/node in your place for data, with --init or if a node is there")
 	c.defineOptions(flags)
 	flags.BoolVar(&c.Init, "init", false, "make a new cluster if the folder is empty, unless a cluster dials --peer already; with --peers, only to confirm a list of one")
 	c.InitWait = defaultInitWait

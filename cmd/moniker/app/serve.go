@@ -262,8 +262,7 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 	}
 	all.Go(func() {
 		if await(sshCtx, listening) && await(sshCtx, node.Ready()) {
-			host, port, _ := net.SplitHostPort(sshAddress(p.record))
-			p.out.say("%s is ready: ssh -p %s %s", p.record.Name, port, host)
+			sayReady(p, node)
 		}
 	})
 	<-nodeEnded

@@ -1,0 +1,77 @@
+package app
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+
+	"moniker/cluster"
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/folder"
+	"moniker/fsm"
+)
+
+// The defaults of --init.
+const (
+	loopbackPeer = "127.0.0.1:7201"
+	firstName    = "n1" // if the host's name cannot be that of a node
+)
+
+// hostName returns the name of this machine, or "".
+func hostName() string {
+	host, _ := os.Hostname()
+	return host
+}
+
+// nodeName returns the first label of a host's name, or "" if a node cannot have that name.
+func nodeName(host string) string {
+	name, _, _ := strings.Cut(host, ".")
+	if checkName("", name) != nil {
+		return ""
+	}
+	return name
+}
+
+// withInitDefaults fills in the options that a single server lacks. A node that advertises a peer address
+// expects other machines, so it gets no port on loopback.
+func withInitDefaults(r folder.Record, host string) folder.Record {
+	r.Name = cmp.Or(r.Name, nodeName(host), firstName)
+	r.SSH = cmp.Or(r.SSH, defaultSSH)
+	if r.Advertise == "" {
+		r.Peer = cmp.Or(r.Peer, loopbackPeer)
+	}
+	return r
+}
+
+// sayReady reports how to log in. A single server adds the first steps for its owner.
+func sayReady(p parts, node *cluster.Node) {
+	host, port, _ := net.SplitHostPort(sshAddress(p.record))
+	p.out.say("%s is ready: ssh -p %s %s", p.record.Name, port, host)
+	if !node.IsOnlyMember() || p.record.Peers != "" {
+		return
+	}
+	if login := remoteLogin(p.record, hostName()); login != "" {
+		p.out.say("From other machines: %s", login)
+	}
+	operators := 0
+	node.View(func(s *fsm.State) { operators = s.Members().OperatorsLen() })
+	if operators == 0 {
+		p.out.say("To become an operator, with your public key: moniker admin --dir %s operator add ~/.ssh/id_ed25519.pub", cli.QuoteArg(p.folder.Dir()))
+	}
+}
+
+// remoteLogin returns the command for users on other machines, if the node listens for them and knows only its
+// loopback address. Otherwise it returns "".
+func remoteLogin(r folder.Record, host string) string {
+	listens, port, _ := net.SplitHostPort(r.SSH)
+	known, _, _ := net.SplitHostPort(sshAddress(r))
+	if !isWildcard(listens) || !net.ParseIP(known).IsLoopback() {
+		return ""
+	}
+	if name := nodeName(host); name == "" || name == "localhost" || strings.ContainsFunc(host, notInName) {
+		host = "HOST"
+	}
+	return fmt.Sprintf("ssh -p %s NAME@%s", port, host)
+}
