@@ -3,6 +3,7 @@ package chat
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -81,6 +82,17 @@ func (t *terminal) AskSecret(question string) (string, error) {
 
 // Warn shows a warning. It is called before take.
 func (t *terminal) Warn(text string) { fmt.Fprintln(t.out, language().Text("Warning: %s", text)) }
+
+// Lend implements sshclient.Terminal. It is called before take.
+func (t *terminal) Lend() (screen io.Writer, restore func()) {
+	was, err := term.GetState(int(t.in.Fd()))
+	return t.out, func() {
+		// A job in the background would be stopped if it set the mode.
+		if now, _ := term.GetState(int(t.in.Fd())); err == nil && now != nil && *now != *was {
+			_ = term.Restore(int(t.in.Fd()), was)
+		}
+	}
+}
 
 // take sets raw mode, and begins to read what is typed.
 func (t *terminal) take() (resume.Terminal, error) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strconv"
@@ -61,9 +62,10 @@ func (p *prompter) warn(format string, args ...any) {
 // Dialer connects to nodes. Until Settle it dials one at a time, because the user may be asked. After that its
 // methods are safe for concurrent use.
 type Dialer struct {
-	user  *prompter
-	known *hostKeys
-	keys  *keyring
+	user   *prompter
+	known  *hostKeys
+	keys   *keyring
+	pacers map[proxyOption]*pacer
 
 	running sync.WaitGroup
 
@@ -76,6 +78,7 @@ type Dialer struct {
 func (n *Nodes) Dialer(p Prompter) (*Dialer, error) {
 	user := &prompter{Prompter: p, lang: n.Lang}
 	d := &Dialer{user: user, known: &hostKeys{hosts: n.hosts, user: user}, keys: &keyring{named: n.key, user: user, files: map[string]*keyFile{}}}
+	d.pacers = newPacers(n.hosts)
 	if err := d.keys.checkNamed(n.hosts[0]); err != nil {
 		return nil, cli.Failf("", "%s", n.Lang.Text("%s.", err))
 	}
@@ -132,8 +135,8 @@ func (d *Dialer) dial(ctx context.Context, name string) (*ssh.Client, error) {
 	if h == nil {
 		return nil, lang.New("is no node of the cluster any more")
 	}
-	if err := h.unsupported(); err != nil {
-		return nil, &resume.RefusedError{Err: err}
+	if o, ok := h.proxy(); ok {
+		return d.dialProxy(ctx, h, o)
 	}
 	tcp := net.Dialer{Timeout: connectTimeout}
 	if h.voucher != nil {
@@ -143,16 +146,32 @@ func (d *Dialer) dial(ctx context.Context, name string) (*ssh.Client, error) {
 	if err != nil {
 		return nil, short(err)
 	}
-	defer context.AfterFunc(ctx, func() { nc.Close() })()
-	client, err := d.logIn(h, nc)
+	remote := nc.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()
+	return d.logIn(ctx, h, route{conn: nc, remote: remote, local: remote.IsLoopback(), timeout: authTimeout, answered: func() {}})
+}
+
+// route is a connection to a node before the handshake.
+type route struct {
+	conn     net.Conn
+	remote   netip.Addr    // not valid through a proxy
+	local    bool          // the node is reached on loopback
+	timeout  time.Duration // for the node to show its host key
+	answered func()        // called when it has, before the user is asked
+}
+
+// logIn runs the handshake until ctx ends. It closes the connection after an error.
+func (d *Dialer) logIn(ctx context.Context, h *host, r route) (*ssh.Client, error) {
+	defer context.AfterFunc(ctx, func() { r.conn.Close() })()
+	client, err := d.handshake(h, r)
 	if err != nil {
-		nc.Close()
+		r.conn.Close()
 	}
 	return client, err
 }
 
-// logIn runs the handshake on a connection to a host.
-func (d *Dialer) logIn(h *host, nc net.Conn) (*ssh.Client, error) {
+// handshake verifies the host and authenticates the user.
+func (d *Dialer) handshake(h *host, r route) (*ssh.Client, error) {
+	nc := r.conn
 	offer, done, err := d.keys.offerFor(h)
 	defer done()
 	if err != nil {
@@ -160,13 +179,12 @@ func (d *Dialer) logIn(h *host, nc net.Conn) (*ssh.Client, error) {
 	}
 	extend := func() { _ = nc.SetDeadline(time.Now().Add(authTimeout)) }
 	wait := func() { _ = nc.SetDeadline(time.Time{}) } // for the user, as long as the node does
-	extend()
+	_ = nc.SetDeadline(time.Now().Add(r.timeout))
 	var wrongKey, notSigned error
 	offer.signs, offer.signed = wait, func(err error) {
 		notSigned = err
 		extend()
 	}
-	remote := nc.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()
 	var shown ssh.PublicKey // nil until the host key is accepted
 	conn, chans, reqs, err := ssh.NewClientConn(nc, h.address(), &ssh.ClientConfig{
 		User: offer.host.user, ClientVersion: version, Auth: offer.methods(), BannerCallback: d.keepBanner,
@@ -177,9 +195,10 @@ func (d *Dialer) logIn(h *host, nc net.Conn) (*ssh.Client, error) {
 			} else if shown != nil {
 				return errHostKey
 			}
+			r.answered()
 			wait()
 			defer extend()
-			wrongKey = d.known.judge(h, remote, key)
+			wrongKey = d.known.judge(h, r.remote, key)
 			if wrongKey == nil {
 				shown = key
 			}
@@ -201,13 +220,13 @@ func (d *Dialer) logIn(h *host, nc net.Conn) (*ssh.Client, error) {
 	case err == nil:
 	case errors.As(err, &disagree) && disagree.What == "host key":
 		return nil, &resume.RefusedError{Err: lang.New("HostKeyAlgorithms in ssh_config does not allow the type of its key")}
-	case errors.As(err, &broken) || errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || shown == nil:
+	case errors.As(err, &broken) || isEnd(err) || errors.Is(err, net.ErrClosed) || shown == nil:
 		return nil, short(err)
 	default:
 		return nil, &resume.RefusedError{Err: lang.New("none of your %d keys is let in as %s", len(offer.keys), offer.host.user)}
 	}
 	d.keys.succeeded(offer)
-	d.serve(h, conn, &voucher{host: h, key: shown, local: remote.IsLoopback()}, reqs)
+	d.serve(h, conn, &voucher{host: h.named(), key: shown, local: r.local}, reqs)
 	wait()
 	none := make(chan *ssh.Request)
 	close(none)
@@ -216,9 +235,6 @@ func (d *Dialer) logIn(h *host, nc net.Conn) (*ssh.Client, error) {
 
 // serve learns the other nodes and the next host key from a node. Its goroutines end with the connection.
 func (d *Dialer) serve(h *host, conn ssh.Conn, v *voucher, reqs <-chan *ssh.Request) {
-	if h.voucher != nil {
-		v.host = h.voucher.host
-	}
 	if h.config.get("updatehostkeys") == "ask" {
 		d.user.warn("UpdateHostKeys ask counts as no, because only ssh can ask during a session.")
 	}
@@ -231,7 +247,7 @@ func (d *Dialer) serve(h *host, conn ssh.Conn, v *voucher, reqs <-chan *ssh.Requ
 	d.running.Go(func() { d.relearnNodes(conn, v, over) })
 }
 
-// Wait returns when all connections are closed, and nothing writes to known_hosts any more.
+// Wait returns when all connections are closed, their proxies have ended, and nothing writes to known_hosts any more.
 func (d *Dialer) Wait() { d.running.Wait() }
 
 // hostKeyAlgorithms returns those that the configuration allows. Nodes have no certificates.
@@ -251,6 +267,16 @@ func hostKeyAlgorithms(c config) []string {
 // disconnected matches the library's error for a node that refuses a connection, which has no exported type.
 var disconnected = regexp.MustCompile(`ssh: disconnect, reason \d+: (".+")$`)
 
+var (
+	errSilent error = lang.New("does not answer")
+	errEnded  error = lang.New("ended the connection")
+)
+
+// isEnd reports whether an error means that the other side has closed the connection.
+func isEnd(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.ErrClosedPipe)
+}
+
 // short returns the reason in an error of the network, without the operation and the address.
 func short(err error) error {
 	var op *net.OpError
@@ -260,12 +286,12 @@ func short(err error) error {
 	case errors.As(err, &dns):
 		return lang.New("unknown host")
 	case errors.As(err, &late) && late.Timeout():
-		return lang.New("does not answer")
+		return errSilent
 	case errors.As(err, &op):
 		text := op.Err.Error()
 		return errors.New(strings.TrimSpace(text[strings.LastIndex(text, ":")+1:]))
-	case errors.Is(err, io.EOF):
-		return lang.New("ended the connection")
+	case isEnd(err):
+		return errEnded
 	}
 	if m := disconnected.FindStringSubmatch(err.Error()); m != nil {
 		if reason, err := strconv.Unquote(m[1]); err == nil {

@@ -26,8 +26,9 @@ const acceptNew = "StrictHostKeyChecking accept-new"
 func TestWhatOnlySSHCanDoIsRefusedByName(t *testing.T) {
 	n, dir := node{key: "host"}.start(t), t.TempDir()
 	for option, want := range map[string]string{
-		"ProxyJump gate":     "ProxyJump",
-		"ProxyCommand false": "ProxyCommand",
+		"ProxyCommand -":                                  "only ssh can use -",
+		"ProxyCommand false %d":                           "%d has no value",
+		"ProxyCommand false\nProxyUseFdpass yes":          "ProxyUseFdpass",
 		"VerifyHostKeyDNS yes\nStrictHostKeyChecking yes": "VerifyHostKeyDNS",
 	} {
 		if _, err := dialer(t, &person{}, dir, n.address, option).Dial(t.Context(), n.address); !isRefusal(err) || !strings.Contains(err.Error(), want) {

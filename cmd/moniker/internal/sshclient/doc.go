@@ -11,7 +11,8 @@
 //     another node of the list. It is not recorded, because OpenSSH does not update a key that has two names.
 //   - An unknown node is refused if known_hosts has another key for a node of the list, or revokes the key for one.
 //   - The key of -i is offered before those of the agent.
-//   - A proxy is an error. A key that only ssh can use is left out with a warning.
+//   - A proxy can ask the user only at the first login. ProxyUseFdpass and "ProxyCommand -" are errors.
+//   - A key that only ssh can use is left out with a warning.
 //   - A wrong passphrase is an error, and so is an agent that does not sign. The next key would be another user's.
 //   - No line of known_hosts is removed.
 //
@@ -26,6 +27,10 @@
 //	keyfile.go     reads the user's key files
 //	keys.go        which keys are offered, and in what order
 //	dial.go        connects to a node
+//	proxy.go       connects through ProxyJump or ProxyCommand
+//	proxyargs.go   the command line of a proxy
+//	tunnel.go      the process of a proxy, as a connection
+//	pacer.go       limits how often a proxy is started
 //	learned.go     learns the other nodes from one
 //	print.go       writes an ssh_config for those who stay with OpenSSH
 package sshclient

@@ -251,7 +251,7 @@ func writeConfig(t *testing.T, dir string, options ...string) string {
 }
 
 // dialer returns a Dialer for a list of nodes, whose known_hosts is in dir.
-func dialer(t *testing.T, u *person, dir, list string, options ...string) *Dialer {
+func dialer(t *testing.T, u Prompter, dir, list string, options ...string) *Dialer {
 	t.Helper()
 	nodes, err := Find(list, Options{Config: writeConfig(t, dir, options...)})
 	must(t, err)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"os/exec"
@@ -22,9 +21,10 @@ const (
 
 // host has the configuration of a node before it is dialled. It does not change.
 type host struct {
-	target target
-	typed  string // HOST or HOST:PORT, as the user wrote it
-	config config
+	target     target
+	typed      string // HOST or HOST:PORT, as the user wrote it
+	config     config
+	configFile string // of -F, or ""
 
 	name string // of the machine
 	port string
@@ -91,7 +91,7 @@ func look(t target, o Options) (*host, error) {
 		if o.Config != "" {
 			return nil, cli.Failf("Install it, or leave -F out.", "Only OpenSSH can read %s, and it is not installed.", cli.Path(o.Config))
 		}
-		h, err := newHost(t, withoutOpenSSH(t, o), home)
+		h, err := newHost(t, withoutOpenSSH(t, o), "", home)
 		if path := expandHome(userConfig, home); err == nil && exists(path) {
 			h.unread = path
 		}
@@ -104,7 +104,7 @@ func look(t target, o Options) (*host, error) {
 	if me, err := user.Current(); err == nil {
 		home = cmp.Or(me.HomeDir, home) // ssh does not read $HOME
 	}
-	return newHost(t, c, home)
+	return newHost(t, c, o.Config, home)
 }
 
 // askOpenSSH runs ssh -G.
@@ -139,8 +139,8 @@ func askOpenSSH(ssh string, t target, o Options) (config, error) {
 }
 
 // newHost expands the paths that ssh -G prints as they are written.
-func newHost(t target, c config, home string) (*host, error) {
-	h := &host{target: t, typed: t.name, config: c, name: c.name("hostname"), port: c.get("port"), user: c.name("user"), home: home}
+func newHost(t target, c config, configFile, home string) (*host, error) {
+	h := &host{target: t, typed: t.name, config: c, configFile: configFile, name: c.name("hostname"), port: c.get("port"), user: c.name("user"), home: home}
 	if t.port != "" {
 		h.typed = net.JoinHostPort(t.name, t.port)
 	}
@@ -164,14 +164,12 @@ func newHost(t target, c config, home string) (*host, error) {
 	return h, nil
 }
 
-// unsupported returns an error if the configuration has an option that only ssh can honour.
-func (h *host) unsupported() error {
-	for _, option := range []string{"ProxyJump", "ProxyCommand"} {
-		if h.config.get(strings.ToLower(option)) != "" {
-			return fmt.Errorf("%s in ssh_config reaches it through another program, which only ssh can do", option)
-		}
+// named returns the host of the user's list whose configuration applies.
+func (h *host) named() *host {
+	if h.voucher != nil {
+		return h.voucher.host
 	}
-	return nil
+	return h
 }
 
 // address returns where to connect to.

@@ -27,7 +27,7 @@ var errHostKey error = lang.New("the host key is not the right one")
 
 var errDeclined error = lang.New("you have not accepted its host key")
 
-// judge accepts or refuses the key that a host at an address has shown.
+// judge accepts or refuses the key that a host at an address has shown. Through a proxy the address is not valid.
 func (k *hostKeys) judge(h *host, remote netip.Addr, key ssh.PublicKey) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -180,7 +180,7 @@ func (k *hostKeys) confirm(question, print string) error {
 
 // checkAddress applies CheckHostIP: known_hosts must not have another key for the node's IP address.
 func (k *hostKeys) checkAddress(h *host, remote netip.Addr, withoutPort bool, key ssh.PublicKey) error {
-	if !h.config.on("checkhostip") || remote.IsLoopback() || withPort(remote.String(), h.port) == h.name {
+	if !h.config.on("checkhostip") || !remote.IsValid() || remote.IsLoopback() || withPort(remote.String(), h.port) == h.name {
 		return nil
 	}
 	found, err := h.lookUp(withPort(remote.String(), h.port), "ADDRESS", key)

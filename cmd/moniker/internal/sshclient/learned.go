@@ -80,6 +80,7 @@ func (d *Dialer) relearnNodes(conn ssh.Conn, v *voucher, over <-chan struct{}) {
 	}
 }
 
+// hostName matches no option and nothing that a shell interprets, because a ProxyCommand may pass the name on.
 var hostName = regexp.MustCompile(`^\w[\w.-]{0,252}$`)
 
 // hostAt returns the host at an address that a node has sent, or nil if the address is of no use. ssh -G is not

@@ -39,6 +39,12 @@ func (n *Nodes) SSHConfig() string {
 			line("  User %s", h.user)
 		}
 		repeat(h, "ProxyJump", "ProxyCommand")
+		if h.config.on("proxyusefdpass") {
+			repeat(h, "ProxyUseFdpass")
+		}
+		if _, ok := h.proxy(); ok {
+			line("  ConnectTimeout %.0f", h.proxyTimeout(true).Seconds())
+		}
 	}
 	h := n.hosts[0]
 	listed := max(0, slices.IndexFunc(n.hosts, func(h *host) bool {

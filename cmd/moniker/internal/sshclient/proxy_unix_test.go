@@ -1,0 +1,168 @@
+//go:build !windows
+
+package sshclient
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"moniker/test/rig"
+)
+
+// personAtTerminal lends a proxy its screen.
+type personAtTerminal struct {
+	person
+	screen bytes.Buffer
+	lent   int
+}
+
+func (u *personAtTerminal) Lend() (io.Writer, func()) {
+	u.lent++
+	return &u.screen, func() { u.lent-- }
+}
+
+// relayTo returns a ProxyCommand that leads to a node, whichever name is dialled.
+func relayTo(t *testing.T, n *node) string {
+	rig.RequireTools(t, "bash")
+	return "ProxyCommand bash -c 'exec 3<>/dev/tcp/127.0.0.1/" + n.port + " 2>&-; cat <&3 & trap \"kill $!\" EXIT; cat >&3'"
+}
+
+func TestProxyJumpArguments(t *testing.T) {
+	for options, want := range map[string]string{
+		"ProxyJump gate":                      "-- gate",
+		"ProxyJump 10.0.0.1":                  "-- 10.0.0.1",
+		"ProxyJump a,b@c:1,bob@corp@[::1]:22": "-J a,b@c:1 -l bob@corp -p 22 -- ::1",
+		"ProxyJump ssh://bob@gate:2200":       "-l bob -p 2200 -- gate",
+		"ProxyJump %r@gate-%h":                "-l alice -- gate-chat",
+		"ProxyJump gate\nProxyCommand false":  "-- gate",
+		"ProxyJump gate\nProxyUseFdpass yes":  "-- gate",
+		"ProxyJump none\nProxyJump gate":      "",
+		"ProxyCommand none\nProxyJump gate":   "",
+	} {
+		dir := t.TempDir()
+		h := (&voucher{host: dialer(t, &person{}, dir, "chat", options).host("chat")}).hostAt("[2001:db8::2]:2222")
+		got := ""
+		if o, ok := h.proxy(); ok {
+			cmd, err := o.command(h, true)
+			must(t, err)
+			got = strings.TrimPrefix(strings.Join(cmd.Args, " "), "ssh -W [2001:db8::2]:2222 -F "+dir+"/config ")
+		}
+		if got != want {
+			t.Errorf("%q: %q, want %q", options, got, want)
+		}
+	}
+}
+
+func TestProxyCommandGetsALearnedNameAsData(t *testing.T) {
+	t.Setenv("WORD", "word")
+	const odd = `a'"; echo $WORD *`
+	named := dialer(t, &person{}, t.TempDir(), "chat", "HostName real", `ProxyCommand printf '%%s|' %h '[%h]:%p' "it's %nx" \"%k %r ${WORD}`).host("chat")
+	learned := (&voucher{host: named}).hostAt("other:2222")
+	learned.name = odd // hostAt would refuse it
+	for h, want := range map[*host]string{
+		named:   `real|[real]:22|it's chatx|"chat|alice|word|`,
+		learned: strings.ReplaceAll(`N|[N]:2222|it's Nx|"N|alice|word|`, "N", odd),
+	} {
+		o, _ := h.proxy()
+		cmd, err := o.command(h, false)
+		must(t, err)
+		if got, err := cmd.Output(); string(got) != want {
+			t.Errorf("%q prints %q, want %q: %v", cmd.Args, got, want, err)
+		}
+	}
+}
+
+func TestProxyReachesNamesThatDoNotResolveHere(t *testing.T) {
+	n := node{key: "host", others: []string{"two.invalid:22", "127.0.0.1:1", "$(true):22", "a;b:22", "-oX:22"}}.start(t)
+	dir := t.TempDir()
+	write(t, dir, "known_hosts", "*,!*.invalid "+words(public("other"))+"\n")
+	d := dialer(t, &person{}, dir, "one.invalid", relayTo(t, n), acceptNew, "CheckHostIP yes")
+	for _, name := range []string{"one.invalid", "two.invalid:22"} {
+		_, err := visit(t, d, name, n)
+		must(t, err)
+	}
+	if got := d.Learned(); len(got) != 1 {
+		t.Errorf("learned %q", got)
+	}
+}
+
+func TestProxyMakesNoHostLocal(t *testing.T) {
+	n := node{key: "host"}.start(t)
+	d := dialer(t, &person{}, t.TempDir(), n.address, relayTo(t, n), "NoHostAuthenticationForLocalhost yes", "StrictHostKeyChecking yes")
+	if _, err := visit(t, d, n.address, n); !isRefusal(err) {
+		t.Errorf("an unknown host key: %v", err)
+	}
+}
+
+func TestProxyFailureIsExplained(t *testing.T) {
+	for command, want := range map[string]string{
+		"false": "exit status 1",
+		"true":  "ended the connection",
+		`sh -c 'exec >&2; seq 9999; echo; echo no route.'`:                           "9996; 9997; 9998; 9999; no route",
+		"sh -c 'trap \"\" TERM; echo waiting >&2; exec sleep 100'\nConnectTimeout 1": "does not answer: waiting",
+	} {
+		began := time.Now()
+		_, err := dialer(t, &person{}, t.TempDir(), "chat", "ProxyCommand "+command).Dial(t.Context(), "chat")
+		if fmt.Sprint(err) != "ProxyCommand: "+want || isRefusal(err) || time.Since(began) >= proxyTimeout {
+			t.Errorf("%s: %v, after %s", command, err, time.Since(began))
+		}
+	}
+}
+
+func TestProxyThatIsDeniedIsNotStartedForTheNextNode(t *testing.T) {
+	for _, settled := range []bool{false, true} {
+		dir, u := t.TempDir(), &personAtTerminal{}
+		d := dialer(t, u, dir, "one,two", `ProxyCommand sh -c 'echo %h >>`+dir+`/starts; printf "\033[2JPermission denied (password)." >&2'`)
+		if settled {
+			d.Settle()
+		}
+		for _, name := range []string{"one", "two"} {
+			_, err := d.Dial(t.Context(), name)
+			if text := fmt.Sprint(err); isRefusal(err) == settled || strings.Contains(text, "ControlPersist") != settled || strings.Contains(text, "\x1b") {
+				t.Errorf("settled is %t: %q", settled, text)
+			}
+		}
+		if starts := read(dir + "/starts"); starts != "one\n" || (u.screen.Len() == 0) != settled || u.lent != 0 {
+			t.Errorf("settled is %t: started for %q, shown %q, lent %d", settled, starts, &u.screen, u.lent)
+		}
+	}
+}
+
+func TestProxyThatHangsIsEndedWithItsChildren(t *testing.T) {
+	rig.RequireTools(t, "pgrep")
+	for _, u := range []Prompter{&person{}, &personAtTerminal{}} {
+		dir := t.TempDir()
+		must(t, syscall.Mkfifo(dir+"/held", 0o600))
+		d := dialer(t, u, dir, "chat", "ProxyCommand sh -c 'sleep 100 >"+dir+"/held & wait'")
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan struct{})
+		go func() {
+			defer close(ended)
+			held, _ := os.Open(dir + "/held") // returns when the child runs
+			defer held.Close()
+			cancel()
+			_, _ = io.Copy(io.Discard, held)
+		}()
+		if _, err := d.Dial(ctx, "chat"); err == nil || !closesWithin(ended, 30*time.Second) {
+			t.Errorf("%T: the child still runs after %v", u, err)
+		}
+	}
+}
+
+func TestProxyHasTimeToAskInThePrintedConfig(t *testing.T) {
+	dir := t.TempDir()
+	nodes, err := Find("chat", Options{Config: writeConfig(t, dir, "ProxyCommand false", "ProxyUseFdpass yes")})
+	must(t, err)
+	nodes, err = Find("chat", Options{Config: write(t, dir, "printed", nodes.SSHConfig())})
+	must(t, err)
+	if c := nodes.hosts[0].config; c.get("connecttimeout") != "60" || !c.on("proxyusefdpass") {
+		t.Error(read(dir + "/printed"))
+	}
+}

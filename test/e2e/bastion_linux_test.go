@@ -1,0 +1,182 @@
+package e2e
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"moniker/test/ports"
+	"moniker/test/rig"
+)
+
+const (
+	sshdPath          = "/usr/sbin/sshd"
+	bastionPassphrase = "open sesame"
+)
+
+// bastion is an sshd on loopback that only forwards. It accepts the keys "plain" and "locked", which has a passphrase.
+type bastion struct {
+	*rig.Process
+	dir, port string
+}
+
+func startBastion(t *testing.T) *bastion {
+	t.Helper()
+	rig.RequireTools(t, sshdPath, "pgrep")
+	dir, err := os.MkdirTemp("", "bastion") // the path of t.TempDir can be too long for a socket
+	if err == nil && os.Geteuid() == 0 {
+		err = os.MkdirAll("/run/sshd", 0o755) // root's sshd confines its children there
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	b, address := &bastion{dir: dir}, ports.FreeAddr(t)
+	_, b.port, _ = net.SplitHostPort(address)
+	keygen(t, dir+"/host")
+	keygen(t, dir+"/plain")
+	run(t, os.Environ(), "", "ssh-keygen", "-t", "ed25519", "-a", "1", "-N", bastionPassphrase, "-f", dir+"/locked").Want(t, 0)
+	config := b.write(t, "sshd_config", "ListenAddress "+address, "HostKey "+dir+"/host", "PidFile none", "StrictModes no",
+		"AuthorizedKeysFile "+dir+"/plain.pub "+dir+"/locked.pub", "AuthenticationMethods publickey", "MaxSessions 0", "PermitOpen 127.0.0.1:*")
+	if b.Process, err = spawn(sshdPath, os.Environ(), "-D", "-e", "-f", config); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(b.Kill)
+	b.Err.Await(t, "Server listening")
+	return b
+}
+
+func (b *bastion) write(t *testing.T, name string, lines ...string) (path string) {
+	t.Helper()
+	path = filepath.Join(b.dir, name)
+	if err := os.WriteFile(path, []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// config writes an ssh_config with the lines, the hosts "bastion" and "outer" for the sshd, and the demo's nodes.
+func (b *bastion) config(t *testing.T, d *demo, key string, lines ...string) string {
+	t.Helper()
+	return b.write(t, "ssh_config", append(lines, "Host bastion outer", "HostName 127.0.0.1", "Port "+b.port, "IdentityFile "+b.dir+"/"+key,
+		"UserKnownHostsFile "+b.dir+"/known_hosts", "Host n1 n2 n3", "Include "+d.path("ssh_config"))...)
+}
+
+func (b *bastion) logins() int { return strings.Count(b.Err.String(), "Accepted publickey") }
+
+// awaitProxies waits until a number of ssh processes forward through the bastion.
+func (b *bastion) awaitProxies(t *testing.T, n int) {
+	t.Helper()
+	rig.Eventually(t, waitMax, fmt.Sprint(n, " proxies run"), func() bool {
+		return len(strings.Fields(run(t, os.Environ(), "", "pgrep", "-f", "^ssh .*"+b.dir).Out)) == n
+	})
+}
+
+// chatAtPassphrase starts moniker chat for alice, accepts the bastion's host key, and waits for the next question.
+func chatAtPassphrase(t *testing.T, d *demo, config, nodes string) *terminal {
+	t.Helper()
+	alice := newPerson(t, "alice", d.env, program, "chat", "-F", config, "alice@"+nodes)
+	alice.waitFor("continue connecting", waitMax)
+	alice.press("yes\r")
+	alice.waitFor("Enter passphrase", waitMax)
+	return alice
+}
+
+func TestBastionAsksOnceWhileANodeIsKilled(t *testing.T) {
+	for hops, jump := range []string{"bastion", "outer,bastion"} {
+		t.Run(jump, func(t *testing.T) {
+			d, b := startDemo(t), startBastion(t)
+			_, page, _ := strings.Cut(readShipped(t, "docs/connect.md"), "```ssh_config\n")
+			page, _, _ = strings.Cut(page, "```")
+			page = strings.NewReplacer("chat", "n", "~/.ssh", b.dir, "ProxyJump bastion", "ProxyJump "+jump).Replace(page)
+			config := b.config(t, d, "locked", page, "Host outer", "IdentityFile "+b.dir+"/plain")
+			t.Cleanup(func() {
+				sockets, _ := filepath.Glob(b.dir + "/control-*")
+				for _, socket := range sockets {
+					run(t, d.env, "", "ssh", "-F", config, "-S", socket, "-O", "exit", "bastion")
+				}
+			})
+			bob, alice := d.person(t, "bob", "n3"), chatAtPassphrase(t, d, config, "n1")
+			alice.press(bastionPassphrase + "\r")
+			alice.waitFor("#lobby alice>", waitMax)
+			alice.press("all else ")
+			d.kill(t, "n1", syscall.SIGKILL)
+			alice.press("is down\r")
+			bob.hears("alice", "all else is down", waitMax)
+			b.awaitProxies(t, hops+1)
+			alice.press("/quit\r")
+			if exit := alice.gone(); exit != exitDone || b.logins() != hops+1 || bob.saw(bastionPassphrase) {
+				t.Errorf("exit status %d:\n%s\n%s", exit, alice.text(), &b.Err)
+			}
+			b.awaitProxies(t, 0) // the outer hop of the shared connection ends with the terminal
+		})
+	}
+}
+
+func TestBastionCannotAskDuringTheChat(t *testing.T) {
+	d, b := startDemo(t), startBastion(t)
+	config := b.config(t, d, "locked", "Host n1", "ProxyCommand ssh -F "+b.dir+"/ssh_config -W %h:%p bastion")
+	bob, alice := d.person(t, "bob", "n3"), chatAtPassphrase(t, d, config, "n1")
+	alice.press(bastionPassphrase + "\r")
+	alice.waitFor("#lobby alice>", waitMax)
+	d.kill(t, "n1", syscall.SIGKILL)
+	alice.waitFor("reconnecting: n1: ProxyCommand: ", waitMax)
+	alice.waitFor("Permission denied", waitMax)
+	alice.press("for the chat\r")
+	alice.waitFor("unsent  for the chat", waitMax)
+	run(t, d.env, "", "ssh-keygen", "-p", "-P", bastionPassphrase, "-N", "", "-f", b.dir+"/locked").Want(t, 0)
+	bob.hears("alice", "for the chat", 2*waitMax) // after the backoff
+	alice.press("/quit\r")
+	if exit := alice.gone(); exit != exitDone || strings.Count(alice.shown(), "Enter passphrase") != 1 {
+		t.Errorf("exit status %d:\n%s", exit, alice.shown())
+	}
+	b.awaitProxies(t, 0)
+}
+
+func TestBastionPromptThatTimesOutLeavesNothingForTheChat(t *testing.T) {
+	d, b := startDemo(t), startBastion(t)
+	alice := chatAtPassphrase(t, d, b.config(t, d, "locked", "Host n1", "ProxyJump outer,bastion", "ConnectTimeout 5"), "n1,n2")
+	alice.press("open ")
+	alice.waitFor("Press Enter", waitMax)
+	b.awaitProxies(t, 0)
+	alice.press("sesame\r")
+	alice.waitFor("#lobby alice>", waitMax)
+	alice.say("hello")
+	alice.hears("alice", "hello", waitMax)
+	if alice.saw("alice  open") || alice.saw("alice  sesame") {
+		t.Errorf("the chat has a part of the passphrase:\n%s", alice.text())
+	}
+}
+
+func TestBastionCarriesIRCAndWebhookWhileANodeIsKilled(t *testing.T) {
+	d, b := startDemo(t), startBastion(t)
+	jump := "Host n1\nProxyJump outer,bastion"
+	config, address := b.config(t, d, "plain", jump), ports.FreeAddr(t)
+	line := []string{"webhook", "alerts@n1", "-F", config, "-i", d.key(t, "alerts"),
+		"--room", "lobby", "--listen", address, "--secret-file", b.dir + "/secret"}
+	moniker(t, d.env, line...).Want(t, 1, "n1: ProxyJump: Host key verification failed")
+
+	b.config(t, d, "plain", jump, "Host bastion outer", "StrictHostKeyChecking accept-new")
+	hook := d.startNode(t, "Listening on", append([]string{program}, line...)...)
+	secret, _ := os.ReadFile(b.dir + "/secret")
+	irc, in := startPiped(t, command(d.env, program, "irc", "--stdio", "-F", config, "alice@n1"))
+	t.Cleanup(irc.Kill)
+	fmt.Fprint(in, "NICK alice\r\nUSER alice 0 * :alice\r\nJOIN #lobby\r\n")
+	irc.Out.Await(t, " 366 ")
+	d.kill(t, "n1", syscall.SIGKILL)
+	rig.Eventually(t, waitMax, "the webhook posts", func() bool {
+		return postJSON("http://"+address+"/"+strings.TrimSpace(string(secret)), `{"text":"n1 is down"}`) == http.StatusOK
+	})
+	irc.Out.Await(t, "n1 is down")
+	b.awaitProxies(t, 4)
+	hook.Kill()
+	if err := interrupt(irc); err != nil {
+		t.Error(err)
+	}
+	b.awaitProxies(t, 0)
+}
