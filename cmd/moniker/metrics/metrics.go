@@ -1,19 +1,22 @@
 // Package metrics serves metrics at /metrics over HTTP, in the text format of Prometheus, and
 // the other pages that a node adds. Everyone who reaches the port can read them. The number and
 // the duration of connections are limited, so that scrapers cannot slow the node down. Idle or
-// slow connections keep no other out.
+// slow connections keep no other out. A PROXY header before a request is skipped, because some load
+// balancers send one with their health checks.
 package metrics
 
 import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"net"
 	"net/http"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/pires/go-proxyproto"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -197,7 +200,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		l.conns[0].Close()
 		l.conns = slices.Delete(l.conns, 0, 1)
 	}
-	c := &conn{Conn: nc}
+	c := &conn{Conn: nc, request: proxyproto.NewConn(nc, proxyproto.WithPolicy(proxyproto.IGNORE), proxyproto.SetReadHeaderTimeout(0))}
 	c.open, c.end = context.WithCancel(context.Background())
 	l.conns = append(l.conns, c)
 	return c, nil
@@ -206,9 +209,13 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 // conn is a connection whose request stops waiting when it is closed.
 type conn struct {
 	net.Conn
-	open context.Context
-	end  context.CancelFunc
+	request io.Reader // Conn without a PROXY header; the deadline of the request covers the header too
+	open    context.Context
+	end     context.CancelFunc
 }
+
+// Read reads the request.
+func (c *conn) Read(b []byte) (int, error) { return c.request.Read(b) }
 
 // Close closes the connection.
 func (c *conn) Close() error {

@@ -189,3 +189,19 @@ func TestPageWaitsForItsWorkAndNotForSlowReaders(t *testing.T) {
 		}
 	})
 }
+
+func TestProxyHeaderIsOptional(t *testing.T) {
+	addr, _ := exporter(t)
+	for _, header := range []string{"", "PROXY UNKNOWN\r\n", "PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n", "\r\n\r\n\x00\r\nQUIT\n\x20\x00\x00\x00"} {
+		c, err := net.Dial("tcp", addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		io.WriteString(c, header+"GET /metrics HTTP/1.0\r\n\r\n")
+		answer, err := io.ReadAll(c)
+		c.Close()
+		if !strings.HasPrefix(string(answer), "HTTP/1.0 200 ") {
+			t.Errorf("after %q: %.40q, %v", header, answer, err)
+		}
+	}
+}
