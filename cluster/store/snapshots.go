@@ -55,7 +55,7 @@ func openSnapshots(dir string, log hclog.Logger) (*snapshotDir, error) {
 }
 
 // makePrivate removes all permissions of group and others from a folder and its contents.
-// It returns an error if this process cannot read one of the files.
+// The files of another user stay as they are. It returns an error if this process cannot read one.
 func makePrivate(path string) error {
 	return filepath.WalkDir(path, func(p string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -66,7 +66,7 @@ func makePrivate(path string) error {
 			return explain(p, err)
 		}
 		if mode := info.Mode().Perm(); mode&0o077 != 0 {
-			if err := os.Chmod(p, mode&0o700); err != nil {
+			if err := os.Chmod(p, mode&0o700); err != nil && !errors.Is(err, fs.ErrPermission) {
 				return explain(p, err)
 			}
 		}

@@ -99,10 +99,25 @@ func TestRunbookWorksOnAPackagedMachine(t *testing.T) {
 }
 
 func TestEmptyFolderOfRootIsNoReasonToRunAsRoot(t *testing.T) {
-	r := newPackaged(t, 0, 0o755).sh("sudo -u moniker moniker serve").Want(t, exitRefused, "sudo chown -R 65534 ")
-	if strings.Contains(r.Err, "sudo -u root") {
-		t.Error(r.Err)
+	m := newPackaged(t, 0, 0o755)
+	for _, prepare := range []string{"", "mkdir /var/lib/moniker/lost+found; "} {
+		r := m.sh(prepare+"sudo -u moniker moniker serve").Want(t, exitRefused, "sudo chown -R 65534 ")
+		if strings.Contains(r.Err, "sudo -u root") {
+			t.Error(r.Err)
+		}
 	}
+}
+
+func TestUserMayGiveTheirOwnEmptyFolderToRoot(t *testing.T) {
+	newPackaged(t, nobody, 0o700).start("env SUDO_UID=65534", "--name n1 --init")
+}
+
+func TestVolumeIsUsableAfterTheUserIDHasChanged(t *testing.T) {
+	m := newPackaged(t, 0, 0o775|os.ModeSetgid)
+	m.start("sudo -u moniker", "--name n1 --init")()
+	m.sh("SUDO_UID=65534 moniker recover").Want(t, exitRefused, "belongs to the user nobody")
+	m.sh("chmod -R g+rwX /var/lib/moniker").Want(t, exitDone) // as fsGroup does
+	m.start("setpriv --reuid 4711 --regid 65534 --clear-groups", "")
 }
 
 func TestVolumeOfRootThatAGroupMayWriteIsUsable(t *testing.T) {

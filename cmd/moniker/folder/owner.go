@@ -28,13 +28,16 @@ func CheckUser(dir, command, input string) error {
 	if owner == self || (usable && self != 0) {
 		return nil
 	}
+	if self == 0 && os.Getenv("SUDO_UID") == strconv.Itoa(owner) && CheckEmpty(dir) == nil { // that user has chosen root for a new node
+		return nil
+	}
 	line := "sudo -u " + cli.QuoteArg(userName(owner)) + " moniker " + command
 	if input != "" { // that user may not be able to read it
 		line = "sudo cat " + cli.QuoteArg(input) + " | " + line
 	}
 	do := fmt.Sprintf("Nothing was changed. Run the command as that user:\n  %s\nOnly if %s shall run the node from now on: sudo chown -R %d %s",
 		line, userName(self), self, cli.QuoteArg(dir))
-	if files, err := os.ReadDir(dir); owner == 0 && err == nil && len(files) == 0 { // as after sudo mkdir
+	if owner == 0 && CheckEmpty(dir) == nil { // as after sudo mkdir, or on a new volume
 		do = fmt.Sprintf("Nothing was changed. To give the folder to %s: sudo chown -R %d %s", userName(self), self, cli.QuoteArg(dir))
 	}
 	return cli.Failf(do, "%s belongs to the user %s, and this command runs as %s.", cli.Path(dir), userName(owner), userName(self))
