@@ -135,14 +135,18 @@ func (c command) explain(flags *pflag.FlagSet) int {
 // minimum to maximum arguments.
 func (c command) options(define func(*pflag.FlagSet), minimum, maximum int) (args []string, exit int, ok bool) {
 	flags := c.flags(define)
+	var overridden []string
 	err := flags.ParseAll(c.args, func(f *pflag.Flag, value string) error {
-		if f.Changed && value != f.Value.String() {
-			return lang.New("--%s is given twice, with different values", f.Name)
+		if f.Changed && value != f.Value.String() && !slices.Contains(overridden, f.Name) {
+			overridden = append(overridden, f.Name)
 		}
 		return flags.Set(f.Name, value)
 	})
 	if flags.Changed("json") || flags.Changed("jsonl") { // a program reads the errors
 		c.Client.SetLang(lang.English)
+	}
+	for _, name := range overridden {
+		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("--%s is given more than once, so its last value counts.", name))
 	}
 	switch n := flags.NArg(); {
 	case errors.Is(err, pflag.ErrHelp):

@@ -42,21 +42,22 @@ func TestSendReadsItsLineAsPeopleWriteIt(t *testing.T) {
 		}
 	}
 	for command, why := range map[string]string{
-		"send lobby --lines":          "options stand before ROOM",
-		"send lobby --id":             "options stand before ROOM",
-		"send lobby --id a --json -":  "options stand before ROOM",
-		"send lobby --json hello":     "write -- before ROOM",
-		"send lobby --id=5 hello":     "options stand before ROOM",
-		"send lobby -- --json hello":  "options stand before ROOM",
-		"send lobby - --json":         "options stand before ROOM",
-		"send lobby -h":               "options stand before ROOM",
-		"send --id a --id b lobby hi": "--id is given twice",
-		"tail -n 1 -n 2 lobby":        "--lines is given twice",
-		`send "lobby hi`:              "a quote is not closed",
+		"send lobby --lines":         "options stand before ROOM",
+		"send lobby --id":            "options stand before ROOM",
+		"send lobby --id a --json -": "options stand before ROOM",
+		"send lobby --json hello":    "write -- before ROOM",
+		"send lobby --id=5 hello":    "options stand before ROOM",
+		"send lobby -- --json hello": "options stand before ROOM",
+		"send lobby - --json":        "options stand before ROOM",
+		"send lobby -h":              "options stand before ROOM",
+		`send "lobby hi`:             "a quote is not closed",
 	} {
 		if said, status, stderr := adds(h, w, command, ""); status != 2 || !strings.Contains(stderr, why) || len(said) > 0 {
 			t.Errorf("%q: said %q, %d %q", command, said, status, stderr)
 		}
+	}
+	if said, status, stderr := adds(h, w, "send --lines=false --lines lobby", "a\nb\n"); status != 0 || len(said) != 2 || !strings.Contains(stderr, "--lines is given more than once") {
+		t.Errorf("a repeated option: said %q, %d %q", said, status, stderr)
 	}
 	if _, _, stderr := adds(h, w, "send ops hi", ""); !strings.Contains(stderr, "ssh HOST join ops") {
 		t.Errorf("a missing room: %q", stderr)
