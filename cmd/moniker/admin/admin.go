@@ -198,7 +198,9 @@ func (c *call) run(ctx context.Context) error {
 	root.SetOut(c.Stdout)
 	root.SetErr(c.Stderr)
 	root.SetIn(c.stdin())
-	err := cli.Execute(ctx, root, shieldDashes(c.Args))
+	args := shieldDashes(c.Args)
+	cli.Warn(c.Stderr, cli.Overridden(root, args)...)
+	err := cli.Execute(ctx, root, args)
 	c.endAct(ctx, err)
 	return err
 }
@@ -263,9 +265,10 @@ func (c *call) stdin() io.Reader {
 }
 
 func (c *call) checkOutput(cmd *cobra.Command) error {
+	if c.json && cmd.Flags().Changed("output") && c.output != "json" {
+		cli.Warn(c.Stderr, "-o is ignored, because --json is given.")
+	}
 	switch {
-	case c.json && cmd.Flags().Changed("output") && c.output != "json":
-		return cli.UsageErrorf(cmd, "--json and -o %s exclude each other.", c.output)
 	case c.json:
 		c.output = "json"
 	case c.output == "json":

@@ -267,9 +267,8 @@ func (f *fake) member(node id.Node) (name string, role member.Role) {
 }
 
 // The program checks options before it calls a node, but a call over SSH reaches the node as it was typed.
-func TestNodeRefusesOptionsThatContradictEachOther(t *testing.T) {
+func TestNodeWarnsOfOverriddenOptions(t *testing.T) {
 	f := peopled(t)
-	golden(t, f.run(0, "ban add alice --for 1h --for 7d"), 2, "",
-		"moniker: --for is given twice with different values, and takes only one.\n  Usage: moniker admin ban add WHO\n")
-	golden(t, f.run(0, "status --json -o table"), 2, "", "moniker: --json and -o table exclude each other.\n  Usage: moniker admin status\n")
+	golden(t, f.run(0, "ban list -o table -o json"), 0, "[]\n", "moniker: --output is given more than once, so its last value counts.\n")
+	golden(t, f.run(0, "ban list -o table --json"), 0, "[]\n", "moniker: -o is ignored, because --json is given.\n")
 }

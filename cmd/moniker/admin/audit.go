@@ -65,6 +65,7 @@ func (c *call) auditCommand() *cobra.Command {
 	cmd.Flags().Var((*amount.NumberFlag)(&f.last), "last", "only the newest ones, so many; 0: all")
 	cmd.Flags().StringVar(&f.by, "by", "", "only those of one operator or local user: a name, a key (SHA256:...) or uid:NUMBER")
 	cmd.Flags().StringVar(&since, "since", "", "only newer ones: 30m, 2h, 7d, or a date or time in UTC: 2026-01-31, 2026-01-31T08:00:00Z")
+	cli.AllowEmpty(cmd.Flags(), "by", "since")
 	return cmd
 }
 

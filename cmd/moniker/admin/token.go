@@ -41,6 +41,9 @@ func (c *call) tokenCommand() *cobra.Command {
 		c.tokenCreate(), c.secretCommand(),
 		queryCommand("list", "list all tokens that have not expired", c.tokenList),
 		cli.Command("revoke ID", "revoke a token; a node that has used it stays", func(cmd *cobra.Command, args []string) error {
+			if recorded := transport.HideSecrets(args[0]); cli.Redact(recorded) != recorded { // the audit would keep it
+				return cli.Failf("To revoke the secret of --peers: moniker admin token secret revoke", "this is not the ID of a token.")
+			}
 			if err := c.changeBlind(cmd.Context()); err != nil {
 				return err
 			}

@@ -30,14 +30,16 @@ func adminCommand(s Streams, exit *int) *cobra.Command {
 			if err := cli.CheckOptions(admin.Tree(), args); err != nil { // the node does not see --dir
 				return err
 			}
+			typed := args
 			dir, args, err := takeDir(args)
 			if err != nil {
 				return err
 			}
 			if wantsHelp(args) {
-				*exit = admin.Help(cmd.Context(), admin.Request{Args: args, Stdout: cmd.OutOrStdout(), Stderr: s.Err})
+				*exit = admin.Help(cmd.Context(), admin.Request{Args: typed, Stdout: cmd.OutOrStdout(), Stderr: s.Err})
 				return nil
 			}
+			warnOfLocalOptions(typed, s)
 			if dir == "" {
 				dir = dirToAsk(s.Err)
 			}
@@ -73,6 +75,15 @@ func adminCommand(s Streams, exit *int) *cobra.Command {
 			}
 			return append(admin.Complete(args, prefix), completions(cmd.Context(), dir, args, prefix)...), cobra.ShellCompDirectiveNoFileComp
 		},
+	}
+}
+
+// warnOfLocalOptions warns of the repeated options that the node does not see. It is silent if a backup
+// goes where the warning would go, as after 2>&1.
+func warnOfLocalOptions(args []string, s Streams) {
+	_, rest, _ := takeDir(args)
+	if !admin.WritesFile(rest) || isTerminal(s.Err) || !os.SameFile(infoOf(s.Out), infoOf(s.Err)) {
+		cli.Warn(s.Err, cli.Overridden(admin.Tree(), args, "dir", "to", "from")...)
 	}
 }
 
@@ -221,13 +232,10 @@ func takePath(args []string, option, hint string) (path string, rest []string, e
 			i++
 			value = args[i]
 		case args[i] == option:
-			value = ""
+			return "", nil, usageError(option+" requires a value.", hint)
 		default:
 			rest = append(rest, args[i])
 			continue
-		}
-		if value == "" {
-			return "", nil, usageError(option+" requires a value.", hint)
 		}
 		path = cli.ExpandPath(value)
 	}

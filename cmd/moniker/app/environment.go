@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,7 +35,7 @@ func readEnvironment(flags *pflag.FlagSet, except ...string) (err error) {
 			return
 		}
 		if wrong := setOption(f, value); wrong != nil {
-			err = usageError(fmt.Sprintf("invalid %s: %s.", variableOf(f.Name), shown(value)), fmt.Sprintf("It is the value of --%s: %s.", f.Name, strings.TrimRight(wrong.Error(), ".")))
+			err = usageError(fmt.Sprintf("invalid %s: %s.", variableOf(f.Name), shown(value)), fmt.Sprintf("It is the value of --%s: %s.", f.Name, cli.Redact(strings.TrimRight(wrong.Error(), "."))))
 		}
 	})
 	return err
@@ -51,33 +52,61 @@ func setOption(f *pflag.Flag, value string) error {
 	return f.Value.Set(strconv.FormatBool(on))
 }
 
-// unusedOptions returns warnings of options of serve that have no effect. An empty option is no error,
+// emptyOptions returns warnings of options of serve that have no value. An empty option is no error,
 // because scripts use it for one that only some nodes have.
-func unusedOptions(flags *pflag.FlagSet) (warnings []string) {
+func emptyOptions(flags *pflag.FlagSet) (warnings []string) {
 	flags.Visit(func(f *pflag.Flag) {
 		if f.Value.String() == "" {
 			warnings = append(warnings, fmt.Sprintf("--%s is empty, so it counts as not given.", f.Name))
 		}
 	})
-	return append(warnings, mistypedVariables(flags, os.Environ())...)
+	return warnings
 }
 
-// mistypedVariables returns warnings of variables that are nearly an option's. Others are left alone, because
-// Kubernetes and scripts set some that begin with MONIKER_ as well.
-func mistypedVariables(flags *pflag.FlagSet, environment []string) (warnings []string) {
-	var known cobra.Command // only for its suggestions
+var (
+	// ourVariable matches the name of a variable. It ends at any sign, because a line such as "NAME: VALUE"
+	// makes the value a part of the name.
+	ourVariable = regexp.MustCompile(`(?i)^MONIKER_[\w-]*`)
+	// foreignVariable matches the variable of the systemd unit, and those that Kubernetes sets for a service.
+	foreignVariable = regexp.MustCompile(`^MONIKER_OPTIONS=|^\w+_(SERVICE_(HOST|PORT)|PORT_\d+_(TCP|UDP|SCTP)|PORT=\w+://)`)
+)
+
+// unknownVariables returns a warning for each variable that begins with MONIKER_ and is no option's. A
+// warning has no value, because that may be a secret.
+func unknownVariables(flags *pflag.FlagSet, environment []string) (warnings []string) {
+	var known []string
 	flags.VisitAll(func(f *pflag.Flag) {
-		known.AddCommand(&cobra.Command{Use: variableOf(f.Name), Hidden: f.Hidden, Run: func(*cobra.Command, []string) {}})
+		if !f.Hidden {
+			known = append(known, variableOf(f.Name))
+		}
 	})
 	for _, entry := range environment {
-		name, _, _ := strings.Cut(entry, "=")
-		option, ours := strings.CutPrefix(name, "MONIKER_")
-		known.SuggestionsMinimumDistance = min(len(option)/3, 2)
-		if near := known.SuggestionsFor(name); ours && len(near) > 0 && !slices.Contains(near, name) {
-			warnings = append(warnings, fmt.Sprintf("%s is no option, so it is ignored. Did you mean %s?", shown(name), strings.Join(near, " or ")))
+		switch name := ourVariable.FindString(entry); {
+		case name == "" || foreignVariable.MatchString(entry):
+		case !strings.HasPrefix(entry, name+"="):
+			warnings = append(warnings, name+" has no = right after its name, so it is ignored.")
+		case !slices.Contains(known, name):
+			warnings = append(warnings, name+" is no option, so it is ignored. "+variableHint(name, known))
 		}
 	}
 	return warnings
+}
+
+// variableHint says what to write in the place of an unknown variable.
+func variableHint(name string, known []string) string {
+	for _, secret := range []string{"MONIKER_SECRET", "MONIKER_TOKEN"} {
+		if strings.HasPrefix(name, secret+"_") {
+			return "To name a file: " + secret + "=@FILE"
+		}
+	}
+	speller := cobra.Command{SuggestionsMinimumDistance: min((len(name)-len("MONIKER_"))/3, 2)}
+	for _, option := range known {
+		speller.AddCommand(&cobra.Command{Use: option, Run: func(*cobra.Command, []string) {}})
+	}
+	if near := speller.SuggestionsFor(name); len(near) > 0 {
+		return "Did you mean " + strings.Join(near, " or ") + "?"
+	}
+	return "See 'moniker serve --help' for options, and 'moniker admin setting list' for settings."
 }
 
 // withServiceHint adds where the options come from to an error about them, if systemd has started this

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -41,8 +42,11 @@ func command(t *testing.T, args ...string) (exit int, out, errs string) {
 	t.Helper()
 	var o, e bytes.Buffer
 	exit = Main(t.Context(), args, Streams{In: strings.NewReader(""), Out: &o, Err: &e})
-	return exit, o.String(), e.String()
+	return exit, o.String(), testSwitchWarning.ReplaceAllString(e.String(), "")
 }
+
+// testSwitchWarning matches what serve says of the variables that choose the tests.
+var testSwitchWarning = regexp.MustCompile(`.*MONIKER_(CI|LONG) is no option.*\n`)
 
 func wantTrouble(t *testing.T, err error, exit int, what string) {
 	t.Helper()

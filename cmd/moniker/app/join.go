@@ -23,7 +23,7 @@ type enrolment struct {
 	folder  *folder.Folder
 	was     folder.Record // of the last start
 	network *boundNetwork
-	secret  transport.JoinToken // that the nodes share; may be zero
+	secret  sharedSecret
 	standby *standby
 }
 
@@ -84,11 +84,19 @@ func (e enrolment) admit(ctx context.Context, r folder.Record, keys folder.Keys)
 	case c.isComplete():
 		return e.seek(ctx, r, keys)
 	case c.Init:
-		return newCluster(r, keys)
+		return e.found(r, keys)
 	case c.Join != "":
 		return join(ctx, c, r, keys, e.network)
 	}
 	return r, keys, e.config.notInCluster(r)
+}
+
+// found makes a new cluster, unless its secret may be guessed.
+func (e enrolment) found(r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
+	if e.secret.flaw != nil {
+		return r, keys, e.secret.flaw
+	}
+	return newCluster(r, keys)
 }
 
 // newCluster makes a cluster's id and its CA, and the SSH host key that all its nodes share

@@ -2,11 +2,16 @@ package app
 
 import (
 	"errors"
+	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"runtime"
+	"strings"
 	"sync"
 	"syscall"
+
+	"github.com/hashicorp/go-hclog"
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
@@ -26,6 +31,22 @@ func listen(network transport.Network, addr, flag string) (net.Listener, error) 
 		return nil, cli.Failf("To use another address: "+flag+" HOST:PORT", "cannot listen on %s: %s.", addr, cli.Reason(err))
 	}
 	return l, nil
+}
+
+// warnOfLoopback warns if l listens on loopback although addr, the value of flag, does not say so. Debian's
+// /etc/hosts gives the host's name such an address. l may be nil.
+func warnOfLoopback(log hclog.Logger, l net.Listener, addr, flag string) {
+	host, port, _ := net.SplitHostPort(addr)
+	if l == nil || net.ParseIP(host) != nil || strings.Contains(strings.ToLower(host), "localhost") {
+		return
+	}
+	if bound, err := netip.ParseAddrPort(l.Addr().String()); err == nil && bound.Addr().IsLoopback() {
+		hint := flag + " :" + port
+		if flag != "--metrics" {
+			hint += " --advertise-" + strings.TrimPrefix(flag, "--") + " " + addr
+		}
+		log.Warn(fmt.Sprintf("%s is %s here, so other machines cannot connect to %s. To listen on all addresses: %s", host, bound.Addr(), addr, hint))
+	}
 }
 
 // listenForMetrics returns nil if the node has no --metrics.

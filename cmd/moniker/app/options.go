@@ -100,6 +100,22 @@ func (c Config) checkOptions() error {
 	return nil
 }
 
+// checkPlaceholders refuses an option of r with a placeholder that no tool has replaced. If the last start, was,
+// had the same value, it only returns a warning.
+func checkPlaceholders(was, r folder.Record) (warnings []string, err error) {
+	before := options(new(Config), &was)
+	for i, o := range options(new(Config), &r) {
+		switch err := cli.CheckPlaceholder("--"+o.flag, *o.kept); {
+		case err == nil || o.flag == "secret": // its file is read at once
+		case *o.kept == *before[i].kept:
+			warnings = append(warnings, err.Error())
+		default:
+			return nil, err
+		}
+	}
+	return warnings, nil
+}
+
 // applyOptions returns r with the options that c has.
 func (c Config) applyOptions(r folder.Record) folder.Record {
 	c.Secret = c.secretOption()
@@ -245,10 +261,10 @@ func addressHint(s string) string {
 // unseen reports whether r cannot be seen in a message.
 func unseen(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }
 
-// shown returns a wrong value for a message, in quotes if a character of it could not be seen.
+// shown returns a wrong value for a message, without secrets, and in quotes if a character of it could not be seen.
 func shown(value string) string {
 	if strings.ContainsFunc(value, unseen) {
-		return strconv.Quote(value)
+		return strconv.Quote(cli.Redact(value))
 	}
-	return value
+	return cli.Redact(value)
 }

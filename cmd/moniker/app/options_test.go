@@ -41,31 +41,64 @@ func wantUsage(t *testing.T, says string, line ...string) {
 	}
 }
 
-// --help ends each line, so that a command does not run if the rule is broken.
-func TestEveryOptionGivenTwiceIsUsedOrRefused(t *testing.T) {
-	refused := 0
+// --help ends each line, so that no command runs.
+func TestEveryOptionMayBeRepeated(t *testing.T) {
+	tried := 0
 	eachOption(func(line []string, f *pflag.Flag) {
-		if _, list := f.Value.(pflag.SliceValue); !list {
-			wantUsage(t, "--"+f.Name+" is given twice", append(line, "--"+f.Name+"=0", "--"+f.Name+"=1", "--help")...)
-			refused++
+		if _, list := f.Value.(pflag.SliceValue); list {
+			return
 		}
+		last := "=1"
+		if f.Name == "init-wait" {
+			last = "=1s"
+		}
+		exit, _, errs := command(t, append(line, "--"+f.Name+"=0", "--"+f.Name+last, "--help")...)
+		if exit != cli.Done || errs != "moniker: --"+f.Name+" is given more than once, so its last value counts.\n" {
+			t.Errorf("%s --%s: exit status %d: %s", line, f.Name, exit, errs)
+		}
+		tried++
 	})
-	if refused < 200 {
-		t.Errorf("only %d options were tried", refused)
+	if tried < 200 {
+		t.Errorf("only %d options were tried", tried)
 	}
-	wantUsage(t, "--output is given twice", "admin", "-ojson", "status", "--output", "table")
-	wantUsage(t, "--dir is given twice", "admin", "--dir", "a", "status", "--dir=b")
-	wantUsage(t, "--peer is missing", "serve", "--dir", "none", "--dir=none", "--init", "--init=true", "--advertise-peer=a:1")
+}
+
+func TestLastValueOfAnOptionCounts(t *testing.T) {
+	wantUsage(t, "invalid address for --ssh: last.", "serve", "--dir=", "--dir=none", "--ssh=first", "--ssh=last")
+	wantUsage(t, `"@message":"--ssh is given more than once`, "serve", "--dir=none", "--ssh=first", "--ssh=last", "--log-format=json")
+	wantUsage(t, "the value of --dir is empty.", "admin", "--dir=a", "--dir=", "status")
+	_, _, errs := command(t, "admin", "--dir=", "status", "--dir", "other")
+	wantIn(t, errs, "./other")
+	wantIn(t, errs, "--dir is given more than once")
+	if warnings := cli.Overridden(Tree(), strings.Fields("serve --dir a --dir=a --init --init=true --join a --join b")); warnings != nil {
+		t.Errorf("nothing is overridden: %q", warnings)
+	}
+}
+
+func TestWarningDoesNotSpoilABackup(t *testing.T) {
+	file, err := os.Create(filepath.Join(t.TempDir(), "backup"))
+	must(t, err)
+	defer file.Close()
+	warnOfLocalOptions([]string{"--dir=a", "--dir=b", "backup"}, Streams{Out: file, Err: file})
+	if infoOf(file).Size() > 0 {
+		t.Error("the warning is in the file")
+	}
 }
 
 func TestEmptyValueIsRefusedUnlessItIsHarmless(t *testing.T) {
 	harmless := map[string][]string{
-		"serve":   {"name", "ssh", "peer", "advertise-peer", "advertise-ssh", "metrics", "join", "token", "log-format"},
+		"serve":   {"name", "ssh", "peer", "advertise-peer", "advertise-ssh", "metrics", "join", "token", "log-format", "ssh-config"},
+		"chat":    {"identity", "config"},
 		"restore": {"advertise-peer", "advertise-ssh"},
 		"admin":   {"reason", "note"},
 	}
 	eachOption(func(line []string, f *pflag.Flag) {
-		if !slices.Contains(harmless[line[0]], f.Name) {
+		filter := slices.Contains(line, "audit") && (f.Name == "by" || f.Name == "since")
+		if filter || slices.Contains(harmless[line[0]], f.Name) {
+			if exit, _, errs := command(t, append(line, "--"+f.Name+"=", "--help")...); exit != cli.Done {
+				t.Errorf("%s: %s", line, errs)
+			}
+		} else {
 			wantUsage(t, "the value of --"+f.Name+" is empty.", append(line, "--"+f.Name+"=", "--help")...)
 		}
 	})
@@ -79,6 +112,7 @@ func TestOptionsThatWouldBeMisreadAreNamed(t *testing.T) {
 		"admin|ban|add|mal|--reason|--dir=n1":         "--reason requires a value, and --dir is another option.",
 		"serve|--init|false":                          "write --init=false.",
 		"admin|watch|--json|True":                     "write --json=true.",
+		"admin|ban|add|mal|--address|false":           "write --address=false.",
 		"admin|audit|--last|010":                      "without zeros before it",
 		"serve|-dir|n1":                               "-dir has the wrong dashes. Type --dir",
 		"serve|–dir|n1":                               "–dir has the wrong dashes. Type --dir",
@@ -104,7 +138,7 @@ func TestOptionsThatWouldBeMisreadAreNamed(t *testing.T) {
 func TestTextThatOnlyResemblesAnOptionIsTaken(t *testing.T) {
 	for _, line := range []string{
 		"ban|add|mal|--reason=--address", "ban|add|mal|--reason|--address was not enough", "ban|add|mal|--reason|–for",
-		"ban|add|mal|--reason|", "motd|set|--|--json|true|–dir", "motd|set|a|–|b|–|ö",
+		"ban|add|mal|--reason|", "nick|show|--json|true", "motd|set|--|--json|true|–dir", "motd|set|a|–|b|–|ö",
 	} {
 		if err := cli.CheckOptions(admin.Tree(), strings.Split(line, "|")); err != nil {
 			t.Errorf("%s: %v", line, err)
@@ -201,17 +235,53 @@ func TestServiceNamesTheFileOfItsOptions(t *testing.T) {
 	}
 }
 
-func TestMistypedVariableGetsAWarning(t *testing.T) {
-	for name, meant := range map[string]string{
-		"MONIKER_BACKUP_KEPP": "MONIKER_BACKUP_KEEP", "MONIKER_BACKUPDIR": "MONIKER_BACKUP_DIR", "MONIKER_METRIC": "MONIKER_METRICS",
-		"MONIKER_PEER": "", "MONIKER_OPTIONS": "", "MONIKER_PORT": "", "MONIKER_CI": "",
+func TestUnknownVariableGetsAWarning(t *testing.T) {
+	serve, _, _ := Tree().Find([]string{"serve"})
+	for entry, says := range map[string]string{
+		"MONIKER_BACKUP_KEPP=hush": "MONIKER_BACKUP_KEEP?", "MONIKER_BACKUPDIR=hush": "MONIKER_BACKUP_DIR?", "MONIKER_METRIC=": "MONIKER_METRICS?",
+		"moniker_secret=hush": "MONIKER_SECRET?", "MONIKER_SECRET: hush=": "MONIKER_SECRET has no =",
+		"MONIKER_SECRET_FILE=hush": "MONIKER_SECRET=@FILE", "MONIKER_TOKEN_PATH=hush": "MONIKER_TOKEN=@FILE",
+		"MONIKER_ALLOWLIST=1": "admin setting", "MONIKER_PORT=22": "MONIKER_PORT is no option", "MONIKER_SSH_PORT=22": "is no option",
+		"MONIKER_PEER=a:1": "", "MONIKER_SECRET=hush": "", "MONIKER_OPTIONS=": "", "HOME=/": "",
+		"MONIKER_PORT=tcp://10.0.0.1:22": "", "MONIKER_NODES_SERVICE_PORT_SSH=22": "", "MONIKER_PORT_22_TCP_ADDR=10.0.0.1": "",
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Setenv(name, "")
-			_, _, errs := command(t, "serve")
-			if strings.Contains(errs, name+" is no option") != (meant != "") || !strings.Contains(errs, meant) {
-				t.Errorf("it says %s", errs)
-			}
-		})
+		got := strings.Join(unknownVariables(serve.Flags(), []string{entry}), "")
+		if (got == "") != (says == "") || !strings.Contains(got, says) || strings.Contains(got, "hush") {
+			t.Errorf("%s: got %q, want %q", entry, got, says)
+		}
+	}
+	t.Setenv("MONIKER_ALLOWLIST", "1")
+	wantUsage(t, "MONIKER_ALLOWLIST is no option", "serve", "--dir", "none")
+}
+
+func TestPlaceholderIsRefusedBeforeAnythingIsCreated(t *testing.T) {
+	t.Chdir(t.TempDir())
+	node := []string{"serve", "--dir=n1", "--name=n1", "--ssh", ports.FreeAddr(t), "--peer", ports.FreeAddr(t), "--join", ports.FreeAddr(t), "--token=@none"}
+	for _, option := range []string{
+		"--dir=$STATE_DIRECTORY", "--dir=data/${NAME}/node", "--dir=data-$(POD)", "--dir={{ dir }}", "--dir=%APPDATA%", "--dir=%S/moniker", "--dir=`pwd`",
+		"--backup-dir=$BACKUPS", "--advertise-ssh=%H:2222", "--advertise-peer={{host}}:7201", "--advertise-ssh=<host>:22",
+	} {
+		wantUsage(t, "has a placeholder that no tool has replaced", append(node, option)...)
+	}
+	wantUsage(t, "has a placeholder", "restore", "--dir=n1", "--from=none", "--advertise-ssh=%H:22")
+	if left, _ := os.ReadDir("."); len(left) > 0 {
+		t.Errorf("it has created %v", left)
+	}
+	for _, value := range []string{"[fe80::1%eth0]:1,[fe80::2%eth0]:1", "my%20chat%C3%A9", "share$/100%"} {
+		must(t, cli.CheckPlaceholder("it", value))
+	}
+}
+
+func TestNodeKeepsWhatItHasUnderAnOddName(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "$STATE_DIRECTORY")
+	must(t, os.Mkdir(dir, 0o700))
+	for _, path := range []string{dir, filepath.Join(dir, "new")} {
+		f, err := folder.Open(path, folder.Node)
+		must(t, err)
+		f.Close()
+	}
+	r := folder.Record{Advertise: "%H:7201"}
+	if warnings, err := checkPlaceholders(r, r); err != nil || len(warnings) != 1 {
+		t.Errorf("a value of the last start: %q, %v", warnings, err)
 	}
 }

@@ -104,7 +104,7 @@ func at(r folder.Record, addr string) folder.Record {
 
 func (e enrolment) seeker(r folder.Record, key transport.NodeKey) peers.Seeker {
 	return peers.Seeker{
-		Network: e.network, Listener: e.network.listener(), Key: key, Secret: e.secret, Name: r.Name, Peers: peersOf(r), Peer: ownEntry(r),
+		Network: e.network, Listener: e.network.listener(), Key: key, Secret: e.secret.token, Name: r.Name, Peers: peersOf(r), Peer: ownEntry(r),
 		Resolver: net.DefaultResolver, Confirmed: e.config.Init, Quiet: e.config.InitWait, Waits: e.standby.waits, Reason: cli.Reason,
 		Applicant: func(peer string) cluster.Applicant { return applicant(at(r, peer), true) },
 	}
@@ -118,7 +118,7 @@ func (e enrolment) seek(ctx context.Context, r folder.Record, keys folder.Keys) 
 	case err != nil:
 		return r, keys, err
 	case found.Joined == nil:
-		return newCluster(at(r, found.Peer), keys)
+		return e.found(at(r, found.Peer), keys)
 	}
 	return joined(found.Via, *found.Joined, at(r, found.Peer), keys)
 }

@@ -319,8 +319,8 @@ func TestWrongSharedOptionsAreNamed(t *testing.T) {
 		t.Setenv("MONIKER_SECRET", path)
 		wantUsage(t, "MONIKER_SECRET=@FILE", "serve", "--dir", "n1", "--peers", "a:1")
 	}
-	if _, err := parseSecret("/"+aSecret[1:], "a file"); err != nil {
-		t.Errorf("base64 that begins with a slash: %v", err)
+	if secret, err := parseSecret("/"+aSecret[1:], "a file"); err != nil || secret.flaw != nil {
+		t.Errorf("base64 that begins with a slash: %v, %v", err, secret.flaw)
 	}
 }
 

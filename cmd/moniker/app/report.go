@@ -15,6 +15,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/sshfront/render"
+	"moniker/transport"
 )
 
 // reporter writes what a node reports while its folder is locked: the log, to DIR/log and to standard
@@ -177,9 +178,9 @@ func (s logStyle) exitLine(err error) []byte {
 	}
 	args := []any{"status", e.Exit}
 	if e.Do != "" {
-		args = append(args, "hint", oneLine(e.Do))
+		args = append(args, "hint", oneLine(transport.HideSecrets(e.Do)))
 	}
-	return s.line(hclog.Error, "exiting: "+strings.TrimSuffix(strings.ReplaceAll(e.What, "\n", "; "), "."), args...)
+	return s.line(hclog.Error, "exiting: "+strings.TrimSuffix(strings.ReplaceAll(transport.HideSecrets(e.What), "\n", "; "), "."), args...)
 }
 
 // oneLine joins the lines of a hint. An indented line is a command, and a semicolon ends it.

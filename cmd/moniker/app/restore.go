@@ -81,6 +81,9 @@ func restore(ctx context.Context, c Config, from string, s Streams) error {
 	if err != nil {
 		return err
 	}
+	if _, err := checkPlaceholders(folder.Record{}, r); err != nil {
+		return err
+	}
 	input := from
 	if from == stdin {
 		input = ""

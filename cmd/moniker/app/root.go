@@ -29,8 +29,16 @@ func Main(ctx context.Context, args []string, s Streams) int {
 	exit := cli.Done
 	out := &checked{Writer: s.Out}
 	root := tree(s, out, &exit)
+	serves := len(args) > 0 && args[0] == "serve"
+	for _, warning := range cli.Overridden(root, args) {
+		if serves {
+			s.Err.Write(styleOfArgs(args[1:]).warning(warning))
+		} else {
+			cli.Warn(s.Err, warning)
+		}
+	}
 	if err := cli.Execute(ctx, root, args); err != nil {
-		if len(args) > 0 && args[0] == "serve" {
+		if serves {
 			return styleOfArgs(args[1:]).printError(s.Err, withServiceHint(err))
 		}
 		return cli.Print(s.Err, err)
@@ -81,8 +89,10 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 	var fd, switches int
 	cmd := cli.Command("serve", "run a node", func(cmd *cobra.Command, _ []string) error {
 		var wrong error
+		var unknown []string
 		if fd == 0 { // all nodes of a demo inherit its environment, and only one could use a port
 			wrong = readEnvironment(cmd.Flags())
+			unknown = unknownVariables(cmd.Flags(), os.Environ())
 		}
 		signal.Ignore(syscall.SIGPIPE) // the node keeps running when the reader of its output ends
 		hangup := make(chan os.Signal, 1)
@@ -94,7 +104,7 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 		c.Hangup = hangup
 		c.Stdout = out
 		c.Stderr = errs
-		for _, warning := range unusedOptions(cmd.Flags()) {
+		for _, warning := range append(emptyOptions(cmd.Flags()), unknown...) {
 			errs.Write(style.warning(warning))
 		}
 		var last bytes.Buffer
@@ -132,7 +142,7 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 	flags.MarkHidden("until-eof-of-fd")
 	flags.IntVar(&switches, "switch-fd", 0, "read commands that cut and heal links to other nodes from this file descriptor")
 	flags.MarkHidden("switch-fd")
-	cli.AllowEmpty(flags, "name", "ssh", "peer", "advertise-peer", "advertise-ssh", "metrics", "join", "token", "log-format")
+	cli.AllowEmpty(flags, "name", "ssh", "peer", "advertise-peer", "advertise-ssh", "metrics", "join", "token", "log-format", "ssh-config")
 	return cmd
 }
 

@@ -1,10 +1,14 @@
 package app
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/hashicorp/go-hclog"
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
@@ -24,8 +28,14 @@ func checkSecretOption(flag, value string) error {
 	if !strings.HasPrefix(value, "@") || value == "@" {
 		return usageError(flag+" requires a file: "+flag+" @FILE.", "Every user of this machine can read command lines. The secret can also be in MONIKER_SECRET.")
 	}
+	if _, err := os.Stat(cli.ExpandPath(value[1:])); err != nil && mayBeSecret(value) {
+		return usageError("the secret begins with @, and so is taken for a file, which cannot be read: "+cli.Reason(err)+".", makeSecret)
+	}
 	return nil
 }
+
+// mayBeSecret reports whether the name of a file that cannot be read may be its content, which no error shows.
+func mayBeSecret(name string) bool { return len(name) >= minSecret && !cli.LooksLikePath(name) }
 
 // readSecretVariable gives c what MONIKER_SECRET has, unless it has a secret.
 func (c *Config) readSecretVariable() {
@@ -50,48 +60,81 @@ func (c Config) secretOption() string {
 	return c.Secret
 }
 
-// secret returns the secret that the nodes share, or the zero value if there is none.
-func (c Config) secret(r folder.Record) (transport.JoinToken, error) {
+// sharedSecret is the secret that the nodes share.
+type sharedSecret struct {
+	token transport.JoinToken // zero if there is no secret, or one that no cluster can have
+	flaw  error               // why no cluster may be founded with it; nil if it is good
+}
+
+// secretForStart returns the secret with which a node starts, and warns of its flaw. A new node is refused
+// only if no cluster can have that secret, because it may be about to join one.
+func (c Config) secretForStart(r folder.Record, log hclog.Logger) (sharedSecret, error) {
+	const unusable = "no node can join by the secret here: "
+	secret, err := c.secret(r)
+	switch {
+	case err != nil && c.Secret == "" && c.SecretText == "": // the folder remembers a file that is gone
+		log.Warn(unusable + err.Error())
+	case err != nil || secret.flaw == nil:
+		return secret, err
+	case secret.token.ID != "":
+		log.Warn(secret.flaw.Error() + " No new cluster is founded with it. To replace it in a cluster: moniker admin token secret set --help")
+	case isNew(r):
+		return secret, secret.flaw
+	default:
+		log.Warn(unusable + secret.flaw.Error())
+	}
+	return secret, nil
+}
+
+// secret reads the secret. It returns the zero value if there is none.
+func (c Config) secret(r folder.Record) (sharedSecret, error) {
 	path, isFile := strings.CutPrefix(r.Secret, "@")
 	switch {
 	case c.SecretText != "":
 		return parseSecret(c.SecretText, "MONIKER_SECRET")
 	case !isFile:
-		return transport.JoinToken{}, nil
+		return sharedSecret{}, nil
 	}
 	file, err := os.Open(path)
-	if err != nil && len(c.Secret) >= minSecret && !strings.Contains(c.Secret, "/") { // so it is not shown
-		return transport.JoinToken{}, usageError("the secret begins with @, and so is taken for a file, which cannot be read.", makeSecret)
-	}
 	if err != nil {
-		return transport.JoinToken{}, cli.Failf("", "cannot read the secret in %s: %s.", cli.Path(path), cli.Reason(err))
+		return sharedSecret{}, cli.Failf("", "cannot read the secret in %s: %s.", cli.Path(path), cli.Reason(err))
 	}
 	defer file.Close()
 	text, err := plain.Read(file, maxSecretFile)
+	if errors.As(err, new(plain.UnreadableError)) { // it quotes the line
+		err = errors.New("it is neither UTF-8 nor UTF-16 text")
+	}
 	if err != nil {
-		return transport.JoinToken{}, usageError(cli.Path(path)+" has no secret: "+cli.Reason(err)+".", "A secret is text. "+makeSecret)
+		return sharedSecret{}, usageError(cli.Path(path)+" has no secret: "+cli.Reason(err)+".", "A secret is text. "+makeSecret)
 	}
 	return parseSecret(text, cli.Path(path))
 }
 
+var (
+	// plainSecret matches base64, hex and words. Nearly all placeholders have other signs.
+	plainSecret = regexp.MustCompile(`^[\pL\pM\pN+/_.,-]+=*$`)
+	// variableName matches the placeholders that have none, such as __CLUSTER_SECRET__.
+	variableName = regexp.MustCompile(`^[A-Z0-9]*_[A-Z0-9_]*$`)
+)
+
 // parseSecret ignores blanks, line ends and quotes around the text, so that a secret is the same in a file
-// and in a variable. Errors name the text as source, and never repeat it.
-func parseSecret(text, source string) (transport.JoinToken, error) {
+// and in a variable. A flaw names the text as source, and never repeats it.
+func parseSecret(text, source string) (secret sharedSecret, err error) {
 	text = strings.Trim(strings.Join(strings.Fields(text), ""), `"'`)
 	_, notAFile := os.Stat(text)
 	switch {
 	case strings.HasPrefix(text, "$(") || strings.HasPrefix(text, "${") || strings.HasPrefix(text, "`"):
-		return transport.JoinToken{}, usageError(source+" has a command or a variable that no shell has replaced.", "Write the secret itself. "+makeSecret)
-	case notAFile == nil || looksLikePath(text):
-		return transport.JoinToken{}, usageError(source+" has the name of a file in place of the secret.", "To name a file: MONIKER_SECRET=@FILE")
+		secret.flaw = usageError(source+" has a command or a variable that no shell has replaced.", "Write the secret itself. "+makeSecret)
+	case notAFile == nil || (strings.HasPrefix(strings.TrimLeft(text, ".~"), "/") && cli.LooksLikePath(text)):
+		secret.flaw = usageError(source+" has the name of a file in place of the secret.", "To name a file: MONIKER_SECRET=@FILE")
 	case utf8.RuneCountInString(text) < minSecret:
-		return transport.JoinToken{}, usageError("the secret in "+source+" is too short: it needs 32 characters.", makeSecret)
+		secret.flaw = usageError("the secret in "+source+" is too short: it needs 32 characters.", makeSecret)
+	case !plainSecret.MatchString(text) || variableName.MatchString(text) || cli.LooksLikePath(text):
+		secret.flaw = usageError("the secret in "+source+" may be a placeholder that no tool has replaced, which others can guess.",
+			"The secret of a new cluster is base64, hex or words, with nothing around it.\n"+makeSecret)
+		fallthrough // a cluster may have it already
+	default:
+		secret.token, err = transport.SecretToken(text)
 	}
-	return transport.SecretToken(text)
-}
-
-// looksLikePath reports whether a text is a path and no random base64, which may begin with a slash too.
-// The file may be one that the node cannot see.
-func looksLikePath(text string) bool {
-	return strings.HasPrefix(strings.TrimLeft(text, ".~"), "/") && (strings.ContainsAny(text, "-_.~") || text == strings.ToLower(text))
+	return secret, err
 }

@@ -88,6 +88,10 @@ func serve(ctx context.Context, c Config) (err error) {
 	if err != nil {
 		return err
 	}
+	warnings, err := checkPlaceholders(was, r)
+	if err != nil {
+		return err
+	}
 	f, err := folder.Open(c.Dir, folder.Node)
 	if err != nil {
 		return err
@@ -98,6 +102,9 @@ func serve(ctx context.Context, c Config) (err error) {
 		return err
 	}
 	defer func() { out.close(err) }()
+	for _, warning := range warnings {
+		out.log.Warn(warning)
+	}
 	if lacks := c.forgotten(was, r); len(lacks) > 0 {
 		out.log.Warn("options of the last start do not count, because a command line with --peers is complete: " + strings.Join(lacks, " "))
 	}
@@ -106,10 +113,8 @@ func serve(ctx context.Context, c Config) (err error) {
 
 // serveFolder runs the node of an open folder. was is the record of its last start, and r that of this one.
 func serveFolder(ctx context.Context, c Config, f *folder.Folder, was, r folder.Record, out *reporter) error {
-	secret, err := c.secret(r)
-	if err != nil && c.Secret == "" && c.SecretText == "" { // the folder remembers a file that is gone
-		out.log.Warn("no node can join by the secret here: " + err.Error())
-	} else if err != nil {
+	secret, err := c.secretForStart(r, out.log)
+	if err != nil {
 		return err
 	}
 	ssh, err := listen(transport.TCP{}, r.SSH, "--ssh")
@@ -117,6 +122,7 @@ func serveFolder(ctx context.Context, c Config, f *folder.Folder, was, r folder.
 		return err
 	}
 	defer ssh.Close()
+	warnOfLoopback(out.log, ssh, r.SSH, "--ssh")
 	if r.Peers != "" { // the node may wait for long, and clients and load balancers should pass it over
 		ssh.Close()
 		ssh = nil
@@ -126,10 +132,11 @@ func serveFolder(ctx context.Context, c Config, f *folder.Folder, was, r folder.
 	if err != nil {
 		return err
 	}
+	warnOfLoopback(out.log, peer, r.Peer, "--peer")
 	network := &boundNetwork{Network: peerNetwork, l: peer}
 	defer network.Close()
 	p := parts{
-		folder: f, network: network, clock: clock, ssh: ssh, secret: secret, metrics: metrics.New(), hostKeys: newHostKeys(),
+		folder: f, network: network, clock: clock, ssh: ssh, secret: secret.token, metrics: metrics.New(), hostKeys: newHostKeys(),
 		out: out, log: out.log,
 	}
 	scrape, err := listenForMetrics(r)
@@ -137,6 +144,7 @@ func serveFolder(ctx context.Context, c Config, f *folder.Folder, was, r folder.
 		return err
 	}
 	defer closeIfOpen(scrape)
+	warnOfLoopback(out.log, scrape, r.Metrics, "--metrics")
 	waiting := &standby{name: r.Name, out: out}
 	enrol := func() (err error) {
 		p.record, p.keys, err = enrolment{config: c, folder: f, was: was, network: network, secret: secret, standby: waiting}.enrol(ctx, r)

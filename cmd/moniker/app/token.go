@@ -29,6 +29,9 @@ func Token(value, environment string, read func(path string) ([]byte, error)) (f
 	case isFile && path != "":
 		return func() (transport.JoinToken, error) {
 			data, err := read(path)
+			if err != nil && mayBeSecret(path) {
+				return transport.JoinToken{}, cli.Failf("After @ comes the name of a file, and not the token.", "cannot read the file of the token: %s.", cli.Reason(err))
+			}
 			if err != nil {
 				return transport.JoinToken{}, cli.Failf("", "cannot read %s: %s.", inputName(path), cli.Reason(err))
 			}
@@ -74,7 +77,7 @@ func findToken(data []byte, source string) (token transport.JoinToken, err error
 	case bytes.HasPrefix(text, []byte("moniker: ")):
 		return token, cli.Failf(makeOne, "%s has an error message in place of a join token.", source)
 	}
-	return token, cli.Failf("A token looks like monik1.ID.SECRET, and @FILE names a file with one.\n"+makeOne, "%s has no join token.", source)
+	return token, cli.Failf("A token begins with monik1, and @FILE names a file with one.\n"+makeOne, "%s has no join token.", source)
 }
 
 // readTokenFile reads enough of a file for findToken.

@@ -31,6 +31,9 @@ func secretIn(path, name string) (secret, _ string, err error) {
 		}
 		path = filepath.Join(dir, "moniker", name)
 	}
+	if err := cli.CheckPlaceholder("the name of the file", path); err != nil {
+		return "", "", err
+	}
 	text, err := readSecret(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		text = rand.Text()

@@ -37,6 +37,7 @@ func Command(in io.Reader, out io.Writer, exit *int) *cobra.Command {
 		"  moniker chat alice@chat1,chat2,chat3\n" +
 		"  moniker chat ssh://alice@chat1:2222"
 	o.AddFlags(cmd.Flags())
+	cli.AllowEmpty(cmd.Flags(), "identity", "config")
 	cmd.Flags().BoolVar(&printConfig, "print-config", false, "print an ssh_config for ssh, with all nodes")
 	return cmd
 }

@@ -20,7 +20,7 @@ func Group(name, short string, children ...*cobra.Command) *cobra.Command {
 		if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
 			do = "Did you mean " + cmd.CommandPath() + " " + near[0] + "?\n" + do
 		}
-		return &Error{Exit: Usage, What: fmt.Sprintf("unknown command: %s %s.", cmd.CommandPath(), args[0]), Do: do}
+		return &Error{Exit: Usage, What: fmt.Sprintf("unknown command: %s %s.", cmd.CommandPath(), Redact(args[0])), Do: do}
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !cmd.HasParent() {
@@ -54,7 +54,7 @@ func Command(use, short string, run func(cmd *cobra.Command, args []string) erro
 			case len(args) < want:
 				return UsageErrorf(cmd, "%s is missing.", strings.Fields(use)[1+len(args)])
 			case len(args) > want:
-				return UsageErrorf(cmd, "unexpected argument: %s.", args[want])
+				return UsageErrorf(cmd, "unexpected argument: %s.", Redact(args[want]))
 			}
 			return nil
 		},
@@ -73,7 +73,7 @@ func HelpCommand() *cobra.Command {
 				return found.RunE(found, append(rest, "--help"))
 			}
 			if err != nil || len(rest) > 0 {
-				return &Error{Exit: Usage, What: "unknown command: " + strings.Join(args, " ") + ".", Do: subcommands(cmd.Root())}
+				return &Error{Exit: Usage, What: "unknown command: " + Redact(strings.Join(args, " ")) + ".", Do: subcommands(cmd.Root())}
 			}
 			return found.Help()
 		},
@@ -96,11 +96,11 @@ func FlagError(cmd *cobra.Command, err error) error {
 		if unknown.GetSpecifiedShortnames() != "" {
 			name = "-" + unknown.GetSpecifiedName()
 		}
-		return UsageErrorf(cmd, "%s has no option %s.", cmd.CommandPath(), name)
+		return UsageErrorf(cmd, "%s has no option %s.", cmd.CommandPath(), Redact(name))
 	case errors.As(err, &bare):
 		return UsageErrorf(cmd, "--%s requires a value.", bare.GetFlag().Name)
 	case errors.As(err, &bad):
-		return UsageErrorf(cmd, "invalid value for --%s: %s.", bad.GetFlag().Name, bad.GetValue())
+		return UsageErrorf(cmd, "invalid value for --%s: %s.", bad.GetFlag().Name, Redact(bad.GetValue()))
 	}
 	return UsageErrorf(cmd, "the options cannot be read. If a text begins with dashes, put -- before it.")
 }

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"moniker/transport"
 )
 
 // Exit statuses. Scripts rely on them.
@@ -39,7 +41,8 @@ func Failf(do, format string, args ...any) *Error {
 }
 
 // Print writes err to w as "moniker: " and what happened, then the hint, indented. It
-// returns the exit status: Done for nil, Failed for an error that is not an Error.
+// returns the exit status: Done for nil, Failed for an error that is not an Error. It hides the
+// secrets of join tokens, wherever the user has put them.
 func Print(w io.Writer, err error) int {
 	if err == nil {
 		return Done
@@ -52,8 +55,15 @@ func Print(w io.Writer, err error) int {
 	if e.Do != "" {
 		out += "  " + strings.ReplaceAll(strings.TrimRight(e.Do, "\n"), "\n", "\n  ") + "\n"
 	}
-	io.WriteString(w, out)
+	io.WriteString(w, transport.HideSecrets(out))
 	return e.Exit
+}
+
+// Warn writes each warning to w as a line.
+func Warn(w io.Writer, warnings ...string) {
+	for _, warning := range warnings {
+		io.WriteString(w, "moniker: "+warning+"\n")
+	}
 }
 
 // Path returns p for display. A relative path begins with "./".

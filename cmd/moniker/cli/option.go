@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,7 +22,6 @@ func Execute(ctx context.Context, root *cobra.Command, args []string) error {
 		}
 		clean[i] = strings.TrimSuffix(arg, "\r")
 	}
-	root.InitDefaultCompletionCmd(clean...)
 	if err := CheckOptions(root, clean); err != nil {
 		return err
 	}
@@ -32,40 +32,77 @@ func Execute(ctx context.Context, root *cobra.Command, args []string) error {
 // CheckOptions refuses a command line whose options would be misread. It sets no option, and leaves
 // unknown ones to cobra. These rules hold for all commands:
 //
-//   - An option has one value, unless it is a list. The same value may be repeated.
+//   - Only the last value of an option counts, unless it is a list. See Overridden.
 //   - A value is not empty, as an unset shell variable leaves it, unless AllowEmpty says so.
 //   - An option is not taken for the value of the one before it.
 //   - An option with wrong dashes, and the word after a switch, are not taken for arguments.
 func CheckOptions(root *cobra.Command, args []string) error {
-	cmd, args, err := root.Find(args)
-	if err != nil || cmd.DisableFlagParsing {
+	cmd, args, given := parse(root, args)
+	if cmd == nil {
 		return nil
 	}
-	cmd.InitDefaultHelpFlag() // it also adds the inherited options
 	if err := checkWords(cmd, args); err != nil {
 		return err
 	}
-	given := map[string]string{}
-	cmd.Flags().ParseAll(args, func(f *pflag.Flag, value string) error {
-		_, list := f.Value.(pflag.SliceValue)
-		switch before, twice := given[f.Name]; {
-		case twice && before != value && !list:
-			err = UsageErrorf(cmd, "--%s is given twice with different values, and takes only one.", f.Name) // a value may be a secret
-		case value == "" && f.Annotations[mayBeEmpty] == nil:
-			err = &Error{Exit: Usage, What: "the value of --" + f.Name + " is empty.", Do: "If it comes from a variable, that is not set."}
-		case f.Value.Type() == "int" && octal.MatchString(value):
-			err = UsageErrorf(cmd, "--%s takes a number without zeros before it, not %s.", f.Name, value)
+	for _, o := range given {
+		switch {
+		case o.overridden:
+		case o.value == "" && o.flag.Annotations[mayBeEmpty] == nil:
+			return &Error{Exit: Usage, What: "the value of --" + o.flag.Name + " is empty.", Do: "If it comes from a variable, that is not set."}
+		case o.flag.Value.Type() == "int" && octal.MatchString(o.value):
+			return UsageErrorf(cmd, "--%s takes a number without zeros before it, not %s.", o.flag.Name, Redact(o.value))
 		}
-		given[f.Name] = value
-		return err
+	}
+	return nil
+}
+
+// Overridden returns a warning for each option that a command line repeats with another value. With names,
+// it looks only at these options. A warning has no value, because that may be a secret.
+func Overridden(root *cobra.Command, args []string, names ...string) (warnings []string) {
+	_, _, given := parse(root, args)
+	for _, o := range given {
+		if o.overridden && (len(names) == 0 || slices.Contains(names, o.flag.Name)) {
+			warnings = append(warnings, "--"+o.flag.Name+" is given more than once, so its last value counts.")
+		}
+	}
+	slices.Sort(warnings)
+	return slices.Compact(warnings)
+}
+
+// givenOption is an option at one place of a command line.
+type givenOption struct {
+	flag       *pflag.Flag
+	value      string
+	overridden bool // another value follows, and replaces this one
+}
+
+// parse returns the command of a line, its words, and the options before the first wrong one. It sets no
+// option. cmd is nil if the command is unknown or parses its options itself.
+func parse(root *cobra.Command, args []string) (cmd *cobra.Command, words []string, given []givenOption) {
+	root.InitDefaultCompletionCmd(args...)
+	cmd, words, err := root.Find(args)
+	if err != nil || cmd.DisableFlagParsing {
+		return nil, nil, nil
+	}
+	cmd.InitDefaultHelpFlag() // it also adds the inherited options
+	last := map[*pflag.Flag]string{}
+	cmd.Flags().ParseAll(words, func(f *pflag.Flag, value string) error {
+		given = append(given, givenOption{flag: f, value: value})
+		last[f] = value
+		return nil
 	})
-	return err
+	for i, o := range given {
+		_, list := o.flag.Value.(pflag.SliceValue)
+		given[i].overridden = !list && o.value != last[o.flag]
+	}
+	return cmd, words, given
 }
 
 // octal matches the numbers that pflag would read as another one.
 var octal = regexp.MustCompile(`^0+[1-9][0-9]`)
 
 // checkWords looks for words that pflag would take for something other than what they look like.
+// cmd and args are results of parse.
 func checkWords(cmd *cobra.Command, args []string) error {
 	for i := 0; i < len(args) && args[i] != "--"; i++ {
 		f, typed, right := optionIn(cmd, args[i])
@@ -81,11 +118,18 @@ func checkWords(cmd *cobra.Command, args []string) error {
 			if next, typed, right := optionIn(cmd, args[i]); next != nil && typed == right && !strings.Contains(args[i], " ") {
 				return UsageErrorf(cmd, "--%s requires a value, and %s is another option.", f.Name, right)
 			}
+		case needsEachArgument(cmd): // a user may be called true
 		case strings.EqualFold(args[i+1], "true") || strings.EqualFold(args[i+1], "false"):
 			return UsageErrorf(cmd, "--%s is a switch. Give it alone, leave it out, or write --%[1]s=%s.", f.Name, strings.ToLower(args[i+1]))
 		}
 	}
 	return nil
+}
+
+// needsEachArgument reports whether a parsed command has just the arguments that it requires.
+func needsEachArgument(cmd *cobra.Command) bool {
+	required, _, _ := strings.Cut(cmd.Use, "[")
+	return cmd.Flags().NArg() == len(strings.Fields(required))-1
 }
 
 // dashes has the minus key's character, and those that word processors and input methods put in its place.

@@ -68,6 +68,9 @@ func Open(dir string, kind Kind) (*Folder, error) {
 	if err := CheckUser(dir, command+" --dir "+cli.QuoteArg(dir), ""); err != nil {
 		return nil, err
 	}
+	if err := cli.CheckPlaceholder("--dir", dir); err != nil {
+		return nil, err
+	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, cli.Failf(advice(dir, err), "cannot create %s: %s.", cli.Path(dir), reason(err))
 	}

@@ -1,0 +1,100 @@
+package app
+
+import (
+	"context"
+	"crypto/rand"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/folder"
+	"moniker/test/ports"
+	"moniker/test/rig"
+	"moniker/transport"
+)
+
+const oddSecret = "vault:secret/data/moniker/cluster#value"
+
+func TestPlaceholderIsAnOddSecret(t *testing.T) {
+	for text, odd := range map[string]bool{
+		oddSecret:                                         true,
+		"$CREDENTIALS_DIRECTORY/moniker-secret":           true,
+		"{{ vault_moniker_cluster_shared_secret }}":       true,
+		"__MONIKER_CLUSTER_SHARED_SECRET__":               true,
+		"projects/1/secrets/moniker/versions/latest":      true,
+		"MONIKER_SECRET=" + aSecret:                       true,
+		aSecret:                                           false,
+		"5f1c0e7a-9b3d-42c8-a6e4-f0b1d7c39e25":            false,
+		"größere Pferde, kleinere Batterien und Klammern": false,
+	} {
+		if secret, err := parseSecret(text, "a file"); err != nil || secret.token.ID == "" || (secret.flaw != nil) != odd {
+			t.Errorf("%s: %v, %v", text, secret.flaw, err)
+		}
+	}
+}
+
+func TestOddSecretFoundsNoCluster(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	listed := equals(t, 1)[0]
+	listed.SecretText = oddSecret
+	alone := listed
+	alone.Peers, alone.Init = "", true
+	for _, c := range []Config{listed, alone} {
+		wantTrouble(t, Serve(ctx, c), cli.Usage, "the secret in MONIKER_SECRET may be a placeholder that no tool has replaced, which others can guess.")
+		must(t, folder.CheckEmpty(c.Dir))
+	}
+}
+
+func TestMemberAndJoinerStartWithAnOddSecret(t *testing.T) {
+	t.Parallel()
+	all := equals(t, 2)
+	first := all[0]
+	first.Peers, first.Init = "", true
+	log := new(rig.Output)
+	first.Stderr = log
+	for _, first.SecretText = range []string{"", "${MONIKER_SECRET_OF_THE_WHOLE_CLUSTER}"} {
+		stop := together(t, first)[0]
+		wantIn(t, adminOf(t, first, "token", "secret", "show"), "no secret")
+		must(t, stop())
+	}
+	wantIn(t, log.String(), "no node can join by the secret here")
+	logs := []*rig.Output{new(rig.Output), new(rig.Output)}
+	for i := range all {
+		all[i].SecretText, all[i].Stderr = oddSecret, logs[i]
+	}
+	together(t, all...)
+	for _, log := range logs {
+		wantIn(t, log.String(), "may be a placeholder")
+	}
+	_, _, errs := command(t, "admin", "--dir", first.Dir, "token", "revoke", aSecret)
+	if said := errs + adminOf(t, first, "audit") + logs[0].String(); strings.Contains(said, aSecret) || strings.Contains(said, oddSecret) {
+		t.Errorf("a secret is shown:\n%s", said)
+	}
+}
+
+func TestNoErrorShowsASecret(t *testing.T) {
+	t.Chdir(t.TempDir())
+	token, err := transport.NewJoinToken(rand.Reader)
+	must(t, err)
+	node := "serve --dir n1 --name n1 --ssh " + ports.FreeAddr(t) + " --peer " + ports.FreeAddr(t) + " --join " + ports.FreeAddr(t) + " --token @none "
+	for _, secret := range []string{token.Text(), aSecret, "Ab/" + aSecret[3:], strings.Repeat("5f1c0e7a", 4)} {
+		must(t, os.WriteFile("latin1", []byte(secret+"\xa7\n"), 0o600))
+		for _, words := range []string{
+			"VALUE", "MONIKER_SECRET=VALUE", "--secret VALUE", "--secret @VALUE", "--secret:VALUE", "--secret @latin1", "--token VALUE", "--token @VALUE", "--token @latin1",
+			"--join VALUE", "--peers VALUE", "--init=VALUE", "--proxy-from VALUE", "--secret VALUE --secret @none",
+		} {
+			for _, format := range []string{"text", "json"} {
+				line := node + strings.ReplaceAll(words, "VALUE", secret) + " --log-format " + format
+				exit, out, errs := command(t, strings.Fields(line)...)
+				log, _ := os.ReadFile("n1/" + folder.LogFile)
+				if exit == cli.Done || strings.Contains(out+errs+string(log), secret[len(secret)-28:][:12]) {
+					t.Fatalf("%s: exit status %d\n%s%s%s", line, exit, out, errs, log)
+				}
+			}
+		}
+	}
+}
