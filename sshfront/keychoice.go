@@ -30,7 +30,8 @@ var errAnotherKey = errors.New("the name asked for is not this key's, and the cl
 // that this is a partial success (RFC 4252, 5.1). The client then offers its keys again: OpenSSH
 // continues after the key that it just used, and comes round to it last. All others are refused
 // until the right one comes. If none does, the remembered key is taken when it is offered again,
-// or when the client has no key left and tries keyboard-interactive.
+// or when the client has no key left and tries keyboard-interactive. A key of the team needs no name, so it
+// replaces a remembered key that is not of the team.
 //
 // Only clients that are known to continue after a partial success are asked for another key. All
 // others are known by their first key. A keyChoice belongs to one handshake.
@@ -54,7 +55,7 @@ func (k *keyChoice) offered(m ssh.ConnMetadata, key ssh.PublicKey) (*ssh.Permiss
 	if known != shown.Print { // a renewed certificate has another fingerprint, so the session adds the key in it
 		p.Extensions[bareKey] = string(shown.Print)
 	}
-	if k.proven != "" && k.proven != printIn(p) && !k.fits(m.User(), printIn(p)) {
+	if k.proven != "" && k.proven != printIn(p) && !k.fits(m.User(), printIn(p)) && !k.replacesProven(printIn(p)) {
 		return nil, errAnotherKey
 	}
 	return p, nil
@@ -62,7 +63,8 @@ func (k *keyChoice) offered(m ssh.ConnMetadata, key ssh.PublicKey) (*ssh.Permiss
 
 // signed judges a key that the client has proven to have.
 func (k *keyChoice) signed(m ssh.ConnMetadata, _ ssh.PublicKey, p *ssh.Permissions, _ string) (*ssh.Permissions, error) {
-	if k.proven != "" || !continuesAfterPartialSuccess(m.ClientVersion()) || k.fits(m.User(), printIn(p)) {
+	settled := k.proven != "" && !k.replacesProven(printIn(p))
+	if settled || !continuesAfterPartialSuccess(m.ClientVersion()) || k.fits(m.User(), printIn(p)) {
 		return p, nil
 	}
 	k.proven = printIn(p)
@@ -94,6 +96,18 @@ func (k *keyChoice) fits(user string, key id.Fingerprint) (fits bool) {
 		fits = admitted && (operator || err != nil || !ops.HasOther(st, who, lease.Nick(name)))
 	})
 	return fits
+}
+
+// replacesProven reports whether a key logs in as a user of the team, and the remembered key does not.
+func (k *keyChoice) replacesProven(key id.Fingerprint) (replaces bool) {
+	k.view(func(st *fsm.State) { replaces = isTeamKey(st, key) && !isTeamKey(st, k.proven) })
+	return replaces
+}
+
+func isTeamKey(st *fsm.State, key id.Fingerprint) bool {
+	who, valid := st.Keys().Who(key)
+	_, ofTeam := st.TeamName(who)
+	return ofTeam && valid && !st.UnlistedKey(key)
 }
 
 // continuesAfterPartialSuccess reports whether a client offers its keys again after a partial

@@ -32,11 +32,10 @@ func logsIn(h *fronttest.Server, version, user string, keys ...string) (id.Ident
 	for _, somebody := range keys {
 		signers = append(signers, testkey.Of(somebody))
 	}
-	// Like OpenSSH, it begins behind the first key after a partial success.
-	again := append(slices.Clone(signers[1:]), signers[0])
+	// Like OpenSSH, it begins behind the first key after each partial success.
 	inTurn := func() ([]ssh.Signer, error) {
 		now := signers
-		signers = again
+		signers = append(slices.Clone(signers[1:]), signers[0])
 		return now, nil
 	}
 	conf := testkey.ClientConfig(user, ssh.PublicKeysCallback(inTurn), ssh.KeyboardInteractive(
@@ -220,4 +219,34 @@ func TestSecurityKeyWithoutTouchLogsIn(t *testing.T) {
 	c, err := ssh.Dial("tcp", h.Addr, testkey.ClientConfig("alice", ssh.PublicKeys(untouched{testkey.Of("alice"), pub})))
 	h.Must(err)
 	c.Close()
+}
+
+func TestTeamKeyIsFoundUnderTheNameOfAnotherUser(t *testing.T) {
+	w := fakecluster.New(t)
+	h := fronttest.StartServer(t, w.N1, nil)
+	for _, c := range team("alice", "bob") {
+		w.OK(w.N1.Inc, c)
+	}
+	for keys, want := range map[string]string{"alice": "alice", "k1 alice": "alice", "alice bob": "bob", "k1 alice bob": "bob"} {
+		if got, err := logsIn(h, "SSH-2.0-OpenSSH_9.2p1", "bob", strings.Fields(keys)...); err != nil || got != testkey.ID(want) {
+			t.Errorf("with %s the client is known as %s, %v; want %s", keys, got, err, want)
+		}
+	}
+}
+
+func TestListedCertificateKeepsItsAccess(t *testing.T) {
+	w := fakecluster.New(t)
+	h := fronttest.StartServer(t, w.N1, nil)
+	day1, print := knownByCertificate(h, "alice")
+	w.OK(w.N1.Inc, fsm.Allow{Identity: print.Own()})
+	w.Set(setting.Allowlist, 1)
+	withCertificate(h, "alice", day1).Sees("#lobby alice> ")
+	fakecluster.Until(t, "the key is listed", func() (listed bool) {
+		w.N1.View(func(st *fsm.State) { _, listed = st.Listing(aliceKey) })
+		return listed
+	})
+	day2, _ := certificate(t, testkey.Of("alice"))
+	for _, s := range []ssh.Signer{day1, day2} {
+		withCertificate(h, "alice", s).Sees("#lobby alice> ")
+	}
 }

@@ -82,6 +82,25 @@ var rules = []rule{
 	{"stay/guests", waysWith(fronttest.StaysOpen | fronttest.HasSession), guestsOff.spares},
 	{"stay/key of another user", waysWith(fronttest.FollowsKey), terminalFollowsItsKey},
 
+	{"admission/unlisted key of a listed user", anyWay, keyUnlisted.refuses},
+	{"admission/removed key with an allowlist", anyWay, listedKeyRemoved.refuses},
+	{"end/one key unlisted", waysWith(fronttest.StaysOpen), keyUnlisted.ends},
+	{"end/one key unlisted in a snapshot", waysWith(fronttest.StaysOpen), keyUnlisted.inSnapshot().ends},
+	{"end/one key unlisted while suspended", waysWithout(fronttest.MovesOn|fronttest.IsBridge, fronttest.StaysOpen|fronttest.HasSession), suspendedKeyIsUnlisted},
+	{"stay/other key unlisted", waysWith(fronttest.StaysOpen), otherKeyIsUnlisted},
+
+	{"team/name at the login", waysWithout(fronttest.OnlyPosts|fronttest.IsRequest, fronttest.CanSay), teamNameIsUsed},
+	{"team/reader without access", waysWithout(fronttest.OnlyPosts, fronttest.CanSay), writerLearnsOfNoAccess},
+	{"team/whois", func(w fronttest.Way) bool {
+		return strings.Contains(strings.ToLower(w.Requests[fronttest.CanList]), "whois")
+	}, whoisShowsThePresent},
+	{"team/invitation without access", waysWith(fronttest.CanAct), inviterLearnsOfNoAccess},
+	{"team/private room in two commands", typesCommands, twoCommandsMakeATeamRoom},
+	{"team/wrong name in an invitation", typesCommands, wrongNameInvitesNobody},
+	{"team/refused invitation", typesCommands, refusedInvitationIsReported},
+	{"team/answers", typesCommands, teamUserGetsTrueAnswers},
+	{"team/deputy", typesCommands, deputyRunsTheRoom},
+
 	{"sessions/program at the limit", waysWithout(fronttest.IsTerminal, fronttest.HasSession), programIsRefusedAtTheLimit},
 	{"sessions/16 programs at once", waysWithout(fronttest.IsTerminal, fronttest.HasSession), programsAtOnceEndNoTerminal},
 	{"sessions/terminal at the limit", waysWith(fronttest.StaysOpen | fronttest.HasSession), displaced.ends},

@@ -14,6 +14,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/record"
 	"moniker/sshfront/session"
 )
@@ -147,7 +148,7 @@ func (b *link) serve(ctx context.Context) (err error) {
 	if end := b.user.ErasedSince(id.Event(first.After)); end != nil {
 		return endingOf(end)
 	}
-	at, err := b.login(ctx, cmp.Or(first.Nick, b.ch.Name))
+	at, err := b.login(ctx, b.nameFor(first))
 	if err != nil {
 		return err
 	}
@@ -220,6 +221,21 @@ func (b *link) hello(ctx context.Context) (*request, error) {
 	case <-ctx.Done():
 		return nil, nil
 	}
+}
+
+// nameFor returns the name to log in with. A program has chosen the name of its SSH login, so only a name that it cannot
+// get gives way to its name in the team.
+func (b *link) nameFor(hello *request) string {
+	asked := cmp.Or(hello.Nick, b.ch.Name)
+	possible := false
+	b.host.View(func(st *fsm.State) {
+		n, err := ops.NameFor(st, b.client.Identity(), asked)
+		possible = err == nil && !ops.HasOther(st, b.client.Identity(), n)
+	})
+	if !hello.Person && (hello.Nick != "" || possible) {
+		return asked
+	}
+	return b.client.LoginName(asked)
 }
 
 // login gives the bot a name, and returns the event of that.

@@ -215,7 +215,7 @@ func listedError(c fsm.Code) string {
 	case fsm.Denied:
 		return unreachable
 	case fsm.Superseded, fsm.NoSuchNode, fsm.NoSuchToken, fsm.LastVoter, fsm.InUse, fsm.NoSuchCode,
-		fsm.LastKey, fsm.KeyTaken, fsm.Outdated, fsm.HeldBack:
+		fsm.LastKey, fsm.KeyTaken, fsm.Outdated, fsm.HeldBack, fsm.OfTeam, fsm.NoForget:
 		return refused // at most a slash command is answered with these
 	}
 	return ""

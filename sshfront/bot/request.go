@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"moniker/fsm"
@@ -131,7 +132,7 @@ func (b *link) answered(r result) error {
 	unsure := r.err != nil && !errors.Is(r.err, host.ErrUnsent)
 	switch reason := host.Declined(r.err); {
 	case reason == host.ErrDiskFull, reason != nil && b.user.Person: // a bot relies on the node to wait while the cluster is busy
-		return b.refuse(unreachable, b.client.Lang().Error(reason), declinedWait.Milliseconds())
+		return b.refuse(unreachable, j.step.change.Explain(b.client.Lang().Error(reason)), declinedWait.Milliseconds())
 	case unsure && j.step.once:
 		return b.refuse(unknown, "It is not known whether the command was done.", 0)
 	case host.Repeats(a, r.err):
@@ -149,6 +150,8 @@ func (b *link) answered(r result) error {
 		j.again = true
 		b.propose(j)
 		return nil
+	case a.Code == fsm.OK && j.step.change.Then != nil:
+		return b.nextStep(a)
 	case a.Code == fsm.InUse && j.step.leaves: // the person has become the last member, and the next run asks them
 		return nil
 	case a.Code == fsm.OK, a.Code == fsm.NotInRoom && j.Do == doLeave:
@@ -157,6 +160,31 @@ func (b *link) answered(r result) error {
 		return b.refusedBy(a)
 	}
 	return b.finish(a)
+}
+
+// nextStep continues a slash command of several steps, one of which was accepted. The text of done has the notes of all.
+func (b *link) nextStep(a fsm.Answer) error {
+	s := &b.now.step
+	next, err := b.user.NextStep(s.change)
+	if err != nil {
+		return b.refuse(refused, err.Error(), 0)
+	}
+	s.change, s.note = next, noteAfter(s.note(), next.Note)
+	if next.Command == nil {
+		return b.finish(a)
+	}
+	b.propose(b.now)
+	return nil
+}
+
+// noteAfter returns a function that returns a text, and below it a note, which may be nil.
+func noteAfter(text string, note func() string) func() string {
+	return func() string {
+		if note == nil {
+			return text
+		}
+		return strings.TrimSpace(text + "\n" + note())
+	}
 }
 
 // refusedBy reports a refusal of the state machine.
@@ -177,7 +205,7 @@ func (b *link) refusedBy(a fsm.Answer) error {
 	case a.Code == fsm.TooLong && j.Do != doSay:
 		return b.refuse(tooLong, fmt.Sprintf("The text holds %d characters.", about.Limit), 0)
 	}
-	return b.refuse(errorOf(a.Code), b.user.Texts().Refused(a), about.Wait.Milliseconds())
+	return b.refuse(errorOf(a.Code), j.step.change.Explain(b.user.Texts().Refused(a)), about.Wait.Milliseconds())
 }
 
 // finish reports that the request was done.

@@ -41,7 +41,7 @@ func (j *job) invite() (step, error) {
 		return step{}, err
 	}
 	change, err := c.Invite(who)
-	return step{change: change, already: fsm.Exists}, err
+	return step{change: change, already: fsm.Exists, note: func() string { return c.NoAccessNote(who) }}, err
 }
 
 func (j *job) reason() string { return words.OneLine(oneLine(j.Reason)) }

@@ -3,7 +3,6 @@ package bot
 import (
 	"cmp"
 	"crypto/rand"
-	"strings"
 	"time"
 
 	"moniker/fsm"
@@ -100,12 +99,7 @@ func (j *job) stepOf(line chat.Line, out chat.Outcome) step {
 		s.already = fsm.NotThere
 	}
 	s.found.Messages = describe(j.user.Client(), nil).messages(out.Shown)
-	s.note = func() string {
-		if out.Done != nil {
-			return strings.TrimSpace(out.Answer + "\n" + out.Done())
-		}
-		return out.Answer
-	}
+	s.note = noteAfter(out.Answer, out.Done)
 	if out.Propose != nil {
 		s.once, j.line = !line.Posts(), cmp.Or(j.line, rand.Text())
 	}

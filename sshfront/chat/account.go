@@ -1,6 +1,8 @@
 package chat
 
 import (
+	"cmp"
+
 	"moniker/fsm"
 	"moniker/fsm/lease"
 	"moniker/sshfront/internal/texts"
@@ -10,7 +12,7 @@ import (
 func accountCommands() []Command {
 	return []Command{
 		{
-			Name: "nick", Usage: "NAME", MaxWords: anyWords,
+			Name: "nick", Usage: "NAME", MaxWords: anyWords, ofExpiry: true,
 			Help: "change your name to NAME. The old one is kept for you for {lease.grace}. If NAME is taken, you keep the old one. 1 to 24 letters or digits of any " +
 				"language, with - _ . inside: bob-at-home",
 			HelpIfRegistering: "change your name to NAME. The old one stays yours until you /release it, if it is registered. If NAME is taken, you keep " +
@@ -46,7 +48,7 @@ func accountCommands() []Command {
 			Synonyms: []string{"unaway"},
 		},
 		{
-			Name: "register",
+			Name: "register", ofExpiry: true,
 			Help: "reserve your name for {registration.ttl} after you last used it, instead of {lease.grace}, so that others can write to you in private " +
 				"while you are gone",
 			HelpIfRegistering: "reserve your name for {registration.ttl} after you last used it. This server does that when you log in or change your " +
@@ -54,13 +56,13 @@ func accountCommands() []Command {
 			Run: func(c Call) Outcome { return c.outcome(c.actor().SetRegistration(true)) },
 		},
 		{
-			Name:              "unregister",
+			Name: "unregister", ofExpiry: true,
 			Help:              "end /register. Your name is then kept for {lease.grace} after you leave, as others are",
 			HelpIfRegistering: "end the registration of your name until your next login. It is then kept for {lease.grace} after you leave",
 			Run:               func(c Call) Outcome { return c.outcome(c.actor().SetRegistration(false)) },
 		},
 		{
-			Name: "release", Usage: "[NAME]",
+			Name: "release", Usage: "[NAME]", ofExpiry: true,
 			Help:     "give up a name of yours that no terminal uses: one that you left, or registered. Without NAME, leave and give up the one that you use",
 			Run:      release,
 			Complete: completeUnusedName,
@@ -75,7 +77,7 @@ func accountCommands() []Command {
 		hostKeyCommand(),
 		forgetCommand(),
 		{
-			Name: "quit", FreeText: true,
+			Name: "quit", FreeText: true, ofExpiry: true,
 			Help: "leave, as Ctrl-D does. Your name is kept for at least {lease.grace}; /release gives it up. Guests have no key, so their " +
 				"names are not kept",
 			HelpIfRegistering: "leave, as Ctrl-D does. A registered name is kept for {registration.ttl}; /release gives it up. Guests have no key, " +
@@ -116,10 +118,10 @@ func registersNames(c Call) (does bool) {
 }
 
 func release(c Call) Outcome {
-	if c.Args == "" {
+	if c.Args == "" && !c.actor().HasTeamName() {
 		return Outcome{Quit: true, GiveUp: true}
 	}
-	return c.outcome(c.actor().Release(c.Args))
+	return c.outcome(c.actor().Release(cmp.Or(c.Args, c.Nick.Display)))
 }
 
 // completeUnusedName completes those of the user's names that no session uses.
@@ -127,7 +129,7 @@ func completeUnusedName(c Call, _, word string) []string {
 	var names []string
 	c.View(func(st *fsm.State) {
 		for _, key := range st.Lease().Owned(c.Who) {
-			if n := st.Lease().Name(key); n.State != lease.Held {
+			if n := st.Lease().Name(key); n.State != lease.Held && !n.Team {
 				names = append(names, n.Display)
 			}
 		}

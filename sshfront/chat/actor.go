@@ -31,12 +31,12 @@ func (c Call) outcome(change ops.Change, err error) Outcome {
 	if change.Needless != nil {
 		return answer(change.Needless.In(c.Lang))
 	}
-	return Outcome{Propose: change.Command, Repeat: change.Repeat, Done: change.Note, audit: change.Audit}
+	return Outcome{Propose: change.Command, Repeat: change.Repeat, Done: change.Note, audit: change.Audit, then: change.Then, undone: change.Undone}
 }
 
 // Change returns what the outcome asks to propose.
 func (o Outcome) Change() ops.Change {
-	return ops.Change{Command: o.Propose, Repeat: o.Repeat, Note: o.Done, Audit: o.audit}
+	return ops.Change{Command: o.Propose, Repeat: o.Repeat, Note: o.Done, Audit: o.audit, Then: o.then, Undone: o.undone}
 }
 
 // refused converts the error of an operation.

@@ -187,7 +187,7 @@ func TestSwitchesAndNumbersAsPeopleWriteThem(t *testing.T) {
 func TestArgumentsThatMeanSomethingElseAreRefused(t *testing.T) {
 	newBusyRoom(t).wantCauses(map[string][]string{
 		"one name at a time": {
-			"/kick bob carol", "/kick bob and @carol", "/ban bob 1h carol", "/kick bob,carol", "/invite dave bob", "/msg bob,carol hi", "/msg bob, carol hi",
+			"/kick bob carol", "/kick bob and @carol", "/ban bob 1h carol", "/kick bob,carol", "/msg bob,carol hi", "/msg bob, carol hi",
 			"/whois bob carol", "/ignore bob,carol",
 		},
 		"Left over: all":             {"/delete 2 bob all"},

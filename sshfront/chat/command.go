@@ -101,7 +101,10 @@ type Outcome struct {
 
 	TryDesktop bool // send a notification in each form that terminals know
 
-	audit func() string // see ops.Change
+	// See ops.Change.
+	audit  func() string
+	then   func() (ops.Change, error)
+	undone string
 }
 
 // Said is a message and the place where it was said.
@@ -139,7 +142,7 @@ type Command struct {
 	Reads func(args string) bool
 
 	// NeedsPlace reports whether the command, with these arguments, depends on the place that the user looks at. If it
-	// is nil, the next three fields decide.
+	// is nil, the next three fields decide. Otherwise the command reads the name of a room itself.
 	NeedsPlace func(args string) bool
 
 	OfRoom  bool // it acts on the room that the user looks at, which the first word may name, as in IRC
@@ -155,6 +158,8 @@ type Command struct {
 	// Synonyms are such names with other arguments, or with other meanings elsewhere. They only
 	// serve to name the right command to users who type them.
 	Synonyms []string
+
+	ofExpiry bool // its help says when the user's name expires
 }
 
 // anyWords is the MaxWords of a command that refuses surplus words itself.
@@ -359,6 +364,8 @@ func (l Line) Moves() bool {
 	switch {
 	case l.command.Name == "msg": // without a text it is /query
 		return l.args != "" && !l.Says()
+	case l.command.Name == "private":
+		return !namesNoRoom(l.args)
 	case l.command.Name == "focus":
 		_, notSwitch := amount.Switch(cmp.Or(l.args, "on"))
 		return notSwitch != nil
@@ -419,7 +426,7 @@ func (c *Call) setArgs(args string) (why string) {
 	if why != "" {
 		return why
 	}
-	if word, rest := cutWord(args); cmd.OfRoom && strings.HasPrefix(word, "#") {
+	if word, rest := cutWord(args); cmd.OfRoom && cmd.NeedsPlace == nil && strings.HasPrefix(word, "#") {
 		name, err := ops.ParseRoom(word)
 		switch {
 		case err != nil:

@@ -102,7 +102,11 @@ func explain(c Call, cmd Command) string {
 	if cmd.HelpIfRegistering != "" && registersNames(c) {
 		text = cmd.HelpIfRegistering
 	}
-	words := render.Words(withLimits(c, c.Lang.Lookup(text)))
+	text = withLimits(c, c.Lang.Lookup(text))
+	if cmd.ofExpiry && c.actor().HasTeamName() {
+		text = c.Lang.Text("%s. But %s is your name in the team, which does not expire and cannot be given up", text, c.Nick.Display)
+	}
+	words := render.Words(text)
 	if c.Width > 0 && c.Width < narrow {
 		return head + "\n" + flow(c.Width, 2, "  ", words, " ")
 	}

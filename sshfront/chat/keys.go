@@ -6,6 +6,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/keyring"
+	"moniker/fsm/setting"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/keycode"
 	"moniker/sshfront/lang"
@@ -51,13 +52,14 @@ func wrongKeyArgs(c Call, word, args string) string {
 // ownKey is a key of the user, and the nodes on which it is in use.
 type ownKey struct {
 	keyring.Key
-	nodes []string
+	nodes    []string
+	unlisted bool // the allowlist keeps it out
 }
 
 func ownKeys(c Call) (all []ownKey) {
 	c.View(func(st *fsm.State) {
 		for _, k := range st.Keys().Of(c.Who) {
-			own := ownKey{Key: k}
+			own := ownKey{Key: k, unlisted: st.UnlistedKey(k.Print)}
 			for _, sid := range st.Lease().Of(c.Who) {
 				if row, _ := st.Lease().Session(sid); row.Print() != k.Print {
 					continue
@@ -92,6 +94,9 @@ func listKeys(c Call) Outcome {
 		case k.Used > 0:
 			facts = append(facts, c.Lang.Text("last used %s", c.clock(k.Used)))
 		}
+		if k.unlisted {
+			facts = append(facts, c.Lang.Text("not on the allowlist"))
+		}
 		rows = append(rows, flow(c.Width, 2, string(k.Print)+"  ", facts, c.Lang.Text("; ")))
 	}
 	return answer(c.staleNote() + strings.Join(rows, "\n"))
@@ -100,11 +105,25 @@ func listKeys(c Call) Outcome {
 func addKey(c Call) Outcome {
 	code := keycode.New()
 	var proof keyring.Proof
-	c.View(func(st *fsm.State) { proof = code.Proof(st.Cluster()) })
+	var closed, ofTeam bool
+	c.View(func(st *fsm.State) {
+		proof = code.Proof(st.Cluster())
+		closed = st.Settings().Get(setting.Allowlist) == 1
+		_, ofTeam = st.TeamName(c.Who)
+	})
+	note := ""
+	if closed {
+		note = c.Lang.Text("This server has an allowlist, so an operator must add the new key. Send them the .pub file of the new device, "+
+			"for the team file or for: moniker admin key add %s KEY", c.Nick.Display)
+		if ofTeam { // each listed key has its user already
+			return refuse(note)
+		}
+		note += "\n" + c.Lang.Text("Only a key that is on the allowlist already can use this code:") + "\n"
+	}
 	return Outcome{
 		Propose: fsm.OpenCode{Proof: proof}.By,
 		Done: func() string {
-			return "  " + code.String() + "\n" + c.Lang.Text("Type this code on the new device within %s: where it asks for a name, or after /key. "+
+			return note + "  " + code.String() + "\n" + c.Lang.Text("Type this code on the new device within %s: where it asks for a name, or after /key. "+
 				"It works once. Everybody who types it can log in as you, so show it to nobody.", texts.Lasted(keyring.CodeLife))
 		},
 	}
@@ -133,6 +152,8 @@ func removeKey(c Call, start string) Outcome {
 		return c.refusef("%s of yours begin with %s. Type more of the fingerprint.", lang.Count(len(found), "key"), texts.Shorten(start))
 	case len(all) == 1:
 		return c.refusef("This is your only key. Add another one before you remove it: /key add")
+	case !found[0].unlisted && !slices.ContainsFunc(all, func(k ownKey) bool { return !k.unlisted && k.Print != found[0].Print }):
+		return c.refusef("This is your only key on the allowlist. Without it you could not log in.")
 	}
 	key, closed := found[0].Print, ""
 	c.View(func(st *fsm.State) {

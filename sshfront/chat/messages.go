@@ -243,6 +243,9 @@ func Alone(c Call) string {
 	if gone != nil {
 		return c.Lang.Text("Private conversation with %s. %s", c.With, gone)
 	}
+	if note := c.actor().NoAccessNote(ops.User{ID: who, Name: c.With}); note != "" {
+		return c.Lang.Text("Private conversation with %s. %s", c.With, note)
+	}
 	if a, is := c.actor().Absence(who); is {
 		return c.Lang.Text("Private conversation with %s, who is %s.", c.With, a.Full())
 	}

@@ -97,10 +97,10 @@ func moderationCommands() []Command {
 			Complete: completeNick,
 		},
 		{
-			Name: "private",
+			Name: "private", Usage: "[#ROOM]", NeedsPlace: namesNoRoom,
 			Help: "hide this room from everybody outside, who can then enter only by /invite. Operators of the cluster still see it and can " +
-				"enter, which their audit records",
-			Run:      func(c Call) Outcome { return c.outcome(c.actor().SetPrivate(true)) },
+				"enter, which their audit records. With a new ROOM, create it as a private room and go there",
+			Run:      private,
 			Synonyms: []string{"hide", "lock"},
 		},
 		{
@@ -181,6 +181,26 @@ func op(c Call) Outcome {
 		return c.refused(err)
 	}
 	return answer(c.staleNote() + c.actor().Operators())
+}
+
+// private hides the room that the user looks at, or creates a private one.
+func private(c Call) Outcome {
+	name, err := ops.ParseRoom(c.Args)
+	switch {
+	case c.Args != "" && namesNoRoom(c.Args): // such as "off"
+		return usage(c)
+	case c.Args == "", err == nil && name == c.Place:
+		return c.outcome(c.actor().SetPrivate(true))
+	case err != nil:
+		return c.refused(err)
+	case c.actor().In(name).RoomRow().Name != "":
+		return refuse(joinSentences(c.Lang.Text("%s exists already.", name), otherRoom(c, name)))
+	}
+	out := c.outcome(c.actor().CreatePrivate(name))
+	if !out.Refused {
+		out.Go = name
+	}
+	return out
 }
 
 // setRegistered limits the room to registered users, or ends that.

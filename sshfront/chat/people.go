@@ -15,6 +15,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
+	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/internal/online"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/texts"
@@ -182,6 +183,8 @@ type nameInfo struct {
 	now      id.Time
 	keep     lease.Keep
 	present  bool
+	noAccess bool
+	key      id.Fingerprint
 	left     id.Wall       // zero if it is not known
 	sessions []sessionInfo // the newest first
 	rooms    []string
@@ -191,7 +194,7 @@ type nameInfo struct {
 	clock    id.Wall // the present time
 	ignored  bool    // by the asking user
 	hushed   bool    // see fsm.State.Hushed
-	keys     int     // that the owner can log in with
+	keys     int     // that the owner has
 	bot      bot.Bot
 	isBot    bool
 }
@@ -240,6 +243,8 @@ func (n *nameInfo) copy(c Call, st *fsm.State) {
 		p, _ := st.People().Get(n.Owner) // an operator's reservation counts as a visit there
 		n.left = p.Wall
 	}
+	n.noAccess = online.NoAccess(st, n.Owner)
+	n.key = lookup.Key(st, n.Owner)
 	n.keys = len(st.Keys().Of(n.Owner))
 	n.bot, n.isBot = st.Bots().Get(n.Owner)
 	for _, name := range st.Rooms().Of(n.Owner) {
@@ -300,6 +305,8 @@ func (n *nameInfo) botText(c Call) string {
 // presenceText says whether the owner reads what is written now.
 func (n *nameInfo) presenceText(c Call) string {
 	switch {
+	case n.noAccess:
+		return c.Lang.Text("has no access to this server")
 	case !n.present && n.left == 0:
 		return c.Lang.Text("not connected")
 	case !n.present:
@@ -342,21 +349,22 @@ func (n *nameInfo) addLocalTime(c Call, text string) string {
 	return text + "\n  " + local
 }
 
-// keyText returns the key that the identity is named after, whether or not it can still be
-// used to log in: users know the identity by it.
+// keyText returns one of the owner's keys, and how many they are.
 func (n *nameInfo) keyText(c Call) []string {
 	if n.Owner.Guest() {
 		return render.Words(c.Lang.Text("none: a guest"))
 	}
 	if n.keys > 1 {
-		return []string{string(n.Owner), c.Lang.Text("one of %s", texts.Count(n.keys))}
+		return []string{string(n.key), c.Lang.Text("one of %s", texts.Count(n.keys))}
 	}
-	return []string{string(n.Owner)}
+	return []string{string(n.key)}
 }
 
 // leaseText says for how long the name belongs to its owner.
 func (n *nameInfo) leaseText(c Call) string {
 	switch left := n.Until.Sub(n.now); {
+	case n.Team:
+		return c.Lang.Text("of the team, does not expire (token %s)", n.Token)
 	case n.State == lease.Reserved:
 		return c.Lang.Text("registered, kept for %s more unless its owner returns (token %s)", texts.Lasted(left), n.Token)
 	case n.Registered:

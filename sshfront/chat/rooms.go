@@ -20,6 +20,7 @@ import (
 const (
 	roomsListed    = 50 // by /rooms
 	narrowRooms    = 60 // cells; below that /rooms shows first what is unread
+	maxInvitees    = 20 // of one /invite
 	invitesAtLogin = 5  // named to a user who logs in
 )
 
@@ -72,11 +73,11 @@ func roomCommands() []Command {
 			Synonyms:   []string{"subject"},
 		},
 		{
-			Name: "invite", Usage: "NAME [#ROOM]", NeedsPlace: namesNoRoom, MaxWords: 2,
-			Help: "invite NAME to this room or to ROOM, connected or not. An invitation works once. It also opens a private room, to which only operators " +
+			Name: "invite", Usage: "NAME... [#ROOM]", NeedsPlace: namesNoRoom, MaxWords: anyWords,
+			Help: "invite each NAME to this room or to ROOM, connected or not. An invitation works once. It also opens a private room, to which only operators " +
 				"can invite",
 			Run:      invite,
-			Complete: completeNick,
+			Complete: func(c Call, _, word string) []string { return completeNick(c, "", word) },
 		},
 		{
 			Name: "focus", Usage: "[#ROOM|@NAME|off]",
@@ -358,19 +359,18 @@ func AboutIn(l lang.Lang, st *fsm.State, r room.Room) string {
 }
 
 func invite(c Call) Outcome {
-	if c.Args == "" {
+	names, rooms := Invitees(c.words, func(word string) bool {
+		_, why := ownRoom(c, word)
+		return why == ""
+	})
+	switch {
+	case len(names) == 0 || len(rooms) > 1:
 		return usage(c)
-	}
-	name := c.words[0]
-	if len(c.words) > 1 {
-		other := c.words[1]
-		if strings.HasPrefix(name, "#") {
-			name, other = other, name
-		}
-		place, why := ownRoom(c, other)
-		if _, err := c.actor().Owner(other); why != "" && err == nil {
-			return c.refusef("/invite takes one name at a time.")
-		} else if why != "" {
+	case len(names) > maxInvitees:
+		return c.refusef("/invite takes at most %s.", lang.Count(maxInvitees, "name"))
+	case len(rooms) == 1:
+		place, why := ownRoom(c, rooms[0])
+		if why != "" {
 			return refuse(why)
 		}
 		c.Place, c.With = place, ""
@@ -378,11 +378,30 @@ func invite(c Call) Outcome {
 	if err := c.actor().CheckInRoom(); err != nil {
 		return c.refused(err)
 	}
-	who, err := c.actor().Invitee(name)
+	if len(names) > 1 {
+		return c.outcome(c.actor().InviteAll(names))
+	}
+	who, err := c.actor().Invitee(names[0])
 	if err != nil {
 		return c.refused(err)
 	}
 	return c.outcome(c.actor().Invite(who))
+}
+
+// Invitees divides the words of /invite into names, which commas may separate, and rooms. A room needs its #, except after a
+// single name, where isRoom decides.
+func Invitees(args []string, isRoom func(word string) bool) (names, rooms []string) {
+	for _, word := range args {
+		if strings.HasPrefix(word, "#") {
+			rooms = append(rooms, word)
+		} else {
+			names = append(names, strings.FieldsFunc(word, func(r rune) bool { return strings.ContainsRune(",，、", r) })...)
+		}
+	}
+	if len(args) == 2 && slices.Equal(names, args) && isRoom(args[1]) {
+		return args[:1], args[1:]
+	}
+	return names, rooms
 }
 
 // InvitationsIn returns what to show at login about invitations. Those by ignored users

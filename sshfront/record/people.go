@@ -6,6 +6,8 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
+	"moniker/sshfront/internal/lookup"
+	"moniker/sshfront/internal/online"
 )
 
 // User is a name and its owner.
@@ -42,20 +44,30 @@ type Person struct {
 	User
 	State      string   `json:"state"` // "held", "grace" or "reserved"
 	Registered bool     `json:"registered"`
-	Token      string   `json:"token"` // the fencing token of the name
-	Expires    int64    `json:"expires_in_ms"`
+	Token      string   `json:"token"`                   // the fencing token of the name
+	Expires    int64    `json:"expires_in_ms,omitempty"` // zero only for a name of the team
 	AwayText   string   `json:"away,omitempty"`
 	Pronouns   string   `json:"pronouns,omitempty"`
 	Bio        string   `json:"bio,omitempty"`
 	Zone       string   `json:"tz,omitempty"`
 	Rooms      []string `json:"rooms"` // that the reader may know of
+
+	Key      id.Fingerprint `json:"key,omitempty"`       // one that the owner has now; empty for a guest
+	Team     bool           `json:"team,omitempty"`      // the name belongs to the team, and does not expire
+	NoAccess bool           `json:"no_access,omitempty"` // the allowlist keeps the owner out
 }
 
 // OfPerson returns a name that has an owner, as reader may see it.
 func OfPerson(st *fsm.State, n lease.Status, reader id.Identity) Person {
 	p := Person{
 		User: OfName(st, n), State: StateName(n.State), Registered: n.Registered, Token: n.Token.String(),
-		Expires: max(0, n.Until.Sub(st.Time()).Milliseconds()), Rooms: []string{},
+		Rooms: []string{}, Team: n.Team, NoAccess: online.NoAccess(st, n.Owner),
+	}
+	if !n.Team {
+		p.Expires = max(1, n.Until.Sub(st.Time()).Milliseconds())
+	}
+	if !n.Owner.Guest() {
+		p.Key = lookup.Key(st, n.Owner)
 	}
 	own := st.Profiles().Of(n.Owner)
 	if !st.Hushed("", n.Owner, reader) {

@@ -78,6 +78,10 @@ func (c codes) use(line chat.Line, code keycode.Code) {
 		c.refuse(c.screen.Text("You have no key that the code could add. Make one, connect with it, and type the code there: %s", MakeKey))
 		return
 	}
+	if err := c.client.Actor().CheckMayUseCode(); err != nil {
+		c.refuse(c.screen.Prefs.Lang.Error(err))
+		return
+	}
 	proof, wait := c.client.TryCode(code, time.Now())
 	if wait > 0 {
 		c.refuse(c.screen.Text("Too many codes were tried. The next can be tried in %s.", lang.Span(render.Left(wait))))

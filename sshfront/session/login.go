@@ -242,11 +242,16 @@ func (l *login) askForName(wanted lease.Nick) {
 	l.question(naming)
 }
 
-// askForCode says that the client's key was removed. At a terminal the user may type a code for it.
+// askForCode says that the client's key was removed. At a terminal the user may type a code for it, unless the
+// allowlist is on.
 func (l *login) askForCode() {
 	l.loseName("the key was removed")
 	l.screen.Refuse(l.texts().Refused(fsm.Answer{Code: fsm.KeyDenied}) + "\n" + l.screen.Text("  your key   %s", l.client.Key()))
 	l.suggested = ""
+	if l.client.Actor().CheckMayUseCode() != nil {
+		l.turnAway(l.texts().NotListed())
+		return
+	}
 	if l.kind != pipe {
 		l.screen.Answer(l.screen.Text("If you are its owner, connect with another key, or type /key add there, and its code here."))
 	}

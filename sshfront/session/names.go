@@ -19,6 +19,9 @@ import (
 // lastVisit returns what is known of a user who wants the name with this key. Taking the name
 // changes that.
 func lastVisit(st *fsm.State, who id.Identity, key string) timeline.Visit {
+	if _, ofTeam := st.TeamName(who); ofTeam && len(st.Rooms().Of(who)) == 0 {
+		return timeline.Visit{} // the state knows the user only from the team file
+	}
 	p, known := st.People().Get(who)
 	sessions := st.Lease().Connections(st.Lease().Of(who))
 	if len(sessions) == 0 {

@@ -282,9 +282,12 @@ func (r *runner) answered(p proposal, a fsm.Answer, err error) {
 	case reason != nil && p.message:
 		r.comesBack(p.line, r.screen.Text("%s", reason))
 	case reason != nil:
-		r.screen.Refuse(r.screen.Text("%s", reason))
+		r.screen.Refuse(p.Explain(r.screen.Text("%s", reason)))
 		r.places.refused(p.line)
 	case errors.Is(err, ErrUnsent):
+		if p.Undone != "" {
+			r.screen.Refuse(p.Undone)
+		}
 		r.queue.PushFront(p.line)
 		r.giveBack()
 	case err != nil && r.kind == resumable: // the client has the line, and the next node finds out
@@ -297,6 +300,8 @@ func (r *runner) answered(p proposal, a fsm.Answer, err error) {
 	case a.Code == fsm.OK && p.Repeat && !r.archived(): // with an archive, one command does it all
 		p.again = true
 		r.propose(p)
+	case a.Code == fsm.OK && p.Then != nil:
+		r.nextStep(p)
 	case a.Code == fsm.OK, a.Code == fsm.NotThere && p.again:
 		r.pick.done(p.line)
 		if p.line.Posts() && a.Event.After(r.pick.sent) {
@@ -310,6 +315,22 @@ func (r *runner) answered(p proposal, a fsm.Answer, err error) {
 	}
 }
 
+// nextStep continues a line of several steps, one of which was accepted.
+func (r *runner) nextStep(p proposal) {
+	r.showNote(p)
+	next, err := r.user.NextStep(p.Change)
+	p.Change = next
+	switch {
+	case err != nil:
+		r.screen.Refuse(r.screen.Prefs.Lang.Error(err))
+		r.places.refused(p.line)
+	case next.Command == nil:
+		r.accepted(p)
+	default:
+		r.propose(p)
+	}
+}
+
 func (r *runner) archived() (is bool) {
 	r.host.View(func(st *fsm.State) { is = st.HasArchive() })
 	return is
@@ -319,6 +340,10 @@ func (r *runner) accepted(p proposal) {
 	if p.then != "" {
 		r.places.follow(p.line, p.then, "")
 	}
+	r.showNote(p)
+}
+
+func (r *runner) showNote(p proposal) {
 	if p.Note == nil {
 		return
 	}
@@ -354,7 +379,7 @@ func (r *runner) refused(p proposal, a fsm.Answer) {
 	case p.message:
 		r.screen.Refuse(r.screen.Text("Not sent: %s", p.line.Typed) + "\n" + u.Refused(a))
 	default:
-		r.screen.Refuse(u.Refused(a))
+		r.screen.Refuse(p.Explain(u.Refused(a)))
 		r.places.refused(p.line)
 	}
 	if a.Code == fsm.NoSession && !r.life.away() {

@@ -177,7 +177,7 @@ func (s *Session) begin() {
 	case isCode:
 		s.codes.useForLogin(code)
 	default:
-		s.login.tryName(s.base.client.User())
+		s.login.tryName(s.base.client.LoginName(s.base.client.User()))
 	}
 }
 

@@ -193,6 +193,9 @@ type User struct {
 	Bio         string   `json:"bio"`
 	Zone        string   `json:"tz"`
 	Rooms       []string `json:"rooms"`
+	Key         string   `json:"key"`       // one that the owner has now
+	Team        bool     `json:"team"`      // the name does not expire, so ExpiresInMS is not set
+	NoAccess    bool     `json:"no_access"` // the allowlist keeps the owner out
 }
 
 // Session is a connection of a user.

@@ -230,7 +230,7 @@ func (s *sending) say(text string) error {
 	if at == (id.Event{}) { // an earlier command has sent it
 		return nil
 	}
-	if s.text != "" || strings.Contains(text, "@here") { // piped text is a program's, in which names are not meant
+	if s.text != "" || strings.Contains(text, "@here") || s.partnerHasNoAccess() { // piped text is a program's, in which names are not meant
 		for note := range strings.Lines(s.to.Note()) {
 			if err := s.warn(strings.TrimSpace(note)); err != nil {
 				return err
@@ -250,6 +250,12 @@ func (s *sending) say(text string) error {
 		c.Host.View(func(st *fsm.State) { said.Wall = st.Clock() })
 	}
 	return c.writeJSON(c.Client.Quoted(s.place, record.OfMessage(s.place, said.Message)))
+}
+
+func (s *sending) partnerHasNoAccess() bool {
+	actor := s.session.c.Client.Actor()
+	partner, private := ops.Partner(s.place, actor.Who)
+	return private && actor.NoAccessNote(ops.User{ID: partner}) != ""
 }
 
 // warn writes a warning, once for the command.

@@ -1,6 +1,7 @@
 package fronttest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -19,7 +20,7 @@ import (
 // runBridge runs a bridge whose first connection is c. It shows the bridge's error, as the program does.
 func (v *Visit) runBridge(c *ssh.Client, serve func(client.Config) error) {
 	config := client.Config{
-		Nick:    "alice",
+		Nick:    cmp.Or(v.User, "alice"),
 		Nodes:   func() []string { return []string{"n1"} },
 		Trouble: client.LogTo(&v.Out),
 		Dial: func(context.Context, string) (_ io.ReadWriteCloser, err error) {

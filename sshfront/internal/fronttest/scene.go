@@ -1,8 +1,10 @@
 package fronttest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"net"
 	"net/netip"
 	"reflect"
 	"regexp"
@@ -42,6 +44,8 @@ type Scene struct {
 	network  *fake.Listener
 	Old      id.Event                  // before all that happens in the rooms
 	Guest    bool                      // alice comes without a key
+	User     string                    // the user name that alice's clients send; "" means alice
+	Wrap     func(net.Conn) net.Conn   // of alice's connections; may be nil
 	cutOff   atomic.Pointer[time.Time] // when n1 lost the majority; nil while it serves
 	Starting atomic.Bool               // n1 has not served yet
 	requests int
@@ -203,11 +207,15 @@ func (s *Scene) Dial() (*ssh.Client, error) {
 	if s.Guest {
 		auth = ssh.KeyboardInteractive(func(string, string, []string, []bool) ([]string, error) { return nil, nil })
 	}
+	var nc net.Conn
 	nc, err := s.network.Dial(netip.MustParseAddr(AliceAddress))
 	if err != nil {
 		return nil, err
 	}
-	conn, channels, requests, err := ssh.NewClientConn(nc, "n1", testkey.ClientConfig("alice", auth))
+	if s.Wrap != nil {
+		nc = s.Wrap(nc)
+	}
+	conn, channels, requests, err := ssh.NewClientConn(nc, "n1", testkey.ClientConfig(cmp.Or(s.User, "alice"), auth))
 	if err != nil {
 		return nil, err
 	}

@@ -259,13 +259,29 @@ func (c *Client) Log(what, why string) {
 	c.host.LogSeldom(hclog.Info, what, why, "from", c.addr, "key", c.key)
 }
 
+// LoginName returns the name under which a person logs in whose client asks for a name. Clients send the local user name
+// by themselves, so a user of the team gets their name in the team, unless they own the other one.
+func (c *Client) LoginName(asked string) string {
+	c.host.View(func(st *fsm.State) {
+		team, ofTeam := st.TeamName(c.who)
+		if !ofTeam {
+			return
+		}
+		if n, _ := ops.NameFor(st, c.who, asked); n.Key == team.Key || st.Lease().Row(n.Key).Owner != c.who {
+			asked = team.Display
+		}
+	})
+	return asked
+}
+
 // DefaultName returns the name for a session that asks for none. That is the one that the client
-// logged in with, if it is the user's, else one that they have a session on, else any of theirs. A
-// user who owns no name gets the one that the client logged in with, or their last one if that is
+// logged in with, if it is the user's, else their name in the team, else one that they have a session on, else any of theirs.
+// A user who owns no name gets the one that the client logged in with, or their last one if that is
 // no name or belongs to another user.
 func (c *Client) DefaultName() (name lease.Nick) {
+	user := c.LoginName(c.user)
 	c.host.View(func(st *fsm.State) {
-		asked, _ := ops.NameFor(st, c.who, c.user)
+		asked, _ := ops.NameFor(st, c.who, user)
 		for _, key := range st.Lease().Owned(c.who) {
 			switch n := st.Lease().Name(key); {
 			case key == asked.Key:

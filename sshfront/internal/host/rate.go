@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 	"moniker/fsm/setting"
+	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/keycode"
 )
 
@@ -100,6 +101,24 @@ func (s *limiters) spend(b budget, limit rate.Limit, burst int, now time.Time) t
 	}
 	r.CancelAt(now)
 	return now.Add(wait)
+}
+
+// overdraw counts a request that does not wait, so that the next ones wait longer. The budget has just been used.
+func (s *limiters) overdraw(b budget, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if l := s.all[b]; l != nil {
+		l.ReserveN(now, 1)
+	}
+}
+
+// NextStep returns the step that follows an accepted change, and counts its command as a line for the rate limit.
+func (a *Attachment) NextStep(accepted ops.Change) (ops.Change, error) {
+	next, err := accepted.Then()
+	if next.Command != nil {
+		a.client.host.limiters.overdraw(budget{a.client.who, Line, a.way != Terminal}, time.Now())
+	}
+	return next, err
 }
 
 func (s *limiters) sweepLocked(now time.Time) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"moniker/fsm"
+	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/ownerlog"
 	"moniker/sshfront/nick"
@@ -43,4 +44,18 @@ func LastOwner(st *fsm.State, key string) (ownerlog.Entry, bool) {
 		}
 	}
 	return ownerlog.Entry{}, false
+}
+
+// Key returns the key to show as a user's: the oldest that can log in, or else the oldest that was not removed.
+func Key(st *fsm.State, who id.Identity) id.Fingerprint {
+	keys := st.Keys().Of(who)
+	for _, k := range keys {
+		if !st.UnlistedKey(k.Print) {
+			return k.Print
+		}
+	}
+	if len(keys) == 0 {
+		return ""
+	}
+	return keys[0].Print
 }

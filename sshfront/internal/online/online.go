@@ -65,3 +65,6 @@ func Connected(st *fsm.State, who id.Identity) bool { return st.Lease().Present(
 
 // InUse reports whether the owner of a name is Connected under that name.
 func InUse(st *fsm.State, n lease.Name) bool { return len(st.Lease().Connections(n.Sessions)) > 0 }
+
+// NoAccess reports whether a user is not Connected, and the allowlist keeps all their keys out.
+func NoAccess(st *fsm.State, who id.Identity) bool { return st.Unlisted(who) && !Connected(st, who) }

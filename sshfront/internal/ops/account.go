@@ -28,6 +28,8 @@ func (a Actor) SetRegistration(on bool) (Change, error) {
 		n = st.Lease().Name(a.Nick.Key)
 		grace := texts.Lasted(st.Settings().Span(setting.LeaseGrace))
 		switch {
+		case n.Team:
+			result = lang.New("%s is your name in the team, and does not expire.", n.Display)
 		case on:
 			result = lang.New("%s is registered. It stays yours for %s after you last used it.", n.Display, texts.Lasted(st.Settings().Span(setting.RegistrationTTL)))
 		case st.RegistersNames():
@@ -43,6 +45,12 @@ func (a Actor) SetRegistration(on bool) (Change, error) {
 	return change, nil
 }
 
+// HasTeamName reports whether the actor's session is on their name in the team.
+func (a Actor) HasTeamName() (has bool) {
+	a.View(func(st *fsm.State) { has = st.Lease().Row(a.Nick.Key).Team })
+	return has
+}
+
 // Release gives up a name of the actor that no session uses.
 func (a Actor) Release(name string) (Change, error) {
 	typed, err := ParseUser(name)
@@ -56,6 +64,8 @@ func (a Actor) Release(name string) (Change, error) {
 		return Change{}, refuse(fsm.NoSuchName, "Nobody has the name %s.", typed.Display)
 	case n.Owner != a.Who:
 		return Change{}, refuse(fsm.NotTheirs, "%s belongs to another user.", n.Display)
+	case n.Team:
+		return Change{}, a.refuseAs(fsm.OfTeam)
 	case n.State == lease.Held && n.Key == a.Nick.Key:
 		return Change{}, refuse(fsm.InUse, "You are using %s. To leave and give it up, type /release.", n.Display)
 	case n.State == lease.Held:
@@ -105,12 +115,12 @@ func (a Actor) Forget(code string) (Change, error) {
 
 func (a Actor) identitiesToForget() (all []id.Identity, err error) {
 	var may fsm.Answer
-	a.View(func(st *fsm.State) { all, may = st.MayForget(a.Who) })
+	a.View(func(st *fsm.State) { all, may = st.MayForgetSelf(a.Who) })
 	switch may.Code {
 	case fsm.OK:
 		return all, nil
 	case fsm.IsOperator:
 		return nil, refuse(may.Code, "An operator of the cluster cannot be erased. First end that: moniker admin operator remove")
 	}
-	return nil, refuse(may.Code, "This works once an operator has finished the upgrade of this server: moniker admin upgrade")
+	return nil, a.refuseAs(may.Code)
 }

@@ -3,12 +3,14 @@ package ops
 import (
 	"cmp"
 	"errors"
+	"strings"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/profile"
 	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 )
 
@@ -43,6 +45,11 @@ type Change struct {
 	// Audit returns the line for the audit of operators, or "" while the state calls for none. It may be nil.
 	Audit func() string
 
+	// Then returns the next step of an operation that has several, once Command is accepted. It may be nil. A step without a
+	// Command is the last one. Only slash commands have several steps.
+	Then   func() (Change, error)
+	Undone string // says which steps are left undone if Command is refused
+
 	// These two come from this node's state, which may lag. An interface with prose shows them and proposes nothing.
 	// JSON proposes the command anyway, so that a bot gets the state machine's answer.
 	Obstacle error        // why the command will fail
@@ -52,6 +59,9 @@ type Change struct {
 // Check returns the refusal that an interface with prose shows, or nil. err is the error that came with the change. The
 // Obstacle comes first, so that a person is not asked about an act that will fail.
 func (c Change) Check(err error) error { return cmp.Or(c.Obstacle, err) }
+
+// Explain returns the text for a refusal of the change's command, which begins with the reason.
+func (c Change) Explain(reason string) string { return strings.TrimSpace(reason + "\n" + c.Undone) }
 
 // Refusal is an operation's error. The parsers of names return other errors, which RefusalOf converts.
 type Refusal struct {
@@ -66,6 +76,11 @@ type Refusal struct {
 
 func refuse(code fsm.Code, format string, args ...any) *Refusal {
 	return &Refusal{Code: code, Phrase: lang.New(format, args...)}
+}
+
+// refuseAs returns a refusal of the state machine before a command is proposed.
+func (a Actor) refuseAs(code fsm.Code) *Refusal {
+	return refuse(code, "%s", texts.User{View: a.View, Node: a.Node, Key: a.Key, Lang: a.Lang}.Refused(fsm.Answer{Code: code}))
 }
 
 func (r *Refusal) hint(format string, args ...any) *Refusal {

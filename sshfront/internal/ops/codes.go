@@ -2,6 +2,7 @@ package ops
 
 import (
 	"moniker/fsm"
+	"moniker/fsm/setting"
 	"moniker/sshfront/keycode"
 )
 
@@ -41,4 +42,18 @@ func (a Actor) CheckNoCode(text string) error {
 		return nil
 	}
 	return refuse(fsm.BadValue, "That has a code of /key add in it. Everybody who reads the code could log in as you. To use it: /key %s", code)
+}
+
+// CheckMayUseCode refuses a key that the allowlist keeps out, because a code would put it on the list. The state machine
+// accepts such a key, so that a node can add the key in a listed certificate.
+func (a Actor) CheckMayUseCode() error {
+	unlisted := false
+	a.View(func(st *fsm.State) {
+		_, valid := st.Keys().Who(a.Key)
+		unlisted = st.UnlistedKey(a.Key) || (!valid && st.Settings().Get(setting.Allowlist) == 1) // also an operator's removed key
+	})
+	if unlisted {
+		return a.refuseAs(fsm.NotAllowed)
+	}
+	return nil
 }

@@ -113,7 +113,7 @@ func (a Actor) consentToClear(who User, typed string, messages *lang.Phrase) err
 // The question does not depend on whether the code is valid, so it cannot be used to guess codes.
 func (a Actor) ConsentToCode(code keycode.Code) error {
 	question := "/key " + string(code)
-	if !a.mustAsk(question) {
+	if !a.mustAsk(question) || a.CheckMayUseCode() != nil { // a code that will be refused ends nothing
 		return nil
 	}
 	loses := false
@@ -132,6 +132,9 @@ func (a Actor) ConsentToCode(code keycode.Code) error {
 		"private conversations. That user can erase them, and reads all that you write from then on. If you made the code yourself, enter it again.")
 }
 
+// auditsForgetLevel is the feature level from which the audit records that a user erases themselves.
+const auditsForgetLevel = 4
+
 // ForgetQuestion says what Forget would erase, and returns the question with a code. The code is a random number, so that no
 // line that is pasted, repeated or typed ahead can confirm it. Programs need the code, too.
 func (a Actor) ForgetQuestion() (text, question string, err error) {
@@ -140,9 +143,11 @@ func (a Actor) ForgetQuestion() (text, question string, err error) {
 		return "", "", err
 	}
 	var names int
-	var closed bool
+	var closed, audited, ofTeam bool
 	var emptied []string
 	a.View(func(st *fsm.State) {
+		audited = st.Level() >= auditsForgetLevel
+		_, ofTeam = st.TeamName(a.Who)
 		emptied = EmptiedBy(st, a.Who)
 		names = len(st.Lease().Owned(a.Who))
 		closed = st.Settings().Get(setting.Allowlist) == 1 || st.Settings().Get(setting.Registered) == 1
@@ -155,6 +160,11 @@ func (a Actor) ForgetQuestion() (text, question string, err error) {
 	}
 	if n, exact := a.countOfOthers(all); n > 0 {
 		text += "\n" + a.Lang.Text("That also erases %s of other users.", countOfMessages(n, exact))
+	}
+	if ofTeam {
+		text += "\n" + a.Lang.Text("The audit of the operators records the erasure, with your key and your name in the team.")
+	} else if audited {
+		text += "\n" + a.Lang.Text("The audit of the operators records the erasure, with your key.")
 	}
 	if closed {
 		text += "\n" + a.Lang.Text("You cannot log in again until an operator lets you in.")

@@ -89,13 +89,19 @@ func (a Actor) Unban(kind ban.Kind, who User) (Change, error) {
 	return change, nil
 }
 
-// SetOperator makes a member an operator of the actor's room, or ends that.
+// SetOperator makes a member an operator of the actor's room, or ends that. A deputy who is made an operator stays one when
+// the others return.
 func (a Actor) SetOperator(who User, on bool) (Change, error) {
 	if a.Place == room.Lobby {
 		return Change{}, refuse(fsm.NotAllowed, "%s is run by the operators of the cluster.", a.Place).hint("To add one: moniker admin operator add KEY")
 	}
 	var operators []id.Identity
-	a.View(func(st *fsm.State) { operators = slices.Clone(st.Rooms().Operators(a.Place)) })
+	var runs, otherHasAccess bool
+	a.View(func(st *fsm.State) {
+		operators = slices.Clone(st.Rooms().Operators(a.Place))
+		runs = slices.Contains(st.RoomOperators(a.Place), who.ID)
+		otherHasAccess = slices.ContainsFunc(operators, func(other id.Identity) bool { return other != who.ID && !st.Unlisted(other) })
+	})
 	change := Change{Command: fsm.RoomOperator{Room: a.Place, Who: who.ID, On: on}.By}
 	in, _ := a.standingOf(who)
 	switch is := slices.Contains(operators, who.ID); {
@@ -103,10 +109,14 @@ func (a Actor) SetOperator(who User, on bool) (Change, error) {
 		change.Obstacle = a.notAMember(who)
 	case on && is:
 		change.Needless = lang.New("%s is already an operator of %s.", who.Name, a.Place)
+	case !on && !is && runs:
+		change.Obstacle = refuse(fsm.LastOperator, "%s runs %s while its operators have no access. Add another operator first: /op NAME", who.Name, a.Place)
 	case !on && !is:
 		change.Needless = lang.New("%s is not an operator of %s.", who.Name, a.Place)
 	case !on && len(operators) == 1:
 		change.Obstacle = refuse(fsm.LastOperator, "%s is the only operator of %s. Add another one first: /op NAME", who.Name, a.Place)
+	case !on && runs && !otherHasAccess:
+		change.Obstacle = refuse(fsm.LastOperator, "The other operators of %s have no access. Add another one first: /op NAME", a.Place)
 	}
 	return change, nil
 }

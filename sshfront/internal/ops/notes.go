@@ -169,6 +169,12 @@ func (a Actor) missing(st *fsm.State, place string, r reader) (note string, said
 			return "", nil
 		}
 	}
+	if online.NoAccess(st, r.ID) {
+		if r.addressed {
+			said = nil // every time, because the message is lost
+		}
+		return a.noAccess(r.Name), since(func(history.Message) bool { return true })
+	}
 	if !online.Connected(st, r.ID) {
 		return a.Lang.Text("%s left at %s and is not connected.", r.Name, a.DayAndClock(p.Wall)), since(func(m history.Message) bool { return m.Wall > p.Wall })
 	}
@@ -203,7 +209,7 @@ func (a Actor) partnerNote(to lease.Status) string {
 	place := room.Conversation(a.Who, to.Owner)
 	a.View(func(st *fsm.State) {
 		note, said = a.missing(st, place, reader{User{to.Owner, to.Display}, true})
-		if !online.Connected(st, to.Owner) {
+		if !online.Connected(st, to.Owner) && !online.NoAccess(st, to.Owner) {
 			note = a.Lang.Text("%s is not connected and will see this at the next login.", to.Display)
 		}
 	})
@@ -222,4 +228,19 @@ func (a Actor) IgnoredNote(who id.Identity, name string) (text string) {
 		}
 	})
 	return text
+}
+
+// NoAccessNote says that the allowlist keeps a user out. It is empty if the user has access.
+func (a Actor) NoAccessNote(who User) (note string) {
+	a.View(func(st *fsm.State) {
+		if online.NoAccess(st, who.ID) {
+			p, _ := st.People().Get(who.ID)
+			note = a.noAccess(cmp.Or(who.Name, p.Nick))
+		}
+	})
+	return note
+}
+
+func (a Actor) noAccess(name string) string {
+	return a.Lang.Text("%s has no access to this server and will not see this, unless an operator lets them in.", name)
 }

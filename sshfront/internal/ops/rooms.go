@@ -23,6 +23,34 @@ func (a Actor) Join(name string) (Change, error) {
 	return change, a.CheckNoCode(strings.TrimPrefix(name, "#"))
 }
 
+// CreatePrivate creates a room that does not exist, and then makes it private. The room is open between these steps, so the
+// operation fails if another user has entered it.
+func (a Actor) CreatePrivate(name string) (Change, error) {
+	a = a.In(name)
+	join, err := a.Join(name)
+	created := join.Note
+	join.Note = nil
+	join.Then = func() (Change, error) {
+		if created() == "" {
+			return Change{}, refuse(fsm.Exists, "Another user has just created %s. You are a member, and it was not made private.", name)
+		}
+		hide, err := a.SetPrivate(true)
+		hide.Undone = a.Lang.Text("%s was created, but is not private.", name)
+		hide.Then = func() (Change, error) { return Change{Note: created}, a.checkAlone() }
+		return hide, err
+	}
+	return join, err
+}
+
+func (a Actor) checkAlone() error {
+	alone := false
+	a.View(func(st *fsm.State) { alone = st.Rooms().Size(a.Place) == 1 && len(st.Rooms().Invited(a.Place)) == 0 })
+	if alone {
+		return nil
+	}
+	return refuse(fsm.InUse, "%s is private now, but another user has entered it before that. To see who: /join %[1]s", a.Place)
+}
+
 func (a Actor) obstacleToJoin(st *fsm.State, join fsm.Join) error {
 	own, all := len(st.Rooms().Of(a.Who)), st.Rooms().Len()
 	_, exists := st.Rooms().Room(join.Room)
@@ -99,10 +127,54 @@ func (a Actor) Invite(who User) (Change, error) {
 		change.Obstacle = refuse(fsm.Exists, "%s is already in %s.", who.Name, a.Place)
 	case invited:
 		change.Obstacle = refuse(fsm.Exists, "%s is already invited to %s.", who.Name, a.Place)
+	case a.NoAccessNote(who) != "":
+		change.Note = a.note("%s is invited to %s, but has no access to this server until an operator lets them in.", who.Name, a.Place)
 	case private && a.Person && a.mayHaveMessages(a.Place):
 		change.Note = a.note("%s is invited to %s. A new member can read its earlier messages, too.", who.Name, a.Place)
 	}
 	return change, nil
+}
+
+// InviteAll invites the owners of several names, one step for each. It invites none if a name is wrong or in doubt. It skips
+// those who are members or invited, so that it can be repeated after a failure.
+func (a Actor) InviteAll(names []string) (Change, error) {
+	a.Asked = "" // an answer confirms only one name
+	var all []User
+	var skipped error
+	for _, name := range names {
+		who, err := a.Invitee(name)
+		if err != nil && RefusalOf(err).Doubt {
+			return Change{}, refuse(fsm.NotTheirs, "Nobody was invited, because the name %s has a new owner. Invite that user alone.", who.Name)
+		} else if err != nil {
+			return Change{}, refuse(RefusalOf(err).Code, "Nobody was invited. %s", err)
+		}
+		change, _ := a.Invite(who)
+		if change.Obstacle != nil {
+			skipped = change.Obstacle
+		} else if !slices.ContainsFunc(all, func(u User) bool { return u.ID == who.ID }) {
+			all = append(all, who)
+		}
+	}
+	switch {
+	case len(all) > 0:
+		return a.inviteInTurn(all)
+	case RefusalOf(skipped).Code == fsm.Exists:
+		return Change{}, refuse(fsm.Exists, "These users are already in %s, or invited.", a.Place)
+	}
+	return Change{}, skipped
+}
+
+func (a Actor) inviteInTurn(all []User) (Change, error) {
+	var names []string
+	for _, who := range all {
+		names = append(names, who.Name)
+	}
+	change, err := a.Invite(all[0])
+	change.Undone = a.Lang.Text("Not invited: %s.", texts.AllOf(a.Lang, names))
+	if len(all) > 1 {
+		change.Then = func() (Change, error) { return a.inviteInTurn(all[1:]) }
+	}
+	return change, err
 }
 
 // standingOf reports whether a user is a member of the actor's room, and whether they are invited to it.
@@ -206,7 +278,7 @@ func (a Actor) Operators() string {
 		if p, known := st.People().Get(r.Awaits); known {
 			awaited = ToldApart(st, r.Awaits, p.Nick)
 		}
-		for _, who := range st.Rooms().Operators(a.Place) {
+		for _, who := range st.RoomOperators(a.Place) {
 			p, _ := st.People().Get(who)
 			operators = append(operators, ToldApart(st, who, p.Nick))
 		}

@@ -161,12 +161,19 @@ func (a Actor) findBanned(kind ban.Kind, typed string, bans func(*fsm.State, str
 	return who, found
 }
 
-// membersByKey returns the members of the user's room whose key begins with prefix.
+// membersByKey returns the members of the user's room whose identity, or whose key in /whois, begins with prefix.
 func (a Actor) membersByKey(prefix string) []User {
 	var members []id.Identity
 	a.View(func(st *fsm.State) { members = st.Rooms().Crowd(a.Place) })
-	members = slices.DeleteFunc(members, func(who id.Identity) bool { return !strings.HasPrefix(string(who), prefix) })
-	return a.withLastNames(members, func(string) bool { return true })
+	var found []id.Identity
+	ViewInParts(a.View, members, func(st *fsm.State, some []id.Identity) {
+		for _, who := range some {
+			if strings.HasPrefix(string(who), prefix) || strings.HasPrefix(string(lookup.Key(st, who)), prefix) {
+				found = append(found, who)
+			}
+		}
+	})
+	return a.withLastNames(found, func(string) bool { return true })
 }
 
 // formerMembers returns the members of the user's room whose last name this is, except its present

@@ -8,6 +8,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
+	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/internal/online"
 	"moniker/sshfront/lang"
 )
@@ -39,10 +40,13 @@ func (u User) nameTaken(n lease.Nick, refusal *fsm.Refusal) string {
 	rival := refusal.Rival
 	var now id.Time
 	var grace id.Duration
-	here := false
+	var key id.Fingerprint
+	here, ofTeam := false, false
 	u.View(func(st *fsm.State) {
 		now = st.Time()
 		grace = st.Settings().Span(setting.LeaseGrace)
+		key = lookup.Key(st, rival.Owner)
+		ofTeam = st.Lease().Row(rival.Key).Team
 		here = online.Connected(st, rival.Owner)
 	})
 	gone := rival.Until.Add(-grace)
@@ -63,13 +67,16 @@ func (u User) nameTaken(n lease.Nick, refusal *fsm.Refusal) string {
 	if rival.Owner.Guest() {
 		until = u.Lang.Text("its guest leaves")
 	}
+	if ofTeam {
+		until = u.Lang.Text("no end, because it is a name of the team")
+	}
 	if rival.Key != n.Key {
 		text = u.Lang.Text("%s looks like %s%s, which belongs to another key.", n.Display, rival.Display, UnlikeIn(u.Lang, n.Display, rival.Display))
 	}
 	if u.Name.Key != "" {
 		return text
 	}
-	theirs, mine := "\n"+u.Lang.Text("  its key    %s", rival.Owner), "\n"+u.Lang.Text("  your key   %s", u.Key)
+	theirs, mine := "\n"+u.Lang.Text("  its key    %s", key), "\n"+u.Lang.Text("  your key   %s", u.Key)
 	if rival.Owner.Guest() {
 		theirs = ""
 	}

@@ -79,6 +79,10 @@ func (u User) refusal(a fsm.Answer) string {
 		return u.Lang.Text("This key belongs to another user now.")
 	case fsm.KeyTaken:
 		return u.Lang.Text("This key belongs to a user with several keys, or to an operator. It cannot be given to another user.")
+	case fsm.OfTeam:
+		return u.Lang.Text("That is your name in the team. It does not expire, and only an operator can change it.")
+	case fsm.NoForget:
+		return u.Lang.Text("This server does not let users erase themselves. Ask an operator to do it.")
 	case fsm.NoSuchCode:
 		return u.Lang.Text("This code is not valid. It is mistyped, already used, or older than %s. To get a new one, type /key add on another device of yours.", Lasted(keyring.CodeLife))
 	case fsm.NotAuthor:
@@ -120,7 +124,10 @@ func (u User) Renamed(a fsm.Answer) bool {
 
 // CodeRefused says why a code did not add the user's key.
 func (u User) CodeRefused(a fsm.Answer) string {
-	if a.Code == fsm.Exists {
+	switch a.Code {
+	case fsm.OfTeam:
+		return u.Lang.Text("This key belongs to a user of the team, so a code cannot give it to another user.")
+	case fsm.Exists:
 		return u.Lang.Text("This key is already yours. The code is still valid, for another device.")
 	}
 	return u.Refused(a)
@@ -131,7 +138,8 @@ func (u User) NotListed() string {
 	if u.Key.Own().Guest() {
 		return u.Lang.Text("This server has an allowlist of keys, and you have no key. To make one: %s", MakeKey)
 	}
-	return u.Lang.Text("This server has an allowlist, and your key is not on it: %s", string(u.Key))
+	return u.Lang.Text("This server has an allowlist, and your key is not on it: %s", string(u.Key)) + "\n" +
+		u.Lang.Text("To get in, send your name and your public key (the .pub file in ~/.ssh) to an operator of this server.")
 }
 
 // NotRegistered says that only registered users may log in.

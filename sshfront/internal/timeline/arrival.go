@@ -172,6 +172,9 @@ func (t *Timeline) greeting(a *arrival, before Visit) string {
 	if !s.Prefs.Zoned {
 		zone += s.Text(" (/set tz)")
 	}
+	if t.user.Actor().HasTeamName() {
+		return s.Text("Welcome, %s. That is your name in the team. Times are %s. /help for more.", name, zone) + "\n" + here
+	}
 	if a.kept > 0 {
 		return s.Text("Welcome, %s. The name is registered: it stays yours for %s after each visit, and others can write to you meanwhile. Times are %s. /help for more.",
 			name, texts.Lasted(a.kept), zone) + "\n" + here

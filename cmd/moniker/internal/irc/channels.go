@@ -283,11 +283,13 @@ func (s *session) inviteTo(l line, channel, nick string) {
 			return
 		}
 	}
-	if _, err := s.cluster.Do(s.ctx, r); err != nil {
+	answer, err := s.cluster.Do(s.ctx, r)
+	if err != nil {
 		s.refused(l, byName, err)
 		return
 	}
 	s.reply("341", nick, channel)
+	s.showAnswer(fold(channel), answer)
 }
 
 // kick takes one channel, or one for each user.

@@ -91,15 +91,23 @@ func (s *session) slashPart(l line, place, room, parting string) {
 }
 
 func (s *session) slashInvite(l line, place string, words []string) {
-	switch {
-	case len(words) == 1 && isChannel(place):
-		s.inviteTo(l, place, words[0])
-	case len(words) == 2 && isChannel(words[0]):
-		s.inviteTo(l, words[0], words[1])
-	case len(words) == 2:
-		s.inviteTo(l, "#"+strings.TrimPrefix(words[1], "#"), words[0])
-	default:
-		s.notice(fold(place), "Not done. Name one user and a room: /invite NICK #ROOM")
+	nicks, rooms := chat.Invitees(words, func(word string) bool { return !isChannel(place) || s.exists("#"+word) })
+	if len(rooms) == 0 && isChannel(place) {
+		rooms = []string{place}
+	}
+	if len(nicks) == 0 || len(rooms) != 1 {
+		s.notice(fold(place), "Not done. Name the users and one room: /quote MONIKER #ROOM invite NICK...")
+		return
+	}
+	for _, nick := range nicks[1:] { // it may be a mistyped room, for which the other invitations are meant
+		if name := s.requestIn("whois", nick).To; name != "" {
+			if _, ok := s.ask(l, client.Request{Do: "whois", Nick: name}); !ok {
+				return
+			}
+		}
+	}
+	for _, nick := range nicks {
+		s.inviteTo(l, "#"+strings.TrimPrefix(rooms[0], "#"), nick)
 	}
 }
 

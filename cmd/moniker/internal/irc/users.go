@@ -52,10 +52,11 @@ func (s *session) lookUp(name string) (client.User, bool) {
 // showAway reports whether the owner of a name is away, and shows it.
 func (s *session) showAway(name string) bool {
 	u, _ := s.lookUp(name)
-	if u.AwayMS != nil {
+	away := u.AwayMS != nil && !u.NoAccess
+	if away {
 		s.reply("301", toNick(u.Nick), cmp.Or(u.Away, "away"))
 	}
-	return u.AwayMS != nil
+	return away
 }
 
 // whois does not change where private messages go, because clients send it by themselves.
@@ -88,6 +89,8 @@ func (s *session) whois(l line) {
 		}
 	}
 	switch {
+	case u.NoAccess:
+		s.reply("301", nick, "has no access to this server")
 	case len(u.Sessions) == 0:
 		s.reply("301", nick, "not connected, and reads private messages at the next login")
 	case u.AwayMS != nil:
@@ -102,7 +105,7 @@ func (s *session) whois(l line) {
 	if u.Pronouns != "" {
 		s.reply("320", nick, "is called "+u.Pronouns)
 	}
-	s.reply("320", nick, "is known by the key "+u.Owner)
+	s.reply("320", nick, "is known by the key "+cmp.Or(u.Key, u.Owner))
 }
 
 // matches reports whether a name fits a mask with * and ?.
