@@ -57,6 +57,9 @@ func kindOf(t *testing.T, d *demo, own *handmade, l string) string {
 		return "package"
 	case regexp.MustCompile(`^sudo .*moniker (admin backup|restore|recover) `).MatchString(l): // TestRunbookWorksOnAPackagedMachine runs these
 		return "package"
+	case l == "moniker admin team sync team":
+		d.admin(t, "team", "sync", d.teamFile(t, "alice", "bob")).Want(t, 0, "2 users with 2 keys")
+		return "admin"
 	case strings.Contains(l, " admin archive "):
 		runArchiveCommand(t, d, l)
 		return "admin"
