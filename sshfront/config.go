@@ -52,6 +52,10 @@ type AdminRequest struct {
 	// Ask shows a question and returns the line that the operator types. It is nil without a user's terminal.
 	// A command asks before it changes anything.
 	Ask func(ctx context.Context, question string) (answer string, err error)
+
+	// Changed reports that the command has made all its changes. Its exit status then holds, even if they
+	// have locked the operator out. It may be nil.
+	Changed func()
 }
 
 // Validate returns an error if something is missing or out of range.

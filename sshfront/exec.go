@@ -29,9 +29,9 @@ func (h *channel) exec(line string, in *pipe) int {
 		}
 	}
 	if h.conn.srv.admin != nil {
-		ch.Admin = func(ctx context.Context, args []string) int {
+		ch.Admin = func(ctx context.Context, args []string, changed func()) int {
 			defer context.AfterFunc(ctx, in.abort)() // so that a server that stops does not wait for input
-			return h.admin(ctx, ch, AdminRequest{Args: args, Line: strings.TrimSpace(line), Ask: ask})
+			return h.admin(ctx, ch, AdminRequest{Args: args, Line: strings.TrimSpace(line), Ask: ask, Changed: changed})
 		}
 	}
 	return out.end(exec.Run(ctx, ch, line))

@@ -202,6 +202,9 @@ func (c *call) run(ctx context.Context) error {
 	cli.Warn(c.Stderr, cli.Overridden(root, args)...)
 	err := cli.Execute(ctx, root, args)
 	c.endAct(ctx, err)
+	if err == nil && c.Changed != nil && Changes(c.Args) {
+		c.Changed()
+	}
 	return err
 }
 

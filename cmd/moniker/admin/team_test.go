@@ -220,3 +220,14 @@ func TestTeamSyncCanBeRepeatedAfterAFailureAtAnyStep(t *testing.T) {
 		}
 	}
 }
+
+// A watch also ends without an error when its operator is locked out, and that must not count as success.
+func TestOnlyAFinishedChangeIsReportedAsChanged(t *testing.T) {
+	for line, want := range map[string]bool{"team sync -": true, "nick release nobody": false, "allow list": false} {
+		got := false
+		recorded(t).call(Request{Args: strings.Fields(line), Who: alice, Changed: func() { got = true }})
+		if got != want {
+			t.Errorf("%s: changed is %v", line, got)
+		}
+	}
+}

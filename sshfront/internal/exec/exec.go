@@ -36,7 +36,8 @@ type Channel struct {
 	// Suspension reports whether the client is suspended. The channel is closed when that changes.
 	Suspension func() (suspended bool, changed <-chan struct{})
 	// Admin runs an operator's command and returns its exit status. It is nil if the node has none.
-	Admin func(ctx context.Context, args []string) int
+	// The command calls changed after it has made all its changes.
+	Admin func(ctx context.Context, args []string, changed func()) int
 }
 
 // command is one `ssh host WORD ...`.
@@ -52,7 +53,7 @@ type command struct {
 // state is shared by the copies of a command.
 type state struct {
 	hasSession atomic.Bool
-	reported   bool // the user has the reason for which the session has ended
+	reported   bool // the user has the result of a change, or the reason for which the session has ended
 }
 
 // errStopping is the cause for which a command ends with its server.
@@ -204,5 +205,5 @@ func (c command) admin() int {
 	case c.Admin == nil:
 		return c.refuse("%s has no admin commands over SSH.", c.Host.NodeName)
 	}
-	return c.Admin(c.ctx, c.args)
+	return c.Admin(c.ctx, c.args, func() { c.state.reported = true })
 }
