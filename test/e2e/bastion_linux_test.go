@@ -153,6 +153,20 @@ func TestBastionPromptThatTimesOutLeavesNothingForTheChat(t *testing.T) {
 	}
 }
 
+func TestBastionPassesOverASilentFirstNodeWithoutAQuestion(t *testing.T) {
+	d, b := startDemo(t), startBastion(t)
+	silent, err := net.Listen("tcp", ports.FreeAddr(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	config := b.config(t, d, "plain", "Host 127.0.0.1", "ConnectTimeout 2", "Host 127.0.0.1 n2", "ProxyJump bastion",
+		"Host bastion", "StrictHostKeyChecking accept-new")
+	alice := newPerson(t, "alice", d.env, program, "chat", "-F", config, "alice@"+silent.Addr().String()+",n2")
+	alice.waitFor("#lobby alice>", waitMax)
+	b.awaitProxies(t, 1)
+}
+
 func TestBastionCarriesIRCAndWebhookWhileANodeIsKilled(t *testing.T) {
 	d, b := startDemo(t), startBastion(t)
 	jump := "Host n1\nProxyJump outer,bastion"

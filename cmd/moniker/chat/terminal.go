@@ -84,13 +84,15 @@ func (t *terminal) AskSecret(question string) (string, error) {
 func (t *terminal) Warn(text string) { fmt.Fprintln(t.out, language().Text("Warning: %s", text)) }
 
 // Lend implements sshclient.Terminal. It is called before take.
-func (t *terminal) Lend() (screen io.Writer, restore func()) {
+func (t *terminal) Lend() (screen io.Writer, restore func() (changed bool)) {
 	was, err := term.GetState(int(t.in.Fd()))
-	return t.out, func() {
-		// A job in the background would be stopped if it set the mode.
-		if now, _ := term.GetState(int(t.in.Fd())); err == nil && now != nil && *now != *was {
+	return t.out, func() bool {
+		now, _ := term.GetState(int(t.in.Fd()))
+		changed := err == nil && now != nil && *now != *was
+		if changed { // a job in the background would be stopped if it set the mode
 			_ = term.Restore(int(t.in.Fd()), was)
 		}
+		return changed
 	}
 }
 

@@ -27,8 +27,8 @@ const (
 
 // Terminal is a Prompter at which a proxy may ask its own questions until Dialer.Settle.
 type Terminal interface {
-	// Lend returns the screen, and a function that restores the terminal's present mode.
-	Lend() (screen io.Writer, restore func())
+	// Lend returns the screen, and a function that restores the terminal's present mode and reports whether it had changed.
+	Lend() (screen io.Writer, restore func() (changed bool))
 }
 
 // dialProxy logs in at a host through its proxy. After an error the proxy has ended.
@@ -43,18 +43,19 @@ func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption) (*ssh.Cl
 	if err != nil {
 		return nil, &resume.RefusedError{Err: lang.New("%s: %s", o.name, err)}
 	}
-	stderr, restore := &stderrTail{screen: io.Discard}, func() {}
+	stderr, restore := &stderrTail{screen: io.Discard}, func() bool { return false }
 	if mayAsk {
 		stderr.screen, restore = terminal.Lend()
 	}
-	restore = sync.OnceFunc(restore)
+	restore = sync.OnceValue(restore)
 	defer restore()
 	cmd.Stderr = stderr
 	t, err := startTunnel(cmd)
 	if err != nil {
 		return nil, lang.New("%s: %s", o.name, err)
 	}
-	client, err := d.logIn(ctx, h, route{conn: t, local: h.named().namesLoopback(), timeout: h.proxyTimeout(mayAsk), answered: func() {
+	conn := notifyingConn{t, func() { restore() }} // before the proxy ends, and restores the mode itself
+	client, err := d.logIn(ctx, h, route{conn: conn, local: h.named().namesLoopback(), timeout: h.proxyTimeout(mayAsk), answered: func() {
 		t.answered.Store(true)
 		stderr.mute()
 		restore()
@@ -65,8 +66,8 @@ func (d *Dialer) dialProxy(ctx context.Context, h *host, o proxyOption) (*ssh.Cl
 		return client, nil
 	}
 	t.wait()
-	restore()
-	if mayAsk && !t.answered.Load() && errors.Is(err, errSilent) {
+	atPassword := restore()
+	if atPassword && !t.answered.Load() && errors.Is(err, errSilent) {
 		// The user may still be typing a password, whose rest must reach neither the chat nor the shell.
 		_, _ = d.user.AskSecret(d.user.lang.Text("%s has not reached %s in time. Press Enter to continue.", o.name, h.typed))
 	}

@@ -23,9 +23,12 @@ type personAtTerminal struct {
 	lent   int
 }
 
-func (u *personAtTerminal) Lend() (io.Writer, func()) {
+func (u *personAtTerminal) Lend() (io.Writer, func() bool) {
 	u.lent++
-	return &u.screen, func() { u.lent-- }
+	return &u.screen, func() bool {
+		u.lent--
+		return false
+	}
 }
 
 // relayTo returns a ProxyCommand that leads to a node, whichever name is dialled.

@@ -97,14 +97,14 @@ func closesWithin(c <-chan struct{}, timeout time.Duration) bool {
 	}
 }
 
-// notifyingConn calls a function at each Close.
+// notifyingConn calls a function before each Close.
 type notifyingConn struct {
 	net.Conn
-	closed func()
+	closing func()
 }
 
 func (c notifyingConn) Close() error {
-	defer c.closed()
+	c.closing()
 	return c.Conn.Close()
 }
 
