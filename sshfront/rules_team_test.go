@@ -151,7 +151,7 @@ func whoisShowsThePresent(s *fronttest.Scene) {
 	v := s.Ready(s.Way, "ops")
 	v.Do(fronttest.CanList, "")
 	v.Shows("no.access", `key\W+`+regexp.QuoteMeta(string(phoneKey)))
-	v.Hides("key "+string(bob), "expires_in_ms", "kept for", "next login")
+	v.Hides("key "+string(bob), `"expires_in_ms":0`, "kept for", "next login")
 }
 
 func typesCommands(w fronttest.Way) bool {

@@ -6,6 +6,7 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
+	"moniker/fsm/setting"
 	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/internal/online"
 )
@@ -44,8 +45,8 @@ type Person struct {
 	User
 	State      string   `json:"state"` // "held", "grace" or "reserved"
 	Registered bool     `json:"registered"`
-	Token      string   `json:"token"`                   // the fencing token of the name
-	Expires    int64    `json:"expires_in_ms,omitempty"` // zero only for a name of the team
+	Token      string   `json:"token"` // the fencing token of the name
+	Expires    int64    `json:"expires_in_ms"`
 	AwayText   string   `json:"away,omitempty"`
 	Pronouns   string   `json:"pronouns,omitempty"`
 	Bio        string   `json:"bio,omitempty"`
@@ -57,14 +58,20 @@ type Person struct {
 	NoAccess bool           `json:"no_access,omitempty"` // the allowlist keeps the owner out
 }
 
+// ExpiresInMS returns for how many milliseconds a name stays in its state at least. The reservation of a name of the
+// team begins to run only when the name leaves the team.
+func ExpiresInMS(st *fsm.State, n lease.Status) int64 {
+	if n.Team && n.State == lease.Reserved {
+		return st.Settings().Span(setting.RegistrationTTL).Milliseconds()
+	}
+	return max(0, n.Until.Sub(st.Time()).Milliseconds())
+}
+
 // OfPerson returns a name that has an owner, as reader may see it.
 func OfPerson(st *fsm.State, n lease.Status, reader id.Identity) Person {
 	p := Person{
 		User: OfName(st, n), State: StateName(n.State), Registered: n.Registered, Token: n.Token.String(),
-		Rooms: []string{}, Team: n.Team, NoAccess: online.NoAccess(st, n.Owner),
-	}
-	if !n.Team {
-		p.Expires = max(1, n.Until.Sub(st.Time()).Milliseconds())
+		Expires: ExpiresInMS(st, n), Rooms: []string{}, Team: n.Team, NoAccess: online.NoAccess(st, n.Owner),
 	}
 	if !n.Owner.Guest() {
 		p.Key = lookup.Key(st, n.Owner)

@@ -28,8 +28,9 @@ type nameJSON struct {
 	State      string        `json:"state"`
 	Registered bool          `json:"registered"`
 	Token      string        `json:"token"`
-	Expires    *int64        `json:"expires_in_ms"` // null for a reserved name of the team
+	Expires    *int64        `json:"expires_in_ms"`
 	Sessions   []sessionItem `json:"sessions"`
+	Team       bool          `json:"team,omitempty"` // the name does not expire
 }
 
 type sessionItem struct {
@@ -79,9 +80,11 @@ func (c *call) nickList(cmd *cobra.Command, _ []string) error {
 	})
 }
 
+func (n nameJSON) isPermanent() bool { return n.Team && n.State == "reserved" }
+
 // left returns how long the name stays in its state.
 func (n nameJSON) left() string {
-	if n.Expires == nil {
+	if n.isPermanent() {
 		return "-"
 	}
 	return left(*n.Expires)
@@ -102,10 +105,7 @@ func (n nameJSON) nodes() []string {
 func copyName(s *fsm.State, n lease.Status) nameJSON {
 	j := nameJSON{
 		Nick: n.Display, Owner: n.Owner, State: record.StateName(n.State), Registered: n.Registered, Token: n.Token.String(),
-		Expires: new(until(n.Until, s.Time())), Sessions: []sessionItem{},
-	}
-	if n.Team && n.State == lease.Reserved {
-		j.Expires = nil
+		Expires: new(record.ExpiresInMS(s, n)), Sessions: []sessionItem{}, Team: n.Team,
 	}
 	for _, sid := range n.Live {
 		row, _ := s.Lease().Session(sid)
@@ -149,7 +149,7 @@ func describeName(n nameJSON, grace id.Duration, now stamp) string {
 		then = "reserved: it is registered"
 	}
 	future := n.left() + " left, then " + then
-	if n.Expires == nil {
+	if n.isPermanent() {
 		future = "a name of the team does not expire"
 	}
 	out := label(n.Nick) + fmt.Sprintf("%s, token %s; %s\n", n.State, n.Token, future)

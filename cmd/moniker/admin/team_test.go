@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"time"
 	"unicode/utf16"
 
 	"moniker/fsm"
@@ -69,6 +70,9 @@ func TestTeamSyncShowsItsChanges(t *testing.T) {
 	}
 	f.expectNoChange(teamRequest("--json", file), 0, `{"changes":[],"users":1,"keys":2,"dry_run":false}`)
 	expect(t, f.run(0, "nick show ann"), 0, "does not expire")
+	f.pass(time.Second)
+	f.ok(0, fsm.Tick{})
+	expect(t, f.run(0, "nick show ann --json"), 0, `"expires_in_ms":7776000000,`, `"team":true`)
 	for _, line := range []string{"nick release ann", "nick unregister ann", "nick rename ann anna", "nick reserve ann " + newKey} {
 		expect(t, f.run(0, line), 1, "ann is a name of the team", "team sync")
 	}

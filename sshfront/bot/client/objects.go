@@ -194,7 +194,7 @@ type User struct {
 	Zone        string   `json:"tz"`
 	Rooms       []string `json:"rooms"`
 	Key         string   `json:"key"`       // one that the owner has now
-	Team        bool     `json:"team"`      // the name does not expire, so ExpiresInMS is not set
+	Team        bool     `json:"team"`      // the name does not expire
 	NoAccess    bool     `json:"no_access"` // the allowlist keeps the owner out
 }
 
