@@ -35,10 +35,25 @@ func userDir(system string, env func(string) string) string {
 	return filepath.Join(base, below, "moniker", "node")
 }
 
+// hasDirVariable reports whether MONIKER_DIR is set, even if it is empty.
+func hasDirVariable() bool {
+	_, set := os.LookupEnv("MONIKER_DIR")
+	return set
+}
+
+// ownDir returns this user's folder for a node. It returns "" if MONIKER_DIR is set, because a script that
+// leaves the variable empty means another folder, and so another cluster.
+func ownDir() string {
+	if hasDirVariable() {
+		return ""
+	}
+	return userDir(runtime.GOOS, os.Getenv)
+}
+
 // dirToServe returns Dir, or else the user's folder, or "". Only --init puts a new node there, because a member
 // whose --dir was left out by mistake would take its disk for lost and replace itself.
 func (c Config) dirToServe() string {
-	dir := userDir(runtime.GOOS, os.Getenv)
+	dir := ownDir()
 	if c.Dir != "" || dir == "" {
 		return c.Dir
 	}
@@ -50,7 +65,7 @@ func (c Config) dirToServe() string {
 
 // dirToAsk returns the folder for an admin command that names none. Notices go to w.
 func dirToAsk(w io.Writer) string {
-	return firstRunning(w, defaultDir, packagedDir, userDir(runtime.GOOS, os.Getenv))
+	return firstRunning(w, defaultDir, packagedDir, ownDir())
 }
 
 // firstRunning returns the first of dirs in which a node runs, or else the first that exists, or else the first.

@@ -148,6 +148,9 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 
 // serveFlags runs a node with c and the other flags and the environment.
 func serveFlags(ctx context.Context, c Config, s Streams, token string, fd, switches int) (err error) {
+	if c.Dir == "" && hasDirVariable() {
+		return usageError("MONIKER_DIR is empty.", "Set it to the node's folder, or add --dir DIR.")
+	}
 	if c.Token, err = Token(token, variable("MONIKER_TOKEN"), func(path string) ([]byte, error) { return s.readTokenFile(ctx, path) }); err != nil {
 		return err
 	}
