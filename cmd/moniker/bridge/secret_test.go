@@ -66,3 +66,21 @@ func TestUnusableSecretIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestSecretIsNotMadeAtAPlaceholder(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, path := range []string{"$SECRET_FILE", "${CREDENTIALS_DIRECTORY}/hook", "%d/hook", "$HERE/../hook"} {
+		if _, _, err := secretIn(path, ""); err == nil || !strings.Contains(err.Error(), "has a placeholder") {
+			t.Errorf("%s: %v", path, err)
+		}
+	}
+	if left, _ := os.ReadDir("."); len(left) > 0 {
+		t.Errorf("the refusals have left %v", left)
+	}
+	if err := os.WriteFile("$SECRET_FILE", []byte(someSecret), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got, _, err := secretIn("$SECRET_FILE", ""); got != someSecret || err != nil {
+		t.Errorf("a file that exists: got %q, %v", got, err)
+	}
+}

@@ -21,11 +21,12 @@ var (
 // CheckPlaceholder returns an error if a value has a placeholder that no tool has replaced. what names the
 // value in the error. The part of a path that exists may have any name, because a node must find its data again.
 func CheckPlaceholder(what, value string) error {
-	for path := value; path != filepath.Dir(path); path = filepath.Dir(path) {
-		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
-			break
+	names := strings.Split(filepath.ToSlash(value), "/") // not cleaned, because that drops $DIR from $DIR/../data
+	for i, name := range names {
+		if !placeholder.MatchString(name) {
+			continue
 		}
-		if placeholder.MatchString(filepath.Base(path)) {
+		if _, err := os.Lstat(strings.Join(names[:i+1], "/")); errors.Is(err, fs.ErrNotExist) {
 			return &Error{
 				Exit: Usage, What: what + " has a placeholder that no tool has replaced: " + Redact(value) + ".",
 				Do: "Write the value itself. If a file or a folder shall have this very name, create it first.",
