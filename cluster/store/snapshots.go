@@ -44,7 +44,7 @@ func openSnapshots(dir string, log hclog.Logger) (*snapshotDir, error) {
 		}
 		log.Info("deleted a snapshot that was not finished", "name", filepath.Base(p))
 	}
-	if err := makePrivate(path); err != nil {
+	if err := makeTreePrivate(path); err != nil {
 		return nil, err
 	}
 	files, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, raftlog.Plain(log))
@@ -54,9 +54,22 @@ func openSnapshots(dir string, log hclog.Logger) (*snapshotDir, error) {
 	return &snapshotDir{files, path, log}, nil
 }
 
-// makePrivate removes all permissions of group and others from a folder and its contents.
-// The files of another user stay as they are. It returns an error if this process cannot read one.
-func makePrivate(path string) error {
+// MakePrivate removes the permissions of the group and of others. A file of another user, who
+// let this process use it, stays as it is.
+func MakePrivate(path string, info fs.FileInfo) error {
+	mode := info.Mode().Perm()
+	if mode&0o077 == 0 {
+		return nil
+	}
+	if err := os.Chmod(path, mode&0o700); !errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	return nil
+}
+
+// makeTreePrivate makes a folder and its contents private. It returns an error if this process cannot
+// read one of the files.
+func makeTreePrivate(path string) error {
 	return filepath.WalkDir(path, func(p string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return explain(p, err)
@@ -65,10 +78,8 @@ func makePrivate(path string) error {
 		if err != nil {
 			return explain(p, err)
 		}
-		if mode := info.Mode().Perm(); mode&0o077 != 0 {
-			if err := os.Chmod(p, mode&0o700); err != nil && !errors.Is(err, fs.ErrPermission) {
-				return explain(p, err)
-			}
+		if err := MakePrivate(p, info); err != nil {
+			return explain(p, err)
 		}
 		if d.IsDir() {
 			return nil
@@ -107,7 +118,7 @@ func (s *snapshotDir) Create(v raft.SnapshotVersion, index, term uint64, c raft.
 		return nil, err
 	}
 	f := &fileSink{sink, filepath.Join(s.path, sink.ID()+unfinishedSuffix)}
-	if err := makePrivate(f.path); err != nil {
+	if err := makeTreePrivate(f.path); err != nil {
 		return nil, errors.Join(err, f.Cancel())
 	}
 	return f, nil

@@ -116,7 +116,7 @@ func (f *Folder) tidy() error {
 	if info.Mode().Perm()&0o002 != 0 || slices.ContainsFunc(entries, f.foreign) {
 		return nil
 	}
-	if err := private(f.dir, info); err != nil {
+	if err := store.MakePrivate(f.dir, info); err != nil {
 		return err
 	}
 	for _, e := range entries {
@@ -132,7 +132,7 @@ func (f *Folder) tidy() error {
 			return err
 		}
 		if info.Mode().IsRegular() {
-			if err := private(path, info); err != nil {
+			if err := store.MakePrivate(path, info); err != nil {
 				return err
 			}
 		}
@@ -147,19 +147,6 @@ func (f *Folder) foreign(e fs.DirEntry) bool {
 	}
 	_, err := os.Lstat(filepath.Join(f.dir, e.Name(), lockFile)) // the folders of a demo's nodes have one
 	return err != nil
-}
-
-// private removes the permissions of the group and of others. A file of another user, who
-// let this process use it, stays as it is.
-func private(path string, info fs.FileInfo) error {
-	mode := info.Mode().Perm()
-	if mode&0o077 == 0 {
-		return nil
-	}
-	if err := os.Chmod(path, mode&0o700); !errors.Is(err, fs.ErrPermission) {
-		return err
-	}
-	return nil
 }
 
 // kindOf returns the kind of a folder by its files, or wanted if they do not show the kind.
