@@ -50,3 +50,18 @@ func TestAnswersSayWhereTheAllowlistDoesNotDecide(t *testing.T) {
 	f.with("setting", "set", "allowlist", "0")
 	expect(t, f.run(0, "allow list"), 0, allowlistOff)
 }
+
+func TestOperatorAddNamesTheKeysThatItLetsIn(t *testing.T) {
+	f, lost := withTwoKeys(t, fsm.Newest), generateKey("lost").print
+	golden(t, f.with("operator", "add", string(mallory)), 0, "", "")
+	golden(t, f.with("operator", "remove", string(mallory)), 0, "", "")
+	f.with("allow", "remove", lost)
+	f.with("allow", "add", string(mallory))
+	expect(t, f.with("operator", "add", string(mallory)), 0, lost+" was kept out by the allowlist", "key remove")
+}
+
+func TestAllowSyncSaysThatItLocksOutTheTeam(t *testing.T) {
+	f := recorded(t)
+	f.syncTeam("", "ann laptop")
+	expect(t, f.piped("allow sync", string(mallory)), 0, "ann is in the team")
+}

@@ -1,12 +1,16 @@
 package admin
 
 import (
+	"fmt"
+	"slices"
+
 	"github.com/spf13/cobra"
 
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/pubkey"
 	"moniker/sshfront/render"
 )
 
@@ -30,12 +34,27 @@ func (c *call) operatorCommand() *cobra.Command {
 		add: func(who id.Identity, note string) fsm.Command {
 			return fsm.AddOperator{Identity: who, Note: note, By: c.Who}
 		},
-		remove: func(_ *fsm.State, who id.Identity) fsm.Command { return fsm.RemoveOperator{Identity: who} },
+		remove:   func(_ *fsm.State, who id.Identity) fsm.Command { return fsm.RemoveOperator{Identity: who} },
+		warnings: operatorWarnings,
 	}
 	return cli.Group("operator", "keys that may use admin over SSH",
 		queryCommand("list", "list all operators", c.operatorList),
 		c.addCommand(list, "make a key an operator's", func() {}),
 		c.removeCommand(list, "remove an operator"))
+}
+
+// operatorWarnings names the other keys of new operators that the allowlist has kept out so far, such as a lost one.
+func operatorWarnings(s *fsm.State, keys []pubkey.Key, changes []changeJSON) (warnings []string) {
+	for _, ch := range changes {
+		for _, k := range s.Keys().Of(ch.Identity) {
+			named := slices.ContainsFunc(keys, func(given pubkey.Key) bool { return given.In(s) == k.Print })
+			if !ch.shared && !named && s.UnlistedKey(k.Print) {
+				warnings = append(warnings, fmt.Sprintf("%s was kept out by the allowlist, and now logs in as the operator %s. "+
+					"To lock it out: moniker admin key remove NAME KEY", k.Print, nameOf(s, ch.Identity)))
+			}
+		}
+	}
+	return warnings
 }
 
 func (c *call) operatorList(cmd *cobra.Command, _ []string) error {
