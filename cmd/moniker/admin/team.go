@@ -131,6 +131,7 @@ func (c *call) planTeam(ctx context.Context, users []*team.User) (plan team.Plan
 // confirmTeam asks the questions of a plan. It returns an error if the plan no longer holds after the answer.
 func (c *call) confirmTeam(ctx context.Context, users []*team.User, plan team.Plan) error {
 	if len(plan.Questions) == 0 || c.yes {
+		c.warn(plan.Questions)
 		return nil
 	}
 	warning := &cli.Error{Exit: cli.Failed, What: "this file needs your consent.", Do: strings.Join(plan.Questions, "\n")}

@@ -173,6 +173,18 @@ func TestTeamSyncAsksBeforeAnAccountChangesHands(t *testing.T) {
 	}
 }
 
+func TestYesSaysWhatItAgreesTo(t *testing.T) {
+	expect(t, recorded(t).syncTeam("--yes", "mallory new"), 0, "gets the existing account of mallory")
+}
+
+func TestFurtherNameDoesNotGiveAColleaguesAccountAway(t *testing.T) {
+	f := recorded(t)
+	f.syncTeam("", "ben desk")
+	expect(t, f.with("nick", "reserve", "cat", generateKey("desk").print), 0)
+	f.expectNoChange(teamRequest("--yes", teamFile("cat new")), 1, "cat is a further name of ben", "nick release cat")
+	expect(t, f.syncTeam("--yes", "cat new", "cat desk"), 0, "was ben")
+}
+
 func TestConsentHoldsOnlyForThePlanThatWasShown(t *testing.T) {
 	f := recorded(t)
 	r := teamRequest("", teamFile("mallory one", "ann two"))

@@ -3,6 +3,7 @@ package team
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
@@ -62,9 +63,12 @@ func findAccount(s *fsm.State, user *User) account {
 
 // check returns why the account cannot have its name or one of its keys.
 func (a account) check(s *fsm.State) error {
+	teamName, ofTeam := s.TeamName(a.who)
 	switch answer := s.MayReserve(a.who, a.name); {
 	case a.who.Guest():
 		return a.errorf(release(a.name.Display), "a guest has the name %s.", a.name.Display)
+	case ofTeam && !a.inTeam(s) && !a.ownsAKey(s):
+		return a.errorf(release(a.name.Display), "%s is a further name of %s.", a.name.Display, teamName.Display)
 	case answer.Code == fsm.Taken && answer.Refusal.Rival.Team:
 		return a.errorf("Spell the name as before, or choose one that looks different.", "the name %s looks like %s, who is in the team.", a.name.Display, answer.Refusal.Rival.Display)
 	case answer.Code == fsm.Taken:
@@ -149,6 +153,14 @@ func (a account) inTeam(s *fsm.State) bool { return s.Lease().Row(a.name.Key).Te
 func (a account) hasKey(s *fsm.State, key id.Fingerprint) bool {
 	owner, valid := s.Keys().Who(key)
 	return valid && owner == a.who
+}
+
+// ownsAKey reports whether the account has, or had, one of the keys on its lines.
+func (a account) ownsAKey(s *fsm.State) bool {
+	return slices.ContainsFunc(a.keys, func(k pubkey.NamedKey) bool {
+		owner, _ := s.Keys().Who(k.Print)
+		return owner == a.who
+	})
 }
 
 // errorf returns an error about the account's first line.
