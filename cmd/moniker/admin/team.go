@@ -123,7 +123,7 @@ func (c *call) planTeam(ctx context.Context, users []*team.User) (plan team.Plan
 			refused = refusal(answer, "")
 			return
 		}
-		plan, refused = team.NewPlan(s, users, team.Caller{Who: c.Who, Key: c.Key, RemovesOperators: c.yes})
+		plan, refused = team.NewPlan(s, users, team.Caller{Who: c.Who, Key: c.Key, Yes: c.yes})
 	})
 	return plan, cmp.Or(err, nothingChanged(refused))
 }

@@ -185,6 +185,17 @@ func TestFurtherNameDoesNotGiveAColleaguesAccountAway(t *testing.T) {
 	expect(t, f.syncTeam("--yes", "cat new", "cat desk"), 0, "was ben")
 }
 
+func TestRemovedKeyInTheFileHoldsNothingUp(t *testing.T) {
+	f := recorded(t)
+	f.syncTeam("", "ann laptop", "ann lost", "ben desk")
+	expect(t, f.with("key", "remove", "ann", generateKey("lost").print), 0)
+	expect(t, f.syncTeam("", "ann laptop", "ann lost"), 0, "line 2 was removed from ann, and stays out")
+	if f.loginOf("lost") != "" || f.loginOf("desk") != "" {
+		t.Errorf("the list is %v", f.State.ListedKeys())
+	}
+	expect(t, f.syncTeam("--yes", "ann laptop", "ann lost"), 0, "key added", "can log in again")
+}
+
 func TestConsentHoldsOnlyForThePlanThatWasShown(t *testing.T) {
 	f := recorded(t)
 	r := teamRequest("", teamFile("mallory one", "ann two"))

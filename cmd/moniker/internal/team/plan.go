@@ -1,12 +1,14 @@
 package team
 
 import (
+	"fmt"
 	"slices"
 
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/pubkey"
 )
 
 // Kind says what a change does. Scripts compare these words.
@@ -47,9 +49,9 @@ func (p Plan) Changes() []Change { return slices.Concat(p.Names, p.Additions, p.
 
 // Caller is the operator who runs the command.
 type Caller struct {
-	Who              id.Identity    // empty if it came through the node's socket
-	Key              id.Fingerprint // likewise
-	RemovesOperators bool           // operators who never were in the team lose their rights too
+	Who id.Identity    // empty if it came through the node's socket
+	Key id.Fingerprint // likewise
+	Yes bool           // removed keys are admitted again, and operators who never were in the team lose their rights
 }
 
 // NewPlan returns the plan for the users of a file, or a *cli.Error. The comments of the keys become notes, and
@@ -64,6 +66,7 @@ func NewPlan(s *fsm.State, users []*User, caller Caller) (Plan, error) {
 	}
 	p := planner{state: s, caller: caller, inFile: map[id.Fingerprint]bool{}, planned: map[id.Identity]bool{}}
 	for _, a := range accounts {
+		a.keys = p.keysToAdmit(a)
 		p.Questions = append(p.Questions, a.questions(s)...)
 		p.addName(a)
 		p.addKeys(a)
@@ -81,6 +84,25 @@ type planner struct {
 	caller  Caller
 	inFile  map[id.Fingerprint]bool
 	planned map[id.Identity]bool // the users of the file, and those who leave the team
+}
+
+// keysToAdmit returns an account's keys without the removed ones, unless none would be left. A question about these
+// would let any user stop each sync with /key remove.
+func (p *planner) keysToAdmit(a account) (keys []pubkey.NamedKey) {
+	var warnings []string
+	for _, k := range a.keys {
+		if _, valid := p.state.Keys().Who(k.Print); valid {
+			keys = append(keys, k)
+		} else {
+			warnings = append(warnings, fmt.Sprintf("The key on line %d was removed from %s, and stays out. If it was lost, delete the line. "+
+				"--yes admits it again.", k.Line, a.name.Display))
+		}
+	}
+	if p.caller.Yes || len(keys) == 0 {
+		return a.keys
+	}
+	p.Warnings = append(p.Warnings, warnings...)
+	return keys
 }
 
 func (p *planner) addName(a account) {
@@ -159,7 +181,7 @@ func (p *planner) removeOutsiders() {
 	}
 	for _, o := range p.state.Members().Operators() {
 		switch _, outside := p.outsider(o.ID.First()); {
-		case outside && p.caller.RemovesOperators:
+		case outside && p.caller.Yes:
 			change := Change{Kind: OperatorRemoved, Nick: lastName(p.state, o.ID), Key: o.ID.First(), Note: o.Note}
 			p.Removals = append(p.Removals, change.by(fsm.RemoveOperator{Identity: o.ID}))
 		case outside:
