@@ -35,6 +35,10 @@ var (
 		logged: delisted.logged, reason: delisted.reason + ".*send your name and your public key",
 		prepare: listTwoKeys, take: operating(fsm.DisallowKey{Key: aliceKey}),
 	}
+	strangerKicked = measure{logged: delisted.logged, reason: delisted.reason, take: func(s *fronttest.Scene) {
+		allowlistOn.take(s)
+		kicked.take(s)
+	}}
 	listedKeyRemoved = measure{logged: keyRemoved.logged, reason: keyRemoved.reason, prepare: listTwoKeys, take: keyRemoved.take}
 )
 

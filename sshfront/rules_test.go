@@ -87,6 +87,7 @@ var rules = []rule{
 	{"end/one key unlisted", waysWith(fronttest.StaysOpen), keyUnlisted.ends},
 	{"end/one key unlisted in a snapshot", waysWith(fronttest.StaysOpen), keyUnlisted.inSnapshot().ends},
 	{"end/one key unlisted while suspended", waysWithout(fronttest.MovesOn|fronttest.IsBridge, fronttest.StaysOpen|fronttest.HasSession), suspendedKeyIsUnlisted},
+	{"end/kick of an unlisted key", waysWith(fronttest.StaysOpen | fronttest.HasSession), strangerKicked.ends},
 	{"stay/other key unlisted", waysWith(fronttest.StaysOpen), otherKeyIsUnlisted},
 
 	{"team/name at the login", waysWithout(fronttest.OnlyPosts|fronttest.IsRequest, fronttest.CanSay), teamNameIsUsed},

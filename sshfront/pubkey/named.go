@@ -42,20 +42,27 @@ func nextNamed(lines []string) (name string, keys []Key, used int, err *Error) {
 	if line == "" || line[0] == '#' {
 		return "", nil, 1, nil
 	}
-	end := strings.IndexFunc(line+" ", endsName)
-	name = line[:end]
-	if name == "" || keyType.MatchString(name) || mayLimit(name) || printLine.MatchString(line) || strings.HasPrefix(line, beginBlock) {
+	name = firstWord(line)
+	if name == "" || beginsKey(line) {
 		return "", nil, 0, &Error{What: "this line does not begin with a name", Do: namedForm}
 	}
-	lines[0] = strings.TrimLeftFunc(line[end:], endsName)
+	lines[0] = strings.TrimLeftFunc(line[len(name):], endsName)
 	keys, used, err = next(lines)
 	switch {
 	case err == nil && len(keys) == 0:
 		err = &Error{What: "this line has no key", Do: namedForm}
-	case err != nil:
-		err.Do = namedForm + "\n" + err.Do
+	case err != nil && !beginsKey(lines[0]): // such as the second word of a name
+		err.Do = namedForm
 	}
 	return name, keys, used, err
 }
 
 func endsName(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(":,;", r) }
+
+// beginsKey reports whether a text begins with a key or with its options.
+func beginsKey(text string) bool {
+	word := firstWord(text)
+	return word != "" && (keyType.MatchString(word) || mayLimit(word) || printLine.MatchString(text) || strings.HasPrefix(text, beginBlock))
+}
+
+func firstWord(text string) string { return text[:strings.IndexFunc(text+" ", endsName)] }

@@ -386,6 +386,7 @@ type (
 		Owner      string       `json:"owner"`
 		State      string       `json:"state"`
 		Registered bool         `json:"registered"`
+		Team       bool         `json:"team"`
 		Token      string       `json:"token"`
 		Expires    *int64       `json:"expires_in_ms"`
 		Sessions   []seatAnswer `json:"sessions"`

@@ -93,7 +93,9 @@ func (y *teamYear) loseOnlyKey() {
 
 	// An old copy of the file does not bring the lost key back.
 	y.add("bob-laptop")
-	y.sync().Want(y.t, exitRefused, "--yes")
+	if r := y.sync().Want(y.t, exitDone, "as before"); !strings.Contains(r.Err, "stays out") {
+		y.t.Errorf("there is no warning of the lost key: %s", r)
+	}
 	y.remove("bob-laptop")
 	y.keptOut("bob-laptop", "n1", "was removed")
 }
@@ -124,7 +126,8 @@ func (y *teamYear) comeBack() {
 	y.sync().Want(y.t, exitRefused, "existing account of alice", "--yes")
 	y.remove("alice-unknown")
 	y.add("alice-laptop", "alice-phone")
-	y.sync().Want(y.t, exitDone)
+	y.sync().Want(y.t, exitRefused, "is locked out", "--yes")
+	y.sync("--yes").Want(y.t, exitDone)
 	y.ssh("alice-phone", "n3", "history @bob").Want(y.t, exitDone, "between us", "good luck")
 	y.ssh("alice-laptop", "n3", "history team").Want(y.t, exitDone, "our plan")
 	y.ssh("alice-laptop", "n3", "admin allow list").Want(y.t, exitRefused, "operator")

@@ -218,6 +218,12 @@ func (h *accessHistory) syncEdited(t *rapid.T, file map[id.Fingerprint]string) {
 		}
 	}
 	h.file = file
+	if !yes { // a removed key stays out
+		maps.DeleteFunc(h.file, func(key id.Fingerprint, _ string) bool {
+			_, valid := before.State.Keys().Who(key)
+			return !valid
+		})
+	}
 	h.checkFileHolds(t, yes)
 	for name, was := range team {
 		if now, stays := h.team()[name]; stays && now != was {

@@ -221,7 +221,7 @@ func refusal(a fsm.Answer, subject string) error {
 		return cli.Failf("To end the session: moniker admin session kick ID\nTo admit no guests: moniker admin setting set guests 0",
 			"%s is a guest without a key, who would be a new person at the next login.", subject)
 	case fsm.KeyDenied:
-		return cli.Failf("Use the person's name or another of their keys.", "the owner of %s has removed this key, and it cannot log in.", subject)
+		return cli.Failf("Use another key of that user. To list them: moniker admin key list NAME", "%s was removed from its user, and cannot log in.", subject)
 	case fsm.OfTeam:
 		return errOfTeam(subject)
 	case fsm.NeedsLevel:

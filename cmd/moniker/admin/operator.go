@@ -9,6 +9,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/keyring"
 	"moniker/fsm/setting"
 	"moniker/sshfront/pubkey"
 	"moniker/sshfront/render"
@@ -20,6 +21,8 @@ type operatorJSON struct {
 	Note     text        `json:"note"`
 	By       text        `json:"by"`
 	Since    stamp       `json:"since"`
+
+	keys []keyring.Key // with which the operator logs in; the identity may be a removed one
 }
 
 func (c *call) operatorCommand() *cobra.Command {
@@ -38,9 +41,9 @@ func (c *call) operatorCommand() *cobra.Command {
 		warnings: operatorWarnings,
 	}
 	return cli.Group("operator", "keys that may use admin over SSH",
-		queryCommand("list", "list all operators", c.operatorList),
+		queryCommand("list", "list the keys of all operators", c.operatorList),
 		c.addCommand(list, "make a key an operator's", func() {}),
-		c.removeCommand(list, "remove an operator"))
+		c.removeCommand(list, "remove an operator, with all their keys"))
 }
 
 // operatorWarnings names the other keys of new operators that the allowlist has kept out so far, such as a lost one.
@@ -63,7 +66,7 @@ func (c *call) operatorList(cmd *cobra.Command, _ []string) error {
 	err := c.read(cmd.Context(), func(s *fsm.State) {
 		now = stamp(s.Clock())
 		for _, o := range s.Members().Operators() {
-			operators = append(operators, operatorJSON{Identity: o.ID, Note: text(o.Note), By: text(o.By), Since: stamp(o.Wall)})
+			operators = append(operators, operatorJSON{Identity: o.ID, Note: text(o.Note), By: text(o.By), Since: stamp(o.Wall), keys: s.Keys().Of(o.ID)})
 		}
 	})
 	if err != nil {
@@ -72,7 +75,9 @@ func (c *call) operatorList(cmd *cobra.Command, _ []string) error {
 	return c.show(operators, func() render.Table {
 		t := render.Table{Columns: []render.Column{{Title: "KEY"}, {Title: "NOTE"}, {Title: "SINCE (UTC)"}, {Title: "BY"}}}
 		for _, o := range operators {
-			t.Rows = append(t.Rows, []string{string(o.Identity), o.Note.orDash(), o.Since.clock(now), by(o.By)})
+			for _, k := range o.keys {
+				t.Rows = append(t.Rows, []string{string(k.Print), o.Note.orDash(), o.Since.clock(now), by(o.By)})
+			}
 		}
 		return t
 	})

@@ -55,10 +55,10 @@ A user whose keys are replaced keeps name, rooms and conversations. A name that
 leaves the file loses access and an operator's rights, and keeps its messages.
 
 Nothing is changed if a line is refused. The command asks before it gives an
-account from outside the team to a new key, renames a user, admits a removed
-key again, or locks you out. Over SSH, give the file as < FILE.`
+account from outside the team to a new key, renames a user, lets a user back in,
+or locks you out. Over SSH, give the file as < FILE.`
 	sync.Flags().BoolVar(&dry, "dry-run", false, "only show the changes")
-	sync.Flags().BoolVar(&c.yes, "yes", false, "do not ask, and remove all operators who are not in the file")
+	sync.Flags().BoolVar(&c.yes, "yes", false, "do not ask, admit removed keys again, and remove all operators who are not in the file")
 	return cli.Group("team", "a closed team, kept in one file", sync)
 }
 
@@ -92,7 +92,7 @@ func (c *call) teamSync(ctx context.Context, users []*team.User, dry bool) error
 	c.warn(plan.Warnings)
 	if dry {
 		if len(plan.Questions) > 0 {
-			fmt.Fprintln(c.Stderr, "This file needs your consent:\n  "+strings.Join(plan.Questions, "\n  "))
+			fmt.Fprintln(c.Stderr, "This file needs your consent:\n"+strings.Join(plan.Questions, "\n"))
 		}
 		return c.showTeam(users, plan.Changes(), true)
 	}

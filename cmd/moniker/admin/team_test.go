@@ -60,7 +60,7 @@ func TestTeamSyncShowsItsChanges(t *testing.T) {
 		"joined        ann   -                -\n" +
 		"key added     ann   " + short(printOf("laptop")) + "  laptop\n" +
 		"key added     ann   " + short(printOf("phone")) + "  phone\n" +
-		"allowlist on  -     -                -\n"
+		"allowlist on  -     -                other sessions end\n"
 	f.expectNoChange(teamRequest("--dry-run", file), 0, table, "dry run")
 	golden(t, f.call(teamRequest("", file)), 0,
 		table+"The team has 1 user with 2 keys.\nThe allowlist is on now, so only these keys and operators can log in.\n",
@@ -154,7 +154,7 @@ func TestTeamSyncAsksBeforeAnAccountChangesHands(t *testing.T) {
 		"existing account of ben":     {"ben new", printOf("desk").Own()},
 		"of ben gets the name cat":    {"cat desk", printOf("desk").Own()},
 		"of ann gets the name anna":   {"anna phone", printOf("lost").Own()},
-		"was removed from ann":        {"ann lost", printOf("lost").Own()},
+		"on line 1 is locked out":     {"ann lost", printOf("lost").Own()},
 	} {
 		f := recorded(t)
 		f.syncTeam("", "ann lost", "ben desk")
@@ -170,6 +170,27 @@ func TestTeamSyncAsksBeforeAnAccountChangesHands(t *testing.T) {
 		if !isOperator(f.State, alice) {
 			t.Error("an answer has removed an operator, which only --yes may")
 		}
+	}
+}
+
+func TestOldCopyOfTheFileDoesNotLetALostOnlyKeyIn(t *testing.T) {
+	f, old := recorded(t), "mallory "+string(mallory)
+	expect(t, f.call(teamRequest("", old)), 0)
+	expect(t, f.syncTeam("", "ann laptop"), 0, "left")
+	f.expectNoChange(teamRequest("", old), 1, "The key of mallory on line 1 is locked out")
+	f.expectNoChange(teamRequest("", teamFile("mallory new")), 1, "is another person: moniker admin nick release mallory")
+}
+
+func TestAdviceAfterAMistypedNameLeadsBackToTheAccount(t *testing.T) {
+	f := recorded(t)
+	f.syncTeam("", "carol lost")
+	f.syncTeam("", "carlo new")
+	got := f.syncTeam("", "carol new")
+	expect(t, got, 1, "person forget "+string(printOf("new")), "never logged in")
+	f.with("person", "forget", "--yes", string(printOf("new")))
+	f.syncTeam("--yes", "carol new")
+	if strings.Contains(got.err, "nick release") || f.loginOf("new") != printOf("lost").Own() {
+		t.Errorf("the key logs in as %s after the advice: %s", f.loginOf("new"), got.err)
 	}
 }
 
@@ -209,7 +230,7 @@ func TestConsentHoldsOnlyForThePlanThatWasShown(t *testing.T) {
 func TestTeamSyncAndOperators(t *testing.T) {
 	f := recorded(t)
 	f.with("operator", "add", generateKey("phone").line, generateKey("desk").line)
-	expect(t, f.syncTeam("", "ann laptop", "ann phone", "ben desk"), 0)
+	expect(t, f.syncTeam("", "ann laptop", "ann phone", "ben desk"), 0, "ann is an operator, so the key on line 1 gets these rights")
 	ann := f.loginOf("laptop")
 	for _, pair := range []string{"ann phone", "ben desk"} {
 		r := teamRequest("", teamFile(pair))
@@ -219,6 +240,9 @@ func TestTeamSyncAndOperators(t *testing.T) {
 	expect(t, f.syncTeam("", "ann laptop"), 0, "was an operator")
 	if f.loginOf("phone") != "" || f.loginOf("desk") != "" || !isOperator(f.State, ann) || !isOperator(f.State, alice) {
 		t.Errorf("the operators are %v", f.State.Members().Operators())
+	}
+	if list := f.run(0, "operator list").out; !strings.Contains(list, string(printOf("laptop"))) || strings.Contains(list, string(printOf("phone"))) {
+		t.Errorf("the list of operators does not have the keys that log in:\n%s", list)
 	}
 	expect(t, f.syncTeam("--yes", "ann laptop"), 0, "operator removed  alice")
 	if isOperator(f.State, alice) || len(f.State.Lease().Of(alice)) > 0 {

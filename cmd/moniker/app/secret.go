@@ -77,7 +77,7 @@ func (c Config) secretForStart(r folder.Record, log hclog.Logger) (sharedSecret,
 	case err != nil || secret.flaw == nil:
 		return secret, err
 	case secret.token.ID != "":
-		log.Warn(secret.flaw.Error() + " No new cluster is founded with it. To replace it in a cluster: moniker admin token secret set --help")
+		log.Warn(secret.flaw.Error() + " It founds no cluster, but it lets nodes join one that exists. To replace it: moniker admin token secret set --help")
 	case isNew(r):
 		return secret, secret.flaw
 	default:

@@ -339,6 +339,8 @@ func (a *Attachment) WhyEnded() *End {
 		return &End{Cause: KeyMoved, Text: a.Texts().Refused(fsm.Answer{Code: fsm.NotByKey}), because: "the key belongs to another user"}
 	case !v.stays():
 		return &End{Cause: Excluded, Text: c.whyNotAllowed(v), ByNode: open, because: v.rule()}
+	case why == turn.ByOperator && v.unlisted: // the user cannot connect again
+		return &End{Cause: Excluded, Text: c.whyNotAdmitted(v), because: v.rule()}
 	}
 	because, ended := map[turn.Why]string{turn.GaveWay: "too many sessions", turn.ByOperator: "ended by an operator", turn.Barred: "banned"}[why]
 	if !ended {

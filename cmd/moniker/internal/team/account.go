@@ -104,46 +104,58 @@ func (a account) checkKey(s *fsm.State, k pubkey.NamedKey) error {
 
 // waysToGet says how the account can get a key of another account.
 func (a account) waysToGet(s *fsm.State, owner id.Identity) string {
-	ways := "Correct the line, or use a new key."
-	if n := s.Lease().Row(a.name.Key); n.Owner != "" && !n.Team {
-		ways += "\nIf another person has taken the name: moniker admin nick release " + n.Display
+	ways := "Correct the line, or use a new key.\n" +
+		"If the key's account was a mistake, erase it, with its messages: moniker admin person forget " + string(owner)
+	if !hasLoggedIn(s, owner) {
+		return ways + "\nThat account has never logged in."
 	}
-	return ways + "\nTo erase the key's account with all its messages: moniker admin person forget " + string(owner)
+	return ways + a.ifAnotherPerson(s)
+}
+
+// ifAnotherPerson returns a further line of advice if a user who is not in the team under the name owns it.
+func (a account) ifAnotherPerson(s *fsm.State) string {
+	n := s.Lease().Row(a.name.Key)
+	if n.Owner == "" || n.Team {
+		return ""
+	}
+	return fmt.Sprintf("\nIf the %s who has the name now is another person: moniker admin nick release %[1]s", n.Display)
 }
 
 // errShared returns the error for two names of the file that lead to one account.
 func errShared(s *fsm.State, first, second account) error {
-	do := "A key stays with its account. Correct the names, or use a new key."
-	for _, a := range []account{first, second} {
-		if n := s.Lease().Row(a.name.Key); n.Owner != "" && !n.Team {
-			do += "\n" + release(n.Display)
-		}
-	}
+	do := "A key stays with the account that it was added to, even by mistake. Another person needs a new key." +
+		first.ifAnotherPerson(s) + second.ifAnotherPerson(s)
 	return second.errorf(do, "%s and %s would be one account, because their names or keys belong to %s.", first.name.Display, second.name.Display, describe(s, first.who))
 }
 
 // questions returns the changes of the account to which the operator must agree, because they may give one
 // person's messages to another.
 func (a account) questions(s *fsm.State) (all []string) {
-	was, ofTeam := s.TeamName(a.who)
-	if !ofTeam && s.Lease().Row(a.name.Key).Owner == a.who {
-		was = a.name
-	} else if !ofTeam {
-		last, _ := nick.Parse(lastName(s, a.who))
-		was = lease.Nick(last)
-	}
-	if was.Key != "" && was.Key != a.name.Key {
-		all = append(all, fmt.Sprintf("The account of %s gets the name %s, and keeps its rooms and private messages.", was.Display, a.name.Display))
+	if a.isRenamed(s) {
+		all = append(all, fmt.Sprintf("The account of %s gets the name %s, and keeps its rooms and private messages.", describe(s, a.who), a.name.Display))
 	}
 	for _, k := range a.keys {
 		switch owner, valid := s.Keys().Who(k.Print); {
-		case !valid:
-			all = append(all, fmt.Sprintf("The key on line %d was removed from %s, and can log in again. If it was lost, delete the line.", k.Line, a.name.Display))
+		case !valid, owner == a.who && s.UnlistedKey(k.Print) && hasLoggedIn(s, a.who):
+			all = append(all, fmt.Sprintf("The key of %s on line %d is locked out, and can log in again. If it was lost, replace it.", a.name.Display, k.Line))
 		case owner != a.who && exists(s, a.who) && !a.inTeam(s):
-			all = append(all, fmt.Sprintf("The new key on line %d gets the existing account of %s, with its rights, rooms and private messages.", k.Line, describe(s, a.who)))
+			question := fmt.Sprintf("The new key on line %d gets the existing account of %s, with its rights, rooms and private messages.", k.Line, describe(s, a.who))
+			if !a.ownsAKey(s) {
+				question += a.ifAnotherPerson(s)
+			}
+			all = append(all, question)
 		}
 	}
 	return all
+}
+
+// isRenamed reports whether the account is known under another name than that of the file.
+func (a account) isRenamed(s *fsm.State) bool {
+	if name, ofTeam := s.TeamName(a.who); ofTeam {
+		return name.Key != a.name.Key
+	}
+	last, err := nick.Parse(lastName(s, a.who))
+	return err == nil && last.Key != a.name.Key && s.Lease().Row(a.name.Key).Owner != a.who
 }
 
 // inTeam reports whether the account is in the team under its name already.
@@ -187,8 +199,20 @@ func lastName(s *fsm.State, who id.Identity) string {
 	return p.Nick
 }
 
-// describe returns a user's name, or the identity of a user without one.
+// hasLoggedIn reports whether a user has had a session, which puts them into a room.
+func hasLoggedIn(s *fsm.State, who id.Identity) bool { return len(s.Rooms().Of(who)) > 0 }
+
+// describe returns a user's name. It adds the identity if the name does not lead to the user any more.
 func describe(s *fsm.State, who id.Identity) string {
-	name, _ := s.TeamName(who)
-	return cmp.Or(name.Display, lastName(s, who), string(who))
+	if name, ofTeam := s.TeamName(who); ofTeam {
+		return name.Display
+	}
+	last, err := nick.Parse(lastName(s, who))
+	switch {
+	case err != nil:
+		return string(who)
+	case s.Lease().Row(last.Key).Owner != who:
+		return fmt.Sprintf("an earlier %s (%s)", last.Display, who)
+	}
+	return last.Display
 }

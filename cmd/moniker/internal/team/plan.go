@@ -41,7 +41,7 @@ type Plan struct {
 	Names, Additions, Removals []Change
 
 	Questions []string // the consequences to which the operator must agree
-	Warnings  []string // who logs in otherwise than the file says
+	Warnings  []string // the access and the rights that the file does not show
 }
 
 // Changes returns all changes in their order.
@@ -128,6 +128,9 @@ func (p *planner) addKeys(a account) {
 		switch entry, listed := p.state.Listing(k.Print); {
 		case !a.hasKey(p.state, k.Print):
 			p.Additions = append(p.Additions, change.by(fsm.AssignKey{Who: a.who, Key: k.Print, By: p.caller.Who}, allow))
+			if isOperator(p.state, a.who) {
+				p.Warnings = append(p.Warnings, fmt.Sprintf("%s is an operator, so the key on line %d gets these rights.", a.name.Display, k.Line))
+			}
 		case !listed:
 			p.Additions = append(p.Additions, change.by(allow))
 		case entry.Note != k.Comment:
@@ -198,7 +201,7 @@ func (p *planner) outsider(key id.Fingerprint) (id.Identity, bool) {
 
 func (p *planner) turnAllowlistOn() {
 	if p.state.Settings().Get(setting.Allowlist) == 0 {
-		change := Change{Kind: AllowlistOn}
+		change := Change{Kind: AllowlistOn, Note: "other sessions end"}
 		p.Removals = append(p.Removals, change.by(fsm.SetSetting{Name: setting.Allowlist, Value: 1, By: p.caller.Who}))
 	}
 }
