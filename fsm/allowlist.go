@@ -125,7 +125,7 @@ func (c Allow) run(t *tx) Answer {
 }
 
 // listAddedKey lists the key that a listed user has just got. limit.allowed does not apply, because a full
-// list must not prevent the replacement of a lost key. limit.all.keys bounds these entries.
+// list must not prevent the replacement of a lost key. Entries over that limit count in PeopleBytes.
 func (t *tx) listAddedKey(who id.Identity, key id.Fingerprint, by id.Identity) {
 	if t.listsKeys() && !t.isListed(key) && len(t.ListedKeysOf(who)) > 0 {
 		t.bans.AllowKey(t.Turn, ban.Allowance{Who: key.Own(), By: by}, who)
@@ -147,7 +147,7 @@ func (c Disallow) fields(x *wire.Coder) Command {
 
 func (c Disallow) run(t *tx) Answer {
 	if t.listsKeys() {
-		who, _ := t.keys.Who(c.Identity.First())
+		who, _, _ := t.person(c.Identity)
 		return t.disallowKeysOf(who, c.By)
 	}
 	if _, listed := t.bans.Allowance(c.Identity); !listed {
@@ -162,9 +162,15 @@ func (c Disallow) run(t *tx) Answer {
 func (t *tx) disallowKeysOf(who, by id.Identity) Answer {
 	a := refuse(NotThere)
 	for _, key := range t.ListedKeysOf(who) {
-		a = done(t.bans.DisallowKey(t.Turn, key, who, by))
+		a = done(t.unlist(key, who, by))
 	}
 	return a
+}
+
+// unlist removes the entry of a key. It closes the code of the key's owner, because a thief of the key may have opened it.
+func (t *tx) unlist(key id.Fingerprint, owner, by id.Identity) id.Event {
+	t.keys.Close(t.Turn, owner)
+	return t.bans.DisallowKey(t.Turn, key, owner, by)
 }
 
 // DisallowKey takes one key off the allowlist. The nodes end its sessions if the list is in force.
@@ -190,7 +196,7 @@ func (c DisallowKey) run(t *tx) Answer {
 		return refuse(NotThere)
 	}
 	who, _ := t.keys.Who(c.Key)
-	return done(t.bans.DisallowKey(t.Turn, c.Key, who, c.By))
+	return done(t.unlist(c.Key, who, c.By))
 }
 
 // checkAllowlist checks that no listed key was removed from its user.

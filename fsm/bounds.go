@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"moniker/fsm/ban"
 	"moniker/fsm/boundedlog"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
@@ -72,7 +73,15 @@ func (s *State) learnedLimit() int { return int(s.setting.Get(setting.LimitPeopl
 // PeopleBytes returns about how much memory everything takes that is kept about people.
 func (s *State) PeopleBytes() int {
 	return s.lease.Bytes() + s.people.Bytes() + s.rooms.Bytes() + s.profiles.Bytes() +
-		s.presence.Bytes() + s.keys.Bytes() + s.bans.Bytes() + s.bots.Bytes() + s.learned.Bytes()
+		s.presence.Bytes() + s.keys.Bytes() + s.bans.Bytes() + s.bots.Bytes() + s.learned.Bytes() + s.excessListBytes()
+}
+
+// excessListBytes returns about how much memory the entries over limit.allowed take, which users add with their keys.
+func (s *State) excessListBytes() int {
+	if !s.listsKeys() {
+		return 0
+	}
+	return max(0, s.bans.AllowedLen()-int(s.setting.Get(setting.LimitAllowed))) * ban.AllowanceCost
 }
 
 // makeRoomForAll raises limit.all.people.bytes if what was kept before there was this limit

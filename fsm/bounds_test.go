@@ -65,7 +65,7 @@ func TestTablesFitInMemory(t *testing.T) {
 		table.Memberships: 0, table.Invitations: 0, table.Profiles: 0, table.Aways: 0, table.Idles: 0, table.Keys: 0, table.Codes: 0,
 		table.Bots: 0, table.Offers: 0, table.Purposes: 0, table.RoomsMade: 0, table.ReadOnlyRooms: 0,
 		table.WaitingRooms: 0, table.Writers: 0, table.LearnedHostKeys: 0,
-		table.QuietRooms: 0, table.AlertedRooms: 0, table.SessionsBegan: 0, table.RoomAges: 0,
+		table.QuietRooms: 0, table.AlertedRooms: 0, table.SessionsBegan: 0, table.RoomAges: 0, table.TeamNames: 0,
 
 		table.Histories: limit(setting.LimitAllBytes) + limit(setting.LimitAllMessages)*text,
 
@@ -85,10 +85,10 @@ func TestTablesFitInMemory(t *testing.T) {
 		table.EarlierDrafts:   0, // part of draft.MaxAll
 		table.Forgotten:       forgotten.Max * (boundedlog.KeyCost + boundedlog.EntryCost),
 		table.Origins:         origin.MaxAll,
-		table.Acts:            audit.MaxBytes + audit.MaxActs*boundedlog.EntryCost,
+		table.Acts:            audit.MaxBytes + audit.MaxActs*boundedlog.EntryCost + audit.MaxByUsers*(boundedlog.EntryCost+300+3*text),
 		table.RefusedNames:    refused.Max * refused.MaxCost,
 		table.RegisteredRooms: limit(setting.LimitAllRooms) * 200,
-		table.Allowances:      limit(setting.LimitAllowed) * (300 + 3*text),
+		table.Allowances:      limit(setting.LimitAllowed) * ban.AllowanceCost, // further ones are part of PeopleBytes
 	}
 	all := 0
 	for _, tab := range New().tables() {

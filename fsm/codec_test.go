@@ -69,6 +69,7 @@ func specimens() []Command {
 		RoomRetain{s, 71, "#r", -1}, Retain{"#r", id.Hour, "SHA256:a"},
 		ForgetPerson{"SHA256:b", "SHA256:a"}, ForgetSelf{s, 71}, DeleteRoom{"#r", true, "SHA256:a"},
 		DeleteMessage{s, 71, "#r", id.Event{Index: 9, Sub: 2}, 5, "SHA256:a", "alice", "SHA256:b", "bob"},
+		DisallowKey{"SHA256:k", "SHA256:a"}, JoinTeam{n, "SHA256:a", "SHA256:b"}, LeaveTeam{"SHA256:a", "SHA256:b"},
 	}
 }
 
@@ -149,10 +150,10 @@ func level2Specimen(t testing.TB) *story {
 	return st
 }
 
-// newestSpecimen returns a state of the newest level with a row in every table.
-func newestSpecimen(t testing.TB) *State {
+// level3Specimen returns a state of level 3 with a row in every table of that level.
+func level3Specimen(t testing.TB) *story {
 	st, s := level2Specimen(t), sess(78, 7)
-	st.ok(0, RaiseLevel{Level: Newest})
+	st.ok(0, RaiseLevel{Level: 3})
 	token := st.ok(78, Attach{Session: s, Identity: alice, Nick: like("alice", "aiice", "a1ice"), For: ForBot}).Token
 	st.ok(78, join(s, token, "#new"))
 	st.ok(78, KeepDraft{s, token, draft.Text{Place: "#new", Lines: []string{"another"}}})
@@ -164,6 +165,14 @@ func newestSpecimen(t testing.TB) *State {
 	st.ok(78, SetSecret{Fingerprint: "f", By: alice})
 	st.ok(78, LearnHostKey{alice.First(), "SHA256:h", "n1"})
 	st.ok(78, ForgetPerson{"SHA256:gone", alice})
+	return st
+}
+
+// newestSpecimen returns a state of the newest level with a row in every table.
+func newestSpecimen(t testing.TB) *State {
+	st := level3Specimen(t)
+	st.ok(0, RaiseLevel{Level: Newest})
+	st.ok(78, JoinTeam{nick("carol"), "SHA256:carol", alice})
 	return st.s
 }
 
@@ -275,7 +284,7 @@ func TestSnapshotBytesAreStable(t *testing.T) {
 		lines = append(lines, [2]string{fmt.Sprintf("section-%02d", sec.number), hex.EncodeToString(e.Bytes())})
 	}
 	lines = append(lines, [2]string{"whole", hex.EncodeToString(s.Image().Encode())})
-	for _, s := range []*State{level2Specimen(t).s, newestSpecimen(t)} {
+	for _, s := range []*State{level2Specimen(t).s, level3Specimen(t).s, newestSpecimen(t)} {
 		for _, sec := range s.Image().sections {
 			if sec.number.Level() < s.Level() {
 				continue
@@ -298,9 +307,9 @@ func TestNumbersOnTheWireArePinned(t *testing.T) {
 			t.Errorf("%s go from %d to %d, want 1 to %d: numbers are only ever appended", what, first, last, n)
 		}
 	}
-	pin("kinds", int(KindLeaderStart), int(kinds-1), 80)
-	pin("codes", int(OK), int(Unwelcome), 46)
-	pin("sections", int(table.Meta), int(table.Forgotten), 46)
+	pin("kinds", int(KindLeaderStart), int(kinds-1), 83)
+	pin("codes", int(OK), int(NoForget), 48)
+	pin("sections", int(table.Meta), int(table.TeamNames), 47)
 	pin("event kinds", int(turn.LeaderStarted), int(turn.ClosedDeleted), 62)
 	pin("reasons", int(turn.WasFree), int(turn.RoomGone), 24)
 	pin("verdicts", int(stream.Next), int(stream.Ended), 4)

@@ -14,7 +14,7 @@
 //   - A numbered command is executed exactly once (package stream).
 //   - Bans and mutes hold on every node until they end. They do not apply to operators of
 //     the cluster, so that somebody can always lift them.
-//   - A room has an operator while it has members, unless all were muted or unlisted when the last operator
+//   - A room has an operator while it has members, unless all were muted when the last operator
 //     left. Then it waits until that user enters again, or an operator of the cluster names
 //     another. The operators of the cluster run all rooms, and they alone run the lobby.
 //   - Everything is bounded. A command that reaches a limit is refused, and the refusal is
@@ -107,9 +107,10 @@
 //
 // Level 4 adds:
 //
-//   - an allowlist of keys instead of users (allowlist.go), and DisallowKey
+//   - an allowlist of keys instead of users (allowlist.go), and DisallowKey. A key that leaves the list closes
+//     its user's code, and opens no other
 //   - names of the team, which do not expire (team.go): JoinTeam, LeaveTeam and lease.Name.Team
-//   - a deputy for a room whose operators the allowlist keeps out (rights.go)
+//   - a deputy for a room whose operators the allowlist keeps out, and heirs with access first (rights.go)
 //   - the setting forget, and ForgetSelf in the audit
 //
 // To add a command, write its type with the methods Kind, fields and run in the file of its

@@ -43,6 +43,9 @@ func (c OpenCode) run(t *tx) Answer {
 	if s.Identity.Guest() {
 		return refuse(NoKey)
 	}
+	if t.listsKeys() && t.UnlistedKey(s.Print()) { // it could get a new key listed
+		return refuse(NotAllowed)
+	}
 	if _, open := t.keys.Code(c.Proof, t.Now); open {
 		return refuse(Exists)
 	}
@@ -213,7 +216,7 @@ func (t *tx) removeKey(who id.Identity, key id.Fingerprint, by keyring.Change) A
 	at := t.keys.Remove(t.Turn, k, int(t.setting.Get(setting.LimitKeys)), by)
 	t.lease.Drop(t.Turn, who, key, t.keep())
 	if t.listsKeys() && t.isListed(key) {
-		t.bans.DisallowKey(t.Turn, key, who, by.By)
+		t.unlist(key, who, by.By)
 	}
 	return done(at)
 }

@@ -49,8 +49,11 @@ func (c RaiseLevel) run(t *tx) Answer {
 	case len(t.Outdated(c.Level)) > 0:
 		return refuse(HeldBack)
 	}
+	hadArchive := t.HasArchive()
 	at := t.raise(c.Level, c.By)
-	t.textErased() // earlier levels do not record what was deleted
+	if !hadArchive {
+		t.textErased() // earlier levels do not record what was deleted
+	}
 	return done(at)
 }
 

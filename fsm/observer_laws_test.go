@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -61,6 +62,8 @@ func (o *observer) events(t *sight) {
 		case turn.KeyAdded, turn.KeyRemoved:
 			print := id.Fingerprint(e.Key)
 			o.keys[print] = keyring.Key{Print: print, Who: e.Identity, Removed: e.Kind == turn.KeyRemoved}
+		case turn.Forgotten:
+			maps.DeleteFunc(o.keys, func(_ id.Fingerprint, k keyring.Key) bool { return k.Who == e.Identity })
 		}
 		o.rule(t, e)
 	}
@@ -210,6 +213,7 @@ func (o *observer) deadlines(t *sight) {
 			o.broken(oneOwner, "%q is %s's under %d, as was told %s's under %d", key, n.Owner, n.Token, h.owner, h.token)
 		}
 		switch {
+		case n.Team && n.State == lease.Reserved: // it does not expire
 		case t.ticked && n.State != lease.Held && n.Until < o.now && !t.sat[key]:
 			o.broken(neverLate, "%q is kept at %d after a Tick; its time was over at %d", key, o.now, n.Until)
 		case n.State != lease.Grace || t.sat[key]:

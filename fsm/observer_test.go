@@ -247,6 +247,8 @@ func (o *observer) gather(t *sight, term uint64) {
 			o.nicks[c.Nick.Key] = c.Nick
 		case ReserveName:
 			o.nicks[c.Nick.Key] = c.Nick
+		case JoinTeam:
+			o.nicks[c.Nick.Key] = c.Nick
 		case RenameName:
 			o.nicks[c.To.Key] = c.To
 		}

@@ -167,6 +167,9 @@ func (c *chaos) setting() SetSetting {
 	if c.s.Level() >= 3 && c.one(20) {
 		return SetSetting{setting.RegistrationAuto, count(0, 1), c.who()}
 	}
+	if c.s.Level() >= 4 && c.one(20) {
+		return SetSetting{setting.Forget, count(0, 1), c.who()}
+	}
 	name := names[c.pick(len(names), "setting")]
 	value := count(1, 25)
 	switch name {
@@ -248,6 +251,9 @@ func (c *chaos) ofKeys(s id.Session) Command {
 func (c *chaos) command(from id.Incarnation) Command {
 	if c.s.Level() >= 3 && c.one(16) {
 		return c.ofErasure(c.session(from))
+	}
+	if c.s.Level() >= 4 && c.one(16) {
+		return c.ofLevel4()
 	}
 	if c.mood == moderated && !c.one(8) {
 		return c.amongPeople(from)

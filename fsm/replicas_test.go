@@ -71,8 +71,8 @@ func TestOneLogOneState(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		begin := newStory(t)
-		if rapid.Bool().Draw(rt, "newest level") {
-			begin = newestStory(t)
+		if level := rapid.SampledFrom([]uint64{1, Newest, Newest - 1}).Draw(rt, "level"); level > 1 {
+			begin = storyAt(t, level)
 		}
 		c := newChaos(drawn(rt), begin)
 		replicas := []*State{begin.s, restored(rt, begin.s), restored(rt, begin.s)}

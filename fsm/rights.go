@@ -204,13 +204,23 @@ func (s *State) acquainted(who, other id.Identity) bool {
 // fitToRun returns a function that reports whether a member may be left in charge of a room. From
 // level 3 on, a muted one may not, and from level 4 on, one whom the allowlist keeps out.
 func (s *State) fitToRun(name string) func(id.Identity) bool {
-	return func(who id.Identity) bool {
-		if s.listsKeys() && s.Unlisted(who) {
-			return false
-		}
-		_, muted := s.Barred(name, ban.Mute, who)
-		return !muted || s.meta.level < 3
+	return func(who id.Identity) bool { return !s.mutedHeir(name, who) && !(s.listsKeys() && s.Unlisted(who)) }
+}
+
+func (s *State) mutedHeir(name string, who id.Identity) bool {
+	_, muted := s.Barred(name, ban.Mute, who)
+	return muted && s.meta.level >= 3
+}
+
+// fitToInherit returns a function that reports whether a room may pass to a member when another one leaves. If no
+// member is fit to run it, an unlisted one will do, so that the first member who gets access again runs the room.
+func (s *State) fitToInherit(leaving room.Participant) func(id.Identity) bool {
+	fit := s.fitToRun(leaving.Place)
+	stays := func(who id.Identity) bool { return who != leaving.Who && fit(who) }
+	if !s.rooms.Runs(leaving) || s.rooms.HasMember(leaving.Place, stays) {
+		return fit
 	}
+	return func(who id.Identity) bool { return !s.mutedHeir(leaving.Place, who) }
 }
 
 // maySpeak reports whether an identity may send a message to a room that it is in, or to a

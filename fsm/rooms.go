@@ -153,7 +153,7 @@ func (c PartSafely) run(t *tx) Answer {
 // are too. The archives keep the messages, unless the room had an age of its own, which ends with it.
 func (t *tx) leaveRoom(d room.Departure) id.Event {
 	r, _ := t.rooms.Room(d.Place)
-	at, gone := t.rooms.PartTo(t.Turn, d, t.fitToRun(d.Place))
+	at, gone := t.rooms.PartTo(t.Turn, d, t.fitToInherit(d.Participant))
 	t.profiles.SetNotify(t.Turn, d.Who, d.Place, profile.NotifyAll)
 	if gone {
 		t.history.Drop(t.Turn, d.Place)
@@ -460,19 +460,26 @@ func (c RoomOperator) run(t *tx) Answer {
 	seat := room.Participant{Place: c.Room, Who: c.Who}
 	operators, fit := t.rooms.Operators(c.Room), t.fitToRun(c.Room)
 	otherIsFit := slices.ContainsFunc(operators, func(who id.Identity) bool { return who != c.Who && fit(who) })
+	after := len(operators) + 1
+	withDeputy := c.On && c.Who != by.Who && t.isDeputy(c.Room, by.Who) // the new operator would end the deputy's rights
+	if withDeputy {
+		after++
+	}
 	switch limit := t.setting.Get(setting.LimitRoomOps); {
 	case c.Room == room.Lobby:
 		return refuse(BadName)
 	case !t.rooms.In(c.Room, c.Who):
 		return refuse(NotThere)
+	case !c.On && t.isDeputy(c.Room, c.Who):
+		return refuse(LastOperator)
 	case t.rooms.Runs(seat) == c.On:
 		return Answer{Code: OK}
-	case c.On && int64(len(operators)) >= limit:
+	case c.On && int64(after) > limit:
 		return tooMany(limit)
 	case !c.On && (len(operators) == 1 || (fit(c.Who) && !otherIsFit)):
 		return refuse(LastOperator)
 	}
-	if c.On && c.Who != by.Who && t.isDeputy(c.Room, by.Who) { // the new operator would end the deputy's rights
+	if withDeputy {
 		t.rooms.SetOperator(t.Turn, room.Participant{Place: c.Room, Who: by.Who}, true, by.Nick, room.Actor{})
 	}
 	return done(t.rooms.SetOperator(t.Turn, seat, c.On, t.nickOf(c.Who), by))

@@ -47,3 +47,24 @@ func TestBoundedActs(t *testing.T) {
 		}
 	}
 }
+
+func TestUsersDoNotDisplaceActsOfOperators(t *testing.T) {
+	tab := New()
+	const last = MaxActs + 2*MaxByUsers
+	for n := 1; n <= last; n++ {
+		if n < MaxActs || n == last {
+			tab.Begin(&turn.Turn{}, Act{ID: event(n)})
+		} else {
+			tab.AddByUser(&turn.Turn{}, Act{ID: event(n)})
+		}
+	}
+	all := tab.Acts()
+	if len(all) != MaxActs+MaxByUsers {
+		t.Fatalf("%d acts are kept", len(all))
+	}
+	for i, want := range map[int]int{0: 1, MaxActs - 1: last - MaxByUsers, len(all) - 1: last} {
+		if all[i].ID != event(want) {
+			t.Errorf("act %d is %v, want %v", i, all[i].ID, event(want))
+		}
+	}
+}

@@ -9,6 +9,9 @@ import (
 	"moniker/fsm/wire"
 )
 
+// AllowanceCost is about how many bytes of memory an Allowance takes at most.
+const AllowanceCost = 690
+
 // Allowance is an entry of the allowlist. From feature level 4 on it admits only the key Who.First(),
 // whichever identity has that key.
 type Allowance struct {

@@ -169,6 +169,16 @@ func (t *Table) inherit(tn *turn.Turn, name string, fit func(id.Identity) bool) 
 	}
 }
 
+// HasMember reports whether a member of a room matches. The room must have a member.
+func (t *Table) HasMember(name string, matches func(id.Identity) bool) bool {
+	for who := range t.byRoom[name].All() {
+		if matches(who) {
+			return true
+		}
+	}
+	return false
+}
+
 // Longest returns the member of a room who has been there longest, of those who are fit. The room must have a member.
 func (t *Table) Longest(name string, fit func(id.Identity) bool) (heir id.Identity, some bool) {
 	if first, _, _ := t.byRoom[name].First(); fit(first) {
