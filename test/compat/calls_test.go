@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 
+	"golang.org/x/crypto/ssh"
+
 	"moniker/test/rig"
 )
 
@@ -48,6 +50,7 @@ func readInterface(t *testing.T) map[string]list {
 	c.scripts()
 	c.cluster()
 	c.members(newNode(t, base, "n2"))
+	c.team()
 	endWatch()
 	c.local("status", "")
 	c.local("status", "--check")
@@ -397,6 +400,19 @@ func (c *caller) bans() {
 	c.admin("room delete", "#zoo --closed --yes")
 	c.admin("room delete", "#zoo --yes")
 	c.admin("person forget", "zoe --yes")
+}
+
+// team turns the allowlist on, so that only alice and a new colleague can log in afterwards.
+func (c *caller) team() {
+	line := func(user string) string {
+		return user + " " + string(ssh.MarshalAuthorizedKey(rig.Key(user).PublicKey()))
+	}
+	c.id = filepath.Join(c.t.TempDir(), "team")
+	must(c.t, os.WriteFile(c.id, []byte(line("alice")+line("yara")), 0o600))
+	c.admin("team sync", "") // without input
+	c.local("team sync", "$id --dry-run -o json").Want(c.t, 0)
+	c.local("team sync", "$id --yes -o json").Want(c.t, 0)
+	c.local("team sync", "$id").Want(c.t, 0)
 }
 
 // scripts makes the calls of `ssh HOST` that need no terminal.

@@ -40,13 +40,7 @@ type archives struct {
 
 // beginArchive upgrades the nodes and the cluster to the level that has an archive, and sets its retention.
 func beginArchive(y *year) {
-	for _, n := range y.c.Nodes {
-		y.stop(n, true)
-		n.Level = 3
-		y.start(n)
-	}
-	y.must(y.raise(3))
-	y.c.Level = 3
+	y.upgradeAll(3)
 	y.c.Await("all messages are answered", y.allAnswered)
 	y.c.Await("all nodes have the same state", y.sameState)
 	y.listen()

@@ -35,6 +35,7 @@ var calendar = []event{
 	{"a program went back", between(21, 21), downgradeProgram},
 	{"the feature level was raised", between(24, 24), raiseLevel},
 	{"the archive began", between(archiveWeek, archiveWeek), beginArchive},
+	{"the newest level was reached", between(38, 38), func(y *year) { y.upgradeAll(fsm.Newest) }},
 	{"an archive was deleted", withArchive(every(6, 2)), harmArchive(deleteArchive)},
 	{"an archive was damaged", withArchive(every(6, 4)), harmArchive(damageArchive)},
 	{"an older archive was put back", withArchive(every(6, 5)), harmArchive(putArchiveBack)},
@@ -189,6 +190,17 @@ func downgradeProgram(y *year) {
 func raiseLevel(y *year) {
 	y.must(y.raise(2))
 	y.c.Level = 2
+}
+
+// upgradeAll restarts each node with a program of a feature level, and switches the cluster to that level.
+func (y *year) upgradeAll(level uint64) {
+	for _, n := range y.c.Nodes {
+		y.stop(n, true)
+		n.Level = level
+		y.start(n)
+	}
+	y.must(y.raise(level))
+	y.c.Level = level
 }
 
 func (y *year) raise(level uint64) error {
