@@ -79,3 +79,13 @@ func TestRoomOfUnlistedMembersIsRunByTheFirstWhoReturns(t *testing.T) {
 	st.ok(newA, Allow{Identity: u[2].who})
 	st.chessIsLedBy(u[2].who)
 }
+
+func TestBotIsTheDeputyOnlyWithoutAPerson(t *testing.T) {
+	st := storyAt(t, 4)
+	u := st.inChess("hana", "ci", "ivo")
+	st.ok(newA, MarkBot{Who: u[1].who, Bot: true})
+	st.admitOnly(u[1:]...)
+	st.chessIsLedBy(u[2].who)
+	u[2].ok(Part{Room: chess})
+	st.chessIsLedBy(u[1].who)
+}

@@ -14,9 +14,16 @@ import (
 
 // Runs reports whether an identity is an operator of a room. Operators of the cluster are
 // operators of every room.
-func (s *State) Runs(name string, who id.Identity) bool {
+func (s *State) Runs(name string, who id.Identity) bool { return s.RunsFunc(name)(who) }
+
+// RunsFunc returns a function that answers Runs for many users of one room, until the state changes. It
+// looks for the deputy only once, because that visits all members.
+func (s *State) RunsFunc(name string) func(id.Identity) bool {
 	_, exists := s.rooms.Room(name)
-	return exists && (s.operator(who) || s.rooms.Runs(room.Participant{Place: name, Who: who}) || s.isDeputy(name, who))
+	deputy, hasDeputy := s.deputy(name)
+	return func(who id.Identity) bool {
+		return exists && (s.operator(who) || s.rooms.Runs(room.Participant{Place: name, Who: who}) || (hasDeputy && who == deputy))
+	}
 }
 
 // RoomOperators returns the members who run a room, in byte order: its deputy, or else its operators.
@@ -28,14 +35,23 @@ func (s *State) RoomOperators(name string) []id.Identity {
 }
 
 // deputy returns the member who runs a room while the allowlist keeps all its operators out. That is the
-// member who would inherit the room. Nothing is stored, so an operator who is listed again has the room back.
+// longest member who is fit, and a bot only if no person is. Nothing is stored,
+// so an operator who is listed again has the room back.
 func (s *State) deputy(name string) (id.Identity, bool) {
 	operators := s.rooms.Operators(name)
 	hasAccess := func(who id.Identity) bool { return !s.Unlisted(who) }
 	if !s.listsKeys() || len(operators) == 0 || slices.ContainsFunc(operators, hasAccess) {
 		return "", false
 	}
-	return s.rooms.Longest(name, s.fitToRun(name))
+	fit := s.fitToRun(name)
+	fitPerson := func(who id.Identity) bool {
+		_, isBot := s.bots.Get(who)
+		return !isBot && fit(who)
+	}
+	if person, some := s.rooms.Longest(name, fitPerson); some {
+		return person, true
+	}
+	return s.rooms.Longest(name, fit)
 }
 
 func (s *State) isDeputy(name string, who id.Identity) bool {

@@ -3,6 +3,7 @@ package fsm
 import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
+	"moniker/fsm/turn"
 	"moniker/fsm/wire"
 )
 
@@ -22,7 +23,7 @@ func (s *State) TeamName(who id.Identity) (lease.Nick, bool) {
 }
 
 // JoinTeam reserves a name for a user as ReserveName does, and makes it their name in the team. If they had
-// another one there, its registration ends.
+// another one there, its sessions move to the new name, and it is free.
 type JoinTeam ReserveName
 
 // Kind implements Command.
@@ -42,11 +43,21 @@ func (c JoinTeam) run(t *tx) Answer {
 		return a
 	}
 	if old, renamed := t.TeamName(name.Owner); renamed {
-		t.lease.SetTeam(t.Turn, old.Key, false, t.keep())
-		t.lease.Register(t.Turn, old.Key, false, c.By)
+		t.replaceTeamName(old.Key, name.Nick, c.By)
 	}
 	t.lease.SetTeam(t.Turn, c.Nick.Key, true, t.keep())
 	return a
+}
+
+func (t *tx) replaceTeamName(old string, to lease.Nick, by id.Identity) {
+	t.lease.SetTeam(t.Turn, old, false, t.keep())
+	was := t.lease.Name(old)
+	if was.State == lease.Held {
+		t.lease.Rename(t.Turn, was, to, t.keep(), by)
+	} else {
+		t.lease.Expel(t.Turn, old, turn.ByOperator, by)
+	}
+	t.people.See(t.Turn, was.Owner, to.Display)
 }
 
 // LeaveTeam takes a user out of the team, off the allowlist and off the list of operators, in one step. The user

@@ -88,6 +88,17 @@ func TestNewTeamNameReplacesTheOldOne(t *testing.T) {
 	}
 }
 
+func TestSessionsFollowANewTeamName(t *testing.T) {
+	st := storyAt(t, 4)
+	v := st.colleague("alice")
+	st.ok(newA, JoinTeam{Nick: nick("ali"), Owner: alice})
+	st.is("alice", lease.Free, "")
+	st.is("ali", lease.Held, alice)
+	st.ok(newA, Detach{Session: v.s})
+	st.ok(newA, JoinTeam{Nick: nick("al"), Owner: alice})
+	st.is("ali", lease.Free, "")
+}
+
 func TestLeavingTheTeamEndsAccessAndKeepsTheAccount(t *testing.T) {
 	st, _ := listedAlice(t, 4)
 	v := st.colleague("alice")

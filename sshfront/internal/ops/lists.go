@@ -35,12 +35,13 @@ type ListedUser struct {
 func (a Actor) Users(names []online.Name) []ListedUser {
 	all := make([]ListedUser, 0, len(names))
 	ViewInParts(a.View, names, func(st *fsm.State, some []online.Name) {
+		runs := st.RunsFunc(a.Place)
 		for _, listed := range some {
 			n := st.Lease().Name(listed.Key)
 			if !online.InUse(st, n.Name) || n.Owner != listed.Owner {
 				continue
 			}
-			u := ListedUser{User: record.OfName(st, n), Operator: st.Runs(a.Place, n.Owner)}
+			u := ListedUser{User: record.OfName(st, n), Operator: runs(n.Owner)}
 			for _, session := range st.Lease().Connections(n.Live) {
 				row, _ := st.Lease().Session(session)
 				u.ConnectedFor = max(u.ConnectedFor, st.Time().Sub(row.Since))
