@@ -83,6 +83,25 @@ func suspendedKeyIsUnlisted(s *fronttest.Scene) {
 	v.Hides("classified")
 }
 
+// wakesUp reports whether a way gets a session again after its client was silent.
+func wakesUp(w fronttest.Way) bool {
+	return waysWithout(fronttest.IsBridge, fronttest.StaysOpen|fronttest.HasSession)(w) && !strings.HasPrefix(w.Name, "bot")
+}
+
+func sleeperIsRenamed(s *fronttest.Scene) {
+	var asleep atomic.Bool
+	awake := make(chan struct{})
+	s.Wrap = func(c net.Conn) net.Conn { return sleepingConn{c, &asleep, awake} }
+	s.Operate(team("alice")...)
+	s.Open(s.Way, s.Connection(), "ops")
+	asleep.Store(true)
+	s.Wait(time.Minute)
+	s.Operate(fsm.JoinTeam{Nick: fake.Name("ali"), Owner: testkey.ID("alice")})
+	close(awake)
+	s.Wait(time.Minute)
+	s.Equal("sessions on the new name", len(s.World.Leader.Lease().Name("ali").Live), 1)
+}
+
 func TestUnlistedKeyCannotUseACode(t *testing.T) {
 	for where, typed := range map[string]struct{ user, prefix string }{"in the chat": {"alice", "/key "}, "for a name": {"bob", ""}} {
 		t.Run(where, func(t *testing.T) {
@@ -253,6 +272,22 @@ func TestTextForANewPrivateRoomReachesNoOtherUser(t *testing.T) {
 				s.Settle()
 				v.Shows(reason)
 				s.Equal("messages", len(s.Kept("ops"))+len(s.Kept("team")), 0)
+			})
+		})
+	}
+}
+
+// moniker chat repeats the line at the next node, whichever of its steps were done.
+func TestCreationOfAPrivateRoomCanBeRepeated(t *testing.T) {
+	for _, done := range []string{"/join #team", "/private #team"} {
+		t.Run(done, func(t *testing.T) {
+			fronttest.InScene(t, func(s *fronttest.Scene) {
+				v := s.Try("ops")
+				answers(v, done, "new room")
+				answers(v, "/join #ops", "#ops")
+				answers(v, "/private #team", "#team is private")
+				v.Do(fronttest.CanSay, "classified")
+				s.Equal("messages", len(s.Kept("team")), 1)
 			})
 		})
 	}

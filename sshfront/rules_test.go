@@ -96,6 +96,7 @@ var rules = []rule{
 		return strings.Contains(strings.ToLower(w.Requests[fronttest.CanList]), "whois")
 	}, whoisShowsThePresent},
 	{"team/invitation without access", waysWith(fronttest.CanAct), inviterLearnsOfNoAccess},
+	{"team/renamed while asleep", wakesUp, sleeperIsRenamed},
 	{"team/private room in two commands", typesCommands, twoCommandsMakeATeamRoom},
 	{"team/wrong name in an invitation", typesCommands, wrongNameInvitesNobody},
 	{"team/refused invitation", typesCommands, refusedInvitationIsReported},

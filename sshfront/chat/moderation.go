@@ -193,7 +193,7 @@ func private(c Call) Outcome {
 		return c.outcome(c.actor().SetPrivate(true))
 	case err != nil:
 		return c.refused(err)
-	case c.actor().In(name).RoomRow().Name != "":
+	case c.actor().In(name).RoomRow().Name != "" && !c.actor().In(name).IsAlone():
 		return refuse(joinSentences(c.Lang.Text("%s exists already.", name), otherRoom(c, name)))
 	}
 	out := c.outcome(c.actor().CreatePrivate(name))

@@ -173,7 +173,7 @@ func (s *Session) begin() {
 	}
 	switch code, isCode := s.codes.loggedInWith(); {
 	case s.base.life.phase == reattaching:
-		s.login.take(s.login.absence.name)
+		s.login.retake()
 	case isCode:
 		s.codes.useForLogin(code)
 	default:

@@ -89,6 +89,6 @@ func (s *suspension) reattach() {
 	s.queue.Note = ""
 	if s.login.admitted() {
 		s.user.Reopen()
-		s.login.take(away.name)
+		s.login.retake()
 	}
 }

@@ -23,15 +23,15 @@ func (a Actor) Join(name string) (Change, error) {
 	return change, a.CheckNoCode(strings.TrimPrefix(name, "#"))
 }
 
-// CreatePrivate creates a room that does not exist, and then makes it private. The room is open between these steps, so the
-// operation fails if another user has entered it.
+// CreatePrivate creates a room, and then makes it private. The room is open between these steps, so the operation fails if
+// another user has entered it. It can be repeated after either step.
 func (a Actor) CreatePrivate(name string) (Change, error) {
 	a = a.In(name)
 	join, err := a.Join(name)
 	created := join.Note
 	join.Note = nil
 	join.Then = func() (Change, error) {
-		if created() == "" {
+		if created() == "" && !a.IsAlone() {
 			return Change{}, refuse(fsm.Exists, "Another user has just created %s. You are a member, and it was not made private.", name)
 		}
 		hide, err := a.SetPrivate(true)
@@ -42,10 +42,17 @@ func (a Actor) CreatePrivate(name string) (Change, error) {
 	return join, err
 }
 
+// IsAlone reports whether the actor is the only member of their room, and nobody is invited to it.
+func (a Actor) IsAlone() (alone bool) {
+	a.View(func(st *fsm.State) {
+		rooms := st.Rooms()
+		alone = rooms.In(a.Place, a.Who) && rooms.Size(a.Place) == 1 && len(rooms.Invited(a.Place)) == 0
+	})
+	return alone
+}
+
 func (a Actor) checkAlone() error {
-	alone := false
-	a.View(func(st *fsm.State) { alone = st.Rooms().Size(a.Place) == 1 && len(st.Rooms().Invited(a.Place)) == 0 })
-	if alone {
+	if a.IsAlone() {
 		return nil
 	}
 	return refuse(fsm.InUse, "%s is private now, but another user has entered it before that. To see who: /join %[1]s", a.Place)
