@@ -10,7 +10,7 @@ import (
 	"moniker/cmd/moniker/cli"
 )
 
-// maxInFlight is how many changes are proposed at a time, so that they share entries.
+// maxInFlight limits the changes that are proposed together, and so share entries.
 const maxInFlight = 128
 
 // inBatches calls propose for the changes of one group after the other, and for several of a group at a time. It

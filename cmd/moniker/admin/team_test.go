@@ -181,6 +181,13 @@ func TestOldCopyOfTheFileDoesNotLetALostOnlyKeyIn(t *testing.T) {
 	f.expectNoChange(teamRequest("", teamFile("mallory new")), 1, "is another person: moniker admin nick release mallory")
 }
 
+func TestLostKeyOfAUserWithoutRoomsNeedsConsentToo(t *testing.T) {
+	f := recorded(t)
+	f.syncTeam("", "ann laptop", "ben lost")
+	f.syncTeam("", "ann laptop")
+	f.expectNoChange(teamRequest("", teamFile("ann laptop", "ben lost")), 1, "The key of ben on line 2 is locked out")
+}
+
 func TestAdviceAfterAMistypedNameLeadsBackToTheAccount(t *testing.T) {
 	f := recorded(t)
 	f.syncTeam("", "carol lost")

@@ -106,8 +106,8 @@ func (a account) checkKey(s *fsm.State, k pubkey.NamedKey) error {
 func (a account) waysToGet(s *fsm.State, owner id.Identity) string {
 	ways := "Correct the line, or use a new key.\n" +
 		"If the key's account was a mistake, erase it, with its messages: moniker admin person forget " + string(owner)
-	if !hasLoggedIn(s, owner) {
-		return ways + "\nThat account has never logged in."
+	if !inARoom(s, owner) {
+		return ways + "\nThat account has never logged in, or has left all its rooms."
 	}
 	return ways + a.ifAnotherPerson(s)
 }
@@ -136,7 +136,7 @@ func (a account) questions(s *fsm.State) (all []string) {
 	}
 	for _, k := range a.keys {
 		switch owner, valid := s.Keys().Who(k.Print); {
-		case !valid, owner == a.who && s.UnlistedKey(k.Print) && hasLoggedIn(s, a.who):
+		case !valid, owner == a.who && s.UnlistedKey(k.Print) && !a.isNew(s):
 			all = append(all, fmt.Sprintf("The key of %s on line %d is locked out, and can log in again. If it was lost, replace it.", a.name.Display, k.Line))
 		case owner != a.who && exists(s, a.who) && !a.inTeam(s):
 			question := fmt.Sprintf("The new key on line %d gets the existing account of %s, with its rights, rooms and private messages.", k.Line, describe(s, a.who))
@@ -147,6 +147,11 @@ func (a account) questions(s *fsm.State) (all []string) {
 		}
 	}
 	return all
+}
+
+// isNew reports whether the account does not exist, or may have been made by a sync that failed before it listed the keys.
+func (a account) isNew(s *fsm.State) bool {
+	return !exists(s, a.who) || (a.inTeam(s) && !inARoom(s, a.who))
 }
 
 // isRenamed reports whether the account is known under another name than that of the file.
@@ -199,8 +204,8 @@ func lastName(s *fsm.State, who id.Identity) string {
 	return p.Nick
 }
 
-// hasLoggedIn reports whether a user has had a session, which puts them into a room.
-func hasLoggedIn(s *fsm.State, who id.Identity) bool { return len(s.Rooms().Of(who)) > 0 }
+// inARoom reports whether a user is in a room. Each login puts them into one, but a bot or an IRC client can leave it.
+func inARoom(s *fsm.State, who id.Identity) bool { return len(s.Rooms().Of(who)) > 0 }
 
 // describe returns a user's name. It adds the identity if the name does not lead to the user any more.
 func describe(s *fsm.State, who id.Identity) string {
