@@ -19,11 +19,14 @@ const (
 )
 
 // damagedNode returns a stopped node of a program whose archive has one damaged message, which is neither in its log
-// nor in its state. It also returns a backup of its ancestor and one of itself, both from before the damage.
-func damagedNode(t *testing.T, program string) (n *node, ofAncestor, own string) {
+// nor in its state. It also returns a backup of its ancestor and one of itself, both from before the damage. The cluster
+// has the feature level of founder.
+func damagedNode(t *testing.T, founder, program string) (n *node, ofAncestor, own string) {
 	t.Helper()
 	first := newNode(t, t.TempDir(), "n1")
-	first.start(t, program, "--init")
+	first.start(t, founder, "--init")
+	first.stop(t, syscall.SIGTERM)
+	first.start(t, program)
 	first.insist(t, "setting", "set", "limit.history.messages", "20")
 	first.insist(t, "setting", "set", "rate.burst", "100")
 	var lines []string
@@ -76,7 +79,7 @@ func TestHistoryThatTheReleaseCallsLostStaysAndIsFilled(t *testing.T) {
 	needsReleases(t)
 	t.Parallel()
 	old := build(t, since("0.3.0")[0])
-	n1, ofAncestor, own := damagedNode(t, old)
+	n1, ofAncestor, own := damagedNode(t, old, old)
 	n1.start(t, old)
 	n1.exports(t, archivedLines-1)
 	n1.reports(t, "may be missing", "status")
@@ -104,7 +107,7 @@ func TestReleaseOpensAnArchiveAndABackupWithAHole(t *testing.T) {
 	needsReleases(t)
 	t.Parallel()
 	old := build(t, since("0.3.0")[0])
-	n, _, whole := damagedNode(t, program)
+	n, _, whole := damagedNode(t, old, program)
 	n.start(t, program)
 	n.admin(t, "archive", "check").Want(t, 6)
 	restore(t, old, n.backup(t)).exports(t, archivedLines-1)
