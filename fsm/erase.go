@@ -184,14 +184,16 @@ func (c ForgetPerson) run(t *tx) Answer {
 	return done(t.erasePerson(all, turn.Event{Why: turn.ByOperator, By: c.By}))
 }
 
+// ForgetRulesLevel is the feature level from which on ForgetSelf obeys the setting forget, and the audit records it.
+const ForgetRulesLevel = 4
+
 // The shortest intervals of ForgetSelf. Keys cost nothing, so there is one for all users together.
 const (
 	forgetAgain = id.Hour
 	forgetAny   = 10 * id.Second
 )
 
-// ForgetSelf is ForgetPerson for the identity of a session. It is also refused with TooSoon, and from level 4 on
-// with NoForget. From that level on, the audit records it.
+// ForgetSelf is ForgetPerson for the identity of a session. It is also refused with TooSoon and NoForget.
 type ForgetSelf struct {
 	Session id.Session
 	Token   id.Token
@@ -225,7 +227,7 @@ func (c ForgetSelf) run(t *tx) Answer {
 	}
 	name, _ := t.TeamName(s.Identity) // other names are erased with their user
 	at := t.erasePerson(all, turn.Event{})
-	if t.meta.level >= 4 {
+	if t.meta.level >= ForgetRulesLevel {
 		t.acts.AddByUser(t.Turn, audit.Act{
 			ID: at, Wall: t.Wall, Who: s.Identity, Name: name.Display, Node: t.NodeName(t.from), Command: "/forget", Ended: true,
 		})
@@ -236,7 +238,7 @@ func (c ForgetSelf) run(t *tx) Answer {
 
 // MayForgetSelf returns what ForgetSelf would erase, and its answer unless that is TooSoon.
 func (s *State) MayForgetSelf(who id.Identity) ([]id.Identity, Answer) {
-	if s.meta.level >= 4 && s.setting.Get(setting.Forget) == 0 {
+	if s.meta.level >= ForgetRulesLevel && s.setting.Get(setting.Forget) == 0 {
 		return nil, refuse(NoForget)
 	}
 	return s.MayForget(who)

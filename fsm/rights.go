@@ -121,6 +121,9 @@ func (s *State) shutOut(name string, who id.Identity) bool {
 	return s.rooms.Registered(name) && !s.registered(who) && !s.Runs(name, who) && !s.awaits(name, who)
 }
 
+// IsOperator reports whether a user is an operator of the cluster.
+func (s *State) IsOperator(who id.Identity) bool { return s.operator(who) }
+
 func (s *State) operator(who id.Identity) bool {
 	_, ok := s.members.Operator(who)
 	return ok

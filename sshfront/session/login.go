@@ -87,7 +87,14 @@ func (l *login) tryName(typed string) {
 }
 
 // retake asks for the name that the session had before its absence. The user's name in the team may have changed since.
-func (l *login) retake() { l.tryName(l.client.LoginName(l.absence.name.Display)) }
+func (l *login) retake() {
+	had := l.absence.name
+	if name := l.client.LoginName(had.Display); name != had.Display {
+		l.tryName(name)
+		return
+	}
+	l.take(had)
+}
 
 // take asks the cluster for a name. No other command is sent until the answer has come.
 func (l *login) take(n lease.Nick) { l.takeFor(chat.Line{}, n) }

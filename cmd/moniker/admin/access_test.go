@@ -370,7 +370,7 @@ func (h *accessHistory) listed(t *rapid.T) map[id.Fingerprint]id.Identity {
 func (h *accessHistory) operatorKeys() map[id.Fingerprint]id.Identity {
 	users := map[id.Fingerprint]id.Identity{}
 	for _, key := range h.keys {
-		if who, valid := h.State.Keys().Who(key); valid && isOperator(h.State, who) {
+		if who, valid := h.State.Keys().Who(key); valid && h.State.IsOperator(who) {
 			users[key] = who
 		}
 	}

@@ -84,7 +84,7 @@ func removalWarnings(s *fsm.State, who id.Identity, named map[id.Fingerprint]boo
 			warnings = append(warnings, fmt.Sprintf("%s is removed too, as a key of %s.", key, nameOf(s, who)))
 		}
 	}
-	if isOperator(s, who) {
+	if s.IsOperator(who) {
 		warnings = append(warnings, nameOf(s, who)+" is an operator, and can still log in with every key.")
 	}
 	return append(warnings, teamWarning(s, who)...)
@@ -92,7 +92,7 @@ func removalWarnings(s *fsm.State, who id.Identity, named map[id.Fingerprint]boo
 
 // alsoAdmitted returns the keys of a listed user that are not named, and can log in without an entry of their own.
 func alsoAdmitted(s *fsm.State, who id.Identity, named map[id.Fingerprint]bool) (keys []id.Fingerprint) {
-	if listsKeys(s) && !isOperator(s, who) {
+	if listsKeys(s) && !s.IsOperator(who) {
 		return nil
 	}
 	for _, k := range s.Keys().Of(who) {

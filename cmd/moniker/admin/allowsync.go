@@ -112,7 +112,7 @@ func planSync(s *fsm.State, l keyList, keys []pubkey.Key) (plan syncedJSON, warn
 		ch := l.newChange(s, removed, a.Who.First(), a.Who, a.Note)
 		plan.Changes = append(plan.Changes, ch)
 		warnings = append(warnings, teamWarning(s, ch.Identity)...)
-		if isOperator(s, ch.Identity) && !slices.ContainsFunc(s.Keys().Of(ch.Identity), func(k keyring.Key) bool { return inFile[k.Print] }) {
+		if s.IsOperator(ch.Identity) && !slices.ContainsFunc(s.Keys().Of(ch.Identity), func(k keyring.Key) bool { return inFile[k.Print] }) {
 			warnings = append(warnings, fmt.Sprintf("%s is not in the file, but is an operator and can log in.", nameOf(s, ch.Identity)))
 		}
 	}

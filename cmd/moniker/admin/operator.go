@@ -82,8 +82,3 @@ func (c *call) operatorList(cmd *cobra.Command, _ []string) error {
 		return t
 	})
 }
-
-func isOperator(s *fsm.State, who id.Identity) bool {
-	_, is := s.Members().Operator(who)
-	return is
-}

@@ -167,7 +167,7 @@ func TestTeamSyncAsksBeforeAnAccountChangesHands(t *testing.T) {
 		if got := f.loginOf(strings.Fields(c.pair)[1]); got != c.account {
 			t.Errorf("%s: the key logs in as %q", c.pair, got)
 		}
-		if !isOperator(f.State, alice) {
+		if !f.State.IsOperator(alice) {
 			t.Error("an answer has removed an operator, which only --yes may")
 		}
 	}
@@ -245,14 +245,14 @@ func TestTeamSyncAndOperators(t *testing.T) {
 		f.expectNoChange(r, 1, "Your own", "--yes")
 	}
 	expect(t, f.syncTeam("", "ann laptop"), 0, "was an operator")
-	if f.loginOf("phone") != "" || f.loginOf("desk") != "" || !isOperator(f.State, ann) || !isOperator(f.State, alice) {
+	if f.loginOf("phone") != "" || f.loginOf("desk") != "" || !f.State.IsOperator(ann) || !f.State.IsOperator(alice) {
 		t.Errorf("the operators are %v", f.State.Members().Operators())
 	}
 	if list := f.run(0, "operator list").out; !strings.Contains(list, string(printOf("laptop"))) || strings.Contains(list, string(printOf("phone"))) {
 		t.Errorf("the list of operators does not have the keys that log in:\n%s", list)
 	}
 	expect(t, f.syncTeam("--yes", "ann laptop"), 0, "operator removed  alice")
-	if isOperator(f.State, alice) || len(f.State.Lease().Of(alice)) > 0 {
+	if f.State.IsOperator(alice) || len(f.State.Lease().Of(alice)) > 0 {
 		t.Error("alice is still an operator, or still connected")
 	}
 }

@@ -132,9 +132,6 @@ func (a Actor) ConsentToCode(code keycode.Code) error {
 		"private conversations. That user can erase them, and reads all that you write from then on. If you made the code yourself, enter it again.")
 }
 
-// auditsForgetLevel is the feature level from which the audit records that a user erases themselves.
-const auditsForgetLevel = 4
-
 // ForgetQuestion says what Forget would erase, and returns the question with a code. The code is a random number, so that no
 // line that is pasted, repeated or typed ahead can confirm it. Programs need the code, too.
 func (a Actor) ForgetQuestion() (text, question string, err error) {
@@ -146,7 +143,7 @@ func (a Actor) ForgetQuestion() (text, question string, err error) {
 	var closed, audited, ofTeam bool
 	var emptied []string
 	a.View(func(st *fsm.State) {
-		audited = st.Level() >= auditsForgetLevel
+		audited = st.Level() >= fsm.ForgetRulesLevel
 		_, ofTeam = st.TeamName(a.Who)
 		emptied = EmptiedBy(st, a.Who)
 		names = len(st.Lease().Owned(a.Who))

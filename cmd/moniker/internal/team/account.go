@@ -52,7 +52,7 @@ func findAccount(s *fsm.State, user *User) account {
 		if exists(s, who) {
 			existing = cmp.Or(existing, who)
 		}
-		if isOperator(s, who) {
+		if s.IsOperator(who) {
 			operator = cmp.Or(operator, who)
 		}
 	}
@@ -93,7 +93,7 @@ func (a account) checkKey(s *fsm.State, k pubkey.NamedKey) error {
 		return nil
 	case owner != a.who && exists(s, owner):
 		return cli.Failf(a.waysToGet(s, owner), "line %d: this key belongs to %s, and %s is another account.", k.Line, describe(s, owner), a.name.Display)
-	case isOperator(s, owner) && !isOperator(s, a.who):
+	case s.IsOperator(owner) && !s.IsOperator(a.who):
 		return cli.Failf("To make it an ordinary key: moniker admin operator remove "+string(k.Print),
 			"line %d: this is the key of an operator, and %s is none.", k.Line, a.name.Display)
 	case banned:
@@ -192,11 +192,6 @@ func exists(s *fsm.State, who id.Identity) bool {
 	_, known := s.People().Get(who)
 	_, hasKeys := s.Keys().Key(who.First())
 	return known || hasKeys
-}
-
-func isOperator(s *fsm.State, who id.Identity) bool {
-	_, is := s.Members().Operator(who)
-	return is
 }
 
 func lastName(s *fsm.State, who id.Identity) string {

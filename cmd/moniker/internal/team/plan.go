@@ -128,7 +128,7 @@ func (p *planner) addKeys(a account) {
 		switch entry, listed := p.state.Listing(k.Print); {
 		case !a.hasKey(p.state, k.Print):
 			p.Additions = append(p.Additions, change.by(fsm.AssignKey{Who: a.who, Key: k.Print, By: p.caller.Who}, allow))
-			if isOperator(p.state, a.who) {
+			if p.state.IsOperator(a.who) {
 				p.Warnings = append(p.Warnings, fmt.Sprintf("%s is an operator, so the key on line %d gets these rights.", a.name.Display, k.Line))
 			}
 		case !listed:
@@ -163,7 +163,7 @@ func (p *planner) removeLeavers() {
 		}
 		p.planned[name.Owner] = true
 		change := Change{Kind: Left, Nick: name.Display}
-		if isOperator(p.state, name.Owner) {
+		if p.state.IsOperator(name.Owner) {
 			change.Note = "was an operator"
 		}
 		p.Removals = append(p.Removals, change.by(fsm.LeaveTeam{Who: name.Owner, By: p.caller.Who}))
