@@ -25,9 +25,9 @@ func damagedNode(t *testing.T, founder, program string) (n *node, ofAncestor, ow
 	t.Helper()
 	first := newNode(t, t.TempDir(), "n1")
 	first.start(t, founder, "--init")
+	first.insist(t, "setting", "set", "limit.history.messages", "20")
 	first.stop(t, syscall.SIGTERM)
 	first.start(t, program)
-	first.insist(t, "setting", "set", "limit.history.messages", "20")
 	first.insist(t, "setting", "set", "rate.burst", "100")
 	var lines []string
 	for i := range archivedLines {
