@@ -35,7 +35,14 @@ func checkSecretOption(flag, value string) error {
 }
 
 // mayBeSecret reports whether the name of a file that cannot be read may be its content, which no error shows.
-func mayBeSecret(name string) bool { return len(name) >= minSecret && !cli.LooksLikePath(name) }
+// It is not if the name has a folder that exists.
+func mayBeSecret(name string) bool {
+	dir := filepath.Dir(cli.ExpandPath(strings.TrimPrefix(name, "@")))
+	if _, err := os.Stat(dir); err == nil && dir != filepath.Dir(dir) { // "." and "/" prove nothing
+		return false
+	}
+	return len(name) >= minSecret && !cli.LooksLikePath(name)
+}
 
 // readSecretVariable gives c what MONIKER_SECRET has, unless it has a secret.
 func (c *Config) readSecretVariable() {
