@@ -89,7 +89,7 @@ func chatAtPassphrase(t *testing.T, d *demo, config, nodes string) *terminal {
 
 func TestBastionAsksOnceWhileANodeIsKilled(t *testing.T) {
 	for hops, jump := range []string{"bastion", "outer,bastion"} {
-		t.Run(jump, func(t *testing.T) {
+		t.Run(fmt.Sprint(hops+1, " hops"), func(t *testing.T) { // a comma in the name would split the path in GORACE
 			d, b := startDemo(t), startBastion(t)
 			_, page, _ := strings.Cut(readShipped(t, "docs/connect.md"), "```ssh_config\n")
 			page, _, _ = strings.Cut(page, "```")
