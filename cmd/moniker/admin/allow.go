@@ -10,7 +10,6 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/sshfront/pubkey"
 	"moniker/sshfront/render"
 )
 
@@ -55,11 +54,7 @@ func (c *call) allowCommand() *cobra.Command {
 func listsKeys(s *fsm.State) bool { return s.Level() >= fsm.KeyListLevel }
 
 // allowWarnings returns the warnings of `allow add` or `allow remove` for some keys, from the state before the changes.
-func allowWarnings(s *fsm.State, keys []pubkey.Key, changes []changeJSON) (warnings []string) {
-	named := map[id.Fingerprint]bool{}
-	for _, k := range keys {
-		named[k.In(s)] = true
-	}
+func allowWarnings(s *fsm.State, named map[id.Fingerprint]bool, changes []changeJSON) (warnings []string) {
 	seen := map[id.Identity]bool{}
 	for _, ch := range changes {
 		who, _ := s.Keys().Who(ch.Key)

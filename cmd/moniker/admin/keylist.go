@@ -27,8 +27,8 @@ type keyList struct {
 	add    func(entry id.Identity, note string) fsm.Command
 	remove func(s *fsm.State, entry id.Identity) fsm.Command
 
-	// warnings returns what the changes for some keys do beyond these keys, or fail to do. It may be nil.
-	warnings func(*fsm.State, []pubkey.Key, []changeJSON) []string
+	// warnings returns what the changes for the named keys do beyond these keys, or fail to do.
+	warnings func(s *fsm.State, named map[id.Fingerprint]bool, changes []changeJSON) []string
 }
 
 // entryOf returns the entry that a key has, or would have.
@@ -208,9 +208,11 @@ func (c *call) changeList(cmd *cobra.Command, l keyList, args []string, keys []p
 	var refused error
 	if err := c.change(cmd.Context(), func(s *fsm.State) {
 		changes, refused = plan(s, keys)
-		if l.warnings != nil {
-			warnings = l.warnings(s, keys, changes)
+		named := map[id.Fingerprint]bool{}
+		for _, k := range keys {
+			named[k.In(s)] = true
 		}
+		warnings = l.warnings(s, named, changes)
 	}); err != nil {
 		return err
 	}

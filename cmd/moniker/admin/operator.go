@@ -2,7 +2,6 @@ package admin
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -11,7 +10,6 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 	"moniker/fsm/setting"
-	"moniker/sshfront/pubkey"
 	"moniker/sshfront/render"
 )
 
@@ -47,11 +45,10 @@ func (c *call) operatorCommand() *cobra.Command {
 }
 
 // operatorWarnings names the other keys of new operators that the allowlist has kept out so far, such as a lost one.
-func operatorWarnings(s *fsm.State, keys []pubkey.Key, changes []changeJSON) (warnings []string) {
+func operatorWarnings(s *fsm.State, named map[id.Fingerprint]bool, changes []changeJSON) (warnings []string) {
 	for _, ch := range changes {
 		for _, k := range s.Keys().Of(ch.Identity) {
-			named := slices.ContainsFunc(keys, func(given pubkey.Key) bool { return given.In(s) == k.Print })
-			if !ch.shared && !named && s.UnlistedKey(k.Print) {
+			if !ch.shared && !named[k.Print] && s.UnlistedKey(k.Print) {
 				warnings = append(warnings, fmt.Sprintf("%s was kept out by the allowlist, and now logs in as the operator %s. "+
 					"To lock it out: moniker admin key remove NAME KEY", k.Print, nameOf(s, ch.Identity)))
 			}
