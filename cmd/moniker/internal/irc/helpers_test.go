@@ -30,13 +30,13 @@ type node struct {
 	dir, address string
 
 	mu   sync.Mutex
-	open []io.Closer // the connections of bridges
+	open map[string][]io.Closer // the connections of bridges, by user
 }
 
 func startNode(t *testing.T) *node {
 	long.SkipIfShort(t, "it waits for a real node")
 	t.Parallel()
-	n := &node{T: t, dir: t.TempDir(), address: ports.FreeAddr(t)}
+	n := &node{T: t, dir: t.TempDir(), address: ports.FreeAddr(t), open: map[string][]io.Closer{}}
 	args := []string{"serve", "--dir", n.dir, "--name", "n1", "--init", "--init-wait", "0", "--ssh", n.address, "--peer", ports.FreeAddr(t)}
 	n.background(func(ctx context.Context) { app.Main(ctx, args, app.Streams{Out: io.Discard, Err: io.Discard}) })
 	n.admin("setting", "set", "rate.burst", "5000")
@@ -75,18 +75,18 @@ func (n *node) cluster(who string) client.Config {
 				return nil, err
 			}
 			n.mu.Lock()
-			n.open = append(n.open, conn)
+			n.open[who] = append(n.open[who], conn)
 			n.mu.Unlock()
 			return client.Open(conn)
 		},
 	}
 }
 
-// cut closes the SSH connections of all bridges.
-func (n *node) cut() {
+// cut closes the SSH connections of a user's bridges. Bridges that are cut together reconnect in any order.
+func (n *node) cut(who string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, conn := range n.open {
+	for _, conn := range n.open[who] {
 		conn.Close()
 	}
 }

@@ -57,7 +57,7 @@ func TestNickIsRefusedWithTheTrueReason(t *testing.T) {
 	bob.gets(":alice PRIVMSG _4|2 :hi")
 	n.admin("nick", "rename", "4.2", "robert")
 	bob.gets(":_4|2 NICK :robert")
-	n.cut()
+	n.cut("bob")
 	bob.does("PRIVMSG alice :back")
 	if all := alice.sync(); !strings.HasPrefix(all[len(all)-1], ":robert!") {
 		t.Errorf("bob has lost his name with the connection: %q", all)
@@ -300,7 +300,8 @@ func TestLinesAreSaidOnceWhileConnectionsBreak(t *testing.T) {
 	alice, bob := n.inRoom()
 	alice.sends(numbered("PRIVMSG #ops :line %d.", 0, 200)...)
 	all := bob.until("line 20.")
-	n.cut()
+	n.cut("alice")
+	n.cut("bob")
 	all = slices.DeleteFunc(append(all, bob.until("line 199.")...), func(l string) bool { return !strings.Contains(l, "PRIVMSG") })
 	for i, want := range numbered(":line %d.", 0, 200) {
 		if !strings.HasSuffix(all[i], want) {
