@@ -95,7 +95,7 @@ func (q *Query) Misses(e Erasure) (Floor, bool) {
 	if e.Place == "" {
 		in = q.Everywhere || q.Partner != "" || slices.ContainsFunc(q.Spans, func(s Span) bool { return e.Through.After(s.After) })
 	}
-	return Floor{e.Place, e.Through}, in && e.Who == "" && e.Through.After(after) && e.Through.After(q.After)
+	return Floor{Place: e.Place, Through: e.Through}, in && e.Who == "" && e.Through.After(after) && e.Through.After(q.After)
 }
 
 // Floors returns the floors of a page: the highest that the erasures leave in each place. Users can make any number
@@ -113,7 +113,7 @@ func (q *Query) Floors(erasures []Erasure) (floors []Floor) {
 		}
 	}
 	for _, place := range slices.Sorted(maps.Keys(highest)) {
-		floors = append(floors, Floor{place, highest[place]})
+		floors = append(floors, Floor{Place: place, Through: highest[place]})
 	}
 	return floors
 }
@@ -180,7 +180,11 @@ type Page struct {
 type Floor struct {
 	Place   string // empty for all places
 	Through id.Event
+	After   id.Event // where lost messages begin; zero if all up to Through have expired
 }
+
+// Lost reports whether the floor is of an accepted loss, so that older messages may still be kept.
+func (f Floor) Lost() bool { return f.After != id.Event{} }
 
 // Usage counts the rows that an archive has under the name of a place.
 type Usage struct {

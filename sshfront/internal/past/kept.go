@@ -65,6 +65,9 @@ func (r Reader) look(q archival.Query) *kept {
 			}
 		})
 	}
+	if r.Versions {
+		k.wholeFrom = never()
+	}
 	return k
 }
 

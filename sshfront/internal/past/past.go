@@ -25,7 +25,6 @@ import (
 
 const (
 	maxWait     = 5 * time.Second // for a page of the archive
-	maxPages    = 64              // that Collect joins
 	collectTime = 2 * time.Second // after which Collect begins no further page
 	perView     = 256             // places or rows that are looked at under one hold of the state's lock
 )
@@ -44,6 +43,10 @@ type Reader struct {
 	Who     id.Identity
 
 	Ignored bool // the messages of users whom Who ignores are read, too
+
+	// Versions reads all rows from the archive, because only that knows which event last changed a message. A row from
+	// the state has its ID as its Version, and the read then reports Unavailable or NoArchive.
+	Versions bool
 }
 
 // Page is a part of the answer to a query. Its Floors are those that the reader meets: for a Forward query

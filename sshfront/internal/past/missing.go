@@ -1,0 +1,88 @@
+package past
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"moniker/fsm/archival"
+	"moniker/sshfront/lang"
+)
+
+// Missing says which messages a read could not return. Its zero value means none.
+type Missing struct {
+	// Gaps have the messages that are no longer kept. While the archive is Unavailable, they have those that the
+	// state has dropped.
+	Gaps []Gap
+
+	// Unavailable is why the archive gave no answer. Another node, or this one later, may have more messages.
+	Unavailable error
+
+	NoArchive bool // the read needed an archive, and the cluster has none
+}
+
+// missingOf returns what is missing of a page. err is the archive's.
+func missingOf(err error, gaps []Gap) Missing {
+	if errors.Is(err, archival.ErrNone) {
+		return Missing{Gaps: gaps, NoArchive: true}
+	}
+	return Missing{Gaps: gaps, Unavailable: err}
+}
+
+// Add adds what another read has missed.
+func (m *Missing) Add(other Missing) {
+	m.Gaps = append(slices.Clip(m.Gaps), other.Gaps...)
+	m.Unavailable = cmp.Or(m.Unavailable, other.Unavailable)
+	m.NoArchive = m.NoArchive || other.NoArchive
+}
+
+// Any reports whether messages may be missing, for whatever reason.
+func (m Missing) Any() bool { return len(m.Gaps) > 0 || m.Unavailable != nil }
+
+// Expired reports whether messages may be missing for good.
+func (m Missing) Expired() bool { return len(m.Gaps) > 0 && m.Unavailable == nil }
+
+// In returns what is missing of some places after their starts. Each of its gaps names its place.
+func (m Missing) In(places ...archival.Span) Missing {
+	all := m.Gaps
+	m.Gaps = nil
+	for _, s := range places {
+		for _, g := range all {
+			if (g.Place == "" || g.Place == s.Place) && g.Through.After(s.After) {
+				g.Place = s.Place
+				m.Gaps = append(m.Gaps, g)
+			}
+		}
+	}
+	return m
+}
+
+// Note returns a sentence about why the archive is Unavailable, or nil if it is not.
+func (m Missing) Note() *lang.Phrase {
+	switch {
+	case m.Unavailable == nil:
+		return nil
+	case errors.Is(m.Unavailable, archival.ErrIncomplete):
+		return lang.New("Older messages may be missing for now, because this node lacks a part of its archive.")
+	}
+	return lang.New("Older messages may be missing for now, because this node cannot read its archive.")
+}
+
+// Explain returns a sentence about what is missing, or nil if nothing is. names lists places as the user calls them.
+func (m Missing) Explain(names func(places []string) string) *lang.Phrase {
+	var places []string
+	for _, g := range m.Gaps {
+		places = append(places, g.Place)
+	}
+	slices.Sort(places)
+	places = slices.Compact(places)
+	switch {
+	case !m.Expired():
+		return m.Note()
+	case places[0] == "":
+		return lang.New("Older messages are no longer kept.")
+	case m.NoArchive:
+		return lang.New("Older messages of %s are no longer kept, because there is no archive below feature level 3.", names(places))
+	}
+	return lang.New("Older messages of %s are no longer kept.", names(places))
+}
