@@ -129,11 +129,11 @@ func findMentions(c Call, b Bookmark) (found mentions) {
 	}
 	var all []mention.Hit
 	for step, began := 1, time.Now(); ; step++ {
-		found.trouble, found.rest = mention.Extend(c.past(), places), id.Event{}
+		found.trouble, found.rest = mention.Extend(c.past(), places).Note(), id.Event{}
 		all = append(all, rule.Find(places)...)
 		for i, p := range places {
-			found.rest, found.lost = past.Later(found.rest, p.Rest), found.lost || rule.Lost(p)
-			places[i].Messages = slices.Clone(p.Messages[:min(1, len(p.Messages))]) // for Lost
+			found.rest, found.lost = past.Later(found.rest, p.Rest), found.lost || rule.Missed(p).Expired()
+			places[i].Messages = slices.Clone(p.Messages[:min(1, len(p.Messages))]) // for Missed
 		}
 		slices.SortFunc(all, func(a, b mention.Hit) int { return a.ID.Compare(b.ID) })
 		all = slices.CompactFunc(all, func(a, b mention.Hit) bool { return a.ID == b.ID })

@@ -46,7 +46,7 @@ func CountsIn(r past.Reader, name string, shown func(place string) id.Event, wan
 	Extend(r, places)
 	all := map[string]Count{}
 	for _, p := range places {
-		c := Count{Cut: p.Cut || p.Open()}
+		c := Count{Cut: p.Missing.Expired() || p.Open()}
 		for i := range p.Messages {
 			switch rule.Weigh(p.Name, &p.Messages[i]) {
 			case ForUser:

@@ -11,7 +11,6 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
 	"moniker/sshfront/internal/past"
-	"moniker/sshfront/lang"
 )
 
 // The bounds of one call of Extend. Work is in bytes, as Message.Cost counts them.
@@ -30,7 +29,7 @@ type Place struct {
 	After    id.Event          // where the messages begin
 	Messages []history.Message // oldest first; may share memory with the state, so the caller does not change it
 	Rest     id.Event          // those before this event have not been looked at; zero if all have
-	Cut      bool              // some are no longer kept
+	Missing  past.Missing      // those that are no longer kept; never Unavailable, because the place stays open then
 }
 
 // Open reports whether the place may have older messages that Extend has not read yet.
@@ -42,12 +41,14 @@ func (p Place) Private() bool {
 	return private
 }
 
+func (p Place) span() archival.Span { return archival.Span{Place: p.Name, After: p.After} }
+
 // From returns the place with the messages that the state has after an event.
 func (p Place) From(st *fsm.State, after id.Event) Place {
 	p.After = after
 	p.Messages = st.History().After(p.Name, after)
 	p.Rest = past.Lacks(st, p.Name, after)
-	p.Cut = false
+	p.Missing = past.Missing{}
 	return p
 }
 
@@ -86,32 +87,38 @@ func Since(st *fsm.State, who id.Identity, after id.Event, shown func(place stri
 
 // Extend adds older messages to the places that are Open. They take turns, so that a noisy room hides nothing
 // of a quiet one. Its work is bounded, so places may stay open. They also do if the archive cannot be read for
-// now, and then the result says why.
-func Extend(r past.Reader, places []Place) (trouble *lang.Phrase) {
+// now. The result says that, and has the gaps that this call has added to the places.
+func Extend(r past.Reader, places []Place) (missing past.Missing) {
 	turns, began := turnsOf(places), time.Now()
 	older := map[*Place][]history.Message{} // newest first
 	for work := 0; len(turns) > 0 && work < maxWork && time.Since(began) < maxTime; turns = turns[1:] {
-		q := archival.Query{Before: turns[0][0].Rest, Limit: pageRows, Bytes: pageBytes}
+		q := past.Query{Before: turns[0][0].Rest}
 		byName := map[string]*Place{}
 		for _, p := range turns[0] {
-			q.Spans, byName[p.Name] = append(q.Spans, archival.Span{Place: p.Name, After: p.After}), p
+			q.Places, byName[p.Name] = append(q.Places, p.span()), p
 		}
-		page := r.Select(q)
-		trouble = page.Note()
-		if trouble != nil {
+		cursor := r.Open(q)
+		rows, missed := cursor.Next(past.Budget{Rows: pageRows, Bytes: pageBytes, Pages: 1})
+		if missed.Unavailable != nil {
+			missing.Unavailable = missed.Unavailable
 			break
-		} else if page.Why == nil {
+		}
+		if !missed.NoArchive {
 			work += queryWork
 		}
-		for _, row := range page.Rows {
+		for _, row := range rows {
 			p := byName[row.Place]
 			older[p], work = append(older[p], row.Message), work+row.Cost()
 		}
 		for _, p := range turns[0] {
-			floor, _ := page.Floor(p.Name)
-			p.Rest, p.Cut = page.Next, floor.After(p.After) && !page.More() && len(p.Messages)+len(older[p]) > 0
+			p.Rest = cursor.Position()
+			if len(p.Messages)+len(older[p]) > 0 { // a quiet place has an old position, although the user has missed nothing
+				here := missed.In(p.span())
+				p.Missing.Add(here)
+				missing.Add(here)
+			}
 		}
-		if page.More() {
+		if !cursor.Done() {
 			turns = append(turns, turns[0])
 		}
 	}
@@ -119,7 +126,7 @@ func Extend(r past.Reader, places []Place) (trouble *lang.Phrase) {
 		slices.Reverse(messages)
 		p.Messages = append(messages, p.Messages...)
 	}
-	return trouble
+	return missing
 }
 
 // turnsOf returns the open places, conversations first. Those of which the state has no message share one
@@ -145,9 +152,37 @@ func turnsOf(places []Place) [][]*Place {
 // Wants reports whether a place can have messages that are meant for the user.
 func (r *Rule) Wants(place string) bool { return r.prefs.Notify(place) != profile.NotifyNothing }
 
-// Lost reports whether messages of a place are no longer kept that the user had not read, and wants to hear of.
-func (r *Rule) Lost(p Place) bool {
-	return p.Cut && len(p.Messages) > 0 && p.Messages[0].ID.After(p.Read) && r.Wants(p.Name)
+// Missed returns what is no longer kept of the unread messages in those places that the user wants to hear of.
+func (r *Rule) Missed(places ...Place) (missing past.Missing) {
+	for _, p := range places {
+		if r.Wants(p.Name) {
+			missing.Add(p.Missing.In(archival.Span{Place: p.Name, After: p.Read}))
+		}
+	}
+	return missing
+}
+
+// Query returns the query for the messages that are meant for the user, oldest first. Each place begins at its After.
+// The caller may set bounds and the direction before it opens a cursor.
+func (r *Rule) Query(places []Place) past.Query {
+	rule := *r
+	q := past.Query{Forward: true, Filter: func(row *archival.Row) bool { return rule.Weigh(row.Place, &row.Message) == ForUser }}
+	for _, p := range places {
+		if r.Wants(p.Name) {
+			q.Places = append(q.Places, p.span())
+		}
+	}
+	return q
+}
+
+// UnreadQuery returns the query for the places that Unread has returned. A quiet place has an old position, although the
+// user has missed nothing. So a gap of all places is reported only if the user has read nothing after it.
+func (r *Rule) UnreadQuery(places []Place) past.Query {
+	q := r.Query(places)
+	for _, p := range places {
+		q.CaughtUp = past.Later(q.CaughtUp, p.Read)
+	}
+	return q
 }
 
 // Hit is a message that is meant for a user.

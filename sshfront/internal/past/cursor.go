@@ -35,6 +35,8 @@ type Query struct {
 	Since, Until  id.Wall  // from Since on, before Until
 	Forward       bool     // the oldest first; else the newest first
 
+	CaughtUp id.Event // a gap of all places is reported only if it ends after this event
+
 	// Match runs inside the archive, which is faster than Filter. It may be called twice for a row, and must not take
 	// the state's lock. Terms, Authors and Names describe it to the index, as in archival.Query.
 	Match   func(*archival.Row) bool
@@ -91,14 +93,13 @@ type Cursor struct {
 	gaps    *gapFilter // nil if gaps are not reported
 }
 
-// Open returns a cursor over the messages of a query that have been said so far.
+// Open returns a cursor over the messages of a query. Without q.Before, it has those that have been said so far.
 func (r Reader) Open(q Query) *Cursor {
-	r.View(func(st *fsm.State) {
-		if end := Next(archival.End(st.Applied())); q.Before == (id.Event{}) || q.Before.After(end) {
-			q.Before = end
-		}
-	})
-	c := &Cursor{read: r.Select, who: r.Who, rest: q, done: !q.Before.After(Next(q.After)), gaps: &gapFilter{reader: r}}
+	if q.Forward && q.Before == (id.Event{}) {
+		r.View(func(st *fsm.State) { q.Before = Next(archival.End(st.Applied())) })
+	}
+	c := &Cursor{read: r.Select, who: r.Who, rest: q, gaps: &gapFilter{reader: r}}
+	c.done = q.Before != id.Event{} && !q.Before.After(Next(q.After))
 	c.reached = c.edge()
 	return c
 }
@@ -118,7 +119,7 @@ func (c *Cursor) Position() id.Event {
 func (c *Cursor) Time() id.Wall { return c.time }
 
 // Reached returns the event up to and including which the cursor has surely returned all messages that are kept. It does
-// not move past messages that were unavailable.
+// not move past messages that were unavailable. It is valid only if the state had all events before the query's Before.
 func (c *Cursor) Reached() id.Event { return c.reached }
 
 // edge returns the bound of the rest at which the cursor stands.

@@ -27,7 +27,7 @@ func (f *gapFilter) passed(rest Query, done bool, floors []archival.Floor) (gaps
 		if rest.Forward {
 			ahead = !rest.After.After(g.After)
 		}
-		if f.seen[g] || (ahead && !done) {
+		if f.seen[g] || (ahead && !done) || (g.Place == "" && !g.Through.After(rest.CaughtUp)) {
 			continue
 		}
 		if f.seen == nil {

@@ -35,6 +35,12 @@ func (t *Thinner) Keeps(m *history.Message) bool {
 	return keeps
 }
 
+// Thin returns a filter for one cursor, which leaves out the rows that a Thinner does not keep.
+func Thin() func(*archival.Row) bool {
+	var t Thinner
+	return func(row *archival.Row) bool { return t.Keeps(&row.Message) }
+}
+
 // Listing is Collect for a screen. Its rows are the oldest first in either direction, and without those that
 // a Thinner leaves out. Their texts have at most q.Bytes, unless that is zero.
 func (r Reader) Listing(q archival.Query) (all Page) {

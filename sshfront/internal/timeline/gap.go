@@ -2,7 +2,6 @@ package timeline
 
 import (
 	"moniker/fsm"
-	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/internal/mention"
@@ -42,9 +41,9 @@ func (g *gap) show(history past.Reader, searched bool) {
 	t := g.t
 	missed := 0
 	open := false
-	cut := g.unkept && unkeptAfter(history, t.Place, g.after)
+	cut := g.unkept && unkeptAfter(history, t.Place, g.after).Expired()
 	for _, p := range g.places {
-		open, cut = open || (p.Open() && searched), cut || p.Cut
+		open, cut = open || (p.Open() && searched), cut || p.Missing.Expired()
 		for _, m := range p.Messages {
 			if !m.ID.After(t.lost) && !t.screen.Prefs.Row.Ignoring(m.From) {
 				missed++
@@ -62,8 +61,8 @@ func (g *gap) show(history past.Reader, searched bool) {
 	}
 }
 
-// unkeptAfter reports whether something was said after an event in a room that keeps nothing. Only its floor shows that.
-func unkeptAfter(r past.Reader, name string, after id.Event) bool {
-	_, cut := r.Select(archival.Query{Spans: past.In(name), After: after, Limit: 1}).Floor(name)
-	return cut
+// unkeptAfter returns a gap if something was said after an event in a room that keeps nothing.
+func unkeptAfter(r past.Reader, name string, after id.Event) past.Missing {
+	_, missing := r.Open(past.Query{Places: past.In(name), After: after, Forward: true}).Next(past.Budget{Rows: 1, Pages: 1})
+	return past.Missing{Gaps: missing.Gaps}
 }

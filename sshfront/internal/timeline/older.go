@@ -6,8 +6,8 @@ import (
 
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/mention"
+	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/screen"
-	"moniker/sshfront/internal/search"
 )
 
 // retryOlder is how long the search of older messages waits for an archive that cannot be read.
@@ -41,7 +41,7 @@ func (o *older) add(h *host.Host, rule *mention.Rule, p mention.Place) {
 
 // step searches on. It returns the marks of the places that it has finished.
 func (o *older) step(h *host.Host, c *host.Client, rule *mention.Rule) (done screen.Marks) {
-	trouble := mention.Extend(c.Past(), o.places)
+	trouble := mention.Extend(c.Past(), o.places).Note()
 	hits := rule.Find(o.places)
 	for _, hit := range hits[max(0, len(hits)-maxForUser):] {
 		o.found = append(o.found, post{place: hit.Place, Message: hit.Message, missed: true})
@@ -69,12 +69,12 @@ func (o *older) step(h *host.Host, c *host.Client, rule *mention.Rule) (done scr
 // refresh reads again what was found, because it may have been deleted or edited during the search. It reports false
 // if the archive cannot be read for now.
 func (o *older) refresh(c *host.Client, rule *mention.Rule) bool {
-	var hits []search.Hit
+	var hits []past.Ref
 	for _, p := range o.found {
-		hits = append(hits, search.Hit{Place: p.place, ID: p.ID})
+		hits = append(hits, past.Ref{Place: p.place, ID: p.ID})
 	}
-	now, missing := search.Finder{Reader: c.Past()}.Read(hits)
-	if missing.Why != nil {
+	now, missing := c.Past().Get(hits...)
+	if missing.Unavailable != nil {
 		return false
 	}
 	o.found = nil

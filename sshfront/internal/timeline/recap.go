@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"moniker/fsm"
-	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
@@ -74,7 +73,7 @@ func (t *Timeline) backlogOf(st *fsm.State, place string, why occasion) backlog 
 
 // extend adds what the state does not have, up to the event end. Its work is bounded.
 func (b *backlog) extend(r past.Reader, end id.Event) {
-	b.trouble = mention.Extend(r, b.all)
+	b.trouble = mention.Extend(r, b.all).Note()
 	if b.trouble != nil {
 		r.Archive = nil // it would only keep the user waiting
 	}
@@ -88,13 +87,15 @@ func (b *backlog) extend(r past.Reader, end id.Event) {
 	}
 	if b.limit == maxMissed {
 		since := append([]mention.Place{b.place}, b.others...)
-		b.trouble = cmp.Or(b.trouble, mention.Extend(r, since))
+		b.trouble = cmp.Or(b.trouble, mention.Extend(r, since).Note())
 		for i := range since { // those are not gone
-			since[i].Cut = since[i].Cut && b.trouble == nil
+			if b.trouble != nil {
+				since[i].Missing = past.Missing{}
+			}
 		}
 		b.place, b.others = since[0], since[1:]
 		if b.unkept {
-			b.place.Cut = unkeptAfter(r, here.Name, b.past)
+			b.place.Missing = unkeptAfter(r, here.Name, b.past)
 		}
 		return
 	}
@@ -102,7 +103,9 @@ func (b *backlog) extend(r past.Reader, end id.Event) {
 	if here.Private() {
 		b.limit = min(max(len(here.Messages), maxRecap), maxForUser)
 	}
-	b.before = past.Messages(r.Listing(archival.Query{Spans: past.In(here.Name), Before: past.Next(end), Limit: b.limit}).Rows)
+	last, _ := r.Open(past.Query{Places: past.In(here.Name), Before: past.Next(end), Filter: past.Thin()}).Next(past.Budget{Rows: b.limit})
+	slices.Reverse(last)
+	b.before = past.Messages(last)
 }
 
 // recap is the last messages of a place, and which of them are new. Messages of other places that are
@@ -170,7 +173,7 @@ func (t *Timeline) recapOf(b backlog, printed id.Event, notes []string) recap {
 		r = t.lastOf(old, news, b.limit)
 		r.forUser = forUser
 	}
-	r.cut = b.place.Cut
+	r.cut = b.place.Missing.Expired()
 	r.open = b.place.Open()
 	r.notes = notes
 	r.trouble = b.trouble
@@ -186,7 +189,7 @@ func (t *Timeline) recapOf(b backlog, printed id.Event, notes []string) recap {
 	}
 	markerStays := len(r.forUser) == 0 && (r.old == len(r.last) || t.staysOnScreen(r.last, r.last[r.old].ID, notes))
 	for _, p := range append(slices.Clip(b.others), b.place) {
-		if rule.Lost(p) && !isConversation(p.Name) && (p.Name != b.place.Name || !markerStays) {
+		if rule.Missed(p).Expired() && !isConversation(p.Name) && (p.Name != b.place.Name || !markerStays) {
 			r.cutRooms = append(r.cutRooms, p.Name)
 		}
 	}
@@ -335,7 +338,7 @@ func (t *Timeline) holdBack(b backlog, r recap) {
 	t.unread = unread{places: map[string]unreadPlace{}}
 	older := func(m history.Message) bool { return rule.Heard(&m) && !shown[m.ID] }
 	for _, p := range b.unread {
-		if isConversation(p.Name) && (p.Cut || (p.Open() && len(p.Messages) > 0) || slices.ContainsFunc(p.Messages, older)) {
+		if isConversation(p.Name) && (p.Missing.Expired() || (p.Open() && len(p.Messages) > 0) || slices.ContainsFunc(p.Messages, older)) {
 			t.unread.places[p.Name] = unreadPlace{n: 1}
 		}
 	}

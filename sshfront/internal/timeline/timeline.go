@@ -241,9 +241,9 @@ func (t *Timeline) fellBehind(after, until id.Event) {
 	})
 	t.LoadPrefs()
 	history := t.user.Client().Past()
-	trouble := mention.Extend(history, places)
+	trouble := mention.Extend(history, places).Note()
 	if trouble == nil {
-		trouble = mention.Extend(history, g.places)
+		trouble = mention.Extend(history, g.places).Note()
 	} else {
 		history.Archive = nil // it would only keep the user waiting
 	}

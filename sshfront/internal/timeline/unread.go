@@ -117,7 +117,7 @@ func (u *unread) add(place string, m *history.Message, w mention.Weight) {
 // set counts some places anew, up to an event. Later messages are counted when their events are read.
 func (u *unread) set(places []mention.Place, rule *mention.Rule, upTo id.Event) {
 	for _, of := range places {
-		was, p := u.places[of.Name], unreadPlace{read: of.Read, cut: of.Cut}
+		was, p := u.places[of.Name], unreadPlace{read: of.Read, cut: of.Missing.Expired()}
 		for i := 0; i < len(of.Messages) && !of.Messages[i].ID.After(upTo); i++ {
 			if m := &of.Messages[i]; m.ID.After(was.weighed) || (!was.from.After(m.ID) && !m.ID.After(was.to)) {
 				p.add(m, rule.Weigh(of.Name, m))
@@ -276,7 +276,11 @@ func (t *Timeline) countIn(all []mention.Place, upTo id.Event) {
 	all = slices.DeleteFunc(slices.Clone(all), func(p mention.Place) bool { return p.Name == t.Place })
 	for i := range all {
 		p := &all[i]
-		p.Cut = (p.Cut || p.Open()) && !t.shown(p.Name).After(p.Read)
+		if t.shown(p.Name).After(p.Read) {
+			p.Missing = past.Missing{}
+		} else if p.Open() {
+			p.Missing.Gaps = []past.Gap{{Place: p.Name, Through: p.Rest}}
+		}
 		p.Read = past.Later(p.Read, t.shown(p.Name))
 	}
 	rule := t.rule()
