@@ -2,80 +2,106 @@ package render
 
 import (
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
-	"golang.org/x/text/width"
 )
 
-// Fold returns a form of s that is the same for all spellings of a letter: in upper and lower case,
-// with an accent of its own or as one character, and in the full width of Chinese and Japanese.
+// Fold returns the form in which searches, mentions and keywords compare a text. It ignores case, width, ligatures,
+// invisible characters, the marks of Latin, Greek, Cyrillic, Arabic and Hebrew, the kinds of quotes and dashes, and
+// the variants of Chinese characters. The marks of other scripts stay, because they make other words.
+//
+// All spellings of a name have one form, but so have some names of different users, such as José and Jose. The form
+// of a text that has only ignored characters is empty.
 func Fold(s string) string {
 	if isASCII(s) {
 		return strings.ToLower(s)
 	}
-	return strings.Map(foldCase, norm.NFC.String(width.Fold.String(s)))
-}
-
-func foldCase(r rune) rune {
-	if r == 'ς' { // σ at the end of a word
-		return 'σ'
+	var b strings.Builder
+	table := foldings()
+	copied, compose := 0, false
+	for i, r := range s {
+		f := table.of(r)
+		compose = compose || f.composes
+		if !f.changes {
+			continue
+		}
+		if copied == 0 {
+			b.Grow(len(s))
+		}
+		b.WriteString(s[copied:i])
+		b.WriteString(f.text)
+		_, size := utf8.DecodeRuneInString(s[i:])
+		copied = i + size
 	}
-	return unicode.ToLower(r)
+	if copied > 0 {
+		b.WriteString(s[copied:])
+		s = b.String()
+	}
+	if compose {
+		return norm.NFC.String(s)
+	}
+	return s
 }
 
 // foldedText is a folded text. Folding changes the length of letters. Therefore offsets has the
-// offset in the original text for each byte, and for the end.
+// offset of the letter in the original text for each byte, and the length of that text for the end.
 type foldedText struct {
 	text    string
 	offsets []int
 }
 
 func newFoldedText(text string) foldedText {
-	f := foldedText{offsets: make([]int, 0, len(text)+1)}
+	table := foldings()
+	offsets := make([]int, 0, len(text)+1)
 	b := make([]byte, 0, len(text))
-	var wide, composed []byte // reused
-	for i, n := 0, 0; i < len(text); i += n {
-		n = letterLen(text[i:])
-		wide = wide[:0]
-		for _, r := range text[i : i+n] {
-			if folded := width.LookupRune(r).Folded(); folded != 0 {
-				r = folded
-			}
-			wide = utf8.AppendRune(wide, r)
+	letter, compose := 0, false
+	endLetter := func(next int) {
+		if last := b[len(offsets):]; compose && norm.NFC.QuickSpan(last) < len(last) {
+			b = append(b[:len(offsets)], norm.NFC.Bytes(last)...)
 		}
-		composed = norm.NFC.Append(composed[:0], wide...)
-		for j := 0; j < len(composed); {
-			r, size := utf8.DecodeRune(composed[j:])
-			b = utf8.AppendRune(b, foldCase(r))
-			j += size
+		for len(offsets) < len(b) {
+			offsets = append(offsets, letter)
 		}
-		for len(f.offsets) < len(b) {
-			f.offsets = append(f.offsets, i)
+		letter, compose = next, false
+	}
+	for i, r := range text {
+		f := table.of(r)
+		if ignored := f.changes && f.text == ""; !ignored && !f.composes {
+			endLetter(i)
+		}
+		compose = compose || f.composes
+		if f.changes {
+			b = append(b, f.text...)
+		} else {
+			b = utf8.AppendRune(b, r)
 		}
 	}
-	f.text, f.offsets = string(b), append(f.offsets, len(text))
-	return f
+	endLetter(len(text))
+	return foldedText{string(b), append(offsets, len(text))}
 }
 
-// letterLen returns the length of the first letter of s with its accents.
-func letterLen(s string) int {
-	n := max(norm.NFC.NextBoundaryInString(s, true), 1)
-	for strings.HasPrefix(s[n:], "ﾞ") || strings.HasPrefix(s[n:], "ﾟ") { // they have a cell of their own
-		n += len("ﾞ")
+// original returns the range of the original text that has the bytes text[from:to], of which there must be some. The
+// range has whole letters with their marks, such as ß for one s.
+func (s *foldedText) original(from, to int) (start, end int) {
+	for s.offsets[to] == s.offsets[to-1] {
+		to++
 	}
-	return n
+	return s.offsets[from], s.offsets[to]
 }
 
 // markWord sets bold for the bytes of the original text that match word, which must be folded.
 func (s *foldedText) markWord(bold []bool, word string) {
-	for i := 0; word != ""; i += len(word) {
+	for i := 0; word != ""; {
 		n := strings.Index(s.text[i:], word)
 		if n < 0 {
 			return
 		}
-		i += n
-		setAll(bold[s.offsets[i]:s.offsets[i+len(word)]])
+		from := i + n
+		i = from + len(word)
+		if !bold[s.offsets[from]] || s.offsets[from] != s.offsets[i-1] { // a letter with many marks is set once
+			start, end := s.original(from, i)
+			setAll(bold[start:end])
+		}
 	}
 }
