@@ -3,6 +3,7 @@ package chat
 import (
 	"strings"
 
+	"moniker/fsm/id"
 	"moniker/sshfront/internal/ops"
 )
 
@@ -55,4 +56,12 @@ func joinSentences(first, second string) string {
 		return first + second
 	}
 	return first + " " + second
+}
+
+// readAt returns the function that knows how far the caller has read a place, or nil.
+func (c Call) readAt() func(place string) id.Event {
+	if c.Read != nil {
+		return c.Read
+	}
+	return c.Seen
 }

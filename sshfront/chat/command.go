@@ -40,8 +40,10 @@ type Call struct {
 
 	Person bool // a person is here, who is asked before messages are destroyed or shown to more people
 
-	// Seen returns up to which event this terminal has shown a place, which the state learns later. It may be nil.
+	// Seen returns up to which event this terminal has shown a place. It may be nil.
 	Seen func(place string) id.Event
+	// Read returns up to which event a place was read at this terminal, which the state learns later. Nil means Seen.
+	Read func(place string) id.Event
 
 	Now      time.Time      // in the user's time zone
 	Searched *search.Recall // the last search at this terminal; nil if there was none
@@ -81,7 +83,7 @@ type Outcome struct {
 	Returns bool                                   // the refused line goes back to the prompt, because its audience is in doubt
 	Shown   []Said                                 // messages to show before Answer
 	Bold    []string                               // words that are bold in Shown
-	Search  *search.Recall                         // the search that Shown belongs to; showing these messages does not make them read
+	Search  *search.Recall                         // the search that Shown belongs to
 	Raw     *history.Message                       // a message to show as it was typed
 	Draft   string                                 // text for the prompt
 	Pick    id.Event                               // the message that Draft edits
@@ -99,6 +101,7 @@ type Outcome struct {
 
 	Bookmark *Bookmark // for the next page of Shown
 
+	ListUnread bool // go on to list the unread messages for the user that Shown has not reached
 	TryDesktop bool // send a notification in each form that terminals know
 
 	// See ops.Change.

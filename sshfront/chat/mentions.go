@@ -3,10 +3,9 @@ package chat
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"moniker/fsm"
-	"moniker/fsm/history"
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/sshfront/amount"
 	"moniker/sshfront/internal/mention"
@@ -18,11 +17,8 @@ import (
 // mentionsDefault is how many messages /mentions shows, unless more are unread.
 const mentionsDefault = 15
 
-// /mentions more searches until it has a page, but only for so many steps of mention.Extend and for so long.
-const (
-	mentionsSteps = 16
-	mentionsTime  = 2 * time.Second
-)
+// mentionsWork bounds the search for a page of /mentions more, as past.Budget.Work.
+const mentionsWork = 16 * past.DefaultWork
 
 func mentionsCommand() Command {
 	return Command{
@@ -54,28 +50,12 @@ func showMentions(c Call) Outcome {
 		b.n = min(asked, maxHistory)
 	}
 	first := b.next == id.Event{}
-	found := findMentions(c, b)
-	b.next = found.rest
-	var all []Said
-	unread := 0
-	for i, hit := range found.hits {
-		if hit.Unread {
-			unread++
-		}
-		if i >= len(found.hits)-int(b.n) || (hit.Unread && c.Args == "") {
-			all = append(all, Said{Place: hit.Place, Message: hit.Message})
-		}
+	found := findMentions(c, &b)
+	out := Outcome{Bookmark: &b, ListUnread: c.Args == ""}
+	for _, hit := range found.shown {
+		out.Shown = append(out.Shown, Said{Place: hit.Place, Message: hit.Message})
 	}
-	out := Outcome{Shown: newest(all), Bookmark: &b}
-	for i := 0; first && i < len(out.Shown); i++ {
-		b.shown = append(b.shown, out.Shown[i].ID)
-	}
-	for i, hit := range slices.Backward(found.hits) { // the next page begins with the newest that is not shown
-		if at := len(out.Shown) - (len(found.hits) - i); at < 0 || out.Shown[at].ID != hit.ID {
-			b.next = past.Later(b.next, past.Next(hit.ID))
-			break
-		}
-	}
+	unread := len(unreadOf(found.hits))
 	switch {
 	case len(found.hits) > 0:
 		out.Answer = c.Lang.Text("%s of %s for you; unread: %s.", texts.Count(len(out.Shown)), lang.Count(len(found.hits), "message"), texts.Count(unread))
@@ -86,13 +66,13 @@ func showMentions(c Call) Outcome {
 	default:
 		out.Answer = c.Lang.Text("There are no more messages.")
 	}
-	switch {
-	case found.trouble != nil:
-		out.Answer += "\n" + found.trouble.In(c.Lang)
+	switch note := found.missing.Note(); {
+	case note != nil:
+		out.Answer += "\n" + note.In(c.Lang)
 	case found.rest != id.Event{}:
 		out.Answer += "\n" + c.Lang.Text("Older messages have not been searched. To search them: /mentions more")
 	}
-	if found.lost {
+	if found.missing.Expired() {
 		out.Answer += "\n" + c.Lang.Text("Some older unread messages are no longer kept.")
 	}
 	if note := anew(c, first); note != nil {
@@ -105,57 +85,87 @@ func showMentions(c Call) Outcome {
 // mentions is the result of a bounded search for the messages that are meant for a user.
 type mentions struct {
 	hits    []mention.Hit // oldest first
+	shown   []mention.Hit // those on the page
 	rest    id.Event      // some place has not been searched before this event; zero if all have
-	lost    bool          // unread messages are no longer kept
-	trouble *lang.Phrase  // why the archive was not searched; may be nil
+	missing past.Missing  // of the unread messages
 }
 
-// findMentions searches the messages of the page at which a bookmark stands.
-func findMentions(c Call, b Bookmark) (found mentions) {
+// findMentions returns the page at which a bookmark stands, and moves the bookmark to the next.
+func findMentions(c Call, b *Bookmark) (found mentions) {
 	var places []mention.Place
 	var rule mention.Rule
 	c.View(func(st *fsm.State) {
-		places, rule = mention.Since(st, c.Who, id.Event{}, c.Seen), mention.NewRule(c.View, st, c.Who, c.Nick.Display)
+		places, rule = mention.Since(st, c.Who, id.Event{}, c.readAt()), mention.NewRule(c.View, st, c.Who, c.Nick.Display)
 	})
 	places = slices.DeleteFunc(places, func(p mention.Place) bool { return !rule.Wants(p.Name) })
-	before, continues := b.next, b.next != id.Event{}
-	for i := 0; continues && i < len(places); i++ {
-		p := &places[i]
-		n, _ := slices.BinarySearchFunc(p.Messages, before, func(m history.Message, at id.Event) int { return m.ID.Compare(at) })
-		p.Messages = p.Messages[:n]
-		if p.Rest.After(before) {
-			p.Rest = before
+	if b.next != (id.Event{}) {
+		return olderMentions(c.past(), &rule, places, b)
+	}
+	unavailable := mention.Extend(c.past(), places).Unavailable
+	found.hits, found.missing = rule.Find(places), rule.Missed(places...)
+	found.missing.Unavailable = unavailable
+	for _, p := range places {
+		found.rest = past.Later(found.rest, p.Rest)
+	}
+	var wanted []mention.Hit // the most important first
+	if c.Args == "" {
+		wanted, _ = mention.Oldest(unreadOf(found.hits), maxHistory)
+	}
+	last := slices.Clone(found.hits[max(0, len(found.hits)-int(b.n)):])
+	slices.Reverse(last)
+	fits := fitting(append(wanted, last...))
+	b.next = found.rest
+	for _, hit := range found.hits {
+		if fits[hit.ID] {
+			found.shown, b.shown = append(found.shown, hit), append(b.shown, hit.ID)
+		} else {
+			b.next = past.Later(b.next, past.Next(hit.ID))
 		}
 	}
-	var all []mention.Hit
-	for step, began := 1, time.Now(); ; step++ {
-		found.trouble, found.rest = mention.Extend(c.past(), places).Note(), id.Event{}
-		all = append(all, rule.Find(places)...)
-		for i, p := range places {
-			found.rest, found.lost = past.Later(found.rest, p.Rest), found.lost || rule.Missed(p).Expired()
-			places[i].Messages = slices.Clone(p.Messages[:min(1, len(p.Messages))]) // for Missed
-		}
-		slices.SortFunc(all, func(a, b mention.Hit) int { return a.ID.Compare(b.ID) })
-		all = slices.CompactFunc(all, func(a, b mention.Hit) bool { return a.ID == b.ID })
-		// The first page has all that was found. Later ones keep the order, so they end where a place is open.
-		found.hits = slices.DeleteFunc(slices.Clone(all), func(h mention.Hit) bool {
-			return continues && (found.rest.After(h.ID) || slices.Contains(b.shown, h.ID))
-		})
-		done := !continues || found.trouble != nil || found.rest == id.Event{} || len(all) >= maxHistory || len(found.hits) >= int(b.n)
-		if done || step == mentionsSteps || time.Since(began) > mentionsTime {
-			return found
-		}
-	}
+	return found
 }
 
-// newest returns the end of a list that fits in one answer.
-func newest(list []Said) []Said {
-	bytes := 0
-	for i := len(list) - 1; i >= 0; i-- {
-		bytes += len(list[i].Text)
-		if bytes > historyBytes || len(list)-i > maxHistory {
-			return list[i+1:]
-		}
+// olderMentions returns a page after the first, and moves the bookmark to the next.
+func olderMentions(r past.Reader, rule *mention.Rule, places []mention.Place, b *Bookmark) (found mentions) {
+	q := rule.Query(places)
+	q.Forward, q.Before = false, b.next
+	q.Match = func(row *archival.Row) bool {
+		_, shown := slices.BinarySearchFunc(b.shown, row.ID, id.Event.Compare)
+		return !shown
 	}
-	return list
+	cursor := r.Open(q)
+	rows, missing := cursor.Next(past.Budget{Rows: int(b.n), Bytes: historyBytes, Work: mentionsWork})
+	read := map[string]id.Event{}
+	var unread []archival.Span
+	for _, p := range places {
+		read[p.Name] = p.Read
+		unread = append(unread, archival.Span{Place: p.Name, After: p.Read})
+	}
+	for _, row := range slices.Backward(rows) {
+		found.hits = append(found.hits, mention.Hit{Place: row.Place, Message: row.Message, Unread: row.ID.After(read[row.Place])})
+	}
+	b.next = cursor.Position()
+	found.shown, found.rest = found.hits, b.next
+	found.missing = missing.In(unread...)
+	return found
+}
+
+func unreadOf(all []mention.Hit) []mention.Hit {
+	return slices.DeleteFunc(slices.Clone(all), func(h mention.Hit) bool { return !h.Unread })
+}
+
+// fitting returns the first hits of a list that fit in one answer. The list may have a hit twice.
+func fitting(list []mention.Hit) map[id.Event]bool {
+	fits, bytes := map[id.Event]bool{}, 0
+	for _, hit := range list {
+		if fits[hit.ID] {
+			continue
+		}
+		bytes += len(hit.Text)
+		if bytes > historyBytes || len(fits) == maxHistory {
+			break
+		}
+		fits[hit.ID] = true
+	}
+	return fits
 }

@@ -228,7 +228,7 @@ func listRooms(c Call) Outcome {
 func roomTable(c Call, list []ops.ListedRoom) string {
 	var keys []string
 	c.View(func(st *fsm.State) { keys = numbered(st, c.Who) })
-	own, unread := c.actor().Profile(), c.actor().Unread(c.Seen, nil)
+	own, unread := c.actor().Profile(), c.actor().Unread(c.readAt(), nil)
 	var rows [][]string
 	for _, r := range list {
 		you := "-"

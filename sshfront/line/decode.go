@@ -37,6 +37,7 @@ type decoder struct {
 	invalid bool // the draft's input had invalid UTF-8
 	twice   bool // the current sequence began with ESC twice
 	osc     bool // the current string is an operating system command
+	pressed bool // see TakePressed
 	param   [24]byte
 }
 
@@ -80,6 +81,12 @@ func (e *Editor) feed(p []byte, emit func(Action)) {
 		}
 		e.step(b, emit)
 	}
+}
+
+// TakePressed reports whether the user has pressed a key since the last call. The answers of the terminal are no keys.
+func (e *Editor) TakePressed() (pressed bool) {
+	pressed, e.dec.pressed = e.dec.pressed, false
+	return pressed
 }
 
 // PendingEsc reports whether the last byte was an ESC that may be a key of its own or the
@@ -138,6 +145,7 @@ func (e *Editor) step(b byte, emit func(Action)) {
 
 func (e *Editor) stepGround(b byte, emit func(Action)) {
 	d := &e.dec
+	d.pressed = d.pressed || (b != esc && b != 0)
 	if d.runeN > 0 {
 		if b&0xc0 == 0x80 {
 			d.rune[d.runeN] = b

@@ -44,6 +44,7 @@ type screen struct {
 	dirty         dirty
 	added         []byte // characters typed since the last drawing, if dirty is appended
 	drawn         bool
+	drawnRows     int // of the live area
 	cursor        drawnCursor
 	rowsToErase   int // number of rows above the cursor that the next drawing erases
 	probe         resizeProbe
@@ -195,6 +196,7 @@ func (e *Editor) draw(dst []byte) []byte {
 		s.cursor.rowEnds, s.cursor.joined = p.rowEnds[:row-1], s.width
 	}
 	s.drawn, s.probe.resized = true, false
+	s.drawnRows = p.row + 1
 	s.markClean()
 	return dst
 }

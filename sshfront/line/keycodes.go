@@ -61,6 +61,7 @@ func controlKey(b byte) key {
 
 // alt handles Alt with an ASCII character, and reports whether the editor has such a key.
 func (e *Editor) alt(b byte, emit func(Action)) (known bool) {
+	e.dec.pressed = true
 	b = byte(unicode.ToLower(rune(b)))
 	if b != 'a' && (b < '1' || b > '9') {
 		e.press(altKey(b), emit)
@@ -165,6 +166,7 @@ func ss3Key(first int, final byte) key {
 // editor does not ask for these formats, but another program may have switched them on and not
 // off again.
 func (e *Editor) modified(code, mod int, emit func(Action)) {
+	e.dec.pressed = true
 	mods := modifiers(mod)
 	alt, ctrl := mods&modAlt != 0, mods&modCtrl != 0
 	switch {

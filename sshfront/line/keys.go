@@ -87,6 +87,7 @@ func (e *Editor) control(b byte, emit func(Action)) {
 
 // press handles one key.
 func (e *Editor) press(k key, emit func(Action)) {
+	e.dec.pressed = e.dec.pressed || k != keyNone
 	if k == keyNone || !e.supports(k) {
 		return
 	}

@@ -58,6 +58,7 @@ func (e *Editor) cancelSearch() {
 
 // escape handles the key Esc.
 func (e *Editor) escape(emit func(Action)) {
+	e.dec.pressed = true
 	if e.search.open {
 		e.cancelSearch()
 	} else {

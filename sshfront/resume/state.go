@@ -47,7 +47,7 @@ type Shown struct {
 	Sight Target `json:"sight,omitzero"` // of a line that would begin now
 }
 
-// Read is the newest message of a place that was shown.
+// Read is how far a place was read at this terminal.
 type Read struct {
 	Place string   `json:"place"`
 	At    id.Event `json:"at"`

@@ -57,8 +57,6 @@ func (k *keyboard) mayType() bool {
 // typed takes bytes from the client.
 func (k *keyboard) typed(p []byte) {
 	now, ed := time.Now(), k.screen.Editor
-	k.idle.keyPressed(now)
-	k.screen.KeyPressed()
 	if k.paste.endLost(ed.Pasting(), p, now, k.host.Limits.Paste) {
 		ed.EndPaste()
 	}
@@ -92,9 +90,21 @@ func (k *keyboard) typed(p []byte) {
 	}
 	k.pick.afterKeys()
 	k.queue.AfterTyping()
+	k.reportKey(now)
 	k.escAt = time.Time{}
 	if ed.PendingEsc() {
 		k.escAt = time.Now().Add(escPause)
+	}
+}
+
+// reportKey records that the user is at the terminal, if the editor has got a key.
+func (k *keyboard) reportKey(now time.Time) {
+	if !k.screen.Editor.TakePressed() {
+		return
+	}
+	k.idle.keyPressed(now)
+	if k.returns == 0 {
+		k.timeline.KeyPressed()
 	}
 }
 

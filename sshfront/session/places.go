@@ -58,8 +58,13 @@ func (p places) comeBack(away time.Duration, fromLostNode bool) {
 	if fromLostNode && away < longAway {
 		away = 0
 	}
-	p.whenReceived(p.pick.blindUntilInformed())
-	p.screen.Out.Again(p.timeline.Seen)
+	informed := p.pick.blindUntilInformed()
+	p.returns++
+	p.whenReceived(func() {
+		p.returns--
+		informed()
+	})
+	p.screen.Out.AddMarks(p.timeline.Read) // the earlier seat may not have reported them
 	p.timeline.Continue(away, fromLostNode)
 	p.drafts.forgetOwn()
 	if fromLostNode {
@@ -112,8 +117,8 @@ func (p places) firstRoom() string {
 
 // enter goes to a room that the user is in, or to the conversation with a name. It reports false if
 // the user may not read that any more.
-func (p places) enter(place, with string) bool {
-	entered := p.timeline.Enter(place, with, func() {
+func (p places) enter(place, with string, cause timeline.Cause) bool {
+	entered := p.timeline.Enter(place, with, cause, func() {
 		if place != p.timeline.Place {
 			p.drafts.leave()
 		}
@@ -127,7 +132,7 @@ func (p places) enter(place, with string) bool {
 
 // follow enters the place that a command asks for.
 func (p places) follow(command chat.Line, place, with string) {
-	if began := cmp.Or(p.round, p.timeline.Place); p.enter(place, with) {
+	if began := cmp.Or(p.round, p.timeline.Place); p.enter(place, with, timeline.ByKey) {
 		p.queue.ReachedPlace()
 		if !command.Next() {
 			return
@@ -175,7 +180,7 @@ func (p places) leaveClosed() {
 	if slices.Contains(access.Rooms, room.Lobby) {
 		to = room.Lobby
 	}
-	p.enter(to, "")
+	p.enter(to, "", timeline.ByItself)
 }
 
 // joinLobby gives the terminal a place after another client of its user has left their only room.

@@ -87,7 +87,7 @@ func (r *resumeState) restore(was *resume.State) {
 	r.timeline.SetPast(was.Shown.Past)
 	r.timeline.SetSight(chat.Target(was.Shown.Sight))
 	for _, read := range first(was.Shown.Reads, maxReads) {
-		r.timeline.Seen = r.timeline.Seen.With(read.Place, read.At)
+		r.timeline.Read = r.timeline.Read.With(read.Place, read.At)
 	}
 	ed := r.screen.Editor
 	if was.History != nil {
@@ -165,8 +165,8 @@ func (r *resumeState) state() resume.State {
 	if r.life.away() {
 		who.Name = r.login.absence.name.Display
 	}
-	shown := resume.Shown{Past: t.Past(), Sight: resume.Target(t.Sight()), Reads: make([]resume.Read, 0, len(t.Seen))}
-	for _, m := range t.Seen {
+	shown := resume.Shown{Past: t.Past(), Sight: resume.Target(t.Sight()), Reads: make([]resume.Read, 0, len(t.Read))}
+	for _, m := range t.Read {
 		shown.Reads = append(shown.Reads, resume.Read{Place: m.Place, At: m.At})
 	}
 	typed := r.typed()

@@ -216,11 +216,7 @@ func (r *runner) show(l chat.Line, out chat.Outcome) {
 	if out.TryDesktop {
 		r.screen.TryDesktop()
 	}
-	if out.Search != nil {
-		r.timeline.Hits(out)
-	} else {
-		r.timeline.Found(out)
-	}
+	r.timeline.Found(out)
 	switch {
 	case out.Returns && l.Says():
 		r.comesBack(l, out.Answer)

@@ -234,6 +234,9 @@ func (s *Session) turn() {
 	if b.life.phase == attached {
 		b.pick.follow()
 	}
+	if b.screen.Editor.Blank() && b.queue.Idle() { // so that /next goes to the place that was listed at its first key
+		b.timeline.FollowOwnReads()
+	}
 	s.status.update()
 	b.screen.Flush()
 }
@@ -350,6 +353,7 @@ func (s *Session) tick(now time.Time) {
 		s.keyboard.escAt = time.Time{}
 		s.keyboard.partial = 0 // so that moniker chat does not send the Esc again, before the next key
 		b.screen.Editor.FeedPause(func(line.Action) { b.pick.escape() })
+		s.keyboard.reportKey(now)
 	}
 	if due(s.runner.paused, now) {
 		s.runner.paused = time.Time{}

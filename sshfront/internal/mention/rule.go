@@ -7,6 +7,7 @@
 //
 //	rule.go   what one message means for a user
 //	find.go   the unread messages of all places, also from the archive, and the mentions among them
+//	oldest.go which of them a list shows
 //	count.go  how many they are, for lists of rooms
 package mention
 

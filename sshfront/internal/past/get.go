@@ -54,6 +54,14 @@ func (r Reader) Get(refs ...Ref) (rows []archival.Row, missing Missing) {
 	return rows, missing
 }
 
+// After returns the reader for the reads that follow another one. If the archive was unavailable, they do not wait for it again.
+func (r Reader) After(m Missing) Reader {
+	if m.Unavailable != nil {
+		r.Archive = failed{m.Unavailable}
+	}
+	return r
+}
+
 // failed stands in for an archive that has given no answer.
 type failed struct{ err error }
 

@@ -29,7 +29,7 @@ type desktop struct {
 // Title is the state of the window's title. moniker chat carries it from node to node.
 type Title struct {
 	Saved bool // the terminal has the title from before on its stack
-	Shown int  // messages for the user that were shown, and so count as read, since the last key
+	Shown int  // messages for the user that were shown in their place since the last key
 }
 
 // Notifies reports whether Notify has an effect.

@@ -72,9 +72,8 @@ func (o *Outbox) HasWritten() bool {
 	return len(o.written) > 0
 }
 
-// Again makes marks count as written once more, because an earlier seat may not have reported them. It
-// does so after all that waits now is written.
-func (o *Outbox) Again(marks Marks) {
+// AddMarks adds marks that have no lines of their own. They count as written after all that waits now.
+func (o *Outbox) AddMarks(marks Marks) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	switch {
@@ -174,7 +173,7 @@ func (o *Outbox) take(b *batch) bool {
 	b.bufs, o.waiting = o.waiting, [2][]byte{}
 	b.marks, o.marks = o.marks, b.marks[:0] // the two slices take turns
 	o.busy = len(b.bufs[0])+len(b.bufs[1]) > 0
-	if !o.busy { // marks of Again, which have no bytes
+	if !o.busy { // marks of AddMarks, which have no bytes
 		o.written, b.marks = o.written.merge(b.marks), b.marks[:0]
 	}
 	if !o.busy && o.settled != nil {

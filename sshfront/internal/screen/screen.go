@@ -6,6 +6,7 @@
 //
 //	screen.go     lines, the prompt and the questions to the terminal
 //	presence.go   joins and leaves share a line; reactions.go: so do reactions
+//	scroll.go     which rows are still on the screen
 //	notify.go     notifications on the desktop, and the window's title
 //	prefs.go      the user's settings
 //	terminal.go   what a client says about its terminal
@@ -17,7 +18,6 @@ import (
 	"cmp"
 	"crypto/rand"
 	"io"
-	"strings"
 	"time"
 
 	"moniker/fsm/id"
@@ -54,6 +54,7 @@ type Screen struct {
 	aside []byte // likewise, for stderr
 	marks Marks  // what has been read once they are written
 
+	scroll    scroll
 	presence  presenceLine
 	reactions reactions
 	desktop   desktop
@@ -214,9 +215,11 @@ func (s *Screen) Flush() {
 	buf := buffers.take()
 	if s.clear {
 		s.clear = false
+		s.scroll.loseRows()
 		buf = s.Editor.AppendClearScreen(buf)
 	}
 	buf = s.appendTitle(s.Editor.AppendRedraw(buf, s.above))
+	s.scrolled()
 	buffers.give(s.above)
 	s.above = nil
 	if s.Frame != nil {
@@ -224,6 +227,8 @@ func (s *Screen) Flush() {
 	}
 	if len(buf)+len(s.aside) == 0 {
 		buffers.give(buf)
+		s.Out.AddMarks(s.marks) // a key can read messages and draw nothing
+		s.marks = s.marks[:0]
 		return
 	}
 	s.Out.put(buf, s.aside, s.marks)
@@ -291,27 +296,6 @@ func (s *Screen) Columns() int {
 	return max(width-1, 1) // some of them wrap a full row
 }
 
-// Holds reports whether messages with these texts surely fit on the screen together, above the status
-// row and the prompt.
-func (s *Screen) Holds(texts []string) bool {
-	if s.Plain() {
-		return true
-	}
-	const frame, head = 6, 28 // rows for markers, the status and the prompt; cells for a clock, a room and a name
-	width, rows := s.term.Cells()
-	rows -= frame
-	for _, text := range texts {
-		cells := width - head
-		if width < 60 { // the text begins on a row of its own
-			cells, rows = max(width*3/4, 1), rows-1
-		}
-		for line := range strings.Lines(text) {
-			rows -= 1 + len(line)/cells // no character has more cells than bytes
-		}
-	}
-	return rows >= 0
-}
-
 // Resize follows the size of the terminal.
 func (s *Screen) Resize() {
 	size := s.term.size.Load()
@@ -321,6 +305,7 @@ func (s *Screen) Resize() {
 	s.size = size
 	if width, height := s.term.Cells(); width != s.style.Width || height != s.height {
 		s.style.Width, s.height = width, height
+		s.scroll.loseRows()
 		s.Editor.Resize(width, height)
 		s.showPresenceLine()
 	}

@@ -17,9 +17,8 @@ import (
 )
 
 const (
-	maxConversed = 50  // conversations of which it is known that the user has looked at them
-	maxHere      = 40  // names listed
-	maxCrowd     = 500 // users in a room whose names are looked up
+	maxHere  = 40  // names listed
+	maxCrowd = 500 // users in a room whose names are looked up
 )
 
 // Visit is what was known of the user before the session took its name.
@@ -38,6 +37,9 @@ const (
 	returned                  // likewise, after an absence, so that what was written just before it counts as not seen
 	moved                     // from another place
 )
+
+// continues reports whether the terminal shows its earlier lines.
+func (o occasion) continues() bool { return o == continued || o == returned }
 
 // arrival is what a user is shown who enters a place.
 type arrival struct {
@@ -111,7 +113,7 @@ func (t *Timeline) gather(place string, why occasion) (a arrival) {
 // left is when they left, or zero.
 func (t *Timeline) arrive(why occasion, left id.Wall) (arrival, recap) {
 	t.LoadPrefs() // they may have changed since the session had a name
-	t.older = older{}
+	t.Stop()
 	a := t.gather(t.Place, why)
 	t.reader.Seek(a.at)
 	if why == returned && a.motd.Text != "" && a.motd.Wall > left {
@@ -122,21 +124,24 @@ func (t *Timeline) arrive(why occasion, left id.Wall) (arrival, recap) {
 			a.news = append(a.news, t.screen.Text("Messages from before %s are no longer kept. Some may have been for you.", t.screen.Clock(oldest.Wall)))
 		}
 	}
-	r := t.recapOf(a.backlog, id.Event{}, a.news)
-	t.holdBack(a.backlog, r)
-	return a, r
+	return a, t.recapOf(a.backlog, a.news)
 }
 
 // goLive shows what happens from now on, to a user who has been shown what was before.
 func (t *Timeline) goLive(a *arrival) {
 	t.live = true
-	t.countIn(a.backlog.all, t.Past())
+	t.countIn(a.backlog.unread, t.Past())
 	t.screen.AskBackground()
 }
 
 // Welcome greets a user who has just logged in, and shows the last messages.
 func (t *Timeline) Welcome(before Visit) {
 	t.terminals.returned(before.Lost)
+	cause := ByKey
+	if t.Past() != (id.Event{}) { // the session has lost its name, and may have got one by itself
+		cause = ByItself
+	}
+	t.looked = nil
 	a, r := t.arrive(login, before.Left)
 	t.screen.Answer(t.greeting(&a, before))
 	if a.motd.Text != "" {
@@ -146,7 +151,7 @@ func (t *Timeline) Welcome(before Visit) {
 	if before.Left != 0 {
 		news = lang.New("%s since you left at %s", r.count(), t.screen.Clock(before.Left))
 	}
-	t.showRecap(r, news, false)
+	t.showRecap(r, news, false, cause)
 	t.goLive(&a)
 }
 
@@ -196,26 +201,27 @@ func (t *Timeline) Continue(absence time.Duration, fromLostNode bool) {
 		away = render.Ago(absence)
 		left = id.Wall(t.screen.Now().Add(-absence).UnixMicro())
 	}
+	t.looked = t.looked.With(t.Place, t.Past())
 	a, r := t.arrive(why, left)
-	for i := range r.last[:r.old] { // the user's own, from another terminal
-		t.message(&r.last[i])
+	for i := range r.lines[:r.old] { // the user's own, from another terminal
+		t.message(&r.lines[i])
 	}
-	r.last, r.old = r.last[r.old:], 0
+	r.lines, r.old = r.lines[r.old:], 0
 	news := r.count()
 	if away != "" {
 		news = lang.New("%s in the %s that you were away", news, lang.Span(away))
-		if r.missed+len(r.forUser)+len(r.cutRooms)+len(r.openRooms) == 0 && !r.cut && r.trouble == nil {
+		if r.quiet() {
 			t.screen.System(t.screen.Text("Back after %s. Nothing was said.", lang.Span(away)), false)
 		}
 	}
-	t.showRecap(r, news, away != "")
+	t.showRecap(r, news, away != "", ByItself)
 	t.goLive(&a)
 }
 
 // Enter goes to another room that the user is in, or to the conversation with a name. It reports
 // false if the user may not read that any more. Otherwise it calls leaving first. Going to another
 // place ends the focus.
-func (t *Timeline) Enter(place, with string, leaving func()) bool {
+func (t *Timeline) Enter(place, with string, cause Cause, leaving func()) bool {
 	a := t.gather(place, moved)
 	t.Look()
 	if !t.user.Access.Reads(place) {
@@ -223,30 +229,28 @@ func (t *Timeline) Enter(place, with string, leaving func()) bool {
 	}
 	leaving()
 	t.catchUp(a.at.Cursor) // so that the old place is shown to its end
+	t.looked = t.looked.With(t.Place, t.Past())
+	t.unlisted.drop(t.Place, place)
 	if a.at.Cursor >= t.reader.Position().Cursor {
 		t.reader.Seek(a.at)
 	}
-	if !isConversation(t.Place) && t.user.Access.Reads(t.Place) {
-		t.unread.places[t.Place] = unreadPlace{}
+	if t.user.Access.Reads(t.Place) {
+		t.unread.places[t.Place] = unreadPlace{stale: true} // messages for the user may have stayed unread
 	}
 	delete(t.unread.places, place)
 	t.unread.update()
-	printed := t.shown(place)
 	if with == "" {
 		t.Where = InRoom(place)
 	} else {
 		t.Where = Where{Place: place, Room: t.Room, With: with}
-		if !slices.Contains(t.conversed, place) {
-			printed = id.Event{} // its messages were scattered among those of rooms
-			t.conversed = append(t.conversed[max(0, len(t.conversed)-maxConversed+1):], place)
-		}
 	}
 	t.screen.Answer(t.heading(&a))
-	r := t.recapOf(a.backlog, printed, nil)
-	t.showRecap(r, lang.New("%s since you looked here last", r.count()), printed != id.Event{})
-	if with == "" && !t.older.holds(place) { // an empty room counts as read, too, so that the next login begins in it
-		t.screen.MarkRead(place, a.at.Event)
+	r := t.recapOf(a.backlog, nil)
+	t.showRecap(r, lang.New("%s since you looked here last", r.count()), t.looked.Of(place) != id.Event{}, cause)
+	if with == "" && r.news[0].Name == place { // an empty room counts as read, too, so that the next login begins in it
+		t.readHere(a.at.Event)
 	}
+	t.FollowReads()
 	return true
 }
 
@@ -260,7 +264,8 @@ func (t *Timeline) Call() chat.Call {
 	c.With = t.With
 	c.Focus = t.Focus
 	c.Wrote = t.Wrote
-	c.Seen = t.shown
+	c.Seen = t.printedUpTo
+	c.Read = t.ownReadAt
 	c.Now, c.Searched = t.screen.Now(), t.Searched
 	c.Deleted, c.Bookmark = t.Deleted, t.bookmark
 	c.Lang = t.screen.Prefs.Lang

@@ -24,7 +24,7 @@ func (g *gap) find(st *fsm.State) {
 		if p.Name != t.Place && (t.Focus || !p.Private()) {
 			continue
 		}
-		if shown := t.shown(p.Name); shown.After(p.After) {
+		if shown := t.printedUpTo(p.Name); shown.After(p.After) {
 			p = p.From(st, shown)
 		}
 		if p.Rest.After(t.lost) { // the search is bounded, so later messages must not use it up

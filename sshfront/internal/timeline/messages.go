@@ -33,7 +33,10 @@ type post struct {
 	bold   []string     // words that a search has found
 	number int          // of a hit of a search; 0 for other messages
 	quoter *host.Quoter // of its page; may be nil
-	apart  bool         // it is shown without the messages before it, so it does not count as read
+
+	// These are set when it is printed.
+	forUser bool
+	row     screen.Row // only if forUser
 }
 
 // set makes p the message of an event.
@@ -54,51 +57,55 @@ func (p *post) set(e *turn.Event) {
 }
 
 // said shows a new message. One in a place that the user does not look at is counted, and shown as
-// well if it is private or mentions the user. A private message is read by that, unless an earlier
-// one is unread. With a focus, such messages are only counted.
+// well if it is private or mentions the user. With a focus, such messages are only counted.
 func (t *Timeline) said(e *turn.Event) {
 	var p post
 	p.set(e)
 	mine, private := e.Identity == t.who(), e.To != ""
-	if e.Place == t.Place || (private && mine) {
+	switch {
+	case e.Place == t.Place:
 		t.message(&p)
-		return
-	}
-	if mine || (!private && !t.unread.counts(e.Place)) {
-		return
-	}
-	rule := t.rule()
-	weight := rule.Weigh(e.Place, &p.Message)
-	if !private || t.unread.of(e.Place) > 0 || t.Focus {
+		t.awaitKey(&p)
+		t.readHere(p.ID)
+	case private && mine:
+		t.message(&p)
+		t.readElsewhere(e.Place, p.ID, nil)
+	case private || t.unread.counts(e.Place):
+		rule := t.rule()
+		weight := rule.Weigh(e.Place, &p.Message)
 		t.unread.add(e.Place, &p.Message, weight)
-	}
-	if !t.Focus && weight == mention.ForUser {
-		t.message(&p)
+		if !t.Focus && weight == mention.ForUser {
+			t.message(&p)
+			t.awaitKey(&p)
+		}
 	}
 }
 
-// Found shows the messages that a command has found.
+// Found shows the messages that a command has found. At a terminal, the hits of a search have their numbers.
 func (t *Timeline) Found(out chat.Outcome) {
 	defer t.afterListing(t.sight, out.Shown)
 	t.bookmark = cmp.Or(out.Bookmark, t.bookmark)
+	t.Searched = cmp.Or(out.Search, t.Searched)
 	quoter := host.Quoter{Client: t.user.Client(), Page: out.Shown}
-	for _, m := range out.Shown {
-		t.message(&post{place: m.Place, Message: m.Message, bold: out.Bold, quoter: &quoter})
+	all := make([]post, len(out.Shown))
+	for i, m := range out.Shown {
+		all[i] = post{place: m.Place, Message: m.Message, bold: out.Bold, quoter: &quoter}
+		if out.Search != nil {
+			all[i].number = out.Search.Number(m.ID)
+		}
+		t.message(&all[i])
+	}
+	if len(all) > 0 && t.live {
+		t.markSeen(all)
+		t.readHere(id.Event{})
+		t.keepFirstRoom()
+	}
+	if out.ListUnread {
+		t.startSearch()
 	}
 }
 
-// Hits shows what a search has found, or what was said around a hit. Nothing is read by that. At a terminal,
-// hits have their numbers.
-func (t *Timeline) Hits(out chat.Outcome) {
-	defer t.afterListing(t.sight, out.Shown)
-	t.Searched = out.Search
-	for _, m := range out.Shown {
-		t.message(&post{place: m.Place, Message: m.Message, bold: out.Bold, number: out.Search.Number(m.ID), apart: true})
-	}
-}
-
-// message shows a message if the user may read its place. It counts as read then, unless an
-// earlier one in the same place has not been shown.
+// message prints a message if the user may read its place. It moves no read position.
 func (t *Timeline) message(p *post) {
 	if !p.fresh && !t.user.Access.Reads(p.place) { // the reader has just checked a fresh one
 		return
@@ -134,7 +141,7 @@ func (t *Timeline) message(p *post) {
 	if private && p.Emote {
 		m.Text = "* " + p.Nick + " " + m.Text
 	}
-	elsewhere := p.place != t.Place && (!private || t.unread.of(p.place) > 0)
+	elsewhere := p.place != t.Place
 	if (elsewhere || p.listed) && !private {
 		m.Name = p.place + " " + m.Name
 	}
@@ -142,13 +149,18 @@ func (t *Timeline) message(p *post) {
 		t.changes.Writer = t.changes.Writer || p.From != t.Wrote.From
 		t.Wrote = chat.Wrote{From: p.From, Nick: p.Nick, At: p.ID}
 	}
-	t.screen.Message(&m)
+	if m.Mentioned || private {
+		rule := t.rule()
+		p.forUser = rule.WeighAs(p.place, &p.Message, m.Mentioned) == mention.ForUser
+	}
+	if p.forUser {
+		p.row = t.screen.TrackedMessage(&m)
+	} else {
+		t.screen.Message(&m)
+	}
 	t.recordLowest(p)
 	if !own {
 		t.alerter.alert(p, m.Mentioned || private, elsewhere)
-	}
-	if !elsewhere && !p.apart && p.edited == "" {
-		t.markShown(p.place, p.ID)
 	}
 }
 
@@ -178,21 +190,6 @@ func (t *Timeline) afterListing(before chat.Target, listed []past.Said) {
 			t.sight.Other = before.Other
 		}
 	}
-}
-
-// markShown records that a place is read up to an event, as soon as its older messages are searched.
-func (t *Timeline) markShown(place string, at id.Event) {
-	if t.older.holds(place) {
-		t.older.held = t.older.held.With(place, at)
-		return
-	}
-	t.screen.MarkRead(place, at)
-	t.Seen = t.Seen.With(place, at)
-}
-
-// shown returns the newest message that is shown of a place.
-func (t *Timeline) shown(place string) id.Event {
-	return past.Later(t.Seen.Of(place), t.older.held.Of(place))
 }
 
 // quote returns the author and the text of the message that a reply answers, or why they are not shown.
@@ -248,7 +245,7 @@ func (t *Timeline) amended(e *turn.Event) {
 	mentions := t.unread.counts(e.Place) && e.To == "" && rule.Weigh(e.Place, &p.Message) == mention.ForUser
 	t.unread.amended(e, mentions)
 	added := mentions && !t.Focus && !slices.Contains(t.alerter.last, e.Of)
-	if !added && (!t.inView(e.Place) || (e.Place != t.Place && t.unread.of(e.Place) > 0)) {
+	if !added && !t.inView(e.Place) {
 		return // the user reads the new text when they go there
 	}
 	if e.Text == "" && e.Place == t.Place && e.Session != t.user.Seat().Holds().Session {
@@ -258,6 +255,7 @@ func (t *Timeline) amended(e *turn.Event) {
 	case e.Text != "":
 		p.edited = at
 		t.message(&p)
+		t.awaitKey(&p)
 	case m.Wall == 0 && e.By == "" && e.Identity == t.who(): // the state does not have its time
 		t.screen.Answer(t.screen.Text("An old message of yours is deleted."))
 	case m.Wall == 0 && e.By == "":

@@ -3,17 +3,23 @@
 // It gets its events from a host.Reader, which decides what the user may read. It knows nothing of
 // what is typed.
 //
+// Read means seen. A message for the user is seen if their key has made the terminal print it, or if they press a key
+// while it is on the screen. The read position of their place follows the printed lines, but stays before each such
+// message that is not seen. That of another place moves only over seen messages.
+//
 //	timeline.go   follows the events, and reports those that are lost; gap.go counts their messages
 //	events.go     the text of each kind of event
 //	messages.go   how messages, edits and reactions are shown
 //	alert.go      which messages ring, and what the desktop shows of them
-//	arrival.go    what a user is shown on entering a place; recap.go finds and shows its messages
-//	older.go      searches unread messages that were too many for an arrival
+//	arrival.go    what a user is shown on entering a place; backlog.go finds its messages, recap.go shows them
+//	read.go       when a printed message counts as read
+//	unlisted.go   messages for the user that were too many to print
 //	unread.go     counts messages in other places
 //	terminals.go  the user's sessions on other nodes
 package timeline
 
 import (
+	"slices"
 	"time"
 
 	"moniker/fsm"
@@ -64,7 +70,7 @@ type Changes struct {
 // Timeline belongs to the goroutine that runs its session.
 type Timeline struct {
 	Where
-	Seen    screen.Marks // the newest message shown of each place
+	Read    screen.Marks // how far each place was read at this terminal
 	Earlier []id.Session // the sessions that this terminal has had, on any node
 	Deleted id.Event     // the last deletion in the place that another session has made
 	Wrote   chat.Wrote   // who sent the user a private message last
@@ -77,16 +83,19 @@ type Timeline struct {
 	screen *screen.Screen
 	live   bool // events are shown as they come
 
+	looked     screen.Marks // up to which event each place was printed or skipped while the user looked at it
+	unseen     []unseen     // at most maxPrinted
+	overflowed bool         // more have come since the last key
+	unlisted   unlisted
+
 	sight     chat.Target // see Sight
 	meant     mention.Rule
 	meantFor  string // the name that meant was made for; "" if it is out of date
 	unread    unread
-	older     older
 	bookmark  *chat.Bookmark // of the last /history or /mentions; may be nil
 	alerter   alerter
 	terminals terminals
 	changes   Changes
-	conversed []string        // the conversations that the user has looked at
 	lost      id.Event        // the last event that the reader has lost
 	left      departure       // from the last room that the user left
 	joined    join            // the last one that was shown
@@ -129,7 +138,11 @@ func (t *Timeline) AwaitOwnMessage() {
 func (t *Timeline) SetSight(sight chat.Target) { t.sight = sight }
 
 // Stop shows no more events until the user arrives again.
-func (t *Timeline) Stop() { t.live, t.older = false, older{} }
+func (t *Timeline) Stop() {
+	t.live = false
+	t.unseen, t.overflowed = nil, false
+	t.unlisted = unlisted{}
+}
 
 // TakeChanges returns what has changed since it was last called.
 func (t *Timeline) TakeChanges() (c Changes) {
@@ -142,7 +155,7 @@ func (t *Timeline) Reconnected() bool { return !t.terminals.back.IsZero() }
 
 // Due returns when Tick must be called, or zero.
 func (t *Timeline) Due() time.Time {
-	if at := t.older.due; t.terminals.back.IsZero() || (!at.IsZero() && at.Before(t.terminals.back)) {
+	if at := t.unlisted.due; t.terminals.back.IsZero() || (!at.IsZero() && at.Before(t.terminals.back)) {
 		return at
 	}
 	return t.terminals.back
@@ -153,21 +166,8 @@ func (t *Timeline) Tick(now time.Time) {
 	if !now.Before(t.terminals.back) {
 		t.terminals.back = time.Time{}
 	}
-	if t.older.due.IsZero() || now.Before(t.older.due) {
-		return
-	}
-	rule := t.rule()
-	done := t.older.step(t.host, t.user.Client(), &rule)
-	if len(t.older.places) > 0 {
-		return
-	}
-	for i := range t.older.found { // what is left out of a conversation stays unread
-		t.older.found[i].apart = t.older.count > maxEach
-	}
-	t.showForUser(t.older.found, t.older.count)
-	t.older = older{}
-	for _, m := range done {
-		t.markShown(m.Place, m.At)
+	if due := t.unlisted.due; !due.IsZero() && !now.Before(due) {
+		t.searchStep()
 	}
 }
 
@@ -236,34 +236,27 @@ func (t *Timeline) fellBehind(after, until id.Event) {
 		if until != (id.Event{}) {
 			t.lost = id.Event{Index: until.Index, Sub: until.Sub - 1}
 		}
-		places = mention.Unread(st, t.who(), t.shown)
+		places = mention.Unread(st, t.who(), t.ownReadAt)
 		g.find(st)
 	})
 	t.LoadPrefs()
 	history := t.user.Client().Past()
-	trouble := mention.Extend(history, places).Note()
-	if trouble == nil {
-		trouble = mention.Extend(history, g.places).Note()
-	} else {
-		history.Archive = nil // it would only keep the user waiting
-	}
+	missing := mention.Extend(history, places)
+	history = history.After(missing)
+	missing.Add(mention.Extend(history, g.places))
 	t.countIn(places, t.lost)
+	if t.Focus {
+		places = slices.DeleteFunc(places, func(p mention.Place) bool { return p.Name != t.Place })
+	}
+	t.searchRest(places, g.after)
 	rule := t.rule()
-	for _, p := range places {
-		if p.Name == t.Place || p.Private() {
-			t.older.add(t.host, &rule, p)
-		}
-	}
-	var forUser []post
-	for _, hit := range rule.Find(places) {
-		if hit.ID.After(after) && !hit.ID.After(t.lost) && (!t.Focus || hit.Place == t.Place) {
-			forUser = append(forUser, post{place: hit.Place, Message: hit.Message, missed: true})
-		}
-	}
-	g.show(history, trouble == nil)
-	t.showForUser(forUser, len(forUser))
-	if trouble != nil {
-		t.screen.Answer(trouble.In(t.screen.Prefs.Lang))
+	hits := slices.DeleteFunc(rule.Find(places), func(h mention.Hit) bool { return !h.ID.After(after) || h.ID.After(t.lost) })
+	g.show(history, missing.Unavailable == nil)
+	list, rest := mention.Oldest(hits, maxPrinted)
+	t.afterPrinting(t.listHits(list, rest, after), ByItself)
+	t.readHere(t.lost)
+	if note := missing.Note(); note != nil {
+		t.screen.Answer(note.In(t.screen.Prefs.Lang))
 	}
 }
 

@@ -21,11 +21,12 @@ import (
 const maxUnread = 999 // counted; the status row shows more as 999+
 
 // unread counts what others said in places that the user does not look at: the rooms that
-// they are in, and conversations of which something was not shown to them.
+// they are in, and their conversations.
 type unread struct {
 	places map[string]unreadPlace
 	stale  bool // all places are counted again after the present events
 	edited bool // some are
+	behind bool // this terminal has read messages that may be counted
 
 	// These follow each change of places.
 	text    string // the part of the status row that lists them
@@ -231,9 +232,13 @@ func (t *Timeline) NextUnread() (place, with string) {
 // FollowReads counts again the places that the user has read further at another terminal, or in which
 // a message was changed. It costs little if there are none.
 func (t *Timeline) FollowReads() {
-	t.unread.edited = false
+	t.unread.edited, t.unread.behind = false, false
 	if !t.live {
 		return
+	}
+	if len(t.unseen)+len(t.unlisted.spans) > 0 {
+		t.forgetRead()
+		t.readHere(id.Event{})
 	}
 	var moved []mention.Place
 	t.host.View(func(st *fsm.State) {
@@ -241,7 +246,7 @@ func (t *Timeline) FollowReads() {
 			if !t.user.Client().Reads(st, place) {
 				continue
 			}
-			if now := mention.UnreadIn(st, t.who(), place, t.shown); p.stale || now.Read != p.read {
+			if now := mention.UnreadIn(st, t.who(), place, t.ownReadAt); p.stale || now.Read != p.read {
 				moved = append(moved, now)
 			}
 		}
@@ -252,13 +257,20 @@ func (t *Timeline) FollowReads() {
 	}
 }
 
+// FollowOwnReads takes what was read at this terminal out of the counts.
+func (t *Timeline) FollowOwnReads() {
+	if t.unread.behind {
+		t.FollowReads()
+	}
+}
+
 // recount has all places counted again after the events that are being shown.
 func (t *Timeline) recount() { t.unread.stale = true }
 
 // count counts the unread messages of all other places again, up to an event.
 func (t *Timeline) count(upTo id.Event) {
 	var all []mention.Place
-	t.host.View(func(st *fsm.State) { all = mention.Unread(st, t.who(), t.shown) })
+	t.host.View(func(st *fsm.State) { all = mention.Unread(st, t.who(), t.ownReadAt) })
 	was := t.unread.places
 	t.unread = unread{places: map[string]unreadPlace{}}
 	all = slices.DeleteFunc(all, func(p mention.Place) bool { return p.Name == t.Place })
@@ -276,12 +288,12 @@ func (t *Timeline) countIn(all []mention.Place, upTo id.Event) {
 	all = slices.DeleteFunc(slices.Clone(all), func(p mention.Place) bool { return p.Name == t.Place })
 	for i := range all {
 		p := &all[i]
-		if t.shown(p.Name).After(p.Read) {
+		if t.ownReadAt(p.Name).After(p.Read) {
 			p.Missing = past.Missing{}
 		} else if p.Open() {
 			p.Missing.Gaps = []past.Gap{{Place: p.Name, Through: p.Rest}}
 		}
-		p.Read = past.Later(p.Read, t.shown(p.Name))
+		p.Read = past.Later(p.Read, t.ownReadAt(p.Name))
 	}
 	rule := t.rule()
 	t.unread = unread{places: map[string]unreadPlace{}}

@@ -1,0 +1,213 @@
+package timeline
+
+import (
+	"slices"
+
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/fsm/room"
+	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/screen"
+	"moniker/sshfront/lang"
+)
+
+// Cause is why messages are printed.
+type Cause bool
+
+// Causes.
+const (
+	ByKey    Cause = true  // the user has asked for them, so they are seen
+	ByItself Cause = false // those for the user wait for the next key
+)
+
+// unseen is a message for the user that was printed by itself, and waits for the next key.
+type unseen struct {
+	place string
+	id    id.Event
+	at    id.Event // when it got the text that was printed
+	row   screen.Row
+}
+
+// readAt returns the read position of a place, with what this terminal has not reported yet.
+func (t *Timeline) readAt(place string) (at id.Event) {
+	t.host.View(func(st *fsm.State) { at = st.Rooms().ReadAt(room.Participant{Place: place, Who: t.who()}) })
+	return past.Later(at, t.Read.Of(place))
+}
+
+// ownReadAt returns how far a place was read at this terminal.
+func (t *Timeline) ownReadAt(place string) id.Event { return t.Read.Of(place) }
+
+// printedUpTo returns the last event of a place that this terminal has printed or skipped.
+func (t *Timeline) printedUpTo(place string) id.Event {
+	return past.Later(t.looked.Of(place), t.Read.Of(place))
+}
+
+// markRead moves a read position, as soon as the client has confirmed the present lines.
+func (t *Timeline) markRead(place string, at id.Event) {
+	if at.After(t.Read.Of(place)) {
+		t.screen.MarkRead(place, at)
+		t.Read = t.Read.With(place, at)
+	}
+}
+
+// readHere records that the user's place is printed or skipped up to an event, which may be zero. Its read position
+// follows, but stays before each message for the user that they may not have seen.
+func (t *Timeline) readHere(upTo id.Event) {
+	t.looked = t.looked.With(t.Place, upTo)
+	at := t.looked.Of(t.Place)
+	for i := range t.unseen {
+		if u := &t.unseen[i]; u.place == t.Place && !u.id.After(at) {
+			at = archival.Previous(u.id)
+		}
+	}
+	if s := t.unlisted.of(t.Place); s != nil && at.After(s.after) {
+		at = s.after
+	}
+	t.markRead(t.Place, at)
+}
+
+// readElsewhere moves the read position of another place towards an event. It stops before the first message
+// that can be unread and is not among the seen ones.
+func (t *Timeline) readElsewhere(place string, upTo id.Event, seen map[id.Event]bool) {
+	rule := t.rule()
+	unread := span{place, t.readAt(place), upTo}
+	passed := false // a position that passes no message would only change the room of the next login
+	at := t.before(unread, func(m *history.Message) bool {
+		passes := seen[m.ID] || !rule.Heard(m)
+		passed = passed || passes
+		return !passes
+	})
+	if at.After(unread.after) && (passed || at == upTo) {
+		t.markRead(place, at)
+		t.unread.behind = true
+	}
+}
+
+// afterPrinting records that messages were printed. The caller then calls readHere.
+func (t *Timeline) afterPrinting(all []post, cause Cause) {
+	if cause == ByKey {
+		t.markSeen(all)
+		return
+	}
+	for i := range all {
+		t.awaitKey(&all[i])
+	}
+}
+
+// awaitKey lets a printed message wait for the next key, if it is for the user.
+func (t *Timeline) awaitKey(p *post) {
+	if !p.forUser {
+		return
+	}
+	u := unseen{place: p.place, id: p.ID, at: p.ID, row: p.row}
+	if p.edited != "" {
+		u.at = t.Past()
+	}
+	switch i := slices.IndexFunc(t.unseen, func(o unseen) bool { return o.id == u.id }); {
+	case i >= 0:
+		t.unseen[i] = u
+	case len(t.unseen) < maxPrinted:
+		t.unseen = append(t.unseen, u)
+	default:
+		t.leaveUnlisted(u.place, u.id)
+		t.overflowed = true
+	}
+}
+
+// markSeen records that the user has seen messages. The caller then calls readHere.
+func (t *Timeline) markSeen(all []post) {
+	seen := map[id.Event]bool{}
+	var newest screen.Marks
+	for i := range all {
+		seen[all[i].ID] = true
+		newest = newest.With(all[i].place, all[i].ID)
+	}
+	t.unseen = slices.DeleteFunc(t.unseen, func(u unseen) bool { return seen[u.id] })
+	for _, m := range newest {
+		if m.Place == t.Place {
+			t.skipListed(seen)
+		} else {
+			t.readElsewhere(m.Place, m.At, seen)
+		}
+	}
+}
+
+// KeyPressed reads the messages for the user that the terminal has shown by itself. It lists those again that have
+// scrolled away.
+func (t *Timeline) KeyPressed() {
+	t.screen.KeyPressed()
+	if !t.live || (len(t.unseen) == 0 && !t.overflowed) {
+		return
+	}
+	t.forgetRead()
+	var seen []post
+	var scrolled []unseen
+	for _, u := range t.unseen {
+		switch {
+		case !t.screen.Flushed(u.row): // the key was pressed before
+		case t.screen.Shows(u.row):
+			seen = append(seen, post{place: u.place, Message: history.Message{ID: u.id}})
+		default:
+			scrolled = append(scrolled, u)
+		}
+	}
+	t.markSeen(append(seen, t.listAgain(scrolled)...))
+	if t.overflowed {
+		t.overflowed = false
+		t.hintAtMore()
+	}
+	t.readHere(id.Event{})
+	t.keepFirstRoom()
+}
+
+// listAgain lists messages with their present texts, and returns them. None of them waits for a key afterwards.
+func (t *Timeline) listAgain(scrolled []unseen) (listed []post) {
+	if len(scrolled) == 0 {
+		return nil
+	}
+	t.unseen = slices.DeleteFunc(t.unseen, func(u unseen) bool { return slices.Contains(scrolled, u) })
+	slices.SortFunc(scrolled, func(a, b unseen) int { return a.id.Compare(b.id) })
+	var refs []past.Ref
+	for _, u := range scrolled {
+		refs = append(refs, past.Ref{Place: u.place, ID: u.id})
+	}
+	rows, missing := t.user.Client().Past().Get(refs...)
+	for _, row := range rows {
+		refs = slices.DeleteFunc(refs, func(r past.Ref) bool { return r.ID == row.ID })
+		if !row.Deleted() {
+			listed = append(listed, post{place: row.Place, Message: row.Message})
+		}
+	}
+	t.showForUser(listed, 0)
+	if len(refs) > 0 {
+		t.screen.Marker(t.screen.Text("%s for you scrolled away", lang.Count(len(refs), "message")))
+	}
+	for i := 0; i < len(refs) && missing.Unavailable != nil; i++ {
+		t.leaveUnlisted(refs[i].Place, refs[i].ID)
+		t.startSearch()
+	}
+	return listed
+}
+
+// forgetRead stops waiting for what the user has read at another terminal, or may not read any more.
+func (t *Timeline) forgetRead() {
+	done := func(place string, at id.Event) bool {
+		return (t.user.Access.Live && !t.user.Access.Reads(place)) || !at.After(t.readAt(place))
+	}
+	t.unseen = slices.DeleteFunc(t.unseen, func(u unseen) bool { return done(u.place, u.at) })
+	t.unlisted.spans = slices.DeleteFunc(t.unlisted.spans, func(s span) bool { return done(s.place, s.through) })
+}
+
+// keepFirstRoom gives the user's room the newest read position, if nothing is unread there. A login begins in the
+// room with that position, and reading a mention of another room must not change it.
+func (t *Timeline) keepFirstRoom() {
+	own := t.Read.Of(t.Room)
+	overtaken := func(m screen.Mark) bool { return !isConversation(m.Place) && m.At.After(own) }
+	if slices.ContainsFunc(t.Read, overtaken) {
+		var now id.Event
+		t.host.View(func(st *fsm.State) { now = t.host.PositionOf(st).Event })
+		t.readElsewhere(t.Room, now, nil)
+	}
+}
