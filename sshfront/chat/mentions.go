@@ -17,8 +17,11 @@ import (
 // mentionsDefault is how many messages /mentions shows, unless more are unread.
 const mentionsDefault = 15
 
-// mentionsWork bounds the search for a page of /mentions more, as past.Budget.Work.
-const mentionsWork = 16 * past.DefaultWork
+// The bounds of the search for a page of /mentions more.
+const (
+	mentionsWork  = 16 * past.DefaultWork
+	mentionsPages = 2048
+)
 
 func mentionsCommand() Command {
 	return Command{
@@ -134,7 +137,7 @@ func olderMentions(r past.Reader, rule *mention.Rule, places []mention.Place, b 
 		return !shown
 	}
 	cursor := r.Open(q)
-	rows, missing := cursor.Next(past.Budget{Rows: int(b.n), Bytes: historyBytes, Work: mentionsWork})
+	rows, missing := cursor.Next(past.Budget{Rows: int(b.n), Bytes: historyBytes, Work: mentionsWork, Pages: mentionsPages})
 	read := map[string]id.Event{}
 	var unread []archival.Span
 	for _, p := range places {

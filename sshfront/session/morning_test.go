@@ -64,11 +64,8 @@ func TestOpenedLaptopShowsWhatWasForTheUser(t *testing.T) {
 			r.chatter("#lobby", 30)
 			r.chatter("#ops", after)
 			alice.talk.GoOn()
-			wantAll(t, alice.lastRows(8), "alice: elsewhere", "alice: here", "[bob]  in private", "#lobby 31>", "!@bob")
-			wantAll(t, alice.out.String(), "!classified")
-			if listed := alice.shows("-- 3 messages for you; /mentions"); listed != (after > 0) {
-				t.Errorf("%d lines follow, and the list is there: %t", after, listed)
-			}
+			wantAll(t, alice.lastRows(8), "alice: elsewhere", "alice: here", "[bob]  in private", "#lobby 31>", "@bob 1")
+			wantAll(t, alice.out.String(), "!classified", "-- 3 messages for you; /mentions")
 		})
 	}
 }
@@ -76,10 +73,13 @@ func TestOpenedLaptopShowsWhatWasForTheUser(t *testing.T) {
 func TestMentionsListsReadAndUnreadOnes(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
 		r.bobDoes(fsm.Post{Room: "#ops", Text: "alice: was read"})
+		r.chatter("#lobby", 1) // which keeps the later ones unread
 		for i := range 20 {
 			r.bobDoes(fsm.Post{Room: "#lobby", Text: fmt.Sprintf("alice: unread %d.", i)})
 		}
 		r.chatter("#lobby", 3)
+		synctest.Wait()
+		alice.types("\r")
 		for typed, want := range map[string][]string{
 			"/mentions":    {"unread 0.", "unread 19.", "!was read", "!chatter", "20 of 21 messages for you; unread: 20."},
 			"/mentions 1":  {"!unread 18.", "unread 19."},
@@ -94,11 +94,13 @@ func TestMentionsListsReadAndUnreadOnes(t *testing.T) {
 
 func TestEnteringARoomListsMentionsThatTheRecapLeavesOut(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
+		r.chatter("#lobby", 1)
 		r.bobDoes(fsm.Post{Room: "#lobby", Text: "alice: early"})
-		r.chatter("#lobby", 30)
+		r.chatter("#lobby", 230)
 		shown := alice.fresh()
 		alice.types("/join lobby\r")
-		wantAll(t, shown(), "31 messages since you looked here last, here the last 20; /history 31", "#lobby bob  alice: early")
+		wantAll(t, shown(), "232 messages since you looked here last", "!chatter 29\r", "chatter 30\r")
+		wantAll(t, alice.lastRows(5), "#lobby bob  alice: early", "Skipped 32 messages before the last 200: /history #lobby 232")
 	})
 }
 
@@ -131,7 +133,7 @@ func TestDroppedHistoryIsReported(t *testing.T) {
 			wantAll(t, alice.lastRows(4), not+"Older unread messages of #lobby are no longer kept.", not+"#lobby 20+")
 			shown := alice.fresh()
 			alice.types("/join lobby\r")
-			wantAll(t, shown(), not+"since you looked here last; older ones are no longer kept")
+			wantAll(t, shown(), not+"Older unread messages of #lobby are no longer kept.")
 			shown = alice.fresh()
 			alice.types("/join ops\r/join lobby\r")
 			wantAll(t, shown(), "!no longer kept")
@@ -228,12 +230,12 @@ func TestBusyConversationDoesNotPushOutAMention(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
 		alice.talk.StandStill()
 		synctest.Wait()
-		r.bobSays("alice: the first")
-		for range 60 {
+		for range 260 {
 			r.bobDoes(fsm.Post{To: "alice", Text: "more"})
 		}
+		r.bobDoes(fsm.Post{Room: "#lobby", Text: "alice: the last"})
 		alice.talk.GoOn()
-		wantAll(t, alice.lastRows(8), "alice: the first", "61 messages for you, here 4 of them", "@bob 60")
+		wantAll(t, alice.lastRows(8), "alice: the last", "61 messages for you not shown; /mentions", "@bob 260")
 	})
 }
 
@@ -293,7 +295,7 @@ func TestLongConversationStaysUnread(t *testing.T) {
 		}
 		r.chatter("#ops", 200)
 		alice.talk.GoOn()
-		wantAll(t, alice.lastRows(3), "60 messages for you, here 50 of them; /mentions 60", "@bob 60")
+		wantAll(t, alice.lastRows(3), "60 messages for you; /mentions", "@bob 60")
 	})
 }
 

@@ -215,8 +215,9 @@ func TestOwnerComesBackSeesWhatWasMissed(t *testing.T) {
 	alice = fronttest.StartServer(t, w.N2, nil).Arrive("alice")
 	s := alice.Sees("it was me")
 	for _, want := range []string{
-		"Welcome back, alice. #lobby on n2. Here: alice, bob.\r\n10:30      bob  then I will sleep\r\n-- 2 messages since you left",
-		"10:35      bob  the disk is full\r\n10:35    [bob]  it was me\r\n",
+		"Welcome back, alice. #lobby on n2. Here: alice, bob.\r\n10:30      bob  then I will sleep\r\n-- 1 message since you left",
+		"10:35      bob  the disk is full\r\n-- for you",
+		"10:35    [bob]  it was me\r\n-- 1 message for you",
 	} {
 		if !strings.Contains(s, want) {
 			t.Errorf("no %q in\n%s", want, s)

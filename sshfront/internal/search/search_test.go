@@ -36,6 +36,7 @@ func TestSearchShowsWholeMessages(t *testing.T) {
 	carol.Types("/search all DISK\r/search disk\r/search tape\r")
 	carol.Sees("No message in #lobby has that word.")
 	carol.Shows(`
+#ops on n1. Here: bob, carol.
 -- Tue 6 Jan -------------------------------------------------------------------
 10:30>     bob  the disk, carol
 #ops carol> /join #lobby
@@ -58,7 +59,6 @@ around the last one.
 No message in #lobby has that word. To search all your rooms and conversations:
 /search all WORDS
 Searched #lobby back to 10:30.
- #ops 1                                                      Alt-A: next unread
 #lobby carol>`)
 	if got := carol.Out.String()[before:]; strings.Contains(got, "\a") {
 		t.Errorf("it rings: %q", got)
@@ -77,22 +77,20 @@ func TestSearchWordsAreBold(t *testing.T) {
 }
 
 // The terminal has missed the messages of its own room, so only /history may make them read.
-func TestHitsAndContextStayUnread(t *testing.T) {
+func TestListingReadsNoLineThatItLeavesOut(t *testing.T) {
 	t.Parallel()
-	for lines, want := range map[string]bool{"/search needle\n/context 1\n": false, "/history\n": true} {
+	for lines, want := range map[string]bool{"/search all needle\n": false, "/history #ops 1\n": false, "/history #ops\n": true} {
 		synctest.Test(t, func(t *testing.T) {
 			s := fronttest.NewScene(t, fronttest.WayNamed("terminal"))
-			v := s.Open(s.Way, s.Connection(), "ops")
-			s.World.FallBehind()
+			v := s.Open(s.Way, s.Connection(), "lobby")
 			first := s.Says("bob", "ops", "unseen")
 			s.Says("bob", "ops", "the needle")
-			s.World.CatchUp(fakecluster.BySnapshot)
 			s.Settle()
 			v.Input(lines)
 			s.Wait(10 * time.Second)
 			v.Input("/quit\n")
 			s.Settle()
-			v.Shows("unseen .*the needle")
+			v.Shows("the needle")
 			s.World.N1.View(func(st *fsm.State) {
 				if read := !first.After(st.Rooms().ReadAt(room.Participant{Place: "#ops", Who: testkey.ID("alice")})); read != want {
 					t.Errorf("read: %v, after %s", read, v.Text())

@@ -67,7 +67,12 @@ func (b *backlog) extend(r past.Reader, end id.Event) {
 		return
 	}
 	b.news = b.unread[:b.inView]
-	last, _ := r.Open(past.Query{Places: past.In(place), Before: past.Next(end), Filter: past.Thin()}).Next(past.Budget{Rows: minRecap})
+	n := len(b.news[0].Messages)
+	if n > maxPrinted {
+		return
+	}
+	budget := past.Budget{Rows: max(minRecap, n+minContext)}
+	last, _ := r.Open(past.Query{Places: past.In(place), Before: past.Next(end), Filter: past.Thin()}).Next(budget)
 	slices.Reverse(last)
 	b.before = past.Messages(last)
 }

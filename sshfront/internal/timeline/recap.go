@@ -15,6 +15,7 @@ import (
 
 const (
 	minRecap   = 20  // messages shown to a user who enters a place, also if fewer are new
+	minContext = 3   // old ones above the new ones, such as a mention that the user has read from another place
 	maxPrinted = 200 // new messages of a place, and messages in a list of those for the user
 	maxNamed   = 5   // rooms in a sentence
 )
