@@ -37,6 +37,7 @@ type drawnCursor struct {
 // break, so that a wider terminal changes nothing.
 type resizeProbe struct {
 	cuts, wraps      bool // behaviour observed so far; if both were seen, cuts decides
+	expectWraps      bool // decides if an answer fits both kinds
 	resized          bool // the width changed after the last drawing
 	mustAsk          bool // the next drawing must ask for the position
 	awaited          int  // number of expected answers, two for each question
@@ -56,6 +57,10 @@ type resizeProbe struct {
 type guess struct{ col, stale int }
 
 func (t *resizeProbe) known() bool { return t.cuts || t.wraps }
+
+// ExpectRewrap reports that the terminal is known to wrap its rows again after a resize. Its answers cannot show
+// that if the new width divides the old one.
+func (e *Editor) ExpectRewrap() { e.screen.probe.expectWraps = true }
 
 // Resize sets the size of the terminal. If the width changes, the next AppendRedraw without
 // finished lines may only ask the terminal for its cursor position. The AppendRedraw after the
@@ -156,7 +161,7 @@ func (s *screen) onPosition(col int) {
 	back := (t.ifWrapped.col - col + t.width) % t.width
 	wrap := waits || back <= t.blanks || t.width-back <= t.widePadding
 	t.cuts = t.cuts || (cut && !wrap)
-	t.wraps = t.wraps || (wrap && !cut)
+	t.wraps = t.wraps || (wrap && (!cut || t.expectWraps))
 	stale := 0
 	switch {
 	case t.cuts:

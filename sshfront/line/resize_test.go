@@ -149,3 +149,20 @@ func TestFinishedLinesSurviveAnyResize(t *testing.T) {
 		}
 	})
 }
+
+// The cursor is in the same column on both kinds of terminal then.
+func TestHalvedTerminalKeepsNoOldStatusRow(t *testing.T) {
+	forEachKind(func(k terminalKind) {
+		s := newResizeFixture(80, 12, k)
+		if k.wraps {
+			s.e.ExpectRewrap()
+		}
+		s.printLine()
+		s.e.SetStatus("replying to bob")
+		s.redraw()
+		s.resize(40, 12)
+		s.redraw()
+		s.strict = true
+		s.check(t)
+	})
+}

@@ -84,6 +84,9 @@ func New(shared *Shared, term *Terminal, to Output, prefs profile.Row) *Screen {
 		width = 0 // the terminal wraps by itself
 	default:
 		s.Editor = line.New(width, height)
+		if term.family() == "tmux" {
+			s.Editor.ExpectRewrap()
+		}
 		s.above = append(s.above, line.Begin...)
 	}
 	s.style = render.Style{Width: width, Few: term.few(), Wide: term.wide(), Ground: term.ground(), CRLF: term.PTY, Reader: shared.reader}
