@@ -65,7 +65,7 @@ func (c *conn) suspend() {
 	c.suspended.Store(true)
 	c.srv.Logger.Info("client stands still", "for", render.Ago(c.silence()), "who", c.key, "from", c.net.RemoteAddr())
 	for _, sess := range c.running {
-		sess.StandStill()
+		sess.StandStillSince(time.Now().Add(-c.silence()))
 	}
 	c.changedLocked()
 }

@@ -127,7 +127,12 @@ func (s *Session) CheckBan() {
 func (s *Session) CheckHostKeys() { s.base.inbox.post(func() { s.hostKeysChecked = false }) }
 
 // StandStill reports that the client has stopped responding. It does not block.
-func (s *Session) StandStill() { s.base.inbox.post(func() { s.suspension.silent = true }) }
+func (s *Session) StandStill() { s.StandStillSince(time.Now()) }
+
+// StandStillSince reports that the client has stopped responding, and when it was last heard. It does not block.
+func (s *Session) StandStillSince(heard time.Time) {
+	s.base.inbox.post(func() { s.suspension.silent, s.suspension.heard = true, heard })
+}
 
 // GoOn reports that the client responds again. It does not block.
 func (s *Session) GoOn() { s.base.inbox.post(func() { s.suspension.silent = false }) }

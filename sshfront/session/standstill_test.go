@@ -125,3 +125,16 @@ func TestComingBackWaitsForTheOtherNodes(t *testing.T) {
 		alice.Sees("alice  my draft")
 	})
 }
+
+func TestAbsenceCountsFromWhenTheClientWasLastHeard(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
+		alice, tap := h.Tapped("alice")
+		alice.Sees("#lobby alice> ")
+		synctest.Wait()
+		tap.Shut()
+		<-time.After(20 * time.Second)
+		tap.Open()
+		alice.Sees("Back after 17 s.") // the read in flight has let one keepalive pass
+	})
+}

@@ -17,9 +17,10 @@ type suspension struct {
 	login  *login
 	drafts *drafts
 
-	silent bool  // the client is
-	asking phase // the question that was interrupted, if the session had no name
-	left   bool  // the old seat is left
+	silent bool      // the client is
+	heard  time.Time // when a silent client was last heard
+	asking phase     // the question that was interrupted, if the session had no name
+	left   bool      // the old seat is left
 }
 
 // follow makes the phase fit the client. A login in flight is answered first.
@@ -38,7 +39,7 @@ func (s *suspension) follow() {
 }
 
 func (s *suspension) suspend() {
-	s.login.absence = absence{name: s.user.Name(), since: time.Now()}
+	s.login.absence = absence{name: s.user.Name(), since: s.heard}
 	s.drafts.away()
 	s.drafts.keep(s.drafts.all()) // the user may log in elsewhere, or the connection may be lost for good
 	if s.kind != pipe {
