@@ -169,3 +169,33 @@ func TestFollowerOfARoomLearnsOfAnErasedUser(t *testing.T) {
 		v.Shows(`"event":"forgotten"`)
 	})
 }
+
+func TestErasedMessagesLeaveTheUnreadCount(t *testing.T) {
+	forget := func(p *fronttest.Pointing) { p.Operate(fsm.ForgetPerson{Who: testkey.ID("carol")}) }
+	ignore := func(p *fronttest.Pointing) { p.Keys("/ignore carol\n") }
+	for name, c := range map[string]struct {
+		newer int
+		act   func(*fronttest.Pointing)
+		want  string
+	}{
+		"the only one":      {0, forget, ""},
+		"the oldest":        {2, forget, "#spare 2"},
+		"archived":          {25, forget, "#spare 25"},
+		"archived, ignored": {25, ignore, "#spare 25"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fronttest.AtPrompt(t, func(p *fronttest.Pointing) {
+				p.World.Set(setting.LimitRoomMessages, 20)
+				p.Says("carol", "spare", "hello")
+				for range c.newer {
+					p.Says("bob", "spare", "filler")
+				}
+				p.Settle()
+				c.act(p)
+				p.Settle()
+				p.Keys("\x0c")
+				p.Equal("the count", regexp.MustCompile(`#spare \S+`).FindString(p.Text()), c.want)
+			}, "terminal")
+		})
+	}
+}

@@ -79,12 +79,14 @@ func (p *unreadPlace) add(m *history.Message, w mention.Weight) {
 	}
 }
 
+// dropped reports whether a message of a place is unread, and older than those that have been looked at.
+func dropped(m id.Event, of mention.Place) bool { return m.After(of.Read) && of.Rest.After(m) }
+
 // keep takes over from the last count that a place has unread messages which the state has dropped, so that
 // counting again needs no archive.
 func (p *unreadPlace) keep(was unreadPlace, of mention.Place) {
-	dropped := func(m id.Event) bool { return m.After(of.Read) && of.Rest.After(m) }
 	p.cut = p.cut || (was.cut && was.read == of.Read)
-	if !dropped(was.first) {
+	if !dropped(was.first, of) {
 		return
 	}
 	p.n = p.n + 1
@@ -92,7 +94,7 @@ func (p *unreadPlace) keep(was unreadPlace, of mention.Place) {
 	p.first = was.first
 	p.last = past.Later(p.last, was.last)
 	p.with = cmp.Or(p.with, was.with)
-	if was.forUser > 0 && dropped(was.from) {
+	if was.forUser > 0 && dropped(was.from, of) {
 		p.forUser++
 		p.mayBeForUser(was.from)
 	}
@@ -253,6 +255,7 @@ func (t *Timeline) FollowReads() {
 	})
 	if len(moved) > 0 {
 		rule := t.rule()
+		t.checkDropped(moved, &rule)
 		t.unread.set(moved, &rule, t.passed())
 	}
 }
@@ -261,6 +264,26 @@ func (t *Timeline) FollowReads() {
 func (t *Timeline) FollowOwnReads() {
 	if t.unread.behind {
 		t.FollowReads()
+	}
+}
+
+// checkDropped looks up the messages that keep would take over for stale places. If one no longer counts, it forgets the
+// last count of the place, and adds the archive's messages to it.
+func (t *Timeline) checkDropped(places []mention.Place, rule *mention.Rule) {
+	reader := t.user.Client().Past()
+	for i, of := range places {
+		was := t.unread.places[of.Name]
+		isBelow := func(m id.Event, counted mention.Weight) bool {
+			if !was.stale || !dropped(m, of) {
+				return false
+			}
+			rows, missing := reader.Get(past.Ref{Place: of.Name, ID: m})
+			return missing.Unavailable == nil && (len(rows) == 0 || rule.Weigh(of.Name, &rows[0].Message) < counted)
+		}
+		if isBelow(was.first, mention.Counted) || isBelow(was.from, mention.ForUser) {
+			mention.Extend(reader, places[i:i+1])
+			t.unread.places[of.Name] = unreadPlace{read: of.Read, cut: places[i].Open()}
+		}
 	}
 }
 
@@ -276,10 +299,11 @@ func (t *Timeline) count(upTo id.Event) {
 	all = slices.DeleteFunc(all, func(p mention.Place) bool { return p.Name == t.Place })
 	for _, p := range all {
 		old := was[p.Name]
-		old.weighed = id.Event{} // the rule may be another
+		old.weighed, old.stale = id.Event{}, true // the rule may be another
 		t.unread.places[p.Name] = old
 	}
 	rule := t.rule()
+	t.checkDropped(all, &rule)
 	t.unread.set(all, &rule, upTo)
 }
 
