@@ -333,8 +333,7 @@ func (t *tx) alert(c Post, who id.Identity) bool {
 }
 
 // ConnectedSince reports whether an identity has a live session that began before an event and is not
-// for a command. A message with @here is meant for the members of whom that is true, so it stops being
-// a mention when they leave.
+// for a command.
 func (s *State) ConnectedSince(who id.Identity, at id.Event) bool {
 	for _, sid := range s.lease.Of(who) {
 		if row, _ := s.lease.Session(sid); row.For != lease.ForCommand && row.Began <= at.Index {

@@ -296,6 +296,8 @@ func TestEventsSayWhatTheyMeanForTheReader(t *testing.T) {
 		check("a private message", true, false)
 		p.Done(fronttest.Req{Do: "say", To: "bob", Text: "@alice"})
 		check("the reader's own", false, false)
+		p.Done(fronttest.Req{Do: "say", Room: "#ops", Text: "alice: done"})
+		check("the reader's own, with its name", false, false)
 		s.As("bob", fsm.Amend{Place: "#ops", Of: plain, Text: "hello @alice"})
 		s.Equal("an edit mentions", p.Gets("edited").Mention, true)
 		kept := p.Done(fronttest.Req{Do: "history", Room: "#ops"}).Messages

@@ -98,16 +98,17 @@ func TestEditThatAddsAMentionRingsOnce(t *testing.T) {
 	})
 }
 
-func TestHereIsForMembersWhoAreConnected(t *testing.T) {
+func TestHereMentionsTheMembersOfItsRoom(t *testing.T) {
 	notifyTest(t, func(t *testing.T, w *fakecluster.World, h *fronttest.Server, alice, bob *fronttest.User) {
 		carol := h.InLobby("carol")
 		enters(carol, "/join #ops", "/join #lobby", "/quit")
 		wantIn(t, since(bob, func() { enters(alice, "`@here`", "over here", "@here lunch") }), "!`", "!over", "@here lunch", "\a", "#ops 3>")
 		alice.SawNot("nobody")
-		carol = h.Arrive("carol")
-		carol.Sees(" carol> ")
-		enters(carol, "/join #ops")
-		wantIn(t, carol.Sees("10:30    alice  @here lunch"), "!>   alice", "!#ops 3>")
+		h.Arrive("carol").Sees(">#ops alice  @here lunch")
+		enters(bob, "/quit")
+		bob = h.Arrive("bob")
+		bob.Sees(" bob> ")
+		wantIn(t, since(bob, func() { enters(bob, "/mentions") }), "@here lunch")
 
 		wantIn(t, since(bob, func() { enters(alice, "@here again", "@all look", "plain", "/edit @here look") }), "!@here", "!@all")
 		wantIn(t, alice.Out.String(), "because it was used in #ops", "@all alerts nobody.", "@here in an edit alerts nobody.")
@@ -117,6 +118,19 @@ func TestHereIsForMembersWhoAreConnected(t *testing.T) {
 		wantIn(t, since(alice, func() { enters(alice, "/join #alone", "@here") }), "no other member of #alone is connected")
 		w.Set(setting.Here, 0)
 		wantIn(t, since(alice, func() { enters(alice, "@here") }), "turned off")
+	})
+}
+
+func TestScriptAlertsItsOwnUserByAddressingThem(t *testing.T) {
+	fronttest.AtPrompt(t, func(p *fronttest.Pointing) {
+		p.Keys("/set keywords backup\n")
+		for _, text := range []string{"alice is fine", "backup: fine", "alice2: fine", "@here fine", "alice: failed", "@Alice broken", "alice：坏了"} {
+			p.Command("send spare " + text)
+		}
+		wantIn(t, p.Out.String(), "!fine", "failed", "broken", "坏了", "\a", "#spare 3>")
+		p.Command("mentions").Hides("failed")
+		p.Keys("/mentions\n")
+		wantIn(t, p.Text(), "!fine", "alice: failed", "broken", "坏了")
 	})
 }
 

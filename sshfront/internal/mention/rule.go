@@ -12,6 +12,7 @@
 package mention
 
 import (
+	"slices"
 	"strings"
 
 	"moniker/fsm"
@@ -29,7 +30,7 @@ type Weight byte
 
 // Weights, from least to most.
 const (
-	Silent  Weight = iota // it is the user's own, deleted or ignored, or below the level of its room
+	Silent  Weight = iota // it cannot be unread, or is below the level of its room
 	Counted               // the status row counts it
 	ForUser               // it is private or mentions the user, so it is shown wherever they look
 )
@@ -39,6 +40,7 @@ const (
 type Rule struct {
 	view   func(func(*fsm.State))
 	who    id.Identity
+	names  []string // by which the user can address themselves
 	prefs  profile.Row
 	place  string // of search
 	search render.MentionSearch
@@ -49,14 +51,18 @@ type Rule struct {
 func NewRule(view func(func(*fsm.State)), st *fsm.State, who id.Identity, name string) Rule {
 	prefs := st.Profiles().Of(who)
 	keywords, _ := prefs.Own(profile.Keywords)
-	words := strings.Fields(keywords)
+	names := []string{name}
 	for _, key := range st.Lease().Owned(who) {
 		if other := st.Lease().Row(key).Display; other != name {
-			words = append(words, other)
+			names = append(names, other)
 		}
 	}
-	return Rule{view: view, who: who, prefs: prefs, search: render.MentionSearch{Name: name, Keywords: strings.Join(words, " ")}}
+	words := append(strings.Fields(keywords), names[1:]...)
+	return Rule{view: view, who: who, names: names, prefs: prefs, search: render.MentionSearch{Name: name, Keywords: strings.Join(words, " ")}}
 }
+
+// IgnoreOwn makes all messages of the user silent, so that a program which answers mentions never answers itself.
+func (r *Rule) IgnoreOwn() { r.names = nil }
 
 // Weigh returns the weight of a message in a place.
 func (r *Rule) Weigh(place string, m *history.Message) Weight {
@@ -76,16 +82,22 @@ func (r *Rule) WeighAs(place string, m *history.Message, mentions bool) Weight {
 	return Counted
 }
 
-// Heard reports whether a message can be unread: another user wrote it who is not ignored, and it is
-// not deleted.
+// Heard reports whether a message can be unread: it is not deleted, and another user wrote it who is not
+// ignored, or the user has addressed it to themselves.
 func (r *Rule) Heard(m *history.Message) bool {
-	return m.From != r.who && !m.Deleted() && !r.prefs.Ignoring(m.From)
+	if m.From == r.who {
+		return r.addressesAuthor(m)
+	}
+	return !m.Deleted() && !r.prefs.Ignoring(m.From)
 }
 
 // Mentions reports whether a message mentions the user, whatever the level of its room: by one of their names,
-// by one of their keywords, as a reply to them, or by an @here since which they have been connected.
+// by one of their keywords, as a reply to them, or by an @here that has alerted the room.
 func (r *Rule) Mentions(place string, m *history.Message) bool {
-	if (m.Answers == r.who && !m.Deleted()) || (m.Here && r.connectedSince(m.ID)) {
+	if m.From == r.who {
+		return r.addressesAuthor(m)
+	}
+	if (m.Answers == r.who || m.Here) && !m.Deleted() {
 		return true
 	}
 	if place != r.place { // so that a noisy room does not use up the bounds of the next
@@ -97,10 +109,19 @@ func (r *Rule) Mentions(place string, m *history.Message) bool {
 	})
 }
 
-func (r *Rule) connectedSince(at id.Event) (is bool) {
-	who := r.who
-	r.view(func(st *fsm.State) { is = st.ConnectedSince(who, at) })
-	return is
+// addressesAuthor reports whether a message in a room begins with a name of its author, as NAME: or @NAME. So a script
+// with the user's key can alert them.
+func (r *Rule) addressesAuthor(m *history.Message) bool {
+	word, signed := strings.CutPrefix(m.Text, "@")
+	if !signed {
+		word, signed = strings.CutPrefix(m.Text, "＠")
+	}
+	after := ""
+	if end := strings.IndexAny(word, ":：,， \n"); end >= 0 {
+		word, after = word[:end], word[end:]
+	}
+	addresses := signed || strings.HasPrefix(after, ":") || strings.HasPrefix(after, "：")
+	return addresses && m.To == "" && slices.ContainsFunc(r.names, func(name string) bool { return strings.EqualFold(name, word) })
 }
 
 // Present reports whether a member of a room has a name, or one that looks like it.

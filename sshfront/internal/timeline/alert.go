@@ -28,7 +28,7 @@ func (a *alerter) add(m id.Event) bool {
 	return true
 }
 
-// alert rings, notifies and counts in the title for a message of another user that has just been shown,
+// alert rings, notifies and counts in the title for a message that has just been shown,
 // as far as the level of its room allows. forUser reports that it is private or mentions the user, and
 // counted that the status row counts it.
 func (a *alerter) alert(p *post, forUser, counted bool) {

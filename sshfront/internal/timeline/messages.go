@@ -118,7 +118,7 @@ func (t *Timeline) message(p *post) {
 	m.Bold = p.bold
 	m.Reader = t.user.Name().Display
 	m.Own = own
-	m.Mentioned = !own && t.mentioned(p)
+	m.Mentioned = t.mentioned(p)
 	if len(p.Reactions) > 0 {
 		p.Reactions = past.HeardReactions(p.Reactions, t.screen.Prefs.Row)
 	}
@@ -159,7 +159,7 @@ func (t *Timeline) message(p *post) {
 		t.screen.Message(&m)
 	}
 	t.recordLowest(p)
-	if !own {
+	if !own || m.Mentioned {
 		t.alerter.alert(p, m.Mentioned || private, elsewhere)
 	}
 }
