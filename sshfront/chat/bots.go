@@ -104,7 +104,7 @@ func offerRefusal(name string, private []string) string {
 // bot by /NAME@BOT. The name of each new command belongs here.
 var sharedNames = []string{
 	"announce", "context", "forget", "grep", "highlight", "highlights", "hilight", "hostkey", "inbox", "keep", "keywords", "mentions",
-	"moderated", "next", "notifications", "notify", "pings", "raw", "readonly", "retention",
+	"moderated", "next", "notifications", "notify", "pick", "pings", "raw", "readonly", "retention",
 }
 
 // privateNames returns all names of the commands that take private text or a secret.

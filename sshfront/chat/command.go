@@ -86,7 +86,7 @@ type Outcome struct {
 	Search  *search.Recall                         // the search that Shown belongs to
 	Raw     *history.Message                       // a message to show as it was typed
 	Draft   string                                 // text for the prompt
-	Pick    id.Event                               // the message that Draft edits
+	Pick    id.Event                               // the message that Draft edits, or that is picked in Go
 	Take    *lease.Nick                            // the name that the session should have
 	Propose func(id.Session, id.Token) fsm.Command // returns the command to replicate
 	Repeat  bool                                   // propose it again until it is refused because nothing is left
@@ -227,7 +227,7 @@ func Parse(typed string) Line { return parseLine(typed, false) }
 // so it is a command only if its first word is one, of the server or of a bot.
 func ParsePasted(c Call, text string) Line {
 	l := parseLine(text, true)
-	if l.Command || !strings.HasPrefix(l.Text, "/") || strings.Contains(text, "\n") {
+	if l.Command || !strings.HasPrefix(withSlash(l.Text), "/") || strings.Contains(text, "\n") {
 		return l
 	}
 	name, _ := parse(text)
@@ -302,8 +302,7 @@ func isMeant(text string) bool {
 	name, _ := parse(text)
 	cmd, known := find(name)
 	if !known {
-		_, near := words.TypoOf(name, []string{"msg", "reply", "query"})
-		return near || isPrivateSynonym(name)
+		return mayBePrivate(name)
 	}
 	parting := cmd.Name == "quit" || cmd.Name == "part" // their text goes nowhere
 	return (cmd.FreeText && !parting) || cmd.Name == "key" || !strings.Contains(text, "\n")

@@ -93,6 +93,7 @@ func messageCommands() []Command {
 			Run:      raw,
 			Complete: completeNick,
 		},
+		pickCommand(),
 	}
 }
 

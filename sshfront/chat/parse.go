@@ -2,6 +2,7 @@ package chat
 
 import (
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/text/width"
@@ -20,8 +21,8 @@ const digits = "0123456789"
 func fold(s string) string { return width.Fold.String(s) }
 
 // withSlash returns line with a slash in front if it is a command that begins with the sign
-// that an input method types for a slash. Such a line is a command only if a command's name
-// follows, because text may begin with these signs, too.
+// that an input method types for a slash. Text may begin with these signs, too. So a word must follow ／,
+// and the comma 、 needs the name of a command.
 func withSlash(line string) string {
 	sign, size := utf8.DecodeRuneInString(line)
 	if sign != '／' && sign != '、' && sign != '､' {
@@ -29,13 +30,23 @@ func withSlash(line string) string {
 	}
 	rest := line[size:]
 	name, _ := nameAndArgs(rest)
+	first, _ := utf8.DecodeRuneInString(name)
+	if sign == '／' && unicode.IsLetter(first) && !strings.Contains(name, "/") {
+		return "/" + rest
+	}
 	if i := strings.IndexFunc(name, func(r rune) bool { return r >= utf8.RuneSelf }); i >= 0 {
 		name = name[:i] // there is no blank between it and a Chinese word
 	}
-	if _, ok := find(name); ok || isPrivateSynonym(name) {
+	if _, ok := find(name); ok || mayBePrivate(name) {
 		return "/" + rest
 	}
 	return line
+}
+
+// mayBePrivate reports whether an unknown command may be meant to write to one person.
+func mayBePrivate(name string) bool {
+	_, near := words.TypoOf(name, []string{"msg", "reply", "query"})
+	return near || isPrivateSynonym(name)
 }
 
 // isPrivateSynonym reports whether other chat programs have a command of that name that

@@ -13,7 +13,8 @@ func TestCommandsWithFullWidthSigns(t *testing.T) {
 		"、key K7QM 2XWD 9FHT": "key|K7QM 2XWD 9FHT", "／ｋｅｙ　Ｋ７ＱＭ　２ＸＷＤ　９ＦＨＴ": "key|Ｋ７ＱＭ　２ＸＷＤ　９ＦＨＴ",
 		"、keyK7QM 2XWD 9FHT": "key|K7QM 2XWD 9FHT", "/keyK7QM2XWD9FHT": "key|K7QM2XWD9FHT",
 		"、msg 小红 你好！": "msg|小红 你好！", "／MSG ＠小红 你好": "MSG|＠小红 你好", "､help": "help|", "/help　nick": "help|nick",
-		"、msg小红 你好": "msg小红|你好", "、w 小红 你好": "w|小红 你好", "/／x": "/x|",
+		"／帮助": "帮助|", "／私聊 小红 你好": "私聊|小红 你好", "／hlep": "hlep|", "、mgs bob hi": "mgs|bob hi",
+		"、msg小红 你好": "msg小红|你好", "、w 小红 你好": "w|小红 你好", "/／1": "/1|",
 	} {
 		name, args := parse(line)
 		if l := Parse(line); !l.Command || name+"|"+args != want {
@@ -23,7 +24,7 @@ func TestCommandsWithFullWidthSigns(t *testing.T) {
 	if code, is := CodeOf("keyboardplayers"); is {
 		t.Errorf("a name is read as the code %q", string(code))
 	}
-	for _, text := range []string{"、你好", "、 msg bob hi", "、hello", "／", "、", "／home／x", "／／me", "，me", "me", "、messages"} {
+	for _, text := range []string{"、你好", "、 msg bob hi", "、hello", "／(^o^)＼", "／", "、", "／home／x", "／／me", "，me", "me", "、messages"} {
 		if l := Parse(text); l.Command || l.Text != text || !l.Says() || !l.Plain() || l.Moves() {
 			t.Errorf("%q is a command, or says %q", text, l.Text)
 		}

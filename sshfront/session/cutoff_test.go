@@ -309,7 +309,7 @@ func TestLossOfThePreviousNodeIsShownOnceItIsKnown(t *testing.T) {
 	h, other := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
 	h.InLobby("alice")
 	again := other.Arrive("alice")
-	again.Sees("Your other terminal (n1, since ")
+	again.Sees("You also logged in on n1 at ")
 	was := w.N1.Inc
 	for i, d := range []id.Duration{4, 4, 3} { // only n2 renews
 		w.Advance(d * id.Second)

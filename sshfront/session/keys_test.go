@@ -38,7 +38,7 @@ func TestCodeAddsTheKeyOfANewDevice(t *testing.T) {
 	phone.Sees("If alice is you, type the code that /key add shows on your other device.")
 	phone.Types(strings.ToLower(codeOf(alice)) + "\r")
 	phone.Sees("This key is one of alice's now")
-	phone.Sees("Your other terminal (n1, since 10:30) stays; both are you.")
+	phone.Sees("You also logged in on n1 at 10:30; both are you.")
 	phone.Sees("#lobby alice> ")
 	short := string(testkey.ID("phone")[:15])
 	alice.Sees(short + " is a key of yours now.")
@@ -46,7 +46,7 @@ func TestCodeAddsTheKeyOfANewDevice(t *testing.T) {
 	alice.Sees("alice  it is me")
 	// The next time there is nothing to say.
 	again := h1.Come("alice", "phone", true)
-	again.Sees("Your 2 other terminals stay; all are you.")
+	again.Sees("You also logged in at 2 other terminals; all are you.")
 	// Its owner takes it away: both terminals end, and the key is let in no more.
 	alice.Types("/key remove " + short + "\r")
 	alice.Sees("This key can no longer log in, and its sessions are closed:")

@@ -233,6 +233,17 @@ func (p *picker) step(dir int, away bool) {
 	}
 }
 
+// jump picks a message if it is in the place, unless the prompt has an edit. at may be zero.
+func (p *picker) jump(at id.Event) {
+	m, there := p.find(at)
+	if !there || p.target.Whole {
+		return
+	}
+	p.set(at, false, false)
+	p.message = m
+	p.announce()
+}
+
 // readable returns the history of the place, and whether the user is shown a message of it.
 func (p *picker) readable() (said []history.Message, heard func(history.Message) bool) {
 	p.host.View(func(st *fsm.State) {

@@ -398,3 +398,54 @@ func TestProgramsReplyAndGetQuotes(t *testing.T) {
 		p.Has("Friday? |  | yes^1 | no^2")
 	}, "bot")
 }
+
+func TestPickGoesToAMessageForTheUserOrAHit(t *testing.T) {
+	fronttest.AtPrompt(t, func(p *fronttest.Pointing) {
+		p.Keys("/join #spare\n", "/pick\n")
+		p.Shows("no such message for you")
+		p.Says("bob", "ops", "alice: one")
+		p.Says("carol", "ops", "alice: two")
+		p.Says("carol", "ops", "chatter")
+		p.Settle()
+		p.Keys("/pi")
+		p.As("carol", fsm.Post{To: "alice", Text: "psst"})
+		p.Settle()
+		p.Keys("ck\n")
+		p.Shows("replying to carol .*alice: two")
+		p.Keys("/react a\n", "/pick bob\n", "/react b\n", "/pick 3\n", "/react c\n", "/pick\n")
+		p.Shows("replying to carol .*psst", "@carol alice>")
+		p.Keys("/search all Friday\n", "/pick [1]\n", "yes\n")
+		p.Hides("not picked any more")
+		p.Has("Friday? | lunch? | alice: one [b] [c] | alice: two [a] | chatter | yes^1")
+	})
+}
+
+func TestPickHoldsBackTextThatWasTypedAhead(t *testing.T) {
+	fronttest.AtPrompt(t, func(p *fronttest.Pointing) {
+		p.Says("bob", "spare", "alice: well?")
+		p.Settle()
+		p.Keys("/pick 2\nsecret\n", "\x03", "/pick\rsecret\r")
+		p.Shows("before you saw that you are in #spare")
+		p.Equal("sent", len(p.Said("ops"))+len(p.Said("spare")), 0)
+		p.Keys("\n")
+		p.Equal("the reply is to", p.Kept("spare")[1].Answers, testkey.ID("bob"))
+	})
+}
+
+func TestPickRefusesWhatCannotBeAnswered(t *testing.T) {
+	fronttest.AtPrompt(t, func(p *fronttest.Pointing) {
+		p.Keys("/search lunch\n")
+		p.Deletes("carol", p.Carol)
+		p.Keys("/pick [1]\n", "/pick [2]\n")
+		p.Shows("is deleted", "no message with the mark")
+		p.Says("bob", "ops", "alice: well?")
+		bury(p.Scene)
+		p.Keys("/pick\n")
+		p.Shows("in #ops is too old")
+		p.As("carol", fsm.Post{To: "alice", Text: "bye"})
+		p.Operate(fsm.Release{Session: p.Others["carol"]})
+		p.Settle()
+		p.Keys("/pick\n")
+		p.Shows("no longer has a name")
+	})
+}

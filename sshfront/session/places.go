@@ -134,7 +134,7 @@ func (p places) enter(place, with string, cause timeline.Cause) bool {
 func (p places) follow(command chat.Line, place, with string) {
 	if began := cmp.Or(p.round, p.timeline.Place); p.enter(place, with, timeline.ByKey) {
 		p.queue.ReachedPlace()
-		if !command.Next() {
+		if !command.Next() && !command.Picks() {
 			return
 		}
 		if place != began {

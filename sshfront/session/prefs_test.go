@@ -26,7 +26,7 @@ func TestSettingsReachTerminalsOnOtherNodes(t *testing.T) {
 	here := one.Arrive("alice")
 	here.Sees("Times are UTC (/set tz). /help for more.")
 	there := two.Arrive("alice")
-	there.Sees("Your other terminal (n1, since 10:30)")
+	there.Sees("You also logged in on n1 at 10:30")
 	bob := one.InLobby("bob")
 	there.Sees("--  bob joined")
 	here.Types("/set tz berlin\r")

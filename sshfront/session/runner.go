@@ -212,6 +212,7 @@ func (r *runner) run(l chat.Line) {
 func (r *runner) show(l chat.Line, out chat.Outcome) {
 	if out.Go != "" && out.Propose == nil {
 		r.places.follow(l, out.Go, out.With)
+		r.pick.jump(out.Pick)
 	}
 	if out.TryDesktop {
 		r.screen.TryDesktop()

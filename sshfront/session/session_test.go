@@ -119,6 +119,17 @@ func TestRefusalsStayInThePrompt(t *testing.T) {
 	alice.Sees("root is reserved for the server.")
 }
 
+func TestRefusalOfARegisteredNameHasItsTime(t *testing.T) {
+	h := fronttest.StartServer(t, fakecluster.New(t).N1, nil)
+	alice := h.InLobby("alice")
+	alice.Types("/register\r")
+	alice.Sees("is registered")
+	h.Come("alice", "mallory", true).Sees("until      90 d after its owner leaves")
+	alice.Types("/quit\r")
+	alice.Ends()
+	h.Come("alice", "mallory", true).Sees("until      90 d from now at the earliest")
+}
+
 func TestNameBelongsToAnotherKey(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
@@ -176,7 +187,7 @@ func TestReleaseEndsTheSessionAndFreesTheName(t *testing.T) {
 	alice, again := h.Arrive("alice"), fronttest.StartServer(t, w.N2, nil)
 	alice.Sees("#lobby alice> ")
 	other := again.Arrive("alice")
-	other.Sees("Welcome back, alice. Your other terminal (n1, since 10:30) stays; both are you.")
+	other.Sees("Welcome back, alice. You also logged in on n1 at 10:30; both are you.")
 	alice.Types("/release\r")
 	alice.Sees("Bye. alice stays yours: your other terminal (n2) is on it.")
 	if got := alice.Ends(); got != 0 {

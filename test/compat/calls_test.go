@@ -331,6 +331,7 @@ func (c *caller) rooms() {
 	c.says("bob", "/next", "/mentions")
 	c.says("bob", "/notify #lobby mentions", "/notify nothing", "/notify all", "/notify")
 	c.says("bob", "/raw")
+	c.says("bob", "/pick")
 	c.says("bob", "/history", "/search hello", "/search all hello", "/names", "/who", "/whois alice", "/rooms", "/cluster", "/motd", "/bans")
 	c.says("bob", "/search hello from:bob in:#lobby after:2d", "/context 1", "/history #lobby 5", "/history @alice")
 	c.says("bob", "/focus #lobby", "/focus off", "/ignore alice", "/ignore", "/unignore alice", "/away", "/back")

@@ -152,6 +152,7 @@ func chatSteps() []step {
 		{"bob: any news?", `bob  any news\?`},
 		{"/react bob +1", `alice \+1 to bob`},
 		{"/raw bob", `bob at .*, as typed`},
+		{"/pick 99", `no such message for you`},
 		{"/join #ops", `#ops alice> `},
 		{"/topic the disks of n3", `alice set the topic: the disks of n3`},
 		{"/private", `alice made #ops private`},

@@ -39,19 +39,23 @@ func (u User) nameTaken(n lease.Nick, refusal *fsm.Refusal) string {
 	}
 	rival := refusal.Rival
 	var now id.Time
-	var grace id.Duration
+	var grace, kept id.Duration
 	var key id.Fingerprint
 	here, ofTeam := false, false
 	u.View(func(st *fsm.State) {
 		now = st.Time()
 		grace = st.Settings().Span(setting.LeaseGrace)
+		kept = grace
+		if rival.Registered {
+			kept = st.Settings().Span(setting.RegistrationTTL)
+		}
 		key = lookup.Key(st, rival.Owner)
 		ofTeam = st.Lease().Row(rival.Key).Team
 		here = online.Connected(st, rival.Owner)
 	})
 	gone := rival.Until.Add(-grace)
 	text := u.Lang.Text("%s belongs to another key, and its owner is here.", n.Display)
-	until := u.Lang.Text("%s after its owner leaves, unless the owner returns", Lasted(grace))
+	until := u.Lang.Text("%s after its owner leaves, unless the owner returns", Lasted(kept))
 	switch rival.State {
 	case lease.Held:
 		if !here {
@@ -59,7 +63,7 @@ func (u User) nameTaken(n lease.Nick, refusal *fsm.Refusal) string {
 		}
 	case lease.Grace:
 		text = u.Lang.Text("%s belongs to another key; its owner left %s ago.", n.Display, Lasted(now.Sub(gone)))
-		until = u.Lang.Text("%s from now at the earliest", lang.Span(Left(rival.Until.Sub(now))))
+		until = u.Lang.Text("%s from now at the earliest", lang.Span(Left(gone.Add(kept).Sub(now))))
 	case lease.Reserved:
 		text = u.Lang.Text("%s belongs to another key; it is registered.", n.Display)
 		until = u.Lang.Text("%s from now, unless the owner returns", lang.Span(Left(rival.Until.Sub(now))))

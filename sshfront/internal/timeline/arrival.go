@@ -163,11 +163,11 @@ func (t *Timeline) greeting(a *arrival, before Visit) string {
 	case len(a.others) == 1 && a.others[0].silent > 0:
 		o := a.others[0]
 		return s.Text("Welcome back, %s. %s Your terminal on %s: last heard %s ago.", name, here, o.node, texts.Lasted(o.silent))
-	case len(a.others) == 1:
+	case len(a.others) == 1: // its node may have died a moment ago, so only the login is certain
 		o := a.others[0]
-		return s.Text("Welcome back, %s. Your other terminal (%s, since %s) stays; both are you.", name, o.node, s.Clock(o.since)) + "\n" + here
+		return s.Text("Welcome back, %s. You also logged in on %s at %s; both are you.", name, o.node, s.Clock(o.since)) + "\n" + here
 	case len(a.others) > 1:
-		return s.Text("Welcome back, %s. Your %d other terminals stay; all are you.", name, len(a.others)) + "\n" + here
+		return s.Text("Welcome back, %s. You also logged in at %d other terminals; all are you.", name, len(a.others)) + "\n" + here
 	case t.who().Guest():
 		return s.Text("Welcome, %s. You are a guest: the name is yours until you leave. With a key it would stay yours: %s", name, texts.MakeKey) + "\n" + here
 	case before.Known:
