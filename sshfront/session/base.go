@@ -54,8 +54,6 @@ type base struct {
 	inbox  inbox
 	life   life
 
-	returns int // that the client has not confirmed; keys that come meanwhile were pressed before it had the new lines
-
 	hostKeys func() chat.HostKeys // may be nil
 
 	user     *host.Attachment

@@ -103,7 +103,7 @@ func (k *keyboard) reportKey(now time.Time) {
 		return
 	}
 	k.idle.keyPressed(now)
-	if k.returns == 0 {
+	if !k.pick.typesBlind() {
 		k.timeline.KeyPressed()
 	}
 }

@@ -78,9 +78,14 @@ func startOf(text string) start {
 
 func sumOf(text string) uint32 { return crc32.ChecksumIEEE([]byte(text)) }
 
+// typesBlind reports whether the keys that come now were pressed before the terminal showed what it had missed.
+func (p *picker) typesBlind() bool {
+	return p.blind.Shown != id.Event{} && (p.sees.IsZero() || time.Now().Before(p.sees))
+}
+
 // seen returns what the user can have seen, as a target without a pick.
 func (p *picker) seen() chat.Target {
-	if p.blind.Shown != (id.Event{}) && (p.sees.IsZero() || time.Now().Before(p.sees)) {
+	if p.typesBlind() {
 		return p.blind
 	}
 	if p.screen.Plain() { // a program does not look at a screen

@@ -58,12 +58,7 @@ func (p places) comeBack(away time.Duration, fromLostNode bool) {
 	if fromLostNode && away < longAway {
 		away = 0
 	}
-	informed := p.pick.blindUntilInformed()
-	p.returns++
-	p.whenReceived(func() {
-		p.returns--
-		informed()
-	})
+	p.whenReceived(p.pick.blindUntilInformed())
 	p.screen.Out.AddMarks(p.timeline.Read) // the earlier seat may not have reported them
 	p.timeline.Continue(away, fromLostNode)
 	p.drafts.forgetOwn()
