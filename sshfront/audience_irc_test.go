@@ -38,6 +38,22 @@ type ircWindow struct {
 func newIRCPerson(d *workday, a *actor) *ircPerson {
 	p := &ircPerson{actor: a, d: d, nick: a.login}
 	a.shows = func() string { return strings.Join(p.shown[max(0, len(p.shown)-scrollHeight):], "\n") }
+	conn := d.dialBridge(a, &p.input)
+	p.conn = conn
+	fmt.Fprintf(conn, "NICK %s\r\nUSER u 0 * :u\r\n", p.nick)
+	d.repeat(200, 1000, p.act)
+	d.repeat(2000, 8000, func() {
+		for _, w := range p.windows {
+			if w.target[0] != '#' {
+				fmt.Fprintf(conn, "WHOIS %s\r\n", w.target)
+			}
+		}
+	})
+	return p
+}
+
+// dialBridge connects to a new IRC bridge of a person, and copies its output.
+func (d *workday) dialBridge(a *actor, output io.Writer) *fake.Conn {
 	cluster := client.Config{
 		Nodes: func() []string { return []string{"n1", "n2"} },
 		Dial: func(_ context.Context, node string) (io.ReadWriteCloser, error) {
@@ -59,18 +75,8 @@ func newIRCPerson(d *workday, a *actor) *ircPerson {
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	p.conn = conn
-	d.running.Go(func() { _, _ = io.Copy(&p.input, conn) })
-	fmt.Fprintf(conn, "NICK %s\r\nUSER u 0 * :u\r\n", p.nick)
-	d.repeat(200, 1000, p.act)
-	d.repeat(2000, 8000, func() {
-		for _, w := range p.windows {
-			if w.target[0] != '#' {
-				fmt.Fprintf(conn, "WHOIS %s\r\n", w.target)
-			}
-		}
-	})
-	return p
+	d.running.Go(func() { _, _ = io.Copy(output, conn) })
+	return conn
 }
 
 func (p *ircPerson) send(line string) {

@@ -20,7 +20,7 @@ const (
 )
 
 var (
-	controlPattern = regexp.MustCompile(`^\x1b(?:\[([0-9;?]*)([@-~])|\][^\a\x1b]*(?:\a|\x1b\\))`)
+	controlPattern = regexp.MustCompile(`^\x1b(?:\[([0-9;?]*)([@-~])|([78])|\][^\a\x1b]*(?:\a|\x1b\\))`)
 	promptPattern  = regexp.MustCompile(`^([#@]\S+)(?: \(\S+\))? \S+>(?: (.*))?$`)
 	headingPattern = regexp.MustCompile(`^(?:#\S+ on n\d|Private conversation with (\w+))`)
 	directPattern  = regexp.MustCompile(`^\d\d:\d\d.*?\[(to )?(\w+)[^\]]*\]`)
@@ -33,6 +33,7 @@ var (
 // rig.Screen would take most of the time of a run.
 type scrollScreen struct {
 	answers chan<- []byte // the terminal's input
+	cooked  bool          // a line feed also returns the cursor
 
 	mu     sync.Mutex
 	output []byte
@@ -40,6 +41,10 @@ type scrollScreen struct {
 	judged int // likewise
 	rows   []scrollRow
 	x, y   int
+	top    int // the first row that has not scrolled away
+
+	width, height  int
+	savedX, savedY int
 }
 
 type scrollRow struct {
@@ -66,7 +71,7 @@ func (s *scrollScreen) Write(p []byte) (int, error) {
 			break
 		}
 		n, _ := strconv.Atoi(string(m[1])) // zero if it is left out
-		answer += s.controlLocked(string(m[2]), max(n, 1))
+		answer += s.controlLocked(string(m[2])+string(m[3]), max(n, 1))
 		s.drawn += len(m[0])
 	}
 	s.mu.Unlock()
@@ -92,8 +97,11 @@ func (s *scrollScreen) drawLocked(r rune) {
 		s.x = 0
 	case '\n':
 		s.y++
+		if s.cooked {
+			s.x = 0
+		}
 	default:
-		if s.x == scrollWidth {
+		if s.x == s.width {
 			s.x, s.y = 0, s.y+1
 		}
 		row := s.rowLocked()
@@ -103,18 +111,25 @@ func (s *scrollScreen) drawLocked(r rune) {
 		row.cells[s.x], row.at = r, time.Now()
 		s.x++
 	}
+	s.top = max(s.top, s.y+1-s.height)
 }
 
 func (s *scrollScreen) controlLocked(final string, n int) (answer string) {
 	switch final {
 	case "A":
-		s.y = max(0, s.y-n)
+		s.y = max(s.top, s.y-n)
 	case "B":
 		s.y += n
 	case "C":
-		s.x = min(scrollWidth-1, s.x+n)
+		s.x = min(s.width-1, s.x+n)
 	case "D":
 		s.x = max(0, s.x-n)
+	case "7":
+		s.savedX, s.savedY = s.x, s.y
+	case "8":
+		s.x, s.y = s.savedX, s.savedY
+	case "H":
+		s.x, s.y = 0, s.top
 	case "J", "K":
 		row := s.rowLocked()
 		row.cells = row.cells[:min(s.x, len(row.cells))]
@@ -122,9 +137,26 @@ func (s *scrollScreen) controlLocked(final string, n int) (answer string) {
 			s.rows = s.rows[:s.y+1]
 		}
 	case "n":
-		return fmt.Sprintf("\x1b[%d;%dR", min(s.y+1, scrollHeight), s.x+1)
+		return fmt.Sprintf("\x1b[%d;%dR", s.y-s.top+1, s.x+1)
 	}
 	return ""
+}
+
+func (s *scrollScreen) size() (width, height int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.width, s.height
+}
+
+// resize cuts off the rows that become too long, as xterm does.
+func (s *scrollScreen) resize(width, height int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.width, s.height = width, height
+	s.x, s.top = min(s.x, width-1), max(s.top, s.y+1-height)
+	for i, row := range s.rows {
+		s.rows[i].cells = row.cells[:min(width, len(row.cells))]
+	}
 }
 
 // fresh returns the output since the last call.
@@ -148,7 +180,13 @@ func (s *scrollScreen) last(n int) []scrollRow {
 	return rows
 }
 
-func (s *scrollScreen) visible() []scrollRow    { return s.last(scrollHeight) }
+func (s *scrollScreen) visible() []scrollRow {
+	s.mu.Lock()
+	n := max(0, len(s.rows)-s.top)
+	s.mu.Unlock()
+	return s.last(n)
+}
+
 func (s *scrollScreen) scrollback() []scrollRow { return s.last(1 << 20) }
 
 func (s *scrollScreen) String() string {
@@ -198,7 +236,7 @@ func (s *scrollScreen) hasAnswerSince(t time.Time) bool {
 
 // compareWithFullEmulator checks that rig.Screen draws the same output in the same way.
 func (s *scrollScreen) compareWithFullEmulator(t *testing.T) {
-	full := rig.NewScreen(scrollWidth, scrollHeight)
+	full := rig.NewScreen(s.size())
 	defer full.Close()
 	if _, err := full.Write([]byte(strings.ReplaceAll(string(s.output), "\x1b[6n", ""))); err != nil {
 		t.Fatal(err)

@@ -3,42 +3,28 @@ package sshfront_test
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
 
-	"golang.org/x/crypto/ssh"
-
 	"moniker/fsm/id"
 	"moniker/fsm/turn"
 	"moniker/sshfront/internal/fronttest"
-	"moniker/sshfront/resume"
-)
-
-const (
-	plainSSH    = "ssh"
-	monikerChat = "moniker chat"
 )
 
 // typist is a person at a terminal. A typist reads the screen before a text and after a long pause, and otherwise
 // types on blindly.
 type typist struct {
-	*actor
-	d       *workday
-	screen  *scrollScreen
-	keys    chan []byte // keeps what is typed while no client reads, as a terminal does
+	*workdayTerminal
 	pending []*markedText
 	done    bool
 }
 
 func newTypist(d *workday, a *actor) *typist {
-	p := &typist{actor: a, d: d, keys: make(chan []byte, 1000)}
-	p.screen = &scrollScreen{answers: p.keys}
-	a.shows = p.screen.String
+	p := &typist{workdayTerminal: newWorkdayTerminal(d, a, scrollWidth, scrollHeight)}
 	nodes := oneOf(d, []string{"n1", "n2"}, []string{"n2", "n1"})
 	if a.way == monikerChat {
-		d.running.Go(func() { p.runChat(nodes) })
+		d.running.Go(func() { p.runChat(d.t.Context(), nodes) })
 	} else {
 		d.spawn(func() { p.loopSSH(nodes) })
 	}
@@ -57,19 +43,6 @@ func newTypist(d *workday, a *actor) *typist {
 	return p
 }
 
-func (p *typist) runChat(nodes []string) {
-	_, _ = resume.Run(p.d.t.Context(), resume.Config{ // review notices an early end
-		Nodes: nodes,
-		Dial:  func(_ context.Context, node string) (*ssh.Client, error) { return p.d.dial(p.actor, p.login, node) },
-		Open: func() (resume.Terminal, error) {
-			return resume.Terminal{
-				Keys: p.keys, Screen: p.screen, Term: "xterm-256color", Env: map[string]string{"NO_COLOR": "1"},
-				Size: func() (int, int) { return scrollWidth, scrollHeight },
-			}, nil
-		},
-	})
-}
-
 // loopSSH logs in at the next node a second after ssh has ended, like a loop in a shell.
 func (p *typist) loopSSH(nodes []string) {
 	for try := 0; !p.done; try++ {
@@ -85,44 +58,6 @@ func (p *typist) loopSSH(nodes []string) {
 			p.d.pause(500, 500)
 		}
 		p.d.pause(1000, 1000)
-	}
-}
-
-func (p *typist) runSSH(ctx context.Context, name, node string) error {
-	conn, err := p.d.dial(p.actor, name, node)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	s, err := conn.NewSession()
-	if err != nil {
-		return err
-	}
-	s.Stdout, s.Stderr = p.screen, p.screen
-	in, _ := s.StdinPipe() // if one of these fails, Shell fails
-	_ = s.Setenv("NO_COLOR", "1")
-	_ = s.RequestPty("xterm-256color", scrollHeight, scrollWidth, nil)
-	// OpenSSH sends what was typed ahead without waiting for an answer to its request for a shell.
-	var ahead []byte
-	for len(p.keys) > 0 {
-		ahead = append(ahead, <-p.keys...)
-	}
-	_, _ = in.Write(ahead)
-	if err := s.Shell(); err != nil {
-		return err
-	}
-	p.d.running.Go(func() { p.forwardKeys(ctx, in) })
-	return s.Wait()
-}
-
-func (p *typist) forwardKeys(ctx context.Context, to io.Writer) {
-	for {
-		select {
-		case keys := <-p.keys:
-			_, _ = to.Write(keys) // the node may be dead
-		case <-ctx.Done():
-			return
-		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package sshfront_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"regexp"
@@ -17,8 +18,8 @@ import (
 )
 
 var (
-	audienceSeeds = flag.Int("seeds", 0, "how many seeds TestWordsReachOnlyTheirAudience runs; 0: a few, and more with MONIKER_LONG=1")
-	audienceFrom  = flag.Uint64("from", 1, "the first of them")
+	seedCount = flag.Int("seeds", 0, "how many seeds a random test of screens runs; 0: a few, and more with MONIKER_LONG=1")
+	firstSeed = flag.Uint64("from", 1, "the first of them")
 )
 
 // TestWordsReachOnlyTheirAudience lets simulated people type at terminals, in moniker chat and over IRC. Between
@@ -29,22 +30,20 @@ var (
 //   - A text is said, or returns to the prompt, or its writer gets a notice. Plain ssh may lose it with its node.
 //   - A text that nothing has disturbed is said without a further key.
 func TestWordsReachOnlyTheirAudience(t *testing.T) {
-	count := *audienceSeeds
-	if count == 0 {
-		count = long.Size(1, 12, 150)
-	}
-	for n := range uint64(count) {
-		seed := *audienceFrom + n
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			var d *workday
-			synctest.Test(t, func(t *testing.T) {
-				d = newWorkday(t, seed)
-				d.play()
-			})
-			if n == 0 {
-				d.typists[0].screen.compareWithFullEmulator(t)
-			}
-		})
+	forSeeds(t, long.Size(1, 12, 150), func(t *testing.T, seed uint64) {
+		var screen *scrollScreen
+		synctest.Test(t, func(t *testing.T) { screen = newWorkday(t, seed).playWriters() })
+		if seed == *firstSeed {
+			screen.compareWithFullEmulator(t)
+		}
+	})
+}
+
+// forSeeds runs a subtest for each of count seeds, unless the flags choose others.
+func forSeeds(t *testing.T, count int, test func(t *testing.T, seed uint64)) {
+	for n := range uint64(cmp.Or(*seedCount, count)) {
+		seed := *firstSeed + n
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { test(t, seed) })
 	}
 }
 

@@ -38,7 +38,7 @@ const (
 
 var workdayRooms = []string{room.Lobby, "#dev", privateRoom}
 
-// workday is one run of TestWordsReachOnlyTheirAudience, in virtual time. People use n1 and n2, which die in turn.
+// workday is one run of a random test of screens, in virtual time. People use n1 and n2, which die in turn.
 // The other users are on n3. Scripts run one at a time, and each continues only when the product is idle.
 type workday struct {
 	audienceJudge
@@ -49,9 +49,10 @@ type workday struct {
 	scripts []*workdayScript
 	yield   func(time.Duration) bool // of the script that runs
 	running sync.WaitGroup
+	watch   func() // judges the idle product; may be nil
 
 	typists  []*typist
-	irc      *ircPerson
+	people   []*actor // connect to n1 and n2
 	boss     *actor   // runs the rooms
 	extras   []*actor // write messages, and take the names of others
 	sessions map[*actor]id.Session
@@ -69,8 +70,9 @@ type workdayNode struct {
 
 // workdayLink is the newest connection of a person.
 type workdayLink struct {
-	node string
-	conn *fake.Conn
+	node  string
+	conn  *fake.Conn
+	since time.Time
 }
 
 type workdayScript struct {
@@ -97,13 +99,6 @@ func newWorkday(t *testing.T, seed uint64) *workday {
 	d.boss = d.addActor("boss", "", workdayRooms...)
 	d.extras = []*actor{d.addActor("sam", "", "#dev"), d.addActor("tess", "")}
 	d.commit(d.extras[1], fsm.Part{Room: room.Lobby}) // so that no user sees her renames
-	d.typists = []*typist{
-		newTypist(d, d.addActor("alice", plainSSH, workdayRooms...)),
-		newTypist(d, d.addActor("bob", monikerChat, workdayRooms...)),
-		newTypist(d, d.addActor("carol", oneOf(d, plainSSH, monikerChat), "#dev")),
-	}
-	d.irc = newIRCPerson(d, d.addActor("dave", "IRC", workdayRooms...))
-	d.commit(d.boss, fsm.SetPrivate{Room: privateRoom, On: true})
 	return d
 }
 
@@ -122,7 +117,7 @@ func (d *workday) pause(least, most int) {
 
 // spawn adds a script.
 func (d *workday) spawn(script func()) {
-	next, _ := iter.Pull(func(yield func(time.Duration) bool) { // play runs each script to its end
+	next, _ := iter.Pull(func(yield func(time.Duration) bool) { // run plays each script to its end
 		d.yield = yield
 		script()
 	})
@@ -139,13 +134,8 @@ func (d *workday) repeat(least, most int, act func()) {
 	})
 }
 
-func (d *workday) play() {
-	n3 := d.nodes["n3"].server
-	outsider := d.addActor("eve", "JSON")
-	bot := n3.Bot(outsider.login, "")
-	d.repeat(300, 3000, d.sendMessage)
-	d.repeat(300, 3500, d.disturb)
-	d.repeat(500, 8000, d.slowDown)
+// run plays all scripts to their ends.
+func (d *workday) run() {
 	for len(d.scripts) > 0 {
 		s := slices.MinFunc(d.scripts, func(a, b *workdayScript) int { return a.due.Compare(b.due) })
 		time.Sleep(time.Until(s.due))
@@ -158,6 +148,29 @@ func (d *workday) play() {
 		}
 		d.observe()
 	}
+}
+
+// playWriters plays TestWordsReachOnlyTheirAudience, and returns the screen of one typist.
+func (d *workday) playWriters() *scrollScreen {
+	d.typists = []*typist{
+		newTypist(d, d.addActor("alice", plainSSH, workdayRooms...)),
+		newTypist(d, d.addActor("bob", monikerChat, workdayRooms...)),
+		newTypist(d, d.addActor("carol", oneOf(d, plainSSH, monikerChat), "#dev")),
+	}
+	irc := newIRCPerson(d, d.addActor("dave", "IRC", workdayRooms...))
+	d.people = []*actor{irc.actor}
+	for _, p := range d.typists {
+		d.people = append(d.people, p.actor)
+	}
+	d.watch = func() { d.watchWriters(irc) }
+	d.commit(d.boss, fsm.SetPrivate{Room: privateRoom, On: true})
+	n3 := d.nodes["n3"].server
+	outsider := d.addActor("eve", "JSON")
+	bot := n3.Bot(outsider.login, "")
+	d.repeat(300, 3000, d.sendMessage)
+	d.repeat(300, 3500, d.disturb)
+	d.repeat(500, 8000, d.slowDown)
+	d.run()
 	d.judgeOutput(outsider, "JSON", bot.Out.String())
 	bot.Out.Clear() // other tests check the schema, which takes long
 	for _, reader := range []*actor{outsider, oneOf(d, d.actors...)} {
@@ -172,6 +185,7 @@ func (d *workday) play() {
 		}
 	}
 	d.judgeRun()
+	return d.typists[0].screen
 }
 
 // observe waits until the product is idle, and judges what it has done.
@@ -182,14 +196,18 @@ func (d *workday) observe() {
 	for _, e := range events {
 		d.follow(e)
 	}
+	if d.watch != nil {
+		d.watch()
+	}
+}
+
+// watchWriters judges what the typists and a person on IRC are shown.
+func (d *workday) watchWriters(irc *ircPerson) {
 	for _, p := range d.typists {
 		d.judgeOutput(p.actor, p.way, p.screen.fresh())
 	}
-	if d.irc == nil {
-		return
-	}
-	d.irc.receive()
-	for _, a := range d.people() {
+	irc.receive()
+	for _, a := range d.people {
 		if d.link(a).conn == nil && a.disturbed.Before(time.Now()) {
 			a.disturbed = time.Now()
 		}
@@ -228,14 +246,6 @@ func (d *workday) addActor(login, way string, rooms ...string) *actor {
 		d.world.OK(d.nodes["n3"].Inc, fsm.Detach{Session: d.sessions[a]})
 	}
 	return a
-}
-
-func (d *workday) people() []*actor {
-	all := []*actor{d.irc.actor}
-	for _, p := range d.typists {
-		all = append(all, p.actor)
-	}
-	return all
 }
 
 func (d *workday) attach(a *actor, name string) {
@@ -290,7 +300,7 @@ func (d *workday) dial(a *actor, name, node string) (*ssh.Client, error) {
 	}
 	context.AfterFunc(d.t.Context(), func() { conn.Close() })
 	d.mu.Lock()
-	d.links[a] = workdayLink{node, conn.(*fake.Conn)}
+	d.links[a] = workdayLink{node, conn.(*fake.Conn), time.Now()}
 	d.mu.Unlock()
 	c, channels, requests, err := ssh.NewClientConn(distantConn{conn}, node, testkey.ClientConfig(name, ssh.PublicKeys(testkey.Of(a.login))))
 	if err != nil {
@@ -342,7 +352,7 @@ func (d *workday) affect(people []*actor, ms int, format string, args ...any) {
 
 // sendMessage lets a user on n3 write to a room or a person. That is no reason to return a text.
 func (d *workday) sendMessage() {
-	from, to := oneOf(d, d.boss, d.extras[0], d.extras[1]), oneOf(d, d.people()...)
+	from, to := oneOf(d, d.boss, d.extras[0], d.extras[1]), oneOf(d, d.people...)
 	post, place := fsm.Post{To: to.name}, from.with(to.who)
 	if d.chance(35) {
 		place = oneOf(d, workdayRooms...)
@@ -356,11 +366,11 @@ func (d *workday) sendMessage() {
 
 // slowDown delays all commits, or the output to one person.
 func (d *workday) slowDown() {
-	a, ms := oneOf(d, d.people()...), 100+d.rand.IntN(1200)
+	a, ms := oneOf(d, d.people...), 100+d.rand.IntN(1200)
 	switch {
 	case time.Since(d.start) < peacefulStart:
 	case d.chance(25):
-		d.affect(d.people(), ms, "commits wait for %d ms", ms)
+		d.affect(d.people, ms, "commits wait for %d ms", ms)
 		d.world.Hold()
 		d.pause(ms, ms)
 		d.world.Release()
@@ -390,7 +400,7 @@ func (d *workday) disturb() {
 }
 
 func (d *workday) kick() {
-	a, place := oneOf(d, d.people()...), oneOf(d, workdayRooms[1:]...)
+	a, place := oneOf(d, d.people...), oneOf(d, workdayRooms[1:]...)
 	for _, p := range d.typists {
 		if shown := p.screen.prompt().place; p.actor == a && slices.Contains(workdayRooms[1:], shown) {
 			place = shown
@@ -407,7 +417,7 @@ func (d *workday) kick() {
 
 func (d *workday) togglePrivate() {
 	closes := !d.opened.IsZero()
-	members := slices.DeleteFunc(d.people(), func(a *actor) bool { return !a.rooms[privateRoom] })
+	members := slices.DeleteFunc(slices.Clone(d.people), func(a *actor) bool { return !a.rooms[privateRoom] })
 	d.affect(members, 0, "%s is private: %t", privateRoom, closes)
 	d.opened = time.Now()
 	if closes {
@@ -421,7 +431,7 @@ func (d *workday) passName() {
 	i := d.rand.IntN(2)
 	taker, giver := d.extras[i], d.extras[1-i]
 	name := giver.name
-	a := oneOf(d, d.people()...)
+	a := oneOf(d, d.people...)
 	if a.name != a.login && len(d.tenures[a.login]) == 1 && time.Since(d.tenures[a.name][0].since) > 2*recoveryTime {
 		name = a.login
 	} else {
@@ -457,7 +467,7 @@ func (d *workday) killNode() {
 	}
 	d.mu.Unlock()
 	d.world.Hold() // so that a dead node saves no drafts
-	for _, a := range d.people() {
+	for _, a := range d.people {
 		if link := d.link(a); slices.Contains(names, link.node) {
 			d.affect([]*actor{a}, 0, "%s dies", link.node)
 			a.died = time.Now()
