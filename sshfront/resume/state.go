@@ -44,7 +44,8 @@ type Shown struct {
 	Past  id.Event `json:"past"` // the last event
 	Reads []Read   `json:"reads"`
 
-	Sight Target `json:"sight,omitzero"` // of a line that would begin now
+	Keyed id.Event `json:"keyed,omitzero"` // the last event before the user's last key
+	Sight Target   `json:"sight,omitzero"` // of a line that would begin now
 }
 
 // Read is how far a place was read at this terminal.

@@ -85,6 +85,7 @@ func (r *resumeState) restore(was *resume.State) {
 		r.timeline.Searched = (*search.Recall)(s)
 	}
 	r.timeline.SetPast(was.Shown.Past)
+	r.timeline.Keyed = was.Shown.Keyed
 	r.timeline.SetSight(chat.Target(was.Shown.Sight))
 	for _, read := range first(was.Shown.Reads, maxReads) {
 		r.timeline.Read = r.timeline.Read.With(read.Place, read.At)
@@ -165,7 +166,7 @@ func (r *resumeState) state() resume.State {
 	if r.life.away() {
 		who.Name = r.login.absence.name.Display
 	}
-	shown := resume.Shown{Past: t.Past(), Sight: resume.Target(t.Sight()), Reads: make([]resume.Read, 0, len(t.Read))}
+	shown := resume.Shown{Past: t.Past(), Keyed: t.Keyed, Sight: resume.Target(t.Sight()), Reads: make([]resume.Read, 0, len(t.Read))}
 	for _, m := range t.Read {
 		shown.Reads = append(shown.Reads, resume.Read{Place: m.Place, At: m.At})
 	}

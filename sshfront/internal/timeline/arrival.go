@@ -152,6 +152,9 @@ func (t *Timeline) Welcome(before Visit) {
 		news = lang.New("%s since you left at %s", r.count(), t.screen.Clock(before.Left))
 	}
 	t.showRecap(r, news, false, cause)
+	if cause == ByKey {
+		t.Keyed = t.Past()
+	}
 	t.goLive(&a)
 }
 

@@ -119,26 +119,47 @@ func (t *Timeline) awaitKey(p *post) {
 // markSeen records that the user has seen messages. The caller then calls readHere.
 func (t *Timeline) markSeen(all []post) {
 	seen := map[id.Event]bool{}
-	var newest screen.Marks
 	for i := range all {
 		seen[all[i].ID] = true
-		newest = newest.With(all[i].place, all[i].ID)
-	}
-	t.unseen = slices.DeleteFunc(t.unseen, func(u unseen) bool { return seen[u.id] })
-	for _, m := range newest {
-		if m.Place == t.Place {
-			t.skipListed(seen)
-		} else {
-			t.readElsewhere(m.Place, m.At, seen)
+		if all[i].place != t.Place {
+			t.seenAhead = append(t.seenAhead, past.Ref{Place: all[i].place, ID: all[i].ID})
 		}
 	}
+	t.unseen = slices.DeleteFunc(t.unseen, func(u unseen) bool { return seen[u.id] })
+	t.skipListed(seen)
+	t.readSeenAhead(func(place string) bool {
+		return slices.ContainsFunc(all, func(p post) bool { return p.place == place })
+	})
+}
+
+// readSeenAhead moves the read positions of some other places over their seen messages. It remembers those that stay
+// unread, because another terminal may read the lines before them.
+func (t *Timeline) readSeenAhead(wanted func(place string) bool) {
+	seen := map[id.Event]bool{}
+	var newest, read screen.Marks
+	for _, m := range t.seenAhead {
+		seen[m.ID] = true
+		newest = newest.With(m.Place, m.ID)
+	}
+	for _, m := range newest {
+		if m.Place != t.Place && wanted(m.Place) {
+			t.readElsewhere(m.Place, m.At, seen)
+		}
+		read = read.With(m.Place, t.readAt(m.Place))
+	}
+	unread := slices.DeleteFunc(t.seenAhead, func(m past.Ref) bool { return !m.ID.After(read.Of(m.Place)) })
+	t.seenAhead = append([]past.Ref(nil), unread[max(0, len(unread)-maxPrinted):]...)
 }
 
 // KeyPressed reads the messages for the user that the terminal has shown by itself. It lists those again that have
 // scrolled away.
 func (t *Timeline) KeyPressed() {
 	t.screen.KeyPressed()
-	if !t.live || (len(t.unseen) == 0 && !t.overflowed) {
+	if !t.live {
+		return
+	}
+	t.Keyed = t.Past()
+	if len(t.unseen) == 0 && !t.overflowed {
 		return
 	}
 	t.forgetRead()

@@ -158,7 +158,7 @@ func (t *Timeline) listRecap(r *recap, hints int) []post {
 	for _, hit := range r.forUser {
 		switch line, private := printed[hit.ID], hit.To != ""; {
 		case r.why == continued && !hit.ID.After(r.past): // another node has printed it
-			if private || hit.Place == t.Place {
+			if hit.Place == t.Place || hit.ID.After(t.Keyed) {
 				t.awaitKey(&post{place: hit.Place, Message: hit.Message, forUser: true})
 			}
 		case line != nil && (private || r.why == continued || t.screen.Plain()): // the lines serve as the list

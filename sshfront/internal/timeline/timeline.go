@@ -71,6 +71,7 @@ type Changes struct {
 type Timeline struct {
 	Where
 	Read    screen.Marks // how far each place was read at this terminal
+	Keyed   id.Event     // the last event before the user's last key
 	Earlier []id.Session // the sessions that this terminal has had, on any node
 	Deleted id.Event     // the last deletion in the place that another session has made
 	Wrote   chat.Wrote   // who sent the user a private message last
@@ -87,6 +88,7 @@ type Timeline struct {
 	unseen     []unseen     // at most maxPrinted
 	overflowed bool         // more have come since the last key
 	unlisted   unlisted
+	seenAhead  []past.Ref // the last seen messages of other places that have stayed unread
 
 	sight     chat.Target // see Sight
 	meant     mention.Rule

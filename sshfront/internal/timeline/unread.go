@@ -242,6 +242,7 @@ func (t *Timeline) FollowReads() {
 		t.forgetRead()
 		t.readHere(id.Event{})
 	}
+	t.readSeenAhead(func(place string) bool { return t.readAt(place) != t.unread.places[place].read })
 	var moved []mention.Place
 	t.host.View(func(st *fsm.State) {
 		for place, p := range t.unread.places {
