@@ -118,6 +118,22 @@ func (q *Query) Floors(erasures []Erasure) (floors []Floor) {
 	return floors
 }
 
+// Losses returns a floor for each range of lost entries that the query's events reach into.
+func (q *Query) Losses(lost Ranges) (floors []Floor) {
+	for _, r := range lost {
+		f, misses := q.Misses(Erasure{Through: End(r.Through)})
+		f.After = End(r.After)
+		if misses && (q.Before == id.Event{} || Previous(q.Before).After(f.After)) {
+			floors = append(floors, f)
+		}
+	}
+	if len(floors) > fewRanges { // the newest ones are joined
+		floors[fewRanges-1].Through = floors[len(floors)-1].Through
+		floors = floors[:fewRanges]
+	}
+	return floors
+}
+
 // Continued returns the query for the page after p.
 func (q Query) Continued(p Page) Query {
 	if q.Forward {

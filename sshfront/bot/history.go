@@ -2,11 +2,11 @@ package bot
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"strings"
 
 	"moniker/fsm"
+	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
@@ -18,7 +18,8 @@ import (
 // The bounds of one answer with messages.
 const (
 	maxMessages = 200
-	maxPages    = 12 // of a backlog. Each has bounded work, and no events reach the bot meanwhile.
+	maxBytes    = search.PageBytes + history.MaxText
+	maxWork     = 12 * past.DefaultWork // no events reach the bot meanwhile
 )
 
 // bounds returns how many messages a request asks for, and the event at which its page begins.
@@ -37,61 +38,36 @@ func (j *job) readHistory() (step, error) {
 	if err != nil {
 		return step{}, err
 	}
-	return j.readBacklog(func(r host.Range) *host.Backlog { return j.user.Client().Backlog(c.Place, r) }, func(past.Said) bool { return false })
+	return j.listMessages(host.Selection{Place: c.Place})
 }
 
-// readMentions applies the read positions itself, too. Client.Mentions does not know those that the state has not got
-// yet, and applies none to a page that begins after an event.
 func (j *job) readMentions() (step, error) {
-	client := j.user.Client()
-	return j.readBacklog(func(r host.Range) *host.Backlog { return client.Mentions(r) }, func(m past.Said) bool {
-		return j.After == record.ID{} && !m.ID.After(j.memory.positions.latest(client, m.Place))
-	})
+	return j.listMessages(host.Selection{Mentions: true, Read: j.memory.positions.of})
 }
 
-// readBacklog answers with the newest or the oldest messages of a range. The messages that it omits count for the limit.
-func (j *job) readBacklog(open func(host.Range) *host.Backlog, omit func(past.Said) bool) (s step, err error) {
+// listMessages answers with the newest or the oldest messages of a selection, within the bounds of the request.
+func (j *job) listMessages(asked host.Selection) (s step, err error) {
 	limit, from, err := j.bounds()
 	if err != nil {
 		return s, err
 	}
-	r := host.Range{
-		After: id.Event(j.After), Before: id.Event(j.Before), Since: id.Wall(j.Since), Until: id.Wall(j.Until), Last: math.MaxInt, Backward: !j.First,
+	asked.After, asked.Before = id.Event(j.After), id.Event(j.Before)
+	asked.Since, asked.Until = id.Wall(j.Since), id.Wall(j.Until)
+	asked.Backward, asked.From = !j.First, from
+	page, next, err := j.user.Client().List(asked, past.Budget{Rows: limit, Bytes: maxBytes, Work: maxWork})
+	if err != nil {
+		return s, notIn(j.place)
 	}
-	if j.First {
-		r.After = cmp.Or(from, r.After)
-	} else {
-		r.Before = cmp.Or(from, r.Before)
+	if asked.Backward {
+		slices.Reverse(page.Messages)
 	}
-	var all []past.Said
-	b := open(r)
-	for pages := 0; !b.Done() && pages < maxPages && fitting(all, limit) == len(all); pages++ {
-		page, _, err := b.Next()
-		if err != nil {
-			return s, notIn(j.place)
-		}
-		s.found.Missing, s.found.Incomplete = s.found.Missing || len(page.Gaps) > 0, s.found.Incomplete || page.Partial != nil
-		all = append(all, page.Messages...)
-	}
-	if n := fitting(all, limit); n < len(all) {
-		all, s.found.Next = all[:n], record.ID(all[n-1].ID).String()
-	} else if !b.Done() {
-		s.found.Next = record.ID(b.Reached()).String()
-	}
-	all = slices.DeleteFunc(all, omit)
-	if r.Backward {
-		slices.Reverse(all)
-	}
-	s.found.Messages = describe(j.user.Client(), all).messages(all)
+	s.found = j.listingOf(page.Messages, next, page.Missing)
 	return s, nil
 }
 
-// fitting returns how many of the first messages an answer holds.
-func fitting(all []past.Said, limit int) (n int) {
-	for size := 0; n < min(len(all), limit) && size < search.PageBytes; n++ {
-		size += len(all[n].Text)
-	}
-	return n
+// listingOf returns an answer with messages, which are in the order oldest first.
+func (j *job) listingOf(all []past.Said, next id.Event, missing past.Missing) listing {
+	return listing{Messages: describe(j.user.Client(), all).messages(all), Next: record.ID(next).String(), Flags: missing.Flags()}
 }
 
 // searchMessages answers with a page of /search, of one place or of all.
@@ -125,13 +101,8 @@ func (j *job) searchMessages() (s step, err error) {
 	finder := search.Finder{Reader: client.Past()}
 	page := finder.Find([]search.Query{q}, before, limit)
 	all, missing := finder.Read(page.Hits)
-	if n := fitting(all, limit); n < len(all) {
-		all, page.Next = all[:n], all[n-1].ID
-	}
+	missing.Add(page.Missing)
 	slices.Reverse(all)
-	s.found = listing{
-		Messages: describe(client, all).messages(all), Next: record.ID(page.Next).String(),
-		Missing: len(page.Cut) > 0, Incomplete: past.Page{Why: cmp.Or(page.Why, missing.Why)}.Partial(),
-	}
+	s.found = j.listingOf(all, page.Next, missing)
 	return s, nil
 }

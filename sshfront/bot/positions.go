@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"moniker/fsm"
-	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/internal/host"
@@ -79,8 +78,8 @@ func positionOf(c *host.Client, place string, at id.Event) position {
 			p.ToOwner = other
 		})
 	}
-	if last := c.Past().Collect(archival.Query{Spans: past.In(place), Before: past.Next(at), Limit: 1}); len(last.Rows) > 0 {
-		p.Micros = int64(last.Rows[0].Wall)
+	if last, found := c.Past().First(past.Query{Places: past.In(place), Before: past.Next(at)}); found {
+		p.Micros = int64(last.Wall)
 	}
 	return p
 }

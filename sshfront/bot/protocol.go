@@ -6,6 +6,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/sshfront/internal/past"
 	"moniker/sshfront/record"
 )
 
@@ -115,9 +116,8 @@ type listing struct {
 	Users     []any      `json:"users,omitempty"`
 	Bans      []bar      `json:"bans,omitempty"`
 
-	Next       string `json:"next,omitempty"`       // the page after this one; absent on the last
-	Missing    bool   `json:"missing,omitempty"`    // messages of the range are no longer kept
-	Incomplete bool   `json:"incomplete,omitempty"` // another node, or this one later, may have more
+	Next string `json:"next,omitempty"` // the page after this one; absent on the last
+	past.Flags
 }
 
 // skipped reports that events are missing.

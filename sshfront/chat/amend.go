@@ -147,11 +147,11 @@ func deleteHit(c Call, n int) Outcome {
 		return c.refusef("Your last search has no message with the mark [%d]. To search: /search WORDS", n)
 	}
 	var r archival.Row
-	p := c.past().Collect(archival.Query{Everywhere: true, After: archival.Previous(at), Before: past.Next(at), Limit: 1})
-	if len(p.Rows) > 0 {
-		r = p.Rows[0]
-	} else if p.Partial() {
-		return refuse(c.Lang.Text("Nothing was deleted.") + "\n" + p.Note().In(c.Lang))
+	rows, missing := c.past().Get(past.Ref{ID: at})
+	if len(rows) > 0 {
+		r = rows[0]
+	} else if missing.Unavailable != nil {
+		return refuse(c.Lang.Text("Nothing was deleted.") + "\n" + missing.Note().In(c.Lang))
 	}
 	runs := false
 	c.View(func(st *fsm.State) { runs = st.Runs(r.Place, c.Who) })

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"moniker/fsm"
-	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/sshfront/amount"
 	"moniker/sshfront/internal/past"
@@ -129,22 +128,21 @@ func showHistory(c Call) Outcome {
 	case !ok:
 		return refuse(refusal)
 	}
-	q := archival.Query{
-		Spans: past.In(b.place), Since: b.period.Since, Until: b.period.Until, Forward: b.period != search.Period{},
-		Limit: int(min(b.n, maxHistory)), Bytes: historyBytes,
-	}
-	if b.private {
-		q.Partner = c.Who
+	q := past.Query{
+		Places: past.In(b.place), Conversations: b.private,
+		Since: b.period.Since, Until: b.period.Until, Forward: b.dated(), Filter: past.Thin(),
 	}
 	first := b.next == id.Event{}
-	page := c.past().Listing(q.Continued(archival.Page{Next: b.next}))
-	b.next = page.Next
-	out := Outcome{Bookmark: &b}
-	for _, row := range page.Rows {
-		out.Shown = append(out.Shown, Said{Place: row.Place, Message: row.Message})
+	cursor := c.past().Open(q.From(b.next))
+	rows, missing := cursor.Next(past.Budget{Rows: int(min(b.n, maxHistory)), Bytes: historyBytes})
+	if !q.Forward {
+		slices.Reverse(rows)
 	}
+	b.next = cursor.Position()
+	missing = b.relevant(c, missing, first)
+	out := Outcome{Shown: past.SaidOf(rows), Bookmark: &b}
 	var lines []string
-	for _, line := range []*lang.Phrase{anew(c, first), b.missing(c, page, first), b.end(c, page, first)} {
+	for _, line := range []*lang.Phrase{anew(c, first), searchReader(c).Explain(missing), b.end(c, len(rows), missing, first)} {
 		if line != nil {
 			lines = append(lines, line.In(c.Lang))
 		}
@@ -153,53 +151,42 @@ func showHistory(c Call) Outcome {
 	return out
 }
 
-// floor is Page.Floor, but for a floor of all places that is older than the room, or in a conversation that has not begun.
-func (b *Bookmark) floor(c Call, page past.Page) (through id.Event, cut bool) {
-	through, cut = page.Floor(b.place)
+// dated reports whether the pages are of a period, which is read from its beginning.
+func (b *Bookmark) dated() bool { return b.period != search.Period{} }
+
+// relevant returns what a page reports as missing. That is nothing from before the room was made, or of a conversation
+// that has not begun. Only the oldest page reports more than lost messages.
+func (b *Bookmark) relevant(c Call, missing past.Missing, first bool) past.Missing {
 	c.View(func(st *fsm.State) {
 		span, _ := st.Readable(c.Who, b.place)
-		cut = cut && through.After(span.After) && (page.Why != nil || slices.Contains(st.Rooms().Reads(c.Who), b.place))
+		missing = missing.In(span)
+		if !missing.NoArchive && !slices.Contains(st.Rooms().Reads(c.Who), b.place) {
+			missing.Gaps = nil
+		}
 	})
-	return through, cut
+	if (b.dated() && !first) || (!b.dated() && b.next != id.Event{}) {
+		return past.Missing{Gaps: missing.WithoutExpired().Gaps}
+	}
+	return past.Missing{Gaps: missing.Gaps, Unavailable: missing.Unavailable}
 }
 
-// missing says why a page has no older messages than those that it shows. It returns nil if there were none.
-func (b *Bookmark) missing(c Call, page past.Page, first bool) *lang.Phrase {
-	floor, cut := b.floor(c, page)
-	dated := b.period != search.Period{}
+// end says what follows a page of some messages, or that it is empty. It may return nil.
+func (b *Bookmark) end(c Call, shown int, missing past.Missing, first bool) *lang.Phrase {
+	more, dated := b.next != id.Event{}, b.dated()
 	switch {
-	case (dated && !first) || (!dated && page.More()):
-		return nil
-	case page.Partial():
-		return page.Note()
-	case cut && dated: // the floor may be before that time
-		oldest := c.past().Collect(archival.Query{Spans: past.In(b.place), After: floor, Forward: true, Limit: 1})
-		cut = !slices.ContainsFunc(oldest.Rows, func(r archival.Row) bool { return r.Wall < b.period.Since })
-	}
-	if cut {
-		return searchReader(c).NotKept(b.place)
-	}
-	return nil
-}
-
-// end says what follows a page, or that it is empty. It may return nil.
-func (b *Bookmark) end(c Call, page past.Page, first bool) *lang.Phrase {
-	_, cut := b.floor(c, page)
-	dated := b.period != search.Period{}
-	switch {
-	case page.More() && dated:
+	case more && dated:
 		return lang.New("For later ones: /history more")
-	case page.More() && int64(len(page.Rows)) < b.n:
-		return lang.New("These are the last %s. For older ones: /history more", texts.Count(len(page.Rows)))
-	case page.More() && c.Person: // a program gets what it has asked for
+	case more && int64(shown) < b.n:
+		return lang.New("These are the last %s. For older ones: /history more", texts.Count(shown))
+	case more && c.Person: // a program gets what it has asked for
 		return lang.New("For older ones: /history more")
-	case len(page.Rows) > 0 || page.Partial():
+	case shown > 0 || missing.Unavailable != nil:
 		return nil
 	case !first:
 		return lang.New("There are no more messages.")
 	case dated:
 		return lang.New("There are no messages of that time in %s.", searchReader(c).Title(b.place))
-	case cut:
+	case missing.Expired():
 		return nil
 	}
 	return lang.New("There are no messages in %s yet.", searchReader(c).Title(b.place))

@@ -79,7 +79,7 @@ func runSearch(c Call) Outcome {
 		page = finder(c).Find(queries, r.Next, search.PageHits)
 	}
 	shown, unread := finder(c).Read(page.Hits)
-	page.Why = cmp.Or(unread.Why, page.Why)
+	page.Missing.Add(unread)
 	if err != nil && len(shown) == 0 {
 		return refuse(c.Lang.Error(err))
 	}

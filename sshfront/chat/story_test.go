@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"moniker/fsm"
-	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/render"
@@ -74,7 +73,8 @@ func (s *story) enter(name, line string) {
 // last returns the last message of a user's place and conversations, if there is one.
 func (s *story) last(p *testUser) []history.Message {
 	r := past.Reader{View: func(f func(*fsm.State)) { f(s.State) }, Who: p.who}
-	return past.Messages(r.Select(archival.Query{Spans: past.In(p.place), Partner: p.who, Limit: 1}).Rows)
+	rows, _ := r.Open(past.Query{Places: past.In(p.place), Conversations: true}).Next(past.Budget{Rows: 1})
+	return past.Messages(rows)
 }
 
 // newest returns the message that a user has just written.

@@ -14,13 +14,13 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"math"
 	"slices"
 
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/sshfront/internal/past"
 	"moniker/sshfront/record"
 )
 
@@ -69,7 +69,7 @@ func (x Export) Room(ctx context.Context, name string) (Result, error) {
 	var r room.Room
 	var known bool
 	x.View(func(s *fsm.State) { r, known = s.Rooms().Room(name) })
-	done, err := x.write(ctx, nil, archival.Query{Spans: []archival.Span{{Place: name}}}, func(row *archival.Row) message {
+	done, err := x.write(ctx, "", nil, past.Query{Places: past.In(name)}, func(row *archival.Row) message {
 		return message{record.OfMessage(name, row.Message), !known || !row.ID.After(r.Made)}
 	})
 	done.Known = known
@@ -104,14 +104,15 @@ func (x Export) person(ctx context.Context, who id.Identity, authors func(*fsm.S
 		return Result{}, nil
 	}
 	var head any
-	q := archival.Query{Everywhere: true, For: who}
+	q := past.Query{Everywhere: true}
+	q.Match = func(row *archival.Row) bool { return slices.Contains(q.Authors, row.From) }
 	x.View(func(s *fsm.State) {
-		q = q.From(authors(s, who)...)
+		q.Authors = authors(s, who)
 		if p, known := personOf(s, who); known {
 			head = p
 		}
 	})
-	done, err := x.write(ctx, head, q, func(row *archival.Row) message {
+	done, err := x.write(ctx, who, head, q, func(row *archival.Row) message {
 		e := record.OfMessage(row.Place, row.Message)
 		e.Reactions = nil
 		return message{Event: e}
@@ -120,17 +121,15 @@ func (x Export) person(ctx context.Context, who id.Identity, authors func(*fsm.S
 	return done, err
 }
 
-// write writes head, unless it is nil, and the messages of a query.
+// write writes head, unless it is nil, and the messages of a query. The archive charges its search to who.
 // If the archive refuses the first page, nothing is written.
-func (x Export) write(ctx context.Context, head any, q archival.Query, line func(*archival.Row) message) (done Result, err error) {
+func (x Export) write(ctx context.Context, who id.Identity, head any, q past.Query, line func(*archival.Row) message) (done Result, err error) {
 	match := q.Match
 	q.Match = func(r *archival.Row) bool { return !r.Deleted() && (match == nil || match(r)) }
 	q.Since = x.Since
 	q.Until = x.Until
 	q.Forward = true
-	q.Limit = pageRows
-	q.Bytes = pageBytes
-	x.View(func(s *fsm.State) { q.Before = id.Event{Index: s.Applied() + 1} })
+	cursor := past.Reader{View: x.View, Archive: x.Archive, Who: who}.OpenUnchecked(ctx, q)
 	var out bytes.Buffer
 	lines := json.NewEncoder(&out)
 	if head != nil {
@@ -138,21 +137,15 @@ func (x Export) write(ctx context.Context, head any, q archival.Query, line func
 			return done, err
 		}
 	}
-	for from, first := x.Archive, true; ; first = false {
+	for !cursor.Done() {
 		if err := errors.Join(ctx.Err(), x.Continue()); err != nil {
 			return done, err
 		}
-		var p archival.Page
-		err = archival.ErrNone
-		if from != nil {
-			p, err = from.Select(ctx, q)
-		}
-		if first && errors.Is(err, archival.ErrNone) {
-			from, done.StateOnly = inState(x.View, q), true
-			p, err = from.Select(ctx, q)
-		}
-		for i := 0; i < len(p.Rows) && err == nil; i++ {
-			err = lines.Encode(line(&p.Rows[i]))
+		rows, missing := cursor.Next(past.Budget{Rows: pageRows, Bytes: pageBytes, Pages: 1})
+		done.StateOnly = done.StateOnly || missing.NoArchive
+		err = missing.Unavailable
+		for i := 0; i < len(rows) && err == nil; i++ {
+			err = lines.Encode(line(&rows[i]))
 		}
 		if err == nil && out.Len() > 0 {
 			done.Begun = true
@@ -161,61 +154,7 @@ func (x Export) write(ctx context.Context, head any, q archival.Query, line func
 		if err != nil {
 			return done, err
 		}
-		done.Messages += len(p.Rows)
-		if p.Next == (id.Event{}) {
-			return done, nil
-		}
-		q = q.Continued(p)
+		done.Messages += len(rows)
 	}
-}
-
-// kept stands in for the archive, for the pages of one query in their order. It has no texts, so that
-// a message that is deleted meanwhile is left out.
-type kept struct {
-	view func(func(*fsm.State))
-	rest []position
-}
-
-type position struct {
-	place string
-	at    id.Event
-}
-
-func inState(view func(func(*fsm.State)), q archival.Query) *kept {
-	var logs []archival.Log
-	view(func(s *fsm.State) {
-		if q.Everywhere {
-			logs = s.Logs()
-		}
-		for _, span := range q.Spans {
-			logs = append(logs, archival.Log{Place: span.Place, Messages: s.History().Last(span.Place, math.MaxInt)})
-		}
-	})
-	k, row := &kept{view: view}, new(archival.Row)
-	for _, l := range logs {
-		for _, m := range l.Messages {
-			row.Place, row.Message = l.Place, m
-			if q.Selects(row) {
-				k.rest = append(k.rest, position{l.Place, m.ID})
-			}
-		}
-	}
-	slices.SortFunc(k.rest, func(a, b position) int { return a.at.Compare(b.at) })
-	return k
-}
-
-// Select implements Archive.
-func (k *kept) Select(_ context.Context, q archival.Query) (p archival.Page, err error) {
-	k.view(func(s *fsm.State) {
-		for n, size := 0, 0; len(k.rest) > 0 && n < q.Limit && size < q.Bytes; n++ {
-			if m, _ := s.History().Find(k.rest[0].place, k.rest[0].at); !m.Deleted() {
-				p.Rows, size = append(p.Rows, archival.Row{Place: k.rest[0].place, Message: m}), size+len(m.Text)
-			}
-			p.Next, k.rest = k.rest[0].at, k.rest[1:]
-		}
-	})
-	if len(k.rest) == 0 {
-		p.Next = id.Event{}
-	}
-	return p, nil
+	return done, nil
 }

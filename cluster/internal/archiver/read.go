@@ -61,9 +61,7 @@ func (a *Archiver) Select(ctx context.Context, q archival.Query) (p archival.Pag
 		} else {
 			p, err = a.store.Select(ctx, q)
 		}
-		if floor, reaches := floorOf(q, c.Lost); reaches {
-			p.Floors = append(p.Floors, floor)
-		}
+		p.Floors = append(p.Floors, q.Losses(c.Lost)...)
 		return err
 	})
 	if err != nil {

@@ -2,13 +2,10 @@ package exec
 
 import (
 	"cmp"
-	"math"
 	"strings"
 	"time"
 
-	"moniker/fsm/room"
 	"moniker/sshfront/internal/host"
-	"moniker/sshfront/lang"
 	"moniker/sshfront/record"
 )
 
@@ -22,7 +19,7 @@ It does not make you look connected.`
 
 // mentions is tail for what is meant for the user in all places.
 func (c command) mentions() int {
-	return (&reading{c: c, mentions: true}).run(math.MaxInt, true)
+	return (&reading{c: c, mentions: true}).run(host.All, true)
 }
 
 // mentionLine returns a message as one line, which begins with the id to continue after.
@@ -30,22 +27,4 @@ func mentionLine(e record.Event) string {
 	at, text := logParts(e)
 	text += strings.TrimSuffix(quoteLine(e.Quote), "\n")
 	return e.ID.String() + " " + at + " " + cmp.Or(e.Room, "private") + " " + strings.ReplaceAll(text, "\n", " ⏎ ") + "\n"
-}
-
-// reportGaps reports each place whose history may have dropped messages for the user.
-func (r *reading) reportGaps(gaps []host.Gap) error {
-	for _, gap := range gaps {
-		n := notice{Event: record.Skipped, After: r.after, Until: record.ID(gap.Oldest.ID)}
-		if _, _, private := room.Partners(gap.Place); gap.Place == "" {
-			n.says = lang.New("mentions and private messages may be missing, because the cluster no longer keeps older messages.")
-		} else if private {
-			n.says = lang.New("private messages may be missing, because the history has dropped older ones.")
-		} else {
-			n.Room, n.says = gap.Place, lang.New("mentions may be missing, because the history of %s has dropped older messages.", gap.Place)
-		}
-		if err := r.notify(n); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"math"
 	"strings"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 	"moniker/sshfront/amount"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/search"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
@@ -69,7 +69,7 @@ const (
 	serving = "serving"
 )
 
-func (c command) history() int { return (&reading{c: c}).run(math.MaxInt, false) }
+func (c command) history() int { return (&reading{c: c}).run(host.All, false) }
 
 func (c command) tail() int { return (&reading{c: c}).run(tailed, true) }
 
@@ -114,7 +114,7 @@ func (r *reading) run(last int, mayFollow bool) int {
 		return c.misused("give --json or --raw, not both.")
 	}
 	if after != "" && r.last == last {
-		r.last = math.MaxInt
+		r.last = host.All
 	}
 	if follow {
 		return c.exit(r.follow(args))
@@ -168,16 +168,24 @@ func (r *reading) showKept(args []string) error {
 	if err := r.findPlace(args); err != nil {
 		return err
 	}
-	return r.showBacklog(r.backlog(), 0)
+	backlog := r.c.Client.Backlog(r.selection(), r.last)
+	for {
+		page, err := backlog.Next()
+		if err != nil {
+			return r.closed()
+		}
+		if err := r.showPage(page, 0, backlog.Done()); err != nil || backlog.Done() {
+			return err
+		}
+	}
 }
 
-// backlog returns the messages that the user has asked for.
-func (r *reading) backlog() *host.Backlog {
-	asked := host.Range{After: id.Event(r.after), Before: id.Event(r.before), Since: r.period.Since, Until: r.period.Until, Last: r.last}
-	if r.mentions {
-		return r.c.Client.Mentions(asked)
+// selection returns the messages that the user has asked for.
+func (r *reading) selection() host.Selection {
+	return host.Selection{
+		Place: r.place, Mentions: r.mentions,
+		After: id.Event(r.after), Before: id.Event(r.before), Since: r.period.Since, Until: r.period.Until,
 	}
-	return r.c.Client.Backlog(r.place, asked)
 }
 
 // follow shows the messages that are kept of a place, and then all its events. On a node without a
@@ -198,43 +206,41 @@ func (r *reading) follow(args []string) error {
 		if _, err := r.showHealth(); err != nil {
 			return err
 		}
-		backlog := r.backlog()
-		reader.Seek(backlog.End)
+		follower := reader.Follow(r.selection(), r.last)
 		reader.LookAt(r.place)
-		err := r.showBacklog(backlog, 0)
-		for err == nil {
-			err = r.showNext(s, reader)
+		for {
+			if err := r.showNext(s, follower); err != nil {
+				return err
+			}
 		}
-		return err
 	})
 }
 
-// showNext shows the next page of events, or waits for one.
-func (r *reading) showNext(s *session, reader *host.Reader) error {
-	if err := s.keep(); err != nil {
-		return err
+// showNext shows the next page of old messages or of events, or waits for one.
+func (r *reading) showNext(s *session, follower *host.Follower) error {
+	if follower.Live() { // old messages need no session
+		if err := s.keep(); err != nil {
+			return err
+		}
+		if shown, err := r.showHealth(); shown {
+			return err
+		}
 	}
-	if shown, err := r.showHealth(); shown {
-		return err
-	}
-	batch, more := reader.Next(reader.Head())
+	u, more, err := follower.Next()
 	switch {
-	case !r.mentions && s.Access.Live && !s.Access.Reads(r.place):
+	case err != nil, !r.mentions && s.Access.Live && !s.Access.Reads(r.place):
 		return r.closed()
 	case !more:
 		s.rest(r.outage.Next)
 		return nil
-	case batch.Lost > 0:
-		r.after, r.last = record.ID(batch.After), math.MaxInt
-		backlog := r.backlog()
-		reader.Seek(backlog.End)
-		return r.showBacklog(backlog, batch.Lost)
+	case u.Old:
+		return r.showPage(u.Page, u.Lost, follower.Live())
 	}
 	if r.mentions {
-		batch.Events = r.c.Client.Meant(batch.Events)
+		u.Events = r.c.Client.Meant(u.Events)
 	}
 	var page []byte
-	for _, e := range batch.Events {
+	for _, e := range u.Events {
 		if shown, is := record.OfEvent(e, r.c.Client.Identity()); is && (r.mentions || e.Place == r.place || e.Kind == turn.Forgotten) {
 			page = r.appendEvent(page, shown)
 		}
@@ -268,56 +274,55 @@ func (n noMajority) In(l lang.Lang) string {
 	return cmp.Or(n.CutOffIn(l), l.Text("%s cannot reach a majority", n.NodeName))
 }
 
-// showBacklog shows kept messages a page at a time, after a report of what is missing before them.
-// lost is how many events the reader has missed.
-func (r *reading) showBacklog(b *host.Backlog, lost int) error {
-	for ; ; lost = 0 {
-		kept, more, err := b.Next()
-		if err != nil {
-			return r.closed()
-		}
-		if err := r.reportMissing(kept, lost); err != nil || !more {
+// showPage shows old messages, after a report of what is missing before them. lost is how many events they stand in for.
+func (r *reading) showPage(p host.Page, lost int, last bool) error {
+	for _, n := range r.notices(p, lost) {
+		if err := r.notify(n); err != nil {
 			return err
 		}
-		var page []byte
-		r.quoter.Page = kept.Messages
-		for _, m := range kept.Messages {
-			page, r.after = r.appendEvent(page, record.OfMessage(m.Place, m.Message)), record.ID(m.ID)
-		}
-		if err := r.write(page); err != nil || b.Done() {
-			return err
-		}
-		if len(kept.Messages) == 0 { // the client's pace does not hold this search back
-			select {
-			case <-time.After(time.Until(r.c.Host.ScanTurn())):
-			case <-r.c.ctx.Done():
-				return context.Cause(r.c.ctx)
-			}
-		}
+	}
+	var out []byte
+	r.quoter.Page = p.Messages
+	for _, m := range p.Messages {
+		out = r.appendEvent(out, record.OfMessage(m.Place, m.Message))
+	}
+	if err := r.write(out); err != nil || last || len(p.Messages) > 0 {
+		return err
+	}
+	select { // the client's pace does not hold this search back
+	case <-time.After(time.Until(r.c.Host.ScanTurn())):
+		return nil
+	case <-r.c.ctx.Done():
+		return context.Cause(r.c.ctx)
 	}
 }
 
-// reportMissing reports lost events, and the messages that may be missing before a page.
-func (r *reading) reportMissing(p host.Page, lost int) error {
-	missing := notice{Event: record.Skipped, Events: lost}
-	for _, gap := range p.Gaps {
-		missing.After, missing.Until = r.after, record.ID(gap.Oldest.ID)
-		missing.says = lang.New("older messages of %s are no longer kept.", r.title())
-		if r.after != (record.ID{}) {
-			missing.says = lang.New("messages may be missing, because the history of %s does not reach back to %s.", r.title(), r.after)
+// notices returns the reports of lost events, and of the messages that may be missing before a page.
+func (r *reading) notices(p host.Page, lost int) (all []notice) {
+	skipped := notice{Event: record.Skipped, After: record.ID(p.After)}
+	for _, gap := range p.Missing.Gaps {
+		skipped.Until = record.ID(r.c.Client.Past().FirstAfter(gap).ID)
+		n := skipped
+		n.says = past.ExplainInLog(gap, r.title(), n.After, n.Until)
+		if r.mentions {
+			n.says = past.ExplainInMentions(gap)
 		}
+		if r.mentions && room.Valid(gap.Place) {
+			n.Room = gap.Place
+		}
+		all = append(all, n)
 	}
 	switch {
-	case p.Partial != nil:
-		missing.After = r.after
-		missing.Incomplete = true
-		missing.says = p.Partial
-	case r.mentions: // the history has replaced the lost events, unless it has gaps
-		return r.reportGaps(p.Gaps)
-	case lost == 0 && len(p.Gaps) == 0:
-		return nil
+	case p.Missing.Flags().Incomplete:
+		skipped.Incomplete, skipped.says = true, p.Missing.Note()
+		all = []notice{skipped}
+	case r.mentions, lost == 0: // old messages replace all that mentions has lost
+		return all
+	case len(all) == 0:
+		all = []notice{{Event: record.Skipped}}
 	}
-	return r.notify(missing)
+	all[0].Events = lost
+	return all
 }
 
 // title returns the place as users name it, as an argument of a text.

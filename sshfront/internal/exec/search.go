@@ -1,7 +1,6 @@
 package exec
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -81,13 +80,14 @@ func (c command) search() int {
 // find returns as many hits as were asked for, as one page. Each page of the finder counts as a read in the
 // rate limit.
 func (s *searching) find(q search.Query) (search.Page, error) {
-	var hits []search.Hit
-	var why error
+	var hits []past.Ref
+	var missing past.Missing
 	for before, most := id.Event(s.before), min(s.last, maxHits); ; {
 		page := s.finder.Find([]search.Query{q}, before, min(most-len(hits), hitsPerPage))
-		hits, why = append(hits, page.Hits...), cmp.Or(why, page.Why)
+		hits = append(hits, page.Hits...)
+		missing.Add(page.Missing)
 		if len(hits) == most || !page.More() {
-			page.Hits, page.Why = hits, why
+			page.Hits, page.Missing = hits, missing
 			return page, nil
 		}
 		if s.c.ctx.Err() != nil { // Throttle notices that only while it waits
@@ -106,10 +106,10 @@ func (s *searching) show(q search.Query, page search.Page) error {
 	clock := func(at id.Wall) string { return time.UnixMicro(int64(at)).UTC().Format(time.DateTime) }
 	reader := search.Reader{Lang: s.c.Client.Lang(), Now: s.c.Host.Now().UTC(), Clock: clock, Title: s.finder.Title}
 	reported := false
-	report := func(m search.Missing) error {
+	report := func(m past.Missing) error {
 		if why := reader.Explain(m); why != nil && !reported {
-			reported = m.Why != nil
-			return s.notify(notice{Event: record.Skipped, Incomplete: past.Page{Why: m.Why}.Partial(), says: why})
+			reported = m.Unavailable != nil
+			return s.notify(notice{Event: record.Skipped, Incomplete: m.Flags().Incomplete, says: why})
 		}
 		return nil
 	}

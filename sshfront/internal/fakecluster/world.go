@@ -42,7 +42,8 @@ type World struct {
 
 	DeclinePosts atomic.Pointer[error] // the error with which seats decline messages; nil if they do not
 
-	BeforeSelect func() // runs before a node reads a page of the archive; may be nil
+	BeforeSelect func()          // runs before a node reads a page of the archive; may be nil
+	Lost         archival.Ranges // of which an operator has accepted the loss
 
 	Leader  *fsm.State // has applied all entries; nil unless the replica can fall behind
 	Behind  bool
@@ -115,7 +116,9 @@ func (w *World) Select(ctx context.Context, q archival.Query) (archival.Page, er
 	if w.BeforeSelect != nil {
 		w.BeforeSelect()
 	}
-	return w.Log.Archive.Select(ctx, q)
+	p, err := w.Log.Archive.Select(ctx, q)
+	p.Floors = append(p.Floors, q.Losses(w.Lost)...)
+	return p, err
 }
 
 // Wall returns the wall clock of the world. Like a real clock, it may be read inside View.

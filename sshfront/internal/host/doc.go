@@ -18,7 +18,7 @@
 //	defer user.Close(how)
 //	user.Login(ctx, name)                  a session under a name
 //	user.Wait(cost, now), user.Propose     or user.Do, which repeats until there is an answer
-//	reader := user.NewReader()             reader.Next gives events; a Backlog gives kept messages
+//	reader := user.NewReader()             reader.Next gives events; a Follower adds old messages
 //	user.Await(), user.Yield()             before it waits for a wake-up, and for its client
 //	user.Check()                           after each wake-up: why the session has ended
 //
@@ -40,6 +40,7 @@
 //	reader.go      events; revisions.go keeps their texts current
 //	backlog.go     old messages, in pages; quote.go: those that replies answer;
 //	               mentions.go: those that are meant for a user
+//	follower.go    old messages and then events, for programs
 //	routes.go      which sessions an event is for; presence.go: which logins and logouts are announced
 //	audience.go    calls those sessions; waker.go lets only a few of them run at once
 package host

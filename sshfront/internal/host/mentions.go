@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"moniker/fsm"
-	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/turn"
@@ -21,34 +20,18 @@ func (c *Client) mentionRule() (r mention.Rule) {
 	return r
 }
 
-// Mentions returns a backlog of the messages in all places that are meant for the user: the unread ones if
-// r.After is zero, and else all after that event.
-func (c *Client) Mentions(r Range) *Backlog {
-	b := c.Backlog("", r)
+// mentions returns the places and the filter for a selection of Mentions.
+func (c *Client) mentions(s Selection) (q past.Query) {
 	rule := c.mentionRule()
-	unread := r.After == id.Event{}
-	var places []mention.Place
 	c.host.View(func(st *fsm.State) {
-		if unread {
-			places = mention.Unread(st, c.who, nil)
+		if s.After == (id.Event{}) {
+			q = rule.UnreadQuery(mention.Unread(st, c.who, s.Read))
 		} else {
-			places, b.query.Partner = mention.Since(st, c.who, r.After, nil), c.who
+			q = rule.Query(mention.Since(st, c.who, s.After, nil))
+			q.Conversations = true // also those that the state has forgotten
 		}
 	})
-	b.query.Spans = nil
-	b.query.Everywhere = false
-	b.thin = false
-	b.gaps = true
-	for _, p := range places {
-		if unread { // a quiet place has an old position, although the user has missed nothing
-			b.reported[""] = past.Later(b.reported[""], p.Read)
-		}
-		if rule.Wants(p.Name) {
-			b.query.Spans = append(b.query.Spans, archival.Span{Place: p.Name, After: p.After})
-		}
-	}
-	b.sieve = func(row *archival.Row) bool { return rule.Weigh(row.Place, &row.Message) == mention.ForUser }
-	return b
+	return q
 }
 
 // Meant returns those of a Reader's events that are new messages meant for the user.

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"moniker/fsm"
-	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/sshfront/internal/past"
@@ -67,12 +66,12 @@ func (f *Quoter) older(place string, of id.Event) (m history.Message, kept bool)
 	}
 	reader := f.Client.Past()
 	reader.Ignored = true
-	p := reader.Collect(archival.Query{Spans: past.In(place), After: archival.Previous(of), Before: past.Next(of), Limit: 1})
-	f.StateOnly = p.Partial()
-	if len(p.Rows) == 0 {
+	rows, missing := reader.Get(past.Ref{Place: place, ID: of})
+	f.StateOnly = missing.Unavailable != nil
+	if len(rows) == 0 {
 		return m, false
 	}
-	return p.Rows[0].Message, true
+	return rows[0].Message, true
 }
 
 // Quoted returns an event of a place with its quote, if it is a reply.

@@ -23,6 +23,12 @@ func (h *Host) PositionOf(st *fsm.State) Position {
 	return Position{h.Cluster.Feed().Head(), id.Event{Index: st.Applied(), Sub: math.MaxUint32}}
 }
 
+// position returns the present position. It takes the state's lock.
+func (h *Host) position() (at Position) {
+	h.View(func(st *fsm.State) { at = h.PositionOf(st) })
+	return at
+}
+
 // Reader gives a session its events. It belongs to the goroutine of its attachment.
 type Reader struct {
 	user      *Attachment
@@ -44,7 +50,7 @@ type Batch struct {
 	Until id.Event // the first event after them; zero if there is none yet
 }
 
-// NewReader returns the reader of the session. The caller calls Seek or Resume first.
+// NewReader returns the reader of the session. The caller calls Seek, Resume, Follow or FollowAfter first.
 func (a *Attachment) NewReader() *Reader {
 	a.reading = true
 	return &Reader{user: a, feed: a.client.host.Cluster.Feed()}
@@ -70,7 +76,7 @@ func (r *Reader) LookAt(place string) {
 }
 
 // Resume makes the reader continue after an event that the client has seen, on any node. It reports
-// false if the feed may lack later events. The caller then reads a Backlog, and seeks to its end.
+// false if the feed may lack later events.
 func (r *Reader) Resume(after id.Event) (whole bool) {
 	cursor, whole := r.feed.Since(after)
 	r.Seek(Position{cursor, after})

@@ -179,15 +179,12 @@ func (a Actor) lastPrivateMessage() (writer User, found bool) {
 			return writer, true
 		}
 	}
-	q := archival.Query{Partner: a.Who, Match: func(r *archival.Row) bool { return r.From != a.Who }, Limit: 1}
+	q := past.Query{Conversations: true, Match: func(r *archival.Row) bool { return r.From != a.Who }}
 	if a.Target.Shown != (id.Event{}) {
 		q.Before = past.Next(a.Target.Shown)
 	}
-	rows := a.past().Collect(q).Rows
-	if len(rows) == 0 {
-		return User{}, false
-	}
-	return User{rows[0].From, rows[0].Nick}, true
+	row, found := a.past().First(q)
+	return User{row.From, row.Nick}, found
 }
 
 // find returns a message of any place of the actor, also of an ignored user.
@@ -284,11 +281,10 @@ func (a Actor) rivalOf(c Choice, chosen id.Event) (archival.Row, bool) {
 		return r.To != "" || (r.From == a.Who && a.Seen != nil && !r.ID.After(a.Seen(r.Place)))
 	}
 	match := func(r *archival.Row) bool { return isRival(r) && onScreen(r) }
-	rows := a.past().Collect(archival.Query{Everywhere: true, After: chosen, Match: match, Limit: 1}).Rows
-	if len(rows) == 0 {
-		return row, false
+	if newer, found := a.past().First(past.Query{Everywhere: true, After: chosen, Match: match}); found {
+		return newer, true
 	}
-	return rows[0], true
+	return row, false
 }
 
 // nthLast returns the message of a choice. Deleted messages do not count.

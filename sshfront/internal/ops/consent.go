@@ -123,7 +123,7 @@ func (a Actor) ConsentToCode(code keycode.Code) error {
 		registered := func(key string) bool { return st.Lease().Row(key).Registered }
 		loses = !st.RegistersNames() && slices.ContainsFunc(st.Lease().Owned(a.Who), registered)
 	})
-	loses = loses || a.mayFind(archival.Query{Partner: a.Who}) ||
+	loses = loses || a.mayFind(past.Query{Conversations: true}) ||
 		slices.ContainsFunc(rooms, func(name string) bool { return a.closingOf(name, a.Who).loses })
 	if !loses {
 		return nil
@@ -180,16 +180,16 @@ func countOfMessages(n int, exact bool) *lang.Phrase {
 
 // mayHaveMessages reports whether a place has a message, or the archive cannot be read.
 func (a Actor) mayHaveMessages(place string) bool {
-	return a.mayFind(archival.Query{Spans: past.In(place)})
+	return a.mayFind(past.Query{Places: past.In(place)})
 }
 
 // mayFind reports whether a query finds a message, or the archive cannot be read.
-func (a Actor) mayFind(q archival.Query) bool {
+func (a Actor) mayFind(q past.Query) bool {
 	reader := a.past()
 	reader.Ignored = true
-	q.Limit = 1
-	p := reader.Select(q)
-	return len(p.Rows) > 0 || p.More() || p.Partial()
+	cursor := reader.Open(q)
+	rows, missing := cursor.Next(past.Budget{Rows: 1, Pages: 1})
+	return len(rows) > 0 || !cursor.Done() || missing.Unavailable != nil
 }
 
 // EmptiedBy returns the rooms that lose all their messages if a user leaves, because they close and have a retention period.

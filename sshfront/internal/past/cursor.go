@@ -19,10 +19,10 @@ const (
 	DefaultWork = 2 << 20
 )
 
-// How much a page has at most beyond what is asked for, to make up for the rows that a filter refuses.
+// The size of a page of which few rows or none are returned.
 const (
-	maxExtraRows  = 16384
-	maxExtraBytes = 2 << 20
+	scanRows  = 16384
+	scanBytes = 2 << 20
 )
 
 // Query selects old messages. A zero bound is open. Deleted messages are rows, unless Match or Filter refuses them.
@@ -59,6 +59,9 @@ func (q Query) From(position id.Event) Query {
 	return q
 }
 
+// Undeleted is a Match that refuses deleted messages.
+func Undeleted(row *archival.Row) bool { return !row.Deleted() }
+
 // Budget bounds one call of Next. Only Rows must be set.
 type Budget struct {
 	Rows  int
@@ -82,13 +85,14 @@ func (s *size) add(row *archival.Row) {
 // Cursor reads the messages of a query in their order. It holds no rows between calls, so each call returns the present
 // texts and checks the present rights. Its methods take the state's lock.
 type Cursor struct {
-	read    func(archival.Query) Page
+	read    func(archival.Query) page
 	who     id.Identity
 	rest    Query   // what has not been looked at
 	time    id.Wall // of the last message that was looked at
 	done    bool
 	reached id.Event
 	skipped bool       // the archive was unavailable for a page, so reached stays
+	taken   size       // of the last page
 	refused size       // by the filter, of the last page
 	gaps    *gapFilter // nil if gaps are not reported
 }
@@ -98,7 +102,7 @@ func (r Reader) Open(q Query) *Cursor {
 	if q.Forward && q.Before == (id.Event{}) {
 		r.View(func(st *fsm.State) { q.Before = Next(archival.End(st.Applied())) })
 	}
-	c := &Cursor{read: r.Select, who: r.Who, rest: q, gaps: &gapFilter{reader: r}}
+	c := &Cursor{read: r.read, who: r.Who, rest: q, gaps: &gapFilter{reader: r}}
 	c.done = q.Before != id.Event{} && !q.Before.After(Next(q.After))
 	c.reached = c.edge()
 	return c
@@ -140,7 +144,7 @@ func (c *Cursor) Next(b Budget) (rows []archival.Row, missing Missing) {
 		atGap := b.StopAtGap && p.endBeforeGap(c.rest.After)
 		c.take(&p, &got)
 		c.advance(p)
-		missing.Add(missingOf(p.Why, c.gaps.passed(c.rest, c.done, p.Floors)))
+		missing.Add(missingOf(p.err, c.gaps.passed(c.rest, c.done, p.Floors)))
 		if atGap || got.work >= cmp.Or(b.Work, DefaultWork) || time.Since(began) > maxTime {
 			break
 		}
@@ -156,19 +160,31 @@ type batch struct {
 	full        bool
 }
 
-// ask returns the query for the next page. Pages grow while the filter refuses most of their rows.
+// extra estimates how much the filter will refuse until a batch is full. Pages grow while it refuses all their rows.
+func (c *Cursor) extra(got *batch) (rows, bytes int) {
+	pages := 3.0 // like the last one
+	if c.taken.rows > 0 {
+		pages = min(pages, float64(got.Rows-len(got.rows))/float64(c.taken.rows))
+	}
+	if c.taken.bytes > 0 && got.Bytes > 0 {
+		pages = min(pages, float64(got.Bytes-got.bytes)/float64(c.taken.bytes))
+	}
+	return int(pages * float64(c.refused.rows)), int(pages * float64(c.refused.bytes))
+}
+
+// ask returns the query for the next page.
 func (c *Cursor) ask(got *batch) archival.Query {
-	const growth = 3
+	extraRows, extraBytes := c.extra(got)
 	q := &c.rest
 	ask := archival.Query{
 		Spans: q.Places, Everywhere: q.Everywhere, For: c.who,
 		After: q.After, Before: q.Before, Since: q.Since, Until: q.Until, Forward: q.Forward,
 		Match: q.Match, Terms: q.Terms, Authors: q.Authors, Names: q.Names,
-		Limit: min(got.Rows-len(got.rows), maxExtraRows) + min(growth*c.refused.rows, maxExtraRows),
-		Bytes: maxExtraBytes,
+		Limit: min(got.Rows-len(got.rows), scanRows) + min(extraRows, scanRows),
+		Bytes: scanBytes,
 	}
 	if got.Bytes > 0 {
-		ask.Bytes = got.Bytes - got.bytes + min(growth*c.refused.bytes, maxExtraBytes)
+		ask.Bytes = got.Bytes - got.bytes + min(extraBytes, scanBytes)
 	}
 	if q.Conversations {
 		ask.Partner = c.who
@@ -177,11 +193,11 @@ func (c *Cursor) ask(got *batch) archival.Query {
 }
 
 // take adds the rows of a page to a batch. If they do not all fit, it ends the page before the first that is left.
-func (c *Cursor) take(p *Page, got *batch) {
-	c.refused = size{}
+func (c *Cursor) take(p *page, got *batch) {
+	c.taken, c.refused = size{}, size{}
 	last, at := c.edge(), c.time
-	if c.rest.Filter == nil {
-		got.rows = slices.Grow(got.rows, len(p.Rows))
+	if len(got.rows) == 0 {
+		got.rows = p.Rows[:0] // most calls need one page, and no copy of it
 	}
 	for i := range p.Rows {
 		row := &p.Rows[i]
@@ -195,6 +211,7 @@ func (c *Cursor) take(p *Page, got *batch) {
 			c.refused.add(row)
 			continue
 		}
+		c.taken.add(row)
 		got.rows = append(got.rows, *row)
 		got.bytes += len(row.Text)
 		got.full = len(got.rows) == got.Rows || (got.Bytes > 0 && got.bytes >= got.Bytes)
@@ -203,11 +220,11 @@ func (c *Cursor) take(p *Page, got *batch) {
 }
 
 // advance moves the cursor past a page.
-func (c *Cursor) advance(p Page) {
+func (c *Cursor) advance(p page) {
 	c.rest = c.rest.From(p.Next)
 	c.time = p.Reach
 	c.done = p.Next == id.Event{}
-	c.skipped = c.skipped || missingOf(p.Why, nil).Unavailable != nil
+	c.skipped = c.skipped || missingOf(p.err, nil).Unavailable != nil
 	switch {
 	case c.skipped:
 	case !c.done:
@@ -220,7 +237,7 @@ func (c *Cursor) advance(p Page) {
 }
 
 // endBeforeGap ends a forward page, which begins after an event, where lost messages begin. It reports whether it did.
-func (p *Page) endBeforeGap(after id.Event) (ended bool) {
+func (p *page) endBeforeGap(after id.Event) (ended bool) {
 	for _, f := range p.Floors {
 		if f.After.After(after) && (p.Next == id.Event{} || !f.After.After(p.Next)) {
 			p.Rows = slices.DeleteFunc(p.Rows, func(row archival.Row) bool { return row.ID.After(f.After) })

@@ -1,9 +1,13 @@
 package past
 
 import (
+	"cmp"
+	"context"
 	"slices"
 
+	"moniker/fsm"
 	"moniker/fsm/archival"
+	"moniker/fsm/history"
 	"moniker/fsm/id"
 )
 
@@ -16,8 +20,8 @@ type gapFilter struct {
 	seen   map[Gap]bool
 }
 
-// passed returns the floors that a cursor has newly come to, if they may hide messages of its period. rest is what the
-// cursor has not looked at, unless it is done.
+// passed returns the floors that a cursor has newly come to, newest first, if they may hide messages of its period.
+// rest is what the cursor has not looked at, unless it is done.
 func (f *gapFilter) passed(rest Query, done bool, floors []archival.Floor) (gaps []Gap) {
 	if f == nil {
 		return nil
@@ -34,8 +38,11 @@ func (f *gapFilter) passed(rest Query, done bool, floors []archival.Floor) (gaps
 			f.seen = map[Gap]bool{}
 		}
 		f.seen[g] = true
-		gaps = append(gaps, g)
+		if !covered(g, rest, floors) {
+			gaps = append(gaps, g)
+		}
 	}
+	slices.SortStableFunc(gaps, func(a, b Gap) int { return b.Through.Compare(a.Through) })
 	// A gap has no time, but it is outside the period if a message lies between the two.
 	if len(gaps) > 0 && rest.Since != 0 {
 		earlier := f.nearest(rest, Query{Until: rest.Since})
@@ -48,6 +55,18 @@ func (f *gapFilter) passed(rest Query, done bool, floors []archival.Floor) (gaps
 	return gaps
 }
 
+// covered reports whether all that a gap hides from a query has expired with another floor.
+func covered(g Gap, q Query, floors []archival.Floor) bool {
+	onePlace := len(q.Places) == 1 && !q.Conversations && !q.Everywhere
+	if !onePlace && !g.Lost() {
+		return false
+	}
+	return slices.ContainsFunc(floors, func(other Gap) bool {
+		higher := cmp.Or(other.Through.Compare(g.Through), cmp.Compare(other.Place, g.Place)) > 0
+		return higher && !other.Lost() && (onePlace || other.Place == "")
+	})
+}
+
 // nearest returns the first message of a period in the places of a query, or zero.
 func (f *gapFilter) nearest(places, period Query) id.Event {
 	period.Places = places.Places
@@ -57,4 +76,48 @@ func (f *gapFilter) nearest(places, period Query) id.Event {
 	r.Ignored = true
 	row, _ := r.First(period)
 	return row.ID
+}
+
+// FirstAfter returns the oldest message that is kept after a gap. Only its ID and Wall are set. They are zero if there
+// is none.
+func (r Reader) FirstAfter(g Gap) history.Message {
+	if g.Place == "" && !g.Lost() {
+		oldest, _ := r.Begins(archival.Previous(g.Through), 0)
+		return oldest
+	}
+	r.Ignored = true
+	row, _ := r.First(Query{Places: In(g.Place), Everywhere: g.Place == "", After: g.Through, Forward: true})
+	return history.Message{ID: row.ID, Wall: row.Wall}
+}
+
+// Begins returns when the history of all places begins, and reports whether the cluster may have dropped
+// messages up to there that came after an event and after a time. Only ID and Wall of the message are set. They
+// are zero if no message is kept.
+func (r Reader) Begins(after id.Event, since id.Wall) (oldest history.Message, cut bool) {
+	archived := false
+	r.View(func(st *fsm.State) {
+		oldest, cut = st.HistoryBegins()
+		archived = r.Archive != nil && st.HasArchive()
+	})
+	if oldest.ID != (id.Event{}) && (!oldest.ID.After(after) || oldest.Wall <= since) {
+		return history.Message{}, false
+	}
+	if archived {
+		ctx, cancel := context.WithTimeout(context.Background(), maxWait)
+		defer cancel()
+		q := archival.Query{Everywhere: true, After: after, Forward: true, Limit: 1}
+		p, _ := r.Archive.Select(ctx, q) // the readers of places report a failure
+		cut = len(p.Floors) > 0
+		for _, f := range p.Floors {
+			q.After = Later(q.After, f.Through)
+		}
+		if cut && len(p.Rows) > 0 && !p.Rows[0].ID.After(q.After) {
+			p, _ = r.Archive.Select(ctx, q) // a lost range has older messages before it
+		}
+		oldest = history.Message{}
+		if len(p.Rows) > 0 {
+			oldest = p.Rows[0].Message
+		}
+	}
+	return history.Message{ID: oldest.ID, Wall: oldest.Wall}, cut && (since == 0 || oldest.Wall > since)
 }

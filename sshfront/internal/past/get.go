@@ -30,7 +30,6 @@ type Ref struct {
 // Version that was asked for, only because the archive gave no answer in time.
 func (r Reader) Get(refs ...Ref) (rows []archival.Row, missing Missing) {
 	began := time.Now()
-	var failure error
 	for _, ref := range refs {
 		if ref.ID.Index == 0 {
 			continue
@@ -38,14 +37,9 @@ func (r Reader) Get(refs ...Ref) (rows []archival.Row, missing Missing) {
 		q := Query{Places: In(ref.Place), Everywhere: ref.Place == "", After: archival.Previous(ref.ID), Before: Next(ref.ID)}
 		found, m := r.Open(q).Next(Budget{Rows: 1})
 		rows = append(rows, found...)
-		switch {
-		case m.Unavailable != nil:
-			failure = m.Unavailable
-		case failure == nil && time.Since(began) > maxWait:
-			failure = context.DeadlineExceeded
-		}
-		if failure != nil && r.Archive != nil {
-			r.Archive = failed{failure} // each further message could wait for it again
+		r = r.After(m)
+		if m.Unavailable == nil && r.Archive != nil && time.Since(began) > maxWait {
+			r.Archive = failed{context.DeadlineExceeded}
 		}
 		if len(found) == 0 || r.Versions {
 			missing.Add(Missing{Unavailable: m.Unavailable, NoArchive: m.NoArchive})
@@ -60,6 +54,14 @@ func (r Reader) After(m Missing) Reader {
 		r.Archive = failed{m.Unavailable}
 	}
 	return r
+}
+
+// Find returns one message, for a caller to which it does not matter why Get leaves one out.
+func (r Reader) Find(place string, at id.Event) (row archival.Row, found bool) {
+	if rows, _ := r.Get(Ref{place, at}); len(rows) > 0 {
+		return rows[0], true
+	}
+	return row, false
 }
 
 // failed stands in for an archive that has given no answer.

@@ -1,6 +1,7 @@
 package past
 
 import (
+	"cmp"
 	"container/heap"
 	"math"
 	"slices"
@@ -110,13 +111,19 @@ func (k *kept) add(st *fsm.State, s archival.Span) {
 			k.floors = append(k.floors, archival.Floor{Place: s.Place, Through: archival.Previous(before)})
 		}
 	}
-	messages := st.History().After(s.Place, after)
-	if before := k.query.Before; before != (id.Event{}) {
-		n, _ := slices.BinarySearchFunc(messages, before, func(m history.Message, at id.Event) int { return m.ID.Compare(at) })
-		messages = messages[:n]
+	k.addLog(archival.Log{Place: s.Place, Messages: st.History().After(s.Place, after)})
+}
+
+// addLog takes those messages of a place that are within the query's events.
+func (k *kept) addLog(l archival.Log) {
+	before := func(at id.Event) int {
+		n, _ := slices.BinarySearchFunc(l.Messages, at, func(m history.Message, at id.Event) int { return m.ID.Compare(at) })
+		return n
 	}
-	if len(messages) > 0 {
-		k.logs = append(k.logs, archival.Log{Place: s.Place, Messages: messages})
+	l.Messages = l.Messages[before(Next(k.query.After)):]
+	l.Messages = l.Messages[:before(cmp.Or(k.query.Before, never()))]
+	if len(l.Messages) > 0 {
+		k.logs = append(k.logs, l)
 	}
 }
 

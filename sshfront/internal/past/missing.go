@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"moniker/fsm/archival"
+	"moniker/fsm/room"
 	"moniker/sshfront/lang"
+	"moniker/sshfront/record"
 )
 
 // Missing says which messages a read could not return. Its zero value means none.
@@ -57,6 +59,23 @@ func (m Missing) In(places ...archival.Span) Missing {
 	return m
 }
 
+// WithoutExpired returns what is missing for a reader that has not asked for the oldest messages, or not come to them.
+func (m Missing) WithoutExpired() Missing {
+	m.Gaps = slices.DeleteFunc(slices.Clone(m.Gaps), func(g Gap) bool { return !g.Lost() })
+	return m
+}
+
+// Flags are the JSON fields by which a program learns what is missing.
+type Flags struct {
+	Missing    bool `json:"missing,omitempty"`    // messages of the range are no longer kept
+	Incomplete bool `json:"incomplete,omitempty"` // another node, or this one later, may have more
+}
+
+// Flags returns the JSON fields.
+func (m Missing) Flags() Flags {
+	return Flags{Missing: len(m.Gaps) > 0, Incomplete: m.Unavailable != nil}
+}
+
 // Note returns a sentence about why the archive is Unavailable, or nil if it is not.
 func (m Missing) Note() *lang.Phrase {
 	switch {
@@ -79,10 +98,39 @@ func (m Missing) Explain(names func(places []string) string) *lang.Phrase {
 	switch {
 	case !m.Expired():
 		return m.Note()
+	case slices.ContainsFunc(m.Gaps, Gap.Lost):
+		return lang.New("Some messages may be missing, because a part of the archive was lost.")
 	case places[0] == "":
 		return lang.New("Older messages are no longer kept.")
 	case m.NoArchive:
 		return lang.New("Older messages of %s are no longer kept, because there is no archive below feature level 3.", names(places))
 	}
 	return lang.New("Older messages of %s are no longer kept.", names(places))
+}
+
+// ExplainInLog returns what a command says at a gap in the messages of one place. after and until are the messages
+// on either side of the gap, or zero.
+func ExplainInLog(g Gap, title any, after, until record.ID) *lang.Phrase {
+	switch {
+	case g.Lost() && after != record.ID{} && until != record.ID{}:
+		return lang.New("messages between %s and %s may be missing, because a part of the archive was lost.", after, until)
+	case g.Lost():
+		return lang.New("messages may be missing, because a part of the archive was lost.")
+	case after != record.ID{}:
+		return lang.New("messages may be missing, because the history of %s does not reach back to %s.", title, after)
+	}
+	return lang.New("older messages of %s are no longer kept.", title)
+}
+
+// ExplainInMentions returns what a command says at a gap in the messages for a user.
+func ExplainInMentions(g Gap) *lang.Phrase {
+	switch _, _, private := room.Partners(g.Place); {
+	case g.Lost():
+		return lang.New("messages may be missing, because a part of the archive was lost.")
+	case g.Place == "":
+		return lang.New("mentions and private messages may be missing, because the cluster no longer keeps older messages.")
+	case private:
+		return lang.New("private messages may be missing, because the history has dropped older ones.")
+	}
+	return lang.New("mentions may be missing, because the history of %s has dropped older messages.", g.Place)
 }

@@ -1,4 +1,5 @@
-// Package past reads old messages for a user. Only it and package export ask the archive.
+// Package past reads old messages for a user. It is the only package of the front end that asks the archive.
+// A Cursor pages over them, Reader.Get reads them by id, and Missing says what neither could return.
 //
 //   - The state decides what the user may read, before the read and again after it.
 //   - A page comes from the state if that evidently has all of it, and else from the archive. A costly search
@@ -9,7 +10,6 @@ package past
 
 import (
 	"context"
-	"errors"
 	"math"
 	"slices"
 	"time"
@@ -20,13 +20,11 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
-	"moniker/sshfront/lang"
 )
 
 const (
-	maxWait     = 5 * time.Second // for a page of the archive
-	collectTime = 2 * time.Second // after which Collect begins no further page
-	perView     = 256             // places or rows that are looked at under one hold of the state's lock
+	maxWait = 5 * time.Second // for a page of the archive
+	perView = 256             // places or rows that are looked at under one hold of the state's lock
 )
 
 // Archive has all messages of the cluster, also those that the state has dropped. It knows no rights.
@@ -49,54 +47,13 @@ type Reader struct {
 	Versions bool
 }
 
-// Page is a part of the answer to a query. Its Floors are those that the reader meets: for a Forward query
-// they are on the first page, and for another one on the last.
-type Page struct {
+// page is one answer of the state or the archive.
+type page struct {
 	archival.Page
 
-	// Why is set if the page may need the archive, and has only the state's messages. Floors then says where
+	// err is set if the page may need the archive, and has only the state's messages. Floors then says where
 	// the state's limits may have cut them.
-	Why error
-}
-
-// More reports whether there is a next page. It may have no rows.
-func (p Page) More() bool { return p.Next != id.Event{} }
-
-// Partial reports whether messages may be missing that another node, or this one later, can show.
-func (p Page) Partial() bool { return p.Why != nil && !errors.Is(p.Why, archival.ErrNone) }
-
-// Note returns a sentence about why a page is Partial, or nil.
-func (p Page) Note() *lang.Phrase {
-	switch {
-	case !p.Partial():
-		return nil
-	case errors.Is(p.Why, archival.ErrIncomplete):
-		return lang.New("Older messages may be missing for now, because this node lacks a part of its archive.")
-	}
-	return lang.New("Older messages may be missing for now, because this node cannot read its archive.")
-}
-
-// Floor returns up to which event messages of a place may be missing. It reports false if none are.
-func (p Page) Floor(place string) (through id.Event, cut bool) {
-	for _, f := range p.Floors {
-		if (f.Place == "" || f.Place == place) && f.Through.After(through) {
-			through, cut = f.Through, true
-		}
-	}
-	return through, cut
-}
-
-// join takes all but the rows of the next page.
-func (p *Page) join(next Page) {
-	p.Next, p.Reach = next.Next, next.Reach
-	if p.Why == nil {
-		p.Why = next.Why
-	}
-	for _, f := range next.Floors {
-		if !slices.Contains(p.Floors, f) {
-			p.Floors = append(p.Floors, f)
-		}
-	}
+	err error
 }
 
 // In returns the spans of whole places.
@@ -108,13 +65,12 @@ func In(places ...string) []archival.Span {
 	return spans
 }
 
-// Select returns one page, which may be short or empty although more follow. It reads those of q.Spans
+// read returns one page, which may be short or empty although more follow. It reads those of q.Spans
 // that the user may read, and of a room nothing from before it was made. q.Everywhere stands for all rooms
-// and conversations of the user, and any q.Partner for all their conversations. Deleted messages are rows,
-// unless q.Match refuses them. q.Match may be called twice for a row, and must not take the state's lock.
-func (r Reader) Select(q archival.Query) Page {
+// and conversations of the user, and any q.Partner for all their conversations.
+func (r Reader) read(q archival.Query) page {
 	k := r.look(q)
-	var p Page
+	var p page
 	scanned := k.mayBeWhole() && !k.costly()
 	if scanned {
 		p.Page = k.scan()
@@ -122,64 +78,30 @@ func (r Reader) Select(q archival.Query) Page {
 			return r.checked(p)
 		}
 	}
-	p.Why = archival.ErrNone
+	p.err = archival.ErrNone
 	if k.archived {
 		ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 		defer cancel()
 		var all archival.Page
-		all, p.Why = r.Archive.Select(ctx, k.query)
-		if p.Why == nil {
-			return r.checked(Page{Page: all})
+		all, p.err = r.Archive.Select(ctx, k.query)
+		if p.err == nil {
+			return r.checked(page{Page: all})
 		}
 	}
 	if !scanned {
 		p.Page = k.scan()
 		if k.mayBeWhole() && k.whole(p.Next) {
-			return r.checked(Page{Page: p.Page})
+			return r.checked(page{Page: p.Page})
 		}
 	}
 	p.Floors = k.floors
 	return r.checked(p)
 }
 
-// Collect is Select that joins short pages until q.Limit or q.Bytes is reached. Its work is bounded, too, so
-// its page can still be short.
-func (r Reader) Collect(q archival.Query) (all Page) {
-	for n, began := 1, time.Now(); ; n++ {
-		p := r.Select(q)
-		all.join(p)
-		all.Rows = append(all.Rows, p.Rows...)
-		bounded := q.Bytes > 0
-		for i := range p.Rows {
-			q.Bytes -= len(p.Rows[i].Text)
-		}
-		q.Limit -= len(p.Rows)
-		if !p.More() || q.Limit <= 0 || (bounded && q.Bytes <= 0) || n == maxPages || time.Since(began) > collectTime {
-			return all
-		}
-		q = q.Continued(p.Page)
-		if !bounded {
-			q.Bytes = 0
-		}
-	}
-}
-
-// Find returns a message of a place, which may be a deleted one. An empty place stands for all of the user's.
-func (r Reader) Find(place string, at id.Event) (row archival.Row, found bool) {
-	if at.Index == 0 {
-		return row, false
-	}
-	q := archival.Query{Spans: In(place), Everywhere: place == "", After: archival.Previous(at), Before: Next(at), Limit: 1}
-	if p := r.Collect(q); len(p.Rows) > 0 {
-		return p.Rows[0], true
-	}
-	return row, false
-}
-
 // Count returns how many messages of a query are not deleted, and false if there are at least so many. It gives
 // no message away, so it leaves the rights to the caller.
 func (r Reader) Count(q archival.Query) (n int, exact bool) {
-	ctx, cancel := context.WithTimeout(context.Background(), collectTime)
+	ctx, cancel := context.WithTimeout(context.Background(), maxTime)
 	defer cancel()
 	q.For = r.Who
 	archived := false
@@ -217,7 +139,7 @@ func Messages(rows []archival.Row) []history.Message {
 
 // checked removes from a page what the newest state does not let the user read. A room that was made again
 // meanwhile begins after all rows of the earlier one.
-func (r Reader) checked(p Page) Page {
+func (r Reader) checked(p page) page {
 	rows := p.Rows[:0]
 	for some := range slices.Chunk(p.Rows, perView) {
 		r.View(func(st *fsm.State) {
@@ -260,6 +182,15 @@ func (r Reader) partnerIsGone(st *fsm.State, place string) bool {
 type Said struct {
 	Place string
 	history.Message
+}
+
+// SaidOf returns the messages of rows with their places.
+func SaidOf(rows []archival.Row) []Said {
+	all := slices.Grow([]Said(nil), len(rows))
+	for i := range rows {
+		all = append(all, Said{Place: rows[i].Place, Message: rows[i].Message})
+	}
+	return all
 }
 
 // HeardReactions returns the reactions of the users whom a reader does not ignore. It does not modify all.

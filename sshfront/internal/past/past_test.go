@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -84,31 +85,32 @@ func (k *talk) reader() past.Reader {
 func TestArchiveIsAskedOnlyForWhatTheStateMayLack(t *testing.T) {
 	k := newTalk(t)
 	for _, c := range []struct {
-		q        archival.Query
-		rows     int
-		archived bool
+		q           past.Query
+		limit, rows int
+		archived    bool
 	}{
-		{archival.Query{Limit: 19}, 19, false},
-		{archival.Query{Limit: 21}, 21, true},
-		{archival.Query{Limit: 99, Forward: true, After: k.said[20]}, 19, false},
-		{archival.Query{Limit: 99, Forward: true, After: k.said[18]}, 21, true},
-		{archival.Query{Limit: 99, Before: k.said[30]}, 30, true},
+		{past.Query{}, 19, 19, false},
+		{past.Query{}, 21, 21, true},
+		{past.Query{Forward: true, After: k.said[20]}, 99, 19, false},
+		{past.Query{Forward: true, After: k.said[18]}, 99, 21, true},
+		{past.Query{Before: k.said[30]}, 99, 30, true},
 	} {
-		k.asked, c.q.Spans = 0, past.In("#ops")
-		if p := k.reader().Collect(c.q); len(p.Rows) != c.rows || k.asked > 0 != c.archived || p.Why != nil || len(p.Floors) > 0 {
-			t.Errorf("%+v: %d rows after %d pages of the archive, %v, %v", c.q, len(p.Rows), k.asked, p.Why, p.Floors)
+		k.asked, c.q.Places = 0, past.In("#ops")
+		rows, missing := k.reader().Open(c.q).Next(past.Budget{Rows: c.limit})
+		if len(rows) != c.rows || k.asked > 0 != c.archived || missing.Any() || missing.NoArchive {
+			t.Errorf("%+v: %d rows after %d pages of the archive, %+v", c.q, len(rows), k.asked, missing)
 		}
 	}
 }
 
 func TestStateAnswersIfTheArchiveDoesNot(t *testing.T) {
 	k := newTalk(t)
-	for why, partial := range map[error]bool{archival.ErrNone: false, archival.ErrIncomplete: true, context.DeadlineExceeded: true} {
+	for why, unavailable := range map[error]bool{archival.ErrNone: false, archival.ErrIncomplete: true, context.DeadlineExceeded: true} {
 		k.log.Archive.Fail(why)
-		p := k.reader().Collect(archival.Query{Everywhere: true, Limit: 99})
-		floor, _ := p.Floor("#ops")
-		if len(p.Rows) != 20 || !errors.Is(p.Why, why) || p.Partial() != partial || past.Next(floor) != k.said[20] {
-			t.Errorf("%v: %d rows, %v, %v", why, len(p.Rows), p.Why, p.Floors)
+		rows, m := k.reader().Open(past.Query{Everywhere: true}).Next(past.Budget{Rows: 99})
+		gaps := []past.Gap{{Place: "#ops", Through: archival.Previous(k.said[20])}}
+		if len(rows) != 20 || errors.Is(m.Unavailable, why) != unavailable || m.NoArchive == unavailable || !slices.Equal(m.Gaps, gaps) {
+			t.Errorf("%v: %d rows, %+v", why, len(rows), m)
 		}
 	}
 }
@@ -121,9 +123,9 @@ func TestCostlySearchAsksTheArchiveFirst(t *testing.T) {
 	for _, failure := range []error{nil, archival.ErrIncomplete} {
 		k.askedFor = ""
 		k.log.Archive.Fail(failure)
-		p := k.reader().Collect(archival.Query{Spans: past.In("#ops"), Terms: []string{"long"}, Limit: 3})
-		if len(p.Rows) != 3 || p.Why != nil || k.askedFor != alice {
-			t.Errorf("with the error %v: %d rows, %v, asked for %q", failure, len(p.Rows), p.Why, k.askedFor)
+		rows, missing := k.reader().Open(past.Query{Places: past.In("#ops"), Terms: []string{"long"}}).Next(past.Budget{Rows: 3})
+		if len(rows) != 3 || missing.Any() || k.askedFor != alice {
+			t.Errorf("with the error %v: %d rows, %v, asked for %q", failure, len(rows), missing, k.askedFor)
 		}
 	}
 }
@@ -140,8 +142,8 @@ func TestRightsAreCheckedAgainAfterTheRead(t *testing.T) {
 	} {
 		k := newTalk(t)
 		k.during = func() { change(k) }
-		if p := k.reader().Select(archival.Query{Spans: past.In("#ops"), Limit: 99}); len(p.Rows) > 0 || k.asked != 1 {
-			t.Errorf("%s: %d rows after %d pages", name, len(p.Rows), k.asked)
+		if rows, _ := k.reader().Open(past.Query{Places: past.In("#ops")}).Next(past.Budget{Rows: 99, Pages: 1}); len(rows) > 0 || k.asked != 1 {
+			t.Errorf("%s: %d rows after %d pages", name, len(rows), k.asked)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package search
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -25,21 +24,21 @@ type Finder struct{ past.Reader }
 func (f Finder) Find(queries []Query, before id.Event, limit int) (page Page) {
 	// Each query is asked alone, because the index can serve only what all hits have in common.
 	var rows []archival.Row
-	var floors []archival.Floor
 	for i, q := range slices.CompactFunc(slices.Clone(queries), Query.same) {
 		ask := f.asking(q)
 		ask.Before = before
-		ask.Limit = limit + 1
-		ask.Bytes = PageBytes + 1
 		if page.More() {
 			ask.After = archival.Previous(page.Next)
 		}
-		p := f.Collect(ask)
-		rows, page.Why = append(rows, p.Rows...), cmp.Or(page.Why, p.Why)
-		if p.More() {
-			page.Next, page.Reach = p.Next, p.Reach
-		} else if i == 0 {
-			floors = p.Floors
+		cursor := f.Open(ask)
+		found, missing := cursor.Next(past.Budget{Rows: limit + 1, Bytes: PageBytes})
+		rows = append(rows, found...)
+		if i > 0 {
+			missing.Gaps = nil
+		}
+		page.Missing.Add(missing)
+		if !cursor.Done() {
+			page.Next, page.Reach = cursor.Position(), cursor.Time()
 		}
 	}
 	slices.SortFunc(rows, func(a, b archival.Row) int { return b.ID.Compare(a.ID) })
@@ -50,11 +49,16 @@ func (f Finder) Find(queries []Query, before id.Event, limit int) (page Page) {
 			page.Next, page.Reach = rows[i-1].ID, rows[i-1].Wall
 			break
 		}
-		page.Hits = append(page.Hits, Hit{rows[i].Place, rows[i].ID})
+		page.Hits = append(page.Hits, past.Ref{Place: rows[i].Place, ID: rows[i].ID})
 	}
 	q := &queries[0]
-	if !page.More() {
-		page.Reach, page.Cut = f.oldest(q), f.cut(q, floors)
+	if q.Places != nil {
+		page.Missing = page.Missing.In(past.In(q.Places...)...)
+	}
+	if page.More() {
+		page.Missing = page.Missing.WithoutExpired()
+	} else {
+		page.Reach = f.oldest(q)
 	}
 	if page.Reach != 0 {
 		page.Reach = max(page.Reach, q.Period.Since)
@@ -62,8 +66,8 @@ func (f Finder) Find(queries []Query, before id.Event, limit int) (page Page) {
 	return page
 }
 
-// asking returns a query in the words of the archive.
-func (f Finder) asking(q Query) archival.Query {
+// asking returns a query for a cursor.
+func (f Finder) asking(q Query) past.Query {
 	ask := q.everything()
 	ask.Since = q.Period.Since
 	ask.Until = q.Period.Until
@@ -75,8 +79,8 @@ func (f Finder) asking(q Query) archival.Query {
 }
 
 // everything returns the query for all messages of the places of q.
-func (q *Query) everything() archival.Query {
-	return archival.Query{Spans: past.In(q.Places...), Everywhere: q.Places == nil, Limit: 1}
+func (q *Query) everything() past.Query {
+	return past.Query{Places: past.In(q.Places...), Everywhere: q.Places == nil}
 }
 
 // owners returns the present owners of names.
@@ -99,59 +103,22 @@ func (f Finder) owners(names []string) (all []id.Identity) {
 func (f Finder) oldest(q *Query) id.Wall {
 	ask := q.everything()
 	ask.Forward, f.Ignored = true, true
-	if rows := f.Collect(ask).Rows; len(rows) > 0 {
-		return rows[0].Wall
-	}
-	return 0
+	row, _ := f.First(ask)
+	return row.Wall
 }
-
-// cut returns the places of those floors that may hide messages of a query's period. A floor has no time, but
-// it is older than the period if a later message is.
-func (f Finder) cut(q *Query, floors []archival.Floor) (places []string) {
-	var earlier id.Event
-	if ask := q.everything(); len(floors) > 0 && q.Period.Since != 0 {
-		ask.Until, f.Ignored = q.Period.Since, true
-		if rows := f.Collect(ask).Rows; len(rows) > 0 {
-			earlier = rows[0].ID
-		}
-	}
-	for _, floor := range floors {
-		switch {
-		case earlier.After(floor.Through):
-		case floor.Place != "":
-			places = append(places, floor.Place)
-		case q.Places != nil:
-			return q.Places
-		default:
-			return []string{allPlaces}
-		}
-	}
-	return slices.Compact(slices.Sorted(slices.Values(places)))
-}
-
-func undeleted(r *archival.Row) bool { return !r.Deleted() }
 
 // Read returns the messages of hits as they are now, in the same order. It leaves out those that are deleted
 // or expired, of an ignored user, or in a place that the user may not read any more. A hit without a place is
 // looked for in all of the user's.
-func (f Finder) Read(hits []Hit) (all []past.Said, missing Missing) {
-	for _, h := range hits {
-		p := f.Collect(archival.Query{
-			Spans: past.In(h.Place), Everywhere: h.Place == allPlaces,
-			After: archival.Previous(h.ID), Before: past.Next(h.ID), Match: undeleted, Limit: 1,
-		})
-		all = appendRows(all, p.Rows)
-		if p.Partial() && len(p.Rows) == 0 {
-			missing.Why, f.Archive = p.Why, nil // each further hit could wait for the archive again
-		}
-	}
-	return all, missing
+func (f Finder) Read(hits []past.Ref) ([]past.Said, past.Missing) {
+	rows, missing := f.Get(hits...)
+	return past.SaidOf(slices.DeleteFunc(rows, archival.Row.Deleted)), missing
 }
 
 // ReadFirst is Read for the first of the hits of q, which are in the order oldest first. done is how many of them it
 // has dealt with. Of many hits it reads a page by asking q again, which is faster than a query for each.
 // A message that was edited and no longer matches is left out then.
-func (f Finder) ReadFirst(q Query, hits []Hit) (all []past.Said, done int, missing Missing) {
+func (f Finder) ReadFirst(q Query, hits []past.Ref) (all []past.Said, done int, missing past.Missing) {
 	const fewHits, pageHits, pageBytes = 16, 500, 64 << 10
 	if len(hits) <= PageHits {
 		done = min(len(hits), fewHits)
@@ -160,55 +127,43 @@ func (f Finder) ReadFirst(q Query, hits []Hit) (all []past.Said, done int, missi
 	}
 	hits = hits[:min(len(hits), pageHits)]
 	find := func(at id.Event) (int, bool) {
-		return slices.BinarySearchFunc(hits, at, func(h Hit, at id.Event) int { return h.ID.Compare(at) })
+		return slices.BinarySearchFunc(hits, at, func(h past.Ref, at id.Event) int { return h.ID.Compare(at) })
 	}
 	ask := f.asking(q)
 	ask.After, ask.Before = archival.Previous(hits[0].ID), past.Next(hits[len(hits)-1].ID)
 	ask.Forward = true
-	ask.Limit = len(hits)
-	ask.Bytes = pageBytes
-	p := f.Select(ask)
+	ask.Filter = func(row *archival.Row) bool {
+		_, is := find(row.ID)
+		return is
+	}
+	cursor := f.Open(ask)
+	rows, missing := cursor.Next(past.Budget{Rows: len(hits), Bytes: pageBytes, Pages: 1})
 	done = len(hits)
-	if p.More() {
-		done, _ = find(past.Next(p.Next))
+	if !cursor.Done() {
+		done, _ = find(past.Next(cursor.Position()))
 	}
-	if p.Partial() {
-		missing.Why = p.Why
-	}
-	return appendRows(nil, slices.DeleteFunc(p.Rows, func(r archival.Row) bool {
-		_, is := find(r.ID)
-		return !is
-	})), done, missing
-}
-
-func appendRows(all []past.Said, rows []archival.Row) []past.Said {
-	for _, r := range rows {
-		all = append(all, past.Said{Place: r.Place, Message: r.Message})
-	}
-	return all
+	return past.SaidOf(rows), done, past.Missing{Unavailable: missing.Unavailable}
 }
 
 // Around returns a message with up to n before it and n after it, oldest first. It returns none if Read
-// would leave that message out. missing says why there are fewer before it.
-func (f Finder) Around(at id.Event, n int) (all []past.Said, missing Missing) {
-	hit, missing := f.Read([]Hit{{allPlaces, at}})
+// would leave that message out. missing says why there are fewer before it, or that some among them are lost.
+func (f Finder) Around(at id.Event, n int) (all []past.Said, missing past.Missing) {
+	hit, missing := f.Read([]past.Ref{{ID: at}})
 	if len(hit) == 0 {
 		return nil, missing
 	}
-	place := hit[0].Place
-	earlier := f.Collect(archival.Query{Spans: past.In(place), Before: at, Match: undeleted, Limit: n})
-	later := f.Collect(archival.Query{Spans: past.In(place), After: archival.Previous(at), Match: undeleted, Limit: n + 1, Forward: true})
-	if len(later.Rows) == 0 || later.Rows[0].ID != at { // it has just gone
-		return nil, Missing{Why: later.Why}
+	place := past.In(hit[0].Place)
+	earlier, before := f.Open(past.Query{Places: place, Before: at, Match: past.Undeleted}).Next(past.Budget{Rows: n})
+	later, after := f.Open(past.Query{Places: place, After: archival.Previous(at), Match: past.Undeleted, Forward: true}).Next(past.Budget{Rows: n + 1})
+	if len(later) == 0 || later[0].ID != at { // it has just gone
+		return nil, past.Missing{Unavailable: after.Unavailable}
 	}
-	if len(earlier.Rows) < n {
-		missing.Why = earlier.Why
-		if _, cut := earlier.Floor(place); cut && !earlier.More() {
-			missing.Cut = []string{place}
-		}
+	if len(earlier) == n {
+		before = past.Missing{Gaps: before.WithoutExpired().Gaps}
 	}
-	slices.Reverse(earlier.Rows)
-	return appendRows(appendRows(nil, earlier.Rows), later.Rows), missing
+	before.Add(past.Missing{Gaps: after.WithoutExpired().Gaps})
+	slices.Reverse(earlier)
+	return past.SaidOf(append(earlier, later...)), before.In(place...)
 }
 
 // Title returns a place as the user names it: #ops, or @bob.

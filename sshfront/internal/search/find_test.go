@@ -40,7 +40,7 @@ func TestFinderChecksRightsItself(t *testing.T) {
 	place, f := k.say("bob", "carol", "classified"), k.finder()
 	page := f.Find([]search.Query{{Places: []string{place}}}, id.Event{}, search.PageHits)
 	around, _ := f.Around(k.last, 1)
-	if read, _ := f.Read([]search.Hit{{Place: place, ID: k.last}}); page.Hits != nil || page.Reach != 0 || read != nil || around != nil {
+	if read, _ := f.Read([]past.Ref{{Place: place, ID: k.last}}); page.Hits != nil || page.Reach != 0 || read != nil || around != nil {
 		t.Errorf("%+v, %+v, %+v", page, read, around)
 	}
 }

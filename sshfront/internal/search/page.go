@@ -18,28 +18,16 @@ const (
 	// MaxRecalled is how many hits a Recall keeps.
 	MaxRecalled = 4 * PageHits
 
-	maxNamed  = 5  // places in a sentence
-	allPlaces = "" // stands for all rooms and conversations of the user
+	maxNamed = 5 // places in a sentence
 )
-
-// Hit is a message that a search has found.
-type Hit struct {
-	Place string
-	ID    id.Event
-}
 
 // Page is a part of what a search finds.
 type Page struct {
-	Hits  []Hit    // newest first
-	Next  id.Event // the next page is older than this event; zero if this is the last page
-	Reach id.Wall  // how far back the search has looked; zero if the places have no messages
-	Missing
-}
+	Hits  []past.Ref // newest first
+	Next  id.Event   // the next page is older than this event; zero if this is the last page
+	Reach id.Wall    // how far back the search has looked; zero if the places have no messages
 
-// Missing says which older messages could not be read.
-type Missing struct {
-	Cut []string // on the last page, the places that may have had older messages in the query's period
-	Why error    // as in past.Page
+	Missing past.Missing // only the last page has the gaps of expired messages
 }
 
 // More reports whether there is a next page. That page may have no hits, because the work of a page is
@@ -81,25 +69,8 @@ func (r Reader) Searched(q Query, p Page) string {
 	return r.Lang.Text("Searched %s back to %s.", r.names(q.Places), reach)
 }
 
-// NotKept returns a sentence about places whose older messages were dropped.
-func (r Reader) NotKept(cut ...string) *lang.Phrase {
-	return lang.New("Older messages of %s are no longer kept.", r.names(cut))
-}
-
 // Explain returns a sentence about what is missing, or nil if nothing is.
-func (r Reader) Explain(m Missing) *lang.Phrase {
-	switch p := (past.Page{Why: m.Why}); {
-	case p.Partial(): // what the state has dropped is still kept
-		return p.Note()
-	case len(m.Cut) == 0:
-		return nil
-	case m.Cut[0] == allPlaces:
-		return lang.New("Older messages are no longer kept.")
-	case m.Why != nil:
-		return lang.New("Older messages of %s are no longer kept, because there is no archive below feature level 3.", r.names(m.Cut))
-	}
-	return r.NotKept(m.Cut...)
-}
+func (r Reader) Explain(m past.Missing) *lang.Phrase { return m.Explain(r.names) }
 
 // Recall records a terminal's last search. It has no text of a message, and it grants
 // nothing, so a client may bring it from another node. It never changes.
