@@ -13,6 +13,7 @@ type State struct {
 	Who     *Who       `json:"who,omitempty"`
 	Where   *Where     `json:"where,omitempty"`
 	Shown   *Shown     `json:"shown,omitempty"`
+	Printed *Printed   `json:"printed,omitempty"`
 	Typed   *Typed     `json:"typed,omitempty"`
 	Drafts  *[]Draft   `json:"drafts,omitempty"` // that wait in other places; a node of 0.2.0 leaves them as they are
 	Live    *line.Live `json:"live,omitempty"`
@@ -52,6 +53,13 @@ type Shown struct {
 type Read struct {
 	Place string   `json:"place"`
 	At    id.Event `json:"at"`
+}
+
+// Printed lets another node show what has happened to the terminal's earlier lines.
+type Printed struct {
+	Mentions []id.Event `json:"mentions,omitempty"` // the last ones in rooms
+	Hidden   id.Event   `json:"hidden,omitzero"`    // after which a focus may have hidden changes
+	Topic    uint32     `json:"topic,omitempty"`    // CRC-32 of the topic of the place
 }
 
 // Search is the last search, for its next page and for /context.

@@ -84,6 +84,10 @@ func (r *resumeState) restore(was *resume.State) {
 		s.Hits = slices.Clone(first(s.Hits, search.MaxRecalled))
 		r.timeline.Searched = (*search.Recall)(s)
 	}
+	if p := was.Printed; p != nil {
+		p.Mentions = slices.Clone(first(p.Mentions, timeline.MaxMentions))
+		r.timeline.Printed = timeline.Printed(*p)
+	}
 	r.timeline.SetPast(was.Shown.Past)
 	r.timeline.Keyed = was.Shown.Keyed
 	r.timeline.SetSight(chat.Target(was.Shown.Sight))
@@ -185,6 +189,7 @@ func (r *resumeState) state() resume.State {
 		Shown: &shown, Typed: &typed, Drafts: &drafts, Live: &live, Trouble: &trouble, History: r.sent.History,
 	}
 	st.Title = &resume.Title{Saved: r.screen.Title.Saved, Shown: r.screen.Title.Shown}
+	st.Printed = new(resume.Printed(t.Printed))
 	st.Search = (*resume.Search)(t.Searched)
 	if r.sent.History == nil || r.sent.Typed.Taken != typed.Taken { // else it is the same
 		h := ed.History()

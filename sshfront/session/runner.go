@@ -239,7 +239,7 @@ func (r *runner) show(l chat.Line, out chat.Outcome) {
 		r.screen.Answer(out.Answer)
 	}
 	if out.Focus != 0 {
-		r.timeline.Focus = out.Focus == chat.FocusOn
+		r.timeline.SetFocus(out.Focus == chat.FocusOn)
 	}
 	if out.Go == "" {
 		r.partnerIs(out.With)

@@ -140,6 +140,8 @@ func (t *Timeline) showNotice(e *turn.Event, session id.Session) {
 	case e.Kind == turn.KeyAdded || e.Kind == turn.KeyRemoved:
 		t.screen.System(t.user.Texts().KeyNotice(e, session), true)
 		return
+	case e.Kind == turn.TopicSet && e.Place == t.Place:
+		t.Printed.setTopic(e.Text)
 	case e.Kind == turn.RoomParted && mine && e.Why != 0:
 		t.barred[e.Place] = e.Why == turn.Barred
 	case e.Kind == turn.Unbanned && mine:

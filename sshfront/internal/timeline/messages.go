@@ -14,7 +14,6 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/mention"
-	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/texts"
@@ -155,6 +154,7 @@ func (t *Timeline) message(p *post) {
 	}
 	if p.forUser {
 		p.row = t.screen.TrackedMessage(&m)
+		t.Printed.add(&p.Message)
 	} else {
 		t.screen.Message(&m)
 	}
@@ -219,13 +219,6 @@ func (t *Timeline) mentioned(p *post) bool {
 	return rule.Mentions(p.place, &p.Message)
 }
 
-// inView reports whether the user is shown what happens to the messages of a place: they look at
-// it, or it is a conversation and they have no focus.
-func (t *Timeline) inView(place string) bool {
-	_, private := ops.Partner(place, t.who())
-	return place == t.Place || (private && !t.Focus)
-}
-
 // original returns the message that an event is about, or zero if it is not kept.
 func (t *Timeline) original(e *turn.Event) (m history.Message) {
 	t.host.View(func(st *fsm.State) { m, _ = st.History().Find(e.Place, e.Of) })
@@ -244,9 +237,8 @@ func (t *Timeline) amended(e *turn.Event) {
 	rule := t.rule()
 	mentions := t.unread.counts(e.Place) && e.To == "" && rule.Weigh(e.Place, &p.Message) == mention.ForUser
 	t.unread.amended(e, mentions)
-	added := mentions && !t.Focus && !slices.Contains(t.alerter.last, e.Of)
-	if !added && !t.inView(e.Place) {
-		return // the user reads the new text when they go there
+	if !t.follows(e.Place, &p.Message) || !t.admitChange(e) {
+		return // findChanges finds it when the user is back
 	}
 	if e.Text == "" && e.Place == t.Place && e.Session != t.user.Seat().Holds().Session {
 		t.Deleted = e.ID
@@ -262,6 +254,8 @@ func (t *Timeline) amended(e *turn.Event) {
 		t.screen.SystemAt(e.Wall, t.screen.Text("%s deleted an old message of their own", e.Nick), false)
 	case m.Wall == 0:
 		t.screen.SystemAt(e.Wall, t.screen.Text("%s deleted an old message of %s", e.Old, e.Nick), false)
+	case e.Place != t.Place && !isConversation(e.Place):
+		t.showDeleted([]post{{place: e.Place, Message: m}})
 	case e.By != "":
 		t.screen.SystemAt(e.Wall, t.screen.Text("%s deleted what %s said at %s", e.Old, e.Nick, at), false)
 	case e.Identity == t.who():
@@ -298,13 +292,17 @@ func (t *Timeline) locate(e *turn.Event) {
 	t.screen.SystemAt(e.Wall, t.screen.Text("That was the oldest message here."), false)
 }
 
-// cleared shows that an operator deleted many messages of a user at once.
+// cleared shows that an operator deleted many messages of a user at once. In another room, a printed mention must be gone.
 func (t *Timeline) cleared(e *turn.Event) {
 	t.unread.erased(e.Place)
-	if e.Place == t.Place {
+	n, _ := strconv.Atoi(e.Text)
+	text := t.screen.Text("%s deleted %s of %s", cmp.Or(e.ByNick, t.screen.Text("An operator")), lang.Count(n, "message"), e.Nick)
+	switch {
+	case e.Place == t.Place:
 		t.Deleted = e.ID
-		n, _ := strconv.Atoi(e.Text)
-		t.screen.SystemAt(e.Wall, t.screen.Text("%s deleted %s of %s", cmp.Or(e.ByNick, t.screen.Text("An operator")), lang.Count(n, "message"), e.Nick), false)
+		t.screen.SystemAt(e.Wall, text, false)
+	case !t.Focus && t.dropErasedMentions():
+		t.screen.SystemAt(e.Wall, e.Place+": "+text, false)
 	}
 }
 
@@ -319,7 +317,7 @@ func (t *Timeline) erased(e *turn.Event) {
 
 // reacted shows a reaction, unless its message has been deleted.
 func (t *Timeline) reacted(e *turn.Event) {
-	if !t.inView(e.Place) || t.screen.Prefs.Row.Ignoring(e.To) {
+	if (e.Place != t.Place && !isConversation(e.Place)) || !t.admitChange(e) || t.screen.Prefs.Row.Ignoring(e.To) {
 		return
 	}
 	if m := t.original(e); !m.Deleted() {

@@ -155,6 +155,7 @@ func (t *Timeline) readSeenAhead(wanted func(place string) bool) {
 // scrolled away.
 func (t *Timeline) KeyPressed() {
 	t.screen.KeyPressed()
+	defer t.readChanges()
 	if !t.live {
 		return
 	}

@@ -29,6 +29,7 @@ type recap struct {
 	missed  int    // new messages of other users, also those that are not in lines
 	skipped int    // new messages of the place from before lines
 
+	changed missedChanges
 	notes   []string      // shown below lines
 	forUser []mention.Hit // the unread messages for the user in the places in view
 }
@@ -44,7 +45,7 @@ func (r *recap) count() *lang.Phrase {
 // quiet reports whether it is certain that the user has missed nothing.
 func (r *recap) quiet() bool {
 	unsure := func(p mention.Place) bool { return p.Open() || p.Missing.Any() }
-	return r.missed+len(r.forUser) == 0 && !slices.ContainsFunc(r.news, unsure)
+	return r.missed+len(r.forUser) == 0 && !r.changed.any() && !slices.ContainsFunc(r.news, unsure)
 }
 
 // recapOf chooses what to show of a backlog. It leaves out the old messages that are in the terminal's scrollback.
@@ -75,6 +76,7 @@ func (t *Timeline) recapOf(b backlog, notes []string) recap {
 	for r.old < len(r.lines) && !rule.Heard(&r.lines[r.old].Message) { // such as the user's own, which belong above the marker
 		r.old++
 	}
+	r.changed = t.changesOf(&r)
 	return r
 }
 
@@ -129,6 +131,7 @@ func (t *Timeline) showRecap(r recap, news *lang.Phrase, needed bool, cause Caus
 		}
 		t.message(&r.lines[i])
 	}
+	t.showChanges(&r.changed, cause)
 	for _, text := range r.notes {
 		t.screen.Answer(text)
 	}
@@ -142,6 +145,7 @@ func (t *Timeline) showRecap(r recap, news *lang.Phrase, needed bool, cause Caus
 	if all := slices.Concat(r.before, here.Messages[max(0, len(here.Messages)-1):]); len(all) > 0 {
 		t.readHere(all[len(all)-1].ID)
 	}
+	t.afterChanges(&r.changed, cause)
 	t.keepFirstRoom()
 }
 

@@ -10,6 +10,7 @@
 //	timeline.go   follows the events, and reports those that are lost; gap.go counts their messages
 //	events.go     the text of each kind of event
 //	messages.go   how messages, edits and reactions are shown
+//	changed.go    the edits, deletions, reactions and topic that a terminal has missed
 //	alert.go      which messages ring, and what the desktop shows of them
 //	arrival.go    what a user is shown on entering a place; backlog.go finds its messages, recap.go shows them
 //	read.go       when a printed message counts as read
@@ -75,6 +76,7 @@ type Timeline struct {
 	Earlier []id.Session // the sessions that this terminal has had, on any node
 	Deleted id.Event     // the last deletion in the place that another session has made
 	Wrote   chat.Wrote   // who sent the user a private message last
+	Printed Printed
 
 	Searched *search.Recall // the last search; nil if there was none
 
@@ -89,6 +91,8 @@ type Timeline struct {
 	overflowed bool         // more have come since the last key
 	unlisted   unlisted
 	seenAhead  []past.Ref // the last seen messages of other places that have stayed unread
+
+	changesShown screen.Marks // the last change of each place that was shown since the last key
 
 	sight     chat.Target // see Sight
 	meant     mention.Rule
@@ -254,6 +258,7 @@ func (t *Timeline) fellBehind(after, until id.Event) {
 	rule := t.rule()
 	hits := slices.DeleteFunc(rule.Find(places), func(h mention.Hit) bool { return !h.ID.After(after) || h.ID.After(t.lost) })
 	g.show(history, missing.Unavailable == nil)
+	t.showLostChanges(history, g.after)
 	list, rest := mention.Oldest(hits, maxPrinted)
 	t.afterPrinting(t.listHits(list, rest, after), ByItself)
 	t.readHere(t.lost)

@@ -1,0 +1,338 @@
+package timeline
+
+import (
+	"cmp"
+	"hash/crc32"
+	"slices"
+
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/fsm/room"
+	"moniker/fsm/turn"
+	"moniker/sshfront/internal/mention"
+	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/screen"
+	"moniker/sshfront/lang"
+)
+
+const (
+	// MaxMentions bounds Printed.Mentions.
+	MaxMentions = 50
+
+	maxElsewhere = 50 // messages of other places whose versions are looked up at once
+	maxDeletions = 3  // of one author in one place that get a line each
+)
+
+// Printed has the facts about a terminal's earlier lines that the state cannot give.
+type Printed struct {
+	Mentions []id.Event // the last ones in rooms, whatever their texts are now; replaced, never modified
+	Hidden   id.Event   // after which a focus may have hidden changes in other places; zero if it has not
+	Topic    uint32     // CRC-32 of the topic of the user's place
+}
+
+// add records a message for the user.
+func (p *Printed) add(m *history.Message) {
+	if m.To == "" && !slices.Contains(p.Mentions, m.ID) {
+		p.Mentions = append(slices.Clip(p.Mentions[max(0, len(p.Mentions)+1-MaxMentions):]), m.ID)
+	}
+}
+
+// setTopic records a topic, and reports whether it is another one.
+func (p *Printed) setTopic(text string) bool {
+	was := p.Topic
+	p.Topic = crc32.ChecksumIEEE([]byte(text))
+	return p.Topic != was
+}
+
+// missedChanges has what happened to earlier lines while a terminal did not follow their places.
+type missedChanges struct {
+	rows    []archival.Row // edited, deleted, or the user's own with reactions
+	unsure  bool           // the archive could not say when, so the user may know some of them
+	topic   room.Topic     // zero if the terminal has shown it
+	current screen.Marks   // up to which events the changes of places are shown, once these are
+}
+
+func (c *missedChanges) any() bool { return len(c.rows) > 0 || c.topic.Nick != "" }
+
+// changeQuery selects missed changes.
+type changeQuery struct {
+	followed screen.Marks      // the places, and up to which event the user knows each
+	printing map[id.Event]bool // messages that the caller prints with their present texts
+	login    bool              // the terminal has no earlier lines
+}
+
+// follows reports whether changes of a message are shown outside a focus. They are if the message is or was shown.
+func (t *Timeline) follows(place string, m *history.Message) bool {
+	if place == t.Place || isConversation(place) || slices.Contains(t.Printed.Mentions, m.ID) {
+		return true
+	}
+	rule := t.rule()
+	return rule.Weigh(place, m) == mention.ForUser
+}
+
+// admitChange reports whether an event that changes a message is shown now, and records that it is shown or hidden.
+func (t *Timeline) admitChange(e *turn.Event) bool {
+	if t.Focus && e.Place != t.Place {
+		t.Printed.Hidden = cmp.Or(t.Printed.Hidden, archival.Previous(e.ID))
+		return false
+	}
+	t.changesShown = t.changesShown.With(e.Place, e.ID)
+	return true
+}
+
+// readChanges moves read positions past the changes that were shown, so that no login repeats them.
+func (t *Timeline) readChanges() {
+	if !t.live || len(t.changesShown) == 0 {
+		return
+	}
+	t.readUpTo(t.changesShown)
+	t.changesShown = nil
+}
+
+// readUpTo moves read positions towards some events, as far as nothing unread is before them.
+func (t *Timeline) readUpTo(marks screen.Marks) {
+	for _, m := range marks {
+		switch {
+		case !t.user.Access.Reads(m.Place):
+		case m.Place == t.Place:
+			t.readHere(m.At)
+		default:
+			t.readElsewhere(m.Place, m.At, nil)
+		}
+	}
+	t.keepFirstRoom()
+}
+
+// SetFocus begins or ends a focus. Its end shows the changes that it has hidden.
+func (t *Timeline) SetFocus(on bool) {
+	t.CatchUp()
+	t.Focus = on
+	c := t.findChanges(t.user.Client().Past(), changeQuery{followed: t.followedElsewhere(id.Event{})}, t.passed())
+	t.showChanges(&c, ByKey)
+	t.afterChanges(&c, ByKey)
+}
+
+// followedElsewhere returns the other places whose changes are due, for a terminal that has missed the events after
+// one. That is zero if it has missed none. A focus puts them off until its end.
+func (t *Timeline) followedElsewhere(after id.Event) (followed screen.Marks) {
+	after = cmp.Or(t.Printed.Hidden, after)
+	if t.Focus || after == (id.Event{}) {
+		t.Printed.Hidden = after
+		return nil
+	}
+	t.Printed.Hidden = id.Event{}
+	t.host.View(func(st *fsm.State) {
+		for _, place := range st.Rooms().Reads(t.who()) {
+			if place != t.Place {
+				followed = append(followed, screen.Mark{Place: place, At: past.Later(after, t.looked.Of(place))})
+			}
+		}
+	})
+	return followed
+}
+
+// changesOf returns the changes that a recap does not show by its messages.
+func (t *Timeline) changesOf(r *recap) missedChanges {
+	q := changeQuery{printing: map[id.Event]bool{}, login: r.why == login}
+	for i := range r.lines {
+		q.printing[r.lines[i].ID] = true
+	}
+	switch r.why {
+	case login:
+		for _, p := range r.unread {
+			q.followed = append(q.followed, screen.Mark{Place: p.Name, At: p.Read})
+		}
+	case returned:
+		for _, hit := range r.forUser {
+			q.printing[hit.ID] = true
+		}
+		fallthrough
+	default:
+		here := cmp.Or(t.looked.Of(t.Place), t.Read.Of(t.Place), r.unread[0].Read)
+		q.followed = t.followedElsewhere(r.past).With(t.Place, here)
+	}
+	c := t.findChanges(t.user.Client().Past().After(r.missing), q, t.Past())
+	if topic := t.takeTopic(); r.why.continues() { // else the heading has it
+		c.topic = topic
+	}
+	return c
+}
+
+// showLostChanges shows the changes among the events that the reader has lost after one.
+func (t *Timeline) showLostChanges(reader past.Reader, after id.Event) {
+	c := t.findChanges(reader, changeQuery{followed: t.followedElsewhere(after).With(t.Place, after)}, t.lost)
+	c.topic = t.takeTopic()
+	t.showChanges(&c, ByItself)
+	t.afterChanges(&c, ByItself)
+}
+
+// takeTopic records the topic of the user's place as printed. It returns the topic if it is new.
+func (t *Timeline) takeTopic() room.Topic {
+	var r room.Room
+	t.host.View(func(st *fsm.State) {
+		if t.user.Client().Reads(st, t.Place) {
+			r, _ = st.Rooms().Room(t.Place)
+		}
+	})
+	if !t.Printed.setTopic(r.Topic.Text) {
+		return room.Topic{}
+	}
+	return r.Topic
+}
+
+// findChanges returns the changes of a query, at least up to the event end. The state knows which messages have ever
+// changed, and only the archive knows when. If it cannot say, all of them count.
+func (t *Timeline) findChanges(reader past.Reader, q changeQuery, end id.Event) (c missedChanges) {
+	end = archival.Previous(end) // so that keepFirstRoom finds a later event
+	var here, elsewhere []past.Ref
+	for _, f := range q.followed {
+		for _, m := range t.everChanged(f.Place, q.login) {
+			switch ref := (past.Ref{Place: f.Place, ID: m}); {
+			case m.After(f.At) || q.printing[m]:
+				c.current = c.current.With(f.Place, end)
+			case f.Place == t.Place:
+				here = append(here, ref)
+			default:
+				elsewhere = append(elsewhere, ref)
+			}
+		}
+	}
+	slices.SortFunc(elsewhere, func(a, b past.Ref) int { return a.ID.Compare(b.ID) })
+	reader.Versions = true
+	rows, missing := reader.Get(append(elsewhere[max(0, len(elsewhere)-maxElsewhere):], here...)...)
+	if missing.NoArchive && q.login { // each login would repeat them
+		return c
+	}
+	for _, row := range rows {
+		unsure := row.Version == row.ID
+		if unsure || row.Version.After(q.followed.Of(row.Place)) {
+			c.rows = append(c.rows, row)
+			c.unsure = c.unsure || unsure
+			c.current = c.current.With(row.Place, end)
+		}
+	}
+	return c
+}
+
+// lastMessages returns the messages of a place among which changes are looked for. They share memory with the state.
+func (t *Timeline) lastMessages(place string) (last []history.Message) {
+	t.host.View(func(st *fsm.State) {
+		if t.user.Client().Reads(st, place) {
+			last = st.History().Last(place, maxPrinted)
+		}
+	})
+	return last
+}
+
+// everChanged returns the last messages of a place that have a change for the user, of any time. A login has only the
+// messages of other users.
+func (t *Timeline) everChanged(place string, login bool) (all []id.Event) {
+	who, last := t.who(), t.lastMessages(place)
+	for i := range last {
+		m := &last[i]
+		changed := m.Edited || m.Deleted()
+		if m.From == who {
+			changed = !login && (changed || len(past.HeardReactions(m.Reactions, t.screen.Prefs.Row)) > 0)
+		}
+		if changed && t.follows(place, m) {
+			all = append(all, m.ID)
+		}
+	}
+	return all
+}
+
+// showChanges prints missed changes. The caller then calls afterChanges.
+func (t *Timeline) showChanges(c *missedChanges, cause Cause) {
+	switch {
+	case c.unsure:
+		t.screen.Marker(t.screen.Text("may have changed meanwhile"))
+	case c.any():
+		t.screen.Marker(t.screen.Text("changed meanwhile"))
+	}
+	var deleted []post
+	for _, row := range c.rows {
+		p := post{place: row.Place, Message: row.Message, edited: t.screen.Clock(row.Wall)}
+		switch {
+		case p.Deleted():
+			deleted = append(deleted, p)
+			if p.place == t.Place {
+				t.Deleted = t.passed()
+			}
+		case !p.Edited:
+			t.showReactions(&p)
+		case cause == ByKey:
+			t.alerter.add(p.ID) // so that it does not ring
+			t.message(&p)
+		default:
+			t.message(&p)
+			t.awaitKey(&p)
+		}
+	}
+	t.showDeleted(deleted)
+	if c.topic.Nick != "" {
+		e := turn.Event{Kind: turn.TopicSet, Place: t.Place, Identity: c.topic.By, Nick: c.topic.Nick, Text: c.topic.Text}
+		t.showNotice(&e, id.Session{})
+	}
+}
+
+// afterChanges reads the changes that were printed, or lets them wait for the next key.
+func (t *Timeline) afterChanges(c *missedChanges, cause Cause) {
+	if cause == ByKey {
+		t.readUpTo(c.current)
+		return
+	}
+	for _, m := range c.current {
+		t.changesShown = t.changesShown.With(m.Place, m.At)
+	}
+}
+
+// showReactions shows all reactions to a message in one line.
+func (t *Timeline) showReactions(p *post) {
+	e := turn.Event{Place: p.place, Of: p.ID, ToNick: p.Nick, Wall: id.Wall(t.screen.Now().UnixMicro())}
+	for _, r := range p.Reactions {
+		for _, who := range r.Who {
+			t.host.View(func(st *fsm.State) {
+				person, _ := st.People().Get(who)
+				e.Text, e.Nick = r.Text, cmp.Or(person.Nick, "?")
+			})
+			t.screen.Reaction(&e, p.Text)
+		}
+	}
+	t.screen.FinishReactions()
+}
+
+// showDeleted shows that messages are deleted, and names their places. Many of one author share a line.
+func (t *Timeline) showDeleted(all []post) {
+	count := map[room.Participant]int{}
+	for _, p := range all {
+		count[room.Participant{Place: p.place, Who: p.From}]++
+	}
+	s := t.screen
+	for _, p := range all {
+		author := room.Participant{Place: p.place, Who: p.From}
+		switch n := count[author]; {
+		case n > maxDeletions:
+			s.System(s.Text("%s: %s of %s are deleted, the first from %s", t.titleOf(p.place), lang.Count(n, "message"), p.Nick, s.Clock(p.Wall)), false)
+			delete(count, author)
+		case n > 0:
+			s.System(s.Text("%s: what %s said at %s is deleted", t.titleOf(p.place), p.Nick, s.Clock(p.Wall)), false)
+		}
+	}
+}
+
+// dropErasedMentions forgets the printed mentions whose texts the state does not have, and reports whether there were any.
+func (t *Timeline) dropErasedMentions() bool {
+	was := t.Printed.Mentions
+	t.host.View(func(st *fsm.State) {
+		rooms := st.Rooms().Of(t.who())
+		t.Printed.Mentions = slices.DeleteFunc(slices.Clone(was), func(at id.Event) bool {
+			return !slices.ContainsFunc(rooms, func(name string) bool {
+				m, _ := st.History().Find(name, at)
+				return !m.Deleted()
+			})
+		})
+	})
+	return len(t.Printed.Mentions) < len(was)
+}
