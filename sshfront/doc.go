@@ -52,7 +52,7 @@
 //	nick             which names look alike; keycode: codes for another device
 //	pubkey           users' public keys as people have them, and which of them can log in
 //	internal/words   splits command lines, for both kinds of command
-//	amount           spans, sizes, numbers and on/off as people write them
+//	amount           spans, sizes, numbers and on/off as people write them; when: points in time
 //	internal/packer  cuts piped or pasted text into messages
 //	plain            what a terminal would show of a program's text; charset: its encoding
 //	safe             removes from text what others must not be shown

@@ -13,7 +13,7 @@ func Age(typed string) (time.Duration, error) {
 	if MayMeanMonths(typed) {
 		return 0, wrong(typed, minutesOrMonths)
 	}
-	return Span(typed)
+	return parseSpan(typed, lang.New("12h, 30d or 6mo"))
 }
 
 // MayMeanMonths reports whether a span has the unit m, as in 6m or 1y6m, and no hours or seconds that show it to be minutes.

@@ -63,7 +63,7 @@ func Size(typed string) (int64, error) {
 	if len(unit) == 1 && sizeUnits[unit+"ib"] > 0 {
 		return 0, wrong(typed, lang.New("can count by 1,000 or by 1,024: write %[1]sB or %[1]siB", strings.ToUpper(unit)))
 	}
-	return scaled(typed, lang.New("is not a size: write 4096, 256KiB or 50MB"), sizeUnits[unit])
+	return scaled(typed, lang.New("is not a size: write a number, with a unit such as KiB or MB"), sizeUnits[unit])
 }
 
 // unitOf returns the letters that follow a number.

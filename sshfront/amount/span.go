@@ -22,8 +22,6 @@ const (
 	longest = Forever - 1 // what Span returns for a span that does not fit into a Duration
 )
 
-var noSpan = lang.New("is not a span of time: write 30s, 10m, 2h or 7d")
-
 var spanUnits = map[time.Duration][]string{
 	time.Microsecond: {"us", "µs", "μs"},
 	time.Millisecond: {"ms", "msec", "millisecond", "milliseconds", "毫秒"},
@@ -62,6 +60,12 @@ var (
 // days and a year 365. Every number needs its unit, except 0. A span of centuries is cut to just
 // below Forever, so that the caller's limit refuses it.
 func Span(typed string) (time.Duration, error) {
+	return parseSpan(typed, lang.New("30s, 10m, 2h or 7d"))
+}
+
+// parseSpan reads a span. Its errors suggest the examples.
+func parseSpan(typed string, examples *lang.Phrase) (time.Duration, error) {
+	noSpan := lang.New("is not a span of time: write %s", examples)
 	s := clean(typed)
 	switch {
 	case s == "0":
@@ -75,7 +79,7 @@ func Span(typed string) (time.Duration, error) {
 	for apart := false; s != ""; {
 		m := firstTerm.FindStringSubmatch(s)
 		if noUnit.MatchString(s) {
-			return 0, wrong(typed, lang.New("has a number without a unit: write 30s, 10m, 2h or 7d"))
+			return 0, wrong(typed, lang.New("has a number without a unit: write %s", examples))
 		} else if m == nil {
 			return 0, wrong(typed, noSpan)
 		}

@@ -80,6 +80,20 @@ func (w *word) UnmarshalText(text []byte) error {
 	return nil
 }
 
+// timeText is a time for package when: a string, or a number such as time_us.
+type timeText string
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (t *timeText) UnmarshalJSON(data []byte) error {
+	if string(data) == `"1970-01-01T00:00:00Z"` { // the zero time of some languages is no bound
+		return nil
+	}
+	if data[0] == '"' {
+		return json.Unmarshal(data, (*string)(t))
+	}
+	return json.Unmarshal(data, (*json.Number)(t))
+}
+
 // requestID is the id of a request: a string, a number, or none. The answer has it in the same form.
 type requestID struct {
 	text   string

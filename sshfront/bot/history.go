@@ -13,6 +13,7 @@ import (
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/search"
 	"moniker/sshfront/record"
+	"moniker/sshfront/when"
 )
 
 // The bounds of one answer with messages.
@@ -52,7 +53,10 @@ func (j *job) listMessages(asked host.Selection) (s step, err error) {
 		return s, err
 	}
 	asked.After, asked.Before = id.Event(j.After), id.Event(j.Before)
-	asked.Since, asked.Until = id.Wall(j.Since), id.Wall(j.Until)
+	asked.Since, asked.Until, err = when.Range(string(j.Since), string(j.Until), j.user.Client().Now())
+	if err != nil {
+		return s, bad("The fields since and until must be times. %v", err)
+	}
 	asked.Backward, asked.From = !j.First, from
 	page, next, err := j.user.Client().List(asked, past.Budget{Rows: limit, Bytes: maxBytes, Work: maxWork})
 	if err != nil {

@@ -48,7 +48,7 @@ type request struct {
 	For    int64 // milliseconds; zero: without an end
 
 	Before       record.ID
-	Since, Until record.Time
+	Since, Until timeText
 	Limit        int
 	First        bool   // the oldest messages of the range, and not the newest
 	Joined       bool   // only the user's rooms

@@ -68,6 +68,7 @@ func (j *job) slash() (step, error) {
 	c := chat.CallOf(actor)
 	c.Warned = cmp.Or(j.asked, j.memory.question.key) // a bot has only the code of /forget to confirm
 	c.Now = j.user.Client().Now()
+	c.Clock = actor.DayAndClock
 	c.Leader = j.host.Health().Leader
 	c.Searched = m.searched
 	c.Bookmark = m.bookmark

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 	"moniker/sshfront/internal/search"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
+	"moniker/sshfront/when"
 )
 
 const (
@@ -54,7 +56,7 @@ func (c Call) bookmark() *Bookmark {
 
 func historyCommand() Command {
 	return Command{
-		Name: "history", Usage: "[#ROOM|@NAME] [N]", MaxWords: 3,
+		Name: "history", Usage: "[#ROOM|@NAME] [N]", MaxWords: 3 + when.MaxWords,
 		NeedsPlace: func(args string) bool {
 			return !strings.ContainsAny(fold(args), "#@") && !strings.EqualFold(args, moreWord)
 		},
@@ -74,15 +76,34 @@ func historyCommand() Command {
 	}
 }
 
+// joinTime returns the words of /history, with those of a time such as 5 Mar 08:00 as one. The name of one of
+// the user's rooms is never part of a time.
+func joinTime(c Call) (joined []string) {
+	for rest := c.words; len(rest) > 0; {
+		end := slices.IndexFunc(rest, func(word string) bool {
+			_, notNumber := amount.Number(word)
+			_, notOwn := ownPlace(c, word)
+			return notNumber != nil && notOwn == nil
+		})
+		if end < 0 {
+			end = len(rest)
+		}
+		n := when.Words(rest[:end], c.Now.Location())
+		joined, rest = append(joined, strings.Join(rest[:n], " ")), rest[n:]
+	}
+	return joined
+}
+
 // historyArgs returns the page that the words of /history ask for. A room of the user's may be named without #,
 // also if it is called like a date. An empty refusal stands for the usage.
 func historyArgs(c Call) (b Bookmark, refusal string, ok bool) {
 	b = Bookmark{command: c.command.Name, typedIn: c.Place, place: c.Place, private: c.With == ""}
 	var named, more bool
-	for _, word := range c.words {
+	for _, word := range joinTime(c) {
 		n, notNumber := amount.Number(word)
 		place, notOwn := ownPlace(c, word)
-		period, dated, notDate := search.Date(word, c.Now)
+		at, notDate := when.Parse(word, c.Now)
+		dated := !errors.As(notDate, new(when.NotTimeError))
 		switch {
 		case !named && startsWith(word, "#@") && notOwn != nil:
 			return b, c.Lang.Error(notOwn), false
@@ -97,8 +118,11 @@ func historyArgs(c Call) (b Bookmark, refusal string, ok bool) {
 		case notNumber == nil || startsWith(word, "#@") || (dated && b.period != search.Period{}):
 			return b, "", false
 		case dated && notDate == nil:
-			b.period = period
-		case dated && strings.ContainsAny(word[1:], "-/年月日m"), dated && !startsWith(word, "0123456789"):
+			b.period.Since = when.Bound(at.Start)
+			if !at.IsInstant() {
+				b.period.Until = when.Bound(at.End)
+			}
+		case dated && strings.ContainsAny(word[1:], "-/: 年月日m"), dated && !startsWith(word, "0123456789"):
 			return b, c.Lang.Error(notDate), false
 		default:
 			return b, c.Lang.Text("%s.", notNumber) + "\n" + explain(c, c.command), false

@@ -30,7 +30,7 @@ func localeOf(env map[string]string) string {
 	return cmp.Or(env["LC_ALL"], env["LC_MESSAGES"], env["LANG"])
 }
 
-var chineseDates = strings.NewReplacer("Mon 2 Jan 2006", "2006年1月2日 Mon", "Mon 2 Jan", "1月2日 Mon", "2 Jan", "1月2日")
+var chineseDates = strings.NewReplacer("Mon 2 Jan 2006", "2006年1月2日 Mon", "Mon 2 Jan", "1月2日 Mon", "2 Jan 2006", "2006年1月2日", "2 Jan", "1月2日")
 
 // Time is time.Time.Format in the language l, for layouts that write a day as "Mon 2 Jan 2006" does, or
 // as a part of that.

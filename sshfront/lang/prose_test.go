@@ -26,7 +26,7 @@ var untranslated = map[string]string{
 	"the command line of moniker is English":   "chat.Command chat.readLine",
 	"the terminal cannot show Chinese":         "session.garbled session.notUTF8",
 	"translated as a duration or a time":       "render/format.go",
-	"keys, input and keywords, but not output": "lang amount.numberWords amount.foreverWords amount.termPattern search.periodOf markup/code.go keycode.Proof",
+	"keys, input and keywords, but not output": "lang amount.numberWords amount.foreverWords amount.termPattern markup/code.go keycode.Proof",
 }
 
 var prose = regexp.MustCompile(`(^|[^%\w])[A-Za-z]{2,}[,.:]? [a-z]{2,}\b|^[,.;:]? \(?[a-z]{2,}|^[A-Za-z]{2,} $|%[sdqv] [a-z]{2,}|[a-z]{2,} %[sdqv]`)

@@ -46,7 +46,7 @@ func (i *ID) UnmarshalText(text []byte) error {
 	entry, number, _ := strings.Cut(string(text), "-")
 	index, err := strconv.ParseUint(entry, 10, 64)
 	sub, err2 := strconv.ParseUint(number, 10, 32)
-	if err != nil || err2 != nil {
+	if err != nil || err2 != nil || (sub > 0 && number[0] == '0') { // 2026-01 is a month
 		return lang.New("an ID of an event is two numbers, such as 1042-1")
 	}
 	*i = ID{Index: id.Index(index), Sub: uint32(sub)}

@@ -69,8 +69,8 @@ func Thousands(n int64) string { return lang.Thousands(n) }
 func Plural(n int, what string) string { return lang.Count(n, what).In(lang.English) }
 
 // Clock formats t in the reader's time zone for use in a sentence. The day is included if it
-// is not today's: 10:31, Tue 10:31 within six days, else 6 Jan 10:31. The time before a line
-// comes from Stamp.
+// is not today's: 10:31, Tue 10:31 within six days, else 6 Jan 10:31, with the year if it is not the
+// current one. The time before a line comes from Stamp.
 func (st Style) Clock(t, now time.Time) string { return st.clock(t, now, "15:04") }
 
 // Stamp formats t for the clock column: like Clock, with seconds, or empty, depending on the
@@ -92,6 +92,8 @@ func (st Style) clock(t, now time.Time, layout string) string {
 		return t.Format(layout)
 	case days > 0 && days < 7:
 		return st.Lang.Time(t, "Mon "+layout)
+	case t.Year() != now.Year():
+		return st.Lang.Time(t, "2 Jan 2006 "+layout)
 	}
 	return st.Lang.Time(t, "2 Jan "+layout)
 }

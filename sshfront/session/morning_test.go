@@ -368,7 +368,7 @@ func TestLostMessagesAreReportedInARoomThatKeepsNothing(t *testing.T) {
 
 func TestUnreadPlacesLeaveRoomForThePick(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
-		alice.talk.ch.Terminal.Resize(70, 24)
+		alice.talk.ch.Terminal.Resize(75, 24) // five cells are for the year, because the virtual clock is in another one
 		r.chatter("#lobby", 100)
 		r.bobSays("can we move it to Friday?")
 		shown := alice.fresh()

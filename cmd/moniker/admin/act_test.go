@@ -72,7 +72,7 @@ func TestAudit(t *testing.T) {
 		`{"time":"2026-01-06T11:52:08Z","by":"`+string(alice)+`","by_nick":"alice","uid":null,"user":null,"address":"192.0.2.7","node":"n1","command":"ban add mallory --for 2h --reason spam","exit_status":0,"error":null}]`+"\n", "")
 	for line, want := range map[string]string{
 		"": "node ban", "--last 1": "ban", "--last 9": "node ban", "--since 5m": "ban", "--since 2h": "node ban",
-		"--since 2026-01-06T11:00:00Z": "ban", "--since 2026-01-06T11:52:09Z": "",
+		"--since yesterday": "node ban", "--since 11:52:08": "ban", "--since 2026-01-06T11:00:00Z": "ban", "--since 2026-01-06T11:52:09Z": "",
 		"--by Alice": "ban", "--by " + string(alice): "ban", "--by SHA256:JKd708Me": "ban", "--by carol": "node", "--by uid:1000": "node", "--by uid:1": "",
 		"--by mallory": "", "--by carol --last 1": "node",
 	} {
@@ -90,8 +90,8 @@ func TestAudit(t *testing.T) {
 			t.Errorf("audit %s: %q, want %s", line, found, want)
 		}
 	}
-	golden(t, f.run(0, "audit --since yesterday"), 2, "",
-		"moniker: \"yesterday\" is not a span of time: write 30s, 10m, 2h or 7d, or a date.\n  Examples: --since 2h, --since 7d, --since 2026-01-31, --since 2026-01-31T08:00:00Z\n")
+	golden(t, f.run(0, "audit --since soon"), 2, "",
+		"moniker: soon is not a date. Write it as in 2026-03-05.\n  Examples: 30min, 7d, or in UTC: yesterday, 2026-01-31, 2026-01-31T08:00\n")
 	golden(t, f.run(0, "audit --last -1"), 2, "", "moniker: --last cannot be negative.\n  Usage: moniker admin audit\n")
 }
 

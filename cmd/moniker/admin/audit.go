@@ -2,10 +2,10 @@ package admin
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -35,15 +35,9 @@ type actJSON struct {
 
 func (c *call) auditCommand() *cobra.Command {
 	var f actFilter
-	var since string
-	cmd := queryCommand("audit", "list the commands that changed something, and who gave them", func(cmd *cobra.Command, _ []string) (err error) {
+	cmd := queryCommand("audit", "list the commands that changed something, and who gave them", func(cmd *cobra.Command, _ []string) error {
 		if f.last < 0 {
 			return cli.UsageErrorf(cmd, "--last cannot be negative.")
-		}
-		if since != "" {
-			if f.span, f.since, err = parseSince(since); err != nil {
-				return err
-			}
 		}
 		if _, file := FileIn(Person, f.by); file {
 			return cli.UsageErrorf(cmd, "--by takes a name or a key, and no file.")
@@ -64,56 +58,59 @@ func (c *call) auditCommand() *cobra.Command {
 		"remembers 10,000 commands, and fewer if they are long."
 	cmd.Flags().Var((*amount.NumberFlag)(&f.last), "last", "only the newest ones, so many; 0: all")
 	cmd.Flags().StringVar(&f.by, "by", "", "only those of one operator or local user: a name, a key (SHA256:...) or uid:NUMBER")
-	cmd.Flags().StringVar(&since, "since", "", "only newer ones: 30m, 2h, 7d, or a date or time in UTC: 2026-01-31, 2026-01-31T08:00:00Z")
+	cmd.Flags().StringVar(&f.since, "since", "", "only newer ones: "+timeExamples)
 	cli.AllowEmpty(cmd.Flags(), "by", "since")
 	return cmd
 }
 
-// parseSince parses how long ago something was, or when. A time without a zone is in UTC, as those
-// in the tables are.
-func parseSince(typed string) (ago id.Duration, at time.Time, err error) {
-	typed = strings.TrimSpace(typed)
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05", time.DateTime, "2006-01-02 15:04", time.DateOnly} {
-		if at, err = time.Parse(layout, typed); err == nil {
-			return 0, at, nil
-		}
+// withMinutes writes out the unit of a span such as 30m. Other commands refuse that form, because it may mean
+// months, but scripts rely on it for audit. A user at a terminal is shown what was understood.
+func (c *call) withMinutes(since string) string {
+	span, err := amount.Span(strings.TrimSuffix(strings.TrimSpace(since), " ago"))
+	if err != nil || !amount.MayMeanMonths(since) {
+		return since
 	}
-	d, err := amount.Span(strings.TrimSuffix(typed, " ago"))
-	wrong := &cli.Error{Exit: cli.Usage, Do: "Examples: --since 2h, --since 7d, --since 2026-01-31, --since 2026-01-31T08:00:00Z"}
-	switch {
-	case err != nil:
-		wrong.What = err.Error() + ", or a date."
-	case d < time.Microsecond:
-		wrong.What = "--since needs a span that is longer than 0."
-	default:
-		return id.Duration(d.Microseconds()), at, nil
+	since = amount.FormatSpan(span)
+	if c.Width > 0 && !c.json {
+		fmt.Fprintf(c.Stderr, "--since is %s ago. For months, write mo.\n", since)
 	}
-	return 0, at, wrong
+	return since
 }
 
 // actFilter says which acts to list.
 type actFilter struct {
-	last  int         // 0: all
-	by    string      // empty: of all operators
-	span  id.Duration // how old they may be, if since is zero; 0: any age
-	since time.Time
+	last  int    // 0: all
+	by    string // empty: of all operators
+	since string // as it was typed; empty: of any age
 }
 
 func (c *call) auditList(cmd *cobra.Command, f actFilter) error {
-	all := []actJSON{}
+	var acts []audit.Act
 	var now stamp
 	var level uint64
 	err := c.read(cmd.Context(), func(s *fsm.State) {
 		now, level = stamp(s.Clock()), s.Level()
-		for _, a := range f.pick(s) {
-			all = append(all, copyAct(a))
-		}
+		by := f.operator(s)
+		acts = slices.DeleteFunc(slices.Clone(s.Acts().Acts()), func(a audit.Act) bool { return !by(a) })
 	})
 	switch {
 	case err != nil:
 		return err
 	case level < fsm.KindBeginAct.Level():
 		return cli.Failf("When all nodes run this release: moniker admin upgrade", "the cluster keeps no record of operators' commands before its upgrade.")
+	}
+	since, _, err := timeFlags(c.withMinutes(f.since), "", now)
+	if err != nil {
+		return err
+	}
+	all := []actJSON{}
+	for _, a := range acts {
+		if a.Wall >= since {
+			all = append(all, copyAct(a))
+		}
+	}
+	if f.last > 0 {
+		all = all[max(0, len(all)-f.last):]
 	}
 	return c.show(all, func() render.Table {
 		t := render.Table{Columns: []render.Column{
@@ -125,23 +122,6 @@ func (c *call) auditList(cmd *cobra.Command, f actFilter) error {
 		}
 		return t
 	})
-}
-
-// pick returns the acts to list, oldest first.
-func (f actFilter) pick(s *fsm.State) []audit.Act {
-	since := id.Wall(0)
-	switch {
-	case !f.since.IsZero():
-		since = id.Wall(f.since.UnixMicro())
-	case f.span > 0:
-		since = s.Clock() - id.Wall(f.span)
-	}
-	by := f.operator(s)
-	all := slices.DeleteFunc(slices.Clone(s.Acts().Acts()), func(a audit.Act) bool { return a.Wall < since || !by(a) })
-	if f.last > 0 {
-		all = all[max(0, len(all)-f.last):]
-	}
-	return all
 }
 
 // operator returns a function that reports whether an act is by the operator in the filter.

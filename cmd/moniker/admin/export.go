@@ -1,11 +1,9 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -41,34 +39,19 @@ func (c *call) personExportCommand() *cobra.Command {
 func (c *call) exportCommand(use, short string, run func(*cobra.Command, string, export.Export) error) *cobra.Command {
 	var since, until string
 	cmd := queryCommand(use, short, func(cmd *cobra.Command, args []string) error {
-		from, wrongFrom := c.parseMoment(since)
-		to, wrongTo := c.parseMoment(until)
-		if _, err := time.Parse(time.DateOnly, until); err == nil { // with that day, as in `ssh HOST history`
-			to += id.Wall(24 * id.Hour)
-		}
-		if err := cmp.Or(wrongFrom, wrongTo); err != nil {
+		var now stamp
+		c.node.View(func(s *fsm.State) { now = stamp(s.Clock()) })
+		from, to, err := timeFlags(since, until, now)
+		if err != nil {
 			return err
 		} else if to != 0 && to <= from {
 			return cli.UsageErrorf(cmd, "--since must be earlier than --until.")
 		}
 		return run(cmd, args[0], export.Export{View: c.node.View, Archive: c.config.Archive, Out: c.Stdout, Since: from, Until: to, Continue: c.permitted})
 	})
-	cmd.Flags().StringVar(&since, "since", "", "only newer messages: 2h, 7d, or a date or time in UTC: 2026-01-31, 2026-01-31T08:00:00Z")
+	cmd.Flags().StringVar(&since, "since", "", "only newer messages: "+timeExamples)
 	cmd.Flags().StringVar(&until, "until", "", "only messages from before such a time; a date includes its day")
 	return cmd
-}
-
-// parseMoment reads a time as `audit --since` does. An empty text is zero.
-func (c *call) parseMoment(typed string) (at id.Wall, err error) {
-	if typed == "" {
-		return 0, nil
-	}
-	ago, t, err := parseSince(typed)
-	at = id.Wall(t.UnixMicro())
-	if ago > 0 {
-		c.node.View(func(s *fsm.State) { at = s.Clock() - id.Wall(ago) })
-	}
-	return max(at, 1), err
 }
 
 // disclose is read for a command that hands out what users wrote, so the record has it. Without a majority

@@ -90,7 +90,7 @@ func TestRoomExportHasClosedRoomsAndWhatTheStateHasDropped(t *testing.T) {
 	}
 	for line, want := range map[string][]string{
 		"": want, " --since 2026-01-07": want[1:], " --until 2026-01-06T11:00:00Z": want[:1],
-		" --since 2026-01-06 --until 2026-01-06": want[:1],
+		" --since yesterday --until 2026-01-06": want[:1],
 	} {
 		if r := f.run(0, "room export ops"+line); r.exit != 0 || !slices.Equal(texts(t, r), want) {
 			t.Errorf("%q: exit %d, %d messages, %s", line, r.exit, len(texts(t, r)), r.err)
@@ -104,7 +104,7 @@ func TestRoomExportHasClosedRoomsAndWhatTheStateHasDropped(t *testing.T) {
 	}
 	for _, line := range []string{
 		"room export none", "room export none --since 1h", "person export guest:1 --since 1h",
-		"room export ops --since monday", "person export nobody", "room export " + room.Conversation(u[0].who, u[1].who),
+		"room export ops --since soon", "person export nobody", "room export " + room.Conversation(u[0].who, u[1].who),
 	} {
 		if r := f.run(0, line); r.exit == 0 || r.out != "" {
 			t.Errorf("%s: %+v", line, r)

@@ -19,6 +19,7 @@ import (
 	"moniker/sshfront/nick"
 	"moniker/sshfront/render"
 	"moniker/sshfront/safe"
+	"moniker/sshfront/when"
 )
 
 // show writes v as JSON if the call asks for that, else the table.
@@ -50,7 +51,7 @@ func (s stamp) MarshalJSON() ([]byte, error) {
 
 func (s stamp) time() time.Time { return time.UnixMicro(int64(s)).UTC() }
 
-// clock returns the time to the second, with the day if that is not the day of now.
+// clock returns the time to the second, with the day and the year if they are not those of now.
 func (s stamp) clock(now stamp) string {
 	if s == 0 {
 		return "-"
@@ -58,6 +59,9 @@ func (s stamp) clock(now stamp) string {
 	t := s.time()
 	if t.Format(time.DateOnly) == now.time().Format(time.DateOnly) {
 		return t.Format("15:04:05")
+	}
+	if t.Year() != now.time().Year() {
+		return t.Format("2 Jan 2006 15:04:05")
 	}
 	return t.Format("2 Jan 15:04:05")
 }
@@ -158,6 +162,17 @@ func spanFlag(cmd *cobra.Command, flag, typed string, limit id.Duration) (id.Dur
 	}
 	return d, nil
 }
+
+// timeFlags reads --since and --until, which may be empty. A time without a zone is in UTC, as those in the tables are.
+func timeFlags(since, until string, now stamp) (from, to id.Wall, err error) {
+	from, to, err = when.Range(since, until, now.time())
+	if err != nil {
+		return 0, 0, &cli.Error{Exit: cli.Usage, What: err.Error(), Do: "Examples: " + timeExamples}
+	}
+	return from, to, nil
+}
+
+const timeExamples = "30min, 7d, or in UTC: yesterday, 2026-01-31, 2026-01-31T08:00"
 
 // exactSpan formats a duration that was typed, for the answer that repeats it.
 func exactSpan(d id.Duration) string { return amount.FormatSpan(time.Duration(d) * time.Microsecond) }

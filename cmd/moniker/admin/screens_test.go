@@ -58,7 +58,7 @@ func TestStatusNamesOnlyNodesThatAreLateWithErasedText(t *testing.T) {
 	f := empty(t)
 	since := time.Date(2030, 5, 6, 7, 8, 9, 0, time.UTC)
 	f.status.Nodes[1].ErasedSince, f.status.Nodes[2].ErasedSince, f.status.Nodes[2].ErasedOverdue = since, since, true
-	if out := f.run(100, "status").out; strings.Count(out, "erased text") != 1 || !strings.Contains(out, "n3 has had erased text on its disk since 6 May 07:08 UTC") {
+	if out := f.run(100, "status").out; strings.Count(out, "erased text") != 1 || !strings.Contains(out, "n3 has had erased text on its disk since 6 May 2030 07:08 UTC") {
 		t.Error(out)
 	}
 	if out := f.run(100, "status -o json").out; strings.Count(out, `"erased_text_since":"2030-05-06T07:08:09Z"`) != 2 || strings.Count(out, `"erased_text_overdue":true`) != 1 {

@@ -109,10 +109,7 @@ func (c *call) settingSet(cmd *cobra.Command, args []string) error {
 	}
 	value, err := parseSetting(d, typed)
 	if err != nil {
-		return &cli.Error{
-			Exit: cli.Usage, What: err.Error() + ".",
-			Do: fmt.Sprintf("%s is between %s and %s.", name, setting.Format(d.Unit, d.Min), setting.Format(d.Unit, d.Max)),
-		}
+		return &cli.Error{Exit: cli.Usage, What: err.Error() + ".", Do: settingRange(d)}
 	}
 	if err := c.changeBlind(cmd.Context()); err != nil {
 		return err
@@ -134,6 +131,21 @@ func (c *call) settingSet(cmd *cobra.Command, args []string) error {
 		c.warnIfAllowlistEmpty()
 	}
 	return nil
+}
+
+// settingRange returns a sentence about the values that `setting set` accepts.
+func settingRange(d setting.Definition) string {
+	least, most := setting.Format(d.Unit, d.Min), setting.Format(d.Unit, d.Max)
+	switch d.Name {
+	case setting.RetentionAge:
+		least = strings.ReplaceAll(exactSpan(fsm.MinKeeps), " ", "")
+	case setting.RetentionBytes:
+		least = setting.Format(d.Unit, minRetentionBytes)
+	}
+	if isRetention(d) {
+		most += ", or 0 for no limit"
+	}
+	return fmt.Sprintf("%s is between %s and %s.", d.Name, least, most)
 }
 
 func isRetention(d setting.Definition) bool {

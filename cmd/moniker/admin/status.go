@@ -385,7 +385,7 @@ func clockLines(s cluster.Status) (lines string) {
 func erasedLines(s cluster.Status) (lines string) {
 	for _, n := range s.Nodes {
 		if n.ErasedOverdue {
-			lines += fmt.Sprintf("%s has had erased text on its disk since %s, which is longer than erase.within.\n", n.Name, n.ErasedSince.UTC().Format("2 Jan 15:04 UTC"))
+			lines += fmt.Sprintf("%s has had erased text on its disk since %s, which is longer than erase.within.\n", n.Name, n.ErasedSince.UTC().Format("2 Jan 2006 15:04 UTC"))
 		}
 	}
 	return lines

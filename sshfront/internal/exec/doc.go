@@ -12,6 +12,7 @@
 //	session.go   keeps the session of a command while the command waits
 //	send.go      send, join and part; sendline.go reads the command line of send
 //	read.go      tail and history; mentions.go: what mentions adds to that
+//	bounds.go    the IDs and times between which they read
 //	search.go    search
 //	list.go      who, whois and rooms
 package exec

@@ -3,6 +3,7 @@ package exec
 import (
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -73,7 +74,8 @@ func (c command) who() int {
 		if u.Away != nil {
 			away = render.Ago(time.Duration(*u.Away) * time.Millisecond)
 		}
-		since := time.UnixMicro(int64(u.Sessions[0].Since)).UTC().Format(time.TimeOnly)
+		since := time.UnixMicro(int64(u.Sessions[0].Since)).UTC().Format("2006-01-02T15:04:05") // one word, for awk
+		since = strings.TrimPrefix(since, c.Host.Now().UTC().Format("2006-01-02T"))
 		name := u.Nick
 		if u.Bot {
 			name += " (bot)"

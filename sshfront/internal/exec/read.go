@@ -24,6 +24,7 @@ import (
 	"moniker/sshfront/record"
 	"moniker/sshfront/render"
 	"moniker/sshfront/safe"
+	"moniker/sshfront/when"
 )
 
 // tailed is how many messages tail shows without -n.
@@ -83,12 +84,12 @@ func (r *reading) run(last int, mayFollow bool) int {
 	if r.mentions {
 		places = 0
 	}
-	args, exit, ok := c.options(func(f *pflag.FlagSet) {
+	define := func(f *pflag.FlagSet) {
 		if mayFollow {
 			f.BoolVarP(&follow, "follow", "f", false, "go on with all that follows")
 		} else {
 			f.StringVar(&before, "before", "", "show only the messages before the event `ID`")
-			f.StringVar(&since, "since", "", "begin with `DATE`: 2026-03-05, 2026-03, yesterday, or 2d ago")
+			f.StringVar(&since, "since", "", "begin with `DATE`: 2026-03-05, 2026-03-05T08:00, yesterday, or 2d ago (UTC)")
 			f.StringVar(&until, "until", "", "end with `DATE`")
 		}
 		r.last = last
@@ -97,14 +98,17 @@ func (r *reading) run(last int, mayFollow bool) int {
 		f.StringVar(&after, "after", "", "show all messages after the event `ID`, as --json shows it")
 		f.BoolVar(&r.json, "json", false, "print one JSON object a line")
 		f.BoolVar(&r.raw, "raw", false, "print only the texts, as they were sent")
-	}, places, places)
+	}
+	if f := c.flags(define); f.Parse(c.args) == nil && f.NArg() > places {
+		c.args = joinTimes(c.args, f.NArg()-places)
+	}
+	args, exit, ok := c.options(define, places, places)
 	if !ok {
 		return exit
 	}
-	if err := cmp.Or(r.after.UnmarshalText([]byte(after)), r.before.UnmarshalText([]byte(before))); err != nil {
-		return c.misused("%v.", err)
-	}
-	if err := r.setPeriod(since, until); err != nil {
+	from, to, notTime := when.Range(since, until, c.Host.Now().UTC()) // the output is in UTC
+	r.period = search.Period{Since: from, Until: to}
+	if err := cmp.Or(c.readID(&r.after, after), c.readID(&r.before, before), notTime); err != nil {
 		return c.misused("%v", err)
 	}
 	if r.last < 0 {
@@ -119,23 +123,7 @@ func (r *reading) run(last int, mayFollow bool) int {
 	if follow {
 		return c.exit(r.follow(args))
 	}
-	return c.exit(r.showKept(args))
-}
-
-// setPeriod takes the dates of --since and --until, which may be empty. They are in UTC, as the output is.
-func (r *reading) setPeriod(since, until string) error {
-	var periods [2]search.Period
-	for i, word := range []string{since, until} {
-		var is bool
-		var err error
-		if periods[i], is, err = search.Date(word, r.c.Host.Now().UTC()); err != nil {
-			return err
-		} else if !is && word != "" {
-			return lang.New("%.40s is not a date. Write it as in 2026-03-05.", word)
-		}
-	}
-	r.period = search.Period{Since: periods[0].Since, Until: cmp.Or(periods[1].Until, periods[1].Since)}
-	return nil
+	return c.exit(r.showKept(args, after, before))
 }
 
 // placeOf returns the place that an actor has named. For a room that they are not in, the error names the command that
@@ -160,12 +148,15 @@ func (r *reading) findPlace(args []string) (err error) {
 	return err
 }
 
-// showKept shows the messages that the history has of a place.
-func (r *reading) showKept(args []string) error {
+// showKept shows the messages that the history has of a place. ids are the bounds as they were typed.
+func (r *reading) showKept(args []string, ids ...string) error {
 	if err := r.c.beginRead(); err != nil {
 		return err
 	}
 	if err := r.findPlace(args); err != nil {
+		return err
+	}
+	if err := r.c.refuseMonths(ids...); err != nil {
 		return err
 	}
 	backlog := r.c.Client.Backlog(r.selection(), r.last)

@@ -1,29 +1,18 @@
 package search
 
 import (
+	"errors"
 	"math"
-	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
 	"moniker/fsm/id"
-	"moniker/sshfront/amount"
 	"moniker/sshfront/lang"
-)
-
-var (
-	// The year comes first, because 3/4 is a day in March for some users and in April for others.
-	calendarDate = regexp.MustCompile(`^((?:19|20)\d\d)(?:[-/.年](\d\d?)(?:[-/.月](\d\d?)日?|月)?|年)?$`)
-	wholeDays    = regexp.MustCompile(`^(\d{1,4}) ?(?:d|days?|天)$`)
-	dateOrSpan   = regexp.MustCompile(`^\d+[月日]`) // 3月 is March to most users, and 5日 the fifth
+	"moniker/sshfront/when"
 )
 
 // Period is the time from Since up to Until, which is not part of it. A zero bound is open.
 type Period struct{ Since, Until id.Wall }
-
-// wall returns a time as a bound that is not open.
-func wall(t time.Time) id.Wall { return id.Wall(max(t.UnixMicro(), 1)) }
 
 func (p Period) end() id.Wall {
 	if p.Until == 0 {
@@ -43,93 +32,47 @@ func (p Period) within(other Period) Period {
 	return p
 }
 
-// Date returns the year, month or day that a word names, or the time since a span such as 2d ago. It reports
-// false if the word is no date and does not begin like one.
-func Date(word string, now time.Time) (p Period, is bool, err error) { return periodOf("", word, now) }
-
 // periodOf returns the period of the filter before:, after: or on:. It reports false if the value is
-// no date and does not begin like one.
+// no time and does not begin like one.
 func periodOf(filter, value string, now time.Time) (p Period, is bool, err error) {
-	value = strings.TrimSuffix(strings.ToLower(value), " ago")
-	typed := strings.TrimPrefix(filter+":"+value, ":")
-	begin, end, named := namedTime(value, now)
-	if m := wholeDays.FindStringSubmatch(value); m != nil && filter == "on" {
-		n, _ := strconv.Atoi(m[1])
-		begin = dayStart(now, -n)
-		end = dayStart(now, 1-n)
-		named = true
-	}
-	switch d, err := amount.Span(value); {
-	case named:
-	case isWeekday(value, now):
-		return p, true, lang.New("%.40s can mean today or a week ago. Write today or the date.", typed)
-	case value == "" || value[0] < '0' || value[0] > '9':
-		return p, false, nil
-	case amount.MayMeanMonths(value):
-		return p, true, lang.New("%.40s can mean minutes or months. Write min or mo.", typed)
-	case err != nil || d == 0 || dateOrSpan.MatchString(value):
-		return p, true, lang.New("%.40s is not a clear date. Write the year first, as in 2026-03-05 or 2026-03, or today, yesterday or 2d.", typed)
-	case filter == "on":
-		return p, true, lang.New("%.40s is not a day. Use before: or after: with it.", typed)
-	case filter == "":
-		return Period{Since: wall(now.Add(-d))}, true, nil
-	default:
-		begin, end = now.Add(-d), now.Add(-d)
-	}
+	var t when.Time
 	switch filter {
 	case "before":
-		return Period{Until: wall(begin)}, true, nil
+		t, err = when.Parse(value, now)
+		p.Until = when.Bound(t.Start)
 	case "after":
-		return Period{Since: wall(end)}, true, nil
+		t, err = when.Parse(value, now)
+		p.Since = when.Bound(t.End)
+	case "on":
+		t, err = when.During(value, now)
+		p = Period{when.Bound(t.Start), when.Bound(t.End)}
+	default:
+		return p, false, nil
 	}
-	return Period{wall(begin), wall(end)}, true, nil
+	return p, !errors.As(err, new(when.NotTimeError)), err
 }
 
-// namedTime returns the year, month or day that a value names, in the zone of now. A weekday is one of
-// the last six days, as on the screen.
-func namedTime(value string, now time.Time) (begin, end time.Time, is bool) {
-	switch value {
-	case "today", "今天":
-		return dayStart(now, 0), dayStart(now, 1), true
-	case "yesterday", "昨天":
-		return dayStart(now, -1), dayStart(now, 0), true
-	case "前天":
-		return dayStart(now, -2), dayStart(now, -1), true
-	}
-	for ago := 1; ago < 7; ago++ {
-		if isWeekday(value, dayStart(now, -ago)) {
-			return dayStart(now, -ago), dayStart(now, 1-ago), true
+// quoteTimes makes one part of each filter whose time has several words, as in after:5 Mar 08:00. It refuses
+// such a filter if its first word is a time by itself, because the others may be words to search for.
+func quoteTimes(parts []string, now time.Time) (joined []string, err error) {
+	for len(parts) > 0 && len(joined) <= maxTerms+maxFilters { // a longer query is refused
+		part, n := parts[0], 1
+		if name, first, is := cutFilter(part); is {
+			value := append([]string{first}, parts[1:]...)
+			value = value[:when.Words(value, now.Location())]
+			whole := strings.Join(value, " ")
+			if _, dated, _ := periodOf(name, whole, now); dated && len(value) > 1 {
+				part, n = name+`:"`+whole+`"`, len(value)
+				if _, err := when.Parse(first, now); err == nil {
+					compact := strings.Join(value, "T") // needs no quotes, which a shell would drop
+					if _, err := when.Parse(compact, now); err == nil {
+						part = name + ":" + compact
+					}
+					return nil, lang.New("%.40s can be part of the time or text to search for. Write %s, or put the text first.", value[1], part)
+				}
+			}
 		}
+		joined, parts = append(joined, part), parts[n:]
 	}
-	m := calendarDate.FindStringSubmatch(value)
-	if m == nil {
-		return begin, end, false
-	}
-	date, length := [3]int{0, 1, 1}, [3]int{}
-	for i, digits := range m[1:] {
-		if digits != "" {
-			date[i], _ = strconv.Atoi(digits)
-			length = [3]int{}
-			length[i] = 1
-		}
-	}
-	noon := time.Date(date[0], time.Month(date[1]), date[2], 12, 0, 0, 0, now.Location())
-	exists := int(noon.Month()) == date[1] && noon.Day() == date[2]
-	return dayStart(noon, 0), dayStart(noon.AddDate(length[0], length[1], length[2]), 0), exists
-}
-
-// isWeekday reports whether a value names the weekday of t.
-func isWeekday(value string, t time.Time) bool {
-	name := strings.ToLower(t.Weekday().String())
-	return value == name || value == name[:3] || strings.Replace(value, "星期", "周", 1) == lang.Chinese.Time(t, "Mon")
-}
-
-// dayStart returns when the day begins that is some days after that of t.
-func dayStart(t time.Time, days int) time.Time {
-	y, m, d := t.Date()
-	start := time.Date(y, m, d+days, 0, 0, 0, 0, t.Location())
-	if start.Hour() > 12 { // the clocks skip midnight
-		_, start = start.ZoneBounds()
-	}
-	return start
+	return append(joined, parts...), nil
 }

@@ -8,6 +8,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/lang"
+	"moniker/sshfront/when"
 )
 
 const (
@@ -58,10 +59,10 @@ func (r Reader) names(places []string) string {
 func (r Reader) Searched(q Query, p Page) string {
 	reach := r.Clock(p.Reach)
 	if at := time.UnixMicro(int64(p.Reach)).In(r.Now.Location()); at.Before(r.Now.AddDate(0, -6, 0)) {
-		reach = at.Format(time.DateOnly) // a clock has no year
+		reach = at.Format(time.DateOnly)
 	}
 	switch {
-	case p.Reach == 0 || q.Period.Since > wall(r.Now):
+	case p.Reach == 0 || q.Period.Since > when.Bound(r.Now):
 		return ""
 	case q.Places == nil:
 		return r.Lang.Text("Searched your rooms and conversations back to %s.", reach)

@@ -24,6 +24,7 @@ import (
 	"moniker/sshfront/lang"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/render"
+	"moniker/sshfront/when"
 )
 
 // Bounds of a query.
@@ -90,7 +91,11 @@ func singleBlanks(s string) string { return strings.Join(strings.FieldsFunc(s, w
 func Parse(typed string, now time.Time, place func(typed string) (string, error)) (Query, error) {
 	var q Query
 	filters := 0
-	for _, part := range Split(typed) {
+	parts, err := quoteTimes(Split(typed), now)
+	if err != nil {
+		return Query{}, err
+	}
+	for _, part := range parts {
 		if name, value, is := cutFilter(part); is {
 			taken, err := q.filter(name, width.Fold.String(unquoted(value)), now, place)
 			if err != nil {
@@ -109,7 +114,7 @@ func Parse(typed string, now time.Time, place func(typed string) (string, error)
 	if q.Period.empty() {
 		return Query{}, lang.New("No time fits all those dates. before: and after: leave out the day that they name.")
 	}
-	if q.Period.Since > wall(now) {
+	if q.Period.Since > when.Bound(now) {
 		q.Doubt = lang.New("That time is still to come. after: leaves out the day that it names, so today is on:today.")
 	}
 	return q, q.check()

@@ -51,6 +51,7 @@ func TestDatesAsPeopleWriteThem(t *testing.T) {
 		"on:today": "2026-03-30..2026-03-31", "ON:Yesterday": "2026-03-29..2026-03-30", "on:昨天": "2026-03-29..2026-03-30",
 		"on:周五": "2026-03-27..2026-03-28", "on:星期五": "2026-03-27..2026-03-28", "on:前天": "2026-03-28..2026-03-29",
 		"on:tue": "2026-03-24..2026-03-25", "before:friday": "..2026-03-27", "on:2d": "2026-03-28..2026-03-29",
+		"after:5 Mar 08:00 before:3 min ago": "2026-03-05 08:00..2026-03-30 00:27", `on:"Tue 10:00"`: "2026-03-24 10:00..2026-03-24 10:01",
 		"after:2d": "2026-03-27 23:30..", "before:90min": "..2026-03-29 23:00", `after:"3 hours ago"`: "2026-03-29 21:30..",
 	} {
 		if q, err := search.Parse(typed, now, anyPlace); err != nil || q.Terms != nil || periodIn(q.Period, now.Location()) != want {
@@ -69,14 +70,17 @@ func TestDayWithoutMidnightBeginsAtOne(t *testing.T) {
 func TestUnclearQueryIsRefused(t *testing.T) {
 	now := at(t, "UTC", "2026-03-30 10:00:00")
 	for cause, all := range map[string][]string{
-		"not a clear date":    {"on:3/4", "on:03-04-2026", "before:26-03-05", "after:5", "on:2026-02-30", "on:2026-13", "on:2026-00", "after:3月", "after:0", "after:14:00"},
-		"minutes or months":   {"after:3m", "after:3M"},
-		"today or a week ago": {"on:mon"},
-		"not a day":           {"on:3h", "on:1w"},
-		"No time fits":        {"after:yesterday before:today", "on:2025 on:2026"},
-		"at most 8 filters":   {strings.Repeat("from:bob ", 9)},
-		"at most 8 words":     {strings.Repeat(`"a `, search.MaxTyped/3)},
-		"at most 100 char":    {`"` + strings.Repeat("ab ", 51) + `"`},
+		"not a clear date":              {"on:3/4", "on:03-04-2026", "before:26-03-05", "after:5", "on:2026-02-30", "on:2026-13", "on:2026-00", "after:3月", "after:0"},
+		"still to come":                 {"after:14:00"},
+		"Write after:2026-03-05T08:00,": {"after:2026-03-05 08:00"},
+		`Write on:"Tue 10:00"`:          {"on:Tue 10:00"},
+		"minutes or months":             {"after:3m", "after:3M"},
+		"today or a week ago":           {"on:mon"},
+		"not a day":                     {"on:3h", "on:1w"},
+		"No time fits":                  {"after:yesterday before:today", "on:2025 on:2026"},
+		"at most 8 filters":             {strings.Repeat("from:bob ", 9)},
+		"at most 8 words":               {strings.Repeat(`"a `, search.MaxTyped/3)},
+		"at most 100 char":              {`"` + strings.Repeat("ab ", 51) + `"`},
 	} {
 		for _, typed := range all {
 			if _, err := search.Parse(typed, now, anyPlace); err == nil || !strings.Contains(err.Error(), cause) {

@@ -137,7 +137,7 @@ func (s *session) runCommand(l line, place, command string) {
 func (s *session) showAnswer(channel string, answer client.Event) {
 	for _, m := range answer.Messages {
 		if !m.Deleted {
-			s.notice(channel, m.At().Local().Format("2006-01-02 15:04 ")+cmp.Or(m.Room, "private")+" <"+nickIn(s.sourceOf(m.Nick, m.Owner))+"> "+strings.ReplaceAll(m.Text, "\n", "\n    "))
+			s.notice(channel, m.At().Local().Format("2006-01-02 15:04Z07:00 ")+cmp.Or(m.Room, "private")+" <"+nickIn(s.sourceOf(m.Nick, m.Owner))+"> "+strings.ReplaceAll(m.Text, "\n", "\n    "))
 		}
 	}
 	if answer.Text != "" {

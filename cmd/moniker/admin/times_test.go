@@ -1,0 +1,53 @@
+package admin
+
+import (
+	"math/rand/v2"
+	"regexp"
+	"strings"
+	"testing"
+
+	"moniker/fsm/id"
+)
+
+func TestTimesOfTablesAreReadBack(t *testing.T) {
+	for i := range 300 {
+		at := stamp(1.7e9+rand.Int64N(1e8)) * 1e6
+		now := at + stamp(rand.N([]id.Duration{id.Hour, 9 * id.Day, 900 * id.Day}[i%3]))
+		json, _ := at.MarshalJSON()
+		from, to, err := timeFlags(at.clock(now), strings.Trim(string(json), `"`), now)
+		if err != nil || stamp(from) != at || stamp(to) != at {
+			t.Fatalf("%s and %s at %v: %d, %d, %v", at.clock(now), json, now.time(), from, to, err)
+		}
+	}
+}
+
+func TestOnlyAuditTakesMForMinutes(t *testing.T) {
+	f, _ := talking(t, 3)
+	if r := f.run(0, "room export lobby --since 6m"); r.exit != 2 || !strings.Contains(r.err, "minutes or months") {
+		t.Errorf("export: %+v", r)
+	}
+	for width, note := range map[int]string{0: "", 80: "--since is 6 min ago. For months, write mo.\n"} {
+		if r := f.run(width, "audit --since 6m"); r.exit != 0 || r.err != note {
+			t.Errorf("audit: %+v", r)
+		}
+	}
+}
+
+func TestHintsForRetentionSuggestValidValues(t *testing.T) {
+	f, u := talking(t, 3)
+	u[0].join("#ops")
+	for _, command := range []string{"setting set retention.age ", "room keep ops "} {
+		for _, wrong := range []string{"30", "long"} {
+			hint := f.run(0, command+wrong).err
+			values := regexp.MustCompile(`\d+[a-z]+`).FindAllString(hint, -1)
+			if len(values) == 0 {
+				t.Errorf("%q suggests nothing", hint)
+			}
+			for _, value := range values {
+				if r := f.run(0, command+value+" --yes"); r.exit != 0 {
+					t.Errorf("%q suggests %s: %s", hint, value, r.err)
+				}
+			}
+		}
+	}
+}

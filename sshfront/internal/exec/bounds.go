@@ -1,0 +1,72 @@
+package exec
+
+import (
+	"regexp"
+	"strings"
+	"time"
+
+	"moniker/fsm/id"
+	"moniker/sshfront/lang"
+	"moniker/sshfront/record"
+	"moniker/sshfront/when"
+)
+
+var monthOrID = regexp.MustCompile(`^20[2-9]\d-1[0-2]$`)
+
+// misuse is an error in the arguments that only the state shows.
+type misuse struct{ *lang.Phrase }
+
+// readID reads the value of --before or --after.
+func (c command) readID(into *record.ID, typed string) error {
+	err := into.UnmarshalText([]byte(typed))
+	if err == nil {
+		return nil
+	}
+	if _, notTime := when.Parse(typed, c.Host.Now().UTC()); notTime == nil {
+		return lang.New("%.40s is a time, and not the ID of an event. %s", typed, c.timeHint())
+	}
+	return lang.New("%v.", err)
+}
+
+// refuseMonths refuses an ID that is also a month, such as 2026-10, unless the user can read a message with that ID.
+func (c command) refuseMonths(ids ...string) error {
+	for _, typed := range ids {
+		var at record.ID
+		if !monthOrID.MatchString(typed) || at.UnmarshalText([]byte(typed)) != nil {
+			continue
+		}
+		if _, found := c.Client.Past().Find("", id.Event(at)); !found {
+			return misuse{lang.New("%[1]s can mean a month or an event. For the event, write 0%[1]s. %[2]s", typed, c.timeHint())}
+		}
+	}
+	return nil
+}
+
+func (c command) timeHint() *lang.Phrase {
+	switch c.entry.name {
+	case "search":
+		return lang.New("For a time, use before: or after:.")
+	case "history":
+		return lang.New("For a time, use --since or --until.")
+	}
+	return lang.New("For a time, use history --since.")
+}
+
+// joinTimes makes one argument of each time after --since or --until, because ssh drops the quotes
+// of --since '2026-03-05 08:00'. It joins at most so many surplus words, so that it never takes the room.
+func joinTimes(args []string, surplus int) (joined []string) {
+	for len(args) > 0 {
+		arg := args[0]
+		args = args[1:]
+		if name, first, inline := strings.Cut(arg, "="); (name == "--since" || name == "--until") && len(args) > 0 {
+			if inline {
+				args = append([]string{first}, args...)
+			}
+			n := when.Words(args[:min(len(args), 1+surplus)], time.UTC)
+			arg, args = name+"="+strings.Join(args[:n], " "), args[n:]
+			surplus -= n - 1
+		}
+		joined = append(joined, arg)
+	}
+	return joined
+}
