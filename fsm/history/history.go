@@ -42,6 +42,14 @@ type Message struct {
 	Reactions []Reaction // replaced, never modified
 }
 
+// Sentence returns the text, after the author's name if the message is an emote.
+func (m Message) Sentence() string {
+	if m.Emote && !m.Deleted() {
+		return m.Nick + " " + m.Text
+	}
+	return m.Text
+}
+
 // Deleted reports whether the message was deleted.
 func (m Message) Deleted() bool { return m.Text == "" }
 

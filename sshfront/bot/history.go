@@ -108,5 +108,8 @@ func (j *job) searchMessages() (s step, err error) {
 	missing.Add(page.Missing)
 	slices.Reverse(all)
 	s.found = j.listingOf(all, page.Next, missing)
+	if len(all) == 0 {
+		s.found.Terms = q.Texts
+	}
 	return s, nil
 }

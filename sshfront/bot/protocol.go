@@ -118,6 +118,8 @@ type listing struct {
 
 	Next string `json:"next,omitempty"` // the page after this one; absent on the last
 	past.Flags
+
+	Terms []string `json:"terms,omitempty"` // what a search without hits has taken as text
 }
 
 // skipped reports that events are missing.

@@ -17,11 +17,11 @@ func findCommands() []Command {
 			Name: "search", Usage: "[all] WORDS", FreeText: true,
 			NeedsPlace: func(args string) bool {
 				_, everywhere := search.CutAll(args)
-				return args != "" && !everywhere && !strings.Contains(args, "in:")
+				return args != "" && fold(args) != moreWord && !everywhere && !strings.Contains(args, "in:")
 			},
 			Reads: always,
 			Help: "show the last 50 messages here that have all WORDS, in any order and case, also inside longer words. Quotes make a phrase. " +
-				"/search all WORDS searches all your rooms and conversations, and /search alone shows the next page. Filters: from:NAME, " +
+				"/search all WORDS searches all your rooms and conversations, and /search more shows the next page. Filters: from:NAME, " +
 				"in:#ROOM, in:@NAME, and before:, after: or on: with 2026-03-05, 2026-03, today, yesterday, mon or 2d",
 			Run:      runSearch,
 			Complete: completeSearch,

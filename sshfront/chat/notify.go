@@ -6,11 +6,11 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/profile"
+	"moniker/sshfront/amount"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/internal/words"
 	"moniker/sshfront/lang"
-	"moniker/sshfront/render"
 )
 
 const (
@@ -144,13 +144,26 @@ func pointToNotify(c Call, args string) string {
 
 // parseKeywords returns the value of the setting keywords, or says what is wrong with it.
 func parseKeywords(c Call, typed string) (value, why string) {
+	if _, err := amount.Switch(typed); err == nil || slices.Contains([]string{"none", "nothing", "clear", "reset", "default", "无"}, fold(typed)) {
+		return "", c.Lang.Text(`To have this word as a keyword: /set keywords "%s". To remove all keywords: /set keywords -`, typed)
+	}
+	items := strings.FieldsFunc(typed, func(r rune) bool { return strings.ContainsRune(",，、;；", r) })
+	if len(items) == 1 { // blanks separate keywords only if commas do not
+		items = allWords(items[0])
+	} else {
+		for i, item := range items {
+			items[i] = strings.Join(allWords(item), " ")
+		}
+	}
 	var list []string
-	for _, word := range allWords(strings.NewReplacer(",", " ", "，", " ", "、", " ").Replace(typed)) {
+	for _, word := range items {
 		word = strings.TrimPrefix(word, "@")
 		switch {
 		case strings.ContainsFunc(word, words.IsBlank):
 			return "", c.Lang.Text("A keyword is one word, and %s is several.", texts.Shorten(word))
-		case word != "" && !slices.ContainsFunc(list, func(w string) bool { return render.Fold(w) == render.Fold(word) }):
+		case strings.ContainsAny(word, "*＊"):
+			return "", c.Lang.Text("A keyword is a whole word, and %s is a pattern. Write each form of the word.", texts.Shorten(word))
+		case word != "" && !slices.ContainsFunc(list, func(w string) bool { return strings.EqualFold(w, word) }):
 			list = append(list, word)
 		}
 		if len(list) > maxKeywords {

@@ -65,7 +65,7 @@ func queriesOf(c Call, r *search.Recall) (all []search.Query, err error) {
 
 func runSearch(c Call) Outcome {
 	r := &search.Recall{Typed: c.Args, Place: c.Place, At: id.Wall(c.Now.UnixMicro())}
-	if c.Args == "" {
+	if continuesSearch(c) {
 		r = c.Searched
 		if r == nil {
 			return usage(c)
@@ -100,7 +100,7 @@ func runSearch(c Call) Outcome {
 	}
 	var number, cut, next, context string
 	if len(shown) == 0 {
-		add(noHits(c, q, page))
+		add(noHits(c, q, page)...)
 	} else {
 		number = c.Lang.Text("%s found.", lang.Count(len(shown), "message"))
 		context = c.Lang.Text("/context %d shows what was said around the last one.", out.Search.Number(shown[len(shown)-1].ID))
@@ -109,32 +109,29 @@ func runSearch(c Call) Outcome {
 		cut = why.In(c.Lang)
 	}
 	if page.More() {
-		next = c.Lang.Text("For older ones, type /search alone.")
+		next = c.Lang.Text("For older ones, type /search more.")
 	}
 	add(number, reader.Searched(q, page), cut, next, context)
 	out.Answer = c.staleNote() + strings.Join(lines, "\n")
 	return out
 }
 
-// noHits says that a page has no hits.
-func noHits(c Call, q search.Query, page search.Page) string {
-	switch here := slices.Equal(q.Places, []string{c.Place}); {
-	case page.More():
-		return c.Lang.Text("Nothing is found so far.")
-	case c.Args == "":
-		return c.Lang.Text("No older message matches.")
-	case q.Filtered() && here:
-		return c.Lang.Text("No message in %s matches. To search all your rooms and conversations: /search all WORDS", c.actor().Title())
-	case q.Filtered() || (!here && q.Places != nil):
-		return c.Lang.Text("No message matches.")
-	case here && len(q.Terms) == 1 && !strings.Contains(q.Terms[0], " "):
-		return c.Lang.Text("No message in %s has that word. To search all your rooms and conversations: /search all WORDS", c.actor().Title())
-	case here:
-		return c.Lang.Text("No message in %s has all those words. To search all your rooms and conversations: /search all WORDS", c.actor().Title())
-	case len(q.Terms) == 1 && !strings.Contains(q.Terms[0], " "):
-		return c.Lang.Text("No message in your rooms and conversations has that word.")
+// continuesSearch reports whether a call asks for the next page. If there is none, more is a word to search for.
+func continuesSearch(c Call) bool {
+	return c.Args == "" || (fold(c.Args) == moreWord && c.Searched != nil && c.Searched.Next != id.Event{})
+}
+
+// noHits returns the sentences for a page without hits.
+func noHits(c Call, q search.Query, page search.Page) []string {
+	switch {
+	case continuesSearch(c) && page.More():
+		return []string{c.Lang.Text("Nothing is found so far.")}
+	case continuesSearch(c):
+		return []string{c.Lang.Text("No older message matches.")}
+	case !page.More() && slices.Equal(q.Places, []string{c.Place}):
+		return []string{q.NothingFound(c.Lang), c.Lang.Text("To search all your rooms and conversations: /search all WORDS")}
 	}
-	return c.Lang.Text("No message in your rooms and conversations has all those words.")
+	return []string{q.NothingFound(c.Lang)}
 }
 
 func showContext(c Call) Outcome {

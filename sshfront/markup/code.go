@@ -74,7 +74,7 @@ func (r *Reader) code(f fence) []Line {
 	for _, l := range f.lines {
 		out = append(out, Line{Text: l, Indent: codeIndent})
 	}
-	if lexer != "" {
+	if lexer != "" && r.now != nil {
 		r.highlight(out, lexer, f.lines)
 	}
 	return out

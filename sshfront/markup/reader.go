@@ -25,7 +25,8 @@ type Reader struct {
 	highlightBudget highlightBudget
 }
 
-// NewReader returns a Reader. It uses now to measure the time spent on highlighting.
+// NewReader returns a Reader. It uses now to measure the time spent on highlighting. If now is nil, code is
+// not highlighted.
 func NewReader(now func() time.Time) *Reader {
 	return &Reader{parser: newParser(), now: now}
 }

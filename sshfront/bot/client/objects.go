@@ -109,6 +109,7 @@ type Event struct {
 	Next       string     `json:"next"`
 	Missing    bool       `json:"missing"`
 	Incomplete bool       `json:"incomplete"`
+	Terms      []string   `json:"terms"`
 }
 
 // At returns the time of an event, as exactly as its node has sent it.

@@ -147,6 +147,9 @@ func (s *searching) show(q search.Query, page search.Page) error {
 	if q.Doubt != nil {
 		fmt.Fprintf(s.c.Err, "moniker: %s\n", q.Doubt.In(reader.Lang))
 	}
+	if len(page.Hits) == 0 {
+		fmt.Fprintf(s.c.Err, "moniker: %s\n", q.NothingFound(reader.Lang))
+	}
 	if text := reader.Searched(q, page); text != "" {
 		fmt.Fprintf(s.c.Err, "moniker: %s\n", text)
 	}

@@ -7,12 +7,9 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
-	"moniker/fsm/lease"
 	"moniker/fsm/room"
-	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/words"
-	"moniker/sshfront/nick"
 )
 
 // Finder searches for one user. Its methods take the state's lock, so the caller must not hold it.
@@ -71,32 +68,17 @@ func (f Finder) asking(q Query) past.Query {
 	ask := q.everything()
 	ask.Since = q.Period.Since
 	ask.Until = q.Period.Until
-	ask.Names = q.From
-	ask.Authors = f.owners(q.From)
+	by := f.authors(q.From)
+	ask.Names = by.folded
+	ask.Authors = by.owners
 	ask.Terms = strings.FieldsFunc(strings.Join(q.Terms, " "), words.IsBlank)
-	ask.Match = func(r *archival.Row) bool { return q.matches(&r.Message, ask.Authors) }
+	ask.Match = func(r *archival.Row) bool { return by.wrote(&r.Message) && q.matches(&r.Message) }
 	return ask
 }
 
 // everything returns the query for all messages of the places of q.
 func (q *Query) everything() past.Query {
 	return past.Query{Places: past.In(q.Places...), Everywhere: q.Places == nil}
-}
-
-// owners returns the present owners of names.
-func (f Finder) owners(names []string) (all []id.Identity) {
-	for _, name := range names {
-		n, _ := nick.Parse(name)
-		f.View(func(st *fsm.State) {
-			has, found := lookup.Owner(st, lease.Nick(n))
-			if name == "me" && has.Key != n.Key {
-				all = append(all, f.Who)
-			} else if found {
-				all = append(all, has.Owner)
-			}
-		})
-	}
-	return all
 }
 
 // oldest returns the time of the oldest message in the places of a query, or zero if there is none.

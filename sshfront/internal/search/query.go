@@ -6,6 +6,7 @@
 //
 //	query.go   what a user has typed, and which messages match it
 //	dates.go   the dates of before:, after: and on:
+//	authors.go the users of from:
 //	find.go    the Finder
 //	page.go    what a search has found, and how far back it has looked
 package search
@@ -19,7 +20,7 @@ import (
 	"golang.org/x/text/width"
 
 	"moniker/fsm/history"
-	"moniker/fsm/id"
+	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/internal/words"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/nick"
@@ -30,21 +31,23 @@ import (
 // Bounds of a query.
 const (
 	MaxTyped   = 16 << 10 // bytes, which is also the most that a prompt or a command line holds
-	maxTerms   = 8
-	maxRunes   = 100 // in all terms, without blanks
+	maxTerms   = 64       // each costs a pass over a message that has those before it
 	maxFilters = 8
 )
 
-// Query says which messages are wanted. Its texts are folded, as by render.Fold.
+// Query says which messages are wanted.
 type Query struct {
-	Terms  []string // words and phrases, which all must be in the text
-	From   []string // names, of which the author has or had one; empty: any author
+	Terms  []string    // folded words and phrases, which all must be in the text
+	From   []nick.Name // of which the author has or had one; empty: any author
 	Period Period
 
 	// Places are the rooms and conversations to search. Nil means all of the user's.
 	Places []string
-	// Doubt explains the first term that looks like a filter and is none, or a period in the future. It may be nil.
+	// Doubt explains a period in the future. It may be nil.
 	Doubt *lang.Phrase
+
+	Texts   []string // the terms as they were typed
+	filters []string // as they were typed
 }
 
 // Split returns the parts of a query as they were typed. Blanks separate them, except in quotes.
@@ -79,18 +82,15 @@ func cutFilter(part string) (name, value string, is bool) {
 // unquoted returns a part without its quotes, and with single blanks.
 func unquoted(part string) string {
 	if inner, _, is := words.CutQuoted(part); is {
-		return singleBlanks(inner)
+		return words.OneLine(inner)
 	}
 	return part
 }
-
-func singleBlanks(s string) string { return strings.Join(strings.FieldsFunc(s, words.IsBlank), " ") }
 
 // Parse reads a query with phrases and filters. now is in the user's time zone. place returns the place
 // that #ROOM or @NAME stands for. The error is a text for the user.
 func Parse(typed string, now time.Time, place func(typed string) (string, error)) (Query, error) {
 	var q Query
-	filters := 0
 	parts, err := quoteTimes(Split(typed), now)
 	if err != nil {
 		return Query{}, err
@@ -102,14 +102,14 @@ func Parse(typed string, now time.Time, place func(typed string) (string, error)
 				return Query{}, err
 			}
 			if taken {
-				filters++
-				if filters > maxFilters {
+				q.filters = append(q.filters, part)
+				if len(q.filters) > maxFilters {
 					return Query{}, lang.New("A search can have at most %d filters.", maxFilters)
 				}
 				continue
 			}
 		}
-		q.Terms = append(q.Terms, render.Fold(unquoted(part)))
+		q.addText(unquoted(part))
 	}
 	if q.Period.empty() {
 		return Query{}, lang.New("No time fits all those dates. before: and after: leave out the day that they name.")
@@ -130,20 +130,29 @@ func CutAll(typed string) (rest string, all bool) {
 
 // Literal reads a query in which all is text, also quotes and filters.
 func Literal(typed string) (Query, error) {
-	q := Query{Terms: strings.FieldsFunc(render.Fold(typed), words.IsBlank)}
+	var q Query
+	for word := range strings.FieldsFuncSeq(typed, words.IsBlank) {
+		q.addText(word)
+	}
 	return q, q.check()
+}
+
+// addText adds a word or a phrase. One of which folding leaves nothing is no term, because every text has it.
+func (q *Query) addText(typed string) {
+	q.Texts = append(q.Texts, typed)
+	if term := words.OneLine(render.Fold(typed)); term != "" {
+		q.Terms = append(q.Terms, term)
+	}
 }
 
 // filter adds a filter. It reports false if the value shows that the part is text, as in in:valid.
 func (q *Query) filter(name, value string, now time.Time, place func(string) (string, error)) (taken bool, err error) {
-	var doubt *lang.Phrase
-	switch typed := name + ":" + value; name {
+	switch name {
 	case "from":
 		if n, err := nick.Parse(strings.TrimPrefix(value, "@")); err == nil {
-			q.From = append(q.From, render.Fold(n.Display))
+			q.From = append(q.From, n)
 			return true, nil
 		}
-		doubt = lang.New("%.40s was searched as text, because from: takes one name.", typed)
 	case "in":
 		signed := value[0] == '#' || value[0] == '@'
 		if !signed {
@@ -155,51 +164,53 @@ func (q *Query) filter(name, value string, now time.Time, place func(string) (st
 			}
 			return true, err
 		}
-		doubt = lang.New("%.40s was searched as text, because in: takes one of your rooms, or @NAME.", typed)
 	default:
 		if p, is, err := periodOf(name, value, now); is {
 			q.Period = q.Period.within(p)
 			return true, err
 		}
-		doubt = lang.New("%.40s was searched as text. Dates look like 2026-03-05, 2026-03, yesterday or 2d.", typed)
-	}
-	if q.Doubt == nil {
-		q.Doubt = doubt
 	}
 	return false, nil
 }
 
 func (q *Query) check() error {
-	switch n := utf8.RuneCountInString(strings.ReplaceAll(strings.Join(q.Terms, ""), " ", "")); {
-	case len(q.Terms) > maxTerms:
-		return lang.New("A search can have at most %d words. Yours has %d.", maxTerms, len(q.Terms))
-	case n > maxRunes:
-		return lang.New("A search can have at most %d characters. Yours has %s.", maxRunes, lang.Thousands(int64(n)))
+	if len(q.Texts) > maxTerms {
+		return lang.New("A search can have at most %d words. Yours has %d. Words in quotes count as one.", maxTerms, len(q.Texts))
 	}
 	return nil
 }
 
-// Filtered reports whether the query limits the author or the time.
-func (q *Query) Filtered() bool { return len(q.From) > 0 || q.Period != Period{} }
+// NothingFound returns the answer to a search without hits. It shows which parts were taken as text, and which as filters.
+func (q *Query) NothingFound(l lang.Lang) string {
+	var quoted []string
+	for _, text := range q.Texts {
+		quoted = append(quoted, `"`+texts.Shorten(text)+`"`)
+	}
+	text, filters := strings.Join(quoted, " + "), strings.Join(q.filters, " ")
+	switch {
+	case text == "":
+		return l.Text("Nothing found for %s.", filters)
+	case filters == "":
+		return l.Text("Nothing found with the text %s.", text)
+	}
+	return l.Text("Nothing found for %s with the text %s.", filters, text)
+}
 
 // same reports whether two queries ask for the same messages.
 func (q Query) same(o Query) bool {
 	return slices.Equal(q.Terms, o.Terms) && slices.Equal(q.From, o.From) && q.Period == o.Period && slices.Equal(q.Places, o.Places)
 }
 
-// matches reports whether a message has the terms and an author of the query. owners are the present owners of From.
-func (q *Query) matches(m *history.Message, owners []id.Identity) bool {
-	return !m.Deleted() && (len(q.From) == 0 || slices.Contains(owners, m.From) || slices.Contains(q.From, render.Fold(m.Nick))) &&
-		(len(q.Terms) == 0 || q.hasTerms(render.Fold(m.Text)))
-}
-
-// hasTerms reports whether a folded text has all terms. A blank in a phrase stands for any blanks and line
-// breaks.
-func (q *Query) hasTerms(text string) bool {
+// matches reports whether a message has all terms. A blank in a phrase stands for any blanks and line breaks.
+func (q *Query) matches(m *history.Message) bool {
+	if m.Deleted() || len(q.Terms) == 0 {
+		return !m.Deleted()
+	}
+	text := render.Searchable(m.Sentence())
 	single := false
 	for _, term := range q.Terms {
 		if first, _, phrase := strings.Cut(term, " "); phrase && !single && strings.Contains(text, first) {
-			text, single = singleBlanks(text), true
+			text, single = words.OneLine(text), true
 		}
 		if !strings.Contains(text, term) {
 			return false

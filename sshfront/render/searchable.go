@@ -1,0 +1,14 @@
+package render
+
+import "moniker/sshfront/markup"
+
+// Searchable returns the folded text in which a search looks for its terms: the text as it was typed, and each form in
+// which screens show it. A NUL stands between them, so that no phrase runs from one into the next. The archive
+// builds its index with this function.
+func Searchable(text string) string {
+	all := Fold(text)
+	for _, form := range markup.Forms(text) {
+		all += " \x00 " + Fold(form)
+	}
+	return all
+}
