@@ -68,11 +68,12 @@ type indexer struct {
 func newIndexer(fold func(string) string) *indexer {
 	return &indexer{fold: fold, segmentRows: 1 << rowBits, stepWork: stepWork, pause: 5 * time.Second, fingerprint: sync.OnceValue(func() uint32 {
 		// Folding all characters would take long. The versions stand for the tables, and a sample for the rules.
+		const markup = "**a** _b_ [c](https://d) :tada:\n```\ne\n```"
 		var sample []rune
 		for r := rune(' '); r < 0x20000; r += 1 + r/0x600*5 {
 			sample = append(sample, r)
 		}
-		return checksum(0, []byte(unicode.Version+norm.Version+fold(string(sample))))
+		return checksum(0, []byte(unicode.Version+norm.Version+fold(string(sample))+fold(markup)))
 	})}
 }
 
@@ -85,7 +86,7 @@ func (x *indexer) appendTokens(tokens []token, r *archival.Row) []token {
 	for _, who := range people(r) {
 		tokens = append(tokens, nameToken(ofPerson, who))
 	}
-	return appendTrigrams(tokens, x.fold(r.Text))
+	return appendTrigrams(tokens, x.fold(r.Sentence()))
 }
 
 // effect returns what becomes of an index when one of its rows is replaced.

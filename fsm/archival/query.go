@@ -42,7 +42,7 @@ type Query struct {
 	Match func(*Row) bool
 
 	// Terms, Authors and Names let an archive use its index. They promise that Match refuses a row whose
-	// folded text lacks one of Terms. If Authors or Names is set, they promise that it refuses a row unless
+	// folded Sentence lacks one of Terms. If Authors or Names is set, they promise that it refuses a row unless
 	// it is from one of Authors, or its folded Nick is one of Names. A term has no blanks.
 	Terms   []string
 	Authors []id.Identity

@@ -511,6 +511,7 @@ func TestRequestsBelowFeatureLevel3(t *testing.T) {
 	for _, c := range []struct{ request, want string }{
 		{`{"do":"say","room":"#lobby","text":"*a*","verbatim":true}`, `"ignored":["verbatim"]`},
 		{`{"do":"history","room":"#lobby"}`, `"text":"*a*"`},
+		{`{"do":"search","text":"Tape from: bob"}`, `"terms":["Tape","from:","bob"]`},
 		{`{"do":"search","text":"a"}`, `"text":"*a*"`},
 		{`{"do":"rooms"}`, `"room":"#lobby"`},
 		{`{"do":"command","text":"/delete"}`, `"done"`},

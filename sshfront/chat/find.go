@@ -17,7 +17,7 @@ func findCommands() []Command {
 			Name: "search", Usage: "[all] WORDS", FreeText: true,
 			NeedsPlace: func(args string) bool {
 				_, everywhere := search.CutAll(args)
-				return args != "" && fold(args) != moreWord && !everywhere && !strings.Contains(args, "in:")
+				return args != "" && !strings.EqualFold(args, moreWord) && !everywhere && !strings.Contains(args, "in:")
 			},
 			Reads: always,
 			Help: "show the last 50 messages here that have all WORDS, in any order and case, also inside longer words. Quotes make a phrase. " +

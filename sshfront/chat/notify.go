@@ -144,7 +144,7 @@ func pointToNotify(c Call, args string) string {
 
 // parseKeywords returns the value of the setting keywords, or says what is wrong with it.
 func parseKeywords(c Call, typed string) (value, why string) {
-	if _, err := amount.Switch(typed); err == nil || slices.Contains([]string{"none", "nothing", "clear", "reset", "default", "无"}, fold(typed)) {
+	if _, err := amount.Switch(typed); err == nil || slices.Contains([]string{"none", "nothing", "clear", "reset", "default", "无"}, strings.ToLower(typed)) {
 		return "", c.Lang.Text(`To have this word as a keyword: /set keywords "%s". To remove all keywords: /set keywords -`, typed)
 	}
 	items := strings.FieldsFunc(typed, func(r rune) bool { return strings.ContainsRune(",，、;；", r) })

@@ -18,6 +18,10 @@ func TestNotifyAndKeywordsRefuseWhatTheyCannotUse(t *testing.T) {
 		"/ignore #lobby":                      "/notify #lobby nothing",
 		"/unmute #lobby":                      "/notify #lobby all",
 		"/set keywords a b c d e f g h i j k": "at most 10 keywords",
+		"/set keywords disk full, on call":    "disk full is several",
+		"/set keywords deploy*":               "is a pattern",
+		"/set keywords off":                   "/set keywords -",
+		"/set keywords None":                  "/set keywords -",
 		`/set keywords "disk full"`:           "A keyword is one word",
 	} {
 		if out := w.run("alice", line); !out.Refused || !strings.Contains(out.Answer, want) {

@@ -118,7 +118,7 @@ func runSearch(c Call) Outcome {
 
 // continuesSearch reports whether a call asks for the next page. If there is none, more is a word to search for.
 func continuesSearch(c Call) bool {
-	return c.Args == "" || (fold(c.Args) == moreWord && c.Searched != nil && c.Searched.Next != id.Event{})
+	return c.Args == "" || (strings.EqualFold(c.Args, moreWord) && c.Searched != nil && c.Searched.Next != id.Event{})
 }
 
 // noHits returns the sentences for a page without hits.

@@ -44,8 +44,8 @@ func (a *indexed) Select(ctx context.Context, q archival.Query) (archival.Page, 
 			a.unaided++
 		}
 		q.Match = func(r *archival.Row) bool {
-			return !slices.ContainsFunc(q.Terms, func(term string) bool { return !strings.Contains(render.Fold(r.Text), term) }) &&
-				(len(q.Authors)+len(q.Names) == 0 || slices.Contains(q.Authors, r.From) || slices.Contains(q.Names, render.Fold(r.Nick))) && match(r)
+			return !slices.ContainsFunc(q.Terms, func(term string) bool { return !strings.Contains(render.Searchable(r.Sentence()), term) }) &&
+				(len(q.Authors)+len(q.Names) == 0 || slices.Contains(q.Authors, r.From) || slices.Contains(q.Names, render.Searchable(r.Nick))) && match(r)
 		}
 	}
 	return a.Archive.Select(ctx, q)
@@ -95,7 +95,7 @@ func TestSearchThatStopsEarlyContinuesWithoutLosingAHit(t *testing.T) {
 		w.bury(70)
 	}
 	out, _ := w.do("alice", "/search needle from:alice")
-	if !strings.HasPrefix(out.Answer, "Nothing is found so far.\nSearched #ops back to 10:30. For older ones, type /search alone.") {
+	if !strings.HasPrefix(out.Answer, "Nothing found for from:alice with the text \"needle\".\nSearched #ops back to 10:30. For older ones, type /search more.") {
 		t.Errorf("%q", out.Answer)
 	}
 	for ; !out.Refused; out, _ = w.do("alice", "/search") {

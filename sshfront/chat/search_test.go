@@ -49,12 +49,13 @@ func TestSearchFindsMessagesWithAllWords(t *testing.T) {
 		}
 	}
 	for line, want := range map[string]string{
-		"/search tape":                           "No message in #lobby has that word. To search all your rooms and conversations: /search all WORDS",
-		"/search all late two":                   "No message in your rooms and conversations has all those words.",
-		"/search all":                            "No message in #lobby has that word. To search all your rooms and conversations: /search all WORDS",
-		"/search 1 2 3 4 5 6 7 8 9":              "A search can have at most 8 words. Yours has 9.",
-		"/search " + strings.Repeat("é", 101):    "A search can have at most 100 characters. Yours has 101.",
-		"/search all " + strings.Repeat("é", 99): "No message in your rooms and conversations has that word.",
+		"/search Tape":                 `Nothing found with the text "Tape". To search all your rooms and conversations: /search all WORDS`,
+		"/search all":                  `Nothing found with the text "all". To search all`,
+		"/search more":                 `Nothing found with the text "more". To search all`,
+		"/search all backup from: bob": `Nothing found with the text "backup" + "from:" + "bob".` + "\n",
+		`/search back* -late "at four" since:today from:bob`: `Nothing found for from:bob with the text "back*" + "-late" + "at four" + "since:today".`,
+		"/search from:me":                     "Nothing found for from:me.",
+		"/search " + strings.Repeat("a ", 65): "A search can have at most 64 words. Yours has 65.",
 	} {
 		if out := w.run("alice", line); !strings.HasPrefix(out.Answer, want) || out.Refused != strings.Contains(want, "at most") {
 			t.Errorf("%s: %+v", line, out)
@@ -99,7 +100,7 @@ func TestSearchIsBounded(t *testing.T) {
 	if len(out.Shown) != search.PageHits || out.Shown[0].Text != "four 1" || out.Shown[search.PageHits-1].Place != "#ops" {
 		t.Errorf("%d: %s", len(out.Shown), places(out))
 	}
-	if !strings.Contains(out.Answer, "For older ones, type /search alone.") {
+	if !strings.Contains(out.Answer, "For older ones, type /search more.") {
 		t.Errorf("%q", out.Answer)
 	}
 	for range search.PageHits / 2 {
@@ -176,7 +177,7 @@ func TestSearchFiltersAndPhrases(t *testing.T) {
 	w.wantCauses(map[string][]string{
 		"You are not in #vault": {"/search disk in:#vault"}, "Nobody has the name": {"/search in:@nobody"}, "is not a clear date": {"/search disk on:3/4"},
 	})
-	if out := w.run("alice", "/search disk in:vault"); out.Refused || !strings.HasPrefix(out.Answer, "in:vault was searched as text") {
+	if out := w.run("alice", "/search disk in:vault"); out.Refused || !strings.HasPrefix(out.Answer, `Nothing found with the text "disk" + "in:vault".`) {
 		t.Errorf("%+v", out)
 	}
 	if got := w.run("alice", "/search after:today").Answer; !strings.Contains(got, "on:today") || strings.Contains(got, "back to") {
@@ -244,7 +245,7 @@ func TestSearchAloneShowsTheNextPage(t *testing.T) {
 				t.Fatalf("hit %d is %q with the number %d", next, m.Text, out.Search.Number(m.ID))
 			}
 		}
-		if strings.Contains(out.Answer, "/search alone") != (next <= all) {
+		if strings.Contains(out.Answer, "/search more") != (next <= all) {
 			t.Errorf("before hit %d: %q", next, out.Answer)
 		}
 	}
@@ -252,6 +253,44 @@ func TestSearchAloneShowsTheNextPage(t *testing.T) {
 		t.Errorf("after the last page: %q, and the context is %q", out.Answer, got)
 	}
 	w.wantRefusal("alice", "/context 7", "Your last search has the numbers 8 to 207.")
+}
+
+func TestSearchMoreShowsTheNextPage(t *testing.T) {
+	w := newBusyRoom(t)
+	for n := range search.PageHits + 1 {
+		w.post("bob", "#crew", fmt.Sprint("line ", n))
+	}
+	w.post("bob", "#crew", "no more")
+	w.do("alice", "/search line")
+	for typed, want := range map[string]string{"more": "#crew line 0", "More": "#crew line 0", `"more"`: "#crew no more"} {
+		if got := places(w.run("alice", "/search "+typed)); got != want {
+			t.Errorf("%s: %q", typed, got)
+		}
+	}
+}
+
+func TestNameWithoutItsAccentMeansTheUserUnlessAnotherHasIt(t *testing.T) {
+	w := office(t, "alice")
+	want := func(user, line, texts string) {
+		t.Helper()
+		if got := strings.Join(textsShown(w.run(user, line)), "|"); got != texts {
+			t.Errorf("%s, %s: %q, want %q", user, line, got, texts)
+		}
+	}
+	w.connectWith("José", identityOf("first"), 1)
+	w.post("José", "#lobby", "uno")
+	w.post("alice", "#lobby", "@jose mira")
+	want("alice", "/search all from:jose", "uno")
+	want("José", "/mentions", "@jose mira")
+
+	w.connectWith("Jose", identityOf("second"), 1)
+	w.post("Jose", "#lobby", "dos")
+	w.post("alice", "#lobby", "@JOSÉ hola")
+	w.post("alice", "#lobby", "@jose ven")
+	want("alice", "/search all from:jose", "dos")
+	want("alice", "/search all from:JOSÉ", "uno")
+	want("José", "/mentions", "@JOSÉ hola")
+	want("Jose", "/mentions", "@jose ven")
 }
 
 func TestSearchReportsHowFarBackItHasLooked(t *testing.T) {

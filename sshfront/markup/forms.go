@@ -3,18 +3,15 @@ package markup
 import (
 	"slices"
 	"strings"
-	"sync"
 )
-
-// plainReader has no clock, and so does not highlight code. Its cache stays empty.
-var plainReader = sync.OnceValue(func() *Reader { return NewReader(nil) })
 
 // Forms returns the texts that readers see in place of text, in any mode. Most texts have none. To bound
 // the work, a text with more than maxMarks marks has only its emoji replaced.
 func Forms(text string) (forms []string) {
+	var r Reader // without a clock, so it does not highlight code
 	add := func(m Mode) {
 		var lines []string
-		for _, l := range plainReader().Read(text, m) {
+		for _, l := range r.Read(text, m) {
 			lines = append(lines, l.Text)
 		}
 		if form := strings.Join(lines, "\n"); form != text && !slices.Contains(forms, form) {
@@ -42,4 +39,14 @@ func Forms(text string) (forms []string) {
 		add(Mode{Emoji: true})
 	}
 	return forms
+}
+
+// MayShow reports whether a text or one of its Forms may have a word. It is fast, and never false if one has.
+// The word has no blanks. Both may be folded.
+func MayShow(text, word string) bool {
+	if strings.Count(text, ":") > 1 || strings.Contains(text, "](") {
+		return true
+	}
+	without := func(s string) string { return strings.ReplaceAll(strings.ReplaceAll(s, "*", ""), "_", "") }
+	return strings.Contains(without(text), without(word))
 }

@@ -210,7 +210,7 @@ func TestFindMatchesSimpleSearch(t *testing.T) {
 		from, to := find(text, word, 0)
 		wantFrom, wantTo := -1, -1
 		for i := range len(text) {
-			if n := prefixLen(text[i:], word); n > 0 && (i == 0 || startsRune(text, i)) {
+			if n := foldings().prefixLen(text[i:], word); n > 0 && (i == 0 || startsRune(text, i)) {
 				wantFrom, wantTo = i, i+n
 				break
 			}

@@ -49,11 +49,12 @@ func boldLines(lines []markup.Line, search MentionSearch, words []string) []mark
 	for i := range lines {
 		l := &lines[i]
 		bold := make([]bool, len(l.Text))
-		if l.Indent == 0 { // else it is a line of a code block
-			inLine := search
-			for from, to := range inLine.all(l.Text, false, nil) {
-				setAll(bold[from:to])
-			}
+		inLine := search
+		if l.Indent > 0 { // a line of a code block
+			inLine.Name = ""
+		}
+		for from, to := range inLine.all(l.Text, false, nil) {
+			setAll(bold[from:to])
 		}
 		if len(words) > 0 {
 			folded := newFoldedText(l.Text)

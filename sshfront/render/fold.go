@@ -44,6 +44,9 @@ func Fold(s string) string {
 	return s
 }
 
+// joins reports whether a character belongs to the letter before it.
+func (f folding) joins() bool { return f.composes || (f.changes && f.text == "") }
+
 // foldedText is a folded text. Folding changes the length of letters. Therefore offsets has the
 // offset of the letter in the original text for each byte, and the length of that text for the end.
 type foldedText struct {
@@ -67,7 +70,7 @@ func newFoldedText(text string) foldedText {
 	}
 	for i, r := range text {
 		f := table.of(r)
-		if ignored := f.changes && f.text == ""; !ignored && !f.composes {
+		if !f.joins() {
 			endLetter(i)
 		}
 		compose = compose || f.composes

@@ -12,7 +12,7 @@ import (
 )
 
 // Mentions reports whether a reader would take a name in text for that of the user: it is a word of
-// its own, in any case or in full-width letters, and not part of a link or an address. Without @, it
+// its own, in any spelling that Fold makes equal, and not part of a link or an address. Without @, it
 // is not part of a path or code either. Chinese and Japanese have no blanks around a name, and Korean
 // has particles after it. There the name counts unless it is part of a longer one. present reports
 // whether a user of the place has a name; it may be nil.
@@ -30,11 +30,23 @@ const (
 // no other name counts as present. Past maxExamined the letters of the name count unless they are inside a
 // Latin word, so that no mention is missed.
 type MentionSearch struct {
-	Name              string
-	Keywords          string // further words that count as the name does, separated by blanks
-	NeedsSign         bool   // only @name counts, and not in code
+	Name       string
+	OtherNames string // of the same user, separated by blanks
+	Keywords   string // words that count wherever no letter or digit touches them, separated by blanks
+	NeedsSign  bool   // only @name counts, and not in code
+	Rivals     Rivals // may be nil
+
 	lookups, examined int
 }
+
+// Rivals tells apart users whose names have the same folded form, such as José and Jose.
+type Rivals interface {
+	// Own reports whether a name belongs to another user than the one who is looked for.
+	Own(name string) bool
+}
+
+// Reset renews the bounds.
+func (s *MentionSearch) Reset() { s.lookups, s.examined = 0, 0 }
 
 // In is Mentions for one more text. A verbatim text has no markup, and so no code.
 func (s *MentionSearch) In(text string, verbatim bool, present func(longer string) bool) bool {
@@ -46,14 +58,38 @@ func (s *MentionSearch) In(text string, verbatim bool, present func(longer strin
 
 func (s *MentionSearch) spent() bool { return s.examined > maxExamined }
 
-// all yields the start and end of each mention in text, first those of the name and then those of each
+// all yields the start and end of each mention in text, first those of the names and then those of each
 // keyword. Its work for each is linear in the text.
 func (s *MentionSearch) all(text string, verbatim bool, present func(string) bool) iter.Seq2[int, int] {
 	return func(yield func(from, to int) bool) {
-		for name, rest := s.Name, s.Keywords; s.each(name, text, verbatim, present, yield) && rest != ""; {
-			name, rest, _ = strings.Cut(rest, " ")
+		more := s.each(s.Name, text, verbatim, present, yield)
+		for name := range strings.FieldsSeq(s.OtherNames) {
+			more = more && s.each(name, text, verbatim, present, yield)
+		}
+		for word := range strings.FieldsSeq(s.Keywords) {
+			more = more && eachKeyword(word, text, yield)
 		}
 	}
+}
+
+// eachKeyword yields the occurrences of one keyword. It reports false if yield has.
+func eachKeyword(word, text string, yield func(from, to int) bool) bool {
+	for from, to := findWord(text, word, 0); from >= 0; from, to = findWord(text, word, to) {
+		o := occurrence{text[:from], text[from:to], text[to:]}
+		if o.isWord() && !yield(from, to) {
+			return false
+		}
+	}
+	return true
+}
+
+// isRival reports whether a spelling of a name is the name of another user.
+func (s *MentionSearch) isRival(spelling, name string) bool {
+	if s.Rivals == nil || strings.EqualFold(spelling, name) {
+		return false
+	}
+	s.lookups++
+	return s.lookups <= maxLookups && s.Rivals.Own(spelling)
 }
 
 // each yields the mentions of one name. It reports false if yield has.
@@ -82,6 +118,9 @@ func (s *MentionSearch) each(name, text string, verbatim bool, present func(stri
 		if s.NeedsSign && (!o.hasSign() || covers(&code, at)) {
 			return false
 		}
+		if s.isRival(o.name, name) {
+			return false
+		}
 		if o.hasSign() {
 			return !covers(&links, at) && !o.signIsOfAddress(known) && o.isName(known)
 		}
@@ -103,31 +142,14 @@ func covers(spans *[]markup.Span, at int) bool {
 	return len(*spans) > 0 && (*spans)[0].From <= at
 }
 
-// find returns where the letters of name next stand in text, at or after an offset, or -1. An empty
-// name is never found.
-func find(text, name string, at int) (from, to int) {
-	first, size := utf8.DecodeRuneInString(name)
-	if size == 0 {
-		return -1, -1
-	}
-	first = foldLetter(first)
-	for i, r := range text[at:] {
-		if (r < utf8.RuneSelf && r|0x20 != first|0x20) || (first < firstWide && r >= firstWide && r < firstFullWidth) {
-			continue // true for most letters, and cheaper than folding them
-		}
-		if foldLetter(r) == first {
-			if n := prefixLen(text[at+i:], name); n > 0 {
-				return at + i, at + i + n
-			}
-		}
-	}
-	return -1, -1
-}
-
-// findWord is find without the letters inside a Latin word, which are frequent and never a mention.
+// findWord returns the next spelling of a name that may be a mention, or -1. It passes over the letters inside a
+// Latin word, and over other words without an @, because both are frequent.
 func findWord(text, name string, at int) (from, to int) {
-	for from, to = find(text, name, at); splitsWord(text, from) || splitsWord(text, to); {
-		from, to = find(text, name, to)
+	for from, to = find(text, name, at); from >= 0; from, to = find(text, name, to) {
+		o := occurrence{text[:from], text[from:to], text[to:]}
+		if !splitsWord(text, from) && !splitsWord(text, to) && (o.hasSign() || !isOtherWord(o.name, name)) {
+			break
+		}
 	}
 	return from, to
 }
@@ -137,47 +159,17 @@ func splitsWord(text string, at int) bool {
 	return at > 0 && at < len(text) && text[at-1]|text[at] < utf8.RuneSelf && inWord(rune(text[at-1])) && inWord(rune(text[at]))
 }
 
-const (
-	firstWide      = '\u3400' // Chinese characters begin here
-	firstFullWidth = '！'
-)
-
-// foldLetter returns the form that a letter has in common with those that make the same name.
-func foldLetter(r rune) rune {
-	if r >= firstFullWidth && r <= '～' {
-		r += '!' - firstFullWidth
-	}
-	switch {
-	case r >= 'A' && r <= 'Z':
-		return r + 'a' - 'A'
-	case r < utf8.RuneSelf:
-		return r
-	case r >= firstWide:
-		return nick.FoldHan(r)
-	case r == 'ς': // the σ at the end of a word
-		return 'σ'
-	}
-	return unicode.ToLower(r)
-}
-
-// prefixLen returns the length of name at the start of text, or zero if text does not start with it.
-func prefixLen(text, name string) int {
-	n := 0
-	for _, r := range name {
-		have, size := utf8.DecodeRuneInString(text[n:])
-		if size == 0 || (have != r && foldLetter(have) != foldLetter(r)) {
-			return 0
-		}
-		n += size
-	}
-	return n
-}
-
 // occurrence is a text, cut around the letters of a name.
 type occurrence struct{ before, name, after string }
 
 // hasSign reports whether the letters follow an @.
 func (o occurrence) hasSign() bool { return lastRune(o.before) == '@' || lastRune(o.before) == '＠' }
+
+// isWord reports whether the letters are no part of a longer word.
+func (o occurrence) isWord() bool {
+	right := firstRune(o.after)
+	return o.mayStartAfter(lastRune(o.before)) && o.mayEndBefore(right) && !unicode.Is(unicode.M, right) && !o.inContraction()
+}
 
 // isName reports whether the letters are the name, and not part of a word or of a longer name.
 func (o occurrence) isName(known func(string) bool) bool {

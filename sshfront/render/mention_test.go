@@ -38,7 +38,12 @@ func TestMentionIsWhereAReaderSeesOne(t *testing.T) {
 		"alice":       {yes: []string{"@alice你好", "alice你来吗", "请alice看一下", "l'idée d'alice"}, no: []string{"@alice2你好"}},
 		"张伟":          {yes: []string{"张伟你好", "張偉: hi"}},
 		"john.doe":    {yes: []string{"请@john.doe看一下", "谢谢@john.doe"}},
-		"Γιώργος":     {yes: []string{"ΓΙΏΡΓΟΣ"}},
+		"Γιώργος":     {yes: []string{"ΓΙΏΡΓΟΣ", "ΓΙΩΡΓΟΣ"}},
+		"Işık":        {yes: []string{"@ışık bak", "IŞIK", "isik"}},
+		"Ali":         {yes: []string{"ALİ"}},
+		"José":        {yes: []string{"@jose mira", "gracias jose\u0301"}, no: []string{"josef"}},
+		"Strauß":      {yes: []string{"STRAUSS"}, no: []string{"straus"}},
+		"Thế":         {yes: []string{"THẾ", "@the"}, no: []string{"the disk", "thể"}},
 		"don":         {yes: []string{"don's"}, no: []string{"don't", "DON’T"}},
 		"s":           {yes: []string{"s: hello"}, no: []string{"bob's", "s型"}},
 		"12":          {yes: []string{"@12你好"}, no: []string{"我们12点开会"}},
@@ -143,12 +148,13 @@ func TestOnlyMentionsAreBold(t *testing.T) {
 	}
 }
 
-func TestKeywordsCountAsTheNameDoes(t *testing.T) {
+func TestKeywordsCountWhereNoLetterTouchesThem(t *testing.T) {
 	for text, want := range map[string]bool{
-		"bob?": true, "the Deploy failed": true, "今天發佈吗": true, "СБОЙ!": true, "c++ again": true,
-		"redeployed": false, "`deploy`": false, "https://x.example/deploy": false, "сбойка": false, "": false,
+		"bob?": true, "the Deploy failed": true, "今天發佈吗": true, "СБОЙ!": true, "c++ again": true, "rob?": true,
+		"`deploy`": true, "https://x.example/deploy": true, "job=deploy:9100": true, "pre-deploy_x": true, "#déploy": true,
+		"redeployed": false, "deploy2": false, "`bob`": false, "`rob`": false, "сбойка": false, "": false,
 	} {
-		if s := (MentionSearch{Name: "bob", Keywords: "deploy 发佈 сбой c++"}); s.In(text, false, nil) != want {
+		if s := (MentionSearch{Name: "bob", OtherNames: "rob", Keywords: "deploy 发佈 сбой c++"}); s.In(text, false, nil) != want {
 			t.Errorf("%q: want %v", text, want)
 		}
 	}
@@ -161,4 +167,25 @@ func TestShortKeywordInsideWordsDoesNotSpendTheBound(t *testing.T) {
 			t.Fatal("it counts")
 		}
 	}
+}
+
+func TestFindAgreesWithFold(t *testing.T) {
+	letters := rapid.SampledFrom([][]string{
+		{"e", "É", "e\u0301", "ｅ"}, {"ss", "ß", "SS"}, {"ı", "I", "İ"}, {"ガ", "ｶﾞ", "カ\u3099"}, {"カ"}, {"민", "\u1106\u1175\u11ab"},
+		{"会", "會"}, {"ς", "Σ"}, {"น้"}, {"น"}, {"أ", "ا"}, {"-", "–"},
+	})
+	rapid.Check(t, func(t *rapid.T) {
+		spell := func(word [][]string) (s string) {
+			for _, spellings := range word {
+				s += rapid.SampledFrom(spellings).Draw(t, "spelling")
+			}
+			return s
+		}
+		words := rapid.SliceOfN(letters, 1, 4)
+		word := words.Draw(t, "word")
+		text, name := spell(slices.Concat(words.Draw(t, "before"), word, words.Draw(t, "after"))), spell(word)
+		if from, to := find(text, name, 0); from < 0 || Fold(text[from:to]) != Fold(name) {
+			t.Fatalf("%q in %q: %d to %d", name, text, from, to)
+		}
+	})
 }

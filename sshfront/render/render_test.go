@@ -295,9 +295,18 @@ func benchmarkMessage(b *testing.B, text, name string) {
 }
 
 func BenchmarkMentions(b *testing.B) {
-	b.ReportAllocs()
-	for b.Loop() {
-		Mentions("morning. the backup finished at four, and the restore test is green on all three", "alice", nil)
+	for name, text := range map[string]string{
+		"Alice": "morning. the backup finished at four, and the restore test is green on all three",
+		"Ирина": "доброе утро. копия готова в четыре, и проверка прошла на всех трёх",
+		"小青":    "早上好。备份四点完成了，三台机器的恢复测试都通过了",
+		"bob":   "早上好。备份四点完成了，三台机器的恢复测试都通过了",
+	} {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				Mentions(text, name, nil)
+			}
+		})
 	}
 }
 

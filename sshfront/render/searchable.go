@@ -7,7 +7,7 @@ import "moniker/sshfront/markup"
 // builds its index with this function.
 func Searchable(text string) string {
 	all := Fold(text)
-	for _, form := range markup.Forms(text) {
+	for _, form := range markup.Forms(ExpandTabs(text)) {
 		all += " \x00 " + Fold(form)
 	}
 	return all

@@ -57,8 +57,8 @@ func NewRule(view func(func(*fsm.State)), st *fsm.State, who id.Identity, name s
 			names = append(names, other)
 		}
 	}
-	words := append(strings.Fields(keywords), names[1:]...)
-	return Rule{view: view, who: who, names: names, prefs: prefs, search: render.MentionSearch{Name: name, Keywords: strings.Join(words, " ")}}
+	search := render.MentionSearch{Name: name, OtherNames: strings.Join(names[1:], " "), Keywords: keywords, Rivals: Rivals{view, who}}
+	return Rule{view: view, who: who, names: names, prefs: prefs, search: search}
 }
 
 // IgnoreOwn makes all messages of the user silent, so that a program which answers mentions never answers itself.
@@ -101,7 +101,8 @@ func (r *Rule) Mentions(place string, m *history.Message) bool {
 		return true
 	}
 	if place != r.place { // so that a noisy room does not use up the bounds of the next
-		r.place, r.search = place, render.MentionSearch{Name: r.search.Name, Keywords: r.search.Keywords}
+		r.place = place
+		r.search.Reset()
 	}
 	return r.search.In(m.Text, m.Verbatim, func(longer string) (is bool) {
 		r.view(func(st *fsm.State) { is = Present(st, place, longer) })
@@ -121,15 +122,36 @@ func (r *Rule) addressesAuthor(m *history.Message) bool {
 		word, after = word[:end], word[end:]
 	}
 	addresses := signed || strings.HasPrefix(after, ":") || strings.HasPrefix(after, "：")
-	return addresses && m.To == "" && slices.ContainsFunc(r.names, func(name string) bool { return strings.EqualFold(name, word) })
+	spells := func(name string) bool { return render.Fold(name) == render.Fold(word) }
+	return addresses && m.To == "" && slices.ContainsFunc(r.names, spells) && !r.search.Rivals.Own(word)
+}
+
+// Rivals are all users but one.
+type Rivals struct {
+	View func(func(*fsm.State))
+	Of   id.Identity
+}
+
+// Own implements render.Rivals. It takes the state's lock.
+func (r Rivals) Own(name string) (is bool) {
+	r.View(func(st *fsm.State) {
+		who, found := ownerOf(st, name)
+		is = found && who != r.Of
+	})
+	return is
 }
 
 // Present reports whether a member of a room has a name, or one that looks like it.
 func Present(st *fsm.State, place, name string) bool {
+	who, found := ownerOf(st, name)
+	return found && st.Rooms().In(place, who)
+}
+
+func ownerOf(st *fsm.State, name string) (id.Identity, bool) {
 	n, err := nick.Parse(name)
 	if err != nil {
-		return false
+		return "", false
 	}
 	has, found := lookup.OwnerQuickly(st, lease.Nick(n))
-	return found && st.Rooms().In(place, has.Owner)
+	return has.Owner, found
 }

@@ -7,6 +7,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
+	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/render"
 )
@@ -26,7 +27,7 @@ func (a Actor) roomWord(text string, form fsm.Form) string {
 	}
 	present := a.presentHere()
 	for _, word := range [...]string{hereWord, "all", "everyone", "channel", "room", "所有人"} {
-		search := render.MentionSearch{Name: word, NeedsSign: true}
+		search := render.MentionSearch{Name: word, NeedsSign: true, Rivals: mention.Rivals{View: a.View}}
 		if search.In(text, form&fsm.Verbatim != 0, present) && !present(word) {
 			return word
 		}

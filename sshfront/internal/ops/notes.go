@@ -49,7 +49,7 @@ func (a Actor) mentionNotes(m, before history.Message) string {
 	for _, r := range a.readersOf(m) {
 		same := func(u User) bool { return u.ID == r.ID || u.Name == r.Name }
 		meant := func(m *history.Message) bool { return m.Answers == r.ID || search.In(m.Text, m.Verbatim, present) }
-		search.Name = r.Name
+		search.Name, search.Rivals = r.Name, mention.Rivals{View: a.View, Of: r.ID}
 		if r.ID == a.Who || slices.ContainsFunc(noted, same) || !meant(&m) || meant(&before) {
 			continue
 		}

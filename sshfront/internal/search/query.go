@@ -23,6 +23,7 @@ import (
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/internal/words"
 	"moniker/sshfront/lang"
+	"moniker/sshfront/markup"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/render"
 	"moniker/sshfront/when"
@@ -201,12 +202,25 @@ func (q Query) same(o Query) bool {
 	return slices.Equal(q.Terms, o.Terms) && slices.Equal(q.From, o.From) && q.Period == o.Period && slices.Equal(q.Places, o.Places)
 }
 
-// matches reports whether a message has all terms. A blank in a phrase stands for any blanks and line breaks.
+// matches reports whether a message has all terms, as it was typed or as screens show it.
 func (q *Query) matches(m *history.Message) bool {
 	if m.Deleted() || len(q.Terms) == 0 {
 		return !m.Deleted()
 	}
-	text := render.Searchable(m.Sentence())
+	typed := render.Fold(m.Sentence())
+	if q.hasTerms(typed) {
+		return true
+	}
+	for _, term := range q.Terms { // reading markup is slow
+		if first, _, _ := strings.Cut(term, " "); !markup.MayShow(typed, first) {
+			return false
+		}
+	}
+	return !m.Verbatim && q.hasTerms(render.Searchable(m.Sentence()))
+}
+
+// hasTerms reports whether a folded text has all terms. A blank in a phrase stands for any blanks and line breaks.
+func (q *Query) hasTerms(text string) bool {
 	single := false
 	for _, term := range q.Terms {
 		if first, _, phrase := strings.Cut(term, " "); phrase && !single && strings.Contains(text, first) {

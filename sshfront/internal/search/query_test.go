@@ -79,8 +79,7 @@ func TestUnclearQueryIsRefused(t *testing.T) {
 		"not a day":                     {"on:3h", "on:1w"},
 		"No time fits":                  {"after:yesterday before:today", "on:2025 on:2026"},
 		"at most 8 filters":             {strings.Repeat("from:bob ", 9)},
-		"at most 8 words":               {strings.Repeat(`"a `, search.MaxTyped/3)},
-		"at most 100 char":              {`"` + strings.Repeat("ab ", 51) + `"`},
+		"at most 64 words":              {strings.Repeat(`"a `, search.MaxTyped/3)},
 	} {
 		for _, typed := range all {
 			if _, err := search.Parse(typed, now, anyPlace); err == nil || !strings.Contains(err.Error(), cause) {
@@ -106,7 +105,7 @@ func TestQuotesMakePhrasesAndOtherSignsAreText(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	const maxTerms = 8
+	const maxTerms = 64
 	for _, seed := range []string{`a "b c" from:d in:#e on:2026-03`, `in:" " after:"1 h`, "on：\xff“"} {
 		f.Add(seed)
 	}

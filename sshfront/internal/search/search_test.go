@@ -34,7 +34,7 @@ func TestSearchShowsWholeMessages(t *testing.T) {
 	carol.Sees(" #ops 1")
 	before := len(carol.Out.String())
 	carol.Types("/search all DISK\r/search disk\r/search tape\r")
-	carol.Sees("No message in #lobby has that word.")
+	carol.Sees("Nothing found")
 	carol.Shows(`
 #ops on n1. Here: bob, carol.
 -- Tue 6 Jan -------------------------------------------------------------------
@@ -56,7 +56,7 @@ func TestSearchShowsWholeMessages(t *testing.T) {
 1 message found. Searched #lobby back to 10:30. /context 1 shows what was said
 around the last one.
 #lobby carol> /search tape
-No message in #lobby has that word. To search all your rooms and conversations:
+Nothing found with the text "tape". To search all your rooms and conversations:
 /search all WORDS
 Searched #lobby back to 10:30.
 #lobby carol>`)
@@ -152,7 +152,7 @@ func TestSearchWithoutATerminal(t *testing.T) {
 		{"full on:2026-01-07", 0, "", "still to come"},
 		{"in:lobby disk", 0, emote + full, "Searched #lobby back to"},
 		{"all full", 0, full, ""},
-		{"in:vault", 0, "", "in:vault was searched as text"},
+		{"in:vault", 0, "", `Nothing found with the text "in:vault".`},
 		{"in:vault on:3/4", 2, "", "not a clear date"},
 		{"in:#vault", 1, "", "no room #vault"},
 		{"on:3/4", 2, "", "not a clear date"},
