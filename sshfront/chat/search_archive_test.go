@@ -43,9 +43,10 @@ func (a *indexed) Select(ctx context.Context, q archival.Query) (archival.Page, 
 		if len(q.Terms)+len(q.Names) == 0 && q.After == (id.Event{}) {
 			a.unaided++
 		}
+		searchable := render.NewSearchable()
 		q.Match = func(r *archival.Row) bool {
-			return !slices.ContainsFunc(q.Terms, func(term string) bool { return !strings.Contains(render.Searchable(r.Sentence()), term) }) &&
-				(len(q.Authors)+len(q.Names) == 0 || slices.Contains(q.Authors, r.From) || slices.Contains(q.Names, render.Searchable(r.Nick))) && match(r)
+			return !slices.ContainsFunc(q.Terms, func(term string) bool { return !strings.Contains(searchable(r.Sentence()), term) }) &&
+				(len(q.Authors)+len(q.Names) == 0 || slices.Contains(q.Authors, r.From) || slices.Contains(q.Names, searchable(r.Nick))) && match(r)
 		}
 	}
 	return a.Archive.Select(ctx, q)

@@ -7,8 +7,7 @@ import (
 
 // Forms returns the texts that readers see in place of text, in any mode. Most texts have none. To bound
 // the work, a text with more than maxMarks marks has only its emoji replaced.
-func Forms(text string) (forms []string) {
-	var r Reader // without a clock, so it does not highlight code
+func (r *Reader) Forms(text string) (forms []string) {
 	add := func(m Mode) {
 		var lines []string
 		for _, l := range r.Read(text, m) {
@@ -31,7 +30,7 @@ func Forms(text string) (forms []string) {
 	if links > 0 || strings.Contains(text, "```") {
 		add(Mode{Marks: true})
 	}
-	if emphasis > 1 {
+	if emphasis > 1 && mayEmphasize(text) {
 		add(Mode{})
 	}
 	if emoji {
@@ -39,6 +38,16 @@ func Forms(text string) (forms []string) {
 		add(Mode{Emoji: true})
 	}
 	return forms
+}
+
+// mayEmphasize reports whether a text has a mark that can open emphasis, which the one in job_name cannot.
+func mayEmphasize(text string) bool {
+	for i := range len(text) {
+		if (text[i] == '*' || text[i] == '_') && (i == 0 || !isWordOrPathByte(text[i-1])) {
+			return true
+		}
+	}
+	return false
 }
 
 // MayShow reports whether a text or one of its Forms may have a word. It is fast, and never false if one has.

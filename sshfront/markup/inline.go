@@ -44,9 +44,6 @@ func (r *Reader) inline(b *lineBuilder, s string, m Mode) bool {
 		return false
 	}
 	lead := len(masked) - len(bytes.TrimLeft(masked, " "))
-	if r.parser == nil { // the Reader of Forms, which one goroutine uses
-		r.parser = newParser()
-	}
 	p := r.parser.Parse(text.NewReader(masked)).FirstChild()
 	if p == nil || p.Kind() != ast.KindParagraph || p.NextSibling() != nil {
 		return false

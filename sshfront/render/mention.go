@@ -63,11 +63,13 @@ func (s *MentionSearch) spent() bool { return s.examined > maxExamined }
 func (s *MentionSearch) all(text string, verbatim bool, present func(string) bool) iter.Seq2[int, int] {
 	return func(yield func(from, to int) bool) {
 		more := s.each(s.Name, text, verbatim, present, yield)
-		for name := range strings.FieldsSeq(s.OtherNames) {
-			more = more && s.each(name, text, verbatim, present, yield)
+		for name, rest := "", s.OtherNames; more && rest != ""; {
+			name, rest, _ = strings.Cut(rest, " ")
+			more = s.each(name, text, verbatim, present, yield)
 		}
-		for word := range strings.FieldsSeq(s.Keywords) {
-			more = more && eachKeyword(word, text, yield)
+		for word, rest := "", s.Keywords; more && rest != ""; {
+			word, rest, _ = strings.Cut(rest, " ")
+			more = eachKeyword(word, text, yield)
 		}
 	}
 }

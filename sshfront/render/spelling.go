@@ -11,6 +11,7 @@ import (
 // find returns the next whole letters of text, at or after an offset, that Fold makes equal to word. It returns -1 if
 // there are none, or if word is empty. It makes no folded copy of the text, because it runs for each reader of a message.
 func find(text, word string, at int) (from, to int) {
+	const firstIdeograph, lastIdeograph = 0x4e00, 0x9fff
 	table := foldings()
 	first, _ := table.cutLetter(word)
 	if first == "" {
@@ -20,7 +21,7 @@ func find(text, word string, at int) (from, to int) {
 	composed := isComposed(lead)
 	letter := -1 // the offset of the last letter, if it was passed over
 	for i, r := range text[at:] {
-		if r < utf8.RuneSelf && r|0x20 != lead|0x20 {
+		if (r < utf8.RuneSelf && r|0x20 != lead|0x20) || (lead < utf8.RuneSelf && r >= firstIdeograph && r <= lastIdeograph) {
 			continue // true for most letters, and cheaper than folding them
 		}
 		from = at + i

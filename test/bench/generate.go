@@ -33,7 +33,7 @@ const (
 // openArchive opens the archive in a folder. All have one owner, so that each node can use a copy of the
 // generated file.
 func openArchive(dir string) (*archive.DB, error) {
-	return archive.Open(dir, "bench", render.Searchable, hclog.NewNullLogger())
+	return archive.Open(dir, "bench", render.NewSearchable(), hclog.NewNullLogger())
 }
 
 // generate makes sure that the folder b.archive has an indexed archive of b.messages messages. It continues

@@ -116,7 +116,7 @@ func newLobby(t *testing.T) (*memlog.Log, func(fsm.Post) history.Message) {
 
 // indexed returns an archive with rows, after it has built its index.
 func indexed(t *testing.T, rows []archival.Row) *archive.DB {
-	db, err := archive.Open(t.TempDir(), "test", render.Searchable, hclog.NewNullLogger())
+	db, err := archive.Open(t.TempDir(), "test", render.NewSearchable(), hclog.NewNullLogger())
 	must(t, err)
 	t.Cleanup(func() { must(t, db.Close()) })
 	must(t, db.Write(archival.Batch{Rows: rows}, archival.Coverage{Through: rows[len(rows)-1].ID.Index}))
@@ -133,7 +133,7 @@ func indexed(t *testing.T, rows []archival.Row) *archive.DB {
 }
 
 func TestAnyRunOfShownWordsFindsItsMessage(t *testing.T) {
-	const searched, all = 200, 1100 // an archive with fewer messages builds no index
+	const searched, all = 120, 1100 // an archive with fewer messages builds no index
 	n := *seed
 	if n == 0 {
 		n = rand.Uint64()

@@ -27,7 +27,7 @@ func archiveOwner(r folder.Record) string { return cmp.Or(r.ArchiveOwner, r.Clus
 
 // openArchive opens the archive of a folder whose record is r.
 func openArchive(f *folder.Folder, r folder.Record, log hclog.Logger) (*archive.DB, error) {
-	db, err := archive.Open(f.Dir(), archiveOwner(r), render.Searchable, log)
+	db, err := archive.Open(f.Dir(), archiveOwner(r), render.NewSearchable(), log)
 	if err != nil {
 		return nil, err
 	}

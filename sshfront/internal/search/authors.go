@@ -15,14 +15,14 @@ import (
 // authors are the users that the from: filters of a query stand for.
 type authors struct {
 	owners []id.Identity // who have the names now
-	folded []string      // the names, as the archive's index has them
+	folded []string      // all names
 	exact  []nick.Name   // names that a user has or had, so that Jose does not stand for José
 	loose  []string      // the other names, folded, which stand for any spelling
 }
 
 func (f Finder) authors(names []nick.Name) (a authors) {
 	for _, n := range names {
-		folded := render.Searchable(n.Display)
+		folded := render.Fold(n.Display)
 		a.folded = append(a.folded, folded)
 		f.View(func(st *fsm.State) {
 			has, owned := lookup.Owner(st, lease.Nick(n))
@@ -48,7 +48,7 @@ func (a *authors) wrote(m *history.Message) bool {
 	if len(a.folded) == 0 || slices.Contains(a.owners, m.From) {
 		return true
 	}
-	switch folded := render.Searchable(m.Nick); {
+	switch folded := render.Fold(m.Nick); {
 	case !slices.Contains(a.folded, folded):
 		return false
 	case slices.Contains(a.loose, folded):

@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/words"
+	"moniker/sshfront/render"
 )
 
 // Finder searches for one user. Its methods take the state's lock, so the caller must not hold it.
@@ -69,10 +70,13 @@ func (f Finder) asking(q Query) past.Query {
 	ask.Since = q.Period.Since
 	ask.Until = q.Period.Until
 	by := f.authors(q.From)
-	ask.Names = by.folded
+	searchable := render.NewSearchable()
+	for _, n := range q.From {
+		ask.Names = append(ask.Names, searchable(n.Display))
+	}
 	ask.Authors = by.owners
 	ask.Terms = strings.FieldsFunc(strings.Join(q.Terms, " "), words.IsBlank)
-	ask.Match = func(r *archival.Row) bool { return by.wrote(&r.Message) && q.matches(&r.Message) }
+	ask.Match = func(r *archival.Row) bool { return by.wrote(&r.Message) && q.matches(&r.Message, searchable) }
 	return ask
 }
 

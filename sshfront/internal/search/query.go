@@ -203,7 +203,7 @@ func (q Query) same(o Query) bool {
 }
 
 // matches reports whether a message has all terms, as it was typed or as screens show it.
-func (q *Query) matches(m *history.Message) bool {
+func (q *Query) matches(m *history.Message, searchable render.Searchable) bool {
 	if m.Deleted() || len(q.Terms) == 0 {
 		return !m.Deleted()
 	}
@@ -216,7 +216,7 @@ func (q *Query) matches(m *history.Message) bool {
 			return false
 		}
 	}
-	return !m.Verbatim && q.hasTerms(render.Searchable(m.Sentence()))
+	return !m.Verbatim && q.hasTerms(searchable(m.Sentence()))
 }
 
 // hasTerms reports whether a folded text has all terms. A blank in a phrase stands for any blanks and line breaks.
