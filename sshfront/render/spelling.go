@@ -25,6 +25,9 @@ func find(text, word string, at int) (from, to int) {
 			continue // true for most letters, and cheaper than folding them
 		}
 		from = at + i
+		if differAtSecond(text[from:], word) {
+			continue
+		}
 		switch f := table.of(r); {
 		case f.joins() && letter >= 0 && composed: // the two may compose to lead, as カ and ゛ do
 			from, letter = letter, -1
@@ -39,6 +42,11 @@ func find(text, word string, at int) (from, to int) {
 		}
 	}
 	return -1, -1
+}
+
+// differAtSecond reports whether two texts begin with two characters of ASCII, of which the second ones differ in any case.
+func differAtSecond(a, b string) bool {
+	return len(a) > 1 && len(b) > 1 && a[0]|a[1]|b[0]|b[1] < utf8.RuneSelf && a[1]|0x20 != b[1]|0x20
 }
 
 // isComposed reports whether a text can have a character in several parts.
