@@ -11,7 +11,6 @@ import (
 // find returns the next whole letters of text, at or after an offset, that Fold makes equal to word. It returns -1 if
 // there are none, or if word is empty. It makes no folded copy of the text, because it runs for each reader of a message.
 func find(text, word string, at int) (from, to int) {
-	const firstIdeograph, lastIdeograph = 0x4e00, 0x9fff
 	table := foldings()
 	first, _ := table.cutLetter(word)
 	if first == "" {
@@ -20,11 +19,9 @@ func find(text, word string, at int) (from, to int) {
 	lead := firstRune(first)
 	composed := isComposed(lead)
 	letter := -1 // the offset of the last letter, if it was passed over
-	for i, r := range text[at:] {
-		if (r < utf8.RuneSelf && r|0x20 != lead|0x20) || (lead < utf8.RuneSelf && r >= firstIdeograph && r <= lastIdeograph) {
-			continue // true for most letters, and cheaper than folding them
-		}
-		from = at + i
+	for at = skip(text, at, lead); at < len(text); at = skip(text, at, lead) {
+		r, size := utf8.DecodeRuneInString(text[at:])
+		from, at = at, at+size
 		if differAtSecond(text[from:], word) {
 			continue
 		}
@@ -42,6 +39,22 @@ func find(text, word string, at int) (from, to int) {
 		}
 	}
 	return -1, -1
+}
+
+// skip returns the next offset at which a character may fold to lead. It passes over most letters of English and
+// Chinese, which is cheaper than folding them.
+func skip(text string, at int, lead rune) int {
+	for at < len(text) {
+		switch c := text[at]; {
+		case c < utf8.RuneSelf && rune(c)|0x20 != lead|0x20:
+			at++
+		case lead < utf8.RuneSelf && ((c >= 0xe4 && c <= 0xe9) || !utf8.RuneStart(c)): // the bytes of U+4000 to U+9FFF
+			at++
+		default:
+			return at
+		}
+	}
+	return at
 }
 
 // differAtSecond reports whether two texts begin with two characters of ASCII, of which the second ones differ in any case.
