@@ -56,6 +56,23 @@ func TestIRCBridgeAsksAtNodesOfEachRelease(t *testing.T) {
 	})
 }
 
+func TestIRCBridgeMarksAsReadAtNodesOfEachRelease(t *testing.T) {
+	needsReleases(t)
+	t.Parallel()
+	each(t, since("0.3.0"), func(t *testing.T, r release) {
+		n1 := newNode(t, t.TempDir(), "n1")
+		n1.start(t, build(t, r), "--init")
+		n1.admits(t)
+		irc := startIRC(t, program, n1)
+		recorder{t, n1}.says("bob", "carol: look")
+		irc.sees("PING :received-1")
+		irc.types("PONG received-1\r\nMARKREAD #lobby\r\n")
+		irc.sees("MARKREAD #lobby *")
+		irc.types("PRIVMSG #lobby :seen\r\nMARKREAD #lobby\r\n")
+		irc.sees("MARKREAD #lobby timestamp=")
+	})
+}
+
 func checkBridges(t *testing.T, client, server string, withIRC bool) {
 	base := t.TempDir()
 	n1, n2 := newNode(t, base, "n1"), newNode(t, base, "n2")

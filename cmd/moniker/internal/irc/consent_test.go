@@ -136,9 +136,9 @@ func TestCommandsHaveNoDefaultPlace(t *testing.T) {
 		for _, line := range []string{"edit 4321", "del", "me 4321", "topic 4321", "react yes", "@ edit 4321", "part", "invite bob", "query bob", "j @bob", "msg bob"} {
 			alice.does("MONIKER "+line, "NOTICE alice :Not ...")
 		}
-		alice.does("MONIKER @bob edit the code is 4321", ":alice PRIVMSG bob :the code is 4321 (edited)")
+		alice.does("MONIKER @bob edit the code is 4321", ":alice NOTICE bob :the code is 4321 (edited)")
 		alice.does("MONIKER msg bob sorry", ":alice PRIVMSG bob :sorry")
-		bob.gets(":alice PRIVMSG bob :the code is 4321 (edited)", ":alice PRIVMSG bob :sorry")
+		bob.gets(":alice NOTICE bob :the code is 4321 (edited)", ":alice PRIVMSG bob :sorry")
 	})
 }
 

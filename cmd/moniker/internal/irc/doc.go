@@ -8,24 +8,28 @@
 //   - A text never becomes a command. Every line passes encode, and every message passes pieces.
 //   - Different names stay different in both directions, and a private message never goes to a later owner of a name.
 //   - No command has a default place, and no line that a client may send by itself confirms a question.
+//   - Only a PRIVMSG or a MARKREAD moves a read position, and never past a message for the user that its connection has not confirmed.
 //
 // It follows https://modern.ircdocs.horse and https://ircv3.net/irc.
 //
 // # Files
 //
-//	server.go    accepts connections
-//	wire.go      reads and writes lines
-//	register.go  capabilities, the password, and the login
-//	session.go   the loop, and the table of commands
-//	response.go  tags, batches and labels, and the numerics of refusals
-//	outage.go    shows that no node serves
-//	names.go     names, hosts and texts in both directions
-//	roster.go    who the client believes to be in which channel
-//	events.go    events become lines
-//	messages.go  messages in both directions
-//	channels.go  JOIN, PART, TOPIC, NAMES, LIST, INVITE, KICK; modes.go has MODE
-//	users.go     NICK, AWAY, WHO, WHOIS, ISON
-//	slash.go     MONIKER, which runs moniker's own slash commands
-//	consent.go   questions before an act destroys or publishes messages
-//	history.go   CHATHISTORY, and what was unread at the login; markers.go has read positions
+//	server.go      accepts connections
+//	wire.go        reads and writes lines
+//	register.go    capabilities, the password, and the login
+//	session.go     the loop, and the table of commands
+//	response.go    tags, batches and labels, and the numerics of refusals
+//	outage.go      shows that no node serves
+//	names.go       names, hosts and texts in both directions
+//	roster.go      who the client believes to be in which channel
+//	events.go      events become lines
+//	messages.go    messages in both directions
+//	channels.go    JOIN, PART, TOPIC, NAMES, LIST, INVITE, KICK; modes.go has MODE
+//	users.go       NICK, AWAY, WHO, WHOIS, ISON
+//	slash.go       MONIKER, which runs moniker's own slash commands
+//	consent.go     questions before an act destroys or publishes messages
+//	history.go     CHATHISTORY
+//	missed.go      unread and changed messages after a login or lost events
+//	deliveries.go  which messages were sent, and which of them the client has confirmed
+//	positions.go   moves read positions; markers.go has MARKREAD
 package irc

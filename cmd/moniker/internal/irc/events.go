@@ -18,9 +18,7 @@ func (s *session) show(e client.Event) {
 	case record.Message:
 		s.showNew(e)
 	case record.Edited:
-		e.Text, e.ReplyTo = e.Text+" (edited)", e.Of
-		s.edits = append(s.edits[max(0, len(s.edits)-maxEdits):], edit{e.Of, e.ID})
-		s.showMessage(e)
+		s.showEdit(e)
 	case record.Deleted:
 		s.showDeletion(e)
 	case record.Reacted, record.Unreacted:
@@ -48,6 +46,9 @@ func (s *session) show(e client.Event) {
 		s.node = cmp.Or(e.Node, s.node)
 		if e.Nick != s.name {
 			s.showOwnRename(e)
+		}
+		if e.Event == "hello" {
+			s.resendPositions()
 		}
 	case "read":
 		for _, p := range e.Positions {
@@ -221,8 +222,9 @@ func (s *session) showOperator(e client.Event, is bool) {
 
 // showGap follows lost events. Messages come all the same, but channels and their lists may have changed.
 func (s *session) showGap(e client.Event) {
-	s.notice("", "You were away for long, so edits, deletions and reactions of that time are not shown.")
+	s.notice("", "You were away for long, so reactions of that time are not shown, and edits and deletions only of recent messages.")
 	s.matchChannels()
+	s.showChanges(s.shown)
 	if e.Incomplete {
 		s.notice("", "Messages may be missing here, because no node can read the older ones now.")
 	}

@@ -161,12 +161,12 @@ func (u *user) until(text string) (all []string) {
 	return nil
 }
 
-// sync sends lines, and returns all that comes before the answer to a PING after them.
+// sync sends lines, and returns all that comes until a PING after them is handled. It waits for the refusal of a
+// further line, because a slow bridge answers a PING out of turn.
 func (u *user) sync(lines ...string) []string {
 	u.Helper()
-	u.sends(append(lines, "PING synced")...)
-	all := u.until("PONG moniker.local :synced")
-	return all[:len(all)-1]
+	u.sends(append(lines, "PING synced", "CAP synced")...)
+	return slices.DeleteFunc(u.until(" synced :Invalid CAP"), func(l string) bool { return strings.Contains(l, "synced") })
 }
 
 var (

@@ -11,21 +11,19 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront/bot/client"
 	rules "moniker/sshfront/nick"
-	"moniker/sshfront/record"
 )
 
 const (
-	maxHistory   = 200 // messages for one CHATHISTORY
-	unreadShown  = 100 // of each place at the login, beside those that are meant for the user
-	unreadForYou = 2000
-	maxPages     = 20 // of one list, because nothing else is shown meanwhile
+	maxHistory = 1000 // messages for one CHATHISTORY
+	pageSize   = 200  // messages in one answer of a node
+	maxPages   = 20   // of one list, because nothing else is shown meanwhile
 )
 
 // messages returns up to limit messages of a request, oldest first, and the answer for its last page. A client takes
 // a short answer for the end of the history, so it follows pages that are short because of long texts.
 func (s *session) messages(r client.Request, limit int) (all []client.Event, last client.Event, err error) {
 	for pages := 0; len(all) < limit && pages < maxPages; pages++ {
-		r.Limit = min(limit-len(all), maxHistory)
+		r.Limit = min(limit-len(all), pageSize)
 		if last, err = s.cluster.Do(s.ctx, r); err != nil {
 			break
 		}
@@ -42,29 +40,6 @@ func (s *session) messages(r client.Request, limit int) (all []client.Event, las
 func inOrder(all []client.Event) []client.Event {
 	slices.SortFunc(all, func(a, b client.Event) int { return eventID(a.ID).Compare(eventID(b.ID)) })
 	return slices.CompactFunc(all, func(a, b client.Event) bool { return a.ID == b.ID })
-}
-
-// showUnread shows what was unread at the login, to a client that cannot ask for it.
-func (s *session) showUnread(places []client.Place, login string) {
-	all, last, _ := s.messages(client.Request{Do: "mentions", Before: login}, unreadForYou)
-	if last.Next != "" || last.Incomplete {
-		s.notice("", "There may be more messages for you than are shown. To look further back: /quote MONIKER mentions")
-	}
-	for _, p := range places {
-		if p.Unread == 0 && !p.More {
-			continue
-		}
-		some, last, _ := s.messages(client.Request{Do: "history", Room: p.Room, ToOwner: p.ToOwner, After: p.Read, Before: login}, unreadShown)
-		all = append(all, some...)
-		if last.Incomplete || last.Missing {
-			s.notice(p.Room, "Unread messages of "+cmp.Or(p.Room, toNick(p.To))+" may be missing, because "+s.node+" does not have them.")
-		} else if last.Next != "" && p.Room != "" {
-			s.notice(p.Room, "Of the unread messages, the last "+number(len(some))+" follow, and those for you. For others: /quote MONIKER "+p.Room+" history 500")
-		}
-	}
-	for _, m := range inOrder(all) {
-		s.showNew(m)
-	}
 }
 
 // The bounds of recallPartners. Each conversation costs a read of the rate limit.
@@ -145,17 +120,52 @@ func (s *session) chatHistory(l line) {
 	case subcommand == "TARGETS":
 		s.showTargets(second.at, first.at, limit)
 	default:
-		all, incomplete, err := s.selectMessages(subcommand, s.requestIn("history", target), first, second, min(cmp.Or(limit, maxHistory), maxHistory))
-		s.showHistory(subcommand, target, all, incomplete, err)
+		limit = min(cmp.Or(limit, maxHistory), maxHistory)
+		found := s.selectMessages(subcommand, s.requestIn("history", target), first, second, limit)
+		s.showHistory(subcommand, target, found)
+		if subcommand == "AFTER" && found.more && limit == maxHistory { // some clients ask once, for as many as they may
+			s.notice(fold(target), "Later messages of "+target+" are missing here, unless your client asks for them. For those for you: /quote MONIKER mentions")
+		}
 	}
 }
 
-func (s *session) selectMessages(subcommand string, r client.Request, a, b bound, limit int) (all []client.Event, incomplete bool, err error) {
+// selection is the result of a CHATHISTORY.
+type selection struct {
+	messages   []client.Event
+	more       bool // the limit has cut it
+	incomplete bool // the node cannot read all messages
+	err        error
+}
+
+// restOfMillisecond returns a request for the messages beyond a page that have the same server-time as its edge. A
+// client that pages by time would skip them.
+func restOfMillisecond(r client.Request, page []client.Event) client.Request {
+	edge := page[0]
+	if r.First {
+		edge = page[len(page)-1]
+		r.After = edge.ID
+	} else {
+		r.Before = edge.ID
+	}
+	r.Since = edge.At().Truncate(time.Millisecond)
+	r.Until = r.Since.Add(time.Millisecond)
+	return r
+}
+
+func (s *session) selectMessages(subcommand string, r client.Request, a, b bound, limit int) (found selection) {
+	fetch := func(r client.Request, limit int) (some []client.Event, more bool) {
+		some, last, err := s.messages(r, limit)
+		found.messages = inOrder(append(found.messages, some...))
+		found.incomplete = found.incomplete || last.Incomplete
+		found.err = cmp.Or(found.err, err)
+		return some, last.Next != ""
+	}
 	add := func(r client.Request, limit int) {
-		some, last, failed := s.messages(r, limit)
-		all = append(all, some...)
-		incomplete = incomplete || last.Incomplete
-		err = cmp.Or(err, failed)
+		some, more := fetch(r, limit)
+		found.more = found.more || more
+		if more && len(some) > 0 && a.id == "" {
+			fetch(restOfMillisecond(r, some), maxHistory)
+		}
 	}
 	switch subcommand {
 	case "LATEST":
@@ -171,25 +181,25 @@ func (s *session) selectMessages(subcommand string, r client.Request, a, b bound
 		add(before(r, a), limit/2)
 		r.Since = a.at
 		if a.id != "" {
-			r.After = record.ID(archival.Previous(eventID(a.id))).String()
+			r.After = idText(archival.Previous(eventID(a.id)))
 		}
-		add(oldest(r), limit-len(all))
+		add(oldest(r), limit-min(len(found.messages), limit/2))
 	}
-	return all, incomplete, err
+	return found
 }
 
-func (s *session) showHistory(subcommand, target string, all []client.Event, incomplete bool, err error) {
-	switch code, text := codeOf(err); {
+func (s *session) showHistory(subcommand, target string, found selection) {
+	switch code, text := codeOf(found.err); {
 	case code != "" && (isChannel(target) || code == "other owner"):
 		s.fail("CHATHISTORY", "INVALID_TARGET", subcommand, target, "You cannot read the messages of "+target+".")
 	case code != "" && code != "no such name":
 		s.fail("CHATHISTORY", "INVALID_TARGET", subcommand, target, text)
-	case incomplete: // the client would never ask again
+	case found.incomplete: // the client would never ask again
 		s.fail("CHATHISTORY", "MESSAGE_ERROR", subcommand, target, s.node+" cannot read older messages now.")
 	default:
 		name := nameIn(target)
 		s.inBatch(fromServer("BATCH", "chathistory", target), func() {
-			for _, m := range all {
+			for _, m := range found.messages {
 				switch then, _ := s.partnerIn(m); {
 				case !m.Private || fold(then) == fold(name) || len(name) > rules.MaxBytes:
 				case m.Owner == s.owner: // the client files a message under the name in it

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"moniker/cmd/moniker/internal/irc"
 	"moniker/test/long"
@@ -171,17 +172,17 @@ func TestRepliesReactionsAndDeletions(t *testing.T) {
 		t.Errorf("%s\n%s", echo, got)
 	}
 	alice.sync("@+draft/reply="+question+" PRIVMSG #ops :yes", "@+draft/reply="+question+";+draft/react=:tada: TAGMSG #ops")
-	all := bob.gets(":alice PRIVMSG #ops :yes", ":alice TAGMSG #ops")
+	all := bob.gets(":alice NOTICE #ops :↳ bob: Friday?", ":alice PRIVMSG #ops :yes (cc bob)", ":alice TAGMSG #ops")[1:]
 	if tag(all[0], "+reply") != question || tag(all[1], "+draft/react") != "🎉" {
 		t.Error(all)
 	}
 	carol.gets(":bob PRIVMSG #ops :Friday?", ":alice NOTICE #ops :↳ bob: Friday?", ":alice PRIVMSG #ops :yes")
 	bob.does("REDACT #ops "+tag(all[0], "msgid"), "FAIL REDACT REDACT_FORBIDDEN ...")
-	edited := bob.does("MONIKER #ops edit Monday?", ":bob PRIVMSG #ops :Monday? (edited)")[0]
+	edited := bob.does("MONIKER #ops edit Monday?", ":bob NOTICE #ops :Monday? (edited)")[0]
 	alice.sync()
 	alice.does("REDACT #ops "+question, ":alice REDACT #ops "+question, ":alice REDACT #ops "+tag(edited, "msgid"))
 	alice.does("REDACT #ops "+question, "FAIL REDACT UNKNOWN_MSGID ...")
-	carol.gets(":bob PRIVMSG #ops :Monday? (edited)", "NOTICE #ops :A message of bob was deleted by alice.")
+	carol.gets(":bob NOTICE #ops :Monday? (edited)", "NOTICE #ops :A message of bob was deleted by alice.")
 	alice.does("@+reply="+question+" PRIVMSG #ops :late", ":alice PRIVMSG #ops :late")
 	alice.does("@label=two NAMES #ops", "BATCH +... labeled-response", "353 ...", "366 ...", "BATCH -...")
 	alice.does("@label=three PONG x", "ACK")
@@ -195,6 +196,8 @@ func TestChatHistoryAndReadMarkers(t *testing.T) {
 	for i := range 6 {
 		bob.sync(numbered("PRIVMSG #ops :line %d", i, i+1)...)
 		said = append(said, alice.sync()...)
+		now := time.Now()
+		rig.Eventually(t, patience, "the next line gets another time", func() bool { return time.Since(now) > time.Millisecond })
 	}
 	id := func(i int) string { return "msgid=" + tag(said[i], "msgid") }
 	for request, lines := range map[string][2]int{
@@ -225,39 +228,6 @@ func TestChatHistoryAndReadMarkers(t *testing.T) {
 	alice.does(marker, marker)
 	alice.does("MARKREAD #ops timestamp=2020-01-01T00:00:00.000Z", marker)
 	other.until(marker)
-}
-
-func TestWhatWasMissedComesOnceAfterTheLogin(t *testing.T) {
-	n := startNode(t)
-	n.admin("setting", "set", "lease.grace", "10m", "--yes")
-	alice, bob := n.inRoom()
-	bob.sync("PRIVMSG #ops :seen")
-	alice.until("PING :read")
-	leave := func() {
-		alice.quits()
-		bob.until("QUIT")
-	}
-	leave()
-	bob.sync(slices.Concat([]string{"PRIVMSG #ops :alice: early", "PRIVMSG alice :psst"}, numbered("PRIVMSG #ops :line %d", 0, 105))...)
-	missed := func(deaf bool) (texts []string) {
-		alice = n.connect("alice", "alice")
-		alice.deaf = deaf
-		for _, l := range alice.until("PING :read") {
-			if _, text, is := strings.Cut(l, " PRIVMSG "); is {
-				texts = append(texts, text)
-			}
-		}
-		return texts
-	}
-	for _, deaf := range []bool{true, false} {
-		if got, want := missed(deaf), append([]string{"#ops :alice: early", "alice :psst"}, numbered("#ops :line %d", 5, 105)...); !slices.Equal(got, want) {
-			t.Errorf("alice gets %q", got)
-		}
-		leave()
-	}
-	if all := strings.Join(n.connect("alice", "alice").sync(), "\n"); strings.Contains(all, " PRIVMSG ") {
-		t.Errorf("alice gets again\n%s", all)
-	}
 }
 
 func TestPrivateMessagesNeverGoToALaterOwner(t *testing.T) {
@@ -363,12 +333,13 @@ func withGap(conn io.ReadWriteCloser) io.ReadWriteCloser {
 	go func() {
 		defer w.Close()
 		for lines, within := bufio.NewScanner(conn), false; lines.Scan(); {
-			within = within || strings.Contains(lines.Text(), "gap begins")
-			if strings.Contains(lines.Text(), "gap ends") {
+			answer := strings.Contains(lines.Text(), `"request"`)
+			within = within || (!answer && strings.Contains(lines.Text(), "gap begins"))
+			if !answer && strings.Contains(lines.Text(), "gap ends") {
 				within = false
 				fmt.Fprintln(w, `{"event":"skipped","after":"1-1","places":[]}`)
 			}
-			if !within || strings.Contains(lines.Text(), `"request"`) {
+			if !within || answer {
 				fmt.Fprintln(w, lines.Text())
 			}
 		}
@@ -396,9 +367,15 @@ func TestChannelsAreRightAgainAfterLostEvents(t *testing.T) {
 	alice.sync("PRIVMSG #ops :gap begins", "TOPIC #ops :cake", "MODE #ops +o bob", "KICK #old bob", "INVITE bob #vault", "NICK ali", "PRIVMSG #ops :gap ends")
 	bob.gets("NOTICE bob :You were away for long...", ":bob PART #old", ":alice NICK :ali", "MODE #ops +o bob", "TOPIC #ops :cake",
 		"NOTICE bob :You are invited to #vault.", ":ali PRIVMSG #ops :gap ends")
+
+	alice.sync("PRIVMSG #ops :deploy at 10:00", "PRIVMSG bob :oops")
+	bob.sync()
+	alice.sync("PRIVMSG #lobby :gap begins", "MONIKER #ops edit CANCELLED", "MONIKER @bob delete", "PRIVMSG #lobby :gap ends")
+	bob.gets("NOTICE bob :You were away for long...", "NOTICE bob :You are invited to #vault.", "NOTICE bob :A message of ali was deleted.",
+		":ali NOTICE #ops :CANCELLED (edited)", ":ali PRIVMSG #lobby :gap ends")
 }
 
-func TestWhatWasDeliveredIsReadWhenTheBridgeStops(t *testing.T) {
+func TestWhatWasAnsweredIsReadWhenTheBridgeStops(t *testing.T) {
 	n := startNode(t)
 	n.admin("setting", "set", "lease.grace", "10m", "--yes")
 	join := "JOIN " + strings.Join(numbered("#room%c", 'a', 'i'), ",")
@@ -418,8 +395,8 @@ func TestWhatWasDeliveredIsReadWhenTheBridgeStops(t *testing.T) {
 	bob.sync(numbered("PRIVMSG #room%c :hi", 'a', 'i')...)
 	alice = n.dial(l.Addr().String())
 	alice.sends("NICK alice", "USER u 0 * :u")
-	alice.until("PING :read")
 	alice.sync()
+	alice.sync(numbered("PRIVMSG #room%c :hello", 'a', 'i')...)
 	stop()
 	bob.until("QUIT")
 	if all := strings.Join(n.connect("alice", "alice").sync(), "\n"); strings.Contains(all, " PRIVMSG ") {

@@ -41,6 +41,7 @@ func (s *session) privmsg(l line) {
 		for target := range strings.SplitSeq(l.param(0), ",") {
 			s.say(l, target, l.param(1))
 		}
+		s.readByWriting(l.Command, l.param(0), l.param(1))
 	}
 }
 
@@ -64,6 +65,9 @@ func (s *session) say(l line, target, body string) {
 		s.roster.pin(r.To, r.ToOwner)
 	}
 	r.ReplyTo, r.Verbatim = answered(l), chat.FormOf(r.Text) == fsm.Verbatim
+	if !r.Verbatim {
+		r.Text = s.roster.withNames(r.Text)
+	}
 	answer, err := s.cluster.Do(s.ctx, r)
 	if code, _ := codeOf(err); r.ReplyTo != "" && (code == "no such message" || code == "too old" || code == "upgrade needed") {
 		r.ReplyTo = "" // a tag may be dropped, and a text may not
@@ -93,7 +97,7 @@ func (s *session) say(l line, target, body string) {
 
 // answered returns the message that a line answers or reacts to, or "".
 func answered(l line) string {
-	return record.ID(eventID(cmp.Or(l.tag("+reply"), l.tag("+draft/reply")))).String()
+	return idText(eventID(cmp.Or(l.tag("+reply"), l.tag("+draft/reply"))))
 }
 
 // tagmsg passes reactions on. CLIENTTAGDENY says that other tags are dropped.
@@ -135,7 +139,8 @@ func (s *session) redact(l line) {
 
 // draft is a message of several lines that the client has begun.
 type draft struct {
-	open    line // the BATCH, with the label and the tags
+	open    line   // the BATCH, with the label and the tags
+	command string // of its lines
 	text    string
 	lines   int
 	spoiled bool // a line was refused, so nothing is sent
@@ -158,6 +163,7 @@ func (s *session) batch(l line) {
 		}
 		if !d.spoiled {
 			s.say(d.open, d.open.param(2), d.text)
+			s.readByWriting(d.command, d.open.param(2), d.text)
 		}
 	default:
 		d.spoil()
@@ -180,6 +186,7 @@ func (s *session) addToDraft(l line) {
 	case d.lines == maxBatchLines:
 		why = []string{"MULTILINE_MAX_LINES", number(maxBatchLines), "Not sent, because the message has too many lines."}
 	default:
+		d.command = l.Command
 		d.lines++
 		if d.lines > 1 && !l.HasTag(tagConcat) {
 			d.text += "\n"
@@ -251,19 +258,40 @@ func (s *session) showNew(e client.Event) {
 		name, owner := s.partnerIn(e)
 		s.partnerOf(name, owner) // also if it is an echo
 	}
-	if !s.isEcho(e) {
+	if s.isEcho(e) {
+		s.recordDelivery(e)
+	} else {
 		s.showMessage(e)
 	}
-	s.markers.shown(s, e)
 }
 
-// showMessage sends a message as one batch, or else as lines of which the first has its id.
 func (s *session) showMessage(e client.Event) {
-	if e.Deleted {
-		return
+	if !e.Deleted {
+		s.sendText("PRIVMSG", e)
+		s.recordDelivery(e)
 	}
+}
+
+// showEdit sends a NOTICE, so that a bot does not take the text for a new command.
+func (s *session) showEdit(e client.Event) {
+	s.recordDelivery(e)
+	if e.ID != "" {
+		s.edits = append(s.edits[max(0, len(s.edits)-maxEdits):], edit{e.Of, e.ID})
+	}
+	if e.Emote { // in a NOTICE, ACTION would be the answer to a CTCP
+		e.Text, e.Emote = "* "+nickIn(s.authorOf(e))+" "+e.Text, false
+	}
+	e.Text, e.ReplyTo = e.Text+" (edited)", e.Of
+	s.sendText("NOTICE", e)
+}
+
+// sendText sends a message as one batch, or else as lines of which the first has its id.
+func (s *session) sendText(command string, e client.Event) {
 	source, target := s.authorOf(e), s.targetOf(e)
-	if q := e.Quote; q != (client.Quote{}) && !s.caps[capHistory] && e.Owner != s.owner { // such a client draws no replies
+	if e.Mention && !e.Private && !s.bot && !hasNick(e.Text, s.nick()) { // a client highlights only its nick
+		e.Text += " (cc " + s.nick() + ")"
+	}
+	if q := e.Quote; q != (client.Quote{}) && e.Owner != s.owner { // no capability says that a client draws replies
 		quote := "↳ " + cmp.Or(q.Missing, toNick(q.Nick)+": "+pieces(q.Text, noticeSize/3)[0].text)
 		m := from(source, "NOTICE", target, quote)
 		m.SetTag("time", stamp(e.At()))
@@ -273,11 +301,11 @@ func (s *session) showMessage(e client.Event) {
 	if e.Emote {
 		begin, end = "\x01ACTION ", "\x01"
 	}
-	all := pieces(e.Text, maxBody-len(":"+source+" PRIVMSG "+target+" :"+begin+end+"\r\n"))
+	all := pieces(e.Text, maxBody-len(":"+source+" "+command+" "+target+" :"+begin+end+"\r\n"))
 	if len(all) > 1 && !e.Emote && s.caps[capMultiline] && s.caps[capBatch] {
 		s.inBatch(tagged(e, about(e, source, "BATCH", capMultiline, target)), func() {
 			for _, p := range all {
-				m := from(source, "PRIVMSG", target, p.text)
+				m := from(source, command, target, p.text)
 				m.SetTag("time", stamp(e.At()))
 				if p.continues {
 					m.SetTag(tagConcat, "")
@@ -288,7 +316,7 @@ func (s *session) showMessage(e client.Event) {
 		return
 	}
 	for i, p := range all {
-		m := tagged(e, about(e, source, "PRIVMSG", target, begin+cmp.Or(p.text, " ")+end))
+		m := tagged(e, about(e, source, command, target, begin+cmp.Or(p.text, " ")+end))
 		if i > 0 {
 			m.DeleteTag("msgid")
 		}
@@ -313,6 +341,7 @@ type edit struct{ of, id string }
 const maxEdits = 1000
 
 func (s *session) showDeletion(e client.Event) {
+	s.recordDelivery(e)
 	if !s.caps[capRedaction] {
 		s.notice(e.Room, "A message of "+toNick(e.Nick)+" was deleted"+because(e))
 		return

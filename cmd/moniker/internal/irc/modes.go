@@ -150,6 +150,7 @@ func (s *session) userMode(l line) {
 		s.reply("221", "+")
 	case change == "+B", change == "-B":
 		if _, ok := s.ask(l, client.Request{Do: "offer", Bot: new(change == "+B")}); ok {
+			s.bot = change == "+B"
 			s.send(from(s.self(), "MODE", s.nick(), change))
 		}
 	case strings.Trim(change, "+-i") != "":

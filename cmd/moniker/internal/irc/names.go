@@ -3,6 +3,7 @@ package irc
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -29,6 +30,20 @@ func toName(nick string) string {
 		nick = nick[1:]
 	}
 	return strings.ReplaceAll(nick, "|", ".")
+}
+
+// nickPattern matches a word as IRC clients delimit nicks.
+const nickPattern = `[\pL\pM\pN_|-]+`
+
+var (
+	nickWords = regexp.MustCompile(nickPattern)
+	// textParts also matches code and links as a whole, so that no word in them is taken for a nick.
+	textParts = regexp.MustCompile("`[^`]*`|\\S+://\\S+|" + nickPattern)
+)
+
+// hasNick reports whether a nick is a word of a text.
+func hasNick(text, nick string) bool {
+	return slices.ContainsFunc(nickWords.FindAllString(text, -1), func(word string) bool { return strings.EqualFold(word, nick) })
 }
 
 // nameIn returns the name that a target means to the cluster, which takes @bob and bob: for bob.

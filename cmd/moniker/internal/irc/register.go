@@ -171,7 +171,7 @@ func (s *session) logIn(name string) (client.Event, error) {
 	config.Needs = "sync"
 	config.Trouble = s.outage.report
 	c, ended := client.New(config), make(chan error, 1)
-	s.running.Go(func() { ended <- c.Run(s.lasting) })
+	s.running.Go(func() { ended <- c.Run(s.ctx) })
 	for hello := range c.Events(s.ctx) {
 		s.cluster, s.ended = c, ended
 		return hello, nil
@@ -187,6 +187,9 @@ func (s *session) welcome(hello client.Event) {
 	s.owner = hello.Owner
 	s.motd = hello.Motd
 	s.node = hello.Node
+	s.lastEvent = eventID(hello.ID)
+	self, _ := s.lookUp(s.name)
+	s.bot = self.Bot
 	s.reply("001", "Welcome to moniker, "+s.self())
 	s.reply("002", "Your host is "+serverName+", a bridge to the node "+hello.Node)
 	s.reply("003", "Slash commands of moniker: /quote MONIKER help")
@@ -200,8 +203,8 @@ func (s *session) welcome(hello client.Event) {
 	conversations, _ := s.cluster.All(s.ctx, client.Request{Do: "conversations"})
 	s.recallPartners(conversations.Places) // before the lists, whose nicks depend on it
 	places := s.matchChannels()
-	if !s.caps[capHistory] {
-		s.showUnread(slices.Concat(places, conversations.Places), hello.ID)
+	if !s.bot { // it would obey old commands
+		s.showMissed(slices.Concat(places, conversations.Places))
 	}
 	s.outage.begin(s.wire)
 }

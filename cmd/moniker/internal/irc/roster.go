@@ -49,6 +49,16 @@ func (r *roster) meant(name string) string {
 	return cmp.Or(r.partners[fold(name)], r.owners[fold(name)])
 }
 
+// withNames replaces the nicks of known users in a text by their names, so that a nick that the client has completed is a mention.
+func (r *roster) withNames(text string) string {
+	return textParts.ReplaceAllStringFunc(text, func(word string) string {
+		if name := toName(word); name != word && r.meant(name) != "" {
+			return name
+		}
+		return word
+	})
+}
+
 // has reports whether a user is listed in a channel.
 func (r *roster) has(channel, owner string) bool {
 	_, is := r.channels[channel][owner]

@@ -26,6 +26,8 @@ type Server struct {
 	// Unsent is called when a session ends before all its lines were sent, because its client may be gone and miss the
 	// notices. It may be nil.
 	Unsent func(lines int)
+
+	delivered ledger
 }
 
 // Serve serves the connections of a listener until ctx ends, and closes it.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ergochat/irc-go/ircmsg"
 
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/sshfront/bot/client"
 	"moniker/sshfront/record"
@@ -32,7 +33,6 @@ var errQuit = errors.New("Quit")
 type session struct {
 	server  *Server
 	ctx     context.Context
-	lasting context.Context // of the cluster's client, which reports read positions after ctx has ended
 	end     context.CancelCauseFunc
 	running sync.WaitGroup
 	wire    *wire
@@ -47,6 +47,11 @@ type session struct {
 	ended                   <-chan error   // has the result of its Run
 	name, owner, node, motd string
 	roster                  roster
+	bot                     bool     // the user is marked as a bot
+	lastEvent               id.Event // that was handled, or the login
+	shown                   deliveries
+	receipts                receipts
+	positions               map[place]*position
 	markers                 markers
 	consent                 consent
 	unsent                  int    // lines that the end of the session has stopped
@@ -111,7 +116,8 @@ func commands() map[string]command {
 
 // serve calls known when the client has given the password.
 func (srv *Server) serve(ctx context.Context, conn io.ReadWriteCloser, known func()) error {
-	s := &session{server: srv, wire: &wire{conn: conn, known: make(chan struct{})}, caps: map[string]bool{}, roster: newRoster(), markers: newMarkers()}
+	s := &session{server: srv, wire: &wire{conn: conn, known: make(chan struct{})}, caps: map[string]bool{}, roster: newRoster(), markers: markers{}}
+	s.shown, s.positions = deliveries{}, map[place]*position{}
 	s.consent = newConsent()
 	s.ctx, s.end = context.WithCancelCause(ctx)
 	s.registration.onKnown = sync.OnceFunc(func() {
@@ -120,9 +126,6 @@ func (srv *Server) serve(ctx context.Context, conn io.ReadWriteCloser, known fun
 	})
 	defer s.running.Wait()
 	defer s.end(nil)
-	var stopClient func()
-	s.lasting, stopClient = context.WithCancel(context.WithoutCancel(ctx))
-	defer stopClient()
 	lines, closed := make(chan line, maxWaiting), make(chan struct{})
 	defer close(closed)
 	s.running.Go(func() {
@@ -143,7 +146,6 @@ func (srv *Server) serve(ctx context.Context, conn io.ReadWriteCloser, known fun
 		why = errors.New("moniker irc has stopped")
 	}
 	s.wire.write(from("", "ERROR", "Closing link: "+why.Error()))
-	s.markers.flush(s)
 	if why == errQuit || ctx.Err() != nil {
 		return nil
 	}
@@ -181,9 +183,9 @@ func (s *session) linger() {
 }
 
 func (s *session) loop(lines <-chan line) {
-	table, tick := commands(), time.NewTicker(markPause)
-	defer tick.Stop()
+	table := commands()
 	for s.ctx.Err() == nil {
+		s.askForReceipt()
 		var ready <-chan struct{}
 		if s.cluster != nil {
 			ready = s.cluster.Ready()
@@ -198,8 +200,6 @@ func (s *session) loop(lines <-chan line) {
 			s.handled.Add(1)
 		case <-ready:
 			s.showEvents(id.Event{})
-		case <-tick.C:
-			s.markers.tick(s)
 		case <-s.ctx.Done():
 		}
 	}
@@ -255,6 +255,9 @@ func (s *session) showEvents(own id.Event) {
 			return
 		}
 		s.out.foreign = e.Event != "named" && (own == id.Event{} || eventID(e.ID).Index != own.Index)
+		if e.ID != "" && e.Event != "hello" { // a hello is ahead of the events that follow it
+			s.lastEvent = eventID(e.ID)
+		}
 		s.show(e)
 		s.out.foreign = false
 	}
@@ -290,6 +293,16 @@ func eventID(text string) id.Event {
 	return id.Event(at)
 }
 
+func idText(at id.Event) string { return record.ID(at).String() }
+
+// following returns the bound before which an event is the last.
+func following(at id.Event) id.Event {
+	if at == archival.End(at.Index) {
+		return id.Event{Index: at.Index + 1}
+	}
+	return id.Event{Index: at.Index, Sub: at.Sub + 1}
+}
+
 func (s *session) ping(l line) {
 	if len(l.Params) == 0 {
 		s.reply("409", "No origin specified")
@@ -297,6 +310,7 @@ func (s *session) ping(l line) {
 	}
 	if s.cluster != nil {
 		s.catchUp("")
+		s.askForReceipt()
 	}
 	if l.late.Stop() {
 		s.send(fromServer("PONG", serverName, l.Params[0]))
@@ -305,11 +319,11 @@ func (s *session) ping(l line) {
 	}
 }
 
-func (s *session) pong(l line) { s.markers.confirm(l.Params) }
+func (s *session) pong(l line) { s.receipts.confirm(l.Params) }
 
 func (s *session) quit(_ line) {
 	if s.cluster != nil {
-		s.markers.flush(s)
+		s.receipts.flush() // a program that quits on a command never gets to the PING, and must not get the command again
 		ctx, cancel := context.WithTimeout(s.ctx, goodbyeTime)
 		defer cancel()
 		_, _ = s.cluster.Do(ctx, client.Request{Do: "quit"}) // without it the session counts as lost

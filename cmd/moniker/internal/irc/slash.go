@@ -59,6 +59,12 @@ func (s *session) slash(l line) {
 	case name == "query", name == "next", name == "focus", name == "join" && strings.ContainsAny(args, "@＠"):
 		s.notice(fold(place), "Not done, because your IRC client chooses the window. To open a conversation: /query NICK. "+
 			"To run a command in one: /quote MONIKER @NICK COMMAND")
+	case name == "mentions" && args == "":
+		if !s.showMentions() {
+			s.runCommand(l, place, command)
+		}
+	case place != "" && (name == "edit" || name == "me"):
+		s.runCommand(l, place, s.roster.withNames(command))
 	case name == "part":
 		s.slashPart(l, place, first, rest)
 	case name == "invite":
