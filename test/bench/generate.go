@@ -27,6 +27,9 @@ const (
 	commonWord, commonChinese = "deploy", "服务器"  // in one message of 10, and of 30
 	rareWord, rareChinese     = "quokka", "海市蜃楼" // in the first message of those two rooms, and once more in each million
 
+	commonPair, rarePair = "服务", "蜃楼" // parts of those words
+	absentPair           = "鲸鱼"
+
 	authors = 200
 )
 

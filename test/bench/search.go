@@ -43,6 +43,9 @@ func questions(messages int) (all []question) {
 			{what: "a rare and a common word", limit: searchLimit, words: []string{commonWord, rareWord}},
 			{what: "a rare Chinese word", limit: searchLimit, words: []string{rareChinese}},
 			{what: "a common Chinese word", limit: searchLimit, words: []string{commonChinese}},
+			{what: "two Chinese characters, rare", limit: searchLimit, words: []string{rarePair}},
+			{what: "two Chinese characters, absent", limit: searchLimit, words: []string{absentPair}},
+			{what: "two Chinese characters, common", limit: searchLimit, words: []string{commonPair}},
 			{what: "a common word of one author", limit: searchLimit, words: []string{commonWord}, author: authors / 2},
 		} {
 			q.what, q.room = room+": "+q.what, room
