@@ -28,12 +28,7 @@ type builder struct {
 // index does a step of building an index, and reports whether there was one to build.
 func (f *file) index() (bool, error) {
 	if f.meta.fold != f.fingerprint() {
-		return true, f.update(func(c *change) {
-			for _, s := range c.findSegments(math.MaxInt, "") {
-				c.segment(s.through).state = incomplete
-			}
-			c.meta.fold = f.fingerprint()
-		})
+		return true, f.update(func(*change) {}) // calls markForeignIndexes
 	}
 	if f.short {
 		return false, nil
@@ -57,6 +52,18 @@ func (f *file) index() (bool, error) {
 	b := f.builder
 	f.builder = nil
 	return true, f.update(b.store)
+}
+
+// markForeignIndexes marks all segments if they were indexed by other rules. It precedes each change, because the effect of
+// a change on such an index is unknown.
+func (c *change) markForeignIndexes() {
+	if c.meta.fold == c.fingerprint() {
+		return
+	}
+	for _, s := range c.findSegments(math.MaxInt, "") {
+		c.segment(s.through).state = incomplete
+	}
+	c.meta.fold = c.fingerprint()
 }
 
 // nextSegment returns the segment to index, or nil. The last one comes first if it is full. The others are indexed in rounds, from

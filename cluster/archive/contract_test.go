@@ -110,7 +110,7 @@ func pick[T any](w *world, from ...T) T { return rapid.SampledFrom(from).Draw(w.
 func (w *world) below(n int) int        { return rapid.IntRange(0, n-1).Draw(w.t, "") }
 func (w *world) who() id.Identity       { return pick[id.Identity](w, "ann", "bob", "cyd", "dan") }
 func (w *world) word() string {
-	return pick(w, "Apple", "apply", "ample", "ox", "你好世界", "世界和平", "a\x00\xffb")
+	return pick(w, "Apple", "apply", "ample", "ox", "你好世界", "世界和平", "世界", "和平", "a\x00\xffb")
 }
 func (w *world) past() id.Event { return w.event(w.below(w.events + 1)) }
 

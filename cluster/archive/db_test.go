@@ -266,18 +266,7 @@ func TestScrubLeavesNoErasedByteWhileReadersCome(t *testing.T) {
 	rows[7].Text = "我的秘密 " + strings.Repeat("<7>", 4000)
 	write(t, d, rows[1:]...)
 	finishWork(t, d)
-	indexed := func() (found int) {
-		must(t, d.read(t.Context(), func(v *view) {
-			for _, s := range v.findSegments(-1, "") {
-				if s.index != 0 {
-					rows, _ := v.candidates(s, clausesOf(&archival.Query{Everywhere: true, Terms: []string{"的秘密"}}))
-					found += len(rows)
-				}
-			}
-		}))
-		return found
-	}
-	same(t, "rows with the trigram", indexed(), 1)
+	same(t, "rows with the trigram", listed(t, d, "的秘密"), 1)
 
 	var readers sync.WaitGroup
 	defer readers.Wait()
@@ -314,7 +303,7 @@ func TestScrubLeavesNoErasedByteWhileReadersCome(t *testing.T) {
 	}
 	write(t, d, append(edits, edited(rows[7], 3*n, ""))...)
 	check()
-	same(t, "rows with the trigram", indexed(), 0)
+	same(t, "rows with the trigram", listed(t, d, "的秘密"), 0)
 	for i, e := range []archival.Erasure{{Place: "room1"}, {Who: "p2"}, {Place: "room2"}, {Who: "p3"}, {Place: "room3", Who: "p1"}} {
 		e.Version, e.Through = at(4*n+i), at(4*n+i)
 		erase(t, d, e)

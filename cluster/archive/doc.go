@@ -35,9 +35,12 @@
 // # The search index
 //
 // A segment has up to 8,192 messages. Its index lists them by tokens: hashes of the trigrams of the folded
-// text, of the place, and of the people. An index is never updated. A change marks the segment, and Work builds it
+// text, of its pairs with a character of Chinese, Japanese or Korean, of the place, and of the people.
+// An index is never updated. A change marks the segment, and Work builds it
 // again. Until then a search scans it, as it always scans the newest segment. A segment also has the range of its
 // messages' times, so a query by date skips most segments although times are not monotonic.
+//
+// meta has a fingerprint of the rules for tokens. A program with other rules uses no index of the file, and marks all segments.
 //
 // FTS5 does not fit here. With contentless_delete it keeps the tokens of a deleted text, also with secure-delete.
 // Without it, a secure delete takes milliseconds for each message and needs the same tokens again, which depend on

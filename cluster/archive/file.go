@@ -64,7 +64,7 @@ const (
 type meta struct {
 	format    uint32
 	coverage  archival.Coverage // for release 0.3.0; the manifest has the exact one
-	fold      uint32            // the fingerprint of the function with which the index was built
+	fold      uint32            // the fingerprint of the rules by which the index was built
 	erased    id.Event          // the largest version of an erasure
 	messages  int64             // without deleted ones
 	unindexed int64             // the sum of segment.backlog

@@ -90,6 +90,7 @@ func (f *file) loadManifest() error {
 	if f.err != nil || old.metaChecksum == sealOf(f.encode(&f.meta)) {
 		return f.done()
 	}
+	f.meta.fold = 0 // that release may have changed rows without marking an index that has other tokens than its own
 	c := f.meta.coverage
 	c.Holes = c.Lost.Within(old.coverage.Holes)
 	c.Lost = c.Lost.Without(c.Holes.Without(old.coverage.Lost...)...)

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"encoding/binary"
 	"slices"
 	"sync"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"moniker/fsm/archival"
+	"moniker/fsm/history"
 	"moniker/fsm/room"
 )
 
@@ -40,25 +42,39 @@ func nameToken[S ~string](kind uint64, name S) token {
 	return tokenOf(1<<63 | kind<<48 | uint64(hash(name)))
 }
 
-// appendTrigrams appends a token for each three characters in a row that have no space.
-func appendTrigrams(tokens []token, text string) []token {
+// appendGrams appends a token for each three characters in a row that have no space. With pairs, it also appends one for
+// each two such characters of which one is a syllable.
+func appendGrams(tokens []token, text string, pairs bool) []token {
+	const runeBits = 21
+	const noRune = 1<<runeBits - 1 // precedes a pair, so that it differs from all trigrams
 	var window uint64
+	var previous rune
 	n := 0
 	for _, r := range text {
-		window, n = (window<<21|uint64(r))&(1<<63-1), n+1
+		window, n = (window<<runeBits|uint64(r))&(1<<63-1), n+1
 		if r == ' ' {
 			n = 0
-		} else if n >= 3 {
+		}
+		if n >= 3 {
 			tokens = append(tokens, tokenOf(window))
 		}
+		if pairs && n >= 2 && (isSyllable(previous) || isSyllable(r)) {
+			tokens = append(tokens, tokenOf(window|noRune<<(2*runeBits)))
+		}
+		previous = r
 	}
 	return tokens
+}
+
+// isSyllable reports whether a character is of Chinese, Japanese or Korean, in which many words have only two.
+func isSyllable(r rune) bool {
+	return r >= '々' && unicode.In(r, unicode.Han, unicode.Hangul, unicode.Hiragana, unicode.Katakana)
 }
 
 // indexer has the settings of the search index, and the filter of erasures. All connections share it.
 type indexer struct {
 	fold        func(string) string
-	fingerprint func() uint32 // changes with fold
+	fingerprint func() uint32 // changes with the tokens that rows get
 	segmentRows int64
 	stepWork    int
 	pause       time.Duration // between the beginnings of two rounds of indexing
@@ -66,15 +82,30 @@ type indexer struct {
 }
 
 func newIndexer(fold func(string) string) *indexer {
-	return &indexer{fold: fold, segmentRows: 1 << rowBits, stepWork: stepWork, pause: 5 * time.Second, fingerprint: sync.OnceValue(func() uint32 {
-		// Folding all characters would take long. The versions stand for the tables, and a sample for the rules.
-		const markup = "**a** _b_ [c](https://d) :tada:\n```\ne\n```"
-		var sample []rune
-		for r := rune(' '); r < 0x20000; r += 1 + r/0x600*5 {
-			sample = append(sample, r)
+	x := &indexer{fold: fold, segmentRows: 1 << rowBits, stepWork: stepWork, pause: 5 * time.Second}
+	x.fingerprint = sync.OnceValue(x.sampleChecksum)
+	return x
+}
+
+// sampleChecksum returns a checksum of the tokens of some rows, which stand for the rules of folding and of the index.
+// Folding all characters would take long, so the versions of Unicode stand for its tables.
+func (x *indexer) sampleChecksum() uint32 {
+	const alphabetsEnd = 0x3100 // the sample has each character before it
+	var characters []rune
+	for r := ' '; r < 0x30000; r += 1 + r/alphabetsEnd*50 {
+		characters = append(characters, r)
+	}
+	sample := []byte(unicode.Version + norm.Version)
+	for i, text := range []string{
+		string(characters), "one\ttwo\nthree", "re**start**ed, *one*, _two_, __three__, ~~four~~, \\*five\\*", "(:tada:) (:+1:)",
+		"(`code`)", "```go\ncode\n```", "([link](https://example.org))", "> quote\n- item\n# title",
+	} {
+		r := archival.Row{Place: room.Conversation("one", "other"), Message: history.Message{From: "one", Nick: "Name", Text: text, Emote: i == 1}}
+		for _, t := range x.appendTokens(nil, &r) {
+			sample = binary.BigEndian.AppendUint32(sample, uint32(t))
 		}
-		return checksum(0, []byte(unicode.Version+norm.Version+fold(string(sample))+fold(markup)))
-	})}
+	}
+	return checksum(0, sample)
 }
 
 // appendTokens appends the tokens of a row.
@@ -86,7 +117,7 @@ func (x *indexer) appendTokens(tokens []token, r *archival.Row) []token {
 	for _, who := range people(r) {
 		tokens = append(tokens, nameToken(ofPerson, who))
 	}
-	return appendTrigrams(tokens, x.fold(r.Sentence()))
+	return appendGrams(tokens, x.fold(r.Sentence()), true)
 }
 
 // effect returns what becomes of an index when one of its rows is replaced.
@@ -114,16 +145,16 @@ type clause struct {
 
 // clausesOf returns the clauses of a query, or none if it has only places, which have their own indexes.
 func clausesOf(q *archival.Query) (clauses []clause) {
-	const maxTrigrams = 64
-	var trigrams, authors, places []token
+	const maxGrams = 64
+	var grams, authors, places []token
 	for _, term := range q.Terms {
 		if utf8.ValidString(term) { // other bytes may match parts of characters
-			trigrams = appendTrigrams(trigrams, term)
+			grams = appendGrams(grams, term, utf8.RuneCountInString(term) == 2) // a trigram implies its pairs
 		}
 	}
-	slices.Sort(trigrams)
-	trigrams = slices.Compact(trigrams)
-	for _, t := range trigrams[:min(len(trigrams), maxTrigrams)] {
+	slices.Sort(grams)
+	grams = slices.Compact(grams)
+	for _, t := range grams[:min(len(grams), maxGrams)] {
 		clauses = append(clauses, clause{tokens: []token{t}})
 	}
 	for _, who := range q.Authors {

@@ -29,6 +29,7 @@ func (f *file) update(body func(*change)) error {
 		builder: f.builder, places: map[string]*usage{}, segments: map[id.Event]*segment{},
 	}
 	err := f.transact("BEGIN IMMEDIATE", func() {
+		c.markForeignIndexes()
 		body(c)
 		c.flush()
 	})

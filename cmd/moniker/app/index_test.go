@@ -1,0 +1,77 @@
+package app
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/go-hclog"
+
+	"moniker/cluster/archive"
+	"moniker/fsm/archival"
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/sshfront/render"
+)
+
+// mixedText returns runs of letters and marks of many scripts.
+func mixedText(random *rand.Rand) (text string) {
+	alphabets := []string{
+		"aeszEéßŁıİﬁ\u0301’'–-3", "σςΣοόΗή", "еёЁийт", "اأحمدةى\u064e\u0640", "שלוםמ\u05b8", "會会議议靑青𠮷，Ａ3",
+		"かがカｶﾞー\u3099", "회의가ㅋ\u1100\u1161\u11a8", "นขาำ\u0e49\u0e38", "कलज\u093c\u0941\u094d\u200d", "  \n\u00a0🎉\ufe0f",
+	}
+	for range 1 + random.IntN(4) {
+		letters := []rune(alphabets[random.IntN(len(alphabets))])
+		for range 1 + random.IntN(5) {
+			text += string(letters[random.IntN(len(letters))])
+		}
+	}
+	return text
+}
+
+func TestIndexAndScanAgreeInManyScripts(t *testing.T) {
+	t.Parallel()
+	const messages, searches = 1_100, 200 // an archive indexes its newest messages from 1,025 on
+	seed := rand.Uint64()
+	random := rand.New(rand.NewPCG(seed, 0))
+	db, err := archive.Open(t.TempDir(), "owner", render.Fold, hclog.NewNullLogger())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	var rows []archival.Row
+	folded := map[id.Event]string{}
+	for i := range id.Index(messages) {
+		m := history.Message{ID: id.Event{Index: i + 1}, From: "ann", Nick: "ann", Text: mixedText(random)}
+		rows = append(rows, archival.Row{Place: "#lobby", Version: m.ID, Message: m})
+		folded[m.ID] = render.Fold(m.Text)
+	}
+	err = db.Write(archival.Batch{Rows: rows}, archival.Coverage{Through: messages})
+	for more := true; more && err == nil; {
+		more, err = db.Work(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	examined := 0
+	for range searches {
+		text := []rune(rows[random.IntN(messages)].Text)
+		n := min(2+random.IntN(5), len(text))
+		typed := string(text[random.IntN(len(text)-n+1):][:n])
+		terms := strings.Fields(render.Fold(strings.ToUpper(typed)))
+		misses := func(r archival.Row) bool {
+			return slices.ContainsFunc(terms, func(term string) bool { return !strings.Contains(folded[r.ID], term) })
+		}
+		page, err := db.Select(t.Context(), archival.Query{Everywhere: true, Limit: messages, Terms: terms, Match: func(r *archival.Row) bool {
+			examined++
+			return !misses(*r)
+		}})
+		if want := slices.DeleteFunc(slices.Clone(rows), misses); err != nil || len(page.Rows) != len(want) {
+			t.Fatalf("seed %d: %+q finds %d messages, and a scan %d: %v", seed, typed, len(page.Rows), len(want), err)
+		}
+	}
+	if examined > messages*searches*2/3 {
+		t.Errorf("seed %d: the searches examined %d messages, so they hardly used the index", seed, examined)
+	}
+}
