@@ -134,7 +134,7 @@ func (s *State) execute(t *tx, p Proposal) Answer {
 }
 
 // followUp does what a command's events imply in other tables. It closes the streams of
-// ended incarnations, notes when people left, clears their away and idle marks, withdraws
+// ended incarnations, notes when people left and which @here reached them, clears their away and idle marks, withdraws
 // the commands of bots that are gone, forgets guests, and adds changes of ownership to the
 // ownership log, or removes those of a person who is erased.
 func (t *tx) followUp(before int) {
@@ -145,6 +145,7 @@ func (t *tx) followUp(before int) {
 		case turn.Detached:
 			if e.Why != turn.ForCommand && !e.Command {
 				t.people.Left(t.Turn, e.Identity)
+				t.rooms.KeepHeres(t.Turn, e.Identity, e.Began)
 			}
 			t.presence.ClearIdle(t.Turn, e.Session)
 		case turn.Freed, turn.Reserved:

@@ -173,6 +173,10 @@ func newestSpecimen(t testing.TB) *State {
 	st := level3Specimen(t)
 	st.ok(0, RaiseLevel{Level: Newest})
 	st.ok(78, JoinTeam{nick("carol"), "SHA256:carol", alice})
+	s := sess(78, 8)
+	token := st.attach(s, "SHA256:carol", nick("carol")).Token
+	st.ok(78, Post{Session: s, Token: token, Room: "#lobby", Text: "@here", Form: Here})
+	st.ok(78, Detach{Session: s})
 	return st.s
 }
 
@@ -309,7 +313,7 @@ func TestNumbersOnTheWireArePinned(t *testing.T) {
 	}
 	pin("kinds", int(KindLeaderStart), int(kinds-1), 83)
 	pin("codes", int(OK), int(NoForget), 48)
-	pin("sections", int(table.Meta), int(table.TeamNames), 47)
+	pin("sections", int(table.Meta), int(table.MembersLastHere), 49)
 	pin("event kinds", int(turn.LeaderStarted), int(turn.ClosedDeleted), 62)
 	pin("reasons", int(turn.WasFree), int(turn.RoomGone), 24)
 	pin("verdicts", int(stream.Next), int(stream.Ended), 4)

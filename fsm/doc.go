@@ -112,6 +112,7 @@
 //   - names of the team, which do not expire (team.go): JoinTeam, LeaveTeam and lease.Name.Team
 //   - a deputy for a room whose operators the allowlist keeps out, and heirs with access first (rights.go)
 //   - the setting forget, and ForgetSelf in the audit
+//   - an @here that stays a mention after the connection ends (rights.go): room.Room.LastHere and room.Member.LastHere
 //
 // To add a command, write its type with the methods Kind, fields and run in the file of its
 // subject. Append its number, and its line in Kind.command with its feature level, to

@@ -3,6 +3,7 @@ package fsm
 import (
 	"testing"
 
+	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/fsm/room"
@@ -65,6 +66,55 @@ func TestHereIsForSessionsThatWereThere(t *testing.T) {
 	for who, want := range map[id.Identity]bool{hana.who: true, script.who: false, late.who: false, "SHA256:gone": false} {
 		if st.s.ConnectedSince(who, at) != want {
 			t.Errorf("%s: want %v", who, want)
+		}
+	}
+}
+
+func TestHereOutlastsTheConnectionFromLevel4On(t *testing.T) {
+	const inc, next = incA + 200, incA + 300
+	restart := func(st *story, _ []visitor) { st.upgrade(nodeA, next, inc) }
+	each := func(end func(visitor) Command) func(*story, []visitor) {
+		return func(st *story, all []visitor) {
+			for _, v := range all {
+				st.ok(inc, end(v))
+			}
+		}
+	}
+	for name, end := range map[string]func(*story, []visitor){
+		"lost link":    each(func(v visitor) Command { return Detach{Session: v.s} }),
+		"release":      each(func(v visitor) Command { return Release{Session: v.s} }),
+		"ban":          each(func(v visitor) Command { return Ban{ban.Out, string(v.who), id.Minute, "why", ""} }),
+		"before sweep": restart,
+		"after sweep": func(st *story, all []visitor) {
+			restart(st, all)
+			st.tick()
+		},
+		"back before sweep": func(st *story, all []visitor) {
+			restart(st, all)
+			for _, v := range all {
+				p, _ := st.s.People().Get(v.who)
+				st.attach(sess(next, v.s.Number), v.who, nick(p.Nick))
+			}
+		},
+	} {
+		for _, level := range []uint64{3, 4} {
+			st := storyAt(t, level)
+			st.ok(inc, SetSetting{Name: setting.HereInterval})
+			here := Post{Room: room.Lobby, Text: "@here", Form: Here}
+			hana, early, script := st.visitor("hana", ForUser), st.visitor("tea", ForUser), st.visitor("ci", ForCommand)
+			hana.ok(here)
+			st.ok(inc, Detach{Session: early.s})
+			st.pass(id.Second)
+			at := hana.ok(here).Event
+			late := st.visitor("ivo", ForUser)
+			st.reload()
+			end(st, []visitor{hana, script, late})
+			st.reload()
+			for who, want := range map[id.Identity]bool{hana.who: level == 4, early.who: false, script.who: false, late.who: false} {
+				if st.s.HereMentions(room.Lobby, who, at) != want {
+					t.Errorf("%s at level %d: %s: want %v", name, level, who, want)
+				}
+			}
 		}
 	}
 }

@@ -329,13 +329,31 @@ func (t *tx) alert(c Post, who id.Identity) bool {
 		return false
 	}
 	t.rooms.SetAlerted(t.Turn, c.Room)
+	if t.meta.level >= 4 {
+		t.rooms.SetLastHere(t.Turn, c.Room)
+	}
 	return true
+}
+
+// HereMentions reports whether the @here that alerted a room at an event mentions a member. It does if they were connected
+// then. Below level 4 that ends with the connection. From level 4 on it lasts, and once the connection has ended, each
+// earlier @here of the room counts too.
+func (s *State) HereMentions(name string, who id.Identity, at id.Event) bool {
+	if s.meta.level < 4 {
+		return s.ConnectedSince(who, at)
+	}
+	m, _ := s.rooms.Member(room.Participant{Place: name, Who: who})
+	return at.Index <= m.LastHere || s.anyConnectedSince(s.lease.AllOf(who), at)
 }
 
 // ConnectedSince reports whether an identity has a live session that began before an event and is not
 // for a command.
 func (s *State) ConnectedSince(who id.Identity, at id.Event) bool {
-	for _, sid := range s.lease.Of(who) {
+	return s.anyConnectedSince(s.lease.Of(who), at)
+}
+
+func (s *State) anyConnectedSince(sessions []id.Session, at id.Event) bool {
+	for _, sid := range sessions {
 		if row, _ := s.lease.Session(sid); row.For != lease.ForCommand && row.Began <= at.Index {
 			return true
 		}

@@ -72,6 +72,7 @@ func fewRowsAreVisited(st *story, inc id.Incarnation) {
 		Part{s(0), token(0), "#r"}, // its only operator, so the room gets another
 		OpenCode{s(1), token(1), keyring.Proof{2}},
 		Post{Session: s(2), Token: token(2), To: name(7).Key, Text: "x"},
+		Post{Session: s(1), Token: token(1), Room: "#r", Text: "@here", Form: Here},
 		Release{Session: s(3)},
 		Attach{Session: s(crowd), Identity: who(crowd), Nick: name(crowd)}, // one too many, so the one who left is forgotten
 		Claim{s(4), nick("renamed")},

@@ -102,6 +102,9 @@ func (t *Table) Of(who id.Identity) []id.Session {
 	return live
 }
 
+// AllOf returns the sessions of an identity in order, including those of ended incarnations that Tick has not removed yet.
+func (t *Table) AllOf(who id.Identity) []id.Session { return t.ix.sessionsOf[who] }
+
 // Owned returns the keys of an identity's names in any state, in byte order.
 func (t *Table) Owned(who id.Identity) []string { return t.ix.namesOf[who] }
 

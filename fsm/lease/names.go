@@ -159,6 +159,7 @@ func (t *Table) Expel(tn *turn.Turn, key string, why turn.Why, by id.Identity) (
 		e.Session = sid
 		e.Node = t.node(sid)
 		e.Command = s.For == ForCommand
+		e.Began = s.Began
 		tn.Emit(e)
 	}
 	t.deleteName(tn, n)
@@ -166,6 +167,7 @@ func (t *Table) Expel(tn *turn.Turn, key string, why turn.Why, by id.Identity) (
 	e.Session = id.Session{}
 	e.Node = ""
 	e.Command = false
+	e.Began = 0
 	return tn.Emit(e), true
 }
 
@@ -230,7 +232,7 @@ func (t *Table) leave(tn *turn.Turn, s Session, how departure) id.Event {
 	how.free = how.free || n.Owner.Guest()
 	n.Sessions = remove(n.Sessions, s.ID, id.Session.Compare)
 	e := turn.Event{
-		Kind: turn.Detached, Why: how.why, Identity: n.Owner, Session: s.ID,
+		Kind: turn.Detached, Why: how.why, Identity: n.Owner, Session: s.ID, Began: s.Began,
 		Node: t.node(s.ID), Key: n.Nick.Key, Nick: n.Display, Token: n.Token, By: how.by, Command: s.For == ForCommand,
 	}
 	at := tn.Emit(e)
@@ -246,6 +248,7 @@ func (t *Table) leave(tn *turn.Turn, s Session, how departure) id.Event {
 		return at
 	}
 	e.Session, e.Command = id.Session{}, false
+	e.Began = 0
 	switch {
 	case how.free && n.Registered:
 		n.ReservedUntil = tn.Now.Add(how.keep.Reserved)
@@ -277,7 +280,7 @@ func (t *Table) prune(tn *turn.Turn, n Name) Name {
 		n.Sessions = remove(n.Sessions, sid, id.Session.Compare)
 		n.GraceUntil = max(n.GraceUntil, inc.EndedAt.Add(inc.Grace))
 		tn.Emit(turn.Event{
-			Kind: turn.Detached, Why: inc.Why, Identity: n.Owner, Session: sid, Node: inc.Node,
+			Kind: turn.Detached, Why: inc.Why, Identity: n.Owner, Session: sid, Began: s.Began, Node: inc.Node,
 			Key: n.Nick.Key, Nick: n.Display, Token: n.Token, Command: s.For == ForCommand,
 		})
 	}

@@ -120,6 +120,30 @@ func (t *Table) SetAlerted(tn *turn.Turn, name string) {
 	r.codeAlerted(tn.Journal.Put(table.AlertedRooms))
 }
 
+// SetLastHere records that this entry alerts a room with @here. The room must exist.
+func (t *Table) SetLastHere(tn *turn.Turn, name string) {
+	r, _ := t.rooms.Get(name)
+	r.LastHere = tn.Index
+	t.rooms.Put(r)
+	r.codeLastHere(tn.Journal.Put(table.RoomsLastHere))
+}
+
+// KeepHeres sets Member.LastHere in each room of an identity that was alerted since a connection began. It is called when
+// the connection ends, so that an @here need not visit the members of its room.
+func (t *Table) KeepHeres(tn *turn.Turn, who id.Identity, began id.Index) {
+	for _, name := range t.roomsOf[who] {
+		r, _ := t.rooms.Get(name)
+		if r.LastHere < began {
+			continue
+		}
+		if m, _ := t.members.Get(Participant{name, who}); m.LastHere < r.LastHere {
+			m.LastHere = r.LastHere
+			t.members.Put(m)
+			m.codeLastHere(tn.Journal.Put(table.MembersLastHere))
+		}
+	}
+}
+
 // Operators returns the operators of a room, in byte order. They are members of it. The lobby
 // has none, and neither has a room for which PartTo found no heir.
 func (t *Table) Operators(name string) []id.Identity { return t.operators[name] }

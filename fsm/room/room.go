@@ -93,6 +93,8 @@ type Room struct {
 	Awaits id.Identity
 	// Alerted is when a message with @here last alerted the room, or zero.
 	Alerted id.Time
+	// LastHere is the entry of that message, from feature level 4 on.
+	LastHere id.Index
 	// Keeps is the age at which the room's messages expire, or KeepsNothing. With zero, only the
 	// cluster's retention applies.
 	Keeps id.Duration
@@ -127,6 +129,8 @@ func (r *Room) codeAwaits(x *wire.Coder) { wire.String(x, &r.Awaits, maxPlace) }
 
 func (r *Room) codeAlerted(x *wire.Coder) { wire.Int(x, &r.Alerted) }
 
+func (r *Room) codeLastHere(x *wire.Coder) { wire.Uint(x, &r.LastHere) }
+
 func (r *Room) codeKeeps(x *wire.Coder) { wire.Int(x, &r.Keeps) }
 
 // CodeSkeletons codes the skeletons of a room.
@@ -160,6 +164,7 @@ type Member struct {
 	Since    id.Event // the event of its joining
 	Operator bool     // never set in the lobby
 	Spoke    id.Time  // in slow mode: the time of its last message, or of its joining
+	LastHere id.Index // the room's last @here during a connection that has ended; from feature level 4 on
 }
 
 // Key returns the seat.
@@ -175,6 +180,8 @@ func (m *Member) Code(x *wire.Coder) {
 	x.Bool(&m.Operator)
 	wire.Int(x, &m.Spoke)
 }
+
+func (m *Member) codeLastHere(x *wire.Coder) { wire.Uint(x, &m.LastHere) }
 
 // Read says how far an identity has read a place: all events up to At.
 type Read struct {

@@ -18,5 +18,7 @@ func (t *Table) Parts() []table.Part {
 		table.ColumnPart(table.Writers, t.reads, (*Read).codeWrote, nil),
 		table.ColumnPart(table.AlertedRooms, t.rooms, (*Room).codeAlerted, nil),
 		table.ColumnPart(table.RoomAges, t.rooms, (*Room).codeKeeps, nil),
+		table.ColumnPart(table.RoomsLastHere, t.rooms, (*Room).codeLastHere, nil),
+		table.ColumnPart(table.MembersLastHere, t.members, (*Member).codeLastHere, nil),
 	}
 }

@@ -55,6 +55,8 @@ const (
 	Erased
 	Forgotten
 	TeamNames // from here on, of level 4
+	RoomsLastHere
+	MembersLastHere
 )
 
 // Level returns the feature level from which on snapshots have the section.

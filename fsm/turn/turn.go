@@ -163,6 +163,7 @@ type Event struct {
 	Wall     id.Wall
 	Token    id.Token
 	Session  id.Session
+	Began    id.Index // for Detached: the entry that attached the session; not part of the hash
 	Node     id.Node
 	Identity id.Identity
 	Key      string   // the name's key, or another subject of the event

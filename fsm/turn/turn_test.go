@@ -41,7 +41,7 @@ func TestEventsAreNotReused(t *testing.T) {
 }
 
 // The hash covers every field except position and time, which follow from the order and
-// the stamp.
+// the stamp, and the copies from the row of a session.
 func TestEventHashCoversEveryField(t *testing.T) {
 	encode := func(e Event) []byte {
 		var enc wire.Encoder
@@ -66,7 +66,7 @@ func TestEventHashCoversEveryField(t *testing.T) {
 			f.Field(1).SetUint(1)
 		}
 		name := typ.Field(i).Name
-		left := name == "ID" || name == "At" || name == "Wall" || name == "Command"
+		left := name == "ID" || name == "At" || name == "Wall" || name == "Command" || name == "Began"
 		if bytes.Equal(encode(e), zero) != left {
 			t.Errorf("%s: in the hash is %v", name, !left)
 		}

@@ -98,17 +98,16 @@ func TestEditThatAddsAMentionRingsOnce(t *testing.T) {
 	})
 }
 
-func TestHereMentionsTheMembersOfItsRoom(t *testing.T) {
+func TestHereIsForMembersWhoAreConnected(t *testing.T) {
 	notifyTest(t, func(t *testing.T, w *fakecluster.World, h *fronttest.Server, alice, bob *fronttest.User) {
 		carol := h.InLobby("carol")
 		enters(carol, "/join #ops", "/join #lobby", "/quit")
 		wantIn(t, since(bob, func() { enters(alice, "`@here`", "over here", "@here lunch") }), "!`", "!over", "@here lunch", "\a", "#ops 3>")
 		alice.SawNot("nobody")
-		h.Arrive("carol").Sees(">#ops alice  @here lunch")
-		enters(bob, "/quit")
-		bob = h.Arrive("bob")
-		bob.Sees(" bob> ")
-		wantIn(t, since(bob, func() { enters(bob, "/mentions") }), "@here lunch")
+		carol = h.Arrive("carol")
+		carol.Sees(" carol> ")
+		enters(carol, "/join #ops")
+		wantIn(t, carol.Sees("10:30    alice  @here lunch"), "!>   alice", "!#ops 3>")
 
 		wantIn(t, since(bob, func() { enters(alice, "@here again", "@all look", "plain", "/edit @here look") }), "!@here", "!@all")
 		wantIn(t, alice.Out.String(), "because it was used in #ops", "@all alerts nobody.", "@here in an edit alerts nobody.")
@@ -118,6 +117,17 @@ func TestHereMentionsTheMembersOfItsRoom(t *testing.T) {
 		wantIn(t, since(alice, func() { enters(alice, "/join #alone", "@here") }), "no other member of #alone is connected")
 		w.Set(setting.Here, 0)
 		wantIn(t, since(alice, func() { enters(alice, "@here") }), "turned off")
+	})
+}
+
+func TestUnreadHereOutlastsTheConnection(t *testing.T) {
+	notifyTest(t, func(t *testing.T, _ *fakecluster.World, h *fronttest.Server, alice, bob *fronttest.User) {
+		enters(alice, "not shown, so the rest stays unread", "@here lunch")
+		enters(bob, "/quit")
+		enters(alice, "/join #lobby", "@here too late")
+		_, out, _ := h.Runs("bob", "mentions")
+		wantIn(t, out, "@here lunch", "!too late")
+		h.Arrive("bob").Sees(">#ops alice  @here lunch")
 	})
 }
 

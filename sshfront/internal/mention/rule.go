@@ -92,12 +92,12 @@ func (r *Rule) Heard(m *history.Message) bool {
 }
 
 // Mentions reports whether a message mentions the user, whatever the level of its room: by one of their names,
-// by one of their keywords, as a reply to them, or by an @here that has alerted the room.
+// by one of their keywords, as a reply to them, or by an @here that found them connected.
 func (r *Rule) Mentions(place string, m *history.Message) bool {
 	if m.From == r.who {
 		return r.addressesAuthor(m)
 	}
-	if (m.Answers == r.who || m.Here) && !m.Deleted() {
+	if !m.Deleted() && (m.Answers == r.who || (m.Here && r.hereMentions(place, m.ID))) {
 		return true
 	}
 	if place != r.place { // so that a noisy room does not use up the bounds of the next
@@ -108,6 +108,12 @@ func (r *Rule) Mentions(place string, m *history.Message) bool {
 		r.view(func(st *fsm.State) { is = Present(st, place, longer) })
 		return is
 	})
+}
+
+func (r *Rule) hereMentions(place string, at id.Event) (does bool) {
+	who := r.who
+	r.view(func(st *fsm.State) { does = st.HereMentions(place, who, at) })
+	return does
 }
 
 // addressesAuthor reports whether a message in a room begins with a name of its author, as NAME: or @NAME. So a script
