@@ -12,6 +12,7 @@ import (
 
 	"moniker/fsm/bot"
 	"moniker/sshfront/internal/words"
+	"moniker/sshfront/record"
 )
 
 // maxIgnored is how many ignored fields an answer names.
@@ -85,7 +86,8 @@ type timeText string
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *timeText) UnmarshalJSON(data []byte) error {
-	if string(data) == `"1970-01-01T00:00:00Z"` { // the zero time of some languages is no bound
+	var at record.Time
+	if json.Unmarshal(data, &at) == nil && at == 0 { // the zero time of some languages is no bound
 		return nil
 	}
 	if data[0] == '"' {

@@ -45,6 +45,7 @@ func TestAnswersToABotNameWhatItSent(t *testing.T) {
 		{`{"do":"say","room":"ops","text":"e"}`, `"not in room","text":"You are not in #ops. To join it: {\"do\":\"join\",\"room\":\"#ops\"}"`},
 		{`{"do":"history","room":"#lobby","since":"yesterday","until":"today"}`, `"text":"a"`},
 		{`{"do":"history","room":"#lobby","until":"1970-01-01T00:00:00Z"}`, `"text":"a"`},
+		{`{"do":"history","room":"#lobby","until":"1970-01-01T00:00:00.000+00:00"}`, `"text":"a"`},
 		{`{"do":"history","room":"#lobby","since":2000000000000000}`, `{"event":"done"}`},
 		{`{"do":"history","room":"#lobby","since":"6m"}`, `minutes or months`},
 		{`{"do":"history","room":"#lobby","before":"2026-01"}`, `must be the id of an event`},

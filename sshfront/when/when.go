@@ -2,8 +2,8 @@
 // 2026-03-05T08:00:00Z, Thu 5 Mar 08:00, 3月5日, yesterday, 3 min ago. Every command that takes a time
 // uses it.
 //
-// The caller passes the present time in the zone in which it prints, so that a printed time is read as the
-// same instant. A text with two sensible meanings is refused. Each error is a whole sentence for people.
+// The caller passes the present time in the zone of texts that name none.
+// A text with two sensible meanings is refused. Each error is a whole sentence for people.
 package when
 
 import (
@@ -65,14 +65,12 @@ func Parse(typed string, now time.Time) (Time, error) {
 	}
 	span := agoSuffix.ReplaceAllString(text, "")
 	switch d, err := amount.Span(strings.ToLower(span)); {
-	case err != nil && strings.IndexAny(text, "0123456789") != 0:
+	case d == amount.Forever, err != nil && strings.IndexAny(text, "0123456789") != 0:
 		return Time{}, NotTimeError{lang.New("%.40s is not a date. Write it as in 2026-03-05.", text)}
 	case err != nil, span == "0", dateOrSpan.MatchString(span):
 		return Time{}, unclear(text)
 	case amount.MayMeanMonths(span):
 		return Time{}, lang.New("%.40s can mean minutes or months. Write min or mo.", text)
-	case d == amount.Forever:
-		return Time{Start: now.Add(-d), End: now.Add(d)}, nil
 	default:
 		return instant(now.Add(-d), 0), nil
 	}
@@ -95,16 +93,16 @@ func During(typed string, now time.Time) (Time, error) {
 }
 
 // Range reads the values of --since and --until. The range includes a day that until names, and ends before
-// an instant. An empty text gives zero, which is an open bound.
+// an instant. An empty text and "forever" give zero, which is an open bound.
 func Range(since, until string, now time.Time) (from, to id.Wall, err error) {
-	if since != "" {
+	if !isOpen(since) {
 		t, err := Parse(since, now)
 		if err != nil {
 			return 0, 0, err
 		}
 		from = Bound(t.Start)
 	}
-	if until != "" {
+	if !isOpen(until) {
 		t, err := Parse(until, now)
 		if err != nil {
 			return 0, 0, err
@@ -112,6 +110,11 @@ func Range(since, until string, now time.Time) (from, to id.Wall, err error) {
 		to = Bound(t.End)
 	}
 	return from, to, nil
+}
+
+func isOpen(bound string) bool {
+	d, _ := amount.Span(clean(bound))
+	return bound == "" || d == amount.Forever
 }
 
 // Words returns how many of the first words have the form of one time, or 1 if no two of them do. Parse may

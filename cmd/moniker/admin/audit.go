@@ -2,7 +2,7 @@ package admin
 
 import (
 	"cmp"
-	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -63,20 +63,6 @@ func (c *call) auditCommand() *cobra.Command {
 	return cmd
 }
 
-// withMinutes writes out the unit of a span such as 30m. Other commands refuse that form, because it may mean
-// months, but scripts rely on it for audit. A user at a terminal is shown what was understood.
-func (c *call) withMinutes(since string) string {
-	span, err := amount.Span(strings.TrimSuffix(strings.TrimSpace(since), " ago"))
-	if err != nil || !amount.MayMeanMonths(since) {
-		return since
-	}
-	since = amount.FormatSpan(span)
-	if c.Width > 0 && !c.json {
-		fmt.Fprintf(c.Stderr, "--since is %s ago. For months, write mo.\n", since)
-	}
-	return since
-}
-
 // actFilter says which acts to list.
 type actFilter struct {
 	last  int    // 0: all
@@ -99,7 +85,11 @@ func (c *call) auditList(cmd *cobra.Command, f actFilter) error {
 	case level < fsm.KindBeginAct.Level():
 		return cli.Failf("When all nodes run this release: moniker admin upgrade", "the cluster keeps no record of operators' commands before its upgrade.")
 	}
-	since, _, err := timeFlags(c.withMinutes(f.since), "", now)
+	notes := io.Discard
+	if c.Width > 0 && !c.json {
+		notes = c.Stderr
+	}
+	since, _, err := timeFlags(withMinutes(notes, f.since), "", now)
 	if err != nil {
 		return err
 	}

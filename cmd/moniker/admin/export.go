@@ -41,7 +41,7 @@ func (c *call) exportCommand(use, short string, run func(*cobra.Command, string,
 	cmd := queryCommand(use, short, func(cmd *cobra.Command, args []string) error {
 		var now stamp
 		c.node.View(func(s *fsm.State) { now = stamp(s.Clock()) })
-		from, to, err := timeFlags(since, until, now)
+		from, to, err := timeFlags(withMinutes(c.Stderr, since), withMinutes(c.Stderr, until), now)
 		if err != nil {
 			return err
 		} else if to != 0 && to <= from {

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"io"
 	"strings"
 	"time"
@@ -170,6 +171,18 @@ func timeFlags(since, until string, now stamp) (from, to id.Wall, err error) {
 		return 0, 0, &cli.Error{Exit: cli.Usage, What: err.Error(), Do: "Examples: " + timeExamples}
 	}
 	return from, to, nil
+}
+
+// withMinutes writes out the unit of a span such as 30m, and reports that to notes. Package when refuses that
+// form, because it may mean months, but operators' scripts rely on it.
+func withMinutes(notes io.Writer, typed string) string {
+	span, err := amount.Span(strings.TrimSuffix(strings.TrimSpace(typed), " ago"))
+	if err != nil || !amount.MayMeanMonths(typed) {
+		return typed
+	}
+	exact := amount.FormatSpan(span)
+	fmt.Fprintf(notes, "That time is %s ago. For months, write mo.\n", exact)
+	return exact
 }
 
 const timeExamples = "30min, 7d, or in UTC: yesterday, 2026-01-31, 2026-01-31T08:00"

@@ -21,12 +21,15 @@ func TestTimesOfTablesAreReadBack(t *testing.T) {
 	}
 }
 
-func TestOnlyAuditTakesMForMinutes(t *testing.T) {
+func TestMIsTakenForMinutesWithANote(t *testing.T) {
 	f, _ := talking(t, 3)
-	if r := f.run(0, "room export lobby --since 6m"); r.exit != 2 || !strings.Contains(r.err, "minutes or months") {
+	if r := f.run(0, "room export lobby --since 6m"); r.exit != 0 || !strings.Contains(r.err, "6 min ago") {
 		t.Errorf("export: %+v", r)
 	}
-	for width, note := range map[int]string{0: "", 80: "--since is 6 min ago. For months, write mo.\n"} {
+	if r := f.run(0, "audit --since forever"); r.exit != 0 {
+		t.Errorf("forever: %+v", r)
+	}
+	for width, note := range map[int]string{0: "", 80: "That time is 6 min ago. For months, write mo.\n"} {
 		if r := f.run(width, "audit --since 6m"); r.exit != 0 || r.err != note {
 			t.Errorf("audit: %+v", r)
 		}

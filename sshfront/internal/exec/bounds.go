@@ -1,11 +1,11 @@
 package exec
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"time"
 
-	"moniker/fsm/id"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/record"
 	"moniker/sshfront/when"
@@ -13,11 +13,11 @@ import (
 
 var monthOrID = regexp.MustCompile(`^20[2-9]\d-1[0-2]$`)
 
-// misuse is an error in the arguments that only the state shows.
-type misuse struct{ *lang.Phrase }
-
-// readID reads the value of --before or --after.
+// readID reads the value of --before or --after. An ID that is also a month, such as 2026-10, gets a hint.
 func (c command) readID(into *record.ID, typed string) error {
+	if monthOrID.MatchString(typed) {
+		fmt.Fprintf(c.Err, "moniker: %s\n", c.Text("%s is read as the ID of an event. %s", typed, c.timeHint()))
+	}
 	err := into.UnmarshalText([]byte(typed))
 	if err == nil {
 		return nil
@@ -26,20 +26,6 @@ func (c command) readID(into *record.ID, typed string) error {
 		return lang.New("%.40s is a time, and not the ID of an event. %s", typed, c.timeHint())
 	}
 	return lang.New("%v.", err)
-}
-
-// refuseMonths refuses an ID that is also a month, such as 2026-10, unless the user can read a message with that ID.
-func (c command) refuseMonths(ids ...string) error {
-	for _, typed := range ids {
-		var at record.ID
-		if !monthOrID.MatchString(typed) || at.UnmarshalText([]byte(typed)) != nil {
-			continue
-		}
-		if _, found := c.Client.Past().Find("", id.Event(at)); !found {
-			return misuse{lang.New("%[1]s can mean a month or an event. For the event, write 0%[1]s. %[2]s", typed, c.timeHint())}
-		}
-	}
-	return nil
 }
 
 func (c command) timeHint() *lang.Phrase {

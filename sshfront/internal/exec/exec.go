@@ -122,9 +122,6 @@ func (c command) exit(err error) int {
 	if err == nil {
 		return exitDone
 	}
-	if errors.As(err, new(misuse)) {
-		return c.misused("%v", err)
-	}
 	cause := context.Cause(c.ctx)
 	c.Cancel(nil) // so that the report does not wait for a reader that rests
 	var end *host.End

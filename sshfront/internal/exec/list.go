@@ -3,7 +3,6 @@ package exec
 import (
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -74,8 +73,7 @@ func (c command) who() int {
 		if u.Away != nil {
 			away = render.Ago(time.Duration(*u.Away) * time.Millisecond)
 		}
-		since := time.UnixMicro(int64(u.Sessions[0].Since)).UTC().Format("2006-01-02T15:04:05") // one word, for awk
-		since = strings.TrimPrefix(since, c.Host.Now().UTC().Format("2006-01-02T"))
+		since := time.UnixMicro(int64(u.Sessions[0].Since)).UTC().Format(time.TimeOnly)
 		name := u.Nick
 		if u.Bot {
 			name += " (bot)"

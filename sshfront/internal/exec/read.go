@@ -123,7 +123,7 @@ func (r *reading) run(last int, mayFollow bool) int {
 	if follow {
 		return c.exit(r.follow(args))
 	}
-	return c.exit(r.showKept(args, after, before))
+	return c.exit(r.showKept(args))
 }
 
 // placeOf returns the place that an actor has named. For a room that they are not in, the error names the command that
@@ -148,15 +148,12 @@ func (r *reading) findPlace(args []string) (err error) {
 	return err
 }
 
-// showKept shows the messages that the history has of a place. ids are the bounds as they were typed.
-func (r *reading) showKept(args []string, ids ...string) error {
+// showKept shows the messages that the history has of a place.
+func (r *reading) showKept(args []string) error {
 	if err := r.c.beginRead(); err != nil {
 		return err
 	}
 	if err := r.findPlace(args); err != nil {
-		return err
-	}
-	if err := r.c.refuseMonths(ids...); err != nil {
 		return err
 	}
 	backlog := r.c.Client.Backlog(r.selection(), r.last)

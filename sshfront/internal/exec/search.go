@@ -58,12 +58,9 @@ func (c command) search() int {
 	if err := c.beginRead(); err != nil {
 		return c.exit(err)
 	}
-	if err := c.refuseMonths(before); err != nil {
-		return c.exit(err)
-	}
 	var noPlace error
 	typed, _ := search.CutAll(strings.Join(args, " "))
-	q, err := search.Parse(typed, c.Host.Now().UTC(), func(typed string) (place string, _ error) {
+	q, err := search.Parse(typed, c.Client.Now(), func(typed string) (place string, _ error) {
 		place, noPlace = placeOf(c.Client.Actor().PlaceToRead(typed))
 		return place, noPlace
 	})

@@ -52,27 +52,34 @@ func periodOf(filter, value string, now time.Time) (p Period, is bool, err error
 	return p, !errors.As(err, new(when.NotTimeError)), err
 }
 
-// quoteTimes makes one part of each filter whose time has several words, as in after:5 Mar 08:00. It refuses
-// such a filter if its first word is a time by itself, because the others may be words to search for.
-func quoteTimes(parts []string, now time.Time) (joined []string, err error) {
+// quoteTimes makes one part of each filter that is refused without its next words, as in after:5 Mar 08:00.
+// After any other filter those words are text, as in on:today 10:00, and hint says how to make them part of the time.
+func quoteTimes(parts []string, now time.Time) (joined []string, hint *lang.Phrase) {
 	for len(parts) > 0 && len(joined) <= maxTerms+maxFilters { // a longer query is refused
 		part, n := parts[0], 1
 		if name, first, is := cutFilter(part); is {
 			value := append([]string{first}, parts[1:]...)
 			value = value[:when.Words(value, now.Location())]
 			whole := strings.Join(value, " ")
-			if _, dated, _ := periodOf(name, whole, now); dated && len(value) > 1 {
+			_, firstDated, firstErr := periodOf(name, first, now)
+			switch _, dated, err := periodOf(name, whole, now); {
+			case !dated || len(value) == 1:
+			case firstDated && firstErr != nil:
 				part, n = name+`:"`+whole+`"`, len(value)
-				if _, err := when.Parse(first, now); err == nil {
-					compact := strings.Join(value, "T") // needs no quotes, which a shell would drop
-					if _, err := when.Parse(compact, now); err == nil {
-						part = name + ":" + compact
-					}
-					return nil, lang.New("%.40s can be part of the time or text to search for. Write %s, or put the text first.", value[1], part)
-				}
+			case err == nil:
+				hint = lang.New("%.40s was searched as text. If it is part of the time, write %s.", strings.Join(value[1:], " "), name+":"+asOnePart(value, now))
 			}
 		}
 		joined, parts = append(joined, part), parts[n:]
 	}
-	return append(joined, parts...), nil
+	return append(joined, parts...), hint
+}
+
+// asOnePart returns the words of a time as the value of a filter. It avoids quotes if it can, because a shell drops them.
+func asOnePart(value []string, now time.Time) string {
+	compact := strings.Join(value, "T")
+	if _, err := when.Parse(compact, now); err == nil {
+		return compact
+	}
+	return `"` + strings.Join(value, " ") + `"`
 }

@@ -44,7 +44,7 @@ type Query struct {
 
 	// Places are the rooms and conversations to search. Nil means all of the user's.
 	Places []string
-	// Doubt explains a period in the future. It may be nil.
+	// Doubt explains text that may be meant as a time, or a period in the future. It may be nil.
 	Doubt *lang.Phrase
 
 	Texts   []string // the terms as they were typed
@@ -91,11 +91,8 @@ func unquoted(part string) string {
 // Parse reads a query with phrases and filters. now is in the user's time zone. place returns the place
 // that #ROOM or @NAME stands for. The error is a text for the user.
 func Parse(typed string, now time.Time, place func(typed string) (string, error)) (Query, error) {
-	var q Query
-	parts, err := quoteTimes(Split(typed), now)
-	if err != nil {
-		return Query{}, err
-	}
+	parts, hint := quoteTimes(Split(typed), now)
+	q := Query{Doubt: hint}
 	for _, part := range parts {
 		if name, value, is := cutFilter(part); is {
 			taken, err := q.filter(name, width.Fold.String(unquoted(value)), now, place)
@@ -115,7 +112,7 @@ func Parse(typed string, now time.Time, place func(typed string) (string, error)
 	if q.Period.empty() {
 		return Query{}, lang.New("No time fits all those dates. before: and after: leave out the day that they name.")
 	}
-	if q.Period.Since > when.Bound(now) {
+	if q.Doubt == nil && q.Period.Since > when.Bound(now) {
 		q.Doubt = lang.New("That time is still to come. after: leaves out the day that it names, so today is on:today.")
 	}
 	return q, q.check()

@@ -67,19 +67,37 @@ func TestDayWithoutMidnightBeginsAtOne(t *testing.T) {
 	}
 }
 
+func TestWordsAfterAValidFilterAreText(t *testing.T) {
+	now := at(t, "UTC", "2026-03-30 12:00:00")
+	for _, c := range []struct{ typed, terms, hint string }{
+		{"deploy on:today 10:00", "deploy 10:00", `write on:"today 10:00".`},
+		{"after:2026-03-30 08:00", "08:00", "write after:2026-03-30T08:00."},
+		{"after:2d 5min", "5min", `write after:"2d 5min".`},
+		{"on:may 5", "on:may 5", ""},
+		{"on:today 80:80", "80:80", ""},
+		{"on:permanent before:ever", "on:permanent before:ever", ""},
+	} {
+		q, err := search.Parse(c.typed, now, anyPlace)
+		if err != nil || strings.Join(q.Terms, " ") != c.terms {
+			t.Errorf("%s: %q, %v", c.typed, q.Terms, err)
+		}
+		if (q.Doubt == nil) != (c.hint == "") || !strings.HasSuffix(fmt.Sprint(q.Doubt), c.hint) {
+			t.Errorf("%s has the hint %v, want %q", c.typed, q.Doubt, c.hint)
+		}
+	}
+}
+
 func TestUnclearQueryIsRefused(t *testing.T) {
 	now := at(t, "UTC", "2026-03-30 10:00:00")
 	for cause, all := range map[string][]string{
-		"not a clear date":              {"on:3/4", "on:03-04-2026", "before:26-03-05", "after:5", "on:2026-02-30", "on:2026-13", "on:2026-00", "after:3月", "after:0"},
-		"still to come":                 {"after:14:00"},
-		"Write after:2026-03-05T08:00,": {"after:2026-03-05 08:00"},
-		`Write on:"Tue 10:00"`:          {"on:Tue 10:00"},
-		"minutes or months":             {"after:3m", "after:3M"},
-		"today or a week ago":           {"on:mon"},
-		"not a day":                     {"on:3h", "on:1w"},
-		"No time fits":                  {"after:yesterday before:today", "on:2025 on:2026"},
-		"at most 8 filters":             {strings.Repeat("from:bob ", 9)},
-		"at most 64 words":              {strings.Repeat(`"a `, search.MaxTyped/3)},
+		"not a clear date":    {"on:3/4", "on:03-04-2026", "before:26-03-05", "after:5", "on:2026-02-30", "on:2026-13", "on:2026-00", "after:3月", "after:0"},
+		"still to come":       {"after:14:00"},
+		"minutes or months":   {"after:3m", "after:3M"},
+		"today or a week ago": {"on:mon"},
+		"not a day":           {"on:3h", "on:1w"},
+		"No time fits":        {"after:yesterday before:today", "on:2025 on:2026"},
+		"at most 8 filters":   {strings.Repeat("from:bob ", 9)},
+		"at most 64 words":    {strings.Repeat(`"a `, search.MaxTyped/3)},
 	} {
 		for _, typed := range all {
 			if _, err := search.Parse(typed, now, anyPlace); err == nil || !strings.Contains(err.Error(), cause) {

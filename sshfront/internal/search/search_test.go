@@ -148,8 +148,8 @@ func TestSearchWithoutATerminal(t *testing.T) {
 		{"disk from:alice in:#lobby", 0, full, "Searched #lobby back to"},
 		{`"rm -rf on"`, 0, private, ""},
 		{"-- -rf", 0, private, ""},
-		{"full on:2026-01-06", 0, full, ""}, // in UTC, as it is printed, although bob has a zone
-		{"full on:2026-01-07", 0, "", "still to come"},
+		{"full on:2026-01-05", 0, full, ""}, // in bob's zone
+		{"full on:2026-01-06", 0, "", "still to come"},
 		{"in:lobby disk", 0, emote + full, "Searched #lobby back to"},
 		{"all full", 0, full, ""},
 		{"in:vault", 0, "", `Nothing found with the text "in:vault".`},
