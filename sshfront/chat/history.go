@@ -62,7 +62,7 @@ func historyCommand() Command {
 		},
 		Reads: always,
 		Help: "show the last N messages of this room and of your private conversations; in a conversation, or with #ROOM or @NAME, only " +
-			"those of that place. With a date such as 2026-03-05, 2026-03, yesterday, mon or 2d, show the first N of that time. " +
+			"those of that place. With a time such as 2026-03-05, 08:00, yesterday, mon or 2d, show the first N of that time. " +
 			"/history more shows the next page. N is 50 if you leave it out. At most 1,000 messages and 256 KiB are shown",
 		Run: showHistory,
 		Complete: func(c Call, _, word string) []string {

@@ -11,7 +11,7 @@ import (
 )
 
 var (
-	dayClockZone = regexp.MustCompile(`(?i)^(|.*?\D)(\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?)(?: ?([ap]m)\b)? ?(\S*)$`)
+	dayClockZone = regexp.MustCompile(`(?i)^(|.*?\D)(\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?)(?: ?([ap]m)\b)? ?(\S*?)[>).,。]*$`) // with the signs that follow it on screens
 	beforeClock  = regexp.MustCompile(`(\d)t$|,? $`)
 
 	// A date in digits begins with its year, because 3/4 is a day in March for some users and in April for others.

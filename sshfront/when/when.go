@@ -131,14 +131,20 @@ func Words(all []string, local *time.Location) int {
 	return 1
 }
 
-// parseStamp reads the forms of JSON and of file names, which do not depend on the reader's zone.
+// IsStamp reports whether a text has a form that only programs print, such as 2026-03-05 08:00:00.
+func IsStamp(typed string) bool {
+	_, is := parseStamp(clean(typed))
+	return is
+}
+
+// parseStamp reads the forms of JSON, of the output of commands and of file names, which do not depend on the reader's zone.
 func parseStamp(text string) (time.Time, bool) {
 	if unixTime.MatchString(text) {
 		micros, _ := strconv.ParseInt((text + "000000")[:16], 10, 64)
 		return time.UnixMicro(micros), true
 	}
 	text = backupName.ReplaceAllString(text, "$1")
-	for _, layout := range []string{time.RFC3339, "20060102T150405Z", "20060102-150405.000"} {
+	for _, layout := range []string{time.RFC3339, time.DateTime, "20060102T150405Z", "20060102-150405.000"} {
 		if at, err := time.Parse(layout, text); err == nil {
 			return at, true
 		}

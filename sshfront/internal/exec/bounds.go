@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"time"
+	"unicode"
 
 	"moniker/sshfront/lang"
 	"moniker/sshfront/record"
@@ -26,6 +27,15 @@ func (c command) readID(into *record.ID, typed string) error {
 		return lang.New("%.40s is a time, and not the ID of an event. %s", typed, c.timeHint())
 	}
 	return lang.New("%v.", err)
+}
+
+// nowFor returns the present time in the zone of a value of --since or --until. Dates and times of day are in UTC, as
+// the output is. A word such as today is the user's day.
+func (c command) nowFor(typed string) time.Time {
+	if strings.ContainsFunc(typed, unicode.IsDigit) {
+		return c.Host.Now().UTC()
+	}
+	return c.Client.Now()
 }
 
 func (c command) timeHint() *lang.Phrase {

@@ -3,6 +3,7 @@ package exec_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"moniker/fsm/id"
 	"moniker/sshfront/internal/fronttest"
@@ -42,4 +43,20 @@ func TestWhoPrintsOnlyTheTimeOfDayOfAnOldSession(t *testing.T) {
 		s.World.Advance(id.Day)
 		s.Command("who").HasEnded(0, "bob 10:30:")
 	})
+}
+
+func TestSearchAndHistoryAgreeOnTodayAndOnPrintedTimes(t *testing.T) {
+	fronttest.AtPrompt(t, func(p *fronttest.Pointing) {
+		p.Keys("/set zone UTC+13\n") // where it is 23:30
+		p.Says("bob", "ops", "line 0.")
+		p.World.Advance(id.Hour)
+		p.Says("bob", "ops", "line 1.")
+		printed := p.Command("history -n 1 ops").Text()[:len(time.DateTime)]
+		for _, line := range []string{
+			"history ops --since today", "search line on:today", "history ops --since " + printed, "search line after:" + printed,
+			"history ops --since 11:00>", "search line after:00:10).",
+		} {
+			p.Command(line).ShowsLines(1, 2)
+		}
+	}, "terminal")
 }

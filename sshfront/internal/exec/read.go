@@ -106,9 +106,10 @@ func (r *reading) run(last int, mayFollow bool) int {
 	if !ok {
 		return exit
 	}
-	from, to, notTime := when.Range(since, until, c.Host.Now().UTC()) // the output is in UTC
+	from, _, notSince := when.Range(since, "", c.nowFor(since))
+	_, to, notUntil := when.Range("", until, c.nowFor(until))
 	r.period = search.Period{Since: from, Until: to}
-	if err := cmp.Or(c.readID(&r.after, after), c.readID(&r.before, before), notTime); err != nil {
+	if err := cmp.Or(c.readID(&r.after, after), c.readID(&r.before, before), notSince, notUntil); err != nil {
 		return c.misused("%v", err)
 	}
 	if r.last < 0 {

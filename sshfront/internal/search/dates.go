@@ -52,7 +52,8 @@ func periodOf(filter, value string, now time.Time) (p Period, is bool, err error
 	return p, !errors.As(err, new(when.NotTimeError)), err
 }
 
-// quoteTimes makes one part of each filter that is refused without its next words, as in after:5 Mar 08:00.
+// quoteTimes makes one part of each filter that is refused without its next words, as in after:5 Mar 08:00,
+// and of a bound that was copied from the output of a command.
 // After any other filter those words are text, as in on:today 10:00, and hint says how to make them part of the time.
 func quoteTimes(parts []string, now time.Time) (joined []string, hint *lang.Phrase) {
 	for len(parts) > 0 && len(joined) <= maxTerms+maxFilters { // a longer query is refused
@@ -64,7 +65,7 @@ func quoteTimes(parts []string, now time.Time) (joined []string, hint *lang.Phra
 			_, firstDated, firstErr := periodOf(name, first, now)
 			switch _, dated, err := periodOf(name, whole, now); {
 			case !dated || len(value) == 1:
-			case firstDated && firstErr != nil:
+			case firstDated && firstErr != nil, name != "on" && when.IsStamp(whole):
 				part, n = name+`:"`+whole+`"`, len(value)
 			case err == nil:
 				hint = lang.New("%.40s was searched as text. If it is part of the time, write %s.", strings.Join(value[1:], " "), name+":"+asOnePart(value, now))
