@@ -195,6 +195,12 @@ func (w *world) query() archival.Query {
 			q.Terms = append(q.Terms, pick(w, "ppl", "ple", "好世界", "世界", "\xbd\xa0好世界", "none"))
 		},
 		func() { q.Authors = []id.Identity{w.who()} },
+		func() {
+			for range 8 {
+				q.IDs = append(q.IDs, w.past())
+			}
+			slices.SortFunc(q.IDs, id.Event.Compare)
+		},
 		func() { q.Names = []string{"bob"} },
 	} {
 		if w.below(4) == 3 {

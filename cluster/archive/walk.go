@@ -36,9 +36,12 @@ type walk struct {
 // run returns the position from which the next page continues, or zero if nothing is left.
 func (w *walk) run() (next id.Event) {
 	w.moved = false
-	if len(w.clauses) == 0 && w.q.Since == 0 && w.q.Until == 0 {
+	switch {
+	case len(w.q.IDs) > 0:
+		w.lookUp()
+	case len(w.clauses) == 0 && w.q.Since == 0 && w.q.Until == 0:
 		w.scan(w.after, w.through, false)
-	} else {
+	default:
 		if len(w.clauses) > 0 && !w.q.Everywhere && !w.probed {
 			// The rows of quiet places are spread over many segments, so a scan finds them sooner than the index does.
 			rest := w.budget - w.budget/8
@@ -86,6 +89,35 @@ func (w *walk) look(r *archival.Row) {
 	w.pass(archival.Previous(r.ID), r.ID)
 	w.moved, w.reach = true, r.Wall
 	w.visit(r)
+}
+
+// lookUp visits the rows that the query names by their ids.
+func (w *walk) lookUp() {
+	ids := slices.All(w.q.IDs)
+	if !w.q.Forward {
+		ids = slices.Backward(w.q.IDs)
+	}
+	for _, at := range ids {
+		if !w.fetch(at) {
+			return
+		}
+	}
+	w.pass(id.Event{}, end())
+}
+
+// fetch visits one row, if it is stored and not passed yet. It reports false if the walk must end first.
+func (w *walk) fetch(at id.Event) bool {
+	if !w.left(at) {
+		return true
+	}
+	if w.spent() {
+		return false
+	}
+	w.budget -= lookupCost
+	if r, found := w.row(at); found {
+		w.look(&r)
+	}
+	return true
 }
 
 // The ways to pass a segment.
@@ -168,14 +200,8 @@ func (w *walk) search(s *segment) bool {
 			w.damaged("the search index names a row that it does not list")
 			return false
 		}
-		if at := ids[n%idsInChunk]; w.left(at) {
-			if w.spent() {
-				return false
-			}
-			w.budget -= lookupCost
-			if r, found := w.row(at); found {
-				w.look(&r)
-			}
+		if !w.fetch(ids[n%idsInChunk]) {
+			return false
 		}
 	}
 	return true

@@ -37,6 +37,8 @@ type Query struct {
 	After, Before id.Event // both are left out; a zero Before is no bound
 	Since, Until  id.Wall  // from Since on, before Until; zero is no bound
 
+	IDs []id.Event // if there are any, only these messages; oldest first
+
 	// Match decides about each row in those bounds, deleted ones included. Nil takes all. It must not
 	// keep the row, or block.
 	Match func(*Row) bool
@@ -67,7 +69,13 @@ func (q *Query) Bounds(r *Row) bool {
 		return false
 	}
 	after, in := q.start(r.Place)
-	return in && r.ID.After(after)
+	return in && r.ID.After(after) && q.Lists(r.ID)
+}
+
+// Lists reports whether IDs has a message, or is empty.
+func (q *Query) Lists(message id.Event) bool {
+	_, found := slices.BinarySearchFunc(q.IDs, message, id.Event.Compare)
+	return found || len(q.IDs) == 0
 }
 
 // Selects reports whether a row belongs to the answer.

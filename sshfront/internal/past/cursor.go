@@ -47,6 +47,8 @@ type Query struct {
 	// Filter is called once for each row that the user may read and Match takes, in the cursor's order. It may take the
 	// state's lock.
 	Filter func(*archival.Row) bool
+
+	ids []id.Event // see archival.Query.IDs
 }
 
 // From returns the query that continues at a cursor's Position. A zero position changes nothing.
@@ -177,7 +179,7 @@ func (c *Cursor) ask(got *batch) archival.Query {
 	extraRows, extraBytes := c.extra(got)
 	q := &c.rest
 	ask := archival.Query{
-		Spans: q.Places, Everywhere: q.Everywhere, For: c.who,
+		Spans: q.Places, Everywhere: q.Everywhere, For: c.who, IDs: q.ids,
 		After: q.After, Before: q.Before, Since: q.Since, Until: q.Until, Forward: q.Forward,
 		Match: q.Match, Terms: q.Terms, Authors: q.Authors, Names: q.Names,
 		Limit: min(got.Rows-len(got.rows), scanRows) + min(extraRows, scanRows),

@@ -85,3 +85,13 @@ func TestVersionsComeFromTheArchive(t *testing.T) {
 		t.Errorf("without the archive: %+v, %+v", rows, missing)
 	}
 }
+
+func TestGetAsksTheArchiveOnce(t *testing.T) {
+	k := newTalk(t)
+	r := k.reader()
+	r.Versions = true
+	refs := []past.Ref{{Place: "#ops", ID: k.said[30]}, {Place: "#ops", ID: k.said[2]}, {Place: "#ops", ID: k.said[39]}}
+	if rows, missing := r.Get(refs...); len(rows) != 3 || rows[1].ID != k.said[2] || missing.Any() || k.asked != 1 {
+		t.Errorf("%v, %+v, after %d pages", idsOf(rows), missing, k.asked)
+	}
+}

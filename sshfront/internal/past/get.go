@@ -2,7 +2,7 @@ package past
 
 import (
 	"context"
-	"time"
+	"slices"
 
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
@@ -29,23 +29,43 @@ type Ref struct {
 // kept or that the user may not read. missing has no gaps. It is Unavailable if a message may be left out, or lack the
 // Version that was asked for, only because the archive gave no answer in time.
 func (r Reader) Get(refs ...Ref) (rows []archival.Row, missing Missing) {
-	began := time.Now()
+	q := queryOf(refs)
+	if len(q.ids) == 0 {
+		return nil, missing
+	}
+	c := r.Open(q)
+	c.gaps = nil
+	found, missing := c.Next(Budget{Rows: len(q.ids)})
 	for _, ref := range refs {
+		i, is := slices.BinarySearchFunc(found, ref.ID, func(row archival.Row, at id.Event) int { return at.Compare(row.ID) })
+		if is && (ref.Place == "" || ref.Place == found[i].Place) {
+			rows = append(rows, found[i])
+		}
+	}
+	switch whole := len(found) == len(q.ids); {
+	case whole && !r.Versions:
+		return rows, Missing{}
+	case !whole && !c.Done():
+		missing.Add(Missing{Unavailable: context.DeadlineExceeded})
+	}
+	return rows, missing
+}
+
+// queryOf returns one query for some messages, newest first.
+func queryOf(refs []Ref) (q Query) {
+	for _, ref := range slices.SortedFunc(slices.Values(refs), func(a, b Ref) int { return a.ID.Compare(b.ID) }) {
 		if ref.ID.Index == 0 {
 			continue
 		}
-		q := Query{Places: In(ref.Place), Everywhere: ref.Place == "", After: archival.Previous(ref.ID), Before: Next(ref.ID)}
-		found, m := r.Open(q).Next(Budget{Rows: 1})
-		rows = append(rows, found...)
-		r = r.After(m)
-		if m.Unavailable == nil && r.Archive != nil && time.Since(began) > maxWait {
-			r.Archive = failed{context.DeadlineExceeded}
+		if !slices.ContainsFunc(q.Places, func(s archival.Span) bool { return s.Place == ref.Place }) {
+			q.Places = append(q.Places, archival.Span{Place: ref.Place, After: archival.Previous(ref.ID)})
 		}
-		if len(found) == 0 || r.Versions {
-			missing.Add(Missing{Unavailable: m.Unavailable, NoArchive: m.NoArchive})
-		}
+		q.Everywhere = q.Everywhere || ref.Place == ""
+		q.ids = append(q.ids, ref.ID)
+		q.After, q.Before = archival.Previous(q.ids[0]), Next(ref.ID)
 	}
-	return rows, missing
+	q.ids = slices.Compact(q.ids)
+	return q
 }
 
 // After returns the reader for the reads that follow another one. If the archive was unavailable, they do not wait for it again.

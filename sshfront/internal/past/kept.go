@@ -170,7 +170,7 @@ func (k *kept) scan() (p archival.Page) {
 	var last, row archival.Row
 	for work, bytes := 0, 0; rest.Len() > 0; last = row {
 		row = rest.pop()
-		hit := (q.Since == 0 || row.Wall >= q.Since) && (q.Until == 0 || row.Wall < q.Until) && (q.Match == nil || q.Match(&row))
+		hit := q.Lists(row.ID) && (q.Since == 0 || row.Wall >= q.Since) && (q.Until == 0 || row.Wall < q.Until) && (q.Match == nil || q.Match(&row))
 		work += row.Cost()
 		if work > pageWork || (hit && (len(p.Rows) >= max(q.Limit, 1) || (q.Bytes > 0 && bytes >= q.Bytes))) {
 			p.Next, p.Reach = last.ID, last.Wall

@@ -18,7 +18,7 @@ type backlog struct {
 	unread  []mention.Place   // all places, unless the user has moved
 	inView  int               // how many of those may show messages
 	news    []mention.Place   // the places in view, with the messages that are new to this terminal
-	before  []history.Message // the last messages of the place, new or not
+	before  []history.Message // the last messages of the place before the new ones
 	past    id.Event          // up to which a terminal that continues has followed the events; else zero
 	unkept  bool              // the place is a room that keeps nothing
 	missing past.Missing
@@ -71,8 +71,11 @@ func (b *backlog) extend(r past.Reader, end id.Event) {
 	if n > maxPrinted {
 		return
 	}
-	budget := past.Budget{Rows: max(minRecap, n+minContext)}
-	last, _ := r.Open(past.Query{Places: past.In(place), Before: past.Next(end), Filter: past.Thin()}).Next(budget)
+	q := past.Query{Places: past.In(place), Before: past.Next(end), Filter: past.Thin()}
+	if n > 0 {
+		q.Before = b.news[0].Messages[0].ID
+	}
+	last, _ := r.Open(q).Next(past.Budget{Rows: max(minRecap-n, minContext)})
 	slices.Reverse(last)
 	b.before = past.Messages(last)
 }

@@ -67,7 +67,7 @@ func (t *Timeline) recapOf(b backlog, notes []string) recap {
 		slices.SortFunc(news, byID)
 	}
 	for _, m := range b.before {
-		if m.ID.After(t.looked.Of(here.Name)) && (len(here.Messages) == 0 || here.Messages[0].ID.After(m.ID)) {
+		if m.ID.After(t.looked.Of(here.Name)) {
 			r.lines = append(r.lines, post{place: here.Name, Message: m})
 		}
 	}
