@@ -76,7 +76,7 @@ func showMentions(c Call) Outcome {
 		out.Answer += "\n" + c.Lang.Text("Older messages have not been searched. To search them: /mentions more")
 	}
 	if found.missing.Expired() {
-		out.Answer += "\n" + c.Lang.Text("Some older unread messages are no longer kept.")
+		out.Answer += "\n" + searchReader(c).Explain(found.missing).In(c.Lang)
 	}
 	if note := anew(c, first); note != nil {
 		out.Answer = note.In(c.Lang) + "\n" + out.Answer

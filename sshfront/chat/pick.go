@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"slices"
 
 	"moniker/fsm"
@@ -79,13 +80,13 @@ func messageForUser(c Call) (past.Ref, error) {
 	c.View(func(st *fsm.State) {
 		places, rule = mention.Since(st, c.Who, id.Event{}, nil), mention.NewRule(c.View, st, c.Who, c.Nick.Display)
 	})
-	mention.Extend(c.past(), places)
+	missing := mention.Extend(c.past(), places)
 	hits := slices.DeleteFunc(rule.Find(places), func(h mention.Hit) bool {
 		return h.ID.After(c.Target.Shown) || (author != "" && h.From != author)
 	})
 	i := len(hits) - max(position(c.Args), 1)
 	if i < 0 {
-		return past.Ref{}, lang.New("There is no such message for you. /mentions lists them.")
+		return past.Ref{}, cmp.Or(missing.Note(), lang.New("There is no such message for you. /mentions lists them."))
 	}
 	return past.Ref{Place: hits[i].Place, ID: hits[i].ID}, nil
 }

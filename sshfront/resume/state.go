@@ -29,6 +29,8 @@ type Who struct {
 	Name     string       `json:"name"`     // "" while the user has none
 	Stream   string       `json:"stream"`   // begins the ids of all lines that are typed at this terminal
 	Sessions []id.Session `json:"sessions"` // the newest ones of this terminal
+
+	Identity id.Identity `json:"identity,omitempty"` // whose reads Shown has; it grants nothing
 }
 
 // Where is the place that the user looks at.

@@ -312,7 +312,7 @@ func (l *login) switchIdentity() {
 	if l.life.reached() == needsCode {
 		l.life.enter(naming)
 	}
-	l.timeline.Read = nil
+	l.timeline.ForgetReads()
 	l.user.Reopen()
 	l.timeline.LoadPrefs()
 	name := l.client.DefaultName()

@@ -94,6 +94,9 @@ func (r *resumeState) restore(was *resume.State) {
 	for _, read := range first(was.Shown.Reads, maxReads) {
 		r.timeline.Read = r.timeline.Read.With(read.Place, read.At)
 	}
+	if who.Identity != "" && who.Identity != r.client.Identity() { // the key has gone to another user meanwhile
+		r.timeline.ForgetReads()
+	}
 	ed := r.screen.Editor
 	if was.History != nil {
 		ed.SetHistory(*was.History)
@@ -166,7 +169,7 @@ func (r *resumeState) state() resume.State {
 	if r.user.Named() && !slices.Contains(t.Earlier, r.id) {
 		t.Earlier = append(slices.Clip(t.Earlier[max(0, len(t.Earlier)-maxEarlier+1):]), r.id)
 	}
-	who := resume.Who{Name: r.user.Name().Display, Stream: r.keyboard.stream, Sessions: t.Earlier}
+	who := resume.Who{Name: r.user.Name().Display, Stream: r.keyboard.stream, Sessions: t.Earlier, Identity: r.client.Identity()}
 	if r.life.away() {
 		who.Name = r.login.absence.name.Display
 	}

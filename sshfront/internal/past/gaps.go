@@ -82,7 +82,7 @@ func (f *gapFilter) nearest(places, period Query) id.Event {
 // is none.
 func (r Reader) FirstAfter(g Gap) history.Message {
 	if g.Place == "" && !g.Lost() {
-		oldest, _ := r.Begins(archival.Previous(g.Through), 0)
+		oldest, _ := r.begins(archival.Previous(g.Through), 0)
 		return oldest
 	}
 	r.Ignored = true
@@ -90,28 +90,30 @@ func (r Reader) FirstAfter(g Gap) history.Message {
 	return history.Message{ID: row.ID, Wall: row.Wall}
 }
 
-// Begins returns when the history of all places begins, and reports whether the cluster may have dropped
-// messages up to there that came after an event and after a time. Only ID and Wall of the message are set. They
-// are zero if no message is kept.
-func (r Reader) Begins(after id.Event, since id.Wall) (oldest history.Message, cut bool) {
-	archived := false
+// begins returns when the history of all places begins, and the gaps up to there that may have had messages after an
+// event and after a time. Only ID and Wall of the message are set. They are zero if no message is kept.
+func (r Reader) begins(after id.Event, since id.Wall) (oldest history.Message, gaps []Gap) {
+	archived, cut := false, false
 	r.View(func(st *fsm.State) {
 		oldest, cut = st.HistoryBegins()
 		archived = r.Archive != nil && st.HasArchive()
 	})
 	if oldest.ID != (id.Event{}) && (!oldest.ID.After(after) || oldest.Wall <= since) {
-		return history.Message{}, false
+		return history.Message{}, nil
+	}
+	if cut {
+		gaps = []Gap{{Through: archival.Previous(oldest.ID)}}
 	}
 	if archived {
 		ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 		defer cancel()
 		q := archival.Query{Everywhere: true, After: after, Forward: true, Limit: 1}
 		p, _ := r.Archive.Select(ctx, q) // the readers of places report a failure
-		cut = len(p.Floors) > 0
+		gaps = p.Floors
 		for _, f := range p.Floors {
 			q.After = Later(q.After, f.Through)
 		}
-		if cut && len(p.Rows) > 0 && !p.Rows[0].ID.After(q.After) {
+		if len(p.Rows) > 0 && !p.Rows[0].ID.After(q.After) {
 			p, _ = r.Archive.Select(ctx, q) // a lost range has older messages before it
 		}
 		oldest = history.Message{}
@@ -119,5 +121,8 @@ func (r Reader) Begins(after id.Event, since id.Wall) (oldest history.Message, c
 			oldest = p.Rows[0].Message
 		}
 	}
-	return history.Message{ID: oldest.ID, Wall: oldest.Wall}, cut && (since == 0 || oldest.Wall > since)
+	if since != 0 && oldest.Wall <= since {
+		gaps = nil
+	}
+	return history.Message{ID: oldest.ID, Wall: oldest.Wall}, gaps
 }

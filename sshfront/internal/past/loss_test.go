@@ -69,3 +69,22 @@ func TestHistoryOfANamedRoomCountsOnlyItsMessages(t *testing.T) {
 		p.ShowsLines(0, 30)
 	}, "terminal")
 }
+
+func TestLoginAndMentionsCallALossALoss(t *testing.T) {
+	fronttest.InScene(t, func(s *fronttest.Scene) {
+		server := fronttest.StartServer(s.T, s.World.N1, nil)
+		server.Arrive("alice").Types("/join #lobby\r/quit\r")
+		s.Settle()
+		s.World.Pass(id.Second)
+		said := s.Lines(70)
+		lose(s, said[9], said[15])
+		alice := server.Arrive("alice")
+		alice.Sees("A part of the archive from before")
+		alice.Sees("Unread messages of #ops may be missing")
+		alice.Types("/mentions\r")
+		s.Equal("called expired", strings.Contains(alice.Sees("Some messages may be missing"), "no longer kept"), false)
+		s.World.Log.Archive.Fail(archival.ErrIncomplete)
+		alice.Types("/pick\r")
+		alice.Sees("missing for now")
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"moniker/fsm/archival"
+	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/record"
@@ -106,6 +107,34 @@ func (m Missing) Explain(names func(places []string) string) *lang.Phrase {
 		return lang.New("Older messages of %s are no longer kept, because there is no archive below feature level 3.", names(places))
 	}
 	return lang.New("Older messages of %s are no longer kept.", names(places))
+}
+
+// ExplainUnread returns a sentence about the unread messages of some places, which have Expired.
+func (m Missing) ExplainUnread(places string) *lang.Phrase {
+	if slices.ContainsFunc(m.Gaps, Gap.Lost) {
+		return lang.New("Unread messages of %s may be missing, because a part of the archive was lost.", places)
+	}
+	return lang.New("Older unread messages of %s are no longer kept.", places)
+}
+
+// Marker returns the text that a terminal shows in place of messages which have Expired.
+func (m Missing) Marker() *lang.Phrase {
+	if slices.ContainsFunc(m.Gaps, Gap.Lost) {
+		return lang.New("messages may be missing: a part of the archive was lost")
+	}
+	return lang.New("messages may be missing: the history does not reach back to here")
+}
+
+// ExplainAbsence returns a sentence about what is missing of all places since the user left, or nil if nothing is.
+func (r Reader) ExplainAbsence(left id.Wall, clock func(id.Wall) string) *lang.Phrase {
+	oldest, gaps := r.begins(id.Event{}, left)
+	switch {
+	case len(gaps) == 0:
+		return nil
+	case slices.MaxFunc(gaps, func(a, b Gap) int { return a.Through.Compare(b.Through) }).Lost():
+		return lang.New("A part of the archive from before %s was lost. Some of it may have been for you.", clock(oldest.Wall))
+	}
+	return lang.New("Messages from before %s are no longer kept. Some may have been for you.", clock(oldest.Wall))
 }
 
 // ExplainInLog returns what a command says at a gap in the messages of one place. after and until are the messages

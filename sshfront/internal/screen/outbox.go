@@ -85,6 +85,15 @@ func (o *Outbox) AddMarks(marks Marks) {
 	}
 }
 
+// dropMarks forgets all marks, written or not.
+func (o *Outbox) dropMarks() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.marks = nil
+	o.batch.marks = nil
+	o.written = nil
+}
+
 // TakeWritten returns the marks that have been written since it was last called.
 func (o *Outbox) TakeWritten() Marks {
 	o.mu.Lock()
@@ -162,7 +171,7 @@ func (o *Outbox) Run() {
 // batch is what the writer writes at once.
 type batch struct {
 	bufs  [2][]byte
-	marks Marks
+	marks Marks // guarded by Outbox.mu
 }
 
 // take records that a batch is written, and fills it with what waits. If nothing does, it reports

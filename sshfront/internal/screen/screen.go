@@ -203,6 +203,12 @@ func (s *Screen) Ring(mine bool) {
 // MarkRead records that a place is read up to an event once the present lines are written.
 func (s *Screen) MarkRead(place string, at id.Event) { s.marks = s.marks.With(place, at) }
 
+// DropMarks forgets the read positions that wait for the client's confirmation.
+func (s *Screen) DropMarks() {
+	s.marks = nil
+	s.Out.dropMarks()
+}
+
 // Pending returns how many bytes of finished lines wait for Flush.
 func (s *Screen) Pending() int { return len(s.above) }
 

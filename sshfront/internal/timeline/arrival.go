@@ -120,8 +120,8 @@ func (t *Timeline) arrive(why occasion, left id.Wall) (arrival, recap) {
 		a.news = append(a.news, texts.MotdIn(t.screen.Prefs.Lang, a.motd.Nick, a.motd.Text))
 	}
 	if left != 0 {
-		if oldest, cut := t.user.Client().Past().Begins(id.Event{}, left); cut {
-			a.news = append(a.news, t.screen.Text("Messages from before %s are no longer kept. Some may have been for you.", t.screen.Clock(oldest.Wall)))
+		if note := t.user.Client().Past().ExplainAbsence(left, t.screen.Clock); note != nil {
+			a.news = append(a.news, note.In(t.screen.Prefs.Lang))
 		}
 	}
 	return a, t.recapOf(a.backlog, a.news)
@@ -141,7 +141,7 @@ func (t *Timeline) Welcome(before Visit) {
 	if t.Past() != (id.Event{}) { // the session has lost its name, and may have got one by itself
 		cause = ByItself
 	}
-	t.looked = nil
+	t.reading.looked = nil
 	a, r := t.arrive(login, before.Left)
 	t.screen.Answer(t.greeting(&a, before))
 	if a.motd.Text != "" {
@@ -204,7 +204,7 @@ func (t *Timeline) Continue(absence time.Duration, fromLostNode bool) {
 		away = render.Ago(absence)
 		left = id.Wall(t.screen.Now().Add(-absence).UnixMicro())
 	}
-	t.looked = t.looked.With(t.Place, t.Past())
+	t.reading.looked = t.reading.looked.With(t.Place, t.Past())
 	a, r := t.arrive(why, left)
 	for i := range r.lines[:r.old] { // the user's own, from another terminal
 		t.message(&r.lines[i])
@@ -232,8 +232,8 @@ func (t *Timeline) Enter(place, with string, cause Cause, leaving func()) bool {
 	}
 	leaving()
 	t.catchUp(a.at.Cursor) // so that the old place is shown to its end
-	t.looked = t.looked.With(t.Place, t.Past())
-	t.unlisted.drop(t.Place, place)
+	t.reading.looked = t.reading.looked.With(t.Place, t.Past())
+	t.reading.unlisted.drop(t.Place, place)
 	if a.at.Cursor >= t.reader.Position().Cursor {
 		t.reader.Seek(a.at)
 	}
@@ -249,7 +249,7 @@ func (t *Timeline) Enter(place, with string, cause Cause, leaving func()) bool {
 	}
 	t.screen.Answer(t.heading(&a))
 	r := t.recapOf(a.backlog, nil)
-	t.showRecap(r, lang.New("%s since you looked here last", r.count()), t.looked.Of(place) != id.Event{}, cause)
+	t.showRecap(r, lang.New("%s since you looked here last", r.count()), t.reading.looked.Of(place) != id.Event{}, cause)
 	if with == "" && r.news[0].Name == place { // an empty room counts as read, too, so that the next login begins in it
 		t.readHere(a.at.Event)
 	}

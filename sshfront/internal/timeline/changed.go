@@ -2,7 +2,6 @@ package timeline
 
 import (
 	"cmp"
-	"hash/crc32"
 	"slices"
 
 	"moniker/fsm"
@@ -11,40 +10,15 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
-	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/lang"
 )
 
 const (
-	// MaxMentions bounds Printed.Mentions.
-	MaxMentions = 50
-
 	maxElsewhere = 50 // messages of other places whose versions are looked up at once
 	maxDeletions = 3  // of one author in one place that get a line each
 )
-
-// Printed has the facts about a terminal's earlier lines that the state cannot give.
-type Printed struct {
-	Mentions []id.Event // the last ones in rooms, whatever their texts are now; replaced, never modified
-	Hidden   id.Event   // after which a focus may have hidden changes in other places; zero if it has not
-	Topic    uint32     // CRC-32 of the topic of the user's place
-}
-
-// add records a message for the user.
-func (p *Printed) add(m *history.Message) {
-	if m.To == "" && !slices.Contains(p.Mentions, m.ID) {
-		p.Mentions = append(slices.Clip(p.Mentions[max(0, len(p.Mentions)+1-MaxMentions):]), m.ID)
-	}
-}
-
-// setTopic records a topic, and reports whether it is another one.
-func (p *Printed) setTopic(text string) bool {
-	was := p.Topic
-	p.Topic = crc32.ChecksumIEEE([]byte(text))
-	return p.Topic != was
-}
 
 // missedChanges has what happened to earlier lines while a terminal did not follow their places.
 type missedChanges struct {
@@ -63,74 +37,14 @@ type changeQuery struct {
 	login    bool              // the terminal has no earlier lines
 }
 
-// follows reports whether changes of a message are shown outside a focus. They are if the message is or was shown.
-func (t *Timeline) follows(place string, m *history.Message) bool {
-	if place == t.Place || isConversation(place) || slices.Contains(t.Printed.Mentions, m.ID) {
-		return true
-	}
-	rule := t.rule()
-	return rule.Weigh(place, m) == mention.ForUser
-}
-
-// admitChange reports whether an event that changes a message is shown now, and records that it is shown or hidden.
-func (t *Timeline) admitChange(e *turn.Event) bool {
-	if t.Focus && e.Place != t.Place {
-		t.Printed.Hidden = cmp.Or(t.Printed.Hidden, archival.Previous(e.ID))
-		return false
-	}
-	t.changesShown = t.changesShown.With(e.Place, e.ID)
-	return true
-}
-
-// readChanges moves read positions past the changes that were shown, so that no login repeats them.
-func (t *Timeline) readChanges() {
-	if !t.live || len(t.changesShown) == 0 {
-		return
-	}
-	t.readUpTo(t.changesShown)
-	t.changesShown = nil
-}
-
-// readUpTo moves read positions towards some events, as far as nothing unread is before them.
-func (t *Timeline) readUpTo(marks screen.Marks) {
-	for _, m := range marks {
-		switch {
-		case !t.user.Access.Reads(m.Place):
-		case m.Place == t.Place:
-			t.readHere(m.At)
-		default:
-			t.readElsewhere(m.Place, m.At, nil)
-		}
-	}
-	t.keepFirstRoom()
-}
-
 // SetFocus begins or ends a focus. Its end shows the changes that it has hidden.
 func (t *Timeline) SetFocus(on bool) {
 	t.CatchUp()
 	t.Focus = on
 	c := t.findChanges(t.user.Client().Past(), changeQuery{followed: t.followedElsewhere(id.Event{})}, t.passed())
 	t.showChanges(&c, ByKey)
-	t.afterChanges(&c, ByKey)
-}
-
-// followedElsewhere returns the other places whose changes are due, for a terminal that has missed the events after
-// one. That is zero if it has missed none. A focus puts them off until its end.
-func (t *Timeline) followedElsewhere(after id.Event) (followed screen.Marks) {
-	after = cmp.Or(t.Printed.Hidden, after)
-	if t.Focus || after == (id.Event{}) {
-		t.Printed.Hidden = after
-		return nil
-	}
-	t.Printed.Hidden = id.Event{}
-	t.host.View(func(st *fsm.State) {
-		for _, place := range st.Rooms().Reads(t.who()) {
-			if place != t.Place {
-				followed = append(followed, screen.Mark{Place: place, At: past.Later(after, t.looked.Of(place))})
-			}
-		}
-	})
-	return followed
+	t.readChanges()
+	t.keepFirstRoom()
 }
 
 // changesOf returns the changes that a recap does not show by its messages.
@@ -139,18 +53,17 @@ func (t *Timeline) changesOf(r *recap) missedChanges {
 	for i := range r.lines {
 		q.printing[r.lines[i].ID] = true
 	}
-	switch r.why {
-	case login:
-		for _, p := range r.unread {
-			q.followed = append(q.followed, screen.Mark{Place: p.Name, At: p.Read})
-		}
-	case returned:
+	if r.why == returned {
 		for _, hit := range r.forUser {
 			q.printing[hit.ID] = true
 		}
-		fallthrough
-	default:
-		here := cmp.Or(t.looked.Of(t.Place), t.Read.Of(t.Place), r.unread[0].Read)
+	}
+	if q.login {
+		for _, p := range r.unread {
+			q.followed = append(q.followed, screen.Mark{Place: p.Name, At: p.Read})
+		}
+	} else {
+		here := cmp.Or(t.reading.looked.Of(t.Place), t.Read.Of(t.Place), r.unread[0].Read)
 		q.followed = t.followedElsewhere(r.past).With(t.Place, here)
 	}
 	c := t.findChanges(t.user.Client().Past().After(r.missing), q, t.Past())
@@ -165,21 +78,6 @@ func (t *Timeline) showLostChanges(reader past.Reader, after id.Event) {
 	c := t.findChanges(reader, changeQuery{followed: t.followedElsewhere(after).With(t.Place, after)}, t.lost)
 	c.topic = t.takeTopic()
 	t.showChanges(&c, ByItself)
-	t.afterChanges(&c, ByItself)
-}
-
-// takeTopic records the topic of the user's place as printed. It returns the topic if it is new.
-func (t *Timeline) takeTopic() room.Topic {
-	var r room.Room
-	t.host.View(func(st *fsm.State) {
-		if t.user.Client().Reads(st, t.Place) {
-			r, _ = st.Rooms().Room(t.Place)
-		}
-	})
-	if !t.Printed.setTopic(r.Topic.Text) {
-		return room.Topic{}
-	}
-	return r.Topic
 }
 
 // findChanges returns the changes of a query, at least up to the event end. The state knows which messages have ever
@@ -243,15 +141,19 @@ func (t *Timeline) everChanged(place string, login bool) (all []id.Event) {
 	return all
 }
 
-// showChanges prints missed changes. The caller then calls afterChanges.
+// showChanges prints missed changes. They then wait for readChanges.
 func (t *Timeline) showChanges(c *missedChanges, cause Cause) {
+	for _, m := range c.current {
+		t.reading.changes = t.reading.changes.With(m.Place, m.At)
+	}
 	switch {
 	case c.unsure:
 		t.screen.Marker(t.screen.Text("may have changed meanwhile"))
 	case c.any():
 		t.screen.Marker(t.screen.Text("changed meanwhile"))
 	}
-	var deleted []post
+	before := t.sight
+	var edited, deleted []post
 	for _, row := range c.rows {
 		p := post{place: row.Place, Message: row.Message, edited: t.screen.Clock(row.Wall)}
 		switch {
@@ -262,29 +164,22 @@ func (t *Timeline) showChanges(c *missedChanges, cause Cause) {
 			}
 		case !p.Edited:
 			t.showReactions(&p)
-		case cause == ByKey:
-			t.alerter.add(p.ID) // so that it does not ring
-			t.message(&p)
 		default:
+			if cause == ByKey {
+				t.alerter.add(p.ID) // so that it does not ring
+			}
 			t.message(&p)
-			t.awaitKey(&p)
+			edited = append(edited, p)
 		}
+	}
+	t.afterListing(before, edited)
+	if cause == ByItself {
+		t.afterPrinting(edited, cause)
 	}
 	t.showDeleted(deleted)
 	if c.topic.Nick != "" {
 		e := turn.Event{Kind: turn.TopicSet, Place: t.Place, Identity: c.topic.By, Nick: c.topic.Nick, Text: c.topic.Text}
 		t.showNotice(&e, id.Session{})
-	}
-}
-
-// afterChanges reads the changes that were printed, or lets them wait for the next key.
-func (t *Timeline) afterChanges(c *missedChanges, cause Cause) {
-	if cause == ByKey {
-		t.readUpTo(c.current)
-		return
-	}
-	for _, m := range c.current {
-		t.changesShown = t.changesShown.With(m.Place, m.At)
 	}
 }
 
@@ -320,19 +215,4 @@ func (t *Timeline) showDeleted(all []post) {
 			s.System(s.Text("%s: what %s said at %s is deleted", t.titleOf(p.place), p.Nick, s.Clock(p.Wall)), false)
 		}
 	}
-}
-
-// dropErasedMentions forgets the printed mentions whose texts the state does not have, and reports whether there were any.
-func (t *Timeline) dropErasedMentions() bool {
-	was := t.Printed.Mentions
-	t.host.View(func(st *fsm.State) {
-		rooms := st.Rooms().Of(t.who())
-		t.Printed.Mentions = slices.DeleteFunc(slices.Clone(was), func(at id.Event) bool {
-			return !slices.ContainsFunc(rooms, func(name string) bool {
-				m, _ := st.History().Find(name, at)
-				return !m.Deleted()
-			})
-		})
-	})
-	return len(t.Printed.Mentions) < len(was)
 }

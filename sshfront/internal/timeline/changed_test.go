@@ -9,6 +9,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/archival"
+	"moniker/fsm/room"
 	"moniker/sshfront/fake"
 	"moniker/sshfront/internal/fronttest"
 	"moniker/sshfront/internal/testkey"
@@ -166,5 +167,42 @@ func TestChangesSumUpManyDeletions(t *testing.T) {
 		loginPrints(o, 0, changedMarker)
 		o.Press(o.Bob, "/delete\r", "/delete\r", "/delete\r", "/delete\r")
 		loginPrints(o, 1, "deleted", "@bob: 4 messages of bob are deleted")
+	})
+}
+
+func TestChangesWithoutAnArchiveAreShownOnComingBackButAtNoLogin(t *testing.T) {
+	fronttest.InOffice(t, func(o fronttest.Office) {
+		o.Log.Archive.Fail(archival.ErrNone)
+		alice := o.H1.InLobby("alice")
+		o.Press(o.Bob, "at ten\r", "/query alice\r", "tpyo\r")
+		o.Press(alice, "/join #ops\r", "/join #lobby\r")
+		o.Press(o.Bob, "/edit typo\r", "/join #ops\r", "/edit s/ten/eight/\r")
+		prints(o, &alice.Out, 1, pressing(o, alice, "/join #ops\r"), "may have changed", "at eight")
+		o.Press(alice, "/join #lobby\r", "/quit\r")
+		loginPrints(o, 0, changedMarker, "typo")
+	})
+}
+
+func TestChangesEndNoDoubtAboutATarget(t *testing.T) {
+	fronttest.InOffice(t, func(o fronttest.Office) {
+		alice := fronttest.Carry(o.T, "alice", o.H1, o.H2)
+		alice.Sees("#lobby alice> ")
+		o.Press(alice, "/join #ops\r")
+		o.Press(o.Bob, "at ten\r", "other\r", "/msg alice in private\r")
+		o.Press(alice, "\r")
+		prints(o, &alice.Out, 1, failOver(o, alice, "/edit s/ten/eight/\r"), "at eight")
+		prints(o, &alice.Out, 1, pressing(o, alice, "/react +1\r"), "Nothing was changed")
+	})
+}
+
+func TestChangesAreNotReadByAMessageOfAScript(t *testing.T) {
+	atDesk(t, func(d *desk) {
+		said := d.As("bob", fsm.Post{To: fake.Name("alice").Key, Text: "at ten"})
+		d.press("\r")
+		d.As("bob", fsm.Amend{Place: room.Conversation(testkey.ID("alice"), testkey.ID("bob")), Of: said, Text: "at eight"})
+		d.Command("send @bob from a script")
+		d.Wait(5 * time.Second)
+		d.Renew("ops")
+		d.Equal("shown on the phone", strings.Contains(d.logIn(), "at eight"), true)
 	})
 }

@@ -41,9 +41,13 @@ func (g *gap) show(history past.Reader, searched bool) {
 	t := g.t
 	missed := 0
 	open := false
-	cut := g.unkept && unkeptAfter(history, t.Place, g.after).Expired()
+	var missing past.Missing
+	if g.unkept {
+		missing = unkeptAfter(history, t.Place, g.after)
+	}
 	for _, p := range g.places {
-		open, cut = open || (p.Open() && searched), cut || p.Missing.Expired()
+		open = open || (p.Open() && searched)
+		missing.Add(p.Missing)
 		for _, m := range p.Messages {
 			if !m.ID.After(t.lost) && !t.screen.Prefs.Row.Ignoring(m.From) {
 				missed++
@@ -51,13 +55,13 @@ func (g *gap) show(history past.Reader, searched bool) {
 		}
 	}
 	count := lang.Count(missed, "message")
-	if open || cut {
+	if open || missing.Expired() {
 		count = lang.New("at least %s", count)
 	}
 	if missed > 0 {
 		t.screen.Marker(t.screen.Text("%s skipped, /history", count))
-	} else if cut {
-		t.markMissing()
+	} else if missing.Expired() {
+		t.screen.Marker(missing.Marker().In(t.screen.Prefs.Lang))
 	}
 }
 

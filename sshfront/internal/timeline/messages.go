@@ -82,7 +82,7 @@ func (t *Timeline) said(e *turn.Event) {
 
 // Found shows the messages that a command has found. At a terminal, the hits of a search have their numbers.
 func (t *Timeline) Found(out chat.Outcome) {
-	defer t.afterListing(t.sight, out.Shown)
+	before := t.sight
 	t.bookmark = cmp.Or(out.Bookmark, t.bookmark)
 	t.Searched = cmp.Or(out.Search, t.Searched)
 	quoter := host.Quoter{Client: t.user.Client(), Page: out.Shown}
@@ -94,6 +94,7 @@ func (t *Timeline) Found(out chat.Outcome) {
 		}
 		t.message(&all[i])
 	}
+	t.afterListing(before, all)
 	if len(all) > 0 && t.live {
 		t.markSeen(all)
 		t.readHere(id.Event{})
@@ -180,10 +181,10 @@ func (t *Timeline) recordLowest(p *post) {
 
 // afterListing restores the lowest messages from before a listing that has ended in the user's place. So a listing can put
 // the target of a command in doubt, but never ends a doubt.
-func (t *Timeline) afterListing(before chat.Target, listed []past.Said) {
+func (t *Timeline) afterListing(before chat.Target, listed []post) {
 	for _, m := range listed {
 		switch {
-		case m.Place != t.Place:
+		case m.place != t.Place:
 		case m.ID == t.sight.Own:
 			t.sight.Own = before.Own
 		case m.ID == t.sight.Other:

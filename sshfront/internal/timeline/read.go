@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"moniker/fsm"
-	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
@@ -22,18 +21,14 @@ const (
 	ByItself Cause = false // those for the user wait for the next key
 )
 
-// unseen is a message for the user that was printed by itself, and waits for the next key.
-type unseen struct {
-	place string
-	id    id.Event
-	at    id.Event // when it got the text that was printed
-	row   screen.Row
-}
-
 // readAt returns the read position of a place, with what this terminal has not reported yet.
 func (t *Timeline) readAt(place string) (at id.Event) {
-	t.host.View(func(st *fsm.State) { at = st.Rooms().ReadAt(room.Participant{Place: place, Who: t.who()}) })
-	return past.Later(at, t.Read.Of(place))
+	t.host.View(func(st *fsm.State) { at = t.readAtIn(st, place) })
+	return at
+}
+
+func (t *Timeline) readAtIn(st *fsm.State, place string) id.Event {
+	return past.Later(st.Rooms().ReadAt(room.Participant{Place: place, Who: t.who()}), t.Read.Of(place))
 }
 
 // ownReadAt returns how far a place was read at this terminal.
@@ -41,7 +36,7 @@ func (t *Timeline) ownReadAt(place string) id.Event { return t.Read.Of(place) }
 
 // printedUpTo returns the last event of a place that this terminal has printed or skipped.
 func (t *Timeline) printedUpTo(place string) id.Event {
-	return past.Later(t.looked.Of(place), t.Read.Of(place))
+	return past.Later(t.reading.looked.Of(place), t.Read.Of(place))
 }
 
 // markRead moves a read position, as soon as the client has confirmed the present lines.
@@ -55,24 +50,15 @@ func (t *Timeline) markRead(place string, at id.Event) {
 // readHere records that the user's place is printed or skipped up to an event, which may be zero. Its read position
 // follows, but stays before each message for the user that they may not have seen.
 func (t *Timeline) readHere(upTo id.Event) {
-	t.looked = t.looked.With(t.Place, upTo)
-	at := t.looked.Of(t.Place)
-	for i := range t.unseen {
-		if u := &t.unseen[i]; u.place == t.Place && !u.id.After(at) {
-			at = archival.Previous(u.id)
-		}
-	}
-	if s := t.unlisted.of(t.Place); s != nil && at.After(s.after) {
-		at = s.after
-	}
-	t.markRead(t.Place, at)
+	t.reading.looked = t.reading.looked.With(t.Place, upTo)
+	t.markRead(t.Place, t.reading.limit(t.Place))
 }
 
 // readElsewhere moves the read position of another place towards an event. It stops before the first message
 // that can be unread and is not among the seen ones.
 func (t *Timeline) readElsewhere(place string, upTo id.Event, seen map[id.Event]bool) {
 	rule := t.rule()
-	unread := span{place, t.readAt(place), upTo}
+	unread := span{place, t.readAt(place), t.reading.beforeUnseen(place, upTo)}
 	passed := false // a position that passes no message would only change the room of the next login
 	at := t.before(unread, func(m *history.Message) bool {
 		passes := seen[m.ID] || !rule.Heard(m)
@@ -105,14 +91,8 @@ func (t *Timeline) awaitKey(p *post) {
 	if p.edited != "" {
 		u.at = t.Past()
 	}
-	switch i := slices.IndexFunc(t.unseen, func(o unseen) bool { return o.id == u.id }); {
-	case i >= 0:
-		t.unseen[i] = u
-	case len(t.unseen) < maxPrinted:
-		t.unseen = append(t.unseen, u)
-	default:
+	if !t.reading.await(u) {
 		t.leaveUnlisted(u.place, u.id)
-		t.overflowed = true
 	}
 }
 
@@ -122,10 +102,10 @@ func (t *Timeline) markSeen(all []post) {
 	for i := range all {
 		seen[all[i].ID] = true
 		if all[i].place != t.Place {
-			t.seenAhead = append(t.seenAhead, past.Ref{Place: all[i].place, ID: all[i].ID})
+			t.reading.seenAhead = append(t.reading.seenAhead, past.Ref{Place: all[i].place, ID: all[i].ID})
 		}
 	}
-	t.unseen = slices.DeleteFunc(t.unseen, func(u unseen) bool { return seen[u.id] })
+	t.reading.unseen = slices.DeleteFunc(t.reading.unseen, func(u unseen) bool { return seen[u.id] })
 	t.skipListed(seen)
 	t.readSeenAhead(func(place string) bool {
 		return slices.ContainsFunc(all, func(p post) bool { return p.place == place })
@@ -137,7 +117,7 @@ func (t *Timeline) markSeen(all []post) {
 func (t *Timeline) readSeenAhead(wanted func(place string) bool) {
 	seen := map[id.Event]bool{}
 	var newest, read screen.Marks
-	for _, m := range t.seenAhead {
+	for _, m := range t.reading.seenAhead {
 		seen[m.ID] = true
 		newest = newest.With(m.Place, m.ID)
 	}
@@ -147,26 +127,31 @@ func (t *Timeline) readSeenAhead(wanted func(place string) bool) {
 		}
 		read = read.With(m.Place, t.readAt(m.Place))
 	}
-	unread := slices.DeleteFunc(t.seenAhead, func(m past.Ref) bool { return !m.ID.After(read.Of(m.Place)) })
-	t.seenAhead = append([]past.Ref(nil), unread[max(0, len(unread)-maxPrinted):]...)
+	unread := slices.DeleteFunc(t.reading.seenAhead, func(m past.Ref) bool { return !m.ID.After(read.Of(m.Place)) })
+	t.reading.seenAhead = append([]past.Ref(nil), unread[max(0, len(unread)-maxPrinted):]...)
 }
 
 // KeyPressed reads the messages for the user that the terminal has shown by itself. It lists those again that have
 // scrolled away.
 func (t *Timeline) KeyPressed() {
 	t.screen.KeyPressed()
-	defer t.readChanges()
 	if !t.live {
 		return
 	}
 	t.Keyed = t.Past()
-	if len(t.unseen) == 0 && !t.overflowed {
-		return
+	if t.reading.awaitsKey() {
+		t.readUnseen()
+		t.readChanges()
+		t.keepFirstRoom()
 	}
+}
+
+// readUnseen reads the messages that have waited for a key.
+func (t *Timeline) readUnseen() {
 	t.forgetRead()
 	var seen []post
 	var scrolled []unseen
-	for _, u := range t.unseen {
+	for _, u := range t.reading.unseen {
 		switch {
 		case !t.screen.Flushed(u.row): // the key was pressed before
 		case t.screen.Shows(u.row):
@@ -176,12 +161,25 @@ func (t *Timeline) KeyPressed() {
 		}
 	}
 	t.markSeen(append(seen, t.listAgain(scrolled)...))
-	if t.overflowed {
-		t.overflowed = false
+	if t.reading.overflowed {
+		t.reading.overflowed = false
 		t.hintAtMore()
 	}
 	t.readHere(id.Event{})
-	t.keepFirstRoom()
+}
+
+// readChanges moves read positions past the changes that were shown, so that no login repeats them.
+func (t *Timeline) readChanges() {
+	for _, m := range t.reading.changes {
+		switch {
+		case !t.user.Access.Reads(m.Place):
+		case m.Place == t.Place:
+			t.readHere(m.At)
+		default:
+			t.readElsewhere(m.Place, m.At, nil)
+		}
+	}
+	t.reading.changes = nil
 }
 
 // listAgain lists messages with their present texts, and returns them. None of them waits for a key afterwards.
@@ -189,7 +187,7 @@ func (t *Timeline) listAgain(scrolled []unseen) (listed []post) {
 	if len(scrolled) == 0 {
 		return nil
 	}
-	t.unseen = slices.DeleteFunc(t.unseen, func(u unseen) bool { return slices.Contains(scrolled, u) })
+	t.reading.unseen = slices.DeleteFunc(t.reading.unseen, func(u unseen) bool { return slices.Contains(scrolled, u) })
 	slices.SortFunc(scrolled, func(a, b unseen) int { return a.id.Compare(b.id) })
 	var refs []past.Ref
 	for _, u := range scrolled {
@@ -215,11 +213,11 @@ func (t *Timeline) listAgain(scrolled []unseen) (listed []post) {
 
 // forgetRead stops waiting for what the user has read at another terminal, or may not read any more.
 func (t *Timeline) forgetRead() {
-	done := func(place string, at id.Event) bool {
-		return (t.user.Access.Live && !t.user.Access.Reads(place)) || !at.After(t.readAt(place))
-	}
-	t.unseen = slices.DeleteFunc(t.unseen, func(u unseen) bool { return done(u.place, u.at) })
-	t.unlisted.spans = slices.DeleteFunc(t.unlisted.spans, func(s span) bool { return done(s.place, s.through) })
+	t.host.View(func(st *fsm.State) {
+		t.reading.forget(func(place string, at id.Event) bool {
+			return (t.user.Access.Live && !t.user.Access.Reads(place)) || !at.After(t.readAtIn(st, place))
+		})
+	})
 }
 
 // keepFirstRoom gives the user's room the newest read position, if nothing is unread there. A login begins in the

@@ -10,6 +10,7 @@ import (
 	"moniker/fsm"
 	"moniker/sshfront/fake"
 	"moniker/sshfront/internal/fronttest"
+	"moniker/sshfront/internal/testkey"
 )
 
 // desk is a terminal of alice's that looks at #ops. Each message for her has a word such as m007.
@@ -214,4 +215,36 @@ func TestKeysFromAnOutageReadNothing(t *testing.T) {
 		alice.Types("y")
 		d.hasUnread("none")
 	})
+}
+
+func TestListingAgainEndsNoDoubtAboutATarget(t *testing.T) {
+	atDesk(t, func(d *desk) {
+		d.send("ops", 1)
+		d.chatter("ops", 30)
+		d.send("", 1)
+		d.Equal("repeated", summary(d.press("\r")), "1 from m001")
+		d.Equal("refused", strings.Contains(d.press("/react +1\r"), "Nothing was changed"), true)
+	})
+}
+
+func TestReadsDoNotFollowAKeyToAnotherUser(t *testing.T) {
+	for _, outage := range []bool{false, true} {
+		t.Run(fmt.Sprint("outage ", outage), func(t *testing.T) {
+			atDesk(t, func(d *desk) {
+				d.press("/quit\r")
+				d.send("lobby", 1)
+				d.chatter("lobby", 30)
+				phone := fronttest.Carry(d.T, "phone", d.server)
+				phone.Sees("#lobby phone> ")
+				if outage {
+					phone.Kill("n1")
+					d.Settle()
+				}
+				d.Operate(fsm.AssignKey{Who: testkey.ID("alice"), Key: testkey.ID("phone").First()})
+				phone.Revive("n1")
+				d.Wait(time.Minute)
+				d.hasUnread("1 from m001")
+			})
+		})
+	}
 }

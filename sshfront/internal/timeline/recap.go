@@ -10,6 +10,7 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/past"
 	"moniker/sshfront/lang"
 )
 
@@ -67,7 +68,7 @@ func (t *Timeline) recapOf(b backlog, notes []string) recap {
 		slices.SortFunc(news, byID)
 	}
 	for _, m := range b.before {
-		if m.ID.After(t.looked.Of(here.Name)) {
+		if m.ID.After(t.reading.looked.Of(here.Name)) {
 			r.lines = append(r.lines, post{place: here.Name, Message: m})
 		}
 	}
@@ -123,7 +124,7 @@ func (t *Timeline) heard(all []post) (n int) {
 func (t *Timeline) showRecap(r recap, news *lang.Phrase, needed bool, cause Cause) {
 	here := r.news[0]
 	if here.Missing.Expired() && r.missed == 0 {
-		t.markMissing()
+		t.screen.Marker(here.Missing.Marker().In(t.screen.Prefs.Lang))
 	}
 	for i := range r.lines {
 		if i == r.old && (needed || i > 0 || r.missed >= minRecap) {
@@ -145,7 +146,9 @@ func (t *Timeline) showRecap(r recap, news *lang.Phrase, needed bool, cause Caus
 	if all := slices.Concat(r.before, here.Messages[max(0, len(here.Messages)-1):]); len(all) > 0 {
 		t.readHere(all[len(all)-1].ID)
 	}
-	t.afterChanges(&r.changed, cause)
+	if cause == ByKey {
+		t.readChanges()
+	}
 	t.keepFirstRoom()
 }
 
@@ -199,10 +202,12 @@ func (t *Timeline) showForUser(list []post, more int) {
 	if len(list) > 0 {
 		t.screen.Marker(t.screen.Text("for you"))
 	}
+	before := t.sight
 	for i := range list {
 		list[i].listed = true
 		t.message(&list[i])
 	}
+	t.afterListing(before, list)
 	switch {
 	case more > 0:
 		t.screen.Marker(t.screen.Text("%s for you not shown; /mentions", lang.Count(more, "message")))
@@ -219,19 +224,22 @@ func (t *Timeline) hints(r *recap) (all []*lang.Phrase) {
 	}
 	rule := t.rule()
 	var expired, open []string
+	var missing past.Missing
 	for i, p := range r.news {
 		switch {
 		case i == 0 && p.Missing.Expired() && r.missed > 0:
 			expired = append(expired, t.Title())
+			missing.Add(p.Missing)
 		case i > 0 && rule.Missed(p).Expired():
 			expired = append(expired, t.titleOf(p.Name))
+			missing.Add(rule.Missed(p))
 		}
 		if r.unread[i].Open() && !p.Private() && rule.Wants(p.Name) {
 			open = append(open, p.Name)
 		}
 	}
 	if len(expired) > 0 {
-		all = append(all, lang.New("Older unread messages of %s are no longer kept.", someOf(expired)))
+		all = append(all, missing.ExplainUnread(someOf(expired)))
 	}
 	if note := r.missing.Note(); note != nil {
 		all = append(all, note)
@@ -248,10 +256,6 @@ func (t *Timeline) titleOf(place string) string {
 	w := Where{Place: place}
 	t.host.View(func(st *fsm.State) { w.With = ops.With(st, place, t.who()) })
 	return w.Title()
-}
-
-func (t *Timeline) markMissing() {
-	t.screen.Marker(t.screen.Text("messages may be missing: the history does not reach back to here"))
 }
 
 // someOf lists the first few places.

@@ -10,10 +10,10 @@
 //	timeline.go   follows the events, and reports those that are lost; gap.go counts their messages
 //	events.go     the text of each kind of event
 //	messages.go   how messages, edits and reactions are shown
-//	changed.go    the edits, deletions, reactions and topic that a terminal has missed
+//	changed.go    the edits, deletions, reactions and topic that a terminal has missed; printed.go knows which concern it
 //	alert.go      which messages ring, and what the desktop shows of them
 //	arrival.go    what a user is shown on entering a place; backlog.go finds its messages, recap.go shows them
-//	read.go       when a printed message counts as read
+//	read.go       when a printed message counts as read; reading.go has what holds a position back
 //	unlisted.go   messages for the user that were too many to print
 //	unread.go     counts messages in other places
 //	terminals.go  the user's sessions on other nodes
@@ -86,14 +86,7 @@ type Timeline struct {
 	screen *screen.Screen
 	live   bool // events are shown as they come
 
-	looked     screen.Marks // up to which event each place was printed or skipped while the user looked at it
-	unseen     []unseen     // at most maxPrinted
-	overflowed bool         // more have come since the last key
-	unlisted   unlisted
-	seenAhead  []past.Ref // the last seen messages of other places that have stayed unread
-
-	changesShown screen.Marks // the last change of each place that was shown since the last key
-
+	reading   reading
 	sight     chat.Target // see Sight
 	meant     mention.Rule
 	meantFor  string // the name that meant was made for; "" if it is out of date
@@ -146,8 +139,15 @@ func (t *Timeline) SetSight(sight chat.Target) { t.sight = sight }
 // Stop shows no more events until the user arrives again.
 func (t *Timeline) Stop() {
 	t.live = false
-	t.unseen, t.overflowed = nil, false
-	t.unlisted = unlisted{}
+	t.reading.stopWaiting()
+}
+
+// ForgetReads forgets what was read at this terminal, so that it does not count for another user.
+func (t *Timeline) ForgetReads() {
+	t.Read = nil
+	t.Keyed = id.Event{}
+	t.reading = reading{}
+	t.screen.DropMarks()
 }
 
 // TakeChanges returns what has changed since it was last called.
@@ -161,7 +161,7 @@ func (t *Timeline) Reconnected() bool { return !t.terminals.back.IsZero() }
 
 // Due returns when Tick must be called, or zero.
 func (t *Timeline) Due() time.Time {
-	if at := t.unlisted.due; t.terminals.back.IsZero() || (!at.IsZero() && at.Before(t.terminals.back)) {
+	if at := t.reading.unlisted.due; t.terminals.back.IsZero() || (!at.IsZero() && at.Before(t.terminals.back)) {
 		return at
 	}
 	return t.terminals.back
@@ -172,7 +172,7 @@ func (t *Timeline) Tick(now time.Time) {
 	if !now.Before(t.terminals.back) {
 		t.terminals.back = time.Time{}
 	}
-	if due := t.unlisted.due; !due.IsZero() && !now.Before(due) {
+	if due := t.reading.unlisted.due; !due.IsZero() && !now.Before(due) {
 		t.searchStep()
 	}
 }

@@ -60,7 +60,7 @@ func (u *unlisted) drop(places ...string) {
 // because its position moves only over seen messages.
 func (t *Timeline) leaveUnlisted(place string, message id.Event) {
 	if place == t.Place {
-		t.unlisted.add(span{place, archival.Previous(message), message})
+		t.reading.unlisted.add(span{place, archival.Previous(message), message})
 	}
 }
 
@@ -70,7 +70,7 @@ func (t *Timeline) searchRest(places []mention.Place, after id.Event) {
 	rule := t.rule()
 	for _, p := range places {
 		if p.Open() && p.Rest.After(past.Next(after)) && rule.Wants(p.Name) && (p.Name == t.Place || p.Private()) {
-			t.unlisted.add(span{p.Name, past.Later(p.After, after), archival.Previous(p.Rest)})
+			t.reading.unlisted.add(span{p.Name, past.Later(p.After, after), archival.Previous(p.Rest)})
 			t.startSearch()
 		}
 	}
@@ -78,15 +78,15 @@ func (t *Timeline) searchRest(places []mention.Place, after id.Event) {
 
 // startSearch lets the search list the next messages, if there are spans.
 func (t *Timeline) startSearch() {
-	t.unlisted.quota = maxPrinted
-	if len(t.unlisted.spans) > 0 && t.unlisted.due.IsZero() {
-		t.unlisted.due = t.host.ScanTurn()
+	t.reading.unlisted.quota = maxPrinted
+	if len(t.reading.unlisted.spans) > 0 && t.reading.unlisted.due.IsZero() {
+		t.reading.unlisted.due = t.host.ScanTurn()
 	}
 }
 
 // searchStep does a bounded part of the search.
 func (t *Timeline) searchStep() {
-	u := &t.unlisted
+	u := &t.reading.unlisted
 	u.due = time.Time{}
 	t.forgetRead()
 	cursor := t.user.Client().Past().Open(t.unlistedQuery())
@@ -107,7 +107,7 @@ func (t *Timeline) searchStep() {
 	t.readHere(id.Event{})
 	switch {
 	case len(u.spans) == 0:
-	case u.quota == 0 || t.overflowed:
+	case u.quota == 0 || t.reading.overflowed:
 		t.hintAtMore()
 	case missing.Unavailable != nil:
 		u.due = t.host.ScanTurn().Add(retrySearch)
@@ -121,7 +121,7 @@ func (t *Timeline) unlistedQuery() past.Query {
 	var places []mention.Place
 	var end id.Event
 	through := map[string]id.Event{}
-	for _, s := range t.unlisted.spans {
+	for _, s := range t.reading.unlisted.spans {
 		places = append(places, mention.Place{Name: s.place, After: past.Later(s.after, t.readAt(s.place))})
 		through[s.place] = s.through
 		end = past.Later(end, s.through)
@@ -135,7 +135,7 @@ func (t *Timeline) unlistedQuery() past.Query {
 
 // skipListed moves the start of the span of the user's place over the messages that they have seen.
 func (t *Timeline) skipListed(seen map[id.Event]bool) {
-	s := t.unlisted.of(t.Place)
+	s := t.reading.unlisted.of(t.Place)
 	if s == nil {
 		return
 	}
@@ -143,7 +143,7 @@ func (t *Timeline) skipListed(seen map[id.Event]bool) {
 		if at.After(s.after) && !at.After(s.through) {
 			rule := t.rule()
 			s.after = t.before(*s, func(m *history.Message) bool { return !seen[m.ID] && rule.Weigh(s.place, m) == mention.ForUser })
-			t.unlisted.drop()
+			t.reading.unlisted.drop()
 			return
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
@@ -48,6 +49,12 @@ type unreadPlace struct {
 	weighed, from, to id.Event
 }
 
+// uncounted returns the start of a count, for a place that mention.Extend has read.
+func uncounted(of mention.Place) unreadPlace {
+	missing := of.Missing.In(archival.Span{Place: of.Name, After: of.Read})
+	return unreadPlace{read: of.Read, cut: of.Rest.After(past.Next(of.Read)) || missing.Expired()}
+}
+
 // mayBeForUser widens the span of the messages for the user.
 func (p *unreadPlace) mayBeForUser(m id.Event) {
 	if p.from == (id.Event{}) || p.from.After(m) {
@@ -85,7 +92,7 @@ func dropped(m id.Event, of mention.Place) bool { return m.After(of.Read) && of.
 // keep takes over from the last count that a place has unread messages which the state has dropped, so that
 // counting again needs no archive.
 func (p *unreadPlace) keep(was unreadPlace, of mention.Place) {
-	p.cut = p.cut || (was.cut && was.read == of.Read)
+	p.cut = was.cut && was.read == of.Read
 	if !dropped(was.first, of) {
 		return
 	}
@@ -120,7 +127,7 @@ func (u *unread) add(place string, m *history.Message, w mention.Weight) {
 // set counts some places anew, up to an event. Later messages are counted when their events are read.
 func (u *unread) set(places []mention.Place, rule *mention.Rule, upTo id.Event) {
 	for _, of := range places {
-		was, p := u.places[of.Name], unreadPlace{read: of.Read, cut: of.Missing.Expired()}
+		was, p := u.places[of.Name], unreadPlace{read: of.Read}
 		for i := 0; i < len(of.Messages) && !of.Messages[i].ID.After(upTo); i++ {
 			if m := &of.Messages[i]; m.ID.After(was.weighed) || (!was.from.After(m.ID) && !m.ID.After(was.to)) {
 				p.add(m, rule.Weigh(of.Name, m))
@@ -238,7 +245,7 @@ func (t *Timeline) FollowReads() {
 	if !t.live {
 		return
 	}
-	if len(t.unseen)+len(t.unlisted.spans) > 0 {
+	if len(t.reading.unseen)+len(t.reading.unlisted.spans) > 0 {
 		t.forgetRead()
 		t.readHere(id.Event{})
 	}
@@ -283,7 +290,7 @@ func (t *Timeline) checkDropped(places []mention.Place, rule *mention.Rule) {
 		}
 		if isBelow(was.first, mention.Counted) || isBelow(was.from, mention.ForUser) {
 			mention.Extend(reader, places[i:i+1])
-			t.unread.places[of.Name] = unreadPlace{read: of.Read, cut: places[i].Open()}
+			t.unread.places[of.Name] = uncounted(places[i])
 		}
 	}
 }
@@ -311,17 +318,13 @@ func (t *Timeline) count(upTo id.Event) {
 // countIn is count for places that mention.Extend has read.
 func (t *Timeline) countIn(all []mention.Place, upTo id.Event) {
 	all = slices.DeleteFunc(slices.Clone(all), func(p mention.Place) bool { return p.Name == t.Place })
+	t.unread = unread{places: map[string]unreadPlace{}}
 	for i := range all {
 		p := &all[i]
-		if t.ownReadAt(p.Name).After(p.Read) {
-			p.Missing = past.Missing{}
-		} else if p.Open() {
-			p.Missing.Gaps = []past.Gap{{Place: p.Name, Through: p.Rest}}
-		}
 		p.Read = past.Later(p.Read, t.ownReadAt(p.Name))
+		t.unread.places[p.Name] = uncounted(*p)
 	}
 	rule := t.rule()
-	t.unread = unread{places: map[string]unreadPlace{}}
 	t.unread.set(all, &rule, upTo)
 }
 
