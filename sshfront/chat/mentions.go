@@ -60,6 +60,8 @@ func showMentions(c Call) Outcome {
 	}
 	unread := len(unreadOf(found.hits))
 	switch {
+	case len(found.hits) > 0 && !first:
+		out.Answer = c.Lang.Text("%s for you from before that.", lang.Count(len(found.hits), "message"))
 	case len(found.hits) > 0:
 		out.Answer = c.Lang.Text("%s of %s for you; unread: %s.", texts.Count(len(out.Shown)), lang.Count(len(found.hits), "message"), texts.Count(unread))
 	case b.next != id.Event{}:
@@ -138,14 +140,12 @@ func olderMentions(r past.Reader, rule *mention.Rule, places []mention.Place, b 
 	}
 	cursor := r.Open(q)
 	rows, missing := cursor.Next(past.Budget{Rows: int(b.n), Bytes: historyBytes, Work: mentionsWork, Pages: mentionsPages})
-	read := map[string]id.Event{}
 	var unread []archival.Span
 	for _, p := range places {
-		read[p.Name] = p.Read
 		unread = append(unread, archival.Span{Place: p.Name, After: p.Read})
 	}
 	for _, row := range slices.Backward(rows) {
-		found.hits = append(found.hits, mention.Hit{Place: row.Place, Message: row.Message, Unread: row.ID.After(read[row.Place])})
+		found.hits = append(found.hits, mention.Hit{Place: row.Place, Message: row.Message})
 	}
 	b.next = cursor.Position()
 	found.shown, found.rest = found.hits, b.next

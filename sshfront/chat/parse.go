@@ -31,13 +31,14 @@ func withSlash(line string) string {
 	rest := line[size:]
 	name, _ := nameAndArgs(rest)
 	first, _ := utf8.DecodeRuneInString(name)
-	if sign == '／' && unicode.IsLetter(first) && !strings.Contains(name, "/") {
+	word := unicode.IsLetter(first) && !strings.Contains(name, "/")
+	if sign == '／' && word {
 		return "/" + rest
 	}
 	if i := strings.IndexFunc(name, func(r rune) bool { return r >= utf8.RuneSelf }); i >= 0 {
 		name = name[:i] // there is no blank between it and a Chinese word
 	}
-	if _, ok := find(name); ok || mayBePrivate(name) {
+	if _, ok := find(name); ok || (word && mayBePrivate(name)) {
 		return "/" + rest
 	}
 	return line

@@ -86,7 +86,7 @@ func (t *Timeline) findChanges(reader past.Reader, q changeQuery, end id.Event) 
 	end = archival.Previous(end) // so that keepFirstRoom finds a later event
 	var here, elsewhere []past.Ref
 	for _, f := range q.followed {
-		for _, m := range t.everChanged(f.Place, q.login) {
+		for _, m := range t.everChanged(f.Place, t.lastMessages(reader, f), q.login) {
 			switch ref := (past.Ref{Place: f.Place, ID: m}); {
 			case m.After(f.At) || q.printing[m]:
 				c.current = c.current.With(f.Place, end)
@@ -114,20 +114,29 @@ func (t *Timeline) findChanges(reader past.Reader, q changeQuery, end id.Event) 
 	return c
 }
 
-// lastMessages returns the messages of a place among which changes are looked for. They share memory with the state.
-func (t *Timeline) lastMessages(place string) (last []history.Message) {
+// lastMessages returns the messages of a place among which changes are looked for: the last ones up to a mark, and the
+// newer ones that the state has. They may share memory with the state.
+func (t *Timeline) lastMessages(reader past.Reader, known screen.Mark) (last []history.Message) {
+	newer := 0
 	t.host.View(func(st *fsm.State) {
-		if t.user.Client().Reads(st, place) {
-			last = st.History().Last(place, maxPrinted)
+		if t.user.Client().Reads(st, known.Place) {
+			newer = len(st.History().After(known.Place, known.At))
+			last = st.History().Last(known.Place, newer+maxPrinted)
 		}
 	})
-	return last
+	if known.Place != t.Place || newer < maxPrinted || len(last) == newer+maxPrinted {
+		return last
+	}
+	// So many newer messages may have pushed the others out of the state.
+	rows, _ := reader.Open(past.Query{Places: past.In(known.Place), Before: past.Next(known.At)}).Next(past.Budget{Rows: maxPrinted})
+	slices.Reverse(rows)
+	return append(past.Messages(rows), last[len(last)-newer:]...)
 }
 
-// everChanged returns the last messages of a place that have a change for the user, of any time. A login has only the
+// everChanged returns those messages of a place that have a change for the user, of any time. A login has only the
 // messages of other users.
-func (t *Timeline) everChanged(place string, login bool) (all []id.Event) {
-	who, last := t.who(), t.lastMessages(place)
+func (t *Timeline) everChanged(place string, last []history.Message, login bool) (all []id.Event) {
+	who := t.who()
 	for i := range last {
 		m := &last[i]
 		changed := m.Edited || m.Deleted()

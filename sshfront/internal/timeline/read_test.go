@@ -248,3 +248,30 @@ func TestReadsDoNotFollowAKeyToAnotherUser(t *testing.T) {
 		})
 	}
 }
+
+func TestListEndsWithQuietPlacesAndIsNotRepeatedInTheRoom(t *testing.T) {
+	atDesk(t, func(d *desk) {
+		d.press("/quit\r")
+		d.send("", 1)
+		d.chatter("spare", 1)
+		d.send("spare", 30)
+		d.logIn()
+		d.Equal("on the screen", strings.Contains(d.alice.Screen(), "m001"), true)
+		d.Equal("in the room", summary(d.press("/join #spare\r")), "30 from m002")
+		d.hasUnread("none")
+	})
+}
+
+func TestEditIsShownHoweverManyLinesFollow(t *testing.T) {
+	for _, lines := range []int{210, 1100} {
+		t.Run(fmt.Sprint(lines), func(t *testing.T) {
+			atDesk(t, func(d *desk) {
+				plan := d.Says("bob", "ops", "release at 10")
+				d.press("/quit\r")
+				d.As("bob", fsm.Amend{Place: "#ops", Of: plan, Text: "release CANCELLED"})
+				d.chatter("ops", lines)
+				d.Equal("edits", strings.Count(d.logIn(), "CANCELLED"), 1)
+			})
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package timeline
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -17,6 +18,7 @@ import (
 const (
 	minRecap   = 20  // messages shown to a user who enters a place, also if fewer are new
 	minContext = 3   // old ones above the new ones, such as a mention that the user has read from another place
+	fewListed  = 5   // messages of a place in a list, above which it counts as busy
 	maxPrinted = 200 // new messages of a place, and messages in a list of those for the user
 	maxNamed   = 5   // rooms in a sentence
 )
@@ -169,6 +171,7 @@ func (t *Timeline) listRecap(r *recap, hints int) []post {
 				t.awaitKey(&post{place: hit.Place, Message: hit.Message, forUser: true})
 			}
 		case line != nil && (private || r.why == continued || t.screen.Plain()): // the lines serve as the list
+		case line != nil && slices.Contains(t.reading.seenAhead, past.Ref{Place: hit.Place, ID: hit.ID}): // a third time is too much
 		case private && hit.Place == t.Place && !r.why.continues(): // it is past the limit of the lines
 			held = append(held, hit)
 		default:
@@ -198,11 +201,19 @@ func (t *Timeline) listHits(list, rest []mention.Hit, followed id.Event) (listed
 }
 
 // showForUser lists messages that are meant for the user. more is how many further ones are unread.
+// Those of busy places come first, so that they do not scroll the others away.
 func (t *Timeline) showForUser(list []post, more int) {
 	if len(list) > 0 {
 		t.screen.Marker(t.screen.Text("for you"))
 	}
 	before := t.sight
+	count := map[string]int{}
+	for i := range list {
+		count[list[i].place]++
+	}
+	slices.SortStableFunc(list, func(a, b post) int {
+		return cmp.Compare(max(count[b.place], fewListed), max(count[a.place], fewListed))
+	})
 	for i := range list {
 		list[i].listed = true
 		t.message(&list[i])
