@@ -41,6 +41,7 @@ func TestMentionIsWhereAReaderSeesOne(t *testing.T) {
 		"Γιώργος":     {yes: []string{"ΓΙΏΡΓΟΣ", "ΓΙΩΡΓΟΣ"}},
 		"Işık":        {yes: []string{"@ışık bak", "IŞIK", "isik"}},
 		"Ali":         {yes: []string{"ALİ"}},
+		"علی":         {yes: []string{"علی\u200cجان"}, no: []string{"علیرضا"}},
 		"José":        {yes: []string{"@jose mira", "gracias jose\u0301"}, no: []string{"josef"}},
 		"Strauß":      {yes: []string{"STRAUSS"}, no: []string{"straus"}},
 		"Thế":         {yes: []string{"THẾ", "@the"}, no: []string{"the disk", "thể"}},

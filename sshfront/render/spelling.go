@@ -101,7 +101,8 @@ func (t *foldTable) prefixLen(text, word string) int {
 		}
 		have, want = have[n:], want[n:]
 	}
-	return len(text) - len(rest)
+	isInvisible := func(r rune) bool { return unicode.Is(unicode.Cf, r) } // it may end the word, as the half space of Persian does
+	return len(strings.TrimRightFunc(text[:len(text)-len(rest)], isInvisible))
 }
 
 // isOtherWord reports whether a spelling of a short word has other accents. It is then most likely another word, as
