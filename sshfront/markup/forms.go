@@ -3,6 +3,7 @@ package markup
 import (
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // Forms returns the texts that readers see in place of text, in any mode. Most texts have none. To bound
@@ -50,12 +51,25 @@ func mayEmphasize(text string) bool {
 	return false
 }
 
-// MayShow reports whether a text or one of its Forms may have a word. It is fast, and never false if one has.
-// The word has no blanks. Both may be folded.
-func MayShow(text, word string) bool {
-	if strings.Count(text, ":") > 1 || strings.Contains(text, "](") {
-		return true
+// Unmarked returns a text that has each word of a text and of its Forms, and takes much less time than they do. Any sign
+// of ASCII ends such a word.
+func Unmarked(text string) string {
+	if replaced := emojize(text); replaced != text {
+		text += " " + replaced
 	}
-	without := func(s string) string { return strings.ReplaceAll(strings.ReplaceAll(s, "*", ""), "_", "") }
-	return strings.Contains(without(text), without(word))
+	for _, mark := range [...]string{"*", "_", "[", ")"} {
+		text = strings.ReplaceAll(text, mark, "")
+	}
+	return text
+}
+
+// LongestWord returns the longest word of a text, in the sense of Unmarked.
+func LongestWord(text string) (longest string) {
+	isSign := func(r rune) bool { return r < utf8.RuneSelf && !isLetter(r) }
+	for word := range strings.FieldsFuncSeq(text, isSign) {
+		if len(word) > len(longest) {
+			longest = word
+		}
+	}
+	return longest
 }

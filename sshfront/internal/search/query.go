@@ -49,6 +49,7 @@ type Query struct {
 
 	Texts   []string // the terms as they were typed
 	filters []string // as they were typed
+	longest []string // the longest word of each term
 }
 
 // Split returns the parts of a query as they were typed. Blanks separate them, except in quotes.
@@ -140,6 +141,7 @@ func (q *Query) addText(typed string) {
 	q.Texts = append(q.Texts, typed)
 	if term := words.OneLine(render.Fold(typed)); term != "" {
 		q.Terms = append(q.Terms, term)
+		q.longest = append(q.longest, markup.LongestWord(term))
 	}
 }
 
@@ -204,16 +206,20 @@ func (q *Query) matches(m *history.Message, searchable render.Searchable) bool {
 	if m.Deleted() || len(q.Terms) == 0 {
 		return !m.Deleted()
 	}
-	typed := render.Fold(m.Sentence())
-	if q.hasTerms(typed) {
-		return true
+	text := m.Sentence()
+	folded := render.Fold(text)
+	if has := q.hasTerms(folded); has || m.Verbatim {
+		return has
 	}
-	for _, term := range q.Terms { // reading markup is slow
-		if first, _, _ := strings.Cut(term, " "); !markup.MayShow(typed, first) {
+	if unmarked := markup.Unmarked(text); unmarked != text {
+		folded = render.Fold(unmarked)
+	}
+	for _, word := range q.longest { // reading markup is slow
+		if !strings.Contains(folded, word) {
 			return false
 		}
 	}
-	return !m.Verbatim && q.hasTerms(searchable(m.Sentence()))
+	return q.hasTerms(searchable(text))
 }
 
 // hasTerms reports whether a folded text has all terms. A blank in a phrase stands for any blanks and line breaks.
