@@ -36,9 +36,11 @@ func newScheduler(slots int) *scheduler {
 }
 
 // run calls step in a slot, and again while it reports that there is more to do. A step should return when yield reports
-// true. run returns an error if ctx ends while it waits. After the first step it also stops waiting, without an error, when
+// true. run returns an error if ctx ends while it waits. After the first step it also stops, without an error, when
 // patience has passed since the call.
 func (s *scheduler) run(ctx context.Context, who id.Identity, patience time.Duration, step func(yield func() bool) (more bool)) error {
+	called := time.Now()
+	late := func() bool { return time.Since(called) >= patience }
 	timer := time.NewTimer(patience)
 	defer timer.Stop()
 	var expired <-chan time.Time
@@ -54,9 +56,9 @@ func (s *scheduler) run(ctx context.Context, who id.Identity, patience time.Dura
 			return ctx.Err()
 		}
 		began := time.Now()
-		more := step(func() bool { return time.Since(began) >= timeSlice && s.contended() })
+		more := step(func() bool { return time.Since(began) >= timeSlice && (s.contended() || late()) })
 		s.charge(who, time.Since(began))
-		if !more {
+		if !more || late() {
 			return nil
 		}
 		s.requeue(w)

@@ -105,3 +105,18 @@ func TestInterruptedSearchesFindEachRowOnce(t *testing.T) {
 		all.Wait()
 	})
 }
+
+func TestSlowSearchReturnsAShortPageAlsoWhenItIsAlone(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := open(t, t.TempDir(), 64)
+		write(t, d, chatter(1, 30).Rows...)
+		page, err := d.Select(t.Context(), archival.Query{Everywhere: true, Limit: 99, Terms: []string{""}, Match: func(*archival.Row) bool {
+			<-time.After(searchPatience / 4)
+			return true
+		}})
+		must(t, err)
+		same(t, "rows", len(page.Rows), 4)
+		same(t, "next", page.Next, page.Rows[3].ID)
+	})
+}

@@ -8,7 +8,7 @@ import (
 	"moniker/fsm/id"
 )
 
-// searchPatience is the time after which a search that shares its slot returns a shorter page.
+// searchPatience is the time after which a search returns a shorter page.
 const searchPatience = 2 * time.Second
 
 // Select implements cluster.ArchiveStore.

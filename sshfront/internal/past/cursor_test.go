@@ -3,6 +3,8 @@ package past_test
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/archival"
@@ -94,4 +96,26 @@ func TestGetAsksTheArchiveOnce(t *testing.T) {
 	if rows, missing := r.Get(refs...); len(rows) != 3 || rows[1].ID != k.said[2] || missing.Any() || k.asked != 1 {
 		t.Errorf("%v, %+v, after %d pages", idsOf(rows), missing, k.asked)
 	}
+}
+
+func TestSlowMatchShortensAPageOfTheState(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := newTalk(t)
+		slow := func(*archival.Row) bool {
+			<-time.After(time.Second)
+			return true
+		}
+		var got []id.Event
+		for c := k.reader().Open(past.Query{Places: past.In("#ops"), After: k.said[24], Forward: true, Match: slow, Terms: []string{""}}); !c.Done(); {
+			began := time.Now()
+			rows, _ := c.Next(past.Budget{Rows: 99})
+			if took := time.Since(began); took > 5*time.Second {
+				t.Fatalf("a call took %v", took)
+			}
+			got = append(got, idsOf(rows)...)
+		}
+		if !slices.Equal(got, k.said[25:]) {
+			t.Errorf("got %v", got)
+		}
+	})
 }

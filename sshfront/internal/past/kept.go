@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/archival"
@@ -168,11 +169,13 @@ func (k *kept) scan() (p archival.Page) {
 	q, rest := &k.query, &merge{slices.Clone(k.logs), k.query.Forward}
 	heap.Init(rest)
 	var last, row archival.Row
+	began := time.Now()
 	for work, bytes := 0, 0; rest.Len() > 0; last = row {
+		late := work > 0 && len(q.Terms) > 0 && time.Since(began) > maxTime // markup and many terms cost more than their bytes
 		row = rest.pop()
 		hit := q.Lists(row.ID) && (q.Since == 0 || row.Wall >= q.Since) && (q.Until == 0 || row.Wall < q.Until) && (q.Match == nil || q.Match(&row))
 		work += row.Cost()
-		if work > pageWork || (hit && (len(p.Rows) >= max(q.Limit, 1) || (q.Bytes > 0 && bytes >= q.Bytes))) {
+		if late || work > pageWork || (hit && (len(p.Rows) >= max(q.Limit, 1) || (q.Bytes > 0 && bytes >= q.Bytes))) {
 			p.Next, p.Reach = last.ID, last.Wall
 			break
 		}
