@@ -15,6 +15,8 @@ import (
 const (
 	maxPostings = 1 << 20 // a segment of long messages ends here
 	maxDropped  = 8       // indexes in one Scrub
+
+	maxStepTime = 50 * time.Millisecond // writes wait meanwhile, and a text with much markup is slow to fold
 )
 
 // builder gathers the index of a new segment over several calls of Work. Writes in between mark it as they mark a stored one.
@@ -115,6 +117,8 @@ func newBuilder(v *view, s *segment) *builder {
 func (b *builder) read(v *view) bool {
 	var tokens []token
 	w := &walk{view: v, q: &archival.Query{Everywhere: true, Forward: true}, after: b.through, through: b.limit, budget: v.stepWork}
+	began := time.Now()
+	w.yield = func() bool { return time.Since(began) > maxStepTime }
 	w.visit = func(r *archival.Row) {
 		tokens = v.appendTokens(tokens[:0], r)
 		for _, t := range tokens {

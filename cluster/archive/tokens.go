@@ -42,8 +42,9 @@ func nameToken[S ~string](kind uint64, name S) token {
 	return tokenOf(1<<63 | kind<<48 | uint64(hash(name)))
 }
 
-// appendGrams appends a token for each three characters in a row that have no space. With pairs, it also appends one for
-// each two such characters of which one is a syllable.
+// appendGrams appends a token for each three characters in a row that have no space. With pairs, it also appends two for
+// each two such characters of which one is a syllable. A single one would equal a frequent token for some pairs, and a
+// search for them would be slow.
 func appendGrams(tokens []token, text string, pairs bool) []token {
 	const runeBits = 21
 	const noRune = 1<<runeBits - 1 // precedes a pair, so that it differs from all trigrams
@@ -59,7 +60,8 @@ func appendGrams(tokens []token, text string, pairs bool) []token {
 			tokens = append(tokens, tokenOf(window))
 		}
 		if pairs && n >= 2 && (isSyllable(previous) || isSyllable(r)) {
-			tokens = append(tokens, tokenOf(window|noRune<<(2*runeBits)))
+			pair := window | noRune<<(2*runeBits)
+			tokens = append(tokens, tokenOf(pair), tokenOf(pair|1<<63))
 		}
 		previous = r
 	}

@@ -3,6 +3,8 @@ package archive
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -86,4 +88,35 @@ func TestIndexIsNotTrustedAfterRelease030HasWritten(t *testing.T) {
 	must(t, c.close())
 	rows, _ := selectAll(t, open(t, dir, 8), matching(archival.Query{Everywhere: true, Limit: 9, Terms: []string{r.Text}}))
 	same(t, "found", len(rows), 1)
+}
+
+func TestPairIsNotTakenForAFrequentToken(t *testing.T) {
+	t.Parallel()
+	d, r := openIndexed(t, t.TempDir(), "hello")
+	pair := "一一"
+	for n, place := rune(0), nameToken(ofPlace, r.Place); appendGrams(nil, pair, true)[0] != place; n++ {
+		pair = string([]rune{'一' + n/4096, '一' + n%4096})
+	}
+	same(t, pair, listed(t, d, pair), 0)
+}
+
+func TestSlowTextsShortenAStepOfIndexing(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := open(t, t.TempDir(), 64)
+		write(t, d, chatter(1, 200).Rows...)
+		d.indexer.fold = func(text string) string {
+			<-time.After(10 * time.Millisecond)
+			return strings.ToLower(text)
+		}
+		for more, err := true, error(nil); more; {
+			began := time.Now()
+			more, err = d.Work(t.Context())
+			must(t, err)
+			if took := time.Since(began); took > 100*time.Millisecond {
+				t.Fatalf("writes had to wait for %v", took)
+			}
+		}
+		same(t, "unindexed", d.Size().Unindexed, 0)
+	})
 }
