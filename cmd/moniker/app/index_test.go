@@ -1,6 +1,7 @@
 package app
 
 import (
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
+	"moniker/sshfront/markup"
 	"moniker/sshfront/render"
 )
 
@@ -35,7 +37,8 @@ func TestIndexAndScanAgreeInManyScripts(t *testing.T) {
 	const messages, searches = 1_100, 200 // an archive indexes its newest messages from 1,025 on
 	seed := rand.Uint64()
 	random := rand.New(rand.NewPCG(seed, 0))
-	db, err := archive.Open(t.TempDir(), "owner", render.Fold, hclog.NewNullLogger())
+	searchable := render.NewSearchable()
+	db, err := archive.Open(t.TempDir(), "owner", searchable, hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,9 +46,9 @@ func TestIndexAndScanAgreeInManyScripts(t *testing.T) {
 	var rows []archival.Row
 	folded := map[id.Event]string{}
 	for i := range id.Index(messages) {
-		m := history.Message{ID: id.Event{Index: i + 1}, From: "ann", Nick: "ann", Text: mixedText(random)}
+		m := history.Message{ID: id.Event{Index: i + 1}, From: "ann", Nick: "ann", Text: mixedText(random), Emote: i%5 == 0}
 		rows = append(rows, archival.Row{Place: "#lobby", Version: m.ID, Message: m})
-		folded[m.ID] = render.Fold(m.Text)
+		folded[m.ID] = searchable(m.Sentence())
 	}
 	err = db.Write(archival.Batch{Rows: rows}, archival.Coverage{Through: messages})
 	for more := true; more && err == nil; {
@@ -56,7 +59,7 @@ func TestIndexAndScanAgreeInManyScripts(t *testing.T) {
 	}
 	examined := 0
 	for range searches {
-		text := []rune(rows[random.IntN(messages)].Text)
+		text := []rune(rows[random.IntN(messages)].Sentence())
 		n := min(2+random.IntN(5), len(text))
 		typed := string(text[random.IntN(len(text)-n+1):][:n])
 		terms := strings.Fields(render.Fold(strings.ToUpper(typed)))
@@ -73,5 +76,14 @@ func TestIndexAndScanAgreeInManyScripts(t *testing.T) {
 	}
 	if examined > messages*searches*2/3 {
 		t.Errorf("seed %d: the searches examined %d messages, so they hardly used the index", seed, examined)
+	}
+}
+
+// The fingerprint of an index has only a sample of the emoji codes.
+func TestNewEmojiCodesNeedANewIndex(t *testing.T) {
+	t.Parallel()
+	const known = 4413
+	if n := len(markup.Codes(":", math.MaxInt)); n != known {
+		t.Errorf("there are %d emoji codes, not %d: add a changed one to sampleChecksum in cluster/archive, and update this test", n, known)
 	}
 }
