@@ -157,7 +157,7 @@ func (r *reading) showKept(args []string) error {
 	if err := r.findPlace(args); err != nil {
 		return err
 	}
-	backlog := r.c.Client.Backlog(r.selection(), r.last)
+	backlog := r.c.Client.OpenBacklog(r.selection(), r.last)
 	for {
 		page, err := backlog.Next()
 		if err != nil {

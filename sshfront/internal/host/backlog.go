@@ -109,11 +109,11 @@ type Backlog struct {
 	unavailable bool     // a page has reported that the archive is unavailable
 }
 
-// All asks Client.Backlog for all messages of a selection.
+// All asks Client.OpenBacklog for all messages of a selection.
 const All = math.MaxInt
 
-// Backlog returns the last messages of a selection that is not Backward.
-func (c *Client) Backlog(s Selection, last int) *Backlog {
+// OpenBacklog returns the last messages of a selection. It may be Backward only for All.
+func (c *Client) OpenBacklog(s Selection, last int) *Backlog {
 	end := c.host.position()
 	q, openEnded := c.query(s, end.Event)
 	end.Event = past.Later(end.Event, s.After) // this node may be behind the client's last one

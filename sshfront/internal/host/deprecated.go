@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 
+	"moniker/fsm/id"
 	"moniker/sshfront/internal/ops"
 )
 
@@ -14,4 +15,19 @@ type SlashRunner func(actor ops.Actor, line string) (ops.Change, error)
 // Deprecated: Only programs of earlier releases use it.
 func (s *Sender) Run(ctx context.Context, line string) error {
 	return s.Do(ctx, func(actor ops.Actor) (ops.Change, error) { return s.user.client.host.RunSlash(actor, line) })
+}
+
+// Range has the bounds of Client.Backlog. See Selection.
+type Range struct {
+	After, Before id.Event
+	Since, Until  id.Wall
+	Last          int
+	Backward      bool
+}
+
+// Backlog returns the messages of a place, or of all the user's places if place is "".
+//
+// Deprecated: Use OpenBacklog.
+func (c *Client) Backlog(place string, r Range) *Backlog {
+	return c.OpenBacklog(Selection{Place: place, After: r.After, Before: r.Before, Since: r.Since, Until: r.Until, Backward: r.Backward}, r.Last)
 }

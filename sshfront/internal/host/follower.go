@@ -43,7 +43,7 @@ func (r *Reader) FollowAfter(after id.Event) *Follower {
 // catchUp begins a backlog, and moves the reader to its end.
 func (f *Follower) catchUp(after id.Event, last int) {
 	f.selection.After = after
-	f.backlog = f.reader.user.client.Backlog(f.selection, last)
+	f.backlog = f.reader.user.client.OpenBacklog(f.selection, last)
 	f.reader.Seek(f.backlog.end)
 }
 

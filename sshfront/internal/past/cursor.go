@@ -143,7 +143,7 @@ func (c *Cursor) Next(b Budget) (rows []archival.Row, missing Missing) {
 	began := time.Now()
 	for pages := cmp.Or(b.Pages, maxPages); pages > 0 && !c.done && !got.full; pages-- {
 		p := c.read(c.ask(&got))
-		atGap := b.StopAtGap && p.endBeforeGap(c.rest.After)
+		atGap := b.StopAtGap && c.rest.Forward && p.endBeforeGap(c.rest.After)
 		c.take(&p, &got)
 		c.advance(p)
 		missing.Add(missingOf(p.err, c.gaps.passed(c.rest, c.done, p.Floors)))
