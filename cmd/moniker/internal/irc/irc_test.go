@@ -397,6 +397,7 @@ func TestWhatWasAnsweredIsReadWhenTheBridgeStops(t *testing.T) {
 	alice.sends("NICK alice", "USER u 0 * :u")
 	alice.sync()
 	alice.sync(numbered("PRIVMSG #room%c :hello", 'a', 'i')...)
+	bob.sync()
 	stop()
 	bob.until("QUIT")
 	if all := strings.Join(n.connect("alice", "alice").sync(), "\n"); strings.Contains(all, " PRIVMSG ") {

@@ -43,6 +43,7 @@ func (r reading) enter(caps string) (*user, []string) {
 
 func (r reading) leave(alice *user) {
 	r.Helper()
+	r.bob.sync() // he gets no QUIT of a user whom he has not seen connected
 	alice.quits()
 	r.bob.until("QUIT")
 }
@@ -193,6 +194,7 @@ func TestReplayRepeatsNothingThatWasDelivered(t *testing.T) {
 		alice := r.dial(r.bridge)
 		alice.deaf = deaf
 		r.wantTexts(alice.sync("NICK alice", "USER u 0 * :u"), missed...)
+		r.bob.sync()
 		alice.conn.Close()
 		r.bob.until("QUIT")
 	}
@@ -225,7 +227,7 @@ func TestReplayGivesABotNoOldCommand(t *testing.T) {
 	r.leavesUnread(bot)
 	bot = r.logIn("alice")
 	bot.sync("MODE alice -B")
-	r.leavesUnread(bot, "#ops :!quit", "#ops :@here !deploy")
+	r.leavesUnread(bot, "#ops :!quit", "#ops :@here !deploy (cc alice)")
 }
 
 func TestEachMentionHasTheNick(t *testing.T) {
