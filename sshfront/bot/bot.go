@@ -143,7 +143,7 @@ func (b *link) serve(ctx context.Context) (err error) {
 		return err
 	}
 	b.user = b.client.Attach(host.Bot, b.wake.Raise, b.wake.Raise)
-	b.user.Person = first.Person
+	b.client.Person = first.Person
 	defer func() { _ = b.user.Close(b.parting, because(err), b.host.Limits.Goodbye) }()
 	if end := b.user.ErasedSince(id.Event(first.After)); end != nil {
 		return endingOf(end)

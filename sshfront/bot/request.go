@@ -63,7 +63,7 @@ func (b *link) advance(ctx context.Context, now time.Time) error {
 			return nil
 		}
 		j.phase = paid
-		if b.user.Person && j.cost() == host.Line { // a client's automatic reads must not cancel a question
+		if b.client.Person && j.cost() == host.Line { // a client's automatic reads must not cancel a question
 			j.asked = b.memory.question.take(now)
 		}
 	}
@@ -131,7 +131,7 @@ func (b *link) answered(r result) error {
 	j.phase = paid
 	unsure := r.err != nil && !errors.Is(r.err, host.ErrUnsent)
 	switch reason := host.Declined(r.err); {
-	case reason == host.ErrDiskFull, reason != nil && b.user.Person: // a bot relies on the node to wait while the cluster is busy
+	case reason == host.ErrDiskFull, reason != nil && b.client.Person: // a bot relies on the node to wait while the cluster is busy
 		return b.refuse(unreachable, j.step.change.Explain(b.client.Lang().Error(reason)), declinedWait.Milliseconds())
 	case unsure && j.step.once:
 		return b.refuse(unknown, "It is not known whether the command was done.", 0)

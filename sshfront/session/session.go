@@ -87,7 +87,7 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 		b.kind, way = pipe, host.Pipe
 	}
 	b.user = client.Attach(way, func() { b.inbox.notify(ofSeat) }, b.inbox.poke)
-	b.user.Person = b.kind != pipe
+	client.Person = b.kind != pipe
 	b.queue, b.timeline = queue.New(b.screen, h.Limits.Glance), timeline.New(h.Host, b.user, b.screen)
 
 	b.pick = picker{host: h.Host, client: client, screen: b.screen, timeline: b.timeline}

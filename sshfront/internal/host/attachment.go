@@ -33,7 +33,6 @@ type Build = func(id.Session, id.Token) fsm.Command
 // Attachment is a client's session in the cluster. It belongs to one goroutine, except for Seat.
 type Attachment struct {
 	Access Access // as of the last Look
-	Person bool   // the interface has stated that a person is here
 
 	client   *Client
 	way      Way
@@ -255,7 +254,7 @@ func (a *Attachment) Propose(line string, build Build, done func(fsm.Answer, err
 // Actor returns the user of the session, in no place.
 func (a *Attachment) Actor() ops.Actor {
 	actor := a.client.Actor()
-	actor.Nick, actor.Person = a.name, a.Person
+	actor.Nick, actor.Person = a.name, a.client.Person
 	return actor
 }
 

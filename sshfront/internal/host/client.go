@@ -37,6 +37,8 @@ type Client struct {
 	// Bare is the key in the certificate that Key returns the fingerprint of, and "" if that is
 	// a key's. The next session makes it a key of the user's.
 	Bare id.Fingerprint
+
+	Person bool // the interface has stated that a person is here
 }
 
 // NewClient returns the client that authenticated with key and asked for the name user.

@@ -16,7 +16,9 @@ import (
 func (c *Client) mentionRule() (r mention.Rule) {
 	name := c.DefaultName().Display
 	c.host.View(func(st *fsm.State) { r = mention.NewRule(c.host.View, st, c.who, name) })
-	r.IgnoreOwn()
+	if !c.Person {
+		r.IgnoreOwn()
+	}
 	return r
 }
 

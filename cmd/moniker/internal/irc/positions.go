@@ -24,7 +24,7 @@ func (s *session) readByWriting(command, target, body string) {
 	}
 	p := place{fold(r.Room), r.ToOwner}
 	for _, d := range slices.Backward(s.shown[p]) {
-		if !d.own && s.receipts.confirmed(d) {
+		if (d.forUser || !d.own) && s.receipts.confirmed(d) {
 			s.readUpTo(p, d.id)
 			return
 		}

@@ -131,6 +131,31 @@ func TestReadStopsAtAHoleInTheHistory(t *testing.T) {
 	}
 }
 
+func TestReadStopsAtAnAlertOfTheUsersOwnScript(t *testing.T) {
+	r := startReading(t)
+	script := r.logIn("alice")
+	script.sync("NOTICE #ops :alice: backup failed")
+	r.leave(script)
+	r.bob.sync("PRIVMSG #ops :plain")
+	alice, _ := r.enter(modernCaps)
+	alice.does(markAll, staysUnread, markAll)
+	alice.does("MONIKER mentions", ":alice PRIVMSG #ops :alice: backup failed")
+	alice.does("PRIVMSG #ops :seen")
+	r.leave(alice)
+	alice, _ = r.enter(modernCaps)
+	alice.does(markAll, markAll)
+}
+
+func TestTimesUpTo1970AreBounds(t *testing.T) {
+	r := startReading(t)
+	r.bob.sync("PRIVMSG #ops :alice: look")
+	alice, _ := r.enter("")
+	for _, at := range []string{"0001-01-01T00:00:00.000Z", "1969-12-31T23:59:59.999Z", "1970-01-01T00:00:00.000Z"} {
+		r.wantTexts(alice.sync("MARKREAD #ops timestamp="+at, "CHATHISTORY BEFORE #ops timestamp="+at+" 9"))
+	}
+	r.leavesUnread(alice, "#ops :alice: look")
+}
+
 func TestReadPassesAMentionThatWasReadElsewhere(t *testing.T) {
 	r := startReading(t)
 	r.bob.sync("PRIVMSG #ops :alice: urgent")
