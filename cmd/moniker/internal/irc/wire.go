@@ -161,7 +161,7 @@ func parseStamp(param string) (time.Time, bool) {
 	text, is := strings.CutPrefix(param, "timestamp=")
 	at, err := time.Parse(time.RFC3339, text)
 	if at.UnixMilli() <= 0 { // a node takes the zero times of Go and Unix for open bounds
-		at = time.Unix(0, 1)
+		at = time.UnixMicro(1)
 	}
 	return at, is && err == nil && at.Year() < 9999
 }
