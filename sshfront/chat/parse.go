@@ -30,18 +30,22 @@ func withSlash(line string) string {
 	}
 	rest := line[size:]
 	name, _ := nameAndArgs(rest)
-	first, _ := utf8.DecodeRuneInString(name)
-	word := unicode.IsLetter(first) && !strings.Contains(name, "/")
-	if sign == '／' && word {
+	if sign == '／' && mayNameCommand(name) {
 		return "/" + rest
 	}
 	if i := strings.IndexFunc(name, func(r rune) bool { return r >= utf8.RuneSelf }); i >= 0 {
 		name = name[:i] // there is no blank between it and a Chinese word
 	}
-	if _, ok := find(name); ok || (word && mayBePrivate(name)) {
+	if _, ok := find(name); ok || (mayNameCommand(name) && mayBePrivate(name)) {
 		return "/" + rest
 	}
 	return line
+}
+
+// mayNameCommand reports whether a word begins with a letter and is no path.
+func mayNameCommand(word string) bool {
+	first, _ := utf8.DecodeRuneInString(word)
+	return unicode.IsLetter(first) && !strings.Contains(word, "/")
 }
 
 // mayBePrivate reports whether an unknown command may be meant to write to one person.

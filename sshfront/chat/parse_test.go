@@ -14,7 +14,7 @@ func TestCommandsWithFullWidthSigns(t *testing.T) {
 		"、keyK7QM 2XWD 9FHT": "key|K7QM 2XWD 9FHT", "/keyK7QM2XWD9FHT": "key|K7QM2XWD9FHT",
 		"、msg 小红 你好！": "msg|小红 你好！", "／MSG ＠小红 你好": "MSG|＠小红 你好", "､help": "help|", "/help　nick": "help|nick",
 		"／帮助": "帮助|", "／私聊 小红 你好": "私聊|小红 你好", "／hlep": "hlep|", "、mgs bob hi": "mgs|bob hi",
-		"、msg小红 你好": "msg小红|你好", "、w 小红 你好": "w|小红 你好", "/／1": "/1|",
+		"、msg小红 你好": "msg小红|你好", "、w 小红 你好": "w|小红 你好", "/／1": "/1|", "／mgs小红用a/b": "mgs小红用a/b|",
 	} {
 		name, args := parse(line)
 		if l := Parse(line); !l.Command || name+"|"+args != want {
