@@ -117,17 +117,18 @@ func (t *Timeline) findChanges(reader past.Reader, q changeQuery, end id.Event) 
 // lastMessages returns the messages of a place among which changes are looked for: the last ones up to a mark, and the
 // newer ones that the state has. They may share memory with the state.
 func (t *Timeline) lastMessages(reader past.Reader, known screen.Mark) (last []history.Message) {
-	newer := 0
+	newer, cut := 0, false
 	t.host.View(func(st *fsm.State) {
 		if t.user.Client().Reads(st, known.Place) {
 			newer = len(st.History().After(known.Place, known.At))
 			last = st.History().Last(known.Place, newer+maxPrinted)
+			cut = len(last) < newer+maxPrinted && st.HistoryCut(known.Place, id.Event{})
 		}
 	})
-	if known.Place != t.Place || newer < maxPrinted || len(last) == newer+maxPrinted {
+	if known.Place != t.Place || newer == 0 || !cut {
 		return last
 	}
-	// So many newer messages may have pushed the others out of the state.
+	// The newer messages may have pushed the others out of the state.
 	rows, _ := reader.Open(past.Query{Places: past.In(known.Place), Before: past.Next(known.At)}).Next(past.Budget{Rows: maxPrinted})
 	slices.Reverse(rows)
 	return append(past.Messages(rows), last[len(last)-newer:]...)

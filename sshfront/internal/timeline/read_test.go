@@ -263,13 +263,16 @@ func TestListEndsWithQuietPlacesAndIsNotRepeatedInTheRoom(t *testing.T) {
 }
 
 func TestEditIsShownHoweverManyLinesFollow(t *testing.T) {
-	for _, lines := range []int{210, 1100} {
+	for lines, words := range map[int]int{150: 400, 210: 1, 1100: 1} {
 		t.Run(fmt.Sprint(lines), func(t *testing.T) {
 			atDesk(t, func(d *desk) {
 				plan := d.Says("bob", "ops", "release at 10")
+				d.chatter("ops", 5) // so that the login does not print it as context
 				d.press("/quit\r")
 				d.As("bob", fsm.Amend{Place: "#ops", Of: plan, Text: "release CANCELLED"})
-				d.chatter("ops", lines)
+				for range lines {
+					d.Says("bob", "ops", strings.Repeat("word ", words))
+				}
 				d.Equal("edits", strings.Count(d.logIn(), "CANCELLED"), 1)
 			})
 		})
