@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -233,23 +234,25 @@ func TestFrequentEditsShareARoundOfIndexing(t *testing.T) {
 
 func TestIndexingOfLongMessagesEnds(t *testing.T) {
 	t.Parallel()
-	d := open(t, t.TempDir(), 256)
-	var rows []archival.Row
-	for i := range 2 + maxPostings/history.MaxText + 40 {
-		rows = append(rows, row(i+1, "lobby", "ann", strings.Repeat("a", history.MaxText)))
-	}
-	write(t, d, rows...)
-	for i := range 2 {
-		for steps, more := 0, true; more; steps++ {
-			more, _ = d.Work(t.Context())
-			if steps > 50 {
-				t.Fatal("Work does not end")
-			}
+	synctest.Test(t, func(t *testing.T) { // in real time, a slow machine takes more steps
+		d := open(t, t.TempDir(), 256)
+		var rows []archival.Row
+		for i := range 2 + maxPostings/history.MaxText + 40 {
+			rows = append(rows, row(i+1, "lobby", "ann", strings.Repeat("a", history.MaxText)))
 		}
-		write(t, d, edited(rows[len(rows)-1], 999+i, "changed"))
-	}
-	finishWork(t, d)
-	same(t, "unindexed", d.Size().Unindexed, 0)
+		write(t, d, rows...)
+		for i := range 2 {
+			for steps, more := 0, true; more; steps++ {
+				more, _ = d.Work(t.Context())
+				if steps > 50 {
+					t.Fatal("Work does not end")
+				}
+			}
+			write(t, d, edited(rows[len(rows)-1], 999+i, "changed"))
+		}
+		finishWork(t, d)
+		same(t, "unindexed", d.Size().Unindexed, 0)
+	})
 }
 
 func TestScrubLeavesNoErasedByteWhileReadersCome(t *testing.T) {
