@@ -285,7 +285,6 @@ func BenchmarkMorning(b *testing.B) {
 	b.ReportMetric(float64(longest)/float64(limit), "of-10-ms")
 }
 
-// The list has only the newest messages. Showing those must not make the older ones read.
 func TestLongConversationStaysUnread(t *testing.T) {
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
 		alice.talk.StandStill()

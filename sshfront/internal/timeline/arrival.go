@@ -128,9 +128,10 @@ func (t *Timeline) arrive(why occasion, left id.Wall) (arrival, recap) {
 }
 
 // goLive shows what happens from now on, to a user who has been shown what was before.
-func (t *Timeline) goLive(a *arrival) {
+func (t *Timeline) goLive(r *recap) {
 	t.live = true
-	t.countIn(a.backlog.unread, t.Past())
+	rule := t.rule()
+	t.countIn(r.unread, append(rule.Find(r.unread[r.inView:]), r.forUser...), t.Past())
 	t.screen.AskBackground()
 }
 
@@ -155,7 +156,7 @@ func (t *Timeline) Welcome(before Visit) {
 	if cause == ByKey {
 		t.Keyed = t.Past()
 	}
-	t.goLive(&a)
+	t.goLive(&r)
 }
 
 func (t *Timeline) greeting(a *arrival, before Visit) string {
@@ -205,7 +206,7 @@ func (t *Timeline) Continue(absence time.Duration, fromLostNode bool) {
 		left = id.Wall(t.screen.Now().Add(-absence).UnixMicro())
 	}
 	t.reading.looked = t.reading.looked.With(t.Place, t.Past())
-	a, r := t.arrive(why, left)
+	_, r := t.arrive(why, left)
 	for i := range r.lines[:r.old] { // the user's own, from another terminal
 		t.message(&r.lines[i])
 	}
@@ -218,7 +219,7 @@ func (t *Timeline) Continue(absence time.Duration, fromLostNode bool) {
 		}
 	}
 	t.showRecap(r, news, away != "", ByItself)
-	t.goLive(&a)
+	t.goLive(&r)
 }
 
 // Enter goes to another room that the user is in, or to the conversation with a name. It reports

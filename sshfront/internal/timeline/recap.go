@@ -128,6 +128,9 @@ func (t *Timeline) showRecap(r recap, news *lang.Phrase, needed bool, cause Caus
 	if here.Missing.Expired() && r.missed == 0 {
 		t.screen.Marker(here.Missing.Marker().In(t.screen.Prefs.Lang))
 	}
+	if r.skipped > 0 {
+		news = lang.New("%s, here the last %d", news, maxPrinted)
+	}
 	for i := range r.lines {
 		if i == r.old && (needed || i > 0 || r.missed >= minRecap) {
 			t.screen.Marker(news.In(t.screen.Prefs.Lang))

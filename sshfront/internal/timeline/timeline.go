@@ -250,13 +250,16 @@ func (t *Timeline) fellBehind(after, until id.Event) {
 	missing := mention.Extend(history, places)
 	history = history.After(missing)
 	missing.Add(mention.Extend(history, g.places))
-	t.countIn(places, t.lost)
+	rule := t.rule()
+	hits := rule.Find(places)
+	t.countIn(places, hits, t.lost)
 	if t.Focus {
 		places = slices.DeleteFunc(places, func(p mention.Place) bool { return p.Name != t.Place })
 	}
 	t.searchRest(places, g.after)
-	rule := t.rule()
-	hits := slices.DeleteFunc(rule.Find(places), func(h mention.Hit) bool { return !h.ID.After(after) || h.ID.After(t.lost) })
+	hits = slices.DeleteFunc(hits, func(h mention.Hit) bool {
+		return !h.ID.After(after) || h.ID.After(t.lost) || (t.Focus && h.Place != t.Place)
+	})
 	g.show(history, missing.Unavailable == nil)
 	t.showLostChanges(history, g.after)
 	list, rest := mention.Oldest(hits, maxPrinted)

@@ -315,14 +315,22 @@ func (t *Timeline) count(upTo id.Event) {
 	t.unread.set(all, &rule, upTo)
 }
 
-// countIn is count for places that mention.Extend has read.
-func (t *Timeline) countIn(all []mention.Place, upTo id.Event) {
+// countIn is count for places that mention.Extend has read. hits are their messages for the user.
+func (t *Timeline) countIn(all []mention.Place, hits []mention.Hit, upTo id.Event) {
 	all = slices.DeleteFunc(slices.Clone(all), func(p mention.Place) bool { return p.Name == t.Place })
 	t.unread = unread{places: map[string]unreadPlace{}}
 	for i := range all {
 		p := &all[i]
 		p.Read = past.Later(p.Read, t.ownReadAt(p.Name))
-		t.unread.places[p.Name] = uncounted(*p)
+		count := uncounted(*p)
+		count.weighed = upTo
+		t.unread.places[p.Name] = count
+	}
+	for _, hit := range hits {
+		if count, counted := t.unread.places[hit.Place]; counted {
+			count.mayBeForUser(hit.ID)
+			t.unread.places[hit.Place] = count
+		}
 	}
 	rule := t.rule()
 	t.unread.set(all, &rule, upTo)

@@ -11,7 +11,7 @@ func TestScreenRowsAreParsed(t *testing.T) {
 	s := newScreen()
 	got := s.feed([]byte("Welcome back, alice. #lobby on n2. Here: alice, bob.\n" +
 		"10:30    carol  c3-1-0001\n" +
-		"-- 1,212 messages since you left at 10:31, here the last 20; /history 1212 ---\n" +
+		"-- 1,212 messages since you left at 10:31, here the last 200 ---\n" +
 		"Tue 10:33>     bob  c2-1-0002\n" +
 		"6 Jan 11:43        *  alice pours coffee\n" +
 		"11:43       --  carol left, mallory joined and left\n"))
