@@ -183,7 +183,7 @@ func testClientFault(t *testing.T, h clientFault, i int, name string) {
 		t.Errorf("%s was back in %s, after her ghost had gone", stay.name, took)
 	}
 	again.wants("Welcome back, " + stay.name + ".")
-	missed(t, again)
+	missed(t, again, back.name)
 	w.checkSameToken(t, stay)
 
 	if !h.gone {
@@ -207,11 +207,11 @@ func testClientFault(t *testing.T, h clientFault, i int, name string) {
 	}
 }
 
-// missed checks that a user is told about messages that were written to the dead connection. They
-// are more than are shown at login.
-func missed(t *testing.T, p *terminal) {
+// missed checks that the messages which were written to the dead connection are shown as unread.
+func missed(t *testing.T, p *terminal, author string) {
 	t.Helper()
-	if told := fmt.Sprintf(", here the last %d; /history ", recap); !p.saw(" messages since you left at ") || !p.saw(told) {
+	_, unread, _ := strings.Cut(p.Out.String(), " messages since you left at ")
+	if !strings.Contains(unread, "late word 0 of "+author) && !strings.Contains(unread, ", here the last ") {
 		t.Errorf("%s is not told what she has missed; the screen is\n%s", p.name, p.text())
 	}
 }

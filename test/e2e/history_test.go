@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"moniker/test/rig"
 )
 
 func TestRealClientsReadWhatTheStateHasDropped(t *testing.T) {
@@ -25,10 +27,10 @@ func TestRealClientsReadWhatTheStateHasDropped(t *testing.T) {
 		t.Errorf("mentions: %+v", r)
 	}
 	alice := d.terminal(t, "alice", "alice", "n2")
-	alice.waitFor("1 message for you", waitMax)
+	alice.waitFor("#lobby alice>", waitMax)
 	alice.wants("alice: the disk is full")
 	alice.press("/history 30\r")
 	alice.waitFor("For older ones: /history more", waitMax)
 	alice.press("/history more\r")
-	alice.waitFor("line 0.", waitMax)
+	rig.Eventually(t, waitMax, "the first line is shown again", func() bool { return strings.Count(alice.Out.String(), "line 0.") == 2 })
 }

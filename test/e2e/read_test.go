@@ -17,6 +17,7 @@ func TestReadIsReadAndMentionsReachAPhone(t *testing.T) {
 	d.pipe(t, "bob", "bob", "n3", "", "join", "ops").Want(t, exitDone)
 	d.pipe(t, "bob", "bob", "n3", "", "join", "desk").Want(t, exitDone) // where his terminals begin
 	says := func(text string) { d.pipe(t, "alice", "alice", "n3", "", "send", "ops", text).Want(t, exitDone) }
+	says("an unread line, which keeps the mention unread at a login")
 	says("bob: one")
 	phone, _ := startPiped(t, command(d.env, "sh", "-c", phoneScript(t, d)))
 	reaches := func(text string) {
@@ -29,11 +30,11 @@ func TestReadIsReadAndMentionsReachAPhone(t *testing.T) {
 	}
 
 	other := d.terminal(t, "bob", "bob", "n3")
-	other.waitFor("#ops 1>", waitMax)
+	other.waitFor("#ops 2>", waitMax)
 	bob := newPerson(t, "bob", d.env, program, "chat", "-F", d.path("ssh_config"), "bob@n2")
 	bob.waitFor("#desk bob>", waitMax)
 	bob.say("/join #ops")
-	rig.Eventually(t, waitMax, "the other terminal follows", func() bool { return !other.sees("#ops 1>") })
+	rig.Eventually(t, waitMax, "the other terminal follows", func() bool { return !other.sees("#ops 2>") })
 	if unread := d.pipe(t, "bob", "bob", "n3", "", "mentions").Want(t, exitDone).Out; unread != "" {
 		t.Errorf("this is still unread:\n%s", unread)
 	}
