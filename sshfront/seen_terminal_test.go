@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 )
 
 // readingTerminal is a device with a keyboard and a screen.
@@ -11,6 +12,7 @@ type readingTerminal struct {
 	*workdayTerminal
 	r      *readingDay
 	v      *device
+	link   time.Time  // when the connection began that the last key went through
 	answer *keyAnswer // nil while output comes by itself
 }
 
@@ -43,6 +45,8 @@ func startReadingTerminal(r *readingDay, v *device) {
 		}
 	})
 	t.awaitAnswer(r.waiting(), false)
+	t.expectReads()
+	t.link = d.link(v.actor).since
 }
 
 func (t *readingTerminal) receive() {
@@ -120,6 +124,10 @@ func (t *readingTerminal) enter(line string) {
 
 // send sends keys, at which the user sees the screen.
 func (t *readingTerminal) send(keys string) {
+	if since := t.d.link(t.v.actor).since; !since.Equal(t.link) {
+		t.link = since
+		clear(t.v.seen) // a new node knows the read positions, and not what was seen beyond them
+	}
 	t.r.record("%s presses %q at %s", t.v.label, keys, t.screen.prompt().place)
 	t.r.see(t.v.sight, t.r.linesIn(t.screen.String()), seenAtKey)
 	t.keys <- []byte(keys)
@@ -133,6 +141,11 @@ func (t *readingTerminal) press(keys, line string) {
 	if line == "/mentions" {
 		owed = t.r.waiting()
 	}
+	if line == "/quit" { // the session cannot follow what other devices read afterwards
+		t.expectReads()
+	} else {
+		defer t.expectReads()
+	}
 	t.awaitAnswer(owed, strings.HasPrefix(line, "/history") || strings.HasPrefix(line, "/search"))
 }
 
@@ -142,6 +155,10 @@ func (t *readingTerminal) awaitAnswer(owed []*sentLine, lookup bool) {
 	t.r.settle()
 	t.r.judgeList(t.v.sight, owed, t.answer.lines)
 	t.answer = nil
+}
+
+// expectReads records what must become read after a key.
+func (t *readingTerminal) expectReads() {
 	open := t.screen.prompt().place
 	for target, place := range t.r.places {
 		t.r.expect(t.v.sight, place, target == open)

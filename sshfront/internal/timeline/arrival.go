@@ -142,7 +142,7 @@ func (t *Timeline) Welcome(before Visit) {
 	if t.Past() != (id.Event{}) { // the session has lost its name, and may have got one by itself
 		cause = ByItself
 	}
-	t.reading.looked = nil
+	t.reading = reading{}
 	a, r := t.arrive(login, before.Left)
 	t.screen.Answer(t.greeting(&a, before))
 	if a.motd.Text != "" {

@@ -7,6 +7,7 @@ import (
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
+	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/lang"
@@ -55,13 +56,14 @@ func (t *Timeline) readHere(upTo id.Event) {
 }
 
 // readElsewhere moves the read position of another place towards an event. It stops before the first message
-// that can be unread and is not among the seen ones.
+// that can be unread and is not among the seen ones, unless that is an ordinary line from when the user was there.
 func (t *Timeline) readElsewhere(place string, upTo id.Event, seen map[id.Event]bool) {
 	rule := t.rule()
 	unread := span{place, t.readAt(place), t.reading.beforeUnseen(place, upTo)}
+	looked := t.reading.looked.Of(place)
 	passed := false // a position that passes no message would only change the room of the next login
 	at := t.before(unread, func(m *history.Message) bool {
-		passes := seen[m.ID] || !rule.Heard(m)
+		passes := seen[m.ID] || !rule.Heard(m) || (!m.ID.After(looked) && rule.Weigh(place, m) != mention.ForUser)
 		passed = passed || passes
 		return !passes
 	})
@@ -182,16 +184,21 @@ func (t *Timeline) readChanges() {
 	t.reading.changes = nil
 }
 
-// listAgain lists messages with their present texts, and returns them. None of them waits for a key afterwards.
+// listAgain lists the oldest of the messages that have scrolled away, with their present texts, and returns them.
+// None of the messages waits for a key afterwards.
 func (t *Timeline) listAgain(scrolled []unseen) (listed []post) {
 	if len(scrolled) == 0 {
 		return nil
 	}
-	t.reading.unseen = slices.DeleteFunc(t.reading.unseen, func(u unseen) bool { return slices.Contains(scrolled, u) })
+	t.reading.unseen = slices.DeleteFunc(t.reading.unseen, func(u unseen) bool { return !t.screen.Shows(u.row) })
 	slices.SortFunc(scrolled, func(a, b unseen) int { return a.id.Compare(b.id) })
 	var refs []past.Ref
 	for _, u := range scrolled {
-		refs = append(refs, past.Ref{Place: u.place, ID: u.id})
+		if len(refs) < maxPrinted {
+			refs = append(refs, past.Ref{Place: u.place, ID: u.id})
+		} else {
+			t.leaveUnlisted(u.place, u.id)
+		}
 	}
 	rows, missing := t.user.Client().Past().Get(refs...)
 	for _, row := range rows {
@@ -200,7 +207,7 @@ func (t *Timeline) listAgain(scrolled []unseen) (listed []post) {
 			listed = append(listed, post{place: row.Place, Message: row.Message})
 		}
 	}
-	t.showForUser(listed, 0)
+	t.showForUser(listed, max(0, len(scrolled)-maxPrinted))
 	if len(refs) > 0 {
 		t.screen.Marker(t.screen.Text("%s for you scrolled away", lang.Count(len(refs), "message")))
 	}

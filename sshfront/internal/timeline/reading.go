@@ -9,11 +9,14 @@ import (
 	"moniker/sshfront/internal/screen"
 )
 
+// maxUnseen is how many messages wait for a key. Further ones stay unread until they are listed.
+const maxUnseen = 5 * maxPrinted
+
 // reading records what a terminal has printed or skipped beyond its read positions.
 type reading struct {
 	looked     screen.Marks // up to which event each place was printed or skipped while the user looked at it
 	changes    screen.Marks // the last change of each place that was shown since the last key
-	unseen     []unseen     // at most maxPrinted
+	unseen     []unseen     // at most maxUnseen
 	overflowed bool         // more have come since the last key
 	unlisted   unlisted
 	seenAhead  []past.Ref // the last seen messages of other places that have stayed unread
@@ -32,7 +35,7 @@ func (r *reading) await(u unseen) bool {
 	switch i := slices.IndexFunc(r.unseen, func(o unseen) bool { return o.id == u.id }); {
 	case i >= 0:
 		r.unseen[i] = u
-	case len(r.unseen) < maxPrinted:
+	case len(r.unseen) < maxUnseen:
 		r.unseen = append(r.unseen, u)
 	default:
 		r.overflowed = true
@@ -67,10 +70,4 @@ func (r *reading) limit(place string) id.Event {
 func (r *reading) forget(done func(place string, last id.Event) bool) {
 	r.unseen = slices.DeleteFunc(r.unseen, func(u unseen) bool { return done(u.place, u.at) })
 	r.unlisted.spans = slices.DeleteFunc(r.unlisted.spans, func(s span) bool { return done(s.place, s.through) })
-}
-
-// stopWaiting drops all unseen messages and spans. The next arrival finds them again.
-func (r *reading) stopWaiting() {
-	r.unseen, r.overflowed = nil, false
-	r.unlisted = unlisted{}
 }

@@ -139,7 +139,7 @@ func (t *Timeline) SetSight(sight chat.Target) { t.sight = sight }
 // Stop shows no more events until the user arrives again.
 func (t *Timeline) Stop() {
 	t.live = false
-	t.reading.stopWaiting()
+	t.reading.unlisted = unlisted{} // the next arrival finds those messages again
 }
 
 // ForgetReads forgets what was read at this terminal, so that it does not count for another user.

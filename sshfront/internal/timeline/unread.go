@@ -107,9 +107,6 @@ func (p *unreadPlace) keep(was unreadPlace, of mention.Place) {
 	}
 }
 
-// of returns how many messages of a place are unread.
-func (u *unread) of(place string) int { return u.places[place].n }
-
 // counts reports whether messages of a place are counted, because the user is in that room.
 func (u *unread) counts(place string) bool {
 	_, in := u.places[place]
