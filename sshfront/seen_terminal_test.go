@@ -16,7 +16,7 @@ type readingTerminal struct {
 	answer *keyAnswer // nil while output comes by itself
 }
 
-// keyAnswer is what a terminal prints in answer to a key.
+// keyAnswer collects the lines that a terminal prints in answer to a key.
 type keyAnswer struct {
 	lookup bool // of /history or /search
 	lines  []*sentLine

@@ -70,7 +70,7 @@ type sentLine struct {
 	seen    bool      // on any device
 }
 
-// sight is what one device has shown since its login.
+// sight records the lines that one device has shown since its login.
 type sight struct {
 	label   string
 	shows   func() string

@@ -21,7 +21,7 @@ type gapFilter struct {
 }
 
 // passed returns the floors that a cursor has newly come to, newest first, if they may hide messages of its period.
-// rest is what the cursor has not looked at, unless it is done.
+// rest has the range that the cursor has not looked at, unless it is done.
 func (f *gapFilter) passed(rest Query, done bool, floors []archival.Floor) (gaps []Gap) {
 	if f == nil {
 		return nil

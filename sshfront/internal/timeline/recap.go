@@ -23,7 +23,7 @@ const (
 	maxNamed   = 5   // rooms in a sentence
 )
 
-// recap is what a user is shown of a backlog: the last messages of the place, and then a list of those for the user.
+// recap holds the printed part of a backlog: the last messages of the place, and then a list of those for the user.
 type recap struct {
 	backlog
 
