@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"moniker/fsm"
-	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/sshfront/internal/ops"
@@ -142,26 +141,16 @@ func mayMeanHit(c Call, n int, m history.Message) bool {
 
 // deleteHit deletes a message that /search has found, in any place of the user.
 func deleteHit(c Call, n int) Outcome {
-	at := hitAt(c, n)
-	if at == (id.Event{}) {
-		return c.refusef("Your last search has no message with the mark [%d]. To search: /search WORDS", n)
-	}
-	var r archival.Row
-	rows, missing := c.past().Get(past.Ref{ID: at})
-	if len(rows) > 0 {
-		r = rows[0]
-	} else if missing.Unavailable != nil {
-		return refuse(c.Lang.Text("Nothing was deleted.") + "\n" + missing.Note().In(c.Lang))
+	r, err := markedHit(c, n)
+	if err != nil {
+		return refuse(c.Lang.Text("Nothing was deleted.") + "\n" + c.Lang.Error(err))
 	}
 	runs := false
 	c.View(func(st *fsm.State) { runs = st.Runs(r.Place, c.Who) })
-	switch {
-	case r.Deleted():
-		return c.refusef("That message is deleted or no longer kept, or you cannot read it any more.")
-	case r.From != c.Who && !runs:
+	if r.From != c.Who && !runs {
 		return c.refusef("That message is by %s. You can change only your own.", r.Nick)
 	}
-	out := c.outcome(c.actor().Delete(Said{Place: r.Place, Message: r.Message}), nil)
+	out := c.outcome(c.actor().Delete(r), nil)
 	if _, private := ops.Partner(r.Place, c.Who); r.Place != c.Place && (!private || c.Focus) { // else its event is shown
 		out.Done = func() string { return c.Lang.Text("The message [%d] is deleted.", n) }
 	}

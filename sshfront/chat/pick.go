@@ -29,11 +29,7 @@ func pick(c Call) Outcome {
 	if !c.Person || c.Target.Shown == (id.Event{}) {
 		return c.refusef("/pick needs a terminal.")
 	}
-	find := messageForUser
-	if mark(c.Args) > 0 {
-		find = markedHit
-	}
-	m, err := find(c)
+	m, err := messageToPick(c)
 	if err != nil {
 		return c.refused(err)
 	}
@@ -48,30 +44,33 @@ func pick(c Call) Outcome {
 	return Outcome{Go: m.Place, With: there.With, Pick: m.ID}
 }
 
-// markedHit returns the hit of the last search whose mark is the argument.
-func markedHit(c Call) (past.Ref, error) {
-	at := hitAt(c, mark(c.Args))
+// markedHit returns the hit of the last search that has a mark.
+func markedHit(c Call, n int) (Said, error) {
+	at := hitAt(c, n)
 	if at == (id.Event{}) {
-		return past.Ref{}, lang.New("Your last search has no message with the mark [%d]. To search: /search WORDS", mark(c.Args))
+		return Said{}, lang.New("Your last search has no message with the mark [%d]. To search: /search WORDS", n)
 	}
 	rows, missing := c.past().Get(past.Ref{ID: at})
 	if missing.Unavailable != nil {
-		return past.Ref{}, missing.Note()
+		return Said{}, missing.Note()
 	}
 	if len(rows) == 0 || rows[0].Deleted() {
-		return past.Ref{}, lang.New("That message is deleted or no longer kept, or you cannot read it any more.")
+		return Said{}, lang.New("That message is deleted or no longer kept, or you cannot read it any more.")
 	}
-	return past.Ref{Place: rows[0].Place, ID: at}, nil
+	return past.SaidOf(rows)[0], nil
 }
 
-// messageForUser returns the mention or private message that the argument means. Those that came while the line was
-// typed do not count.
-func messageForUser(c Call) (past.Ref, error) {
+// messageToPick returns the search hit, mention or private message that the argument means. Those that came while the
+// line was typed do not count.
+func messageToPick(c Call) (Said, error) {
+	if n := mark(c.Args); n > 0 {
+		return markedHit(c, n)
+	}
 	var author id.Identity
 	if c.Args != "" && position(c.Args) == 0 {
 		named, err := c.actor().Owner(c.Args)
 		if err != nil {
-			return past.Ref{}, err
+			return Said{}, err
 		}
 		author = named.Owner
 	}
@@ -86,7 +85,7 @@ func messageForUser(c Call) (past.Ref, error) {
 	})
 	i := len(hits) - max(position(c.Args), 1)
 	if i < 0 {
-		return past.Ref{}, cmp.Or(missing.Note(), lang.New("There is no such message for you. /mentions lists them."))
+		return Said{}, cmp.Or(missing.Note(), lang.New("There is no such message for you. /mentions lists them."))
 	}
-	return past.Ref{Place: hits[i].Place, ID: hits[i].ID}, nil
+	return Said{Place: hits[i].Place, Message: hits[i].Message}, nil
 }

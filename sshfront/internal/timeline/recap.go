@@ -5,13 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"moniker/fsm"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/mention"
-	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/past"
+	"moniker/sshfront/internal/search"
 	"moniker/sshfront/lang"
 )
 
@@ -265,11 +264,9 @@ func (t *Timeline) hints(r *recap) (all []*lang.Phrase) {
 	return all
 }
 
-// titleOf returns a place as the prompt would show it.
+// titleOf returns a place as the user names it.
 func (t *Timeline) titleOf(place string) string {
-	w := Where{Place: place}
-	t.host.View(func(st *fsm.State) { w.With = ops.With(st, place, t.who()) })
-	return w.Title()
+	return search.Finder{Reader: t.user.Client().Past()}.Title(place)
 }
 
 // someOf lists the first few places.
