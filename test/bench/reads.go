@@ -55,7 +55,7 @@ func measureReads(b *bench) error {
 					return err
 				}
 				defer r.Close()
-				return r.enter("/search all qqq\r", "No message")
+				return r.enter("/search all qqq\r", "Nothing found")
 			}},
 			{"admin nick list and room show", func() error {
 				_, nicks := g.admin("nick list")
