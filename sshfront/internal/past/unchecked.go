@@ -27,7 +27,7 @@ func (r Reader) OpenUnchecked(ctx context.Context, q Query) *Cursor {
 	return c
 }
 
-// lookUnchecked takes the state's messages of a query, whoever may read them.
+// lookUnchecked takes the state's messages of a query, and checks no rights.
 func (r Reader) lookUnchecked(q archival.Query) *kept {
 	var logs []archival.Log
 	r.View(func(st *fsm.State) {
