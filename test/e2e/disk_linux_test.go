@@ -1,8 +1,6 @@
 package e2e
 
 import (
-	"crypto/rand"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/http"
@@ -19,14 +17,9 @@ import (
 	"moniker/test/rig"
 )
 
-// demoOnSmallDisks starts a demo in which each node has a file system of its own.
-func demoOnSmallDisks(t *testing.T, size string) *demo {
+// restartOnSmallDisks stops the demo, moves each node to a file system of its own, and starts the demo again.
+func (d *demo) restartOnSmallDisks(t *testing.T, size string) {
 	t.Helper()
-	rig.RequireTools(t, "cp", "du", "fallocate")
-	d := unstartedDemo(t)
-	if err := d.start(); err != nil {
-		t.Fatal(err)
-	}
 	d.stop(t, syscall.SIGINT)
 	for _, node := range nodes() {
 		dir, old := d.path(node), filepath.Join(d.base, node)
@@ -50,7 +43,6 @@ func demoOnSmallDisks(t *testing.T, size string) *demo {
 	if err := d.start(); err != nil {
 		t.Fatal(err)
 	}
-	return d
 }
 
 const otherFile = "other-file"
@@ -75,23 +67,13 @@ func (d *demo) fillDisks(t *testing.T, beyondReserve int64) {
 	}
 }
 
-// randomLines returns lines that are almost as long as a message may be.
-func randomLines(n int) string {
-	var text strings.Builder
-	line := make([]byte, 2900)
-	for range n {
-		rand.Read(line)
-		text.WriteString(base64.StdEncoding.EncodeToString(line) + "\n")
-	}
-	return text.String()
-}
-
 func TestOperatorFreesThreeFullDisksByTheManual(t *testing.T) {
 	if long.Race {
 		t.Skip("the race detector makes megabytes of messages slow, and test/sim has the same refusals")
 	}
 	const exitDegraded, kept = 6, 100
-	d := demoOnSmallDisks(t, "128m")
+	rig.RequireTools(t, "cp", "du", "fallocate")
+	d := startDemo(t)
 	d.change(t, "setting", "set", "rate.lines", "600000")
 	d.change(t, "setting", "set", "limit.history.bytes", "4096") // so that history needs the archive
 	send := func(who, room, text string) rig.Result {
@@ -110,7 +92,12 @@ func TestOperatorFreesThreeFullDisksByTheManual(t *testing.T) {
 	}
 	send("alice", "team", strings.Repeat("worth keeping\n", kept)).Want(t, exitDone)
 	send("bob", "logs", "too little to make room\n").Want(t, exitDone)
-	send("bob", "builds", randomLines(1400)).Want(t, exitDone)
+	longLine := strings.Repeat("x", 3868) + "\n" // adds almost nothing to the search index, which is built at any time
+	send("bob", "builds", strings.Repeat(longLine, 1400)).Want(t, exitDone)
+	checkHistory()
+
+	// A node that stops empties its write-ahead log. Erasing messages that are still there would gain nothing: see fillDisks.
+	d.restartOnSmallDisks(t, "128m")
 	checkHistory()
 	d.admin(t, "status", "--strict").Want(t, exitDone)
 
