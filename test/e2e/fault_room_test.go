@@ -260,12 +260,24 @@ func (a *roomTest) withSlow(t *testing.T, run int) {
 				t.Logf("she was let go %s after 1,500 lines, having read %d bytes", most, s.read.Load())
 				faults.add(slowRow, staysHeld, most)
 			}
-			again, took := a.openPrompt(t, a.net.machine(t, "again"), name, others(a.home)[0])
-			faults.add(slowRow, graceBack, took)
-			again.Close()
+			faults.add(slowRow, graceBack, a.reconnect(t, name))
 			s.Kill()
 		}
 	})
+}
+
+// reconnect connects a user who has missed many lines to another node, and returns the time until the prompt. It emulates
+// no screen: with the race detector, drawing those lines would keep ssh from answering keepalives.
+func (a *roomTest) reconnect(t *testing.T, name string) time.Duration {
+	t.Helper()
+	from, node := a.net.machine(t, "again"), others(a.home)[0]
+	began := time.Now()
+	p, _ := startPiped(t, command(a.env, a.ssh(t, from, name, node, "-tt")...))
+	defer p.Kill()
+	if !rig.HoldsEvery(waitMax, pace, func() bool { return strings.Contains(p.Out.Tail(), "#lobby "+name+">") }) {
+		t.Fatalf("%s has no prompt on %s within %s:\n%s%s", name, node, waitMax, p.Out.Tail(), &p.Err)
+	}
+	return time.Since(began)
 }
 
 type slowReader struct {
