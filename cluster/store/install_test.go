@@ -95,3 +95,57 @@ func TestSnapshotOlderThanTheNewestIsRefused(t *testing.T) {
 		t.Errorf("Close returns %v, and the store has %d snapshots and relies on one up to %d", err, len(kept), recorded)
 	}
 }
+
+// Raft restores the state after Close, and the archive then replays what the log has of its gap.
+func TestReplacedLogIsGoneWhenTheSnapshotIsClosed(t *testing.T) {
+	for _, last := range []uint64{99, 100, 103} {
+		f := newFolder(t)
+		log, err := f.RaftLog(16, hclog.NewNullLogger())
+		f.must(err)
+		for index := uint64(95); index <= last; index++ {
+			f.must(log.StoreLog(&raft.Log{Index: index, Term: 1}))
+		}
+		f.snapshot(100, 2).wantLog(0, 0)
+		for index := uint64(95); index <= last; index++ {
+			var entry raft.Log
+			if log.GetLog(index, &entry) == nil && entry.Term == 1 {
+				t.Errorf("raft still reads entry %d of a log that ended at %d", index, last)
+			}
+		}
+	}
+}
+
+var errDied = errors.New("the process has died")
+
+// dyingLog is the log of a process that dies after some deletions.
+type dyingLog struct {
+	raft.LogStore
+	left int
+}
+
+func (l *dyingLog) DeleteRange(from, to uint64) error {
+	if l.left == 0 {
+		return errDied
+	}
+	l.left--
+	return l.LogStore.DeleteRange(from, to)
+}
+
+func TestStartFinishesDiscardingALog(t *testing.T) {
+	const end = deletedAtOnce + 100
+	var entries []*raft.Log
+	for index := uint64(1); index <= end+deletedAtOnce; index++ {
+		entries = append(entries, &raft.Log{Index: index, Term: 1, Type: raft.LogNoop})
+	}
+	for deletions := range 3 {
+		f := newFolder(t)
+		f.must(f.Log.StoreLogs(entries))
+		f.interrupted(end, 2)
+		if err := discardReplaced(&dyingLog{f.Log, deletions}, end, 2); !errors.Is(err, errDied) {
+			t.Fatalf("after %d deletions: %v", deletions, err)
+		}
+		f.must(f.Close())
+		f.must(f.open(false))
+		f.wantLog(0, 0)
+	}
+}

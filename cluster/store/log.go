@@ -11,35 +11,11 @@ import (
 const deletedAtOnce = 1024
 
 // raftLog is the log as raft uses it. It adds what raft v1.7.3 leaves to its stores: the
-// log has no holes, and reaches back to the oldest snapshot. See prepare.
+// log reaches back to the oldest snapshot, and answers for entries next to the newest.
 type raftLog struct {
 	raft.LogStore
 	snapshots raft.SnapshotStore
 	retained  int // how many snapshots are kept
-}
-
-// StoreLog implements raft.LogStore.
-func (l *raftLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
-
-// StoreLogs implements raft.LogStore. After a node has installed the leader's snapshot, its
-// next entry follows that snapshot, and its old log may end long before. StoreLogs then
-// deletes the old log: a log with a hole cannot be read at the next start, and some of the
-// old entries may never have been committed.
-func (l *raftLog) StoreLogs(entries []*raft.Log) error {
-	last, err := l.LastIndex()
-	if err != nil {
-		return err
-	}
-	if last > 0 && len(entries) > 0 && entries[0].Index > last+1 {
-		first, err := l.FirstIndex()
-		if err != nil {
-			return err
-		}
-		if err := l.deleteOldest(first, last); err != nil {
-			return err
-		}
-	}
-	return l.LogStore.StoreLogs(entries)
 }
 
 // DeleteRange implements raft.LogStore. When raft shortens the log after a snapshot,
@@ -65,57 +41,79 @@ func (l *raftLog) DeleteRange(from, to uint64) error {
 		if to < from {
 			return nil
 		}
-		return l.deleteOldest(from, to)
-	}
-	if l.IsMonotonic() {
-		return l.deleteOldest(from, to)
+		return deleteOldest(l.LogStore, from, to)
 	}
 	return l.LogStore.DeleteRange(from, to)
+}
+
+// GetLog implements raft.LogStore. It answers for two entries that the log lacks, without data.
+// A follower only compares their terms with the leader's.
+//
+// If the log begins right after the newest snapshot, the snapshot's last entry has its term.
+// Without it, a leader whose next entry conflicts would send a snapshot again and again. It is
+// never sent to another node, because the entry before it is not in the log either.
+//
+// If the log is empty, the entry after that snapshot has term zero, which conflicts with every
+// leader's. Raft remembers where a discarded log ended, and appends below there only after a
+// conflict. It is never sent either, because a leader's log is not empty.
+func (l *raftLog) GetLog(index uint64, entry *raft.Log) error {
+	err := l.LogStore.GetLog(index, entry) // never wrapped, because raft compares it with ==
+	if !errors.Is(err, raft.ErrLogNotFound) {
+		return err
+	}
+	first, e := l.FirstIndex()
+	if e != nil || (first != 0 && first != index+1) {
+		return err
+	}
+	kept, e := l.snapshots.List()
+	if e != nil || len(kept) == 0 {
+		return err
+	}
+	switch newest := kept[0]; {
+	case first != 0 && index == newest.Index:
+		*entry = raft.Log{Index: index, Term: newest.Term}
+	case first == 0 && index == newest.Index+1:
+		*entry = raft.Log{Index: index}
+	default:
+		return err
+	}
+	return nil
+}
+
+// discardReplaced deletes the whole log if it ends before the last entry of a snapshot, or has
+// another term there (Raft paper, figure 13, step 7). The snapshot is then the leader's, and has
+// all that was committed of this log. Raft v1.7.3 keeps such a log, so that entries which were
+// never committed could reach other nodes, or the archive.
+func discardReplaced(log raft.LogStore, index, term uint64) error {
+	first, last, err := ends(log)
+	if err != nil || first == 0 || first > index {
+		return err
+	}
+	if last >= index {
+		var entry raft.Log
+		if err := log.GetLog(index, &entry); err != nil || entry.Term == term {
+			return err
+		}
+	}
+	// The end goes first. If the process dies meanwhile, the next start can still tell that the
+	// rest is replaced.
+	if last > index {
+		if err := log.DeleteRange(index+1, last); err != nil {
+			return err
+		}
+	}
+	return deleteOldest(log, first, min(last, index))
 }
 
 // deleteOldest deletes entries that a snapshot has replaced, the oldest first. If the process
 // dies meanwhile, the log still has no hole.
-func (l *raftLog) deleteOldest(from, to uint64) error {
+func deleteOldest(log raft.LogStore, from, to uint64) error {
 	for ; from+deletedAtOnce <= to; from += deletedAtOnce {
-		if err := l.LogStore.DeleteRange(from, from+deletedAtOnce-1); err != nil {
+		if err := log.DeleteRange(from, from+deletedAtOnce-1); err != nil {
 			return err
 		}
 	}
-	return l.LogStore.DeleteRange(from, to)
-}
-
-// IsMonotonic implements raft.MonotonicLogStore. Raft calls it after it has installed the
-// leader's snapshot, and deletes the whole log if it returns true. It returns true if the log
-// ends before that snapshot: the old entries may never have been committed, and if this node
-// leads before it appends another entry, raft would send them to others. It returns false for
-// a log that continues after the snapshot, because those entries may have been acknowledged.
-func (l *raftLog) IsMonotonic() bool {
-	last, err := l.LastIndex()
-	if err != nil {
-		return false
-	}
-	kept, err := l.snapshots.List()
-	return err == nil && len(kept) > 0 && last < kept[0].Index
-}
-
-// GetLog implements raft.LogStore. If the log begins right after the newest snapshot, GetLog
-// answers for the snapshot's last entry with its index and term, without data. A follower
-// compares them with the leader's when the first entry of its log conflicts. Without them
-// the leader would send it a snapshot again and again. The entry without data is never sent
-// to another node, because the entry before it is not in the log either.
-func (l *raftLog) GetLog(index uint64, entry *raft.Log) error {
-	err := l.LogStore.GetLog(index, entry)
-	if !errors.Is(err, raft.ErrLogNotFound) {
-		return err
-	}
-	if first, e := l.FirstIndex(); e != nil || first != index+1 {
-		return err // not wrapped, because raft compares it with ==
-	}
-	if kept, e := l.snapshots.List(); e == nil && len(kept) > 0 && kept[0].Index == index {
-		*entry = raft.Log{Index: index, Term: kept[0].Term}
-		return nil
-	}
-	return err
+	return log.DeleteRange(from, to)
 }
 
 // ends returns the first and the last index of a log, or zeros if it is empty.

@@ -42,8 +42,7 @@ func TestLogReachesBackToTheOldestSnapshot(t *testing.T) {
 func TestLogNeverHasAHole(t *testing.T) {
 	f := newFolder(t).log(1, 40, 1).snapshot(100, 2)
 	log := f.raftLog()
-	f.must(log.StoreLogs(nil))
-	f.wantLog(1, 40)
+	f.wantLog(0, 0)
 	f.must(log.StoreLog(&raft.Log{Index: 101, Term: 2}))
 	f.wantLog(101, 101)
 	f.must(log.StoreLogs([]*raft.Log{{Index: 102, Term: 2}, {Index: 103, Term: 2}}))
@@ -94,11 +93,11 @@ func TestAppendsWaitOnlyForAFewDeletions(t *testing.T) {
 		left   uint64 // first index afterwards
 	}{
 		{"after a snapshot", 3000, func(l *raftLog) error { return l.DeleteRange(1, 2996) }, 2996},
-		{"after the leader's snapshot was installed", 2990, func(l *raftLog) error { return l.DeleteRange(1, 2990) }, 0},
-		{"at the next append", 2990, func(l *raftLog) error { return l.StoreLog(&raft.Log{Index: 2997, Term: 1}) }, 2997},
+		{"at the leader's snapshot", 2990, func(l *raftLog) error { return discardReplaced(l.LogStore, 2996, 1) }, 0},
+		{"at one that conflicts", 3000, func(l *raftLog) error { return discardReplaced(l.LogStore, 2996, 2) }, 0},
 	} {
 		t.Run(c.what, func(t *testing.T) {
-			f := newFolder(t).log(1, 10, 1).log(2980, c.last, 1).snapshot(2995, 1).snapshot(2996, 1)
+			f := newFolder(t).log(1, 10, 1).log(2980, c.last, 1).interrupted(2995, 1).interrupted(2996, 1)
 			log := f.raftLog()
 			d := &deletions{LogStore: log.LogStore}
 			log.LogStore = d

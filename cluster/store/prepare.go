@@ -18,7 +18,7 @@ import (
 const snapshotKey = "moniker.snapshot"
 
 // recordedSink is a snapshot that is being written. Close reads it back and records its last
-// index in raft.db, before raft shortens the log.
+// index in raft.db, before any entry is deleted for it.
 type recordedSink struct {
 	raft.SnapshotSink
 	index, term uint64
@@ -26,15 +26,10 @@ type recordedSink struct {
 	done        bool // raft calls Close twice
 }
 
-var errReplaced = errors.New("the leader's snapshot has replaced entries that only this node had: start it again, so that raft forgets them")
-
 // errOutdated keeps raft from taking the end of an older snapshot for the end of its log.
 var errOutdated = errors.New("the store has a newer snapshot")
 
-// Close implements io.Closer and finishes the snapshot. If the log has an entry of another
-// term where the snapshot ends, the snapshot came from the leader and the entry was never
-// committed. Raft v1.7.3 keeps comparing that entry with the leader's until it starts
-// again, so Close ends the node.
+// Close implements io.Closer and finishes the snapshot.
 func (s *recordedSink) Close() error {
 	if s.done {
 		return nil
@@ -49,11 +44,11 @@ func (s *recordedSink) Close() error {
 		return err
 	}
 	s.done = true
-	var l raft.Log
-	if s.store.log.GetLog(s.index, &l) == nil && l.Term != s.term {
-		s.store.w.halt(errReplaced)
+	err := s.store.w.write("record a snapshot", func() error { return s.store.stable.SetUint64([]byte(snapshotKey), s.index) })
+	if err != nil {
+		return err
 	}
-	return s.store.w.write("record a snapshot", func() error { return s.store.stable.SetUint64([]byte(snapshotKey), s.index) })
+	return discardReplaced(s.store.log, s.index, s.term)
 }
 
 // readBack ends the node if the store has a snapshot that it cannot open. The next one would make
@@ -74,7 +69,6 @@ type contents struct {
 	listed      int                // number of snapshots, damaged ones included
 	first, last uint64             // indexes of the log; zero if it is empty
 	unbroken    uint64             // the log has every entry from here to last
-	term        uint64             // of the log's entry at which newest ends; zero if the log does not have it
 	recorded    uint64             // the value at snapshotKey
 }
 
@@ -82,8 +76,8 @@ type contents struct {
 // not. Raft starts with the newest snapshot that it can read. It panics if the log does not
 // have every entry after that snapshot, and starts as a new node if the store is empty.
 //
-// prepare deletes entries that a snapshot of the leader has replaced, because the process
-// may have died at any step of installing that snapshot. It also deletes damaged
+// prepare deletes entries that a snapshot of the leader has replaced: those below a hole, and
+// a whole log if the process died while it installed that snapshot. It also deletes damaged
 // snapshots, because raft would count them among those that it keeps.
 func (s Store) prepare(keepOnly func(snapshots []string) error, log hclog.Logger) error {
 	c, err := s.read()
@@ -93,9 +87,14 @@ func (s Store) prepare(keepOnly func(snapshots []string) error, log hclog.Logger
 	if what := c.missing(); what != "" {
 		return damaged(filepath.Dir(s.path), what)
 	}
-	if to := c.replaced(); to > 0 {
-		log.Info("deleting entries that a snapshot has replaced", "from", c.first, "to", to)
-		if err := s.Log.DeleteRange(c.first, to); err != nil {
+	if c.unbroken > max(c.first, 1) {
+		log.Info("deleting entries that a snapshot has replaced", "from", c.first, "to", c.unbroken-1)
+		if err := s.Log.DeleteRange(c.first, c.unbroken-1); err != nil {
+			return explain(s.path, err)
+		}
+	}
+	if c.newest != nil {
+		if err := discardReplaced(s.Log, c.newest.Index, c.newest.Term); err != nil {
 			return explain(s.path, err)
 		}
 	}
@@ -120,18 +119,6 @@ func (c contents) missing() string {
 		return fmt.Sprintf("none of its %d snapshots can be read", c.listed)
 	}
 	return ""
-}
-
-// replaced returns the last index of the entries that a snapshot has replaced, or zero if
-// there are none. Such entries are older than the snapshot, or were never committed.
-func (c contents) replaced() uint64 {
-	switch {
-	case c.newest != nil && (c.last < c.newest.Index || (c.term != 0 && c.term != c.newest.Term)):
-		return c.last
-	case c.unbroken > c.first:
-		return c.unbroken - 1
-	}
-	return 0
 }
 
 // read reads all snapshots and the whole log, so that damage is found before raft starts.
@@ -170,9 +157,6 @@ func (s Store) read() (c contents, err error) {
 		}
 		if err != nil {
 			return c, damaged(s.path, fmt.Errorf("entry %d: %w", index, err))
-		}
-		if c.newest != nil && index == c.newest.Index {
-			c.term = l.Term
 		}
 	}
 	c.recorded, err = s.Stable.GetUint64([]byte(snapshotKey))

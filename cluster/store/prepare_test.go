@@ -156,12 +156,12 @@ func TestReplacedEntriesAreDeletedAtStart(t *testing.T) {
 		folder      func(t *testing.T) *folder
 		first, last uint64
 	}{
-		{"the log ends before the snapshot", func(t *testing.T) *folder { return newFolder(t).log(1, 40, 1).snapshot(100, 2) }, 0, 0},
-		{"the log ends where the snapshot does, in another term", func(t *testing.T) *folder { return conflicting(newFolder(t).log(1, 100, 1)) }, 0, 0},
-		{"the log ends behind the snapshot, in another term", func(t *testing.T) *folder { return conflicting(newFolder(t).log(1, 103, 1)) }, 0, 0},
-		{"there is a hole", func(t *testing.T) *folder { return newFolder(t).log(1, 40, 1).snapshot(100, 2).log(101, 110, 2) }, 101, 110},
+		{"the log ends before the snapshot", func(t *testing.T) *folder { return newFolder(t).log(1, 40, 1).interrupted(100, 2) }, 0, 0},
+		{"the log ends where the snapshot does, in another term", func(t *testing.T) *folder { return newFolder(t).log(1, 100, 1).interrupted(100, 2) }, 0, 0},
+		{"the log ends behind the snapshot, in another term", func(t *testing.T) *folder { return newFolder(t).log(1, 103, 1).interrupted(100, 2) }, 0, 0},
+		{"there is a hole", func(t *testing.T) *folder { return newFolder(t).log(1, 40, 1).interrupted(100, 2).log(101, 110, 2) }, 101, 110},
 		{"there is a hole, and a snapshot since", func(t *testing.T) *folder {
-			return newFolder(t).log(1, 40, 1).snapshot(100, 2).log(101, 110, 2).snapshot(105, 2)
+			return newFolder(t).log(1, 40, 1).interrupted(100, 2).log(101, 110, 2).snapshot(105, 2)
 		}, 101, 110},
 		{"the snapshot is the node's own", func(t *testing.T) *folder { return newFolder(t).log(1, 110, 1).snapshot(100, 1) }, 1, 110},
 	} {
@@ -179,20 +179,11 @@ func TestReplacedEntriesAreDeletedAtStart(t *testing.T) {
 	}
 }
 
-// conflicting installs a snapshot whose last entry has another term in the log. That
-// happens to a node that led for a moment and appended an entry that was never committed.
-func conflicting(f *folder) *folder {
+// interrupted stores a snapshot as a process does that dies before it has discarded its log.
+func (f *folder) interrupted(index, term uint64) *folder {
 	f.t.Helper()
-	halted := make(chan error, 1)
-	f.watchdog.halt = func(err error) { halted <- err }
-	f.snapshot(100, 2)
-	select {
-	case err := <-halted:
-		if !errors.Is(err, errReplaced) {
-			f.t.Error(err)
-		}
-	default:
-		f.t.Error("raft goes on with entries that the leader does not have")
-	}
+	bare := *f
+	bare.Snapshots = f.guarded.SnapshotStore
+	bare.snapshot(index, term)
 	return f
 }

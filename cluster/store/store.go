@@ -36,12 +36,13 @@ type Store struct {
 	// Guard is called and must not block. It may be nil.
 	Appended func(time.Duration)
 
-	path     string       // of raft.db; empty for a store in memory
-	file     *file        // likewise nil
-	reap     func() error // deletes the snapshots that are not kept; likewise nil
-	retained int          // how many snapshots are kept
-	prepared bool         // raft can start on it
-	watchdog *watchdog    // set by Guard
+	path     string            // of raft.db; empty for a store in memory
+	file     *file             // likewise nil
+	reap     func() error      // deletes the snapshots that are not kept; likewise nil
+	retained int               // how many snapshots are kept
+	prepared bool              // raft can start on it
+	watchdog *watchdog         // set by Guard
+	guarded  *guardedSnapshots // likewise
 }
 
 // Open opens the store in a node's folder and makes sure that raft can start on it. A new
@@ -112,7 +113,7 @@ func checkOwner(bolt *file, path, owner string, fresh bool) error {
 }
 
 // RaftLog returns the log to start raft with. It keeps the newest entries, cached of them,
-// in memory as well.
+// in memory as well. Call Guard first, so that the leader's snapshots discard the log that they replace.
 func (s Store) RaftLog(cached int, log hclog.Logger) (raft.LogStore, error) {
 	if !s.prepared { // Open did not make it
 		if err := s.prepare(func([]string) error { return nil }, log); err != nil {
@@ -122,6 +123,9 @@ func (s Store) RaftLog(cached int, log hclog.Logger) (raft.LogStore, error) {
 	cache, err := raft.NewLogCache(cached, s.Log)
 	if err != nil {
 		return nil, err
+	}
+	if s.guarded != nil {
+		s.guarded.log = cache // a discarded entry must leave the cache too
 	}
 	return &raftLog{cache, s.Snapshots, s.retained}, nil
 }

@@ -36,7 +36,8 @@ func (s *Store) Guard(halt func(error), wrote func(time.Duration)) {
 	w := &watchdog{running: map[*byte]operation{}, halt: halt, wrote: wrote}
 	s.watchdog = w
 	s.Log = &guardedLog{s.Log, w, s.Appended}
-	s.Snapshots = &guardedSnapshots{s.Snapshots, s.Log, s.Stable, w}
+	s.guarded = &guardedSnapshots{s.Snapshots, s.Log, s.Stable, w}
+	s.Snapshots = s.guarded
 	s.Stable = &wholeVotes{StableStore: &guardedStable{s.Stable, w}}
 }
 

@@ -25,6 +25,7 @@
 //	votes.go          A request for a vote is lost on an idle connection that has ended (genericRPC).
 //	inbox.go          A candidate that has heard a leader never forgets it, and refuses votes (runCandidate).
 //	snapshots.go      A snapshot is read in the main loop, and an append that overlaps it is refused.
+//	snapshots.go      The append after a snapshot is compared with the log that it has replaced (getLastEntry).
 //	stalls.go         Requests are read without a deadline (handleConn).
 //	backoff.go        Replication backs off for up to 10 s, and nothing ends that early (replicateTo).
 //	heartbeats.go     The leader's lease cannot be longer than the followers' time-out (ValidateConfig).

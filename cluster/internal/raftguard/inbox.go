@@ -25,7 +25,8 @@ type inbox struct {
 	snapshots  snapshotLock
 	log        hclog.Logger
 
-	standsUntil time.Time // the end of the election that TimeoutNow has begun; belongs to run
+	standsUntil time.Time   // the end of the election that TimeoutNow has begun; belongs to run
+	installed   snapshotEnd // of the last snapshot that raft has installed; belongs to run
 }
 
 // run passes requests to raft until ctx ends.
@@ -57,6 +58,7 @@ func (in *inbox) pass(ctx context.Context, rpc raft.RPC) {
 	switch req := rpc.Command.(type) {
 	case *raft.AppendEntriesRequest:
 		skipApplied(req, in.applied())
+		in.installed.skipComparison(req)
 	case *raft.TimeoutNowRequest:
 		in.standsUntil = time.Now().Add(in.timing.Stretch(timing.FastTimeout))
 	case *raft.RequestVoteRequest:

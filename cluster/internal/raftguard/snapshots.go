@@ -63,7 +63,23 @@ func (in *inbox) offerSnapshot(ctx context.Context, rpc raft.RPC) {
 	if answer.Error == nil {
 		answer = in.ask(ctx, rpc)
 	}
+	if resp, ok := answer.Response.(*raft.InstallSnapshotResponse); ok && resp.Success {
+		in.installed = snapshotEnd{index: req.LastLogIndex, term: req.LastLogTerm}
+	}
 	rpc.Respond(answer.Response, answer.Error)
+}
+
+// snapshotEnd is the last entry of a snapshot.
+type snapshotEnd struct{ index, term uint64 }
+
+// skipComparison makes raft accept an append that follows this very entry. Until its next append,
+// raft remembers the end of the log that the snapshot has replaced. If that log was not shorter than
+// the snapshot, raft would compare the append with it, and refuse it for ever.
+func (end snapshotEnd) skipComparison(req *raft.AppendEntriesRequest) {
+	if req.PrevLogEntry == end.index && req.PrevLogTerm == end.term {
+		req.PrevLogEntry = 0
+		req.PrevLogTerm = 0
+	}
 }
 
 // skipApplied removes the part of an append that this node has applied. Those entries are
