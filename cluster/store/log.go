@@ -55,7 +55,8 @@ func (l *raftLog) DeleteRange(from, to uint64) error {
 //
 // If the log is empty, the entry after that snapshot has term zero, which conflicts with every
 // leader's. Raft remembers where a discarded log ended, and appends below there only after a
-// conflict. It is never sent either, because a leader's log is not empty.
+// conflict. It is never sent either: a leader's log is not empty, and package raftguard stops the
+// appends of a deposed one.
 func (l *raftLog) GetLog(index uint64, entry *raft.Log) error {
 	err := l.LogStore.GetLog(index, entry) // never wrapped, because raft compares it with ==
 	if !errors.Is(err, raft.ErrLogNotFound) {

@@ -18,7 +18,7 @@ import (
 const snapshotKey = "moniker.snapshot"
 
 // recordedSink is a snapshot that is being written. Close reads it back and records its last
-// index in raft.db, before any entry is deleted for it.
+// index in raft.db, before it or raft deletes entries.
 type recordedSink struct {
 	raft.SnapshotSink
 	index, term uint64

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -47,36 +48,62 @@ func TestOwnSnapshotDoesNotPutTheLogBack(t *testing.T) {
 // is sent when it is back, or further. It must drop them and keep running.
 func TestSnapshotReplacesTheTailOfADeposedLeader(t *testing.T) {
 	t.Parallel()
-	for what, beyond := range map[string]int{"ends before it": -3, "ends with it": 0, "ends after it": 3} {
-		t.Run(what, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := NewWith(t, 3, Options{OnDisk: true})
-				defer c.Close()
-				old := c.Leader()
-				tail := deposeWithTail(c, old)
-				next := c.Leader()
-				end := uint64(int(tail) - beyond)
-				snapshotAt(c, next, end-10)
-				snapshotAt(c, next, end)
-
-				c.Net.HealAll()
-				c.Await("it installs the snapshot or ends", func() bool { return !old.Running() || old.Counts().SnapshotsInstalled > 0 })
-				if !old.Running() {
-					t.Fatalf("it has ended: %v", old.Err)
-				}
-				c.mustAccept(old, 15*time.Second)
-				if first := old.FirstIndex(); uint64(first) != end+1 {
-					t.Errorf("its log begins at %d, and the snapshot ends at %d", first, end)
-				}
-				sameState(t, c)
-				old.Crash()
-				old.Start()
-				c.mustAccept(old, 15*time.Second)
-				sameState(t, c)
+	// What happens before the next append, while raft remembers the end of the discarded log.
+	events := map[string]func(c *Cluster, old, next *Node){
+		"nothing": func(*Cluster, *Node, *Node) {},
+		"an election": func(c *Cluster, old, next *Node) {
+			next.Crash()
+			c.mustAccept(old, 15*time.Second)
+			next.Start()
+		},
+		"more snapshots": func(c *Cluster, old, next *Node) {
+			c.Isolate(old)
+			time.Sleep(appendsTimeOut) // virtual time
+			c.must(old.Inspector().Raft.Snapshot().Error())
+			compactUpTo(c, next, next.Inspector().Raft.LastIndex()+20)
+			c.Net.HealAll()
+		},
+	}
+	for what, event := range events {
+		for _, beyond := range []int{-3, 0, 3} {
+			t.Run(fmt.Sprintf("%d entries beyond it and then %s", beyond, what), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { replaceTail(t, beyond, event) })
 			})
-		})
+		}
 	}
 }
+
+// replaceTail sends a snapshot to a deposed leader whose log ends so many entries beyond it.
+func replaceTail(t *testing.T, beyond int, event func(c *Cluster, old, next *Node)) {
+	c := NewWith(t, 3, Options{OnDisk: true})
+	defer c.Close()
+	old := c.Leader()
+	end := uint64(int(deposeWithTail(c, old)) - beyond)
+	next := c.Leader()
+	compactUpTo(c, next, end)
+	for _, other := range c.Others(old) {
+		c.Distance(old, other, 10*time.Millisecond) // or appends that are refused for ever would stop the clock
+	}
+	c.Net.HealAll()
+	if !catch(time.Minute, func() bool { return old.Inspector().Raft.AppliedIndex() >= end }) || !old.Running() {
+		t.Fatalf("it has not installed the snapshot, or has ended: %v", old.Err)
+	}
+	synctest.Wait()
+	if first := old.FirstIndex(); first != 0 {
+		t.Errorf("it has kept its log, from entry %d", first)
+	}
+
+	event(c, old, next)
+	c.mustAccept(old, 15*time.Second)
+	sameState(t, c)
+	old.Crash()
+	old.Start()
+	c.mustAccept(old, 15*time.Second)
+	sameState(t, c)
+}
+
+// appendsTimeOut is longer than an append waits in a link that is cut.
+const appendsTimeOut = 12 * time.Second
 
 // deposeWithTail cuts a leader off and lets it append entries. It returns the index of the last one.
 func deposeWithTail(c *Cluster, leader *Node) uint64 {
@@ -85,15 +112,17 @@ func deposeWithTail(c *Cluster, leader *Node) uint64 {
 	for range 60 {
 		r.Barrier(0)
 	}
-	time.Sleep(12 * time.Second) // virtual time, in which the appends that are under way time out
+	time.Sleep(appendsTimeOut) // virtual time
 	return r.LastIndex()
 }
 
-// snapshotAt makes a leader take a snapshot that ends at an index.
-func snapshotAt(c *Cluster, leader *Node, index uint64) {
+// compactUpTo makes a leader shorten its log. That takes two snapshots, of which the second ends at end.
+func compactUpTo(c *Cluster, leader *Node, end uint64) {
 	r := leader.Inspector().Raft
-	for r.LastIndex() < index {
-		c.must(r.Barrier(0).Error())
+	for _, index := range []uint64{end - 10, end} {
+		for r.LastIndex() < index {
+			c.must(r.Barrier(0).Error())
+		}
+		c.must(r.Snapshot().Error())
 	}
-	c.must(r.Snapshot().Error())
 }

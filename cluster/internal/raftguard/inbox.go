@@ -21,6 +21,7 @@ type inbox struct {
 	applied    func() uint64             // the newest entry that raft has given to the state machine
 	servers    func() []raft.Server      // raft's newest configuration
 	lostLeader func() raft.ServerAddress // see view.View.LostLeader
+	halt       func(error)               // ends the node, and with it the context of run
 	timing     *timing.Timing
 	snapshots  snapshotLock
 	log        hclog.Logger
@@ -34,7 +35,7 @@ func (in *inbox) run(ctx context.Context) {
 	var receiving sync.WaitGroup
 	defer receiving.Wait() // the port closes their connections when ctx ends
 	received := make(chan raft.RPC)
-	for {
+	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
 			return

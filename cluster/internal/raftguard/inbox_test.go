@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,12 +23,14 @@ import (
 // follower is a real raft behind an inbox. The test is its leader and its candidates.
 type follower struct {
 	*raft.InmemTransport
-	t         *testing.T
-	raft      *raft.Raft
-	inbox     *inbox
-	network   chan raft.RPC
-	restores  int
-	restoring time.Duration // how long a restore takes
+	t          *testing.T
+	raft       *raft.Raft
+	inbox      *inbox
+	network    chan raft.RPC
+	restores   int
+	restoring  time.Duration // how long a restore takes
+	restoreErr error
+	running    context.Context // its cause is why the node has ended
 }
 
 func (f *follower) Consumer() <-chan raft.RPC         { return f.inbox.raft }
@@ -36,7 +39,7 @@ func (*follower) Snapshot() (raft.FSMSnapshot, error) { return nil, io.EOF }
 func (f *follower) Restore(io.ReadCloser) error {
 	time.Sleep(f.restoring) // virtual time
 	f.restores++
-	return nil
+	return f.restoreErr
 }
 
 func newFollower(t *testing.T) *follower {
@@ -53,7 +56,8 @@ func newFollower(t *testing.T) *follower {
 	if f.raft, err = raft.NewRaft(config, f, log, log, raft.NewInmemSnapshotStore(), f); err != nil {
 		t.Fatal(err)
 	}
-	go f.inbox.run(t.Context())
+	f.running, f.inbox.halt = context.WithCancelCause(t.Context())
+	go f.inbox.run(f.running)
 	t.Cleanup(func() { _ = f.raft.Shutdown().Error() })
 	return f
 }
@@ -71,10 +75,15 @@ func configurationOf(voters int) []byte {
 	return raft.EncodeConfiguration(c)
 }
 
-func (f *follower) call(command any, body io.Reader) any {
+func (f *follower) send(command any, body io.Reader) raft.RPCResponse {
 	answers := make(chan raft.RPCResponse, 1)
 	f.network <- raft.RPC{Command: command, Reader: body, RespChan: answers}
-	answer := <-answers
+	return <-answers
+}
+
+// call is send for a request that must not fail.
+func (f *follower) call(command any, body io.Reader) any {
+	answer := f.send(command, body)
 	if answer.Error != nil {
 		f.t.Error(answer.Error)
 	}
@@ -100,14 +109,18 @@ func (f *follower) install(term uint64) *raft.InstallSnapshotResponse {
 }
 
 func (f *follower) installUpTo(last, term uint64, voters int) *raft.InstallSnapshotResponse {
+	return f.call(f.snapshot(last, term, voters)).(*raft.InstallSnapshotResponse)
+}
+
+func (f *follower) snapshot(last, term uint64, voters int) (*raft.InstallSnapshotRequest, io.Reader) {
 	var data bytes.Buffer
 	if err := replica.WriteSnapshot(&data, fsm.New().Image()); err != nil {
 		f.t.Error(err)
 	}
-	return f.call(&raft.InstallSnapshotRequest{
+	return &raft.InstallSnapshotRequest{
 		RPCHeader: from("n1"), SnapshotVersion: 1, Term: term, LastLogIndex: last, LastLogTerm: 2,
 		Configuration: configurationOf(voters), ConfigurationIndex: 1, Size: int64(data.Len()),
-	}, &data).(*raft.InstallSnapshotResponse)
+	}, &data
 }
 
 func TestSnapshotIsInstalledOnlyIfItsLastEntryIsMissing(t *testing.T) {
@@ -138,6 +151,31 @@ func TestSnapshotIsInstalledOnlyIfItsLastEntryIsMissing(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The store has discarded the log by then, and raft would panic when it applies an entry of it.
+func TestFailedRestoreEndsTheNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFollower(t)
+		f.restoreErr = errors.New("too many open files")
+		if f.send(f.snapshot(10, 2, 3)).Error == nil {
+			t.Error("the leader is told that it is installed")
+		}
+		if why := fmt.Sprint(context.Cause(f.running)); !strings.Contains(why, f.restoreErr.Error()) {
+			t.Errorf("the node ends with: %s", why)
+		}
+	})
+}
+
+func TestIncompleteSnapshotDoesNotEndTheNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFollower(t)
+		req, data := f.snapshot(10, 2, 3)
+		req.Size++
+		if err := f.send(req, data).Error; err == nil || f.running.Err() != nil {
+			t.Errorf("the leader gets %v, and the node ends with %v", err, context.Cause(f.running))
+		}
+	})
 }
 
 // Raft takes a while to install a snapshot with seven voters. A late request has fewer.

@@ -3,6 +3,7 @@ package raftguard
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 
 	"github.com/hashicorp/raft"
@@ -21,6 +22,9 @@ import (
 // The receiver must unlock in.snapshots. This goroutine waits for that lock, so that votes pass meanwhile.
 func (in *inbox) receiveSnapshot(ctx context.Context, rpc raft.RPC, received chan<- raft.RPC) {
 	data, err := io.ReadAll(rpc.Reader)
+	if err == nil && int64(len(data)) != rpc.Command.(*raft.InstallSnapshotRequest).Size {
+		err = io.ErrUnexpectedEOF
+	}
 	if err == nil {
 		_, err = replica.ReadSnapshot(bytes.NewReader(data))
 	}
@@ -61,12 +65,25 @@ func (in *inbox) offerSnapshot(ctx context.Context, rpc raft.RPC) {
 		return
 	}
 	if answer.Error == nil {
-		answer = in.ask(ctx, rpc)
-	}
-	if resp, ok := answer.Response.(*raft.InstallSnapshotResponse); ok && resp.Success {
-		in.installed = snapshotEnd{index: req.LastLogIndex, term: req.LastLogTerm}
+		answer = in.install(ctx, rpc)
 	}
 	rpc.Respond(answer.Response, answer.Error)
+}
+
+// install gives a snapshot to raft, and ends the node if raft fails. The snapshot is whole and in
+// memory, so the fault is this node's. The store may have discarded the log already, and raft would
+// continue as if it had that log.
+func (in *inbox) install(ctx context.Context, rpc raft.RPC) raft.RPCResponse {
+	answer := in.ask(ctx, rpc)
+	if answer.Error != nil && ctx.Err() == nil {
+		in.halt(fmt.Errorf("this node failed to install the leader's snapshot: %w", answer.Error))
+		<-ctx.Done() // so that raft gets no further request
+	}
+	if resp, ok := answer.Response.(*raft.InstallSnapshotResponse); ok && resp.Success {
+		req := rpc.Command.(*raft.InstallSnapshotRequest)
+		in.installed = snapshotEnd{index: req.LastLogIndex, term: req.LastLogTerm}
+	}
+	return answer
 }
 
 // snapshotEnd is the last entry of a snapshot.

@@ -68,7 +68,7 @@ func NewTransport(env *base.Env, v *view.View, speed *timing.Timing, c *Configur
 		}),
 		inbox: &inbox{
 			network: net.Consumer(), raft: make(chan raft.RPC), own: make(chan func()), servers: v.Servers, log: log,
-			lostLeader: v.LostLeader, timing: speed, snapshots: newSnapshotLock(),
+			lostLeader: v.LostLeader, halt: env.Halt, timing: speed, snapshots: newSnapshotLock(),
 			applied: func() uint64 { return v.Raft().AppliedIndex() },
 		},
 	}
