@@ -58,7 +58,7 @@ func TestSnapshotReplacesTheTailOfADeposedLeader(t *testing.T) {
 		},
 		"more snapshots": func(c *Cluster, old, next *Node) {
 			c.Isolate(old)
-			time.Sleep(appendsTimeOut) // virtual time
+			time.Sleep(longCut) // virtual time
 			c.must(old.Inspector().Raft.Snapshot().Error())
 			compactUpTo(c, next, next.Inspector().Raft.LastIndex()+20)
 			c.Net.HealAll()
@@ -102,17 +102,17 @@ func replaceTail(t *testing.T, beyond int, event func(c *Cluster, old, next *Nod
 	sameState(t, c)
 }
 
-// appendsTimeOut is longer than an append waits in a link that is cut.
-const appendsTimeOut = 12 * time.Second
+// longCut outlasts the appends that wait in a link, and an election together with the lease of the node that is cut off.
+const longCut = 16 * time.Second
 
 // deposeWithTail cuts a leader off and lets it append entries. It returns the index of the last one.
 func deposeWithTail(c *Cluster, leader *Node) uint64 {
 	c.Isolate(leader)
 	r := leader.Inspector().Raft
-	for range 60 {
+	for range 80 {
 		r.Barrier(0)
 	}
-	time.Sleep(appendsTimeOut) // virtual time
+	time.Sleep(longCut) // virtual time
 	return r.LastIndex()
 }
 

@@ -57,7 +57,7 @@ func newFollower(t *testing.T) *follower {
 		t.Fatal(err)
 	}
 	f.running, f.inbox.halt = context.WithCancelCause(t.Context())
-	go f.inbox.run(f.running)
+	go f.inbox.run(t.Context())
 	t.Cleanup(func() { _ = f.raft.Shutdown().Error() })
 	return f
 }
@@ -158,8 +158,12 @@ func TestFailedRestoreEndsTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower(t)
 		f.restoreErr = errors.New("too many open files")
-		if f.send(f.snapshot(10, 2, 3)).Error == nil {
-			t.Error("the leader is told that it is installed")
+		go f.send(f.snapshot(10, 2, 3))
+		synctest.Wait()
+		select {
+		case f.network <- raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: from("n1")}, RespChan: make(chan raft.RPCResponse, 1)}:
+			t.Error("raft gets another request while the node ends")
+		default:
 		}
 		if why := fmt.Sprint(context.Cause(f.running)); !strings.Contains(why, f.restoreErr.Error()) {
 			t.Errorf("the node ends with: %s", why)
