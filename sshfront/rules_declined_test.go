@@ -34,12 +34,26 @@ func reasonIsShown(s *fronttest.Scene, reason error, text string) {
 	v := s.Ready(s.Way, "ops")
 	s.World.DeclinePosts.Store(&reason)
 	v.Do(fronttest.CanSay, "declined")
+	awaitWebhook(s)
 	v.Shows(text)
 	v.Hides("cut off", "cannot reach")
 	s.World.DeclinePosts.Store(nil)
+	awaitWebhook(s)
+	want := []string{"later"}
+	if s.Way.Name == "webhook" {
+		want = []string{"declined", "later"}
+	}
 	s.Ready(s.Way, "ops").Do(fronttest.CanSay, "later")
-	if said := s.Said("ops"); !slices.Equal(said, []string{"later"}) {
+	if said := s.Said("ops"); !slices.Equal(said, want) {
 		s.Errorf("alice has said %q", said)
+	}
+}
+
+// awaitWebhook lets the time pass after which a webhook answers for a post that it keeps and tries again.
+func awaitWebhook(s *fronttest.Scene) {
+	if s.Way.Name == "webhook" {
+		time.Sleep(10 * time.Second) // virtual time
+		synctest.Wait()
 	}
 }
 

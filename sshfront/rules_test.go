@@ -735,6 +735,7 @@ func slowModeHolds(s *fronttest.Scene) {
 	v.Do(fronttest.CanSay, "first")
 	v.Out.Clear()
 	v.Do(fronttest.CanSay, "second")
+	awaitWebhook(s)
 	v.Shows("slow mode")
 	if said := s.Said("ops"); !slices.Equal(said, []string{"first"}) {
 		s.Errorf("alice has said %q", said)

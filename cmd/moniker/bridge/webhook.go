@@ -117,7 +117,7 @@ func (h *hook) serve(ctx context.Context, c *client.Client, l net.Listener) erro
 			return cli.Failf("", "%s cannot join %s: %v", hello.Nick, room, err)
 		}
 	}
-	handler := webhook.New(c, hello, h.secret, h.rooms)
+	handler := webhook.New(c, hello, h.secret, h.rooms, h.errs)
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, stop := context.WithCancel(ctx)

@@ -42,7 +42,7 @@ func ServeWebhook(ctx context.Context, cluster client.Config, l net.Listener, se
 		}
 		c.Send(client.Request{Do: "offer"}, nil)
 		if handler == nil {
-			handler = webhook.New(c, e, secret, rooms)
+			handler = webhook.New(c, e, secret, rooms, io.Discard)
 			running.Go(func() {
 				_ = handler.Serve(ctx, l) // it fails if the test closes l
 				stop()

@@ -3,18 +3,19 @@
 //
 // # What it guarantees
 //
-//   - The answer is 200 only after the cluster has accepted all messages of a post.
-//   - Posts are said one after the other, so the messages of two long posts do not mix.
-//   - A post stays in the queue under its request id when its sender hangs up or gets 503. A retry with the same room
-//     and text gets the result of that post, and causes no second message. That ends with the next new post after it
-//     was said. The id alone would not be enough, because
-//     the cluster remembers only a user's last few ids.
+//   - The answer is 200 only after the cluster has accepted the post.
+//   - The posts for a room are said in the order in which they came. Those that wait share a message.
+//   - A queued post stays until the cluster accepts it or refuses it for good, also if its sender hangs up or gets 503.
+//   - Each request is a new post, because nothing tells a retry from an alert that fires again. A retry can double a text.
+//   - A post that the queue or the cluster refuses is logged, and the room is told the number of such posts.
 //   - Only <!here>, <!channel> and <!everyone> alert a whole room.
 //
 // # Files
 //
 //	handler.go  HTTP: the path, the body and the statuses
-//	queue.go    the posts that wait, and those whose sender may retry
+//	status.go   the result of a post as a status and a reason
+//	queue.go    the posts that wait for a room
+//	speaker.go  takes messages from a queue to the cluster
 //	slack.go    Slack's JSON as text
 //	split.go    a long text as a few messages
 package webhook

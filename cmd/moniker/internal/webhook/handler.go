@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net"
 	"net/http"
 	"regexp"
@@ -17,8 +18,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"moniker/sshfront/bot/client"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/safe"
 )
 
 const (
@@ -26,7 +30,6 @@ const (
 	maxReading = 64 // bodies
 	maxHeader  = 16 << 10
 	readTime   = 10 * time.Second // for a whole request
-	answerTime = 10 * time.Second // for the cluster's answer; Grafana waits 30 s
 )
 
 // Client is the part of client.Client that a Handler uses.
@@ -36,26 +39,33 @@ type Client interface {
 
 // Handler answers the posts to one secret path.
 type Handler struct {
-	path   [sha256.Size]byte
-	rooms  []string
-	limits atomic.Pointer[limits]
-	queue  *queue
+	path      [sha256.Size]byte
+	rooms     []string
+	speakers  map[string]*speaker // by room
+	log       *log.Logger
+	strangers rate.Sometimes // limits the log lines that a sender without the secret can cause
 
 	reading  atomic.Int32 // bodies that are not translated yet
 	decoding sync.Mutex   // decoded JSON can be a hundred times as large as its body
 }
 
 // New returns a Handler for the path /secret. rooms are names as chat.Room returns them, and the first is the default.
-// hello is the client's first event.
-func New(c Client, hello client.Event, secret string, rooms []string) *Handler {
-	h := &Handler{path: hashPath("/" + secret), rooms: rooms, queue: newQueue(c)}
+// hello is the client's first event. Refusals are logged to errs.
+func New(c Client, hello client.Event, secret string, rooms []string, errs io.Writer) *Handler {
+	h := &Handler{path: hashPath("/" + secret), rooms: rooms, speakers: map[string]*speaker{}, log: log.New(errs, "", 0)}
+	h.strangers.Interval = time.Minute
+	for _, room := range rooms {
+		h.speakers[room] = &speaker{room: room, queue: newQueue(), client: c, log: h.log}
+	}
 	h.SetLimits(hello)
 	return h
 }
 
 // SetLimits takes the size of a message from a hello. A node of release 0.2.0 states none.
 func (h *Handler) SetLimits(hello client.Event) {
-	h.limits.Store(&limits{text: cmp.Or(hello.MaxText, 4000), lines: cmp.Or(hello.MaxLines, 60)})
+	for _, s := range h.speakers {
+		s.limits.Store(&limits{text: cmp.Or(hello.MaxText, 4000), lines: cmp.Or(hello.MaxLines, 60)})
+	}
 }
 
 // hashPath makes all paths equally long, so that a comparison does not reveal the length of the secret.
@@ -63,39 +73,44 @@ func hashPath(path string) [sha256.Size]byte {
 	return sha256.Sum256([]byte(strings.TrimRight(path, "/")))
 }
 
-// Serve answers requests until ctx ends, and then those that are in flight. It closes the listener.
-func (h *Handler) Serve(ctx context.Context, l net.Listener) (err error) {
-	server := &http.Server{
-		Handler: h, MaxHeaderBytes: maxHeader,
-		ReadTimeout: readTime, WriteTimeout: 2*readTime + answerTime, IdleTimeout: time.Minute,
-	}
+// Serve answers requests until ctx ends. It then closes the listener, and says the queued posts while the cluster takes them.
+func (h *Handler) Serve(ctx context.Context, l net.Listener) error {
+	server := &http.Server{Handler: h, MaxHeaderBytes: maxHeader, ReadTimeout: readTime, IdleTimeout: time.Minute, ErrorLog: h.log}
 	var running sync.WaitGroup
-	saying, stopSaying := context.WithCancel(context.WithoutCancel(ctx))
-	running.Go(func() { h.queue.run(saying) })
+	defer running.Wait()
 	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	running.Go(func() { h.speak(ctx) })
 	running.Go(func() {
-		err = server.Serve(l)
-		stop()
+		<-ctx.Done()
+		_ = server.Shutdown(context.WithoutCancel(ctx)) // a request ends with its speaker, or after readTime
 	})
-	<-ctx.Done()
-
-	grace, cancel := context.WithTimeout(saying, answerTime+time.Second)
-	defer cancel()
-	_ = server.Shutdown(grace)
-	server.Close()
-	stopSaying()
-	running.Wait()
-	if err == http.ErrServerClosed {
-		return nil
+	if err := server.Serve(l); err != http.ErrServerClosed {
+		return err
 	}
-	return err
+	return nil
+}
+
+// speak runs the speakers until ctx has ended and they have drained their queues.
+func (h *Handler) speak(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	for _, s := range h.speakers {
+		saying, stop := context.WithCancel(context.WithoutCancel(ctx))
+		running.Go(func() { s.run(saying) })
+		running.Go(func() {
+			defer stop()
+			<-ctx.Done()
+			s.drain()
+		})
+	}
 }
 
 // ServeHTTP implements http.Handler.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	refuseUnread := func(status int, why string) {
 		w.Header().Set("Connection", "close") // or the server reads the body before it answers
-		http.Error(w, why, status)
+		h.refuse(w, r, status, why)
 	}
 	tooLarge := fmt.Sprintf("The body has more than %d bytes.", maxBody)
 	switch path := hashPath(r.URL.Path); {
@@ -125,12 +140,37 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	room, ok := h.roomFor(channel)
 	if !ok {
-		http.Error(w, "Not said, because the channel names a user, and this webhook posts only in rooms.", http.StatusBadRequest)
+		h.refuse(w, r, http.StatusBadRequest, "Not said, because the channel names a user, and this webhook posts only in rooms.")
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), answerTime)
-	defer cancel()
-	answer(w, h.queue.say(ctx, room, text, *h.limits.Load()))
+	h.post(w, r, h.speakers[room], text)
+}
+
+// post queues a text, and answers with its result.
+func (h *Handler) post(w http.ResponseWriter, r *http.Request, s *speaker, text string) {
+	p, err := s.queue.add(strings.Join(s.limits.Load().split(text), "\n"))
+	if err != nil {
+		status, why := explain(err)
+		h.refuse(w, r, status, why)
+		return
+	}
+	if err := s.queue.await(r.Context(), p); err != nil { // the speaker logs what becomes of a queued post
+		status, why := explain(err)
+		fail(w, status, why)
+		return
+	}
+	_, _ = io.WriteString(w, "ok") // Alertmanager and Grafana compare these bytes
+}
+
+// refuse answers and logs a request that was not queued.
+func (h *Handler) refuse(w http.ResponseWriter, r *http.Request, status int, why string) {
+	report := func() { h.log.Printf("A post from %s is refused with %d. %s", r.RemoteAddr, status, safe.Line(why)) }
+	if status == http.StatusNotFound {
+		h.strangers.Do(report)
+	} else {
+		report()
+	}
+	fail(w, status, why)
 }
 
 // slackUser matches Slack's IDs of users and of direct conversations, and also words in capitals, which have no digit.
@@ -167,29 +207,4 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request) (channel, text st
 	return translate(body)
 }
 
-// answer writes the result of a post.
-func answer(w http.ResponseWriter, err error) {
-	later := func(status int, wait time.Duration, why string) {
-		w.Header().Set("Retry-After", fmt.Sprint(max(1, int((wait+time.Second-1)/time.Second))))
-		http.Error(w, why, status)
-	}
-	var refused *client.Error
-	switch {
-	case err == nil:
-		_, _ = io.WriteString(w, "ok") // Alertmanager and Grafana compare these bytes
-	case err == errFlood:
-		later(http.StatusTooManyRequests, maxWaiting*time.Second, "Too many messages wait for the cluster's rate limit.")
-	case !errors.As(err, &refused):
-		later(http.StatusServiceUnavailable, time.Second, "The cluster has not answered. Send the same text again: it is said once.")
-	case refused.Code == "slow mode":
-		later(http.StatusTooManyRequests, refused.Wait, refused.Error())
-	case refused.Code == "unreachable", refused.Code == "session ended":
-		later(http.StatusServiceUnavailable, refused.Wait, refused.Error())
-	case refused.Code == "bad request", refused.Code == "too long":
-		http.Error(w, refused.Error(), http.StatusBadRequest)
-	case refused.Code == "not in room": // the cluster's text is for authors of bots
-		http.Error(w, "The bot is not in the room any more. It joins when moniker webhook is restarted.", http.StatusForbidden)
-	default:
-		http.Error(w, refused.Error(), http.StatusForbidden)
-	}
-}
+var errFlood = errors.New("too many bodies are read")

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
-	"time"
 
 	"moniker/sshfront/bot/client"
 )
@@ -23,43 +22,89 @@ const path = "/0123456789abcdef"
 type fixture struct {
 	*testing.T
 	handler *Handler
+	stop    func() // returns when the speakers have ended
 
 	mu     sync.Mutex
-	before func(n int) error // is called before request number n is accepted
-	calls  int
+	before func(context.Context, client.Request) error // is called before a request is accepted
+	note   string                                      // of each answer
+	logged strings.Builder
 	said   []string
 }
 
 func inFixture(t *testing.T, test func(*fixture)) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fixture{T: t, before: func(int) error { return nil }}
-		f.handler = New(f, client.Event{MaxText: 100, MaxLines: 2}, path[1:], []string{"#ops", "#builds"})
+		f := &fixture{T: t}
+		f.refuse(nil)
+		f.handler = New(f, client.Event{MaxText: 100, MaxLines: 2}, path[1:], []string{"#ops", "#builds"}, f)
+		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
-		running.Go(func() { f.handler.queue.run(t.Context()) })
-		t.Cleanup(running.Wait)
+		running.Go(func() { f.handler.speak(ctx) })
+		f.stop = func() {
+			cancel()
+			running.Wait()
+		}
+		defer f.stop()
 		test(f)
 	})
 }
 
-func (f *fixture) Do(_ context.Context, r client.Request) (client.Event, error) {
-	if r.Do != "say" || !r.Verbatim || r.ID == "" {
+func (f *fixture) Do(ctx context.Context, r client.Request) (client.Event, error) {
+	if r.Do != "say" || !r.Verbatim || isBlank(r.Text) {
 		f.Errorf("the request is %+v", r)
 	}
-	f.calls++
-	err := f.before(f.calls)
+	f.mu.Lock()
+	before := f.before
+	f.mu.Unlock()
+	err := before(ctx, r)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err == nil {
 		f.said = append(f.said, r.Room+" "+r.Text)
 	}
-	return client.Event{}, err
+	return client.Event{Text: f.note}, err
+}
+
+// Write takes the log.
+func (f *fixture) Write(p []byte) (int, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.logged.Write(p)
+}
+
+func (f *fixture) wantLogged(times int, text string) {
+	f.Helper()
+	synctest.Wait()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if strings.Count(f.logged.String(), text) != times {
+		f.Errorf("want %q %d times in the log:\n%s", text, times, &f.logged)
+	}
+}
+
+func (f *fixture) answer(before func(context.Context, client.Request) error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.before = before
+}
+
+func (f *fixture) refuse(err error) {
+	f.answer(func(context.Context, client.Request) error { return err })
 }
 
 // outage makes the cluster silent until the result is called.
 func (f *fixture) outage() (end func()) {
 	over := make(chan struct{})
-	f.before = func(int) error { <-over; return nil }
-	return func() { close(over); synctest.Wait() }
+	f.answer(func(ctx context.Context, _ client.Request) error {
+		select {
+		case <-over:
+		case <-ctx.Done():
+		}
+		return ctx.Err()
+	})
+	return func() {
+		close(over)
+		synctest.Wait()
+	}
 }
 
 func (f *fixture) send(ctx context.Context, body string) *httptest.ResponseRecorder {
@@ -79,6 +124,7 @@ func (f *fixture) post(text string, status int) *httptest.ResponseRecorder {
 
 func (f *fixture) wantSaid(want ...string) {
 	f.Helper()
+	synctest.Wait()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !slices.Equal(f.said, want) {
@@ -140,121 +186,15 @@ func TestTextForAUserIsNotSaidInARoom(t *testing.T) {
 	})
 }
 
-func TestRefusalsOfTheClusterBecomeStatuses(t *testing.T) {
-	for code, status := range map[string]int{"muted": 403, "read-only": 403, "not in room": 403, "slow mode": 429, "too long": 400, "unreachable": 503} {
-		inFixture(t, func(f *fixture) {
-			f.before = func(int) error { return &client.Error{Code: code, Text: "Why.", Wait: 2100 * time.Millisecond} }
-			if w := f.post("a", status); (w.Body.String() == "Why.\n") == (code == "not in room") || status == 429 && w.Header().Get("Retry-After") != "3" {
-				f.Errorf("%s: got %q with %v", code, w.Body, w.Header())
-			}
-		})
-	}
-}
-
-func TestRetryAfter503IsSaidOnce(t *testing.T) {
+func TestRefusedRequestsAreLogged(t *testing.T) {
 	inFixture(t, func(f *fixture) {
-		end := f.outage()
-		for range 2 * retryTime / answerTime {
-			f.post("a", 503)
+		for range 3 {
+			f.send(f.Context(), "{")
+			f.handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, path+"x", nil))
 		}
-		end()
-		f.post("a", 200)
-		f.wantSaid("#ops a")
-		f.post("a", 200)
-		f.wantSaid("#ops a", "#ops a")
-	})
-}
-
-func TestRetryAfterHangingUpIsSaidOnce(t *testing.T) {
-	inFixture(t, func(f *fixture) {
-		end := f.outage()
-		ctx, hangUp := context.WithCancel(f.Context())
-		time.AfterFunc(time.Second, hangUp)
-		f.send(ctx, `{"text":"a"}`)
-		time.AfterFunc(time.Second, end)
-		f.post("a", 200)
-		f.wantSaid("#ops a")
-	})
-}
-
-func TestPostsWithoutARetryAreForgotten(t *testing.T) {
-	inFixture(t, func(f *fixture) {
-		end := f.outage()
-		f.post("a", 503)
-		end()
-		time.Sleep(retryTime + time.Second)
-		f.post("a", 200)
-		f.wantSaid("#ops a", "#ops a")
-
-		for range 2 * maxUnsettled {
-			f.handler.queue.remember(&post{})
-		}
-		if n := len(f.handler.queue.unsettled); n != maxUnsettled {
-			f.Errorf("%d posts are remembered", n)
-		}
-	})
-}
-
-func TestRetryContinuesASplitText(t *testing.T) {
-	inFixture(t, func(f *fixture) {
-		f.before = func(n int) error {
-			if n == 2 {
-				return &client.Error{Code: "slow mode"}
-			}
-			return nil
-		}
-		f.post("1\n2\n3\n4\n5", 429)
-		f.post("1\n2\n3\n4\n5", 200)
-		f.wantSaid("#ops 1\n2", "#ops 3\n4", "#ops 5")
-	})
-}
-
-func TestFloodIsRefusedAtOnce(t *testing.T) {
-	inFixture(t, func(f *fixture) {
-		f.before = func(n int) error { // the default rate
-			if n > burst {
-				time.Sleep(time.Second)
-			}
-			return nil
-		}
-		var senders sync.WaitGroup
-		for i := range 300 {
-			senders.Go(func() {
-				began := time.Now()
-				w := f.send(f.Context(), fmt.Sprintf(`{"text":%d}`, i))
-				atOnce := w.Code == 429 && time.Since(began) == 0 && w.Header().Get("Retry-After") != ""
-				if w.Code != 200 && (i < burst+maxWaiting || !atOnce) {
-					f.Errorf("post %d: got %d after %v", i, w.Code, time.Since(began))
-				}
-			})
-			time.Sleep(10 * time.Millisecond)
-		}
-		senders.Wait()
-	})
-}
-
-func TestFullQueueInAnOutageAnswers503(t *testing.T) {
-	inFixture(t, func(f *fixture) {
-		defer f.outage()()
-		for i := range maxWaiting + burst {
-			f.post(fmt.Sprint(i), 503)
-		}
-		began := time.Now()
-		f.post("one more", 503)
-		if time.Since(began) > 0 {
-			f.Error("the post has waited")
-		}
-	})
-}
-
-func TestTextThatComesAgainAfterAnotherIsSaidAgain(t *testing.T) {
-	inFixture(t, func(f *fixture) {
-		end := f.outage()
-		f.post("down", 503)
-		end()
-		f.post("up", 200)
-		f.post("down", 200)
-		f.wantSaid("#ops down", "#ops up", "#ops down")
+		f.wantLogged(3, "refused with 400")
+		f.wantLogged(1, "refused with 404")
+		f.wantLogged(0, path)
 	})
 }
 
@@ -270,19 +210,6 @@ func TestBodiesBeyondTheLimitAreNotRead(t *testing.T) {
 		rest.Close()
 		synctest.Wait()
 		f.post("a", 200)
-	})
-}
-
-func TestTextIsSplitAgainWhenTheLimitWasLowered(t *testing.T) {
-	inFixture(t, func(f *fixture) {
-		f.handler.SetLimits(client.Event{MaxText: 4000})
-		f.before = func(n int) error { return map[int]error{1: &client.Error{Code: "too long"}}[n] }
-		a, b := strings.Repeat("a", 80), strings.Repeat("b", 80)
-		f.post(a+" "+b, 200)
-		f.wantSaid("#ops "+a, "#ops "+b)
-		if n := f.handler.queue.waiting; n != 0 {
-			f.Errorf("%d messages wait", n)
-		}
 	})
 }
 

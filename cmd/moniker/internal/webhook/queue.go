@@ -2,193 +2,230 @@ package webhook
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
-	"unicode/utf8"
-
-	"moniker/sshfront/bot/client"
 )
 
-// The bounds of the queue follow the cluster's default rate, so that a post that is let in is said within answerTime.
 const (
-	maxWaiting = 8               // messages, while the cluster takes one a second
-	burst      = 20              // more messages, less those that the cluster has just taken
-	stallTime  = 2 * time.Second // a message that takes longer has met an outage
+	maxQueued = 1 << 20 // bytes that wait for one room
+	postBytes = 100     // count for each post beside its text, so that the bound also limits the number of posts
 
-	minText = 100 // characters that every cluster takes
-
-	maxUnsettled = 256
-	retryTime    = 10 * time.Minute // twice Alertmanager's default group_interval
+	answerTime = 10 * time.Second // that a sender waits for a queue that does not move; Grafana waits 30 s
 )
 
 var (
-	errFlood   = errors.New("the queue is full")
-	errStalled = errors.New("the queue is full because the cluster does not answer")
+	errFull    = errors.New("the queue is full")
+	errStopped = errors.New("the webhook has stopped")
 )
 
-// post is the text of a request. Only queue.run uses messages, said and err until done is closed.
+// delayed is the error of a post that is still in its queue.
+type delayed struct {
+	cause error // the cluster's last refusal, or nil if it has not answered
+}
+
+// Error implements error.
+func (d delayed) Error() string {
+	if d.cause == nil {
+		return "The cluster has not answered."
+	}
+	return d.cause.Error()
+}
+
+// post is the text of one request.
 type post struct {
-	hash     [sha256.Size]byte // of room and text
-	id, room string
-	messages []string
-	said     int // messages that the cluster has accepted
-	err      error
-	done     chan struct{}
-	expires  time.Time // while it is unsettled
+	unsaid string
+	bytes  int  // that count against maxQueued
+	alone  bool // it shares no message
+	done   chan struct{}
+	err    error // is set before done is closed
 }
 
-func (p *post) finished() bool {
-	select {
-	case <-p.done:
-		return true
-	default:
-		return false
-	}
+// message is the beginning of a queue: whole posts, or a part of one.
+type message struct {
+	text  string
+	posts int
+	rest  string // of a post that continues in the next message
 }
 
-// queue says posts in their order.
+// queue holds the posts for one room. Any goroutine may add a post and wait for it. One speaker takes the next message,
+// and reports its result before it takes another.
 type queue struct {
-	client Client
-	posts  chan *post // never full, because a post has at least one message
+	added chan struct{} // wakes the speaker
 
-	mu        sync.Mutex
-	waiting   int       // messages
-	refilled  time.Time // when the cluster allows a whole burst again
-	progress  time.Time // when the last message was answered, or the queue was last empty
-	unsettled []*post   // of which some may be said, and whose sender has got no 200; oldest first
+	mu      sync.Mutex
+	posts   []*post
+	bytes   int
+	moved   time.Time // when a message last left
+	delay   delayed
+	stopped bool
+
+	untold  int   // refused posts of which the room does not know
+	notice  *post // the queued post that tells the room, or nil
+	telling int   // the number in the notice
 }
 
-func newQueue(c Client) *queue { return &queue{client: c, posts: make(chan *post, maxWaiting+burst)} }
+func newQueue() *queue { return &queue{added: make(chan struct{}, 1)} }
 
-// say returns nil when the cluster has accepted all of a text. After the error of ctx the text stays in the queue.
-func (q *queue) say(ctx context.Context, room, text string, l limits) error {
-	hash := sha256.Sum256([]byte(room + "\n" + text))
-	p := q.recall(room, hash)
-	if p == nil {
-		p = &post{hash: hash, id: rand.Text(), room: room, messages: l.split(text)}
+// add queues a text, or returns errFull or errStopped.
+func (q *queue) add(text string) (*post, error) {
+	defer q.wake()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	switch {
+	case q.stopped:
+		return nil, errStopped
+	case q.bytes >= maxQueued: // whatever the size of the text, or small posts could keep a large one out for ever
+		q.untold++
+		return nil, errFull
 	}
-	var err error
-	if p.done == nil || (p.finished() && p.err != nil) {
-		err = q.add(p)
+	return q.insertLocked(len(q.posts), text), nil
+}
+
+func (q *queue) wake() {
+	select {
+	case q.added <- struct{}{}:
+	default:
 	}
-	if err == nil {
+}
+
+func (q *queue) insertLocked(at int, text string) *post {
+	p := &post{unsaid: text, bytes: len(text) + postBytes, done: make(chan struct{})}
+	q.posts = slices.Insert(q.posts, at, p)
+	q.bytes += p.bytes
+	return p
+}
+
+// await returns the result of a post. It returns the error of ctx if that ends first, and delayed if the queue does not
+// move for answerTime. A queue that is only long causes no error, because the retries would make it longer.
+func (q *queue) await(ctx context.Context, p *post) error {
+	for patience := answerTime; ; {
 		select {
 		case <-p.done:
-			err = p.err
+			return p.err
 		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(patience):
+		}
+		q.mu.Lock()
+		moved, delay := q.moved, q.delay
+		q.mu.Unlock()
+		patience = time.Until(moved.Add(answerTime))
+		if patience <= 0 {
+			return delay
 		}
 	}
-	if ctx.Err() != nil && p.done != nil {
-		q.remember(p)
-		return ctx.Err()
-	} else if err != nil && p.said > 0 {
-		q.remember(p)
-	}
-	return err
 }
 
-// add queues the messages of a post that are not said yet.
-func (q *queue) add(p *post) error {
-	err := q.reserve(len(p.messages) - p.said)
-	if err == nil {
-		p.done, p.err = make(chan struct{}), nil
-		q.posts <- p
-	}
-	return err
-}
-
-// reserve makes room for messages, or returns why there is none.
-func (q *queue) reserve(messages int) error {
+// last returns the number of posts that wait, and the last of them.
+func (q *queue) last() (int, *post) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	switch spent := max(0, int(time.Until(q.refilled)/time.Second)); {
-	case q.waiting == 0:
-		q.progress = time.Now()
-	case q.waiting+messages <= maxWaiting+burst-spent:
-	case time.Since(q.progress) > stallTime:
-		return errStalled // Alertmanager retries after 503, but not after 429
-	default:
-		return errFlood
+	if len(q.posts) == 0 {
+		return 0, nil
 	}
-	q.waiting += messages
-	return nil
+	return len(q.posts), q.posts[len(q.posts)-1]
 }
 
-// release records an answer of the cluster, after which some messages wait no more.
-func (q *queue) release(messages int) {
+// next returns as many posts as fit into a message, and leaves them in the queue. It reports false if there are none.
+func (q *queue) next(l limits) (message, bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.waiting, q.progress = q.waiting-messages, time.Now()
-	q.refilled = q.progress.Add(min(max(0, q.refilled.Sub(q.progress))+time.Second, burst*time.Second))
+	if len(q.posts) == 0 {
+		return message{}, false
+	}
+	m := message{posts: 1}
+	m.text, m.rest = l.cut(q.posts[0].unsaid)
+	if m.rest != "" || q.posts[0].alone {
+		return m, true
+	}
+	for _, p := range q.posts[1:] {
+		joined := m.text + "\n" + p.unsaid
+		if !l.holds(joined) {
+			break
+		}
+		m.text = joined
+		m.posts++
+	}
+	return m, true
 }
 
-// run says the posts until ctx ends. A refusal ends its post.
-func (q *queue) run(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case p := <-q.posts:
-			for p.err == nil && p.said < len(p.messages) {
-				r := client.Request{Do: "say", ID: fmt.Sprint(p.id, "-", p.said), Room: p.room, Text: p.messages[p.said], Verbatim: true}
-				_, p.err = q.client.Do(ctx, r)
-				if q.halve(p) {
-					p.err = nil
-				} else if p.err != nil {
-					q.release(len(p.messages) - p.said)
-				} else {
-					p.said++
-					q.release(1)
-				}
+// accepted removes a message that the room has. The room can be written to, so a notice of refused posts is queued now.
+func (q *queue) accepted(m message) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if m.rest != "" {
+		q.posts[0].unsaid = m.rest
+		m.posts = 0
+	}
+	q.removeLocked(m.posts, nil)
+	if q.untold > 0 && q.notice == nil {
+		q.telling = q.untold
+		// In the second place a notice comes soon, interrupts no post, and cannot keep the posts from moving.
+		q.notice = q.insertLocked(min(1, len(q.posts)), fmt.Sprintf("[The webhook has refused %s. Its log says why.]", countPosts(q.telling)))
+	}
+}
+
+// refused removes the posts of a message, and returns their number without the notice.
+func (q *queue) refused(m message, err error) int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.removeLocked(m.posts, err)
+}
+
+// separate gives each post of a message a message of its own.
+func (q *queue) separate(m message) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, p := range q.posts[:m.posts] {
+		p.alone = true
+	}
+}
+
+// postponed records why the cluster takes no message for now. It reports whether the queue was moving until then.
+func (q *queue) postponed(cause error) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	first := q.delay.cause == nil
+	q.delay.cause = cause
+	return first
+}
+
+// stop removes all posts, and returns their number without the notice.
+func (q *queue) stop() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.stopped = true
+	return q.removeLocked(len(q.posts), errStopped)
+}
+
+// removeLocked gives the first n posts their result, and returns how many posts of senders have failed.
+func (q *queue) removeLocked(n int, err error) (failed int) {
+	for _, p := range q.posts[:n] {
+		if p == q.notice {
+			q.notice = nil
+			if err == nil {
+				q.untold -= q.telling
 			}
-			close(p.done)
+		} else if err != nil {
+			failed++
 		}
+		q.bytes -= p.bytes
+		p.err = err
+		close(p.done)
 	}
+	q.posts = slices.Delete(q.posts, 0, n)
+	q.untold += failed
+	q.moved = time.Now()
+	q.delay = delayed{}
+	return failed
 }
 
-// halve splits the next message of a post if the cluster has refused it as too long, because an operator has lowered
-// the limit since the hello. It reports whether it did.
-func (q *queue) halve(p *post) bool {
-	var refused *client.Error
-	size := utf8.RuneCountInString(p.messages[p.said])
-	if !errors.As(p.err, &refused) || refused.Code != "too long" || size <= minText {
-		return false
+func countPosts(n int) string {
+	if n == 1 {
+		return "1 post"
 	}
-	head, rest := limits{text: (size + 1) / 2, lines: size}.cut(p.messages[p.said])
-	parts := slices.DeleteFunc([]string{head, rest}, func(part string) bool { return strings.TrimSpace(part) == "" })
-	p.messages = slices.Replace(p.messages, p.said, p.said+1, parts...)
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.waiting += len(parts) - 1
-	return true
-}
-
-// remember keeps a post for its sender's retry.
-func (q *queue) remember(p *post) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	p.expires = time.Now().Add(retryTime)
-	q.unsettled = append(slices.Delete(q.unsettled, 0, max(0, len(q.unsettled)+1-maxUnsettled)), p)
-}
-
-// recall removes and returns the post that a request repeats, or nil. After a new post, those that are said in its
-// room count as new, too. "down, up, down" must not lose its end, even if a late retry is said twice for that.
-func (q *queue) recall(room string, hash [sha256.Size]byte) *post {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.unsettled = slices.DeleteFunc(q.unsettled, func(p *post) bool { return p.finished() && time.Now().After(p.expires) })
-	i := slices.IndexFunc(q.unsettled, func(p *post) bool { return p.hash == hash })
-	if i < 0 {
-		q.unsettled = slices.DeleteFunc(q.unsettled, func(p *post) bool { return p.finished() && p.room == room })
-		return nil
-	}
-	p := q.unsettled[i]
-	q.unsettled = slices.Delete(q.unsettled, i, i+1)
-	return p
+	return fmt.Sprintf("%d posts", n)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	maxMessages = 5 // of one post
+	maxMessages = 25 // of one post; a sender that times out before all are said would repeat the post for ever
 	leftOut     = "\n[%d more characters left out]"
 )
 
@@ -23,16 +23,34 @@ func (l limits) split(text string) (messages []string) {
 			head, rest = limits{l.text - len(fmt.Sprintf(leftOut, len(text))), l.lines - 1}.cut(text)
 			return append(messages, head+fmt.Sprintf(leftOut, utf8.RuneCountInString(rest)))
 		}
+		messages = append(messages, head)
 		text = rest
-		if strings.TrimSpace(head) != "" {
-			messages = append(messages, head)
-		}
 	}
 	return messages
 }
 
-// cut returns the first message of a text. It cuts at the end of a line, or else at a blank, or else within a word.
+// holds reports whether a text fits into one message.
+func (l limits) holds(text string) bool {
+	return utf8.RuneCountInString(text) <= l.text && strings.Count(text, "\n") < l.lines
+}
+
+// cut returns the first message of a text that is not blank. The rest is empty or not blank, because the cluster refuses
+// a blank message.
 func (l limits) cut(text string) (head, rest string) {
+	head, rest = l.cutOnce(text)
+	for isBlank(head) && rest != "" {
+		head, rest = l.cutOnce(rest)
+	}
+	if isBlank(rest) {
+		rest = ""
+	}
+	return head, rest
+}
+
+func isBlank(text string) bool { return strings.TrimSpace(text) == "" }
+
+// cutOnce returns as much of a text as fits. It cuts at the end of a line, or else at a blank, or else within a word.
+func (l limits) cutOnce(text string) (head, rest string) {
 	characters, lines := 0, 1
 	for i, r := range text {
 		characters++
