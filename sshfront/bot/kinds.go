@@ -40,7 +40,7 @@ func kinds() []kind {
 		{"conversations", "page", host.Read, (*job).listConversations},
 		{"members", "room page", host.Read, (*job).listMembers},
 		{"who", "page", host.Read, (*job).listWho},
-		{"whois", "nick", host.Read, (*job).whois},
+		{"whois", "nick owner", host.Read, (*job).whois},
 		{"bans", "room", host.Read, (*job).listBans},
 
 		{"join", "room", host.Line, (*job).join},

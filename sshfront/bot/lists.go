@@ -139,7 +139,16 @@ func (j *job) listMembers() (step, error) {
 func (j *job) listWho() (step, error) { return j.listNames(online.Names(j.host.View, nil), ""), nil }
 
 func (j *job) whois() (s step, err error) {
-	p, err := j.actor().Whois(j.Nick)
+	var p record.Person
+	switch {
+	case j.Owner == "":
+		p, err = j.actor().Whois(j.Nick)
+	case j.Nick == "":
+		p, err = j.actor().WhoisOwner(id.Identity(j.Owner))
+	default: // no refusal, because nodes of release 0.3.0 answer this request
+		j.ignore("owner")
+		p, err = j.actor().Whois(j.Nick)
+	}
 	if err != nil {
 		return s, noSuchName(err)
 	}

@@ -162,6 +162,20 @@ func TestBotListsUsers(t *testing.T) {
 	})
 }
 
+func TestWhoisFindsAUserByOwner(t *testing.T) {
+	fronttest.InScene(t, func(s *fronttest.Scene) {
+		s.MakeVault()
+		p := s.Program()
+		bob := p.Done(fronttest.Req{Do: "whois", Owner: fronttest.OwnerOf("bob")}).Users[0]
+		s.Equal("bob, without his private room", []any{bob.Nick, bob.Rooms}, []any{"bob", []string{"#lobby", "#ops", "#spare"}})
+		p.Done(fronttest.Req{Do: "nick", Nick: "zoe"})
+		s.Equal("a renamed user", p.Done(fronttest.Req{Do: "whois", Owner: p.Hello.Owner}).Users[0].Nick, "zoe")
+		both := p.Answer(p.Input, fronttest.Req{Do: "whois", Nick: "carol", Owner: bob.Owner})
+		s.Equal("both fields", []any{both.Users[0].Nick, both.Ignored}, []any{"carol", []string{"owner"}})
+		p.Refused("no such name", fronttest.Req{Do: "whois", Owner: fronttest.OwnerOf("ghost")})
+	})
+}
+
 func TestLongListsHavePages(t *testing.T) {
 	fronttest.InScene(t, func(s *fronttest.Scene) {
 		const more = 500

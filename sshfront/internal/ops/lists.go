@@ -61,6 +61,19 @@ func (a Actor) Whois(typed string) (p record.Person, err error) {
 	return p, err
 }
 
+// WhoisOwner returns what the actor may know about an identity, under its present name.
+func (a Actor) WhoisOwner(who id.Identity) (p record.Person, err error) {
+	a.View(func(st *fsm.State) {
+		last, _ := st.People().Get(who)
+		if name, has := NameOf(st, who, last.Nick); has {
+			p = record.OfPerson(st, name, a.Who)
+		} else {
+			err = refuse(fsm.NoSuchName, "That user has no name now.")
+		}
+	})
+	return p, err
+}
+
 // ListedRoom is a room that the actor may know of.
 type ListedRoom struct {
 	record.Room
