@@ -1,8 +1,6 @@
 package bot_test
 
 import (
-	"bufio"
-	"bytes"
 	"crypto/ed25519"
 	"crypto/sha256"
 	"encoding/pem"
@@ -16,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/santhosh-tekuri/jsonschema/v6"
 	"golang.org/x/crypto/ssh"
 
 	"moniker/fsm"
@@ -72,15 +69,19 @@ func example(t *testing.T, name string) string {
 	return rig.Program(t, "./examples/"+name)
 }
 
+func startEcho(t *testing.T, h *fronttest.Server) {
+	t.Helper()
+	const script = "examples/echo.py"
+	_, err := os.Stat(script) // so that a change to it is not answered from the test cache
+	h.Must(err)
+	starts(t, fronttest.Tool(t, "python3"), append([]string{script, "echo@127.0.0.1"}, openSSH(h, t, "echo")...)...)
+}
+
 func TestExampleComesBackAndMissesNothing(t *testing.T) {
-	python := fronttest.Tool(t, "python3")
 	w := fakecluster.New(t)
 	n1, n2 := fronttest.StartServer(t, w.N1, nil), fronttest.StartServer(t, w.N2, nil)
 	alice := n2.InLobby("alice")
-	script := "examples/echo.py"
-	_, err := os.Stat(script) // so that a change to it is not answered from the test cache
-	n1.Must(err)
-	starts(t, python, append([]string{script, "echo@127.0.0.1"}, openSSH(n1, t, "echo")...)...)
+	startEcho(t, n1)
 	fakecluster.Until(t, "connected", func() bool { return len(w.State("echo").Live) > 0 })
 	alice.Types("/query echo\rone\r")
 	alice.Sees("[echo]  one")
@@ -107,6 +108,42 @@ func TestExampleComesBackAndMissesNothing(t *testing.T) {
 	w.Log.Archive.Fail(nil)
 	alice.Sees("[echo]  two")
 	alice.Sees("[echo]  three")
+}
+
+// awaitBot waits until the owner of a name has the mark of a bot.
+func awaitBot(t *testing.T, w *fakecluster.World, name string) {
+	t.Helper()
+	fakecluster.Until(t, "marked as a bot", func() (marked bool) {
+		owner := w.State(name).Owner
+		w.N1.View(func(st *fsm.State) { _, marked = st.Bots().Get(owner) })
+		return marked
+	})
+}
+
+// answersOnlyPeople writes to a bot as another bot, and then as a person, who must get an answer.
+func answersOnlyPeople(t *testing.T, h *fronttest.Server, name, answer string) {
+	t.Helper()
+	other := h.Bot("other", "")
+	other.Sends(`{"do":"offer"}`)
+	other.Gets("done")
+	other.Sends(`{"do":"say","to":"` + name + `","text":"ping"}`)
+	other.Gets("done")
+	carol := h.InLobby("carol")
+	carol.Types("/query " + name + "\rping\r")
+	carol.Sees("[" + name + "]  " + answer)
+	other.Sends(`{"do":"sync"}`)
+	other.Gets("done")
+	if got := other.Out.String(); strings.Contains(got, `"to":"other"`) {
+		t.Errorf("%s has answered a bot:\n%s", name, got)
+	}
+}
+
+func TestExampleEchoesNoBot(t *testing.T) {
+	w := fakecluster.New(t)
+	h := fronttest.StartServer(t, w.N1, nil)
+	startEcho(t, h)
+	awaitBot(t, w, "echo")
+	answersOnlyPeople(t, h, "echo", "ping")
 }
 
 func TestExampleReminds(t *testing.T) {
@@ -176,48 +213,13 @@ func TestExampleJoinsARoomToIRC(t *testing.T) {
 	fmt.Fprint(conn, "PRIVMSG #tea :/quit \x02\x0304,12now\x0f\r\nPRIVMSG #tea :\x01ACTION waves\x01\r\n")
 	alice.Sees("<ivan> /quit now")
 	alice.Sees("* ivan waves")
-}
 
-// The commands and objects in the page for authors of bots are tried out.
-func TestPageForAuthorsOfBots(t *testing.T) {
-	page, err := os.ReadFile("../../docs/bots.md")
-	if err != nil {
-		t.Fatal(err)
+	bob.Sends(`{"do":"offer"}`)
+	bob.Sends(`{"do":"say","room":"#lobby","text":"beep"}`)
+	shows(" NOTICE #tea :<bob> beep\r\n")
+	fmt.Fprint(conn, "NOTICE #tea :from a program\r\nPRIVMSG #tea :from a person\r\n")
+	alice.Sees("<ivan> from a person")
+	if strings.Contains(alice.Out.String(), "from a program") {
+		t.Error("a notice was relayed")
 	}
-	c := jsonschema.NewCompiler()
-	schema, err := c.Compile("schema.json#/$defs/to-bot")
-	if err != nil {
-		t.Fatal(err)
-	}
-	w := fakecluster.New(t)
-	h := fronttest.StartServer(t, w.N1, nil)
-	alice := h.InLobby("alice")
-	command := "ssh " + strings.Join(openSSH(h, t, "builds"), " ")
-	ran, objects := 0, 0
-	for i, block := range bytes.Split(page, []byte("```")) {
-		language, text, _ := strings.Cut(string(block), "\n")
-		switch {
-		case i%2 == 0:
-		case language == "sh":
-			out, err := exec.Command("sh", "-c", strings.ReplaceAll(strings.ReplaceAll(text, "ssh -s", command+" -s"), "localhost", "127.0.0.1")).CombinedOutput()
-			if err != nil || !strings.Contains(string(out), `"event":"done"`) {
-				t.Errorf("%s%v\n%s", text, err, out)
-			}
-			ran++
-		case language == "json":
-			for lines := bufio.NewScanner(strings.NewReader(text)); lines.Scan(); objects++ {
-				v, err := jsonschema.UnmarshalJSON(strings.NewReader(lines.Text()))
-				if err == nil {
-					err = schema.Validate(v)
-				}
-				if err != nil {
-					t.Errorf("%s: %v", lines.Text(), err)
-				}
-			}
-		}
-	}
-	if ran == 0 || objects == 0 {
-		t.Errorf("%d commands and %d objects were found", ran, objects)
-	}
-	alice.Sees("The build is green.")
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A bot that repeats what is written to it in private. It needs OpenSSH and nothing else.
+"""A bot that repeats what people write to it in private. It needs OpenSSH and nothing else.
 
     ./echo.py NAME@HOST[,HOST ...] [OPTION OF SSH ...]
 
@@ -59,7 +59,8 @@ def connection(target: str, options: list[str]) -> None:
                 print("this node lacks older messages for now", file=sys.stderr, flush=True)
                 return  # the next one is asked for the same events
             elif "id" in event:
-                if kind == "message" and event.get("private") and event["owner"] != me and not event.get("deleted"):
+                from_person = event.get("owner") != me and not event.get("bot")  # two bots would never stop
+                if kind == "message" and event.get("private") and from_person and not event.get("deleted"):
                     number = f"{run}-{next(numbers)}"
                     unanswered[number] = {
                         "do": "say", "id": number, "to": event["nick"], "to_owner": event["owner"], "text": event["text"],

@@ -24,14 +24,14 @@ type link struct {
 	up   chan struct{} // closed when it is
 }
 
-// say sends a line to the channel. It waits while the bot is not there.
-func (l *link) say(ctx context.Context, text string) {
+// say sends a line to the channel, as a PRIVMSG or a NOTICE. It waits while the bot is not there.
+func (l *link) say(ctx context.Context, command, text string) {
 	for ctx.Err() == nil {
 		l.mu.Lock()
 		conn, up := l.conn, l.up
 		l.mu.Unlock()
 		if conn != nil {
-			if _, err := fmt.Fprintf(conn, "PRIVMSG %s :%s\r\n", l.channel, text); err == nil {
+			if _, err := fmt.Fprintf(conn, "%s %s :%s\r\n", command, l.channel, text); err == nil {
 				return
 			}
 			l.drop(conn)

@@ -64,8 +64,12 @@ func relay(ctx context.Context, c *client.Client, room string, far *link) {
 			c.Send(client.Request{Do: "join", Room: room}, report)
 			c.Send(client.Request{Do: "offer"}, report)
 		case e.Event == "message" && strings.EqualFold(e.Room, room) && !e.Deleted && e.Owner != own:
+			command := "PRIVMSG"
+			if e.Bot { // programs on IRC do not answer a notice, and a second relay does not bring it back
+				command = "NOTICE"
+			}
 			for _, line := range toIRC(attributed(e.Nick, e.Text, e.Emote)) {
-				far.say(ctx, line)
+				far.say(ctx, command, line)
 			}
 		}
 	}
