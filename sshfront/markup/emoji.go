@@ -10,8 +10,8 @@ import (
 
 const maxCodeName = 40 // maximum bytes between the colons
 
-// emojize replaces short codes by emoji. Unknown codes stay.
-func emojize(s string) string {
+// Emojize replaces short codes by emoji. Unknown codes stay.
+func Emojize(s string) string {
 	var out []byte
 	from := 0
 	for i := strings.IndexByte(s, ':'); i >= 0; {

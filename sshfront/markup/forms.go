@@ -18,7 +18,7 @@ func (r *Reader) Forms(text string) (forms []string) {
 			forms = append(forms, form)
 		}
 	}
-	emoji := emojize(text) != text
+	emoji := Emojize(text) != text
 	if emoji {
 		add(Mode{AsTyped: true, Emoji: true})
 	}
@@ -54,7 +54,7 @@ func mayEmphasize(text string) bool {
 // Unmarked returns a text that has each word of a text and of its Forms, and takes much less time than they do. Any sign
 // of ASCII ends such a word.
 func Unmarked(text string) string {
-	if replaced := emojize(text); replaced != text {
+	if replaced := Emojize(text); replaced != text {
 		text += " " + replaced
 	}
 	for _, mark := range [...]string{"*", "_", "[", ")"} {

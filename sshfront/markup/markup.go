@@ -232,7 +232,7 @@ func (b *lineBuilder) truncate(n int) {
 // addText appends text of a message and replaces short codes if m says so.
 func (b *lineBuilder) addText(s string, face Face, m Mode) {
 	if m.Emoji {
-		s = emojize(s)
+		s = Emojize(s)
 	}
 	b.add(s, face)
 }
