@@ -12,10 +12,13 @@
 //
 // # Files
 //
-//	handler.go  HTTP: the path, the body and the statuses
+//	handler.go  HTTP: the path and the statuses
 //	status.go   the result of a post as a status and a reason
 //	queue.go    the posts that wait for a room
 //	speaker.go  takes messages from a queue to the cluster
+//	body.go     the bounds on reading bodies
+//	payload.go  the JSON in a body: forms, charsets and missing escapes
+//	colour.go   a colour as a word
 //	slack.go    Slack's JSON as text
 //	split.go    a long text as a few messages
 package webhook

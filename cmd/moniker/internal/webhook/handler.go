@@ -15,7 +15,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -25,12 +24,7 @@ import (
 	"moniker/sshfront/safe"
 )
 
-const (
-	maxBody    = 256 << 10
-	maxReading = 64 // bodies
-	maxHeader  = 16 << 10
-	readTime   = 10 * time.Second // for a whole request
-)
+const maxHeader = 16 << 10
 
 // Client is the part of client.Client that a Handler uses.
 type Client interface {
@@ -44,15 +38,14 @@ type Handler struct {
 	speakers  map[string]*speaker // by room
 	log       *log.Logger
 	strangers rate.Sometimes // limits the log lines that a sender without the secret can cause
-
-	reading  atomic.Int32 // bodies that are not translated yet
-	decoding sync.Mutex   // decoded JSON can be a hundred times as large as its body
+	bodies    *bodyReader
 }
 
 // New returns a Handler for the path /secret. rooms are names as chat.Room returns them, and the first is the default.
 // hello is the client's first event. Refusals are logged to errs.
 func New(c Client, hello client.Event, secret string, rooms []string, errs io.Writer) *Handler {
 	h := &Handler{path: hashPath("/" + secret), rooms: rooms, speakers: map[string]*speaker{}, log: log.New(errs, "", 0)}
+	h.bodies = newBodyReader()
 	h.strangers.Interval = time.Minute
 	for _, room := range rooms {
 		h.speakers[room] = &speaker{room: room, queue: newQueue(), client: c, log: h.log}
@@ -71,6 +64,12 @@ func (h *Handler) SetLimits(hello client.Event) {
 // hashPath makes all paths equally long, so that a comparison does not reveal the length of the secret.
 func hashPath(path string) [sha256.Size]byte {
 	return sha256.Sum256([]byte(strings.TrimRight(path, "/")))
+}
+
+// hasPath reports whether a path is /secret, or /hooks/secret as senders for Mattermost build it.
+func (h *Handler) hasPath(path string) bool {
+	whole, trimmed := hashPath(path), hashPath(strings.TrimPrefix(path, "/hooks"))
+	return subtle.ConstantTimeCompare(whole[:], h.path[:])|subtle.ConstantTimeCompare(trimmed[:], h.path[:]) == 1
 }
 
 // Serve answers requests until ctx ends. It then closes the listener, and says the queued posts while the cluster takes them.
@@ -113,8 +112,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.refuse(w, r, status, why)
 	}
 	tooLarge := fmt.Sprintf("The body has more than %d bytes.", maxBody)
-	switch path := hashPath(r.URL.Path); {
-	case subtle.ConstantTimeCompare(path[:], h.path[:]) == 0:
+	switch {
+	case !h.hasPath(r.URL.Path):
 		refuseUnread(http.StatusNotFound, "There is no webhook at this path.")
 		return
 	case r.Method != http.MethodPost:
@@ -125,12 +124,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuseUnread(http.StatusRequestEntityTooLarge, tooLarge)
 		return
 	}
-	channel, text, err := h.read(w, r)
+	channel, text, err := h.bodies.read(w, r)
 	switch {
-	case err == errFlood:
-		w.Header().Set("Retry-After", "1")
-		refuseUnread(http.StatusTooManyRequests, "Too many posts come at once.")
-		return
 	case errors.As(err, new(*http.MaxBytesError)):
 		refuseUnread(http.StatusRequestEntityTooLarge, tooLarge)
 		return
@@ -191,20 +186,3 @@ func (h *Handler) roomFor(channel string) (string, bool) {
 	}
 	return h.rooms[0], true
 }
-
-// read returns the channel and the text of a post.
-func (h *Handler) read(w http.ResponseWriter, r *http.Request) (channel, text string, _ error) {
-	defer h.reading.Add(-1)
-	if h.reading.Add(1) > maxReading {
-		return "", "", errFlood
-	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
-	if err != nil {
-		return "", "", fmt.Errorf("the body is incomplete: %w", err)
-	}
-	h.decoding.Lock()
-	defer h.decoding.Unlock()
-	return translate(body)
-}
-
-var errFlood = errors.New("too many bodies are read")

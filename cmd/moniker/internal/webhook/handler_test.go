@@ -198,21 +198,6 @@ func TestRefusedRequestsAreLogged(t *testing.T) {
 	})
 }
 
-func TestBodiesBeyondTheLimitAreNotRead(t *testing.T) {
-	inFixture(t, func(f *fixture) {
-		slow, rest := io.Pipe()
-		defer rest.Close()
-		for range maxReading {
-			go f.handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, path, slow))
-		}
-		synctest.Wait()
-		f.post("a", 429)
-		rest.Close()
-		synctest.Wait()
-		f.post("a", 200)
-	})
-}
-
 func TestSplittingMakesNoHere(t *testing.T) {
 	for n := 90; n < 105; n++ {
 		for _, part := range (limits{100, 2}).split(strings.Repeat("x", n) + "@herex") {

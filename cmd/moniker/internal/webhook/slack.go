@@ -6,12 +6,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
-	"moniker/sshfront/charset"
+	"moniker/sshfront/markup"
 	"moniker/sshfront/plain"
 	"moniker/sshfront/render"
 	"moniker/sshfront/safe"
@@ -20,19 +20,23 @@ import (
 const (
 	maxDepth = 8      // of blocks within blocks; Slack has four levels
 	alert    = "\x00" // stands for an @here that the sender has asked for, because no result of str has it
+	edge     = "\x01" // stands at both ends of a mention until separate has run
 )
 
 var (
 	// Senders such as Alertmanager do not escape < and >, so all else between them stays.
 	reference = regexp.MustCompile(`<([a-zA-Z][\w+.-]*://[^<>|\s]*|(?:mailto:|[@#]|!subteam\^)[^<>|\s]+|!date\^[^<>|\n]+|!here|!channel|!everyone)(?:\|([^<>]*))?>`)
 	entities  = strings.NewReplacer("&amp;", "&", "&lt;", "<", "&gt;", ">")
+	literal   = regexp.MustCompile("(?s)```.*?```|`[^`\n]+`|://\\S+") // Slack's code, whose fences need no lines of their own, and URLs
 	atHere    = regexp.MustCompile(`(?i)([@＠])([hｈ][eｅ][rｒ][eｅ])`)
 )
 
-// translate returns the channel and the text of a body. The text is not blank.
-func translate(body []byte) (channel, text string, _ error) {
-	m, err := decode(body)
-	if err != nil {
+// translate returns the channel and the text of a JSON object. The text is not blank.
+func translate(message []byte) (channel, text string, _ error) {
+	var m object
+	d := json.NewDecoder(bytes.NewReader(message))
+	d.UseNumber()
+	if err := d.Decode(&m); err != nil {
 		return "", "", err
 	}
 	parts := []string{cmp.Or(blocks(m["blocks"], "\n", 0), mrkdwn(m["text"]))}
@@ -47,36 +51,11 @@ func translate(body []byte) (channel, text string, _ error) {
 	if list, is := m["channel"].([]any); is { // it picks no room, but it may name a user
 		channel = fmt.Sprint(list)
 	}
-	return channel, strings.ReplaceAll(defuse(text), alert, "@here"), nil
+	return channel, strings.ReplaceAll(defuse(separate(text)), alert, "@here"), nil
 }
 
 // object is a JSON object. It is no struct, because senders get the types of fields wrong.
 type object = map[string]any
-
-// decode reads JSON, or a form with JSON in its field payload. It ignores the content type, because curl calls both a form.
-func decode(body []byte) (m object, _ error) {
-	var encoding charset.Decoder
-	body = bytes.Trim(slices.Concat(encoding.Decode(body), encoding.End()), "\ufeff \t\r\n")
-	if !bytes.HasPrefix(body, []byte("{")) {
-		form, _ := url.ParseQuery(string(body))
-		if raw, is := bytes.CutPrefix(body, []byte("payload=")); is && json.Valid(raw) { // curl -d does not encode
-			body = raw
-		} else {
-			body = []byte(form.Get("payload"))
-		}
-	}
-	body = bytes.TrimLeft(body, "\ufeff \t\r\n")
-	if !bytes.HasPrefix(body, []byte("{")) {
-		return nil, errors.New(`the body must be a JSON object such as {"text":"hello"}, or a form with one as payload`)
-	}
-	if err := json.Unmarshal(body, new(json.RawMessage)); err != nil { // a Decoder would ignore what follows the object
-		return nil, fmt.Errorf("its JSON is invalid: %w", err)
-	}
-	d := json.NewDecoder(bytes.NewReader(body))
-	d.UseNumber()
-	err := d.Decode(&m)
-	return m, err
-}
 
 // objects returns the objects of a list, or a single one.
 func objects(v any) (all []object) {
@@ -101,28 +80,70 @@ func str(v any) string {
 	return ""
 }
 
-// mrkdwn returns a string or a text object with its references and entities resolved.
+// mrkdwn returns a string or a text object with its references, entities and emoji codes resolved.
 func mrkdwn(v any) string {
-	if o, is := v.(object); is {
+	o, is := v.(object)
+	if is {
 		v = o["text"]
-		if o["type"] == "plain_text" {
-			return entities.Replace(str(v))
-		}
 	}
-	return entities.Replace(reference.ReplaceAllStringFunc(str(v), func(found string) string {
-		target, label, _ := strings.Cut(found[1:len(found)-1], "|")
-		switch sign := target[:1]; {
-		case sign == "@", sign == "#":
-			return sign + strings.TrimPrefix(cmp.Or(label, target), sign)
-		case strings.HasPrefix(target, "!subteam^"):
-			return "@" + strings.TrimPrefix(cmp.Or(label, target[len("!subteam^"):]), "@")
-		case strings.HasPrefix(target, "!date^"):
-			return cmp.Or(label, found)
-		case sign == "!":
-			return alert
+	text := str(v)
+	if o["type"] != "plain_text" {
+		text = reference.ReplaceAllStringFunc(text, resolve)
+	}
+	text = entities.Replace(text)
+	if o["emoji"] == false {
+		return text
+	}
+	return emojize(text)
+}
+
+// resolve returns the text for a match of reference.
+func resolve(found string) string {
+	target, label, _ := strings.Cut(found[1:len(found)-1], "|")
+	switch sign := target[:1]; {
+	case sign == "@", sign == "#":
+		return mention(sign + strings.TrimPrefix(cmp.Or(label, target), sign))
+	case strings.HasPrefix(target, "!subteam^"):
+		return mention("@" + strings.TrimPrefix(cmp.Or(label, target[len("!subteam^"):]), "@"))
+	case strings.HasPrefix(target, "!date^"):
+		return cmp.Or(label, found)
+	case sign == "!":
+		return mention(alert)
+	}
+	return link(label, strings.TrimPrefix(target, "mailto:"))
+}
+
+// emojize replaces emoji codes outside of code and URLs.
+func emojize(text string) string {
+	if markup.Emojize(text) == text { // much faster than the search for literals
+		return text
+	}
+	var out strings.Builder
+	for at := literal.FindStringIndex(text); at != nil; at = literal.FindStringIndex(text) {
+		out.WriteString(markup.Emojize(text[:at[0]]))
+		out.WriteString(text[at[0]:at[1]])
+		text = text[at[1]:]
+	}
+	return out.String() + markup.Emojize(text)
+}
+
+func mention(name string) string { return edge + name + edge }
+
+// separate removes the edges of mentions. It leaves a blank where a mention would become part of another word.
+func separate(text string) string {
+	isLetter := func(r rune) bool { return unicode.In(r, unicode.L, unicode.N) || r == rune(alert[0]) }
+	var out strings.Builder
+	inWord := false // out has a letter after its last blank
+	for part := range strings.SplitSeq(text, edge) {
+		first := strings.IndexFunc(part, isLetter)
+		if inWord && first >= 0 && !strings.ContainsFunc(part[:first], unicode.IsSpace) {
+			out.WriteByte(' ')
 		}
-		return link(label, strings.TrimPrefix(target, "mailto:"))
-	}))
+		out.WriteString(part)
+		blank := strings.LastIndexFunc(part, unicode.IsSpace)
+		inWord = (inWord && blank < 0) || strings.LastIndexFunc(part, isLetter) > blank
+	}
+	return out.String()
 }
 
 func link(label, target string) string {
@@ -147,7 +168,11 @@ func attachment(a object) string {
 		lines = append(lines, join(": ", mrkdwn(f["title"]), mrkdwn(f["value"])))
 	}
 	lines = append(lines, blocks(a["blocks"], "\n", 0), blocks(a["actions"], "\n", 0), str(a["image_url"]))
-	return join("\n", cmp.Or(join("\n", lines...), mrkdwn(a["fallback"])), mrkdwn(a["footer"]))
+	text := join("\n", cmp.Or(join("\n", lines...), mrkdwn(a["fallback"])), mrkdwn(a["footer"]))
+	if colour := colourWord(str(a["color"])); colour != "" { // often the only difference between an alert and its end
+		return join(" ", "["+colour+"]", text)
+	}
+	return text
 }
 
 // blocks returns a list of blocks, or of their elements. Without a separator the blanks between elements count.
@@ -169,7 +194,9 @@ func block(b object, depth int) string {
 	switch str(b["type"]) {
 	case "mrkdwn", "plain_text":
 		return mrkdwn(b)
-	case "text", "markdown":
+	case "markdown":
+		return emojize(str(b["text"]))
+	case "text":
 		return str(b["text"])
 	case "link":
 		return link(str(b["text"]), str(b["url"]))
@@ -181,15 +208,15 @@ func block(b object, depth int) string {
 	case "image":
 		return link(cmp.Or(mrkdwn(b["title"]), str(b["alt_text"])), str(b["image_url"]))
 	case "emoji":
-		return ":" + str(b["name"]) + ":"
+		return emojize(":" + str(b["name"]) + ":")
 	case "user", "usergroup":
-		return "@" + str(b["user_id"]) + str(b["usergroup_id"])
+		return mention("@" + str(b["user_id"]) + str(b["usergroup_id"]))
 	case "channel":
-		return "#" + str(b["channel_id"])
+		return mention("#" + str(b["channel_id"]))
 	case "date":
 		return cmp.Or(str(b["fallback"]), str(b["timestamp"]))
 	case "broadcast":
-		return alert
+		return mention(alert)
 	case "table":
 		rows, _ := b["rows"].([]any)
 		var lines []string

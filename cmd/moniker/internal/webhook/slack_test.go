@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"moniker/sshfront/render"
 )
 
 // The first three bodies have the fields that these programs send.
@@ -26,10 +28,10 @@ const (
 
 func TestBodiesBecomePlainText(t *testing.T) {
 	for name, c := range map[string]struct{ body, want string }{
-		"Alertmanager": {alertmanager, "[FIRING:1] DiskFull (db1) (http://am:9093/#/alerts?receiver=chat)\nfree < 5% and load > 3\nRunbook (https://wiki/disk)"},
-		"Grafana": {grafana, "@here @S1 @U1\n[FIRING:1] CPU (http://grafana/alerting/list)\n**Firing**\n\nValue: B=22\nLabels:\n - alertname = CPU\n" +
+		"Alertmanager": {alertmanager, "[red] [FIRING:1] DiskFull (db1) (http://am:9093/#/alerts?receiver=chat)\nfree < 5% and load > 3\nRunbook (https://wiki/disk)"},
+		"Grafana": {grafana, "[red] @here @S1 @U1\n[FIRING:1] CPU (http://grafana/alerting/list)\n**Firing**\n\nValue: B=22\nLabels:\n - alertname = CPU\n" +
 			"http://grafana/1.png\nGrafana v10.4.0"},
-		"GitLab": {"payload=" + url.QueryEscape(gitlab), "Ann (ann)\nPipeline #12 has failed in 01:05 (https://git/p/-/pipelines/12/failures)\n" +
+		"GitLab": {"payload=" + url.QueryEscape(gitlab), "[red] Ann (ann)\nPipeline #12 has failed in 01:05 (https://git/p/-/pipelines/12/failures)\n" +
 			"Branch: main (https://git/p/-/commits/main)\nFailed job: test (https://git/p/-/jobs/7)\np"},
 		"blocks": {`{"text":"fallback","blocks":[{"type":"header","text":{"type":"plain_text","text":"A &amp; <!here>"}},{"type":"divider"},
 			{"type":"section","text":{"type":"mrkdwn","text":"*b*"},"fields":[{"type":"mrkdwn","text":"c"}],
@@ -40,9 +42,9 @@ func TestBodiesBecomePlainText(t *testing.T) {
 		"rich text": {`{"blocks":[{"type":"rich_text","elements":[{"type":"rich_text_section","elements":[{"type":"broadcast","range":"here"},
 			{"type":"text","text":" see "},{"type":"link","url":"http://a"},{"type":"text","text":" "},{"type":"emoji","name":"fire"}]},
 			{"type":"rich_text_list","elements":[{"type":"rich_text_section","elements":[{"type":"text","text":"1"}]},
-			{"type":"rich_text_section","elements":[{"type":"user","user_id":"U2"}]}]}]}]}`, "@here see http://a :fire:\n- 1\n- @U2"},
+			{"type":"rich_text_section","elements":[{"type":"user","user_id":"U2"}]}]}]}]}`, "@here see http://a 🔥\n- 1\n- @U2"},
 		"blocks without text": {`{"text":"a","blocks":[{"type":"divider"}]}`, "a"},
-		"only a fallback":     {`{"attachments":[{"fallback":"a","color":"good"}]}`, "a"},
+		"only a fallback":     {`{"attachments":[{"fallback":"a","color":"good"}]}`, "[green] a"},
 		"wrong types": {`{"text":null,"channel":7,"blocks":"","attachments":{"fields":[null,{"title":"n","value":12345678901234567890},{"value":true}]}}`,
 			"n: 12345678901234567890\ntrue"},
 		"references": {`{"text":"<http://a?b&amp;c> <mailto:x@y|x@y> <#C1|ops> <@U1|ann> <!date^1^{date}|Monday> &lt;!here&gt; &amp;lt;"}`,
@@ -50,12 +52,60 @@ func TestBodiesBecomePlainText(t *testing.T) {
 		"no references":     {`{"text":"/quit <nil> <!DOCTYPE html> <a|b>"}`, "/quit <nil> <!DOCTYPE html> <a|b>"},
 		"unasked @here":     {`{"text":"@here\n＠HERE\n@\u200bhere\n<@here>\n<http://a|@here>\nbob@here.com"}`, "@ here\n＠ HERE\n@ here\n@ here\n@ here (http://a)\nbob@here.com"},
 		"control sequences": {`{"text":"\u001b[31ma\u001b[0m\r\nb\u0000"}`, "a\nb\ufffd"},
-		"BOM":               {"\ufeff{\"text\":\"a\"}\r\n", "a"},
-		"UTF-16":            {"\xff\xfe" + strings.Join(strings.Split(`{"text":"a"}`, ""), "\x00") + "\x00", "a"},
-		"unencoded form":    {`payload={"text":"1+1 & 100%"}`, "1+1 & 100%"},
+		"only a colour":     {`{"text":"a","attachments":[{"color":"good"},{"color":"#ccc"}]}`, "a\n[green]"},
+		"emoji in blocks": {`{"blocks":[{"type":"plain_text","text":":x:"},{"type":"plain_text","text":":x:","emoji":false},
+			{"type":"markdown","text":":x:"},{"type":"rich_text_preformatted","elements":[{"type":"text","text":":x:"}]}]}`, "❌\n:x:\n❌\n:x:"},
+		"mentions in rich text": {`{"blocks":[{"type":"rich_text_section","elements":[{"type":"broadcast"},{"type":"text","text":"a"},
+			{"type":"user","user_id":"U2"}]}]}`, "@here a @U2"},
+		"BOM":            {"\ufeff{\"text\":\"a\"}\r\n", "a"},
+		"UTF-16":         {"\xff\xfe" + strings.Join(strings.Split(`{"text":"a"}`, ""), "\x00") + "\x00", "a"},
+		"unencoded form": {`payload={"text":"1+1 & 100%"}`, "1+1 & 100%"},
 	} {
-		if _, got, err := translate([]byte(c.body)); got != c.want || err != nil {
+		if got, err := readBody(c.body, ""); got != c.want || err != nil {
 			t.Errorf("%s: got %q, %v; want %q", name, got, err, c.want)
+		}
+	}
+}
+
+func translateText(t *testing.T, text string) string {
+	t.Helper()
+	got, err := readBody(`{"text":"`+text+`"}`, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return got
+}
+
+func TestMentionsStayWordsOfTheirOwn(t *testing.T) {
+	for text, want := range map[string]string{
+		"<!channel>Disk full":             "@here Disk full",
+		"full<!here>":                     "full @here",
+		"<!here>: a (<!here>), *<!here>*": "@here: a (@here), *@here*",
+		"<@ann><@bob>,<@cy>see<#C1|ops>":  "@ann @bob, @cy see #ops",
+		"<@here>x a\x01b":                 "@ here x ab",
+	} {
+		if got := translateText(t, text); got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+	neighbours := []string{"", "a", "7", "-a", ".a", "_", "磁盘", "http://a/", "<http://a>", "a.org/", "@a.org", ":/a", "'t", ":x:", "<!here>", "`"}
+	for _, before := range neighbours {
+		for _, after := range neighbours {
+			search := render.MentionSearch{Name: "here", NeedsSign: true}
+			if got := translateText(t, before+"<!channel>"+after); !search.In(got, true, nil) {
+				t.Errorf("%q does not alert the room", got)
+			}
+		}
+	}
+}
+
+func TestEmojiCodesAreReplacedOnlyInProse(t *testing.T) {
+	for _, kept := range []string{
+		"http://a/?q=:fire:&r=(:x:)", "2001:db8:a:b:100:abc:de:1", "[fe80::a:b]:100", "::a:b", "2001:db8:a::/48", "de:ab:cd:ab:cd:de",
+		"10:30:15", "1:100:1", "`a :x: b`", "```a\n:x:\nb```", "```go\n:x:\n```", "std::x::y", "root:x:0", ":no_such_code:", "a ` b",
+	} {
+		if got, want := translateText(t, ":white_check_mark: "+kept+" <http://b|:x::fire:>"), "✅ "+kept+" ❌🔥 (http://b)"; got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
