@@ -157,9 +157,12 @@ func (r *receipts) next() string {
 	return receiptPrefix + number(r.sent)
 }
 
+// settled reports whether the client has confirmed all messages that were sent so far.
+func (r *receipts) settled() bool { return r.answered == r.needed }
+
 // then calls f when the client has confirmed all messages that were sent so far, or at flush.
 func (r *receipts) then(f func()) {
-	if r.answered == r.needed {
+	if r.settled() {
 		f()
 	} else if len(r.waiting) < maxUnconfirmed {
 		r.waiting = append(r.waiting, afterPong{r.needed, f})

@@ -20,10 +20,12 @@
 //	session.go     the loop, and the table of commands
 //	response.go    tags, batches and labels, and the numerics of refusals
 //	outage.go      shows that no node serves
-//	names.go       names, hosts and texts in both directions
+//	names.go       names and hosts in both directions, and the pieces of a long text
+//	text.go        formatting codes, CTCP, and the mark of a NOTICE
 //	roster.go      who the client believes to be in which channel
 //	events.go      events become lines
-//	messages.go    messages in both directions
+//	messages.go    PRIVMSG, NOTICE, TAGMSG, REDACT; multiline.go has BATCH
+//	show.go        messages, edits, deletions and reactions become lines; msgid.go has their ids
 //	channels.go    JOIN, PART, TOPIC, NAMES, LIST, INVITE, KICK; modes.go has MODE
 //	users.go       NICK, AWAY, WHO, WHOIS, ISON
 //	slash.go       MONIKER, which runs moniker's own slash commands

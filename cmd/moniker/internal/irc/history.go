@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"moniker/fsm/archival"
-	"moniker/fsm/id"
 	"moniker/sshfront/bot/client"
 	rules "moniker/sshfront/nick"
 )
@@ -78,7 +77,8 @@ type bound struct {
 
 func parseBound(param string) (b bound, ok bool) {
 	if text, is := strings.CutPrefix(param, "msgid="); is {
-		return bound{id: text}, eventID(text) != id.Event{}
+		b.id = eventOf(text)
+		return b, b.id != ""
 	}
 	b.at, ok = parseStamp(param)
 	return b, ok
@@ -114,9 +114,11 @@ func (s *session) chatHistory(l line) {
 	}
 	switch {
 	case words == 0:
-		s.fail("CHATHISTORY", "UNKNOWN_COMMAND", l.param(0), "There are LATEST, BEFORE, AFTER, AROUND, BETWEEN and TARGETS.")
+		s.fail("CHATHISTORY", "INVALID_PARAMS", l.param(0), "There are LATEST, BEFORE, AFTER, AROUND, BETWEEN and TARGETS.")
 	case len(l.Params) != words, err != nil, limit < 0, !ok && (subcommand != "LATEST" || l.param(2) != "*"), !also && (words == 5 || subcommand == "TARGETS"):
 		s.fail("CHATHISTORY", "INVALID_PARAMS", subcommand, "The bounds are msgid=ID or timestamp=TIME, and the limit is a number.")
+	case subcommand == "TARGETS" && first.id+second.id != "":
+		s.fail("CHATHISTORY", "INVALID_PARAMS", subcommand, "The bounds of TARGETS are timestamp=TIME.")
 	case subcommand == "TARGETS":
 		s.showTargets(second.at, first.at, limit)
 	default:
@@ -189,14 +191,13 @@ func (s *session) selectMessages(subcommand string, r client.Request, a, b bound
 }
 
 func (s *session) showHistory(subcommand, target string, found selection) {
-	switch code, text := codeOf(found.err); {
-	case code != "" && (isChannel(target) || code == "other owner"):
+	switch code, _ := codeOf(found.err); {
+	case code == "not in room", code == "other owner", code == "bad request":
 		s.fail("CHATHISTORY", "INVALID_TARGET", subcommand, target, "You cannot read the messages of "+target+".")
-	case code != "" && code != "no such name":
-		s.fail("CHATHISTORY", "INVALID_TARGET", subcommand, target, text)
-	case found.incomplete: // the client would never ask again
+	case found.incomplete, found.err != nil && code != "no such name": // the client would never ask again
 		s.fail("CHATHISTORY", "MESSAGE_ERROR", subcommand, target, s.node+" cannot read older messages now.")
 	default:
+		target = s.canonical(target, found.messages)
 		name := nameIn(target)
 		s.inBatch(fromServer("BATCH", "chathistory", target), func() {
 			for _, m := range found.messages {
@@ -211,6 +212,23 @@ func (s *session) showHistory(subcommand, target string, found selection) {
 			}
 		})
 	}
+}
+
+// canonical returns a target in the spelling of the cluster. A nick stays as it is if neither a list nor a message has it.
+func (s *session) canonical(target string, messages []client.Event) string {
+	if isChannel(target) {
+		return "#" + fold(target[1:])
+	}
+	key := fold(nameIn(target))
+	if listed := s.roster.names[s.roster.owners[key]]; fold(listed) == key {
+		return toNick(listed)
+	}
+	for _, m := range slices.Backward(messages) {
+		if name, _ := s.partnerIn(m); fold(name) == key {
+			return toNick(name)
+		}
+	}
+	return target
 }
 
 // showTargets lists the places whose last message is between two times.
@@ -237,7 +255,7 @@ func (s *session) showTargets(a, b time.Time, limit int) {
 	}
 	s.inBatch(fromServer("BATCH", "draft/chathistory-targets"), func() {
 		for _, p := range all {
-			s.send(fromServer("CHATHISTORY", "TARGETS", cmp.Or(p.Room, toNick(p.To)), stamp(time.UnixMicro(p.LastUS))))
+			s.send(fromServer("CHATHISTORY", "TARGETS", cmp.Or(p.Room, toNick(s.shownName(p.To, p.ToOwner))), stamp(time.UnixMicro(p.LastUS))))
 		}
 	})
 }

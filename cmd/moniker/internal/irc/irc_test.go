@@ -141,8 +141,8 @@ func TestLongTextsArriveWholeAndStayText(t *testing.T) {
 	if got := texts(carol.sync()); got != "\n/quit\n\nQUIT :"+long+long {
 		t.Errorf("carol gets %q", got)
 	}
-	pieces := bob.gets(":alice PRIVMSG #lobby :/quit", ":alice PRIVMSG #lobby : ", ":alice PRIVMSG #lobby :QUIT ", ":alice PRIVMSG #lobby :...", ":alice PRIVMSG #lobby :...")
-	if got := strings.ReplaceAll(texts(pieces[2:]), "\n", ""); got != "QUIT :"+long+long {
+	pieces := bob.gets(":alice PRIVMSG #lobby :/quit", ":alice PRIVMSG #lobby :QUIT ", ":alice PRIVMSG #lobby :...", ":alice PRIVMSG #lobby :...")
+	if got := strings.ReplaceAll(texts(pieces[1:]), "\n", ""); got != "QUIT :"+long+long {
 		t.Errorf("bob gets %q", got)
 	}
 	bob.does("PRIVMSG #lobby :\x01ACTION \x0304waves\x01")
@@ -183,7 +183,7 @@ func TestRepliesReactionsAndDeletions(t *testing.T) {
 	alice.does("REDACT #ops "+question, ":alice REDACT #ops "+question, ":alice REDACT #ops "+tag(edited, "msgid"))
 	alice.does("REDACT #ops "+question, "FAIL REDACT UNKNOWN_MSGID ...")
 	carol.gets(":bob NOTICE #ops :Monday? (edited)", "NOTICE #ops :A message of bob was deleted by alice.")
-	alice.does("@+reply="+question+" PRIVMSG #ops :late", ":alice PRIVMSG #ops :late")
+	alice.does("@+reply="+question+" PRIVMSG #ops :late", "NOTICE #ops :Sent, but not as a reply...", ":alice PRIVMSG #ops :late")
 	alice.does("@label=two NAMES #ops", "BATCH +... labeled-response", "353 ...", "366 ...", "BATCH -...")
 	alice.does("@label=three PONG x", "ACK")
 }
@@ -246,7 +246,7 @@ func TestPrivateMessagesNeverGoToALaterOwner(t *testing.T) {
 	}
 	alice.does("PRIVMSG " + apart + " :who?")
 	mallory.gets(":alice PRIVMSG bob :who?")
-	alice.does("PRIVMSG NickServ :identify pw", "401 alice NickServ :Not sent, because moniker has no services...")
+	alice.does("PRIVMSG NickServ :identify pw", "404 alice NickServ :Not sent, because moniker has no services...")
 	alice.does("CHATHISTORY LATEST bob"+strings.Repeat("\t", 480)+" * 5", "FAIL ...")
 	alice.does("CHATHISTORY LATEST #lobby * 1", ":bob PRIVMSG #lobby :by the first")
 	alice.sync("WHOIS bob", "JOIN #vault")

@@ -9,7 +9,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/ergochat/irc-go/ircfmt"
 	"github.com/rivo/uniseg"
 
 	rules "moniker/sshfront/nick"
@@ -98,15 +97,6 @@ func userInMask(mask string) (string, bool) {
 		return toName(nick), true
 	}
 	return "", false
-}
-
-// toText returns the text of a PRIVMSG without colours. It reports false for a CTCP other than ACTION.
-func toText(body string) (text string, emote, ok bool) {
-	if ctcp, is := strings.CutPrefix(body, "\x01"); is {
-		command, rest, _ := strings.Cut(strings.TrimSuffix(ctcp, "\x01"), " ")
-		return ircfmt.Strip(rest), true, strings.EqualFold(command, "ACTION")
-	}
-	return ircfmt.Strip(body), false, true
 }
 
 // piece is a part of a message that fits into a line.

@@ -2,7 +2,6 @@ package irc
 
 import (
 	"slices"
-	"time"
 
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
@@ -12,6 +11,7 @@ import (
 // position is the read position of a place, as a node has last reported it.
 type position struct {
 	read     id.Event
+	timeUS   int64    // of the last message that is read
 	reported id.Event // the message of the last notice that the place stays unread
 }
 
@@ -19,7 +19,7 @@ type position struct {
 // programs send by themselves do not count, and a list of several targets names no place.
 func (s *session) readByWriting(command, target, body string) {
 	r := s.requestIn("read", target)
-	if _, _, isText := toText(body); !isText || command != "PRIVMSG" || s.bot || isService(r.To) {
+	if command != "PRIVMSG" || s.bot || checkMessage(target, body) != nil {
 		return
 	}
 	p := place{fold(r.Room), r.ToOwner}
@@ -31,26 +31,18 @@ func (s *session) readByWriting(command, target, body string) {
 	}
 }
 
-// readUntil marks a place as read up to the end of a millisecond. That waits for the PONG after the messages that were
-// sent so far, because a client may send MARKREAD for a message before it gets to the PING.
-func (s *session) readUntil(target string, at time.Time) {
-	r := s.requestIn("history", target)
-	if r.ToOwner != "" { // the partner may have lost the name
-		r.To = ""
+// positionIn returns the read position of a place, or nil after an error.
+func (s *session) positionIn(p place) *position {
+	if s.positions[p] == nil {
+		s.setPosition(p, id.Event{})
 	}
-	if last, _, _ := s.messages(before(r, bound{at: at.Add(time.Millisecond)}), 1); len(last) > 0 {
-		p, newest := s.placeOfMessage(last[0]), eventID(last[0].ID)
-		s.receipts.then(func() { s.readUpTo(p, newest) })
-	}
+	return s.positions[p]
 }
 
 // readUpTo moves the read position of a place to a message. It stops before the first message for the user that this
 // connection has not confirmed. After an error the place stays unread.
 func (s *session) readUpTo(p place, last id.Event) {
-	if s.positions[p] == nil && !s.setPosition(p, id.Event{}) {
-		return
-	}
-	for at := s.positions[p]; last.After(at.read); {
+	for at := s.positionIn(p); at != nil && last.After(at.read); {
 		reached, lacking := s.receivedUpTo(p, at.read, last)
 		if !s.setPosition(p, reached) {
 			return
@@ -78,6 +70,7 @@ func (s *session) setPosition(p place, to id.Event) bool {
 		s.positions[p] = &position{}
 	}
 	s.positions[p].read = eventID(answer.Positions[0].Read)
+	s.positions[p].timeUS = answer.Positions[0].TimeUS
 	return true
 }
 

@@ -118,14 +118,14 @@ func TestReadStopsAtAHoleInTheHistory(t *testing.T) {
 			r.wantLine(login, "Messages for you from bob stay unread")
 			r.bob.sync("PRIVMSG #ops :live")
 			alice.sync()
-			alice.does(markAll, staysUnread, markAll)
+			alice.does(markAll, staysUnread, "MARKREAD #ops timestamp=...")
 			alice.does("PRIVMSG #ops :hi")
 			r.leavesUnread(alice, "alice :psst", "#ops :alice: urgent", "#ops :live")
 
 			alice, _ = r.enter(modernCaps)
 			alice.sync(markAll)
 			alice.does("MONIKER mentions", ":bob PRIVMSG alice :psst", ":bob PRIVMSG #ops :alice: urgent")
-			alice.does(markAll, markAll)
+			alice.does(markAll, markerOf(alice.sync("CHATHISTORY LATEST #ops * 1")[0]))
 			r.leavesUnread(alice, "alice :psst")
 		})
 	}
@@ -138,12 +138,12 @@ func TestReadStopsAtAnAlertOfTheUsersOwnScript(t *testing.T) {
 	r.leave(script)
 	r.bob.sync("PRIVMSG #ops :plain")
 	alice, _ := r.enter(modernCaps)
-	alice.does(markAll, staysUnread, markAll)
-	alice.does("MONIKER mentions", ":alice PRIVMSG #ops :alice: backup failed")
+	alice.does(markAll, staysUnread, "MARKREAD #ops *")
+	alice.does("MONIKER mentions", ":alice NOTICE #ops :alice: backup failed")
 	alice.does("PRIVMSG #ops :seen")
 	r.leave(alice)
 	alice, _ = r.enter(modernCaps)
-	alice.does(markAll, markAll)
+	alice.does(markAll, markerOf(alice.sync("CHATHISTORY LATEST #ops * 1")[0]))
 }
 
 func TestTimesUpTo1970AreBounds(t *testing.T) {
@@ -160,7 +160,7 @@ func TestReadPassesAMentionThatWasReadElsewhere(t *testing.T) {
 	r := startReading(t)
 	r.bob.sync("PRIVMSG #ops :alice: urgent")
 	alice, _ := r.enter(modernCaps)
-	alice.does(markAll, staysUnread, markAll)
+	alice.does(markAll, staysUnread, "MARKREAD #ops *")
 	other := r.logIn("alice")
 	other.sync("PRIVMSG #ops :seen")
 	other.quits()
@@ -170,8 +170,8 @@ func TestReadPassesAMentionThatWasReadElsewhere(t *testing.T) {
 		return !strings.Contains(strings.Join(third.sync(), ""), "urgent")
 	})
 	r.bob.sync("PRIVMSG #ops :alice: live")
-	alice.sync()
-	alice.does(markAll, markAll)
+	lines := alice.sync()
+	alice.does(markAll, markerOf(lines[slices.IndexFunc(lines, func(l string) bool { return strings.HasSuffix(l, "live") })]))
 	r.leavesUnread(alice)
 }
 

@@ -54,9 +54,9 @@ type session struct {
 	positions               map[place]*position
 	markers                 markers
 	consent                 consent
-	unsent                  int    // lines that the end of the session has stopped
-	draft                   *draft // the message of several lines that the client is sending
-	edits                   []edit
+	unsent                  int        // lines that the end of the session has stopped
+	draft                   *draft     // the message of several lines that the client is sending
+	edits                   []string   // the msgids of the last edits
 	sent                    []id.Event // messages that the client has shown itself, and whose events are still to come
 }
 

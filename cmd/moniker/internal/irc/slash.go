@@ -7,8 +7,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/ergochat/irc-go/ircfmt"
-
 	"moniker/sshfront/bot/client"
 	"moniker/sshfront/chat"
 )
@@ -39,7 +37,7 @@ func mainName(typed string) string {
 // slash runs MONIKER [#ROOM|@NICK] COMMAND, which is a slash command of moniker. Commands that pick a reader or leave a
 // room take the path of their IRC command, so that its checks hold.
 func (s *session) slash(l line) {
-	place, text := "", ircfmt.Strip(l.rest)
+	place, text := "", unformatted(l.rest)
 	if isChannel(text) || strings.HasPrefix(text, "@") {
 		place, text = cutWord(text)
 	}
