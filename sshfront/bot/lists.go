@@ -32,11 +32,12 @@ type place struct {
 	Invited    bool        `json:"invited,omitempty"`    // the reader is
 
 	// These are only of the reader's own places.
-	Read       record.ID `json:"read,omitzero"`
-	LastMicros int64     `json:"last_us,omitempty"` // the time of the last message, if it is recent
-	Unread     int       `json:"unread,omitempty"`
-	Mentions   int       `json:"mentions,omitempty"`
-	More       bool      `json:"more,omitempty"`
+	Read       record.ID   `json:"read,omitzero"`
+	LastMicros int64       `json:"last_us,omitempty"` // the time of the last message, if it is recent
+	Unread     int         `json:"unread,omitempty"`
+	Mentions   int         `json:"mentions,omitempty"`
+	More       bool        `json:"more,omitempty"`
+	Heir       id.Identity `json:"heir,omitempty"` // see ops.Heir
 }
 
 // pageOf returns the rows of a sorted list that come after the key page, and the key for the next page.
@@ -64,6 +65,7 @@ func (j *job) listPlaces(all []place) (s step) {
 			p.Unread = counts[name].Unread
 			p.Mentions = counts[name].ForUser
 			p.More = counts[name].Cut
+			p.Heir = ops.Heir(st, name, actor.Who)
 			p.To = ops.With(st, name, actor.Who)
 			p.Read = record.ID(past.Later(st.Rooms().ReadAt(room.Participant{Place: name, Who: actor.Who}), read.of(name)))
 			if last := st.History().Last(name, 1); len(last) > 0 {
@@ -138,6 +140,12 @@ func (j *job) listMembers() (step, error) {
 
 func (j *job) listWho() (step, error) { return j.listNames(online.Names(j.host.View, nil), ""), nil }
 
+// self is the answer of whois about a name of the reader.
+type self struct {
+	record.Person
+	SpareNames int `json:"spare_names"`
+}
+
 func (j *job) whois() (s step, err error) {
 	var p record.Person
 	switch {
@@ -153,6 +161,9 @@ func (j *job) whois() (s step, err error) {
 		return s, noSuchName(err)
 	}
 	s.found.Users = []any{p}
+	if actor := j.actor(); p.Owner == actor.Who {
+		s.found.Users[0] = self{p, actor.SpareNames()}
+	}
 	return s, nil
 }
 

@@ -154,6 +154,7 @@ type Place struct {
 	KeepsMS    *int64    `json:"keeps_ms"`
 	Joined     bool      `json:"joined"`
 	Invited    bool      `json:"invited"`
+	Heir       string    `json:"heir"` // the person who has been a member longest, if the reader is the only operator
 
 	Read     string `json:"read"`
 	LastUS   int64  `json:"last_us"`
@@ -197,6 +198,8 @@ type User struct {
 	Key         string   `json:"key"`       // one that the owner has now
 	Team        bool     `json:"team"`      // the name does not expire
 	NoAccess    bool     `json:"no_access"` // the allowlist keeps the owner out
+
+	SpareNames *int `json:"spare_names"` // nil for another user, and at a node up to release 0.3.0
 }
 
 // Session is a connection of a user.

@@ -7,7 +7,9 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
+	"moniker/fsm/lease"
 	"moniker/fsm/room"
+	"moniker/fsm/setting"
 	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/internal/online"
 	"moniker/sshfront/record"
@@ -74,6 +76,19 @@ func (a Actor) WhoisOwner(who id.Identity) (p record.Person, err error) {
 	return p, err
 }
 
+// SpareNames returns how many more names limit.names allows the actor, beside those that are in use or registered.
+func (a Actor) SpareNames() (spare int) {
+	a.View(func(st *fsm.State) {
+		spare = int(st.Settings().Get(setting.LimitNames))
+		for _, key := range st.Lease().Owned(a.Who) {
+			if n := st.Lease().Name(key); n.Registered || n.State == lease.Held {
+				spare--
+			}
+		}
+	})
+	return max(0, spare)
+}
+
 // ListedRoom is a room that the actor may know of.
 type ListedRoom struct {
 	record.Room
@@ -110,6 +125,23 @@ func (a Actor) RoomsNamed(names []string) (all []ListedRoom) {
 		}
 	})
 	return all
+}
+
+// Heir returns the person with whom a user can share a room that no other operator with access runs. That is the longest
+// other member who has a key and access, and is neither muted nor a bot. It is empty if there is none, or if the user
+// is not the room's only operator.
+func Heir(st *fsm.State, name string, operator id.Identity) id.Identity {
+	otherWithAccess := func(who id.Identity) bool { return who != operator && !st.Unlisted(who) }
+	operators := st.Rooms().Operators(name)
+	if !slices.Contains(operators, operator) || slices.ContainsFunc(operators, otherWithAccess) {
+		return ""
+	}
+	heir, _ := st.Rooms().Longest(name, func(who id.Identity) bool {
+		_, isBot := st.Bots().Get(who)
+		_, muted := st.Barred(name, ban.Mute, who)
+		return otherWithAccess(who) && !who.Guest() && !isBot && !muted
+	})
+	return heir
 }
 
 // onlyInvited reports whether a user has an invitation to a room, and no other right to know of it.
