@@ -104,7 +104,7 @@ func (h *hook) run(ctx context.Context, nodes *sshclient.Nodes) (err error) {
 	return cmp.Or(explain(<-ended), err)
 }
 
-// serve joins the rooms, and then answers posts until ctx ends.
+// serve registers the name and joins the rooms, and then answers posts until ctx ends.
 func (h *hook) serve(ctx context.Context, c *client.Client, l net.Listener) error {
 	offer := client.Request{Do: "offer"}
 	var hello client.Event
@@ -112,9 +112,13 @@ func (h *hook) serve(ctx context.Context, c *client.Client, l net.Listener) erro
 		break
 	}
 	c.Send(offer, nil)
+	// The name comes first, because an invitation needs it, and so does a room for registered users.
+	if err := registerName(ctx, c, hello); isRefusal(err) {
+		fmt.Fprintf(h.errs, "The name %s may pass to another user while the webhook is stopped, because the webhook cannot register it. %v\n", hello.Nick, err)
+	}
 	for _, room := range h.rooms {
 		if _, err := c.Do(ctx, client.Request{Do: "join", Room: room}); err != nil {
-			return cli.Failf("", "%s cannot join %s: %v", hello.Nick, room, err)
+			return joinError(hello.Nick, room, err)
 		}
 	}
 	handler := webhook.New(c, hello, h.secret, h.rooms, h.errs)
@@ -122,8 +126,12 @@ func (h *hook) serve(ctx context.Context, c *client.Client, l net.Listener) erro
 	defer running.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+	sharer := newRoomSharer(c, h.rooms, h.errs)
+	sharer.observe(hello)
+	running.Go(func() { sharer.run(ctx) })
 	running.Go(func() {
 		for e := range c.Events(ctx) {
+			sharer.observe(e)
 			if e.Event == "hello" {
 				handler.SetLimits(e)
 				c.Send(offer, nil)

@@ -1,0 +1,45 @@
+package bridge
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"moniker/sshfront/bot/client"
+)
+
+func TestRoomSharerRetriesAtABoundedRateAndLogsOnce(t *testing.T) {
+	for name, c := range map[string]struct {
+		during client.Event // comes during each check
+		want   int
+	}{
+		"messages":        {client.Event{Event: "message", Room: "#ops"}, 2},
+		"joins elsewhere": {client.Event{Event: "joined", Room: "#other"}, 2},
+		"joins":           {client.Event{Event: "joined", Room: "#ops"}, 100},
+		"deops":           {client.Event{Event: "room taken", Room: "#ops"}, 100},
+		"older node":      {client.Event{Event: "hello"}, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var s *roomSharer
+			var log strings.Builder
+			tries := 0
+			s = newRoomSharer(requesterFunc(func(r client.Request) (client.Event, error) {
+				if r.Do == "rooms" {
+					return client.Event{Places: []client.Place{{Room: "#ops", Heir: "alice"}, {Room: "#other", Heir: "bob"}}}, nil
+				}
+				tries++
+				s.observe(c.during)
+				return client.Event{}, &client.Error{Text: "You are muted."}
+			}), []string{"#ops"}, &log)
+			s.observe(client.Event{Event: "hello", Requests: []string{"rooms"}})
+			ctx, stop := context.WithTimeout(t.Context(), 100*time.Second-1)
+			defer stop()
+			s.run(ctx)
+			if tries != c.want || strings.Count(log.String(), "You are muted.") != 1 {
+				t.Errorf("%s: %d tries, want %d. The log has:\n%s", name, tries, c.want, &log)
+			}
+		})
+	}
+}
