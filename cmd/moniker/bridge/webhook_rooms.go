@@ -8,11 +8,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"moniker/sshfront/bot/client"
 	"moniker/sshfront/record"
 )
 
 const (
+	checkBurst       = 5           // checks without a pause, so that the first person runs a room at once
 	minCheckInterval = time.Second // so that users who come and go do not use up the bot's rate limit
 	maxCheckInterval = time.Minute // a bot gets no event when a mute or the allowlist changes
 )
@@ -52,7 +55,8 @@ func (s *roomSharer) observe(e client.Event) {
 
 // run checks the rooms until ctx ends.
 func (s *roomSharer) run(ctx context.Context) {
-	for {
+	pace := rate.NewLimiter(rate.Every(minCheckInterval), checkBurst)
+	for pace.Wait(ctx) == nil {
 		select {
 		case <-ctx.Done():
 			return
@@ -61,11 +65,6 @@ func (s *roomSharer) run(ctx context.Context) {
 		}
 		if s.canList.Load() {
 			s.check(ctx)
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(minCheckInterval):
 		}
 	}
 }

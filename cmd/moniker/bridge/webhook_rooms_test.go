@@ -17,8 +17,8 @@ func TestRoomSharerRetriesAtABoundedRateAndLogsOnce(t *testing.T) {
 	}{
 		"messages":        {client.Event{Event: "message", Room: "#ops"}, 2},
 		"joins elsewhere": {client.Event{Event: "joined", Room: "#other"}, 2},
-		"joins":           {client.Event{Event: "joined", Room: "#ops"}, 100},
-		"deops":           {client.Event{Event: "room taken", Room: "#ops"}, 100},
+		"joins":           {client.Event{Event: "joined", Room: "#ops"}, checkBurst + 99},
+		"deops":           {client.Event{Event: "room taken", Room: "#ops"}, checkBurst + 99},
 		"older node":      {client.Event{Event: "hello"}, 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
