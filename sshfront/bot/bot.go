@@ -12,6 +12,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/id"
+	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
@@ -169,7 +170,10 @@ func (b *link) greeting(at id.Event, first *request) greeting {
 		Event: hello, Version: Version, ID: record.ID(at), Node: b.host.NodeName, Nick: b.name, Owner: b.client.Identity(),
 		Person: first.Person, Ignored: first.ignored, Requests: kindNames(), MaxText: b.host.TextLimit(), MaxLines: host.MaxRows,
 	}
-	b.host.View(func(st *fsm.State) { g.Motd = st.Settings().Motd().Text })
+	b.host.View(func(st *fsm.State) {
+		g.Motd = st.Settings().Motd().Text
+		g.MaxTopic = int(st.Settings().Get(setting.LimitTopic))
+	})
 	return g
 }
 

@@ -91,6 +91,7 @@ type greeting struct {
 	Requests []string `json:"requests"` // that this node knows
 	MaxText  int      `json:"max_text"` // characters in a message
 	MaxLines int      `json:"max_lines"`
+	MaxTopic int      `json:"max_topic"` // characters
 	Motd     string   `json:"motd,omitempty"`
 }
 

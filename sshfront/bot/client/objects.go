@@ -93,6 +93,7 @@ type Event struct {
 	Requests []string `json:"requests"`
 	MaxText  int      `json:"max_text"`
 	MaxLines int      `json:"max_lines"`
+	MaxTopic int      `json:"max_topic"` // 0 from a node of release 0.3.0
 	Motd     string   `json:"motd"`
 	Person   bool     `json:"person"`
 

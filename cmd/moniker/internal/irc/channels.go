@@ -178,8 +178,7 @@ func (s *session) joinChannel(l line, channel string, hasKey bool) {
 		return
 	}
 	if hasKey && !s.exists(channel) {
-		s.reply("475", channel, "Cannot join with a key") // clients replace this text with their own
-		s.notice("", "Not joined, because moniker has no channel keys, and a new room is open to every user. "+
+		s.reply("475", channel, "Not joined, because moniker has no channel keys, and a new room is open to every user. "+
 			"To make a private room: /join "+channel+" without a key, then /mode "+channel+" +i")
 		return
 	}

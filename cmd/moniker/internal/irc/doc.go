@@ -16,9 +16,10 @@
 //
 //	server.go      accepts connections
 //	wire.go        reads and writes lines
-//	register.go    capabilities, the password, and the login
+//	register.go    capabilities, the password, and the login; support.go has the limits
 //	session.go     the loop, and the table of commands
-//	response.go    tags, batches and labels, and the numerics of refusals
+//	response.go    tags, batches and labels
+//	refusals.go    the numerics and reasons of refusals
 //	outage.go      shows that no node serves
 //	names.go       names and hosts in both directions, and the pieces of a long text
 //	text.go        formatting codes, CTCP, and the mark of a NOTICE
@@ -27,7 +28,7 @@
 //	messages.go    PRIVMSG, NOTICE, TAGMSG, REDACT; multiline.go has BATCH
 //	show.go        messages, edits, deletions and reactions become lines; msgid.go has their ids
 //	channels.go    JOIN, PART, TOPIC, NAMES, LIST, INVITE, KICK; modes.go has MODE
-//	users.go       NICK, AWAY, WHO, WHOIS, ISON
+//	users.go       NICK, AWAY, WHO, WHOIS, WHOWAS, ISON, USERHOST, and the modes of users
 //	slash.go       MONIKER, which runs moniker's own slash commands
 //	consent.go     questions before an act destroys or publishes messages
 //	history.go     CHATHISTORY

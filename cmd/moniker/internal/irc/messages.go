@@ -115,6 +115,7 @@ func (s *session) say(l line, target, body string) {
 		s.giveBack("Perhaps not sent to "+target, r.Room, text)
 		return
 	case err != nil && l.Command == "NOTICE": // it may get no error, so that two programs cannot answer each other for ever
+		s.countIfUnseen()
 		s.notice(fold(r.Room), "Not sent: "+s.reasonFor(r, err))
 		return
 	case err != nil:

@@ -135,25 +135,3 @@ func (s *session) listBans(l line, channel string, mutes bool) {
 		s.reply("368", channel, "End of channel ban list")
 	}
 }
-
-// userMode knows B for bots. Clients set i by themselves, and it changes nothing.
-func (s *session) userMode(l line) {
-	u, found := s.lookUp(toName(l.param(0)))
-	switch change := l.param(1); {
-	case !found:
-		s.reply("401", l.param(0), "No such nick")
-	case u.Owner != s.owner:
-		s.reply("502", "Cannot change the modes of other users")
-	case change == "" && u.Bot:
-		s.reply("221", "+B")
-	case change == "":
-		s.reply("221", "+")
-	case change == "+B", change == "-B":
-		if _, ok := s.ask(l, client.Request{Do: "offer", Bot: new(change == "+B")}); ok {
-			s.bot = change == "+B"
-			s.send(from(s.self(), "MODE", s.nick(), change))
-		}
-	case strings.Trim(change, "+-i") != "":
-		s.reply("501", "Unknown MODE flag")
-	}
-}

@@ -30,7 +30,8 @@ const (
 	capTime      = "server-time"
 )
 
-// The bounds of a message of several lines, at which clients split it. They are those of a cluster by default.
+// The bounds of a message of several lines, at which clients split it. They are those of a cluster by default, because
+// CAP comes before the login.
 const (
 	maxBatchBytes = 4000
 	maxBatchLines = 60
@@ -42,8 +43,8 @@ const passwordTime = 30 * time.Second
 func capabilities() map[string]string {
 	return map[string]string{
 		capBatch: "", capEcho: "", capHistory: "", capHosts: "", capLabels: "", capMarker: "", capRedaction: "", capTags: "", capTime: "",
-		capMultiline:   fmt.Sprintf("max-bytes=%d,max-lines=%d", maxBatchBytes, maxBatchLines),
-		"multi-prefix": "", "sasl": "PLAIN",
+		capMultiline: fmt.Sprintf("max-bytes=%d,max-lines=%d", maxBatchBytes, maxBatchLines),
+		"cap-notify": "", "multi-prefix": "", "sasl": "PLAIN",
 	}
 }
 
@@ -54,6 +55,7 @@ type registration struct {
 	negotiating    bool // it has not sent CAP END yet
 	sasl           bool // it has begun AUTHENTICATE
 	proof          string
+	known          bool   // the password was right
 	onKnown        func() // called when the password is right
 }
 
@@ -122,7 +124,7 @@ func (s *session) authenticate(l line) {
 		data, _ := base64.StdEncoding.DecodeString(r.proof + strings.TrimPrefix(word, "+"))
 		if parts := strings.Split(string(data), "\x00"); len(parts) == 3 && s.server.accepts(parts[2]) {
 			r.password = parts[2]
-			s.reply("900", "*", parts[1], "You are now logged in")
+			s.reply("900", "*", parts[1], "The password is right. The account is ignored, because your SSH key logs you in")
 			s.reply("903", "SASL authentication successful")
 		} else {
 			s.reply("904", "SASL authentication failed")
@@ -147,6 +149,7 @@ func (s *session) register() {
 		s.end(errors.New("the password is wrong"))
 		return
 	}
+	r.known = true
 	r.onKnown()
 	hello, err := s.logIn(cmp.Or(s.server.Cluster.Nick, toName(r.nick)))
 	switch code, why := codeOf(err); {
@@ -154,6 +157,7 @@ func (s *session) register() {
 		s.welcome(hello)
 	case s.server.Cluster.Nick == "" && nickNumeric(code) != "":
 		s.reply(nickNumeric(code), r.nick, why)
+		s.explain(nickNumeric(code), r.nick, why)
 		r.nick = ""
 	case nickNumeric(code) != "":
 		s.notice("", "To log in under another name, start moniker irc with that before the @.")
@@ -193,12 +197,7 @@ func (s *session) welcome(hello client.Event) {
 	s.reply("001", "Welcome to moniker, "+s.self())
 	s.reply("002", "Your host is "+serverName+", a bridge to the node "+hello.Node)
 	s.reply("003", "Slash commands of moniker: /quote MONIKER help")
-	s.reply("004", serverName, "moniker", "Bi", "Rbimnoqst", "boq")
-	const supported = "are supported by this server"
-	s.reply("005", "AWAYLEN=120", "BOT=B", "CASEMAPPING=ascii", "CHANMODES=bq,,,Rimnst", "CHANNELLEN=128", "CHANTYPES=#",
-		fmt.Sprint("CHATHISTORY=", maxHistory), "MODES=4", "MSGREFTYPES=msgid,timestamp", supported)
-	s.reply("005", "CLIENTTAGDENY=*,-reply,-draft/reply,-draft/react,-draft/unreact", "NETWORK=moniker", "NICKLEN=128", "PREFIX=(o)@", "TOPICLEN=300",
-		"TARGMAX=JOIN:,KICK:,LIST:,NAMES:,NOTICE:,PART:,PRIVMSG:,WHOIS:1", "UTF8ONLY", supported)
+	s.showSupport(hello)
 	s.showMotd(line{})
 	conversations, _ := s.cluster.All(s.ctx, client.Request{Do: "conversations"})
 	s.recallPartners(conversations.Places) // before the lists, whose nicks depend on it

@@ -39,6 +39,7 @@ type session struct {
 	outage  outage
 	out     response
 	handled atomic.Int64 // lines
+	hungUp  atomic.Bool  // the input has ended, so the client may see no more answers
 
 	caps         map[string]bool
 	registration registration
@@ -54,7 +55,7 @@ type session struct {
 	positions               map[place]*position
 	markers                 markers
 	consent                 consent
-	unsent                  int        // lines that the end of the session has stopped
+	unsent                  int        // lines that the end of the session has stopped, or whose refusal came too late
 	draft                   *draft     // the message of several lines that the client is sending
 	edits                   []string   // the msgids of the last edits
 	sent                    []id.Event // messages that the client has shown itself, and whose events are still to come
@@ -107,8 +108,9 @@ func commands() map[string]command {
 		"AWAY":     {run: (*session).away},
 		"WHO":      {run: (*session).who},
 		"WHOIS":    {run: (*session).whois},
+		"WHOWAS":   {run: (*session).whoWas},
 		"ISON":     {run: (*session).isOn, params: 1},
-		"USERHOST": {run: (*session).isOn, params: 1},
+		"USERHOST": {run: (*session).userHost, params: 1},
 		"MOTD":     {run: (*session).showMotd},
 		"MONIKER":  {run: (*session).slash},
 	}
@@ -130,11 +132,12 @@ func (srv *Server) serve(ctx context.Context, conn io.ReadWriteCloser, known fun
 	defer close(closed)
 	s.running.Go(func() {
 		s.wire.read(s.ctx.Done(), lines)
+		s.hungUp.Store(true)
 		s.linger()
 	})
 	s.running.Go(func() { s.watch(closed) })
 	s.loop(lines)
-	if s.cluster != nil {
+	if s.registration.known {
 		s.giveBackWaiting(lines)
 	}
 	if s.unsent > 0 && srv.Unsent != nil {
@@ -210,6 +213,7 @@ func (s *session) handle(table map[string]command, l line) {
 	if s.caps[capLabels] {
 		s.out.label = l.tag("label")
 	}
+	s.out.toAct = s.cluster != nil && (isAct(l) || l.Command == "BATCH")
 	defer s.finishResponse()
 	c, known := table[l.Command]
 	switch loggedIn := s.cluster != nil; {
@@ -225,7 +229,7 @@ func (s *session) handle(table map[string]command, l line) {
 	case !loggedIn && (!known || c.when == afterLogin):
 		s.reply("451", "You have not registered")
 	case !known:
-		s.reply("421", l.Command, "Unknown command")
+		s.reply("421", l.Command, "Unknown command. To list the commands of moniker: /quote MONIKER help")
 	case loggedIn && c.when == beforeLogin:
 		s.reply("462", "You may not reregister")
 	case len(l.Params) < c.params:

@@ -134,6 +134,7 @@ func (s *session) runCommand(l line, place, command string) {
 	case code == "", code == "not in room", code == "other owner", code == codeConfirm:
 		s.refused(l, r, err)
 	default:
+		s.countIfUnseen()
 		s.notice(fold(r.Room), why)
 	}
 }

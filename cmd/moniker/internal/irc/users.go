@@ -3,7 +3,6 @@ package irc
 import (
 	"cmp"
 	"path"
-	"slices"
 	"strings"
 	"time"
 
@@ -17,10 +16,7 @@ func (s *session) changeNick(l line) {
 	case s.cluster == nil:
 		s.registration.nick = wanted
 	default:
-		_, err := s.cluster.Do(s.ctx, client.Request{Do: "nick", Nick: toName(wanted)})
-		if code, why := codeOf(err); code != "" {
-			s.reply(cmp.Or(nickNumeric(code), "432"), wanted, why)
-		} else {
+		if _, ok := s.ask(l, client.Request{Do: "nick", Nick: toName(wanted)}); ok {
 			s.catchUp("")
 		}
 	}
@@ -59,24 +55,48 @@ func (s *session) showAway(name string) bool {
 	return away
 }
 
+// nickOf returns the nick by which the client knows the owner of a name.
+func (s *session) nickOf(u client.User) string {
+	if u.Owner == s.owner {
+		return toNick(u.Nick)
+	}
+	return toNick(s.shownName(u.Nick, u.Owner))
+}
+
 // whois does not change where private messages go, because clients send it by themselves.
 func (s *session) whois(l line) {
-	if len(l.Params) == 0 {
+	asked := cmp.Or(l.param(1), l.param(0)) // the first of two is a server
+	if asked == "" {
 		s.reply("431", "No nickname given")
 		return
 	}
-	asked := l.Params[len(l.Params)-1]
-	defer s.reply("318", asked, "End of /WHOIS list")
-	if r := s.requestIn("whois", asked); r.To == "" && r.ToOwner != "" {
-		s.reply("311", asked, userName, hostOf(r.ToOwner), "*", "is known by the key "+r.ToOwner)
+	for nick := range strings.SplitSeq(asked, ",") {
+		s.whoisOne(l, nick)
+	}
+	s.reply("318", asked, "End of /WHOIS list")
+}
+
+func (s *session) whoisOne(l line, nick string) {
+	if owner := s.roster.ownerApart(toName(nick)); owner != "" {
+		name, _, _ := strings.Cut(toName(nick), "[")
+		if u, _ := s.lookUp(name); u.Owner == owner {
+			s.showUser(nick, u)
+		} else {
+			s.reply("311", nick, userName, hostOf(owner), "*", "is known by the key "+owner)
+		}
 		return
 	}
-	found, ok := s.ask(l, client.Request{Do: "whois", Nick: toName(asked)})
-	if !ok || len(found.Users) == 0 {
-		return
+	found, _ := s.ask(l, client.Request{Do: "whois", Nick: toName(nick)})
+	for _, u := range found.Users {
+		s.showUser(toNick(u.Nick), u)
+		if shown := s.nickOf(u); shown != toNick(u.Nick) {
+			s.reply("320", toNick(u.Nick), "is another user than the one whom you know by this nick, and is shown as "+shown)
+		}
 	}
-	u := found.Users[0]
-	nick := toNick(u.Nick)
+}
+
+// showUser sends the lines of WHOIS about a user.
+func (s *session) showUser(nick string, u client.User) {
 	s.reply("311", nick, userName, hostOf(u.Owner), "*", cmp.Or(u.Bio, u.Nick))
 	for i, room := range u.Rooms {
 		if s.roster.channels[room][u.Owner] {
@@ -108,6 +128,22 @@ func (s *session) whois(l line) {
 	s.reply("320", nick, "is known by the key "+cmp.Or(u.Key, u.Owner))
 }
 
+// whoWas shows users who have left and still own their name. irssi sends it by itself after a WHOIS that finds no user.
+func (s *session) whoWas(l line) {
+	if l.param(0) == "" {
+		s.reply("431", "No nickname given")
+		return
+	}
+	for nick := range strings.SplitSeq(l.param(0), ",") {
+		if u, found := s.lookUp(toName(nick)); found && len(u.Sessions) == 0 {
+			s.reply("314", toNick(u.Nick), userName, hostOf(u.Owner), "*", cmp.Or(u.Bio, u.Nick))
+		} else {
+			s.reply("406", nick, "No user who has left owns this name")
+		}
+	}
+	s.reply("369", l.param(0), "End of WHOWAS")
+}
+
 // matches reports whether a name fits a mask with * and ?.
 func matches(mask, name string) bool {
 	is, _ := path.Match(strings.NewReplacer(`\`, `\\`, "[", `\[`).Replace(fold(mask)), fold(name))
@@ -116,6 +152,10 @@ func matches(mask, name string) bool {
 
 func (s *session) who(l line) {
 	mask := cmp.Or(l.param(0), "*")
+	defer s.reply("315", mask, "End of /WHO list")
+	if l.param(1) == "o" { // it asks for IRC operators
+		return
+	}
 	channel := "*"
 	r := client.Request{Do: "who"}
 	if isChannel(mask) {
@@ -123,48 +163,91 @@ func (s *session) who(l line) {
 		r = client.Request{Do: "members", Room: mask}
 		mask = "*"
 	}
-	found, _ := s.cluster.All(s.ctx, r)
+	found, err := s.cluster.All(s.ctx, r)
+	if err != nil && s.exists(r.Room) { // an empty list would say that it has no members
+		s.refused(l, r, err)
+	}
 	for _, u := range found.Users {
 		flags := "H"
 		if u.AwayMS != nil {
 			flags = "G"
 		}
-		if u.Bot {
-			flags += "B"
-		}
 		if u.Operator {
 			flags += "@"
 		}
-		nick := toNick(u.Nick)
-		if u.Owner != s.owner {
-			nick = toNick(s.shownName(u.Nick, u.Owner))
+		if u.Bot {
+			flags += "B"
 		}
-		if matches(mask, toNick(u.Nick)) || matches(mask, nick) {
-			s.reply("352", channel, userName, hostOf(u.Owner), serverName, nick, flags, "0 "+u.Nick)
+		nick, host := s.nickOf(u), hostOf(u.Owner)
+		if matches(mask, toNick(u.Nick)) || matches(mask, nick) || mask == host {
+			s.reply("352", channel, userName, host, serverName, nick, flags, "0 "+u.Nick)
 		}
 	}
-	s.reply("315", cmp.Or(l.param(0), "*"), "End of /WHO list")
 }
 
-// isOn answers ISON and USERHOST.
-func (s *session) isOn(l line) {
+func (s *session) isOn(l line) { s.listConnected(l, "303", s.nickOf) }
+
+func (s *session) userHost(l line) {
+	s.listConnected(l, "302", func(u client.User) string {
+		sign := "+"
+		if u.AwayMS != nil {
+			sign = "-"
+		}
+		return s.nickOf(u) + "=" + sign + userName + "@" + hostOf(u.Owner)
+	})
+}
+
+// listConnected answers with an entry for each connected user whose nick is in a line.
+func (s *session) listConnected(l line, numeric string, entry func(client.User) string) {
+	asked := map[string]bool{}
+	for nick := range strings.FieldsSeq(strings.Join(l.Params, " ")) {
+		asked[fold(toName(nick))] = true
+	}
 	found, _ := s.cluster.All(s.ctx, client.Request{Do: "who"})
-	asked, numeric := strings.Fields(fold(strings.Join(l.Params, " "))), "303"
 	var entries []string
 	for _, u := range found.Users {
-		entry := toNick(u.Nick)
-		if !slices.Contains(asked, fold(entry)) {
-			continue
+		if asked[fold(toName(s.nickOf(u)))] {
+			entries = append(entries, entry(u))
 		}
-		if l.Command == "USERHOST" && u.AwayMS == nil {
-			entry += "=+" + userName + "@" + hostOf(u.Owner)
-		} else if l.Command == "USERHOST" {
-			entry += "=-" + userName + "@" + hostOf(u.Owner)
+	}
+	for _, p := range pieces(strings.Join(entries, " "), maxBody-len(encode(fromServer(numeric, s.nick(), "")))) {
+		s.reply(numeric, strings.TrimSpace(p.text))
+	}
+}
+
+// userMode shows or changes the modes of the user. The only one is B, for bots.
+func (s *session) userMode(l line) {
+	name := toName(l.param(0))
+	u, found := s.lookUp(name)
+	switch {
+	case !found && s.roster.ownerApart(name) == "":
+		s.reply("401", l.param(0), "No user has that name.")
+		return
+	case u.Owner != s.owner:
+		s.reply("502", "Cannot see or change the modes of other users")
+		return
+	}
+	sign, change := "+", ""
+	for _, r := range l.param(1) {
+		switch r {
+		case '+', '-':
+			sign = string(r)
+		case 'B':
+			change = sign + "B"
 		}
-		entries = append(entries, entry)
 	}
-	if l.Command == "USERHOST" {
-		numeric = "302"
+	if strings.Trim(l.param(1), "+-Biw") != "" { // clients ask for i and w by themselves, and the answer shows that they are not set
+		s.reply("501", "The only mode of a user is B, for bots")
 	}
-	s.reply(numeric, strings.Join(entries, " "))
+	switch {
+	case change != "":
+		if _, ok := s.ask(l, client.Request{Do: "offer", Bot: new(change == "+B")}); ok {
+			s.bot = change == "+B"
+			s.send(from(s.self(), "MODE", s.nick(), change))
+		}
+	case u.Bot:
+		s.reply("221", "+B")
+	default:
+		s.reply("221", "+")
+	}
 }
