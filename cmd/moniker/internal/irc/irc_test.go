@@ -50,7 +50,7 @@ func TestNickIsRefusedWithTheTrueReason(t *testing.T) {
 	bob.sends("NICK [bob]")
 	bob.until(" 432 * [bob] ")
 	bob.sync("NICK bob")
-	bob.does("NICK ALICE", "433 bob ALICE :...", "NOTICE bob :ALICE belongs to another key...")
+	bob.does("NICK ALICE", "433 bob ALICE :...")
 	bob.does("NICK admin", "432 bob admin :admin is reserved for the server...")
 	bob.does("NICK _4|2", ":bob NICK :_4|2")
 	alice.gets(":bob JOIN #lobby", ":bob NICK :_4|2")
@@ -69,9 +69,9 @@ func TestChannels(t *testing.T) {
 	n := startNode(t)
 	alice, bob := n.logIn("alice"), n.logIn("bob")
 	alice.does("JOIN #Ops,ops,#a%b", ":bob JOIN #lobby", ":alice JOIN #ops", "353 alice = #ops :@alice", "366 ...",
-		"403 alice ops ...", "NOTICE alice :...begins with #.", "476 alice #a%b ...", "NOTICE alice :#a%b: ...")
+		"403 alice ops ...", "476 alice #a%b ...", "NOTICE alice :#a%b: ...")
 	alice.does("TOPIC #ops :\x02cake\x02", ":alice TOPIC #ops :cake")
-	bob.does("PRIVMSG #ops,#none,ghost :hi", "404 bob #ops :You are not in #ops.", "403 bob #none ...", "401 bob ghost ...", "NOTICE bob :...ghost...")
+	bob.does("PRIVMSG #ops,#none,ghost :hi", "404 bob #ops :You are not in #ops.", "403 bob #none ...", "401 bob ghost ...")
 	bob.does("PART #ops", "442 bob #ops ...")
 	bob.does("LIST #o*", "321 ...", "322 bob #ops 1 :cake", "323 ...")
 	bob.does("JOIN #ops", ":bob JOIN #ops", "332 bob #ops :cake", "333 bob #ops alice ...", "353 bob = #ops :@alice bob", "366 ...")
@@ -102,7 +102,7 @@ func TestModeration(t *testing.T) {
 	alice.does("KICK #ops bob :bob", ":alice KICK #ops bob :bob")
 	alice.does("KICK #ops bob", "441 alice bob #ops ...")
 	bob.sync()
-	bob.does("JOIN #ops", "473 bob #ops ...", "NOTICE bob :#ops: That room is private...")
+	bob.does("JOIN #ops", "473 bob #ops ...")
 	bob.does("TOPIC #ops", "403 bob #ops ...")
 	alice.does("INVITE bob #ops", "341 alice bob #ops")
 	bob.gets(":alice INVITE bob :#ops")
@@ -257,9 +257,10 @@ func TestPrivateMessagesNeverGoToALaterOwner(t *testing.T) {
 	} {
 		alice.does(line, "... is another user now. ... "+apart)
 	}
-	for _, line := range []string{"reply secret", "#vault r secret", `#vault "msg" bob secret`, "#vault ｍsg bob secret", `msg "bob" secret`} {
+	for _, line := range []string{"reply secret", "#vault r secret", `#vault "msg" bob secret`, "#vault ｍsg bob secret"} {
 		alice.does("MONIKER "+line, "... :...")
 	}
+	alice.does(`MONIKER msg "bob" secret`, "401 ...", "NOTICE alice :...cannot be in a name...")
 	mallory.gets()
 	alice.does("MONIKER @bob history", "NOTICE alice :... private <bob> hi")
 	alice.does("INVITE "+apart+" #vault", "341 ...")

@@ -3,19 +3,21 @@ package irc
 import (
 	"cmp"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 
 	"moniker/sshfront/bot/client"
 )
 
-// noSuchChannel needs no notice, because clients have the same words.
-const noSuchChannel = "No such channel"
+// plainReasons matches reasons that say no more than their numeric. If one is reworded, it only costs a needless notice.
+var plainReasons = regexp.MustCompile(`^(No such channel.*|is an unknown mode|That room is private.*|` +
+	`Nobody has the name \S+|\S+ belongs to another key, and its owner is here\.)$`)
 
 // explain repeats a reason as a notice, if clients such as irssi show their own words for its numeric.
 func (s *session) explain(numeric, subject, reason string) {
 	replaced := []string{"401", "403", "405", "433", "437", "471", "472", "473", "474", "475", "476"}
-	if !slices.Contains(replaced, numeric) || reason == noSuchChannel {
+	if !slices.Contains(replaced, numeric) || plainReasons.MatchString(reason) {
 		return
 	}
 	if !strings.Contains(reason, subject) {
@@ -77,7 +79,7 @@ func (s *session) refused(l line, r client.Request, err error) {
 	case r.Do == "join": // irssi sends no further JOIN until an error has begun with the channel
 		s.reply(s.joinNumeric(code, r.Room), target, text)
 	case (code == "not in room" || code == "bad request") && r.Room != "" && !s.exists(r.Room):
-		s.reply("403", target, noSuchChannel)
+		s.reply("403", target, "No such channel")
 	case writes && code == "too long":
 		s.reply("417", "Not sent. "+text)
 	case writes && code != "unknown":

@@ -221,7 +221,7 @@ func (s *session) userMode(l line) {
 	u, found := s.lookUp(name)
 	switch {
 	case !found && s.roster.ownerApart(name) == "":
-		s.reply("401", l.param(0), "No user has that name.")
+		s.reply("401", l.param(0), "Nobody has the name "+name+".")
 		return
 	case u.Owner != s.owner:
 		s.reply("502", "Cannot see or change the modes of other users")

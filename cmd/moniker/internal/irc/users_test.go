@@ -49,8 +49,8 @@ func limitIn(t *testing.T, tokens map[string]string, name string) int {
 	return n
 }
 
-// batchOf returns a message to the lobby. tag is added to each of its rows but the first.
-func batchOf(tag string, rows ...string) string {
+// lobbyBatch returns a message to the lobby. tag is added to each of its rows but the first.
+func lobbyBatch(tag string, rows ...string) string {
 	return "BATCH +x draft/multiline #lobby\r\n@batch=x PRIVMSG #lobby :" + strings.Join(rows, "\r\n@batch=x"+tag+" PRIVMSG #lobby :") + "\r\nBATCH -x"
 }
 
@@ -70,13 +70,13 @@ func TestAdvertisedLimitsAreTheRealOnes(t *testing.T) {
 	}{
 		{"AWAYLEN", func(n int) string { return "AWAY :" + han(n) }, " 306 ", " 400 "},
 		{"TOPICLEN", func(n int) string { return "TOPIC #ops :" + han(n) }, " TOPIC #ops ", " 400 "},
-		{"KICKLEN", func(n int) string { return "KICK #ops bob :" + x(n) }, " KICK #ops ", " 400 "},
+		{"KICKLEN", func(n int) string { return "KICK #ops bob :" + x(n) }, "xxx…", " 400 "},
 		{"CHANNELLEN", func(n int) string { return "JOIN #" + han((n-1)/3) + x((n-1)%3) }, " JOIN ", " 476 "},
 		{"NICKLEN", func(n int) string { return "NICK _4" + x(n-2) }, " NICK ", " 432 "},
 		{"NICKLEN", func(n int) string { return "NICK " + han(n-len("_")) }, " NICK ", " 432 "},
-		{"max-lines", func(n int) string { return batchOf("", numbered("%d", 0, n)...) }, " PRIVMSG ", "MAX_LINES"},
+		{"max-lines", func(n int) string { return lobbyBatch("", numbered("%d", 0, n)...) }, " PRIVMSG ", "MAX_LINES"},
 		{"max-bytes", func(n int) string {
-			return batchOf(";draft/multiline-concat", strings.Fields(strings.Repeat(x(400)+" ", n/400)+x(n%400))...)
+			return lobbyBatch(";draft/multiline-concat", strings.Fields(strings.Repeat(x(400)+" ", n/400)+x(n%400))...)
 		}, " PRIVMSG ", "MAX_BYTES"},
 	} {
 		alice.sync("CAP REQ :echo-message cap-notify")
@@ -142,7 +142,7 @@ func TestReasonsThatClientsHideComeAsNotices(t *testing.T) {
 	bob.does("NICK a1ice", "433 bob a1ice :...", "NOTICE bob :...alice...")
 	bob.does("PRIVMSG a1ice :hi", "401 bob a1ice :...", "NOTICE bob :...looks like it...")
 	bob.does("JOIN #0ps", "476 bob #0ps :...", "NOTICE bob :...#ops...")
-	bob.does("WHOIS ghost", "401 ...", "318 ...")
+	bob.does("WHOIS a1ice", "401 ...", "318 ...")
 	bob.does("PART #none", "403 bob #none :No such channel")
 	alice.does("MODE #ops -o alice", "400 alice MODE :...", "NOTICE #ops :...operator...")
 	n.connect("carol", "a1ice").until("NOTICE * :a1ice")

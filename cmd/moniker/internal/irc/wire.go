@@ -116,7 +116,7 @@ func (w *wire) write(all ...ircmsg.Message) {
 	_, _ = w.conn.Write(out) // the reader notices the end
 }
 
-// encode returns exactly one line, whatever the parameters are. It cuts what is too long.
+// encode returns exactly one line, whatever the parameters are. It cuts a line that is too long, and marks the cut.
 func encode(m ircmsg.Message) []byte {
 	params := make([]string, len(m.Params))
 	for i, p := range m.Params {
@@ -132,7 +132,11 @@ func encode(m ircmsg.Message) []byte {
 		params[i] = p
 	}
 	m.Params = params
-	out, _ := m.LineBytesStrict(false, maxBody) // nil for a bad source or tag, which names.go does not make
+	out, err := m.LineBytesStrict(false, maxBody) // nil for a bad source or tag, which names.go does not make
+	if err == ircmsg.ErrorBodyTooLong {
+		const end = "…\r\n"
+		out = append(bytes.ToValidUTF8(out[:len(out)-len(end)], nil), end...)
+	}
 	return out
 }
 
