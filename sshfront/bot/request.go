@@ -202,8 +202,10 @@ func (b *link) refusedBy(a fsm.Answer) error {
 		return b.refuse(notThere, j.step.missing, 0)
 	case a.Code == fsm.NotThere && j.isArchived():
 		return b.refuse(errorOf(fsm.TooOld), "Only recent messages can be edited, answered or reacted to.", 0)
+	case a.Code == fsm.NoKey && j.Do == "ban":
+		return b.refuse(notAllowed, "That user is a guest, and a ban would not keep them out. Kick or mute them.", 0)
 	case a.Code == fsm.TooLong && j.Do != doSay:
-		return b.refuse(tooLong, fmt.Sprintf("The text holds %d characters.", about.Limit), 0)
+		return b.refuse(tooLong, fmt.Sprintf("The text can have at most %d characters.", about.Limit), 0)
 	}
 	return b.refuse(errorOf(a.Code), j.step.change.Explain(b.user.Texts().Refused(a)), about.Wait.Milliseconds())
 }

@@ -178,7 +178,7 @@ func (s *session) joinChannel(l line, channel string, hasKey bool) {
 		return
 	}
 	if hasKey && !s.exists(channel) {
-		s.reply("475", channel, "Not joined, because moniker has no channel keys, and a new room is open to every user. "+
+		s.reply("475", channel, "Not joined, because moniker has no channel keys. A private room needs an invitation, and a new room is open to every user. "+
 			"To make a private room: /join "+channel+" without a key, then /mode "+channel+" +i")
 		return
 	}
@@ -188,8 +188,17 @@ func (s *session) joinChannel(l line, channel string, hasKey bool) {
 	}
 }
 
+// noPartingWords begins the text about the words of a PART or a QUIT.
+const noPartingWords = "Your parting words were not sent, because moniker shows none: "
+
+// part reports the same parting words only once, because many clients add their own to each PART.
 func (s *session) part(l line) {
+	before := len(s.roster.channels)
 	s.eachChannel(l.param(0), func(channel string) { s.leave(l, channel) })
+	if words := l.param(1); words != "" && len(s.roster.channels) < before && !slices.Contains(s.partings, words) {
+		s.partings = append(s.partings, words)
+		s.notice("", noPartingWords+words)
+	}
 }
 
 // leave leaves a room. If that is refused, it puts the client into the channel again, because a client may have
@@ -244,6 +253,9 @@ func (s *session) names(l line) {
 	for channel := range strings.SplitSeq(l.param(0), ",") {
 		p := s.placeOf(channel)
 		s.listNames(p.Room, p.Private)
+		if p.Room != "" && !p.Joined {
+			s.notice("", "Only members see who is in "+p.Room+".")
+		}
 	}
 	s.reply("366", l.param(0), "End of /NAMES list")
 }
@@ -251,6 +263,9 @@ func (s *session) names(l line) {
 func (s *session) list(l line) {
 	found, _ := s.cluster.All(s.ctx, client.Request{Do: "rooms"})
 	wanted := strings.Split(cmp.Or(l.param(0), "*"), ",")
+	if len(l.Params) > 1 || strings.ContainsAny(l.param(0), "<>!") {
+		s.notice("", "LIST has no filters here, only names and masks such as #dev*.")
+	}
 	s.reply("321", "Channel", "Users  Name")
 	for _, p := range found.Places {
 		if slices.ContainsFunc(wanted, func(mask string) bool { return matches(mask, p.Room) }) {
@@ -289,21 +304,4 @@ func (s *session) inviteTo(l line, channel, nick string) {
 	}
 	s.reply("341", nick, channel)
 	s.showAnswer(fold(channel), answer)
-}
-
-// kick takes one channel, or one for each user.
-func (s *session) kick(l line) {
-	channels, users := strings.Split(l.param(0), ","), strings.Split(l.param(1), ",")
-	if len(channels) > 1 && len(channels) != len(users) {
-		s.reply("461", "KICK", "Name one channel, or one for each user")
-		return
-	}
-	reason, _, _ := toText(l.param(2))
-	for i, user := range users {
-		s.eachChannel(channels[min(i, len(channels)-1)], func(channel string) {
-			if _, ok := s.change(l, client.Request{Do: "kick", Room: channel, Nick: toName(user), Reason: reason}); ok {
-				s.matchMembers(fold(channel)) // no event comes of a user who is ignored
-			}
-		})
-	}
 }

@@ -27,7 +27,8 @@
 //	events.go      events become lines
 //	messages.go    PRIVMSG, NOTICE, TAGMSG, REDACT; multiline.go has BATCH
 //	show.go        messages, edits, deletions and reactions become lines; msgid.go has their ids
-//	channels.go    JOIN, PART, TOPIC, NAMES, LIST, INVITE, KICK; modes.go has MODE
+//	channels.go    JOIN, PART, TOPIC, NAMES, LIST, INVITE; modes.go has MODE
+//	moderation.go  KICK, bans, mutes and operators
 //	users.go       NICK, AWAY, WHO, WHOIS, WHOWAS, ISON, USERHOST, and the modes of users
 //	slash.go       MONIKER, which runs moniker's own slash commands
 //	consent.go     questions before an act destroys or publishes messages

@@ -108,7 +108,7 @@ func TestModeration(t *testing.T) {
 	bob.gets(":alice INVITE bob :#ops")
 	_, host, _ := strings.Cut(strings.Fields(bob.sync("JOIN #ops")[0])[0], "@")
 	alice.sync()
-	alice.does("MODE #ops +b *!*@*", "696 alice #ops b *!*@* ...")
+	alice.does("MODE #ops +b *!*@*", "696 alice #ops b *!*@* ...", "NOTICE #ops :...no patterns...")
 	alice.does("MODE #ops +b *!*user@"+host, ":alice KICK #ops bob :banned", ":alice MODE #ops +b ...")
 	alice.does("MODE #ops b", "367 alice #ops bob!*@"+host+" alice ...", "368 ...")
 	bob.sync()

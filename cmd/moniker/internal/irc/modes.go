@@ -1,11 +1,17 @@
 package irc
 
 import (
-	"cmp"
+	"slices"
 	"strings"
 
 	"moniker/sshfront/bot/client"
 	"moniker/sshfront/record"
+)
+
+// The letters of channel modes that the bridge announces.
+const (
+	listModes = "bq"
+	flagModes = "Rimnst"
 )
 
 // modeOf returns the change of modes that an event is, or "".
@@ -19,7 +25,7 @@ func modeOf(event string) string {
 // is both for invited users and secret.
 func slashFor(change string) string {
 	return map[string]string{
-		"+i": "/private", "+s": "/private", "-i": "/open",
+		"+i": "/private", "-i": "/open",
 		"+m": "/readonly", "-m": "/readonly off", "+R": "/registered", "-R": "/registered off",
 	}[change]
 }
@@ -27,6 +33,71 @@ func slashFor(change string) string {
 // requestFor returns the request for a change of one mode of a user, or "".
 func requestFor(change string) string {
 	return map[string]string{"+o": "op", "-o": "deop", "+b": "ban", "-b": "unban", "+q": "mute", "-q": "unmute"}[change]
+}
+
+// modeChange is one letter of a MODE line.
+type modeChange struct {
+	mode  string // the sign and the letter
+	param string
+}
+
+func (c modeChange) letter() string { return c.mode[1:] }
+
+func (c modeChange) adds() bool { return c.mode[0] == '+' }
+
+// String returns the change as a user types it.
+func (c modeChange) String() string { return strings.TrimSpace(c.mode + " " + c.param) }
+
+// isLacking reports whether moniker has no such change. +n and +t always hold.
+func (c modeChange) isLacking() bool {
+	return slashFor(c.mode) == "" && requestFor(c.mode) == "" && c.mode != "+n" && c.mode != "+t"
+}
+
+// parseModes returns the changes of a MODE line, and the words that belong to none. It also knows the common letters
+// that moniker lacks, so that a key is never taken for a nick. It stops after another letter, and after one whose
+// parameter is missing, because irssi sends +k room as +kroom to a server without keys.
+func parseModes(letters string, params []string) (all []modeChange, extra []string) {
+	letters = strings.Replace(letters, "+ki", "+ik", 1) // so that irssi's +ki KEY closes the room
+	sign := "+"
+	for i, r := range letters {
+		c := modeChange{mode: sign + string(r)}
+		switch {
+		case r == '+' || r == '-':
+			sign = string(r)
+			continue
+		case len(params) > 0 && (strings.ContainsRune("Ibehkoqv", r) || c.mode == "+l"):
+			c.param, params = params[0], params[1:]
+		case !strings.ContainsRune(listModes+flagModes+"op", r) && c.mode != "-l":
+			return append(all, c), append(strings.Fields(letters[i+len(c.letter()):]), params...)
+		}
+		all = slices.Compact(append(all, c))
+	}
+	return all, params
+}
+
+// whyLacking returns the reason for refusing a change, and what the user can do instead.
+func whyLacking(c modeChange, channel string) string {
+	closeIt := " To hide " + channel + " and let only invited users in: /mode " + channel + " +i"
+	switch c.letter() {
+	case "k":
+		return "moniker has no channel keys." + closeIt
+	case "s", "p":
+		if c.adds() {
+			return "only a private room is secret." + closeIt
+		}
+		return "a private room is always secret. To open it and its messages to everybody: /mode " + channel + " -i"
+	case "v", "h":
+		return "moniker has no rank below operator. Under +m only operators write. To mute one user: /mode " + channel + " +q NICK"
+	case "t":
+		return "only operators can set a topic in moniker."
+	case "n":
+		return "only members can write in a room."
+	case "l":
+		return "a room has no limit of its own."
+	case "e", "I":
+		return "moniker has no lists of exceptions."
+	}
+	return "moniker has no such mode."
 }
 
 func (s *session) mode(l line) {
@@ -38,40 +109,49 @@ func (s *session) mode(l line) {
 	switch {
 	case p.Room == "":
 		s.reply("403", l.param(0), "No such channel")
-		return
-	case len(l.Params) == 1:
+	case l.param(1) == "":
 		s.showModes(p)
-		return
+	default:
+		s.changeModes(l, p)
 	}
-	sign := "+"
-	args := l.Params[2:]
-	listed := ""
-	for _, r := range l.param(1) {
-		switch letter := string(r); {
-		case r == '+' || r == '-':
-			sign = letter
-		case requestFor(sign+letter) != "" && len(args) > 0:
-			s.changeUser(l, p.Room, sign+letter, args[0])
-			args = args[1:]
-		case r == 'b' || r == 'q':
-			if !strings.Contains(listed, letter) {
-				listed += letter
-				s.listBans(l, p.Room, r == 'q')
+}
+
+// changeModes does or refuses each change of a MODE line.
+func (s *session) changeModes(l line, p client.Place) {
+	changes, extra := parseModes(l.param(1), l.Params[2:])
+	has := func(mode string) bool { return slices.Contains(changes, modeChange{mode: mode}) }
+	implied := "-s"
+	if has("+i") || (p.Private && !has("-i")) {
+		implied = "+s"
+	}
+	changes = slices.DeleteFunc(changes, func(c modeChange) bool { return c.mode == implied })
+	partial := len(extra) > 0 || slices.ContainsFunc(changes, modeChange.isLacking)
+	listed := map[string]bool{}
+	for _, c := range changes {
+		notDone := c.String() + " was not done, because "
+		switch {
+		case c.isLacking():
+			if !strings.Contains(flagModes, c.letter()) {
+				s.reply("472", c.letter(), "is an unknown mode")
 			}
-		case r == 'o':
+			s.notice(p.Room, c.mode+" was not done, because "+whyLacking(c, p.Room))
+		case isAct(l) && s.consent.hasAsked(): // the rest of the line must not answer the question
+			s.notice(p.Room, notDone+"of that question.")
+		case c.mode == "-i" && partial: // as in -i+k, which is meant to keep the room closed
+			s.notice(p.Room, notDone+"it opens the room to everybody, and a part of the line cannot be done.")
+		case slashFor(c.mode) != "":
+			s.changeRoom(l, p, slashFor(c.mode))
+		case c.param != "":
+			s.changeUser(l, p.Room, c)
+		case c.letter() == "o":
 			s.reply("461", "MODE", "Not enough parameters")
-		case slashFor(sign+letter) != "":
-			s.changeRoom(l, p, slashFor(sign+letter))
-		case r == 's': // in IRC, -s leaves a channel closed
-			s.notice(p.Room, "-s changes nothing, because a private room is always secret. To open it and its messages to everybody: /mode "+p.Room+" -i")
-		case sign == "+" && (r == 'n' || r == 't'): // they always hold
-		default:
-			s.reply("472", letter, "is no mode that can be changed here")
-			return // it is not known which parameters belong to it
+		case requestFor(c.mode) != "" && !listed[c.letter()]:
+			listed[c.letter()] = true
+			s.listBans(l, p.Room, c.letter() == "q")
 		}
-		if isAct(l) && s.consent.hasAsked() { // the rest of the line must not answer the question
-			return
-		}
+	}
+	if len(extra) > 0 {
+		s.notice(p.Room, "The rest of the line was not done, because its meaning is not clear: "+strings.Join(extra, " "))
 	}
 }
 
@@ -97,41 +177,9 @@ func (s *session) changeRoom(l line, p client.Place, command string) {
 	switch code, text := codeOf(err); {
 	case err == nil:
 		s.catchUp(answer.ID)
-	case code == "", code == "not in room", code == codeConfirm:
-		s.refused(l, r, err)
-	default:
+	case code == "refused" && !s.roster.channels[p.Room][s.owner]: // a slash command has one code for all reasons
 		s.reply("482", p.Room, text)
-	}
-}
-
-// changeUser makes an operator, a ban or a mute, or ends that.
-func (s *session) changeUser(l line, channel, change, mask string) {
-	user, one := userInMask(mask)
-	if !one {
-		s.reply("696", channel, change[1:], mask, "Name one user, by their nick or their host. moniker has no patterns.")
-		return
-	}
-	answer, ok := s.change(l, client.Request{Do: requestFor(change), Room: channel, Nick: user})
-	if ok && change[1] != 'o' { // only the user whom it is about gets an event
-		m := from(s.self(), "MODE", channel, change, mask)
-		m.SetTag("msgid", answer.ID)
-		s.send(m)
-	}
-}
-
-func (s *session) listBans(l line, channel string, mutes bool) {
-	found, ok := s.ask(l, client.Request{Do: "bans", Room: channel})
-	for _, b := range found.Bans {
-		entry := []string{toNick(b.Nick) + "!*@" + hostOf(b.Owner), cmp.Or(toNick(b.ByNick), serverName), number(b.Time.Unix())}
-		if b.Mute && mutes {
-			s.reply("728", append([]string{channel, "q"}, entry...)...)
-		} else if !b.Mute && !mutes {
-			s.reply("367", append([]string{channel}, entry...)...)
-		}
-	}
-	if ok && mutes {
-		s.reply("729", channel, "q", "End of channel quiet list")
-	} else if ok {
-		s.reply("368", channel, "End of channel ban list")
+	default:
+		s.refused(l, r, err)
 	}
 }

@@ -85,18 +85,30 @@ func hostOf(owner string) string {
 
 func maskOf(name, owner string) string { return toNick(name) + "!" + userName + "@" + hostOf(owner) }
 
-// userInMask returns the name or the beginning of a key that the mask of a ban means. It reports false for a mask
-// that may match several users.
-func userInMask(mask string) (string, bool) {
-	rest, host, _ := strings.Cut(mask, "@")
-	nick, _, _ := strings.Cut(rest, "!")
-	switch {
-	case len(host) == hostSize && !strings.ContainsAny(host, "*?"):
-		return keyPrefix + strings.NewReplacer("-", "+", "_", "/").Replace(host), true
-	case nick != "" && !strings.ContainsAny(nick, "*?"):
-		return toName(nick), true
+// hostPattern matches the results of hostOf.
+var hostPattern = regexp.MustCompile(`^([\w-]{` + number(hostSize) + `}|guest-[0-9a-f]{10})$`)
+
+// keyIn returns the beginning of the key that a host shows.
+func keyIn(host string) string {
+	return keyPrefix + strings.NewReplacer("-", "+", "_", "/").Replace(host)
+}
+
+// userInMask returns the name and the host in the mask of a ban. One of them may be "". It reports false for a mask
+// that may match several users, or that can match none.
+func userInMask(mask string) (name, host string, ok bool) {
+	rest, host, hasHost := strings.Cut(mask, "@")
+	nick, user, hasUser := strings.Cut(rest, "!")
+	if hasHost && !hasUser && matches(nick, userName) { // USER@HOST
+		nick = ""
 	}
-	return "", false
+	if nick == "*" {
+		nick = ""
+	}
+	if host == "*" {
+		host = ""
+	}
+	ok = nick+host != "" && !strings.ContainsAny(nick, "*?") && (user == "" || matches(user, userName)) && (host == "" || hostPattern.MatchString(host))
+	return toName(nick), host, ok
 }
 
 // piece is a part of a message that fits into a line.

@@ -16,7 +16,7 @@ var plainReasons = regexp.MustCompile(`^(No such channel.*|is an unknown mode|Th
 
 // explain repeats a reason as a notice, if clients such as irssi show their own words for its numeric.
 func (s *session) explain(numeric, subject, reason string) {
-	replaced := []string{"401", "403", "405", "433", "437", "471", "472", "473", "474", "475", "476"}
+	replaced := []string{"401", "403", "405", "433", "437", "471", "473", "474", "475", "476"}
 	if !slices.Contains(replaced, numeric) || plainReasons.MatchString(reason) {
 		return
 	}
@@ -88,7 +88,7 @@ func (s *session) refused(l line, r client.Request, err error) {
 		s.reply("442", target, text)
 	case code == "not there" && r.Do != "unban" && r.Do != "unmute":
 		s.reply("441", user, target, text)
-	case code == "exists" && r.Do == "invite":
+	case code == "exists" && r.Do == "invite" && s.roster.has(fold(r.Room), s.roster.meant(r.Nick)): // another user may only be invited
 		s.reply("443", user, target, text)
 	case code == "not operator":
 		s.reply("482", target, text)

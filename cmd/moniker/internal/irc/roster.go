@@ -2,8 +2,13 @@ package irc
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"strings"
 )
+
+// maxFormer is how many users the roster remembers after they have left all lists, so that their hosts can be banned.
+const maxFormer = 1000
 
 // roster mirrors the client's lists of channels and users. IRC knows a user by one nick, and moniker by an owner that
 // may have several names.
@@ -13,10 +18,11 @@ type roster struct {
 	owners   map[string]string          // by the folded name
 	partners map[string]string          // the owner that private messages to a folded name go to
 	topics   map[string]string          // by the channel
+	former   []string                   // the owners who have left all lists, the latest last
 }
 
 func newRoster() roster {
-	return roster{map[string]map[string]bool{}, map[string]string{}, map[string]string{}, map[string]string{}, map[string]string{}}
+	return roster{map[string]map[string]bool{}, map[string]string{}, map[string]string{}, map[string]string{}, map[string]string{}, nil}
 }
 
 // apart returns a name that tells a user from another one with the same name. Private messages to it go to that user.
@@ -96,8 +102,12 @@ func (r *roster) remove(channel, owner string) {
 	}
 	if !elsewhere {
 		r.forget(owner)
+		r.former = append(r.former[max(0, len(r.former)+1-maxFormer):], owner)
 	}
 }
+
+// seen returns the owners who are listed, or were lately.
+func (r *roster) seen() []string { return append(slices.Sorted(maps.Keys(r.names)), r.former...) }
 
 // drop removes a channel.
 func (r *roster) drop(channel string) {

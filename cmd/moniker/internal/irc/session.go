@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"strconv"
 	"strings"
@@ -59,6 +60,7 @@ type session struct {
 	draft                   *draft     // the message of several lines that the client is sending
 	edits                   []string   // the msgids of the last edits
 	sent                    []id.Event // messages that the client has shown itself, and whose events are still to come
+	partings                []string   // the words of PART that were reported as not sent
 }
 
 // command is an entry in the table of commands.
@@ -149,7 +151,7 @@ func (srv *Server) serve(ctx context.Context, conn io.ReadWriteCloser, known fun
 		why = errors.New("moniker irc has stopped")
 	}
 	s.wire.write(from("", "ERROR", "Closing link: "+why.Error()))
-	if why == errQuit || ctx.Err() != nil {
+	if errors.Is(why, errQuit) || ctx.Err() != nil {
 		return nil
 	}
 	return why
@@ -325,14 +327,18 @@ func (s *session) ping(l line) {
 
 func (s *session) pong(l line) { s.receipts.confirm(l.Params) }
 
-func (s *session) quit(_ line) {
+func (s *session) quit(l line) {
 	if s.cluster != nil {
 		s.receipts.flush() // a program that quits on a command never gets to the PING, and must not get the command again
 		ctx, cancel := context.WithTimeout(s.ctx, goodbyeTime)
 		defer cancel()
 		_, _ = s.cluster.Do(ctx, client.Request{Do: "quit"}) // without it the session counts as lost
 	}
-	s.end(errQuit)
+	why := errQuit
+	if l.param(0) != "" {
+		why = fmt.Errorf("%w. %s", errQuit, noPartingWords+l.param(0))
+	}
+	s.end(why)
 }
 
 func number[T int | int64](n T) string { return strconv.FormatInt(int64(n), 10) }

@@ -87,7 +87,7 @@ func (s *session) slashPart(l line, place, room, parting string) {
 	case room != "" && parting == "":
 		s.leave(l, room)
 	case isChannel(room):
-		s.notice("", "Your parting words were not sent, because moniker shows none: "+parting)
+		s.notice("", noPartingWords+parting)
 		s.leave(l, room)
 	default:
 		s.notice(fold(place), "Not done. To leave a room: /quote MONIKER #ROOM part")

@@ -16,7 +16,6 @@ const maxTokens = 13 // of one line of ISUPPORT
 
 // showSupport sends the modes and the limits.
 func (s *session) showSupport(hello client.Event) {
-	const listModes, flagModes = "bq", "Rimnst"
 	topic, _ := setting.Define(setting.LimitTopic)
 	tokens := []string{
 		"AWAYLEN=" + number(presence.MaxText),

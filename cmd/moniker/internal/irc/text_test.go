@@ -130,7 +130,7 @@ func TestGuestsShareNoHost(t *testing.T) {
 	if hostOf("guest:1") == hostOf("guest:2") {
 		t.Error("irssi would give the window of one guest to the other")
 	}
-	if user, _ := userInMask(maskOf("gus", "guest:1")); user != "gus" {
+	if user, _, _ := userInMask(maskOf("gus", "guest:1")); user != "gus" {
 		t.Errorf("the mask of a guest means %q", user)
 	}
 }
