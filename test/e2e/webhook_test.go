@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -24,13 +25,35 @@ func postJSON(url, body string) int {
 	return answer.StatusCode
 }
 
+// runningWebhook is a process of moniker webhook.
+type runningWebhook struct {
+	*rig.Process
+	args        []string
+	secret, url string
+}
+
+// startWebhook starts a webhook for #ops, which connects to n1.
+func startWebhook(t *testing.T, d *demo) runningWebhook {
+	t.Helper()
+	addr, secretFile := ports.FreeAddr(t), filepath.Join(d.base, "secret")
+	line := []string{"webhook", "alerts@n1,n2,n3", "-F", d.keylessConfig(t), "-i", d.key(t, "alerts"),
+		"--room", "ops", "--listen", addr, "--secret-file", secretFile}
+	hook := d.startNode(t, "Listening on http://"+addr, append([]string{program}, line...)...)
+	saved, _ := os.ReadFile(secretFile)
+	secret := strings.TrimSpace(string(saved))
+	return runningWebhook{hook, line, secret, "http://" + addr + "/" + secret}
+}
+
 // startAlertmanager starts Alertmanager with the configuration of the manual, and returns its URL for alerts. Only the
-// webhook's URL and the intervals differ.
-func startAlertmanager(t *testing.T, d *demo, webhook string) string {
+// webhook's URL differs, and the times that are given as in "group_wait: 1s".
+func startAlertmanager(t *testing.T, d *demo, webhook string, times ...string) string {
 	t.Helper()
 	_, config, _ := strings.Cut(readShipped(t, "docs/webhooks.md"), "```yaml\n")
 	config, _, _ = strings.Cut(config, "```")
-	config = strings.NewReplacer("http://127.0.0.1:8065/SECRET", webhook, "30s", "100ms", "5m", "1s").Replace(config)
+	config = strings.ReplaceAll(config, "http://127.0.0.1:8065/SECRET", webhook)
+	for _, line := range times {
+		config = regexp.MustCompile(strings.Fields(line)[0]+".*").ReplaceAllString(config, line)
+	}
 	if !strings.Contains(config, webhook) {
 		t.Fatalf("the manual's configuration has another URL:\n%s", config)
 	}
@@ -50,14 +73,8 @@ func TestAlertmanagerPostsThroughTheWebhookWhileItsNodeIsKilled(t *testing.T) {
 	alice.say("/join #ops")
 	alice.waitForPrompt("#ops alice>")
 
-	addr, secretFile := ports.FreeAddr(t), filepath.Join(d.base, "secret")
-	line := []string{"webhook", "alerts@n1,n2,n3", "-F", d.keylessConfig(t), "-i", d.key(t, "alerts"),
-		"--room", "ops", "--listen", addr, "--secret-file", secretFile}
-	hook := d.startNode(t, "Listening on http://"+addr, append([]string{program}, line...)...)
-	saved, _ := os.ReadFile(secretFile)
-	secret := strings.TrimSpace(string(saved))
-	url := "http://" + addr + "/" + secret
-	alerts := startAlertmanager(t, d, url)
+	hook := startWebhook(t, d)
+	alerts := startAlertmanager(t, d, hook.url, "group_wait: 100ms", "group_interval: 1s")
 	alertUntil := func(end time.Time) {
 		body := fmt.Sprintf(`[{"labels":{"alertname":"DiskFull"},"annotations":{"summary":"*db1* has < 5%% free"},
 			"startsAt":"2020-01-01T00:00:00Z","endsAt":%q}]`, end.Format(time.RFC3339Nano))
@@ -75,7 +92,7 @@ func TestAlertmanagerPostsThroughTheWebhookWhileItsNodeIsKilled(t *testing.T) {
 
 	alice.say("/ban alerts")
 	alice.waitFor("banned", waitMax)
-	if status := postJSON(url, `{"text":"again"}`); status != http.StatusForbidden {
+	if status := postJSON(hook.url, `{"text":"again"}`); status != http.StatusForbidden {
 		t.Errorf("a post after a ban has the status %d", status)
 	}
 	if text := alice.text(); strings.Count(text, "[FIRING:1] DiskFull") != 1 || strings.Count(text, "[RESOLVED]") != 1 {
@@ -84,8 +101,8 @@ func TestAlertmanagerPostsThroughTheWebhookWhileItsNodeIsKilled(t *testing.T) {
 	if err := hook.Stop(syscall.SIGTERM, waitMax); err != nil || hook.Exit() != exitDone {
 		t.Errorf("exit status %d after SIGTERM, %v: %s", hook.Exit(), err, &hook.Err)
 	}
-	if hook.Out.Has(secret) || hook.Err.Has(secret) {
+	if hook.Out.Has(hook.secret) || hook.Err.Has(hook.secret) {
 		t.Errorf("the secret is in the output: %s%s", &hook.Out, &hook.Err)
 	}
-	moniker(t, d.env, line...).Want(t, 1, "alerts cannot join #ops")
+	moniker(t, d.env, hook.args...).Want(t, 1, "alerts cannot join #ops")
 }
