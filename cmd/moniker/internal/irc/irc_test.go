@@ -184,7 +184,7 @@ func TestRepliesReactionsAndDeletions(t *testing.T) {
 	alice.does("REDACT #ops "+question, ":alice REDACT #ops "+question, ":alice REDACT #ops "+tag(edited, "msgid"))
 	alice.does("REDACT #ops "+question, "FAIL REDACT UNKNOWN_MSGID ...")
 	carol.gets(":bob NOTICE #ops :Monday? (edited)", "NOTICE #ops :A message of bob was deleted by alice.")
-	alice.does("@+reply="+question+" PRIVMSG #ops :late", "NOTICE #ops :Sent, but not as a reply...", ":alice PRIVMSG #ops :late")
+	alice.does("@+reply="+question+" PRIVMSG #ops :late", ":alice PRIVMSG #ops :late", "NOTICE #ops :Sent, but not as a reply...")
 	alice.does("@label=two NAMES #ops", "BATCH +... labeled-response", "353 ...", "366 ...", "BATCH -...")
 	alice.does("@label=three PONG x", "ACK")
 }

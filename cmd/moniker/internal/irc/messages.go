@@ -78,6 +78,7 @@ func checkMessage(target, body string) *objection {
 func (s *session) object(l line, why *objection) {
 	switch {
 	case l.Command == "NOTICE":
+		s.countIfUnseen()
 		s.notice(fold(why.target), why.text)
 	case why.target == "":
 		s.reply(why.numeric, why.text)
@@ -101,6 +102,11 @@ func (s *session) say(l line, target, body string) {
 	if !r.Verbatim {
 		r.Text = s.roster.withNames(r.Text)
 	}
+	s.post(l, target, r)
+}
+
+// post makes the request of a message, and answers its line. It reports whether the cluster has taken all of the text.
+func (s *session) post(l line, target string, r client.Request) (whole bool) {
 	text := r.Text
 	if l.Command == "NOTICE" {
 		r.Text = markNotice(text)
@@ -113,30 +119,46 @@ func (s *session) say(l line, target, body string) {
 	switch code, _ := codeOf(err); {
 	case err != nil && code == "": // the session ends
 		s.giveBack("Perhaps not sent to "+target, r.Room, text)
-		return
+		return false
+	case code == "too long" && l.Command == "NOTICE" && halves(text) != nil:
+		return s.postInHalves(l, target, r, text)
 	case err != nil && l.Command == "NOTICE": // it may get no error, so that two programs cannot answer each other for ever
 		s.countIfUnseen()
 		s.notice(fold(r.Room), "Not sent: "+s.reasonFor(r, err))
-		return
+		return false
 	case err != nil:
 		s.refused(l, r, err)
-		return
-	case l.Command == "MONIKER": // the client has not shown it
+		return false
+	case l.Command == "MONIKER", s.caps[capEcho]: // the client has not shown it
 		s.catchUp(answer.ID)
-	case !s.caps[capEcho]:
+	default:
 		s.sent = append(s.sent, eventID(answer.ID))
-	case s.out.label != "":
-		s.catchUp(answer.ID)
 	}
 	if r.ReplyTo == "" && answered(l) != "" {
 		s.notice(fold(r.Room), "Sent, but not as a reply, because that message cannot be answered there.")
 	}
 	if r.Room == "" && l.Command == "NOTICE" { // the note that a user is away is an automatic answer
-		return
+		return true
 	}
 	if answer.Text != "" && (r.To == "" || !s.showAway(r.To)) {
 		s.notice(fold(r.Room), answer.Text)
 	}
+	return true
+}
+
+// postInHalves sends a notice as two messages, because its mark may take a text past the limits of one.
+func (s *session) postInHalves(l line, target string, r client.Request, text string) (whole bool) {
+	r.Verbatim = strings.Contains(text, "\n") // the cut may be in a block of code
+	for i, half := range halves(text) {
+		r.Text = half
+		if !s.post(l, target, r) {
+			if i > 0 {
+				s.notice(fold(r.Room), "Only the beginning of that notice was sent.")
+			}
+			return false
+		}
+	}
+	return true
 }
 
 // answered returns the msgid that a line answers or reacts to, or "".
@@ -163,6 +185,7 @@ func (s *session) react(l line, do string) {
 		return
 	}
 	if answer, ok := s.ask(l, r); ok && s.caps[capEcho] {
+		s.out.reactedIn = s.canonical(l.param(0), nil)
 		s.catchUp(answer.ID)
 	} else if ok {
 		s.sent = append(s.sent, eventID(answer.ID))

@@ -1,6 +1,7 @@
 package irc_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -164,4 +165,53 @@ func TestMarkReadAnswersWithTheTruePosition(t *testing.T) {
 	alice.does(markAll, markerOf(plain))
 	alice.does("PONG received-2", markerOf(urgent))
 	alice.does("MARKREAD #ops", markerOf(urgent))
+}
+
+func TestNoticeAtTheLimitArrivesWhole(t *testing.T) {
+	n := startNode(t)
+	alice, bob := n.inRoom()
+	const sent, received = "NOTICE #ops :", ":alice NOTICE #ops :"
+	code := func(prefix string) []string {
+		return slices.Concat([]string{prefix + "```"}, numbered(prefix+"  row %d", 0, 58), []string{prefix + "```"})
+	}
+	alice.does(batchOf("#ops", code(sent)...))
+	bob.gets(code(received)...)
+
+	n.admin("setting", "set", "limit.text", "100", "--yes")
+	half := strings.Repeat("漢", 50)
+	alice.does(sent + half + half)
+	bob.gets(received+half, received+half)
+	alice.does(sent + strings.Repeat(" ", 99) + "x")
+	bob.gets(received + "...x")
+
+	alice.sync("MONIKER #ops slow 1h")
+	bob.sync()
+	bob.does(sent+half+half, "NOTICE #ops :Not sent: ...", "NOTICE #ops :Only the beginning ...")
+	bob.does(sent+half+half, "NOTICE #ops :Not sent: ...")
+	alice.gets(":bob NOTICE #ops :" + half)
+}
+
+func TestEchoComesBeforeTheNextAnswer(t *testing.T) {
+	alice := startNode(t).logIn("alice", "echo-message")
+	for range 20 {
+		alice.does("PRIVMSG #lobby :hi\r\nMOTD", ":alice PRIVMSG #lobby :hi", "422 ...")
+	}
+	alice.sends("PRIVMSG #lobby :bye", "QUIT")
+	alice.until("PRIVMSG #lobby :bye")
+}
+
+func TestReactionToOwnPrivateMessageIsEchoed(t *testing.T) {
+	n := startNode(t)
+	alice, bob := n.inRoom("echo-message", "message-tags")
+	own := tag(alice.sync("PRIVMSG bob :hi")[0], "msgid")
+	other := n.logIn("alice", "message-tags")
+	bob.sync()
+	for _, name := range []string{"+draft/react", "+draft/unreact"} {
+		echo := alice.does("@+reply="+own+";"+name+"=ok TAGMSG BOB", ":alice TAGMSG bob")[0]
+		if tag(echo, name) != "ok" || tag(echo, "+reply") != own {
+			t.Error(echo)
+		}
+		bob.gets(":alice TAGMSG bob")
+	}
+	other.gets()
 }

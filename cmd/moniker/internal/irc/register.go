@@ -55,6 +55,7 @@ type registration struct {
 	negotiating    bool // it has not sent CAP END yet
 	sasl           bool // it has begun AUTHENTICATE
 	proof          string
+	taken          string // the last nick that was refused because it has an owner
 	known          bool   // the password was right
 	onKnown        func() // called when the password is right
 }
@@ -156,15 +157,27 @@ func (s *session) register() {
 	case err == nil:
 		s.welcome(hello)
 	case s.server.Cluster.Nick == "" && nickNumeric(code) != "":
-		s.reply(nickNumeric(code), r.nick, why)
-		s.explain(nickNumeric(code), r.nick, why)
-		r.nick = ""
+		s.refuseLoginNick(nickNumeric(code), why)
 	case nickNumeric(code) != "":
 		s.notice("", "To log in under another name, start moniker irc with that before the @.")
 		fallthrough
 	default:
 		s.end(err)
 	}
+}
+
+// refuseLoginNick asks for another nick. Clients append a sign to a taken nick by themselves, and senpai shows only the
+// refusal of that second nick, so it has both reasons.
+func (s *session) refuseLoginNick(numeric, why string) {
+	r := &s.registration
+	if numeric == "433" {
+		r.taken = r.nick
+	} else if r.taken != "" && strings.HasPrefix(r.nick, r.taken) {
+		why = "The name " + r.taken + " is taken. Choose another nick. " + why
+	}
+	s.reply(numeric, r.nick, why)
+	s.explain(numeric, r.nick, why)
+	r.nick = ""
 }
 
 // logIn starts a client, and waits for its first hello.
@@ -195,7 +208,7 @@ func (s *session) welcome(hello client.Event) {
 	self, _ := s.lookUp(s.name)
 	s.bot = self.Bot
 	s.reply("001", "Welcome to moniker, "+s.self())
-	s.reply("002", "Your host is "+serverName+", a bridge to the node "+hello.Node)
+	s.reply("002", "Your host is "+serverName+", a bridge to the node "+hello.Node+", which runs moniker") // clients take the last word for the version
 	s.reply("003", "Slash commands of moniker: /quote MONIKER help")
 	s.showSupport(hello)
 	s.showMotd(line{})

@@ -15,6 +15,8 @@ type response struct {
 	batch   string // that is open
 	batches int
 	toAct   bool // the command is an act of the user, and not one that clients send by themselves
+
+	reactedIn string // the target of the command, if that is a reaction
 }
 
 // send sends a line without the tags that the client has not asked for.
@@ -62,6 +64,7 @@ func (s *session) finishResponse() {
 	label, all := s.out.label, s.out.lines
 	s.out.label, s.out.lines = "", nil
 	s.out.toAct = false
+	s.out.reactedIn = ""
 	if label == "" {
 		return
 	}

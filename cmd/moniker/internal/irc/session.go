@@ -228,10 +228,10 @@ func (s *session) handle(table map[string]command, l line) {
 	case !utf8.ValidString(strings.Join(l.Params, " ")):
 		s.fail(l.Command, "INVALID_UTF8", "Not done, because the line is not UTF-8. Set your client to UTF-8.")
 		s.draft.spoil()
-	case !loggedIn && (!known || c.when == afterLogin):
-		s.reply("451", "You have not registered")
-	case !known:
+	case !known: // also before the login, because clients try extensions then and hide only this error
 		s.reply("421", l.Command, "Unknown command. To list the commands of moniker: /quote MONIKER help")
+	case !loggedIn && c.when == afterLogin:
+		s.reply("451", "You have not registered")
 	case loggedIn && c.when == beforeLogin:
 		s.reply("462", "You may not reregister")
 	case len(l.Params) < c.params:

@@ -154,11 +154,18 @@ func (s *session) showDeletion(e client.Event) {
 
 // showReaction needs no notice for other clients, because a reaction is meant to be quiet.
 func (s *session) showReaction(e client.Event) {
-	if s.isEcho(e) || !s.caps[capTags] || (e.Private && e.Owner == s.owner && e.ToOwner == s.owner) { // the last does not name its conversation
+	if s.isEcho(e) || !s.caps[capTags] {
 		return
 	}
+	target := s.targetOf(e)
+	if e.Private && e.Owner == s.owner && e.ToOwner == s.owner { // the event does not name its conversation
+		target = s.out.reactedIn
+		if s.out.foreign || target == "" {
+			return
+		}
+	}
 	e.ReplyTo = e.Of
-	m, tag := tagged(e, about(e, s.authorOf(e), "TAGMSG", s.targetOf(e))), "+draft/react"
+	m, tag := tagged(e, about(e, s.authorOf(e), "TAGMSG", target)), "+draft/react"
 	if e.Event == record.Unreacted {
 		tag = "+draft/unreact"
 	}

@@ -2,7 +2,9 @@ package irc
 
 import (
 	"regexp"
+	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"moniker/sshfront/plain"
 	"moniker/sshfront/safe"
@@ -36,6 +38,21 @@ func markNotice(text string) string {
 		return text + "\n" + noticeMark
 	}
 	return text + " " + noticeMark
+}
+
+// halves cuts a text before its middle, at a line break if it can. It leaves out a blank part, and returns nil if the
+// text is too short.
+func halves(text string) []string {
+	text = plain.Text(text)
+	middle := len(text) / 2
+	if middle < utf8.UTFMax {
+		return nil
+	}
+	cut := strings.LastIndexByte(text[:middle], '\n') + 1
+	if cut == 0 {
+		cut = fitting(text, middle)
+	}
+	return slices.DeleteFunc([]string{text[:cut], text[cut:]}, isBlank)
 }
 
 // cutNoticeMark returns a stored text without the mark of a notice, and reports whether it had one.

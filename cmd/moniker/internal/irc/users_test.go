@@ -313,3 +313,28 @@ func TestLinesThatAreLostAfterAHangUpAreCounted(t *testing.T) {
 		}
 	}
 }
+
+func TestLoginOfAClientThatDoesNotWait(t *testing.T) {
+	n := startNode(t)
+	n.logIn("alice")
+	u := n.connect("carol", "alice")
+	u.sync()
+	u.does("METADATA * SUB x", "421 * METADATA ...")
+	u.does("NICK alice_", "432 * alice_ :The name alice is taken. ...cannot be first or last...")
+	u.does("NICK carol_", `432 * carol_ :"_" cannot be ...`)
+	u.sends("NICK carol")
+	welcome := u.until(" 004 ")
+	if version := strings.Fields(welcome[3])[4]; !strings.HasSuffix(welcome[1], " "+version) {
+		t.Errorf("002 does not end in the version of 004: %q", welcome)
+	}
+}
+
+func TestNoticeThatTheBridgeRefusesAfterAHangUpIsCounted(t *testing.T) {
+	slow := scriptedNode(func(client.Request) string {
+		<-time.After(time.Second)
+		return answerDone
+	})
+	if out, lost := sendAndHangUp(t, slow, "NOTICE @#ops :hi"); lost != 1 {
+		t.Errorf("%d lines are reported\n%s", lost, out)
+	}
+}
