@@ -118,3 +118,13 @@ func TestWebhookKeepsItsNameAndItsPrivateRoom(t *testing.T) {
 		hook.posts("under a "+name+" name", alice)
 	}
 }
+
+func TestWebhookThatIsNotLetInGivesOnlyThatReason(t *testing.T) {
+	d := startDemo(t)
+	d.change(t, "setting", "set", "registered", "1")
+	hook := opsHook{t: t, d: d, addr: ports.FreeAddr(t)}
+	r := moniker(t, d.env, hook.args("alerts")...).Want(t, 1, "Only users with a registered name")
+	if strings.Contains(r.Err, "cannot register") {
+		t.Errorf("got %s", r)
+	}
+}

@@ -111,6 +111,9 @@ func (h *hook) serve(ctx context.Context, c *client.Client, l net.Listener) erro
 	for hello = range c.Events(ctx) {
 		break
 	}
+	if hello.Event == "" {
+		return nil // the client has stopped, and Run says why
+	}
 	c.Send(offer, nil)
 	// The name comes first, because an invitation needs it, and so does a room for registered users.
 	if err := registerName(ctx, c, hello); isRefusal(err) {
