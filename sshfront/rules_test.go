@@ -736,10 +736,17 @@ func slowModeHolds(s *fronttest.Scene) {
 	v.Out.Clear()
 	v.Do(fronttest.CanSay, "second")
 	awaitWebhook(s)
-	v.Shows("slow mode")
 	if said := s.Said("ops"); !slices.Equal(said, []string{"first"}) {
 		s.Errorf("alice has said %q", said)
 	}
+	if s.Way.Name != "webhook" {
+		v.Shows("slow mode")
+		return
+	}
+	v.Hides("200") // its sender waits, and its log has the reason
+	s.As("bob", fsm.SetSlow{Room: "#ops"})
+	awaitWebhook(s)
+	v.Shows("200")
 }
 
 // A way refuses a text that is too long, or sends all of it in several messages.

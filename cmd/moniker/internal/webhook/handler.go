@@ -24,7 +24,10 @@ import (
 	"moniker/sshfront/safe"
 )
 
-const maxHeader = 16 << 10
+const (
+	maxHeader = 16 << 10
+	closeTime = 5 * time.Second // for the last answers, after the speakers have ended
+)
 
 // Client is the part of client.Client that a Handler uses.
 type Client interface {
@@ -79,10 +82,15 @@ func (h *Handler) Serve(ctx context.Context, l net.Listener) error {
 	defer running.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	running.Go(func() { h.speak(ctx) })
+	answering, giveUp := context.WithCancel(context.WithoutCancel(ctx))
+	running.Go(func() {
+		h.speak(ctx)
+		time.AfterFunc(closeTime, giveUp)
+	})
 	running.Go(func() {
 		<-ctx.Done()
-		_ = server.Shutdown(context.WithoutCancel(ctx)) // a request ends with its speaker, or after readTime
+		_ = server.Shutdown(answering)
+		server.Close()
 	})
 	if err := server.Serve(l); err != http.ErrServerClosed {
 		return err
@@ -149,7 +157,7 @@ func (h *Handler) post(w http.ResponseWriter, r *http.Request, s *speaker, text 
 		h.refuse(w, r, status, why)
 		return
 	}
-	if err := s.queue.await(r.Context(), p); err != nil { // the speaker logs what becomes of a queued post
+	if err := s.await(r.Context(), p); err != nil { // the speaker logs what becomes of a queued post
 		status, why := explain(err)
 		fail(w, status, why)
 		return

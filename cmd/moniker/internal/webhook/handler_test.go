@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
+	"time"
 
 	"moniker/sshfront/bot/client"
 )
@@ -195,6 +197,28 @@ func TestRefusedRequestsAreLogged(t *testing.T) {
 		f.wantLogged(3, "refused with 400")
 		f.wantLogged(1, "refused with 404")
 		f.wantLogged(0, path)
+	})
+}
+
+func TestUnreadAnswerDoesNotHoldUpAStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithCancel(t.Context())
+		l, ended := make(echoServer), make(chan error, 1)
+		go func() { ended <- New(nil, client.Event{}, path[1:], []string{"#ops"}, io.Discard).Serve(ctx, l) }()
+		sender, server := net.Pipe()
+		defer sender.Close()
+		l <- server
+		fmt.Fprint(sender, "GET / HTTP/1.0\r\n\r\n")
+		synctest.Wait()
+		stop()
+		select {
+		case err := <-ended:
+			if err != nil {
+				t.Error(err)
+			}
+		case <-time.After(time.Minute):
+			t.Error("the webhook has not stopped")
+		}
 	})
 }
 

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"moniker/sshfront/bot/client"
 )
 
 const (
@@ -23,7 +25,7 @@ var (
 
 // delayed is the error of a post that is still in its queue.
 type delayed struct {
-	cause error // the cluster's last refusal, or nil if it has not answered
+	cause *client.Error // the cluster's last refusal, or nil if it has not answered
 }
 
 // Error implements error.
@@ -185,7 +187,7 @@ func (q *queue) separate(m message) {
 }
 
 // postponed records why the cluster takes no message for now. It reports whether the queue was moving until then.
-func (q *queue) postponed(cause error) bool {
+func (q *queue) postponed(cause *client.Error) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	first := q.delay.cause == nil

@@ -149,7 +149,7 @@ func TestRoomLearnsOfPostsThatTheClusterHasRefused(t *testing.T) {
 }
 
 func TestPostOutlastsARefusalThatPasses(t *testing.T) {
-	for _, code := range []string{"slow mode", "unreachable", "session ended"} {
+	for _, code := range []string{"unreachable", "session ended"} {
 		inFixture(t, func(f *fixture) {
 			f.answer(func(_ context.Context, r client.Request) error {
 				if r.Room == "#ops" {
@@ -167,6 +167,22 @@ func TestPostOutlastsARefusalThatPasses(t *testing.T) {
 			f.wantSaid("#builds other room", "#ops a\nb")
 		})
 	}
+}
+
+func TestSenderWaitsThroughSlowModeAndAStopDoesNot(t *testing.T) {
+	inFixture(t, func(f *fixture) {
+		slow := &client.Error{Code: "slow mode", Text: "Why.", Wait: time.Hour}
+		f.refuse(slow)
+		time.AfterFunc(time.Minute, func() { f.refuse(nil) })
+		f.start(200, "a", "b")()
+		f.wantLogged(1, "#ops: posts wait. Why.")
+		f.wantSaid("#ops a\nb")
+
+		f.refuse(slow)
+		defer f.start(503, "c")()
+		f.stop()
+		f.wantLogged(1, "#ops: 1 post dropped")
+	})
 }
 
 func TestRefusedTextDoesNotCostItsNeighbours(t *testing.T) {

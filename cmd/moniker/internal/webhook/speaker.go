@@ -88,6 +88,18 @@ func (s *speaker) postpone(ctx context.Context, refusal *client.Error) {
 	}
 }
 
+// await returns the result of a post for its sender. Slow mode causes no error, because the retries would fill the
+// queue faster than it moves, and none of them would ever succeed.
+func (s *speaker) await(ctx context.Context, p *post) error {
+	for {
+		err := s.queue.await(ctx, p)
+		var d delayed
+		if !errors.As(err, &d) || d.cause == nil || d.cause.Code != "slow mode" {
+			return err
+		}
+	}
+}
+
 // drain returns when the queue is empty, or has not moved for answerTime.
 func (s *speaker) drain() {
 	for {
