@@ -15,11 +15,25 @@ import (
 	"moniker/test/rig"
 )
 
-// ircClient starts moniker irc for alice and a real IRC client, and types the commands that the manual has for that.
-func (d *demo) ircClient(t *testing.T, prompt string, line ...string) *terminal {
+// ircExample returns the first block of a language in docs/irc.md.
+func ircExample(t *testing.T, language string) string {
 	t.Helper()
-	address, file := ports.FreeAddr(t), filepath.Join(t.TempDir(), "password")
-	bridge := d.launch(t, program, "irc", "-F", d.path("ssh_config"), "--listen", address, "--password-file", file, "alice@n1,n2,n3")
+	_, block, found := strings.Cut(readShipped(t, "docs/irc.md"), "\n\n```"+language+"\n")
+	if !found {
+		t.Fatalf("the page has no example in %q", language)
+	}
+	block, _, _ = strings.Cut(block, "```")
+	return block
+}
+
+// ircBridge runs the first command of the manual until the test ends, and returns the password. Only the nodes, the
+// port and the password's file differ.
+func (d *demo) ircBridge(t *testing.T, address string) string {
+	t.Helper()
+	file := filepath.Join(d.base, "irc-password")
+	line := strings.Fields(strings.ReplaceAll(ircExample(t, ""), "chat1,chat2,chat3", "n1,n2,n3"))
+	line[0] = program
+	bridge := d.launch(t, append(line, "-F", d.path("ssh_config"), "--listen", address, "--password-file", file)...)
 	t.Cleanup(func() {
 		if err := interrupt(bridge); err != nil || bridge.Exit() != 0 {
 			t.Errorf("moniker irc ends with %d, %v: %s", bridge.Exit(), err, &bridge.Err)
@@ -27,20 +41,75 @@ func (d *demo) ircClient(t *testing.T, prompt string, line ...string) *terminal 
 	})
 	rig.Eventually(t, waitMax, "moniker irc listens", func() bool { return bridge.Out.Has("Connect your IRC client to " + address) })
 	password, err := os.ReadFile(file)
-	page, err2 := os.ReadFile("../../docs/irc.md")
-	_, block, found := strings.Cut(string(page), "```"+line[0]+"\n")
-	if err != nil || err2 != nil || !found {
-		t.Fatal(err, err2, found)
+	if err != nil {
+		t.Fatal(err)
 	}
-	block, _, _ = strings.Cut(block, "```")
-	block = strings.NewReplacer("6667", strings.TrimPrefix(address, "127.0.0.1:"), "PASSWORD", strings.TrimSpace(string(password))).Replace(block)
-	p := newPerson(t, "alice", append(d.env, "LANG=C.UTF-8"), line...)
-	p.waitFor(prompt, waitMax)
-	if line[0] == "weechat" && !strings.HasPrefix(run(t, d.env, "", "weechat", "--version").Want(t, exitDone).Out, "3.") {
+	return strings.TrimSpace(string(password))
+}
+
+// ircSetup returns the keys that type the manual's commands for an IRC client.
+func (d *demo) ircSetup(t *testing.T, client, address, password string) string {
+	t.Helper()
+	block := ircExample(t, client)
+	if client == "weechat" && !strings.HasPrefix(run(t, d.env, "", "weechat", "--version").Want(t, exitDone).Out, "3.") {
 		block = strings.NewReplacer("-nossl", "-notls", "_prio_high", "").Replace(block)
 	}
-	p.press(strings.ReplaceAll(block, "\n", "\r"))
+	return strings.NewReplacer("6667", strings.TrimPrefix(address, "127.0.0.1:"), "PASSWORD", password, "\n", "\r").Replace(block)
+}
+
+// ircClient starts moniker irc for alice and a real IRC client, and types the commands that the manual has for that.
+func (d *demo) ircClient(t *testing.T, prompt string, line ...string) *terminal {
+	t.Helper()
+	address := ports.FreeAddr(t)
+	password := d.ircBridge(t, address)
+	p := newPerson(t, "alice", append(d.env, "LANG=C.UTF-8"), line...)
+	p.waitFor(prompt, waitMax)
+	p.press(d.ircSetup(t, line[0], address, password))
 	return p
+}
+
+// The second time, the bridge has its password, and the client has connected by itself with its saved settings.
+func TestFirstIRCExamplesWorkTwice(t *testing.T) {
+	for _, c := range []struct{ program, home, prompt, onEachConnection string }{
+		{"weechat", "--dir", "WeeChat", "/allserv "},
+		{"irssi", "--home", "(status)", "/foreach server "},
+	} {
+		t.Run(c.program, func(t *testing.T) {
+			rig.RequireTools(t, c.program)
+			d, address := startDemo(t), ports.FreeAddr(t)
+			line := []string{c.program, c.home, t.TempDir()}
+			if c.program == "weechat" { // it asks before it takes lines that arrive together
+				line = append(line, "--run-command", "/set weechat.look.paste_max_lines -1")
+			}
+			bob := d.person(t, "bob", "n2")
+			for _, round := range []string{"first", "second"} {
+				t.Run(round, func(t *testing.T) {
+					password := d.ircBridge(t, address)
+					alice := newPerson(t, "alice", append(d.env, "LANG=C.UTF-8"), line...)
+					reachBob := func(text string) {
+						rig.Eventually(t, waitMax, "bob gets "+text, func() bool {
+							alice.say("/msg #lobby " + text)
+							return rig.Holds(time.Second, func() bool { return bob.saw(text) })
+						})
+					}
+					rig.Eventually(t, waitMax, "the client has started", func() bool { return alice.saw(c.prompt) })
+					if round == "second" {
+						reachBob("back again")
+					}
+					alice.press(d.ircSetup(t, c.program, address, password))
+					reachBob(round + " hello")
+					alice.say(c.onEachConnection + "/msg #lobby " + round + " count")
+					reachBob(round + " goodbye")
+					alice.say("/save")
+					alice.say("/quit")
+					alice.gone()
+					if count := bob.said("alice", round+" count"); count != 1 {
+						t.Errorf("the client has %d connections:\n%s", count, bob.text())
+					}
+				})
+			}
+		})
+	}
 }
 
 // Two users take turns, one in weechat and one in moniker chat. Each node is killed while lines are in flight.
