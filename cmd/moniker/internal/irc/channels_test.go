@@ -104,7 +104,7 @@ func TestKickbanKeepsItsReason(t *testing.T) {
 
 func TestLackingModesAreRefusedAndTheRestIsDone(t *testing.T) {
 	alice, bob := startNode(t).inRoom()
-	alice.does("MODE #ops +s", "NOTICE #ops :+s was not done... /mode #ops +i")
+	alice.does("MODE #ops +p", "472 ...", "NOTICE #ops :+p was not done... /mode #ops +i")
 	alice.does("MODE #ops -tn", "NOTICE #ops :-t was not done...", "NOTICE #ops :-n was not done...")
 	alice.does("MODE #ops +fo bob alice", "472 alice f ...", "NOTICE #ops :+f was not done...", "NOTICE #ops :The rest...: o bob alice")
 	alice.does("MODE #ops +kmine", "472 alice k ...", "NOTICE #ops :+k was not done...", "NOTICE #ops :The rest...: mine") // from irssi
@@ -123,9 +123,10 @@ func TestHalfOfALineOpensNoRoom(t *testing.T) {
 	alice.sync("MODE #ops +i")
 	bob.sync()
 	alice.does("MODE #ops -i+k key", "NOTICE #ops :-i was not done...", "472 ...", "NOTICE ...")
-	for _, modes := range []string{"-i+s", "-i +k key"} {
-		alice.does("MODE #ops "+modes, "NOTICE #ops :-i was not done...", "...")
+	for _, modes := range []string{"-i+s", "+s-i"} {
+		alice.does("MODE #ops "+modes, "NOTICE #ops :-i was not done...")
 	}
+	alice.does("MODE #ops -i +k key", "NOTICE #ops :-i was not done...", "NOTICE #ops :The rest...")
 	bob.gets()
 	alice.sync("PRIVMSG #ops :precious")
 	alice.does("MODE #ops -is+m", "NOTICE #ops :...", "NOTICE #ops :+m was not done, because of that question.")
@@ -159,4 +160,25 @@ func TestChannelCommandsAreNotSilent(t *testing.T) {
 	bob.quits()
 	alice.until("QUIT")
 	alice.does("MODE #ops +o bob", "NOTICE #ops :Done in #ops: +o bob")
+}
+
+func TestSecretClosesTheRoom(t *testing.T) {
+	alice, bob := startNode(t).inRoom()
+	bob.does("MODE #ops +s", "482 ...")
+	alice.does("MODE #ops +snt", ":alice MODE #ops +i", "NOTICE #ops :...also invite-only...")
+	alice.does("MODE #ops +s")
+	bob.sync("PART #ops")
+	bob.does("JOIN #ops", "473 ...")
+}
+
+func TestRoomOpensBesideTheRemovalOfALackingMode(t *testing.T) {
+	alice, _ := startNode(t).inRoom()
+	alice.sync("MODE #ops +i")
+	alice.does("MODE #ops -ik key", ":alice MODE #ops -i", "472 ...", "NOTICE ...")
+}
+
+func TestNickThatIrssiAppendsIsNotTakenForModes(t *testing.T) {
+	alice, bob := startNode(t).inRoom()
+	alice.does("MODE #ops +votim bob", "472 ...", "NOTICE ...", "461 ...", "NOTICE #ops :The rest...: tim")
+	bob.gets()
 }

@@ -25,7 +25,7 @@ func modeOf(event string) string {
 // is both for invited users and secret.
 func slashFor(change string) string {
 	return map[string]string{
-		"+i": "/private", "-i": "/open",
+		"+i": "/private", "+s": "/private", "-i": "/open",
 		"+m": "/readonly", "-m": "/readonly off", "+R": "/registered", "-R": "/registered off",
 	}[change]
 }
@@ -53,9 +53,12 @@ func (c modeChange) isLacking() bool {
 	return slashFor(c.mode) == "" && requestFor(c.mode) == "" && c.mode != "+n" && c.mode != "+t"
 }
 
+// replacesInvitations reports whether a user may expect the change to guard the room instead of +i, as in -i+k.
+func (c modeChange) replacesInvitations() bool { return c.mode == "+s" || (c.adds() && c.isLacking()) }
+
 // parseModes returns the changes of a MODE line, and the words that belong to none. It also knows the common letters
 // that moniker lacks, so that a key is never taken for a nick. It stops after another letter, and after one whose
-// parameter is missing, because irssi sends +k room as +kroom to a server without keys.
+// parameter is missing, because irssi sends +k room as +kroom, and +vo bob tim as +votim bob.
 func parseModes(letters string, params []string) (all []modeChange, extra []string) {
 	letters = strings.Replace(letters, "+ki", "+ik", 1) // so that irssi's +ki KEY closes the room
 	sign := "+"
@@ -67,7 +70,8 @@ func parseModes(letters string, params []string) (all []modeChange, extra []stri
 			continue
 		case len(params) > 0 && (strings.ContainsRune("Ibehkoqv", r) || c.mode == "+l"):
 			c.param, params = params[0], params[1:]
-		case !strings.ContainsRune(listModes+flagModes+"op", r) && c.mode != "-l":
+		case !strings.ContainsRune(listModes+flagModes+"op", r) && c.mode != "-l",
+			requestFor(c.mode) != "" && slices.ContainsFunc(all, modeChange.isLacking):
 			return append(all, c), append(strings.Fields(letters[i+len(c.letter()):]), params...)
 		}
 		all = slices.Compact(append(all, c))
@@ -120,16 +124,13 @@ func (s *session) mode(l line) {
 func (s *session) changeModes(l line, p client.Place) {
 	changes, extra := parseModes(l.param(1), l.Params[2:])
 	has := func(mode string) bool { return slices.Contains(changes, modeChange{mode: mode}) }
-	implied := "-s"
-	if has("+i") || (p.Private && !has("-i")) {
-		implied = "+s"
-	}
-	changes = slices.DeleteFunc(changes, func(c modeChange) bool { return c.mode == implied })
-	partial := len(extra) > 0 || slices.ContainsFunc(changes, modeChange.isLacking)
+	mayOpen := len(extra) == 0 && !slices.ContainsFunc(changes, modeChange.replacesInvitations)
+	endsPrivate := has("+i") || (p.Private && !has("-i"))
 	listed := map[string]bool{}
 	for _, c := range changes {
 		notDone := c.String() + " was not done, because "
 		switch {
+		case c.mode == "+s" && has("+i"), c.mode == "-s" && !endsPrivate: // s follows i
 		case c.isLacking():
 			if !strings.Contains(flagModes, c.letter()) {
 				s.reply("472", c.letter(), "is an unknown mode")
@@ -137,10 +138,10 @@ func (s *session) changeModes(l line, p client.Place) {
 			s.notice(p.Room, c.mode+" was not done, because "+whyLacking(c, p.Room))
 		case isAct(l) && s.consent.hasAsked(): // the rest of the line must not answer the question
 			s.notice(p.Room, notDone+"of that question.")
-		case c.mode == "-i" && partial: // as in -i+k, which is meant to keep the room closed
-			s.notice(p.Room, notDone+"it opens the room to everybody, and a part of the line cannot be done.")
+		case c.mode == "-i" && !mayOpen:
+			s.notice(p.Room, notDone+"it opens the room to everybody, and the rest of the line may be meant to prevent that.")
 		case slashFor(c.mode) != "":
-			s.changeRoom(l, p, slashFor(c.mode))
+			s.changeRoom(l, p, c)
 		case c.param != "":
 			s.changeUser(l, p.Room, c)
 		case c.letter() == "o":
@@ -171,12 +172,15 @@ func (s *session) showModes(p client.Place) {
 	}
 }
 
-func (s *session) changeRoom(l line, p client.Place, command string) {
-	r := client.Request{Do: "command", Room: p.Room, Text: command}
+func (s *session) changeRoom(l line, p client.Place, c modeChange) {
+	r := client.Request{Do: "command", Room: p.Room, Text: slashFor(c.mode)}
 	answer, err := s.do(r)
 	switch code, text := codeOf(err); {
 	case err == nil:
 		s.catchUp(answer.ID)
+		if c.mode == "+s" && !p.Private {
+			s.notice(p.Room, p.Room+" is now secret and also invite-only, because a private room is both. To let a user in: /invite NICK "+p.Room)
+		}
 	case code == "refused" && !s.roster.channels[p.Room][s.owner]: // a slash command has one code for all reasons
 		s.reply("482", p.Room, text)
 	default:
