@@ -50,7 +50,7 @@ func TestNickIsRefusedWithTheTrueReason(t *testing.T) {
 	bob.sends("NICK [bob]")
 	bob.until(" 432 * [bob] ")
 	bob.sync("NICK bob")
-	bob.does("NICK ALICE", "433 bob ALICE :...")
+	bob.does("NICK ALICE", "433 bob ALICE :...", "NOTICE bob :...another key...")
 	bob.does("NICK admin", "432 bob admin :admin is reserved for the server...")
 	bob.does("NICK _4|2", ":bob NICK :_4|2")
 	alice.gets(":bob JOIN #lobby", ":bob NICK :_4|2")
@@ -71,7 +71,8 @@ func TestChannels(t *testing.T) {
 	alice.does("JOIN #Ops,ops,#a%b", ":bob JOIN #lobby", ":alice JOIN #ops", "353 alice = #ops :@alice", "366 ...",
 		"403 alice ops ...", "476 alice #a%b ...", "NOTICE alice :#a%b: ...")
 	alice.does("TOPIC #ops :\x02cake\x02", ":alice TOPIC #ops :cake")
-	bob.does("PRIVMSG #ops,#none,ghost :hi", "404 bob #ops :You are not in #ops.", "403 bob #none ...", "401 bob ghost ...")
+	bob.does("PRIVMSG #ops,#none,ghost :hi", "404 bob #ops :You are not in #ops.", "403 bob #none ...", "401 bob ghost ...",
+		"NOTICE bob :Nobody has the name ghost...")
 	bob.does("PART #ops", "442 bob #ops ...")
 	bob.does("LIST #o*", "321 ...", "322 bob #ops 1 :cake", "323 ...")
 	bob.does("JOIN #ops", ":bob JOIN #ops", "332 bob #ops :cake", "333 bob #ops alice ...", "353 bob = #ops :@alice bob", "366 ...")

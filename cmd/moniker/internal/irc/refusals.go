@@ -3,21 +3,17 @@ package irc
 import (
 	"cmp"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
 	"moniker/sshfront/bot/client"
 )
 
-// plainReasons matches reasons that say no more than their numeric. If one is reworded, it only costs a needless notice.
-var plainReasons = regexp.MustCompile(`^(No such channel.*|is an unknown mode|That room is private.*|` +
-	`Nobody has the name \S+|\S+ belongs to another key, and its owner is here\.)$`)
-
 // explain repeats a reason as a notice, if clients such as irssi show their own words for its numeric.
+// 403 and 473 need no notice, because each has only one reason.
 func (s *session) explain(numeric, subject, reason string) {
-	replaced := []string{"401", "403", "405", "433", "437", "471", "473", "474", "475", "476"}
-	if !slices.Contains(replaced, numeric) || plainReasons.MatchString(reason) {
+	replaced := []string{"401", "405", "433", "474", "475", "476"}
+	if !slices.Contains(replaced, numeric) {
 		return
 	}
 	if !strings.Contains(reason, subject) {
