@@ -70,14 +70,12 @@ func TestGuestIsMutedByHostAndNotBanned(t *testing.T) {
 
 func TestMaskBansNoUserWhomItDoesNotMatch(t *testing.T) {
 	alice, bob := startNode(t).inRoom()
-	host := alice.hostOf("bob")
 	for mask, why := range map[string]string{
 		"bob!*@example.org":      "no addresses",
 		"bob!*@*.org":            "no patterns",
 		"bob!root@*":             "no patterns",
-		"x*!*@" + host:           "no patterns",
-		"alice!*@" + host:        "different users",
-		"bob!*@guest-0123456789": "different users",
+		"b*!*@*":                 "no patterns",
+		"bob!*@guest-0123456789": "No user is known",
 		"*!*@AAAAAAAAAAAA":       "No user is known",
 		"ghost!*@*":              "in advance",
 	} {
@@ -181,4 +179,24 @@ func TestNickThatIrssiAppendsIsNotTakenForModes(t *testing.T) {
 	alice, bob := startNode(t).inRoom()
 	alice.does("MODE #ops +votim bob", "472 ...", "NOTICE ...", "461 ...", "NOTICE #ops :The rest...: tim")
 	bob.gets()
+}
+
+func TestHostDecidesWhomAMaskMeans(t *testing.T) {
+	n := startNode(t)
+	alice, bob := n.inRoom()
+	carol := n.logIn("carol")
+	carol.sync("JOIN #ops")
+	host := alice.hostOf("bob")
+	bob.sync()
+	for _, start := range []string{"carol!*@", "bob*!*@", "*!~bob@"} {
+		alice.sync("MODE #ops +q-q " + start + host + " " + start + host)
+		bob.gets("NOTICE #ops :You are muted...", "NOTICE #ops :You are no longer muted...")
+	}
+	carol.gets()
+}
+
+func TestKickTakesAListThatEndsInAComma(t *testing.T) {
+	alice, _ := startNode(t).inRoom()
+	alice.sends("KICK #ops bob,")
+	alice.until("KICK #ops bob ")
 }

@@ -11,9 +11,9 @@ import (
 const codeConfirm = "confirm"
 
 // act identifies a request that may need consent.
-type act struct{ do, room, nick, text string }
+type act struct{ do, room, nick, owner, text string }
 
-func actOf(r client.Request) act { return act{r.Do, fold(r.Room), fold(r.Nick), r.Text} }
+func actOf(r client.Request) act { return act{r.Do, fold(r.Room), fold(r.Nick), r.Owner, r.Text} }
 
 func (a act) removes() bool { return a.do == "kick" || a.do == "ban" }
 

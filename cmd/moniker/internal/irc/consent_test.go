@@ -111,6 +111,18 @@ func TestKickbanDoesNotConfirmItself(t *testing.T) {
 	})
 }
 
+func TestBanOfOneHostDoesNotConfirmThatOfAnother(t *testing.T) {
+	atBothKindsOfNode(t, func(n *node, alice *user) {
+		n.logIn("carol")
+		bob := n.logIn("bob")
+		bob.sync("JOIN #own", "PRIVMSG #own :precious")
+		n.admin("operator", "add", regexp.MustCompile(`SHA256:\S+`).FindString(strings.Join(bob.sync("WHOIS alice"), " ")))
+		alice.sync("MODE #own +b *!*@" + alice.hostOf("carol"))
+		alice.does("MODE #own +b *!*@"+alice.hostOf("bob"), "NOTICE alice :...last member...")
+		bob.gets()
+	})
+}
+
 func TestPartInFlightIsNotDoneByANodeThatCannotAsk(t *testing.T) {
 	var failed atomic.Bool
 	alice := startNode(t).withNotes(func(line []byte) []byte {

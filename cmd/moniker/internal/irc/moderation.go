@@ -21,14 +21,9 @@ func (s *session) changeUser(l line, channel string, c modeChange) {
 		return
 	}
 	r.Nick = name
-	if host != "" {
-		named := s.ownerOf(name)
-		if c.adds() && named != "" && hostOf(named) != host {
-			refuse("The nick and the host belong to different users. Name only one of them.")
-			return
-		}
+	if host != "" { // the host decides, because the nick in a saved mask may be another user's by now
 		r.Nick = ""
-		r.Owner = s.ownerWithHost(channel, host, named)
+		r.Owner = s.ownerWithHost(channel, host, s.ownerOf(name))
 		if r.Owner == "" { // the node knows the members who are offline
 			r.Nick = keyIn(host)
 		}
@@ -114,7 +109,7 @@ func (s *session) listBans(l line, channel string, mutes bool) {
 // kick takes one channel, or one for each user.
 func (s *session) kick(l line) {
 	channels, users := strings.Split(l.param(0), ","), strings.Split(l.param(1), ",")
-	if slices.Contains(users, "") || (len(channels) > 1 && len(channels) != len(users)) {
+	if l.param(1) == "" || (len(channels) > 1 && len(channels) != len(users)) {
 		s.reply("461", "KICK", "Name the users, and one channel or one for each user")
 		return
 	}

@@ -93,22 +93,21 @@ func keyIn(host string) string {
 	return keyPrefix + strings.NewReplacer("-", "+", "_", "/").Replace(host)
 }
 
-// userInMask returns the name and the host in the mask of a ban. One of them may be "". It reports false for a mask
-// that may match several users, or that can match none.
+// userInMask returns the name and the host in the mask of a ban. One of them may be "". A mask without a user's
+// host needs an exact nick, and no ident or address of another network.
 func userInMask(mask string) (name, host string, ok bool) {
 	rest, host, hasHost := strings.Cut(mask, "@")
 	nick, user, hasUser := strings.Cut(rest, "!")
 	if hasHost && !hasUser && matches(nick, userName) { // USER@HOST
 		nick = ""
 	}
-	if nick == "*" {
+	if strings.ContainsAny(nick, "*?") {
 		nick = ""
 	}
-	if host == "*" {
-		host = ""
+	if hostPattern.MatchString(host) {
+		return toName(nick), host, true
 	}
-	ok = nick+host != "" && !strings.ContainsAny(nick, "*?") && (user == "" || matches(user, userName)) && (host == "" || hostPattern.MatchString(host))
-	return toName(nick), host, ok
+	return toName(nick), "", nick != "" && (user == "" || matches(user, userName)) && (host == "" || host == "*")
 }
 
 // piece is a part of a message that fits into a line.
