@@ -92,7 +92,7 @@ func TestKickbanKeepsItsReason(t *testing.T) {
 	alice.does("KICK #ops bob :spam", "NOTICE #ops :...your reason: spam")
 	bob.gets("NOTICE bob :You are banned from #ops by alice: spam")
 
-	for _, before := range []string{"MONIKER #ops ban bob rude", "MONIKER #ops ban bob 1h", "MODE #ops -b+q bob bob"} {
+	for _, before := range []string{"MONIKER #ops ban bob", "MONIKER #ops ban bob rude", "MONIKER #ops ban bob 1h", "MODE #ops -b+q bob bob"} {
 		alice.sync(before)
 		bob.sync()
 		alice.does("KICK #ops bob :again", "441 ...")
@@ -199,4 +199,15 @@ func TestKickTakesAListThatEndsInAComma(t *testing.T) {
 	alice, _ := startNode(t).inRoom()
 	alice.sends("KICK #ops bob,")
 	alice.until("KICK #ops bob ")
+}
+
+func TestKickLeavesABanThatWasReplaced(t *testing.T) {
+	n := startNode(t)
+	alice, _ := n.inRoom()
+	elsewhere := n.logIn("alice")
+	for _, terms := range []string{"1h", "rude"} {
+		alice.sync("MODE #ops +b bob")
+		elsewhere.sync("MONIKER #ops ban bob " + terms)
+		alice.does("KICK #ops bob :spam", "441 ...")
+	}
 }

@@ -8,6 +8,16 @@ import (
 	"moniker/sshfront/bot/client"
 )
 
+// newBan is a ban by +b that a KICK may still give a reason to.
+type newBan struct{ channel, owner string }
+
+// endKickban forgets the new bans at an act that is no part of a /kickban.
+func (s *session) endKickban(l line) {
+	if isAct(l) && l.Command != "MODE" && l.Command != "KICK" {
+		s.newBans = nil
+	}
+}
+
 // changeUser makes an operator, a ban or a mute, or ends that.
 func (s *session) changeUser(l line, channel string, c modeChange) {
 	r := client.Request{Do: requestFor(c.mode), Room: channel}
@@ -33,6 +43,9 @@ func (s *session) changeUser(l line, channel string, c modeChange) {
 	case err == nil:
 		s.catchUp(answer.ID)
 		s.confirmChange(channel, c, cmp.Or(r.Owner, s.roster.meant(name)), answer.ID)
+		if r.Do == "ban" {
+			s.newBans = append(s.newBans, newBan{channel, cmp.Or(r.Owner, s.ownerOf(name))})
+		}
 	case c.letter() == "o":
 		r.Nick = cmp.Or(name, host) // for the numeric
 		s.refused(l, r, err)
@@ -137,14 +150,14 @@ func (s *session) kickUser(l line, r client.Request) {
 }
 
 // completeBan gives the reason of a kick to a ban, because /kickban sends the ban first, which removes its target.
-// It reports false unless this user has banned the target without a reason and without an end, as +b does.
+// It reports false unless this client has just banned the target, and the ban is still as +b has made it.
 func (s *session) completeBan(l line, kick client.Request) bool {
 	owner := s.ownerOf(kick.Nick)
 	found, _ := s.cluster.Do(s.ctx, client.Request{Do: "bans", Room: kick.Room})
 	isBare := func(b client.Ban) bool {
 		return b.Owner == owner && !b.Mute && b.ByNick == s.name && b.Reason == "" && b.ForMS == 0
 	}
-	if !slices.ContainsFunc(found.Bans, isBare) {
+	if !slices.Contains(s.newBans, newBan{kick.Room, owner}) || !slices.ContainsFunc(found.Bans, isBare) {
 		return false
 	}
 	text := "Your ban has already removed " + toNick(kick.Nick) + " from " + kick.Room + "."

@@ -56,6 +56,7 @@ type session struct {
 	positions               map[place]*position
 	markers                 markers
 	consent                 consent
+	newBans                 []newBan
 	unsent                  int        // lines that the end of the session has stopped, or whose refusal came too late
 	draft                   *draft     // the message of several lines that the client is sending
 	edits                   []string   // the msgids of the last edits
@@ -240,6 +241,7 @@ func (s *session) handle(table map[string]command, l line) {
 		s.addToDraft(l)
 	default:
 		s.consent.begin(l)
+		s.endKickban(l)
 		c.run(s, l)
 		if !loggedIn {
 			s.register()
