@@ -211,3 +211,9 @@ func TestKickLeavesABanThatWasReplaced(t *testing.T) {
 		alice.does("KICK #ops bob :spam", "441 ...")
 	}
 }
+
+func TestReasonOfABanOutlastsTheWindow(t *testing.T) {
+	alice, bob := startNode(t).inRoom()
+	alice.sync("MONIKER #ops ban bob spam")
+	bob.gets("NOTICE #ops :You are banned...", ":alice KICK ...", "NOTICE bob :You were removed from #ops by alice: banned: spam")
+}

@@ -107,7 +107,7 @@ func TestKickbanDoesNotConfirmItself(t *testing.T) {
 		alice.does("KICK #own bob,BOB", "NOTICE alice :...last member...", "NOTICE alice :...last member...")
 		bob.gets()
 		alice.sync("KICK #own bob")
-		bob.gets(":alice KICK #own bob ...")
+		bob.gets(":alice KICK #own bob ...", "NOTICE bob :You were removed...")
 	})
 }
 

@@ -168,6 +168,10 @@ func (s *session) showLeave(e client.Event) {
 	}
 	if e.Owner == s.owner {
 		s.roster.drop(e.Room)
+		if listed && e.Why != "" { // senpai closes the window at a KICK, and shows no reason
+			e.Reason = reason
+			s.notice("", "You were removed from "+e.Room+because(e))
+		}
 	} else {
 		s.roster.remove(e.Room, e.Owner)
 	}

@@ -96,7 +96,7 @@ func TestFormattingLeavesNoDigits(t *testing.T) {
 	bob.gets(":alice PRIVMSG #ops :"+want, ":alice NOTICE #ops :x"+want+" (edited)", ":alice TOPIC #ops :"+want)
 	bob.does("PRIVMSG alice :hi", "301 bob alice :"+want)
 	alice.sync("KICK #ops bob :" + sent)
-	bob.gets(":alice KICK #ops bob :" + want)
+	bob.gets(":alice KICK #ops bob :"+want, "NOTICE bob :You were removed from #ops by alice: "+want)
 }
 
 func TestLineOfAnEditStandsForItsMessage(t *testing.T) {
