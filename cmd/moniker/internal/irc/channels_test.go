@@ -197,8 +197,7 @@ func TestHostDecidesWhomAMaskMeans(t *testing.T) {
 
 func TestKickTakesAListThatEndsInAComma(t *testing.T) {
 	alice, _ := startNode(t).inRoom()
-	alice.sends("KICK #ops bob,")
-	alice.until("KICK #ops bob ")
+	alice.does("KICK #ops bob,", ":alice KICK #ops bob ...", "461 ...")
 }
 
 func TestKickLeavesABanThatWasReplaced(t *testing.T) {

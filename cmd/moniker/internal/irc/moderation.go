@@ -122,12 +122,16 @@ func (s *session) listBans(l line, channel string, mutes bool) {
 // kick takes one channel, or one for each user.
 func (s *session) kick(l line) {
 	channels, users := strings.Split(l.param(0), ","), strings.Split(l.param(1), ",")
-	if l.param(1) == "" || (len(channels) > 1 && len(channels) != len(users)) {
-		s.reply("461", "KICK", "Name the users, and one channel or one for each user")
+	if len(channels) > 1 && len(channels) != len(users) {
+		s.reply("461", "KICK", "Name one channel, or one for each user")
 		return
 	}
 	reason, _, _ := toText(l.param(2))
 	for i, user := range users {
+		if user == "" {
+			s.reply("461", "KICK", "The nick of a user is missing")
+			continue
+		}
 		s.eachChannel(channels[min(i, len(channels)-1)], func(channel string) {
 			s.kickUser(l, client.Request{Do: "kick", Room: fold(channel), Nick: toName(user), Reason: reason})
 		})
