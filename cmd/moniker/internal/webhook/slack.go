@@ -27,8 +27,12 @@ var (
 	// Senders such as Alertmanager do not escape < and >, so all else between them stays.
 	reference = regexp.MustCompile(`<([a-zA-Z][\w+.-]*://[^<>|\s]*|(?:mailto:|[@#]|!subteam\^)[^<>|\s]+|!date\^[^<>|\n]+|!here|!channel|!everyone)(?:\|([^<>]*))?>`)
 	entities  = strings.NewReplacer("&amp;", "&", "&lt;", "<", "&gt;", ">")
-	literal   = regexp.MustCompile("(?s)```.*?```|`[^`\n]+`|://\\S+") // Slack's code, whose fences need no lines of their own, and URLs
 	atHere    = regexp.MustCompile(`(?i)([@＠])([hｈ][eｅ][rｒ][eｅ])`)
+
+	// codeOrWord matches Slack's code, whose fences need no lines of their own, or else a word.
+	codeOrWord = regexp.MustCompile("(?s)```.*?```|`[^`\n]+`|[^\\s`" + edge + "]+")
+	// emojiWord matches a word of only emoji codes and punctuation. A number is no code, because :1234: can be a port.
+	emojiWord = regexp.MustCompile(`^[*_~"'(\[>]*(?::\d*[a-z+-][\w+-]*:)+[*_~"')\].,;!?]*$`)
 )
 
 // translate returns the channel and the text of a JSON object. The text is not blank.
@@ -113,18 +117,18 @@ func resolve(found string) string {
 	return link(label, strings.TrimPrefix(target, "mailto:"))
 }
 
-// emojize replaces emoji codes outside of code and URLs.
+// emojize replaces the emoji codes that are words of their own, outside of code. It is stricter than markup, because
+// alerts are full of addresses and names with colons, and the original text is not stored.
 func emojize(text string) string {
-	if markup.Emojize(text) == text { // much faster than the search for literals
+	if markup.Emojize(text) == text { // much faster than the search for words
 		return text
 	}
-	var out strings.Builder
-	for at := literal.FindStringIndex(text); at != nil; at = literal.FindStringIndex(text) {
-		out.WriteString(markup.Emojize(text[:at[0]]))
-		out.WriteString(text[at[0]:at[1]])
-		text = text[at[1]:]
-	}
-	return out.String() + markup.Emojize(text)
+	return codeOrWord.ReplaceAllStringFunc(text, func(found string) string {
+		if emojiWord.MatchString(found) {
+			return markup.Emojize(found)
+		}
+		return found
+	})
 }
 
 func mention(name string) string { return edge + name + edge }
@@ -208,7 +212,7 @@ func block(b object, depth int) string {
 	case "image":
 		return link(cmp.Or(mrkdwn(b["title"]), str(b["alt_text"])), str(b["image_url"]))
 	case "emoji":
-		return emojize(":" + str(b["name"]) + ":")
+		return markup.Emojize(":" + str(b["name"]) + ":")
 	case "user", "usergroup":
 		return mention("@" + str(b["user_id"]) + str(b["usergroup_id"]))
 	case "channel":

@@ -103,10 +103,19 @@ func TestEmojiCodesAreReplacedOnlyInProse(t *testing.T) {
 	for _, kept := range []string{
 		"http://a/?q=:fire:&r=(:x:)", "2001:db8:a:b:100:abc:de:1", "[fe80::a:b]:100", "::a:b", "2001:db8:a::/48", "de:ab:cd:ab:cd:de",
 		"10:30:15", "1:100:1", "`a :x: b`", "```a\n:x:\nb```", "```go\n:x:\n```", "std::x::y", "root:x:0", ":no_such_code:", "a ` b",
+		"job:up:sum", "job_:up:_sum", "{{job}}:up:{{op}}", "服务:up:总", "arn:aws:kms:*:*:key:*", "${Account}:secret:${Name}",
+		"**:**:ab:**", "...:ab:...", ":a::1", "[::1]:1234: refused", "listen tcp :1234: bind", "<stdin>:100: error", "*:100:*",
 	} {
 		if got, want := translateText(t, ":white_check_mark: "+kept+" <http://b|:x::fire:>"), "✅ "+kept+" ❌🔥 (http://b)"; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestEmojiCodesMayTouchPunctuationAndMentions(t *testing.T) {
+	const text, want = "(:x:) *:fire:* :+1:, >:x:\n<!here>:x: :x:`a`", "(❌) *🔥* 👍, >❌\n@here❌ ❌`a`"
+	if got := translateText(t, text); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
