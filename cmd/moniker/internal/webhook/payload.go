@@ -40,19 +40,25 @@ type payload struct {
 // curl calls both a form.
 func findPayload(body []byte, contentType string) (payload, error) {
 	_, params, _ := mime.ParseMediaType(contentType)
-	text := trimmedText(body)
-	if params["boundary"] != "" && !bytes.HasPrefix(text, []byte("{")) {
-		return multipartPayload(multipart.NewReader(bytes.NewReader(body), params["boundary"]), params["charset"])
+	if params["boundary"] != "" {
+		p, err := multipartPayload(multipart.NewReader(bytes.NewReader(body), params["boundary"]), params["charset"])
+		if err != errNoPayload {
+			return p, err
+		}
 	}
+	text := trimmedText(body)
 	p, err := newPayload(bytes.TrimPrefix(text, []byte("payload=")), params["charset"]) // curl -d does not encode
 	if err == nil || bytes.HasPrefix(text, []byte("{")) {
 		return p, err
 	}
 	form, _ := url.ParseQuery(strings.ReplaceAll(string(text), ";", "%3B")) // it would drop a field with a semicolon
-	if !form.Has("payload") {
-		return p, err
+	for _, value := range form["payload"] {
+		p, err = newPayload(trimmedText([]byte(value)), params["charset"])
+		if err == nil {
+			break
+		}
 	}
-	return newPayload(trimmedText([]byte(form.Get("payload"))), params["charset"])
+	return p, err
 }
 
 // multipartPayload reads the field or file named payload. label names its charset, unless the part names one itself.
@@ -81,16 +87,19 @@ func trimmedText(raw []byte) []byte {
 }
 
 // newPayload converts and checks a result of trimmedText. label names its charset, and may be empty.
-func newPayload(text []byte, label string) (payload, error) {
-	if !bytes.HasPrefix(text, []byte("{")) {
+func newPayload(raw []byte, label string) (payload, error) {
+	if !bytes.HasPrefix(raw, []byte("{")) {
 		return payload{}, errNoPayload
 	}
-	text, guessed := toUTF8(text, label)
+	text, guessed := toUTF8(raw, label)
 	text, values := escapeStrings(text)
 	if values > maxValues {
 		return payload{}, fmt.Errorf("its JSON has more than %d values", maxValues)
 	}
 	if err := json.Unmarshal(text, new(struct{})); err != nil {
+		if label != "" { // a wrong charset can take a backslash for part of a letter
+			return newPayload(raw, "")
+		}
 		return payload{}, fmt.Errorf("its JSON is invalid: %w", err)
 	}
 	return payload{text, guessed}, nil
@@ -101,8 +110,9 @@ func newPayload(text []byte, label string) (payload, error) {
 func toUTF8(text []byte, label string) (converted []byte, guessed bool) {
 	if named, err := htmlindex.Get(label); err == nil {
 		name, _ := htmlindex.Name(named)
-		// Some libraries name Latin-1 or ASCII whatever they send.
-		isUTF8 := strings.HasPrefix(name, "utf-") || (named == charmap.Windows1252 && utf8.Valid(text))
+		// Some libraries name their default charset whatever they send.
+		_, singleByte := named.(*charmap.Charmap)
+		isUTF8 := strings.HasPrefix(name, "utf-") || (singleByte && utf8.Valid(text))
 		if !isUTF8 {
 			converted, err = named.NewDecoder().Bytes(text)
 			damaged := err != nil || bytes.ContainsRune(converted, utf8.RuneError)

@@ -28,7 +28,9 @@ func TestTextIsTheSameInEachKindOfBody(t *testing.T) {
 		{"utf-16", "Größe", "Größe"},
 		{"unknown", "Größe", "Größe"},
 		{"windows-1251", "\xe4\xe8\xf1\xea", "диск"},
-		{"gbk", "\xcf\xb5\xcd\xb3", "系统"}, // also valid UTF-8
+		{"windows-1251", "диск", "диск"},
+		{"gbk", "caf\xe9\\\"", `café"` + guessedNote}, // as GBK, the backslash is part of a letter
+		{"gbk", "\xcf\xb5\xcd\xb3", "系统"},             // also valid UTF-8
 		{"gbk", "\xcf\xb5\xcd", "系\ufffd" + guessedNote},
 		{"gbk", "满", "满"},
 		{"shift_jis", "\x95\x5c", "表"}, // ends in the byte of a backslash
@@ -39,6 +41,8 @@ func TestTextIsTheSameInEachKindOfBody(t *testing.T) {
 		for _, post := range []struct{ body, contentType string }{
 			{message, "application/json" + label},
 			{message, multipartType + label},
+			{"payload=" + url.QueryEscape(message), multipartType + label},
+			{"payload=;&payload=" + url.QueryEscape(message), "application/x-www-form-urlencoded" + label},
 			{"payload=" + message, "application/x-www-form-urlencoded" + label},
 			{"a=b&payload=" + strings.ReplaceAll(url.QueryEscape(message), "%3B", ";"), "application/x-www-form-urlencoded" + label},
 			{multipartBody("", message), multipartType + label},
