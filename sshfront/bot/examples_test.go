@@ -120,9 +120,14 @@ func awaitBot(t *testing.T, w *fakecluster.World, name string) {
 	})
 }
 
-// answersOnlyPeople writes to a bot as another bot, and then as a person, who must get an answer.
+// answersOnlyPeople sends a bot notices, the message of another bot, and that of a person. Only the last may get an answer.
 func answersOnlyPeople(t *testing.T, h *fronttest.Server, name, answer string) {
 	t.Helper()
+	notifier := h.Bot("notifier", "") // without the mark of a bot
+	for _, text := range []string{"ping (notice)", `ping\n(notice)`} {
+		notifier.Sends(`{"do":"say","to":"` + name + `","text":"` + text + `"}`)
+		notifier.Gets("done")
+	}
 	other := h.Bot("other", "")
 	other.Sends(`{"do":"offer"}`)
 	other.Gets("done")
@@ -136,9 +141,14 @@ func answersOnlyPeople(t *testing.T, h *fronttest.Server, name, answer string) {
 	if got := other.Out.String(); strings.Contains(got, `"to":"other"`) {
 		t.Errorf("%s has answered a bot:\n%s", name, got)
 	}
+	notifier.Sends(`{"do":"sync"}`)
+	notifier.Gets("done")
+	if got := notifier.Out.String(); strings.Contains(got, `"to":"notifier"`) {
+		t.Errorf("%s has answered a notice:\n%s", name, got)
+	}
 }
 
-func TestExampleEchoesNoBot(t *testing.T) {
+func TestExampleEchoesNoBotOrNotice(t *testing.T) {
 	w := fakecluster.New(t)
 	h := fronttest.StartServer(t, w.N1, nil)
 	startEcho(t, h)
@@ -214,6 +224,8 @@ func TestExampleJoinsARoomToIRC(t *testing.T) {
 	alice.Sees("<ivan> /quit now")
 	alice.Sees("* ivan waves")
 
+	bob.Sends(`{"do":"say","room":"#lobby","text":"psst (notice)"}`)
+	shows(" NOTICE #tea :<bob> psst (notice)\r\n")
 	bob.Sends(`{"do":"offer"}`)
 	bob.Sends(`{"do":"say","room":"#lobby","text":"beep"}`)
 	shows(" NOTICE #tea :<bob> beep\r\n")

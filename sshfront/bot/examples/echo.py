@@ -60,7 +60,8 @@ def connection(target: str, options: list[str]) -> None:
                 return  # the next one is asked for the same events
             elif "id" in event:
                 from_person = event.get("owner") != me and not event.get("bot")  # two bots would never stop
-                if kind == "message" and event.get("private") and from_person and not event.get("deleted"):
+                wants_answer = from_person and not event.get("text", "").endswith("(notice)")  # a NOTICE of IRC
+                if kind == "message" and event.get("private") and wants_answer and not event.get("deleted"):
                     number = f"{run}-{next(numbers)}"
                     unanswered[number] = {
                         "do": "say", "id": number, "to": event["nick"], "to_owner": event["owner"], "text": event["text"],

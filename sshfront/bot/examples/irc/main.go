@@ -65,7 +65,8 @@ func relay(ctx context.Context, c *client.Client, room string, far *link) {
 			c.Send(client.Request{Do: "offer"}, report)
 		case e.Event == "message" && strings.EqualFold(e.Room, room) && !e.Deleted && e.Owner != own:
 			command := "PRIVMSG"
-			if e.Bot { // programs on IRC do not answer a notice, and a second relay does not bring it back
+			// Programs on IRC do not answer a notice, and a second relay does not bring it back.
+			if e.Bot || strings.HasSuffix(e.Text, "(notice)") {
 				command = "NOTICE"
 			}
 			for _, line := range toIRC(attributed(e.Nick, e.Text, e.Emote)) {
