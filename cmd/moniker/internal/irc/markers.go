@@ -27,19 +27,14 @@ func (m markers) send(s *session, target string) {
 	s.send(fromServer("MARKREAD", target, marker))
 }
 
-// load asks the node for the marker of a target.
-func (m markers) load(s *session, target string) error {
-	found, err := s.cluster.Do(s.ctx, s.requestAbout("read", target))
+// show sends the marker that the node has. An unknown target has none and is no error, because clients ask by themselves,
+// also for a room that they have just left.
+func (m markers) show(s *session, target string) {
+	found, _ := s.cluster.Do(s.ctx, s.requestAbout("read", target))
 	if len(found.Positions) > 0 {
 		m.advance(target, time.UnixMicro(found.Positions[0].TimeUS))
 	}
-	return err
-}
-
-// show sends the marker that follows a JOIN.
-func (m markers) show(s *session, channel string) {
-	_ = m.load(s, channel) // the user may have left again
-	m.send(s, channel)
+	m.send(s, target)
 }
 
 // moved sends a marker that the user has moved at another terminal.
@@ -56,21 +51,12 @@ func (s *session) markRead(l line) {
 	case nameIn(target) == "":
 		s.fail("MARKREAD", "NEED_MORE_PARAMS", "Name a channel or a user.")
 	case len(l.Params) == 1:
-		s.answerMarker(target)
+		s.markers.show(s, target)
 	case !ok:
 		s.fail("MARKREAD", "INVALID_PARAMS", "The marker is timestamp=TIME.")
 	default:
 		s.readUntil(target, at)
 	}
-}
-
-// answerMarker answers a MARKREAD that moves nothing. An unknown nick is no error, because clients ask for each open window.
-func (s *session) answerMarker(target string) {
-	if code, _ := codeOf(s.markers.load(s, target)); code != "" && isChannel(target) {
-		s.fail("MARKREAD", "INVALID_PARAMS", target, "You are not in "+target+".")
-		return
-	}
-	s.markers.send(s, target)
 }
 
 // readUntil marks a place as read up to the end of a millisecond, and answers with the position that it has reached.
@@ -79,7 +65,7 @@ func (s *session) answerMarker(target string) {
 func (s *session) readUntil(target string, at time.Time) {
 	last, _, _ := s.messages(before(s.requestAbout("history", target), bound{at: at.Add(time.Millisecond)}), 1)
 	if len(last) == 0 {
-		s.answerMarker(target)
+		s.markers.show(s, target)
 		return
 	}
 	p, newest := s.placeOfMessage(last[0]), eventID(last[0].ID)

@@ -153,8 +153,8 @@ func TestMarkReadAnswersWithTheTruePosition(t *testing.T) {
 	says("plain")
 	says("alice: urgent")
 	alice, _ := r.enter(modernCaps)
-	alice.does("MARKREAD #none", "FAIL MARKREAD INVALID_PARAMS #none ...")
-	alice.does("MARKREAD #none "+longAgo, "FAIL MARKREAD INVALID_PARAMS #none ...")
+	alice.does("MARKREAD #none", "MARKREAD #none *")
+	alice.does("MARKREAD #none "+longAgo, "MARKREAD #none *")
 	alice.does("MARKREAD nobody "+longAgo, "MARKREAD nobody *")
 	alice.does("MARKREAD #ops "+longAgo, "MARKREAD #ops *")
 	plain := alice.sync("CHATHISTORY AFTER #ops " + longAgo + " 1")[0]
