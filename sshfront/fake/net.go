@@ -140,7 +140,8 @@ func (c *Conn) SetReadDeadline(t time.Time) error {
 			s.timer.Stop()
 		}
 		s.deadline = t
-		if !t.IsZero() {
+		// A timer that is already due can crash the race detector in virtual time.
+		if time.Until(t) > 0 {
 			s.timer = time.AfterFunc(time.Until(t), func() { s.change(func() {}) })
 		}
 	})
