@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"moniker/fsm/room"
 	"moniker/sshfront/bot/client"
 	"moniker/sshfront/record"
 )
@@ -84,10 +85,13 @@ func (s *roomSharer) check(ctx context.Context) {
 	}
 }
 
-// share makes the heir of a room an operator. It returns why people cannot run the room, or "".
+// share makes the heir of a room an operator. It returns why no person runs the room, or "".
 func (s *roomSharer) share(ctx context.Context, p client.Place) (problem string) {
 	if p.Private && p.Members == 1 {
 		return fmt.Sprintf("%s is private, and the bot is its only member. To add a reader, log in with the bot's key, /join %[1]s and /invite NAME.", p.Room)
+	}
+	if p.Members == 1 && p.Room != room.Lobby {
+		return fmt.Sprintf("%s is open to every user, and the bot is its only member. The first person who joins will run it.", p.Room)
 	}
 	if p.Heir == "" {
 		return ""

@@ -43,3 +43,15 @@ func TestRoomSharerRetriesAtABoundedRateAndLogsOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestRoomWithoutAReaderIsReported(t *testing.T) {
+	for want, p := range map[string]client.Place{
+		"#ops is open to every user": {Room: "#ops", Members: 1},
+		"#ops is private":            {Room: "#ops", Members: 1, Private: true},
+		"":                           {Room: "#lobby", Members: 1},
+	} {
+		if got, _, _ := strings.Cut(new(roomSharer).share(t.Context(), p), ","); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -75,20 +75,18 @@ func (h *Handler) hasPath(path string) bool {
 	return subtle.ConstantTimeCompare(whole[:], h.path[:])|subtle.ConstantTimeCompare(trimmed[:], h.path[:]) == 1
 }
 
-// Serve answers requests until ctx ends. It then closes the listener, and says the queued posts while the cluster takes them.
+// Serve answers requests until ctx ends. It then refuses new posts, says the queued ones while the cluster takes them,
+// and closes the listener.
 func (h *Handler) Serve(ctx context.Context, l net.Listener) error {
 	server := &http.Server{Handler: h, MaxHeaderBytes: maxHeader, ReadTimeout: readTime, IdleTimeout: time.Minute, ErrorLog: h.log}
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	answering, giveUp := context.WithCancel(context.WithoutCancel(ctx))
 	running.Go(func() {
 		h.speak(ctx)
-		time.AfterFunc(closeTime, giveUp)
-	})
-	running.Go(func() {
-		<-ctx.Done()
+		answering, giveUp := context.WithTimeout(context.WithoutCancel(ctx), closeTime)
+		defer giveUp()
 		_ = server.Shutdown(answering)
 		server.Close()
 	})
@@ -154,7 +152,7 @@ func (h *Handler) post(w http.ResponseWriter, r *http.Request, s *speaker, text 
 	p, err := s.queue.add(strings.Join(s.limits.Load().split(text), "\n"))
 	if err != nil {
 		status, why := explain(err)
-		h.refuse(w, r, status, why)
+		h.refuse(w, r, status, s.room+": "+why)
 		return
 	}
 	if err := s.await(r.Context(), p); err != nil { // the speaker logs what becomes of a queued post

@@ -57,12 +57,12 @@ type message struct {
 type queue struct {
 	added chan struct{} // wakes the speaker
 
-	mu      sync.Mutex
-	posts   []*post
-	bytes   int
-	moved   time.Time // when a message last left
-	delay   delayed
-	stopped bool
+	mu     sync.Mutex
+	posts  []*post
+	bytes  int
+	moved  time.Time // when a message last left
+	delay  delayed
+	closed bool
 
 	untold  int   // refused posts of which the room does not know
 	notice  *post // the queued post that tells the room, or nil
@@ -77,7 +77,8 @@ func (q *queue) add(text string) (*post, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch {
-	case q.stopped:
+	case q.closed:
+		q.untold++
 		return nil, errStopped
 	case q.bytes >= maxQueued: // whatever the size of the text, or small posts could keep a large one out for ever
 		q.untold++
@@ -163,6 +164,18 @@ func (q *queue) accepted(m message) {
 		m.posts = 0
 	}
 	q.removeLocked(m.posts, nil)
+	q.tellLocked()
+}
+
+// tell queues a notice if the room does not know of all refused posts.
+func (q *queue) tell() {
+	defer q.wake()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.tellLocked()
+}
+
+func (q *queue) tellLocked() {
 	if q.untold > 0 && q.notice == nil {
 		q.telling = q.untold
 		// In the second place a notice comes soon, interrupts no post, and cannot keep the posts from moving.
@@ -195,11 +208,17 @@ func (q *queue) postponed(cause *client.Error) bool {
 	return first
 }
 
-// stop removes all posts, and returns their number without the notice.
-func (q *queue) stop() int {
+// close makes add refuse all further posts.
+func (q *queue) close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.stopped = true
+	q.closed = true
+}
+
+// drop removes all posts, and returns their number without the notice.
+func (q *queue) drop() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
 	return q.removeLocked(len(q.posts), errStopped)
 }
 

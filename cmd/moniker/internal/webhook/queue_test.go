@@ -243,14 +243,31 @@ func TestQueuedPostsAreSaidBeforeAStop(t *testing.T) {
 	inFixture(t, func(f *fixture) {
 		f.pace()
 		for range 100 {
-			f.abandon("a")
+			f.abandon("x")
 		}
+		time.AfterFunc(time.Second, func() { f.post("late", 503) })
 		f.stop()
-		if n := strings.Count(f.room(), "a"); n != 100 {
-			f.Errorf("%d posts are said", n)
+		if room := f.room(); strings.Count(room, "x") != 100 || !strings.Contains(room, "refused 1 post") {
+			f.Errorf("the room has %q", room)
 		}
-		f.post("late", 503)
 	})
+}
+
+func TestRoomLearnsOfRefusalsWithoutAFurtherPost(t *testing.T) {
+	for _, then := range []func(*fixture){
+		func(*fixture) { time.Sleep(noticeInterval) },
+		func(f *fixture) { f.stop() },
+	} {
+		inFixture(t, func(f *fixture) {
+			f.refuse(&client.Error{Code: "muted"})
+			f.post("a", 403)
+			time.Sleep(time.Hour + time.Second)
+			f.refuse(nil)
+			then(f)
+			f.wantSaid("#ops [The webhook has refused 1 post. Its log says why.]")
+			f.wantLogged(1, "refused")
+		})
+	}
 }
 
 func TestStopInAnOutageLogsTheLoss(t *testing.T) {

@@ -17,6 +17,8 @@ const (
 	// A postponed message is sent again within these bounds, because an operator may end a long slow mode early.
 	minPause = time.Second
 	maxPause = 5 * time.Second
+
+	noticeInterval = 15 * time.Second // between attempts to tell a quiet room of refused posts, such as during a mute
 )
 
 // speaker says the posts for one room. It has one message in flight, so posts gather while the cluster delays its answer.
@@ -37,10 +39,12 @@ func (s *speaker) run(ctx context.Context) {
 		}
 		select {
 		case <-s.queue.added:
+		case <-time.After(noticeInterval):
+			s.queue.tell()
 		case <-ctx.Done():
 		}
 	}
-	if n := s.queue.stop(); n > 0 {
+	if n := s.queue.drop(); n > 0 {
 		s.log.Printf("%s: %s dropped, because the webhook stops.", s.room, countPosts(n))
 	}
 }
@@ -100,16 +104,17 @@ func (s *speaker) await(ctx context.Context, p *post) error {
 	}
 }
 
-// drain returns when the queue is empty, or has not moved for answerTime.
+// drain closes the queue, and waits for its posts and a last notice. It gives up if the queue does not move for answerTime.
 func (s *speaker) drain() {
-	for {
-		n, last := s.queue.last()
-		if n == 0 {
-			return
-		}
-		s.log.Printf("%s: saying %s before the webhook stops.", s.room, countPosts(n))
+	s.queue.close()
+	if n, last := s.queue.last(); n > 0 {
+		s.log.Printf("%s: sending %s before the webhook stops. A second signal drops the rest.", s.room, countPosts(n))
 		if errors.As(s.queue.await(context.Background(), last), new(delayed)) {
 			return
 		}
+	}
+	s.queue.tell()
+	if _, notice := s.queue.last(); notice != nil {
+		_ = s.queue.await(context.Background(), notice) // the log has each refusal
 	}
 }
