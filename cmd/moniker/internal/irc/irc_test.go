@@ -71,7 +71,7 @@ func TestChannels(t *testing.T) {
 	alice.does("JOIN #Ops,ops,#a%b", ":bob JOIN #lobby", ":alice JOIN #ops", "353 alice = #ops :@alice", "366 ...",
 		"403 alice ops ...", "476 alice #a%b ...", "NOTICE alice :#a%b: ...")
 	alice.does("TOPIC #ops :\x02cake\x02", ":alice TOPIC #ops :cake")
-	bob.does("PRIVMSG #ops,#none,ghost :hi", "404 bob #ops :You are not in #ops.", "403 bob #none ...", "401 bob ghost ...",
+	bob.does("PRIVMSG #ops,#none,ghost :hi", "404 bob #ops :Not sent: You are not in #ops.", "403 bob #none ...", "401 bob ghost ...",
 		"NOTICE bob :Nobody has the name ghost...")
 	bob.does("PART #ops", "442 bob #ops ...")
 	bob.does("LIST #o*", "321 ...", "322 bob #ops 1 :cake", "323 ...")
@@ -98,7 +98,7 @@ func TestModeration(t *testing.T) {
 	bob.does("MODE #ops +i", "482 bob #ops ...")
 	alice.does("MODE #ops +q bob!*@*", ":alice MODE #ops +q bob!*@*")
 	bob.gets("NOTICE #ops :You are muted in #ops by alice.")
-	bob.does("PRIVMSG #ops :hi", "404 bob #ops :You are muted in #ops by alice.")
+	bob.does("PRIVMSG #ops :hi", "404 bob #ops :Not sent: You are muted in #ops by alice.")
 	alice.does("MODE #ops -q+i bob", ":alice MODE #ops -q bob", ":alice MODE #ops +i")
 	alice.does("KICK #ops bob :bob", ":alice KICK #ops bob :bob")
 	alice.does("KICK #ops bob", "441 alice bob #ops ...")

@@ -67,7 +67,7 @@ func TestRefusedMessagesGetTheirReason(t *testing.T) {
 		"@#ops :hi":                "404 alice @#ops :... a part of a channel...",
 		"+#bob :hi":                "404 alice +#bob :... a part of a channel...",
 		"NickServ :hi":             "404 alice NickServ :... no services...",
-		"alice :hi":                "404 alice alice :alice is you.",
+		"alice :hi":                "404 alice alice :Not sent: alice is you.",
 	} {
 		alice.does("PRIVMSG "+params, want)
 		_, reason, _ := strings.Cut(want, ":")
@@ -84,7 +84,7 @@ func TestRefusedMessagesGetTheirReason(t *testing.T) {
 	}
 	alice.does("@+draft/react=x TAGMSG #ops", "404 alice #ops :... names no message.")
 	alice.does("@+draft/react=x;+reply=1-1 TAGMSG @", "411 ...")
-	alice.does("@+draft/react;+reply=1-1 TAGMSG #ops", "404 alice #ops :A reaction is ...")
+	alice.does("@+draft/react;+reply=1-1 TAGMSG #ops", "404 alice #ops :Not sent: A reaction is ...")
 	alice.does("REDACT #ops nonsense", "FAIL REDACT UNKNOWN_MSGID #ops nonsense ...")
 	bob.gets()
 }

@@ -79,7 +79,7 @@ func (s *session) refused(l line, r client.Request, err error) {
 	case writes && code == "too long":
 		s.reply("417", "Not sent. "+text)
 	case writes && code != "unknown":
-		s.reply("404", target, text)
+		s.reply("404", target, "Not sent: "+text)
 	case code == "not in room":
 		s.reply("442", target, text)
 	case code == "not there" && r.Do != "unban" && r.Do != "unmute":
