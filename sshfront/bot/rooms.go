@@ -1,6 +1,8 @@
 package bot
 
 import (
+	"strings"
+
 	"moniker/fsm"
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
@@ -65,7 +67,8 @@ func addBan(what ban.Kind) func(*job) (step, error) {
 		if longest := fsm.MaxBan.Milliseconds(); err == nil && (j.For < 0 || j.For > longest) {
 			err = bad("The field for_ms must be from 1 to %d, or absent for no end.", longest)
 		}
-		return proposing(change, err)
+		replaced := strings.TrimSpace(c.ReplacedNote(what, who))
+		return step{change: change, note: func() string { return replaced }}, err
 	}
 }
 

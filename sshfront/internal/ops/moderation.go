@@ -59,12 +59,7 @@ func (a Actor) Ban(kind ban.Kind, who User, d id.Duration, reason string) (Chang
 	if kind == ban.Mute {
 		note = a.Lang.Text("%s is muted in %s %s.", who.Name, a.Place, howLong(d))
 	}
-	note += a.formerNote(who)
-	a.View(func(st *fsm.State) {
-		if old, exists := st.Bans().Get(ban.Key{Place: a.Place, Kind: kind, Subject: string(who.ID)}); exists {
-			note += a.replaced(old, kind, st.Time())
-		}
-	})
+	note += a.formerNote(who) + a.ReplacedNote(kind, who)
 	change := Change{Command: fsm.RoomBan{Room: a.Place, What: kind, Who: who.ID, For: d, Reason: reason}.By, Note: func() string { return note }}
 	if kind == ban.Out && who.ID.Guest() {
 		change.Obstacle = refuse(fsm.NoKey, "%s is a guest, and a ban would not keep them out. Use /kick or /mute.", who.Name)
@@ -127,6 +122,16 @@ func howLong(d id.Duration) *lang.Phrase {
 		return lang.New("without an end")
 	}
 	return lang.New("for %s", texts.Span(d))
+}
+
+// ReplacedNote returns a blank and a sentence about the user's ban or mute in the actor's room, or "" if there is none.
+func (a Actor) ReplacedNote(kind ban.Kind, who User) (note string) {
+	a.View(func(st *fsm.State) {
+		if old, exists := st.Bans().Get(ban.Key{Place: a.Place, Kind: kind, Subject: string(who.ID)}); exists {
+			note = a.replaced(old, kind, st.Time())
+		}
+	})
+	return note
 }
 
 // replaced describes a ban or mute that a new one replaces.

@@ -216,3 +216,22 @@ func TestReasonOfABanOutlastsTheWindow(t *testing.T) {
 	alice.sync("MONIKER #ops ban bob spam")
 	bob.gets("NOTICE #ops :You are banned...", ":alice KICK ...", "NOTICE bob :You were removed from #ops by alice: banned: spam")
 }
+
+func TestBanOrMuteSaysWhatItReplaces(t *testing.T) {
+	alice, _ := startNode(t).inRoom()
+	alice.sync("MONIKER #ops mute bob 1h loud", "MONIKER #ops ban bob 1h rude")
+	alice.does("MODE #ops +b bob", ":alice MODE #ops +b bob", "NOTICE #ops :This replaces the ban by alice for ...: rude.")
+	alice.does("MODE #ops +q bob", ":alice MODE #ops +q bob", "NOTICE #ops :This replaces the mute by alice for ...: loud.")
+}
+
+func TestKickbanOfAMemberWhomTheClientHasNotSeen(t *testing.T) {
+	n := startNode(t)
+	alice, bob := n.inRoom()
+	host := alice.hostOf("bob")
+	bob.sync("MONIKER register")
+	bob.quits()
+	alice.until("QUIT")
+	later := n.logIn("alice")
+	later.sync("MODE #ops +b *!*@" + host)
+	later.does("KICK #ops bob :spam", "NOTICE #ops :...your reason: spam")
+}

@@ -9,7 +9,7 @@ import (
 )
 
 // newBan is a ban by +b that a KICK may still give a reason to.
-type newBan struct{ channel, owner string }
+type newBan struct{ channel, host string }
 
 // endKickban forgets the new bans at an act that is no part of a /kickban.
 func (s *session) endKickban(l line) {
@@ -43,8 +43,9 @@ func (s *session) changeUser(l line, channel string, c modeChange) {
 	case err == nil:
 		s.catchUp(answer.ID)
 		s.confirmChange(channel, c, cmp.Or(r.Owner, s.roster.meant(name)), answer.ID)
+		s.showAnswer(channel, answer)
 		if r.Do == "ban" {
-			s.newBans = append(s.newBans, newBan{channel, cmp.Or(r.Owner, s.ownerOf(name))})
+			s.newBans = append(s.newBans, newBan{channel, cmp.Or(host, hostOf(s.ownerOf(name)))})
 		}
 	case c.letter() == "o":
 		r.Nick = cmp.Or(name, host) // for the numeric
@@ -161,7 +162,7 @@ func (s *session) completeBan(l line, kick client.Request) bool {
 	isBare := func(b client.Ban) bool {
 		return b.Owner == owner && !b.Mute && b.ByNick == s.name && b.Reason == "" && b.ForMS == 0
 	}
-	if !slices.Contains(s.newBans, newBan{kick.Room, owner}) || !slices.ContainsFunc(found.Bans, isBare) {
+	if !slices.Contains(s.newBans, newBan{kick.Room, hostOf(owner)}) || !slices.ContainsFunc(found.Bans, isBare) {
 		return false
 	}
 	text := "Your ban has already removed " + toNick(kick.Nick) + " from " + kick.Room + "."
