@@ -147,21 +147,22 @@ type self struct {
 }
 
 func (j *job) whois() (s step, err error) {
+	actor := j.actor()
 	var p record.Person
 	switch {
 	case j.Owner == "":
-		p, err = j.actor().Whois(j.Nick)
+		p, err = actor.Whois(j.Nick)
 	case j.Nick == "":
-		p, err = j.actor().WhoisOwner(id.Identity(j.Owner))
+		p, err = actor.WhoisOwner(id.Identity(j.Owner))
 	default: // no refusal, because nodes of release 0.3.0 answer this request
 		j.ignore("owner")
-		p, err = j.actor().Whois(j.Nick)
+		p, err = actor.Whois(j.Nick)
 	}
 	if err != nil {
 		return s, noSuchName(err)
 	}
 	s.found.Users = []any{p}
-	if actor := j.actor(); p.Owner == actor.Who {
+	if p.Owner == actor.Who {
 		s.found.Users[0] = self{p, actor.SpareNames()}
 	}
 	return s, nil

@@ -195,7 +195,9 @@ const noPartingWords = "Your parting words were not sent, because moniker shows 
 func (s *session) part(l line) {
 	before := len(s.roster.channels)
 	s.eachChannel(l.param(0), func(channel string) { s.leave(l, channel) })
-	if words := l.param(1); words != "" && len(s.roster.channels) < before && !slices.Contains(s.partings, words) {
+	hasLeft := len(s.roster.channels) < before
+	words := l.param(1)
+	if hasLeft && words != "" && !slices.Contains(s.partings, words) {
 		s.partings = append(s.partings, words)
 		s.notice("", noPartingWords+words)
 	}

@@ -22,7 +22,7 @@
 //	refusals.go    the numerics and reasons of refusals
 //	outage.go      shows that no node serves
 //	names.go       names and hosts in both directions, and the pieces of a long text
-//	text.go        formatting codes, CTCP, and the mark of a NOTICE
+//	text.go        formatting codes, CTCP, and the mark and the halves of a NOTICE
 //	roster.go      who the client believes to be in which channel
 //	events.go      events become lines
 //	messages.go    PRIVMSG, NOTICE, TAGMSG, REDACT; multiline.go has BATCH

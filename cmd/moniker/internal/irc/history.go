@@ -194,7 +194,7 @@ func (s *session) showHistory(subcommand, target string, found selection) {
 	switch code, _ := codeOf(found.err); {
 	case code == "not in room", code == "other owner", code == "bad request":
 		s.fail("CHATHISTORY", "INVALID_TARGET", subcommand, target, "You cannot read the messages of "+target+".")
-	case found.incomplete, found.err != nil && code != "no such name": // the client would never ask again
+	case found.incomplete, found.err != nil && code != "no such name": // after a short page the client would never ask again
 		s.fail("CHATHISTORY", "MESSAGE_ERROR", subcommand, target, s.node+" cannot read older messages now.")
 	default:
 		target = s.canonical(target, found.messages)

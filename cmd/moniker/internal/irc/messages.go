@@ -122,7 +122,7 @@ func (s *session) post(l line, target string, r client.Request) (whole bool) {
 		return false
 	case code == "too long" && l.Command == "NOTICE" && halves(text) != nil:
 		return s.postInHalves(l, target, r, text)
-	case err != nil && l.Command == "NOTICE": // it may get no error, so that two programs cannot answer each other for ever
+	case err != nil && l.Command == "NOTICE": // IRC forbids a numeric here, so that two programs cannot answer each other for ever
 		s.countIfUnseen()
 		s.notice(fold(r.Room), "Not sent: "+s.reasonFor(r, err))
 		return false
@@ -184,10 +184,14 @@ func (s *session) react(l line, do string) {
 		s.reply("404", l.param(0), "Not sent, because the reaction names no message.")
 		return
 	}
-	if answer, ok := s.ask(l, r); ok && s.caps[capEcho] {
+	answer, ok := s.ask(l, r)
+	if !ok {
+		return
+	}
+	if s.caps[capEcho] {
 		s.out.reactedIn = s.canonical(l.param(0), nil)
 		s.catchUp(answer.ID)
-	} else if ok {
+	} else {
 		s.sent = append(s.sent, eventID(answer.ID))
 	}
 }

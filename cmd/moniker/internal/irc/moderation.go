@@ -105,6 +105,9 @@ func (s *session) ownerWithHost(channel, host, likely string) string {
 
 func (s *session) listBans(l line, channel string, mutes bool) {
 	found, ok := s.ask(l, client.Request{Do: "bans", Room: channel})
+	if !ok {
+		return
+	}
 	for _, b := range found.Bans {
 		entry := []string{toNick(b.Nick) + "!*@" + hostOf(b.Owner), cmp.Or(toNick(b.ByNick), serverName), number(b.Time.Unix())}
 		if b.Mute && mutes {
@@ -113,9 +116,9 @@ func (s *session) listBans(l line, channel string, mutes bool) {
 			s.reply("367", append([]string{channel}, entry...)...)
 		}
 	}
-	if ok && mutes {
+	if mutes {
 		s.reply("729", channel, "q", "End of channel quiet list")
-	} else if ok {
+	} else {
 		s.reply("368", channel, "End of channel ban list")
 	}
 }

@@ -130,7 +130,7 @@ func (s *session) changeModes(l line, p client.Place) {
 	for _, c := range changes {
 		notDone := c.String() + " was not done, because "
 		switch {
-		case c.mode == "+s" && has("+i"), c.mode == "-s" && !endsPrivate: // s follows i
+		case c.mode == "+s" && has("+i"), c.mode == "-s" && !endsPrivate: // i decides whether a room is secret
 		case c.isLacking():
 			if !strings.Contains(flagModes, c.letter()) {
 				s.reply("472", c.letter(), "is an unknown mode")

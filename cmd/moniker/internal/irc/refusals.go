@@ -10,7 +10,7 @@ import (
 )
 
 // explain repeats a reason as a notice, if clients such as irssi show their own words for its numeric.
-// 403 and 473 need no notice, because each has only one reason.
+// 403 and 473 need no notice, because those words say enough.
 func (s *session) explain(numeric, subject, reason string) {
 	replaced := []string{"401", "405", "433", "474", "475", "476"}
 	if !slices.Contains(replaced, numeric) {
@@ -31,8 +31,9 @@ func (s *session) countIfUnseen() {
 
 // codeOf returns the error of a refusal, as the schema lists them, and "" for other errors.
 func codeOf(err error) (code, text string) {
-	if why := new(*client.Error); errors.As(err, why) {
-		return (*why).Code, (*why).Text
+	var refusal *client.Error
+	if errors.As(err, &refusal) {
+		return refusal.Code, refusal.Text
 	}
 	return "", ""
 }

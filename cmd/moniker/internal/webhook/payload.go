@@ -110,8 +110,8 @@ func newPayload(raw []byte, label string) (payload, error) {
 func toUTF8(text []byte, label string) (converted []byte, guessed bool) {
 	if named, err := htmlindex.Get(label); err == nil {
 		name, _ := htmlindex.Name(named)
-		// Some libraries name their default charset whatever they send.
 		_, singleByte := named.(*charmap.Charmap)
+		// trimmedText has converted UTF-16. Some libraries name their default charset whatever they send.
 		isUTF8 := strings.HasPrefix(name, "utf-") || (singleByte && utf8.Valid(text))
 		if !isUTF8 {
 			converted, err = named.NewDecoder().Bytes(text)

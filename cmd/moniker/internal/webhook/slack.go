@@ -159,7 +159,7 @@ func link(label, target string) string {
 
 // join joins the parts that are not blank.
 func join(separator string, parts ...string) string {
-	parts = slices.DeleteFunc(parts, func(s string) bool { return strings.TrimSpace(s) == "" })
+	parts = slices.DeleteFunc(parts, isBlank)
 	for i := range parts {
 		parts[i] = strings.Trim(parts[i], "\n")
 	}
