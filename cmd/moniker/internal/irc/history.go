@@ -197,7 +197,7 @@ func (s *session) showHistory(subcommand, target string, found selection) {
 	case found.incomplete, found.err != nil && code != "no such name": // after a short page the client would never ask again
 		s.fail("CHATHISTORY", "MESSAGE_ERROR", subcommand, target, s.node+" cannot read older messages now.")
 	default:
-		target = s.canonical(target, found.messages)
+		target = canonical(target)
 		name := nameIn(target)
 		s.inBatch(fromServer("BATCH", "chathistory", target), func() {
 			for _, m := range found.messages {
@@ -214,19 +214,11 @@ func (s *session) showHistory(subcommand, target string, found selection) {
 	}
 }
 
-// canonical returns a target in the spelling of the cluster. A nick stays as it is if neither a list nor a message has it.
-func (s *session) canonical(target string, messages []client.Event) string {
+// canonical returns a channel in the spelling of the cluster. A nick stays as the client has spelled it, which irctest
+// expects of the name of a batch.
+func canonical(target string) string {
 	if isChannel(target) {
 		return "#" + fold(target[1:])
-	}
-	key := fold(nameIn(target))
-	if listed := s.roster.names[s.roster.owners[key]]; fold(listed) == key {
-		return toNick(listed)
-	}
-	for _, m := range slices.Backward(messages) {
-		if name, _ := s.partnerIn(m); fold(name) == key {
-			return toNick(name)
-		}
 	}
 	return target
 }

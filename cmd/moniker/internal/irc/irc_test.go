@@ -50,7 +50,7 @@ func TestNickIsRefusedWithTheTrueReason(t *testing.T) {
 	bob.sends("NICK [bob]")
 	bob.until(" 432 * [bob] ")
 	bob.sync("NICK bob")
-	bob.does("NICK ALICE", "433 bob ALICE :...", "NOTICE bob :...another key...")
+	bob.does("NICK ALICE", "433 bob ALICE :...another key...")
 	bob.does("NICK admin", "432 bob admin :admin is reserved for the server...")
 	bob.does("NICK _4|2", ":bob NICK :_4|2")
 	alice.gets(":bob JOIN #lobby", ":bob NICK :_4|2")

@@ -189,7 +189,7 @@ func (s *session) react(l line, do string) {
 		return
 	}
 	if s.caps[capEcho] {
-		s.out.reactedIn = s.canonical(l.param(0), nil)
+		s.out.reactedIn = canonical(l.param(0))
 		s.catchUp(answer.ID)
 	} else {
 		s.sent = append(s.sent, eventID(answer.ID))

@@ -122,10 +122,10 @@ func TestLineOfAnEditStandsForItsMessage(t *testing.T) {
 func TestChatHistoryHasCanonicalNamesAndCodes(t *testing.T) {
 	alice, bob := startNode(t).inRoom("batch")
 	alice.does("CHATHISTORY LATEST #OPS * 5", "BATCH +... chathistory #ops", "BATCH -...")
-	alice.does("CHATHISTORY LATEST BOB * 5", "BATCH +... chathistory bob", "BATCH -...")
+	alice.does("CHATHISTORY LATEST BOB * 5", "BATCH +... chathistory BOB", "BATCH -...")
 	bob.sync("PRIVMSG alice :psst", "PART #ops,#lobby")
 	alice.sync()
-	alice.does("CHATHISTORY LATEST BOB * 5", "BATCH +... chathistory bob", ":bob PRIVMSG alice :psst", "BATCH -...")
+	alice.does("CHATHISTORY LATEST BOB * 5", "BATCH +... chathistory BOB", ":bob PRIVMSG alice :psst", "BATCH -...")
 	alice.does("CHATHISTORY NEWEST #ops * 5", "FAIL CHATHISTORY INVALID_PARAMS NEWEST ...")
 	alice.does("CHATHISTORY TARGETS msgid=1-1 "+longAgo+" 5", "FAIL CHATHISTORY INVALID_PARAMS TARGETS ...")
 	alice.does("CHATHISTORY LATEST @ * 5", "FAIL CHATHISTORY INVALID_TARGET LATEST @ :You cannot read ...")
@@ -207,7 +207,7 @@ func TestReactionToOwnPrivateMessageIsEchoed(t *testing.T) {
 	other := n.logIn("alice", "message-tags")
 	bob.sync()
 	for _, name := range []string{"+draft/react", "+draft/unreact"} {
-		echo := alice.does("@+reply="+own+";"+name+"=ok TAGMSG BOB", ":alice TAGMSG bob")[0]
+		echo := alice.does("@+reply="+own+";"+name+"=ok TAGMSG BOB", ":alice TAGMSG BOB")[0]
 		if tag(echo, name) != "ok" || tag(echo, "+reply") != own {
 			t.Error(echo)
 		}

@@ -16,6 +16,11 @@ func (s *session) explain(numeric, subject, reason string) {
 	if !slices.Contains(replaced, numeric) {
 		return
 	}
+	if numeric == "433" && s.out.toAct {
+		if u, _ := s.lookUp(toName(subject)); len(u.Sessions) > 0 { // "already in use" is the whole reason
+			return
+		}
+	}
 	if !strings.Contains(reason, subject) {
 		reason = subject + ": " + reason
 	}
