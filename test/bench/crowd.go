@@ -47,6 +47,8 @@ func newCrowd() *crowd {
 
 func userName(i int) string { return fmt.Sprint("p", i) }
 
+func speakerName(i int) string { return fmt.Sprint("speaker", i) }
+
 // come logs in the users with the numbers from first on, spread over addrs, atOnce at a time.
 func (c *crowd) come(addrs []string, first, users, atOnce int) error {
 	slots, errs := make(chan struct{}, atOnce), make([]error, users)
@@ -224,17 +226,31 @@ func (c *crowd) say() error {
 // talk says so many lines a second until end is closed or receives. It returns how late they were at the
 // terminals, of which readers get each line.
 func (c *crowd) talk(perSecond, readers int, end <-chan time.Time) ([]time.Duration, error) {
-	tick := time.Tick(time.Second / time.Duration(perSecond))
+	began := time.Now()
 	for said := 1; ; said++ {
 		if err := c.say(); err != nil {
 			return nil, err
 		}
+		next := began.Add(time.Duration(said) * time.Second / time.Duration(perSecond)) // a ticker would drop late lines
 		select {
-		case <-tick:
+		case <-time.After(time.Until(next)):
 		case <-end:
 			return c.await(said * readers)
 		}
 	}
+}
+
+// talkDuring says so many lines a second for as long as an act takes, and returns how late they were.
+func (c *crowd) talkDuring(perSecond, readers int, act func() error) ([]time.Duration, error) {
+	var actErr error
+	done := make(chan time.Time)
+	go func() {
+		defer close(done)
+		actErr = act()
+	}()
+	delays, err := c.talk(perSecond, readers, done)
+	<-done
+	return delays, errors.Join(actErr, err)
 }
 
 // await waits for so many deliveries, and returns how late each was.

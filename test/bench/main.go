@@ -16,11 +16,14 @@
 //
 //	commands.go   claims, posts and failover, on nodes without SSH (node.go)
 //	users.go      logins and lines, on the whole program (servers.go, crowd.go)
+//	room.go       a conversation in a large room and in a fast one, also with ten times the lines
 //	hall.go       many users in one room: a quarter leaves or arrives, and one user acts elsewhere
 //	rush.go       more logins at once than the limits allow
+//	morning.go    users who return to many unread messages
 //	chat.go       moniker chat on a node that is killed
-//	size.go       logins and lines with a large state (state.go)
+//	size.go       logins and lines with a large state (state.go), also during snapshots
 //	reads.go      Tab and the state's lock with a large state
+//	scale.go      the same users on 3, 5 and 9 nodes, and a server without users
 //	search.go     pages of history and searches, in a generated archive (generate.go)
 //	archive.go    nodes with that archive: their start, their memory, filling a new one, and posts
 //	erasures.go   posts and pages in that archive after many erasures
@@ -64,8 +67,8 @@ type part struct {
 func parts() []part {
 	return []part{
 		{"commands", measureCommands}, {"failover", measureFailover}, {"chat", measureChat}, {"front", measureFront},
-		{"room", measureRooms}, {"storm", measureStorm}, {"rush", measureRush}, {"crowd", measureHall}, {"elsewhere", measureElsewhere},
-		{"size", measureSize}, {"reads", measureReads},
+		{"room", measureRooms}, {"overload", measureOverload}, {"storm", measureStorm}, {"rush", measureRush}, {"crowd", measureHall}, {"elsewhere", measureElsewhere},
+		{"morning", measureMorning}, {"size", measureSize}, {"reads", measureReads}, {"scale", measureScale}, {"idle", measureIdle},
 		{"generate", (*bench).generate}, {"search", measureSearch}, {"start", measureStart}, {"fill", measureFill}, {"posts", measurePosts},
 		{"erasures", measureErasures}, {"searchers", measureSearchers}, {"repair", measureRepair},
 	}
@@ -90,11 +93,11 @@ func run(args []string, out io.Writer) error {
 	only := flags.String("only", strings.Join(names, ","), "the parts to measure")
 	runs := flags.Int("runs", 1, "how often to measure; the medians are printed")
 	format := flags.String("o", "table", "table or json")
-	seconds := flags.Float64("seconds", 3, "duration of each load")
+	seconds := flags.Float64("seconds", 2, "duration of each load")
 	front := flags.Int("front", 0, "short for -only front -users N")
 	snapshots := flags.String("snapshots", "", "print the table of snapshots instead, for states with so many names, such as 10000,100000")
 	flags.IntVar(&b.kills, "kills", 5, "how often the leader is killed, frozen and stopped gracefully")
-	flags.IntVar(&b.users, "users", 1000, "users in a room; rush has 3 times as many, crowd and elsewhere 5 times, size 10 times, and size and reads 100 times as many names; erasures has 30 erasures for each")
+	flags.IntVar(&b.users, "users", 1000, "users in a room; rush has 3 times as many, crowd, elsewhere and scale 5 times, size 10 times, and size and reads 100 times as many names; erasures has 30 erasures for each")
 	flags.IntVar(&b.messages, "messages", 10_000, "messages in the generated archive")
 	flags.StringVar(&b.archive, "archive", "", "folder in which the generated archive is kept, used again and extended")
 	flags.StringVar(&b.profiles, "profile", "", "folder for a CPU profile of each process in each load")

@@ -47,6 +47,7 @@ func addProbes(all commands) {
 	all["rss"] = func(string) (float64, error) { return resident(), nil }
 	all["resident"] = func(string) (float64, error) { debug.FreeOSMemory(); return resident(), nil } // SQLite's memory is not in Go's heap
 	all["cpu"] = func(string) (float64, error) { return cpuUsed(), nil }
+	all["written"] = func(string) (float64, error) { return bytesWritten(), nil }
 	all["wake-ups"] = func(string) (float64, error) { return wakeUps(), nil }
 	all["settle"] = func(string) (float64, error) { settle(); return 0, nil }
 	var longest atomic.Int64
@@ -67,6 +68,14 @@ func resident() float64 {
 	text, _ := os.ReadFile("/proc/self/statm")
 	_, _ = fmt.Sscan(string(text), &size, &pages)
 	return float64(pages*os.Getpagesize()) / (1 << 20)
+}
+
+// bytesWritten returns how many bytes this process has caused to be written to a disk. It is zero on systems other than Linux.
+func bytesWritten() (total float64) {
+	text, _ := os.ReadFile("/proc/self/io")
+	_, rest, _ := strings.Cut(string(text), "\nwrite_bytes:")
+	_, _ = fmt.Sscan(rest, &total)
+	return total
 }
 
 // wakeUps returns about how often a goroutine of this process has begun to run.

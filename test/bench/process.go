@@ -20,12 +20,13 @@ import (
 const (
 	asChild  = "child" // the first argument of a child process
 	patience = 2 * time.Minute
+	maxNodes = 9
 )
 
 // group is the processes of one cluster, with their folder and their ports.
 type group struct {
 	dir      string
-	port     int // the first of a row
+	ports    [maxNodes]int // the first of a row for each node
 	profiles string
 	nodes    []*process
 
@@ -35,11 +36,14 @@ type group struct {
 // withGroup calls f with an empty group. Afterwards it kills the processes and removes the folder.
 func (b *bench) withGroup(f func(*group) error) (err error) {
 	g := &group{profiles: b.profiles}
-	var release func()
-	if g.port, release, err = ports.Take(); err != nil {
-		return err
+	for i := range g.ports {
+		port, release, err := ports.Take()
+		if err != nil {
+			return err
+		}
+		defer release()
+		g.ports[i] = port
 	}
-	defer release()
 	if g.dir, err = os.MkdirTemp("", "moniker-bench"); err != nil {
 		return err
 	}
@@ -55,9 +59,9 @@ func (b *bench) withGroup(f func(*group) error) (err error) {
 // The name, the folder and the addresses of the node with the index i.
 func nodeName(i int) string              { return fmt.Sprint("n", i+1) }
 func (g *group) folder(i int) string     { return filepath.Join(g.dir, nodeName(i)) }
-func (g *group) clientAddr(i int) string { return fmt.Sprint("127.0.0.1:", g.port+i) }
-func (g *group) peerAddr(i int) string   { return fmt.Sprint("127.0.0.1:", g.port+ports.Offset+i) }
-func (g *group) metricsAddr() string     { return g.clientAddr(ports.Row - 1) } // of the first node
+func (g *group) clientAddr(i int) string { return fmt.Sprint("127.0.0.1:", g.ports[i]) }
+func (g *group) peerAddr(i int) string   { return fmt.Sprint("127.0.0.1:", g.ports[i]+ports.Offset) }
+func (g *group) metricsAddr() string     { return fmt.Sprint("127.0.0.1:", g.ports[0]+1) } // of the first node
 
 // start adds a process, and returns when it serves.
 func (g *group) start(role string, args ...string) error {

@@ -18,6 +18,9 @@ import (
 	"moniker/cmd/moniker/app"
 )
 
+// voters is how many nodes of a cluster vote. Further nodes are non-voters.
+const voters = 3
+
 // startMoniker starts a cluster of the whole program. It restores a backup, unless that is "".
 func startMoniker(g *group, nodes int, backup string) error {
 	for i := range nodes {
@@ -25,7 +28,11 @@ func startMoniker(g *group, nodes int, backup string) error {
 		switch {
 		case i > 0:
 			file := filepath.Join(g.dir, "token")
-			token, err := g.admin("token create")
+			create := "token create"
+			if i >= voters {
+				create += " --non-voter"
+			}
+			token, err := g.admin(create)
 			if err := errors.Join(err, os.WriteFile(file, regexp.MustCompile(`\S{40,}`).Find(token), 0o600)); err != nil {
 				return err
 			}
@@ -43,7 +50,7 @@ func startMoniker(g *group, nodes int, backup string) error {
 		if err := g.start("moniker", args...); err != nil {
 			return err
 		}
-		if err := retry(g.allVote); err != nil {
+		if err := retry(g.allJoined); err != nil {
 			return err
 		}
 	}
@@ -116,17 +123,30 @@ func (g *group) metric(name string) (value float64, err error) {
 	return strconv.ParseFloat(string(m[1]), 64)
 }
 
-// allVote returns an error unless all nodes are voters.
-func (g *group) allVote() error {
+// allJoined returns an error unless all nodes are members, and the first ones vote.
+func (g *group) allJoined() error {
 	var status struct{ Nodes []struct{ Voter bool } }
 	text, err := g.admin("status -o json")
 	if err := errors.Join(err, json.Unmarshal(text, &status)); err != nil {
 		return err
 	}
-	if len(status.Nodes) < len(g.nodes) || slices.Contains(status.Nodes, struct{ Voter bool }{false}) {
-		return fmt.Errorf("not all nodes are voters: %s", text)
+	if len(status.Nodes) < len(g.nodes) || slices.Contains(status.Nodes[:min(voters, len(g.nodes))], struct{ Voter bool }{false}) {
+		return fmt.Errorf("not all nodes have joined: %s", text)
 	}
 	return nil
+}
+
+// elections returns by how much the term rises during a load.
+func (g *group) elections(load func() error) (float64, error) {
+	before, err := g.metric("moniker_term")
+	if err != nil {
+		return 0, err
+	}
+	if err := load(); err != nil {
+		return 0, err
+	}
+	after, err := g.metric("moniker_term")
+	return after - before, err
 }
 
 // clientAddrs returns the addresses of all nodes, for users.

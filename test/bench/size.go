@@ -5,7 +5,9 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -16,8 +18,7 @@ import (
 
 // measureSize measures three nodes with many names, and many sessions in small rooms.
 func measureSize(b *bench) error {
-	const roomSize, perSecond, mib = 10, 100, 1 << 20
-	const stretches = 7 // because each node writes a snapshot in one of them
+	const roomSize, perSecond = 10, 100
 	names, sessions := 100*b.users, roomSize*b.users
 	return b.withGroup(func(g *group) error {
 		if err := startWith(g, 3, crowded(names, sessions, roomSize)); err != nil {
@@ -33,17 +34,21 @@ func measureSize(b *bench) error {
 		if err := c.addSpeakers(g.clientAddrs(), b.users/10, func(i int) string { return userName(i * roomSize) }); err != nil {
 			return err
 		}
-		var delays, busy []float64
-		for range stretches {
-			talk, err := g.converse(c, perSecond, roomSize, b.length)
-			if err != nil {
-				return err
-			}
-			delays, busy = append(delays, talk.p99), append(busy, talk.busy)
+		var talks stretches
+		elections, err := g.elections(func() error {
+			return talks.measure(g, func() (talkCost, error) { return g.stretch(c, perSecond, roomSize, 2*b.length) })
+		})
+		if err != nil {
+			return err
 		}
-		b.add(fmt.Sprintf("%d lines a second: delay, p99, in the median stretch", perSecond), "ms", percentile(delays, 50))
-		b.add("the same in the worst stretch", "ms", slices.Max(delays))
-		b.add("CPU of a node in the median stretch", "% of a core", 100*percentile(busy, 50)/3)
+		calm := percentile(talks.calm, 50)
+		b.add(fmt.Sprintf("%d lines a second: delay, p99, in the median stretch without a snapshot", perSecond), "ms", calm)
+		b.add("CPU of a node in such a stretch", "% of a core", 100*percentile(talks.busy, 50))
+		if len(talks.during) > 0 {
+			b.add("delay, p99, in the median stretch with a snapshot", "ms", percentile(talks.during, 50)).beside("without", calm)
+			b.add("the same in the worst stretch", "ms", slices.Max(talks.during)).beside("without", calm)
+		}
+		b.add("elections", "", elections)
 		rss, err := g.askAll("rss")
 		if err != nil {
 			return err
@@ -53,6 +58,56 @@ func measureSize(b *bench) error {
 		b.add("memory that a node has in use", "MiB", slices.Max(memory)/mib)
 		return err
 	})
+}
+
+// stretches has the figures of a conversation, by whether a node wrote a snapshot meanwhile.
+type stretches struct {
+	calm, during []float64 // p99 of the delay in each stretch
+	busy         []float64 // cores that a node uses in each calm stretch
+}
+
+// measure calls stretch until each node has written a snapshot. The logins and lines make one due, unless the run is short.
+func (s *stretches) measure(g *group, stretch func() (talkCost, error)) error {
+	const minCalm, maxStretches = 3, 40
+	defer pauseCollector()()
+	written := map[int]bool{}
+	for range maxStretches {
+		before := g.newestSnapshots()
+		talk, err := stretch()
+		if err != nil {
+			return err
+		}
+		calm := true
+		for node, name := range g.newestSnapshots() {
+			if name != before[node] || strings.HasSuffix(name, ".tmp") {
+				written[node] = true
+				calm = false
+			}
+		}
+		if !calm {
+			s.during = append(s.during, talk.p99)
+			continue
+		}
+		s.calm = append(s.calm, talk.p99)
+		s.busy = append(s.busy, sum(talk.busy)/float64(len(talk.busy)))
+		if len(written) == len(g.nodes) && len(s.calm) >= minCalm {
+			break
+		}
+	}
+	return nil
+}
+
+// newestSnapshots returns the last part of the name of each node's newest snapshot. Raft names a snapshot
+// TERM-INDEX-TIME, and appends .tmp while it is written.
+func (g *group) newestSnapshots() []string {
+	newest := make([]string, len(g.nodes))
+	for i := range newest {
+		paths, _ := filepath.Glob(filepath.Join(g.folder(i), "snapshots", "*-*-*")) // the pattern is valid
+		for _, path := range paths {
+			newest[i] = max(newest[i], path[strings.LastIndexByte(path, '-'):])
+		}
+	}
+	return newest
 }
 
 func writeBackup(file string, state *fsm.State) error {

@@ -24,7 +24,7 @@ func compare[T any](b *bench, nodes int, measure func(*group, *crowd) (T, error)
 			if err := start(g); err != nil {
 				return err
 			}
-			if err := c.addSpeakers(g.clientAddrs()[:min(2, len(g.nodes))], speakers, func(i int) string { return fmt.Sprint("speaker", i) }); err != nil {
+			if err := c.addSpeakers(g.clientAddrs()[:min(2, len(g.nodes))], speakers, speakerName); err != nil {
 				return err
 			}
 			*result, err = measure(g, c)
@@ -116,50 +116,10 @@ func (g *group) deliver(c *crowd, users int, length time.Duration) (float64, err
 	return 1e6 * sum(cpu) / float64(deliveries), err
 }
 
-// talkCost is what a steady conversation costs.
-type talkCost struct {
-	cpu  float64 // microseconds of all nodes together, for one line to one user
-	p99  float64 // milliseconds from the speaker to a terminal
-	busy float64 // cores that all nodes use together
-}
-
-// converse measures so many lines a second, each of which reaches readers.
-func (g *group) converse(c *crowd, perSecond, readers int, length time.Duration) (talkCost, error) {
-	var delays []time.Duration
-	if _, err := c.talk(perSecond, readers, time.After(length/3)); err != nil { // the logins are not measured
-		return talkCost{}, err
-	}
-	began := time.Now()
-	cpu, err := g.cpu(fmt.Sprint("talk", readers), func() (err error) {
-		delays, err = c.talk(perSecond, readers, time.After(2*length))
-		return err
-	})
-	return talkCost{1e6 * sum(cpu) / float64(len(delays)), millis(percentile(delays, 99)), sum(cpu) / time.Since(began).Seconds()}, err
-}
-
-// measureRooms measures a large room and a fast one, on three nodes.
-func measureRooms(b *bench) error {
-	for _, room := range []struct{ users, perSecond int }{{b.users, 25}, {b.users / 5, 100}} {
-		ours, bare, err := compare(b, 3, func(g *group, c *crowd) (talkCost, error) {
-			if err := c.come(g.clientAddrs(), 0, room.users, calmly); err != nil {
-				return talkCost{}, err
-			}
-			return g.converse(c, room.perSecond, room.users, b.length)
-		})
-		if err != nil {
-			return err
-		}
-		what := fmt.Sprintf("%d users, %d lines a second: ", room.users, room.perSecond)
-		b.add(what+"CPU of a delivery", "us", ours.cpu).beside("bare SSH", bare.cpu)
-		b.add(what+"delay, p99", "ms", ours.p99).beside("bare SSH", bare.p99)
-	}
-	return nil
-}
-
 // measureStorm kills a follower. All its users log in at the other nodes at once, while the users
 // there talk.
 func measureStorm(b *bench) error {
-	type storm struct{ last, p99 float64 }
+	type storm struct{ last, p99, elections float64 }
 	others := b.users / 5
 	ours, bare, err := compare(b, 3, func(g *group, c *crowd) (s storm, err error) {
 		homeless := newCrowd()
@@ -177,18 +137,22 @@ func measureStorm(b *bench) error {
 			g.nodes[2].end(syscall.SIGKILL)
 			g.nodes = g.nodes[:2]
 		}
-		_, err = g.cpu("storm", func() error {
-			var comeErr error
-			began, back := time.Now(), make(chan time.Time)
-			go func() {
-				defer close(back)
-				comeErr = homeless.come(g.clientAddrs(), 0, b.users, b.users)
+		comeBack := func() error {
+			began := time.Now()
+			delays, err := c.talkDuring(10, others, func() error {
+				err := homeless.come(g.clientAddrs(), 0, b.users, b.users)
 				s.last = millis(time.Since(began))
-			}()
-			delays, err := c.talk(10, others, back)
-			<-back
+				return err
+			})
 			s.p99 = millis(percentile(delays, 99))
-			return errors.Join(comeErr, err)
+			return err
+		}
+		_, err = g.cpu("storm", func() (err error) {
+			if c.bare > 0 {
+				return comeBack()
+			}
+			s.elections, err = g.elections(comeBack)
+			return err
 		})
 		return s, err
 	})
@@ -197,5 +161,6 @@ func measureStorm(b *bench) error {
 	}
 	b.add(fmt.Sprintf("%d users of a dead node: until the last has a prompt", b.users), "ms", ours.last).beside("bare SSH", bare.last)
 	b.add(fmt.Sprintf("delay of lines to %d others meanwhile, p99", others), "ms", ours.p99).beside("bare SSH", bare.p99)
+	b.add("elections", "", ours.elections)
 	return nil
 }
