@@ -38,7 +38,7 @@
 //	bot              programs that chat: the protocol moniker-json, with its Go client and examples
 //	resume           carries the terminal of moniker chat from node to node
 //	gate             admission of connections; internal/budget: the bytes that they make the node keep
-//	internal/turnstile  keeps a burst of input or logins out of the run queues
+//	internal/scheduler  decides when a session or a handshake may run
 //	internal/proxy   the PROXY header, by which a load balancer names the client
 //	chat             the slash commands; internal/texts: refusals and notices
 //	internal/ops     the operations that every way in calls, with the laws Audience and Consent

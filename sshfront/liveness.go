@@ -12,6 +12,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/setting"
 	"moniker/sshfront/internal/proxy"
+	"moniker/sshfront/internal/scheduler"
 	"moniker/sshfront/session"
 )
 
@@ -68,13 +69,15 @@ func (c *conn) keepalive(ctx context.Context) (wait func()) {
 	var timer *time.Timer
 	looking.Lock()
 	defer looking.Unlock()
-	timer = time.AfterFunc(0, func() {
+	look := func() {
 		looking.Lock()
 		defer looking.Unlock()
 		if pause, open := c.askIfDue(ctx); open {
 			timer.Reset(pause)
 		}
-	})
+	}
+	start := func() { go look() }
+	timer = time.AfterFunc(0, func() { c.srv.Scheduler.Wake(scheduler.Keepalive, scheduler.Shared, start) })
 	return func() {
 		looking.Lock()
 		defer looking.Unlock()

@@ -63,6 +63,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s.sockets, s.refused.limit = shareFiles(cfg.OpenFiles)
 	s.gate = gate.New(s.admissionLimits)
+	s.gate.Scheduler = s.Scheduler
 	s.memory = budget.NewNode(cmp.Or(cfg.ClientMemory, defaultClientMemory))
 	return s, nil
 }

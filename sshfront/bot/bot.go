@@ -16,6 +16,7 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/scheduler"
 	"moniker/sshfront/record"
 	"moniker/sshfront/session"
 )
@@ -118,6 +119,7 @@ func (b *link) read(quit <-chan struct{}) <-chan input {
 			if !ok {
 				return
 			}
+			b.host.Scheduler.Wait(scheduler.Input, scheduler.Shared)
 			select {
 			case all <- in:
 			case <-quit:
@@ -301,7 +303,6 @@ func (b *link) loop(ctx context.Context) error {
 		if !due.IsZero() {
 			timer.Reset(time.Until(due))
 		}
-		b.user.Await()
 		select {
 		case r, ok := <-in:
 			if !ok {
@@ -379,9 +380,6 @@ func (b *link) write(objects ...any) error {
 	}
 	if len(out) == 0 {
 		return nil
-	}
-	if b.user != nil {
-		b.user.Yield()
 	}
 	if _, err := b.ch.Output.Write(out); err != nil {
 		return errGone

@@ -81,7 +81,6 @@ func (b *link) advance(ctx context.Context, now time.Time) error {
 
 // run does a request, or asks the cluster for it.
 func (b *link) run(ctx context.Context, j *job) (err error) {
-	b.user.Yield() // a read may take long
 	j.step, err = kindOf(j.Do).run(j)
 	switch {
 	case err != nil:

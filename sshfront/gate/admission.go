@@ -41,12 +41,6 @@ func (l Limits) Unauthenticated() int { return l.Handshakes * waitingForEach }
 // UnauthenticatedPerAddress is how many of them may come from one address.
 func (l Limits) UnauthenticatedPerAddress() int { return l.PerAddress * waitingForEach }
 
-// within returns the limits for a node that has few slots. An address gets half of them at most.
-func (l Limits) within(slots int) Limits {
-	l.Handshakes, l.PerAddress = min(l.Handshakes, slots), min(l.PerAddress, slots/2)
-	return l
-}
-
 // admission decides which connections are admitted, which handshake is worked on next, and
 // which connection is closed for another. It knows neither time nor sockets. Its methods
 // must not be called at the same time.

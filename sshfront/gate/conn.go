@@ -6,26 +6,26 @@ import (
 	"encoding/binary"
 	"errors"
 	"net"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"moniker/sshfront/internal/proxy"
+	"moniker/sshfront/internal/scheduler"
 )
 
 // ErrProxyHeader is the error of Conn.Read for a PROXY header in the place of the client's version.
 // The SSH library would pass over one of version 1, and the balancer would count as the client.
 var ErrProxyHeader = errors.New("it sent a PROXY header and is not listed in --proxy-from")
 
-// slotTime is how long a connection keeps a slot at most. The work takes a millisecond, but the library
+// slotTime is how long a connection keeps a slot at most, once the scheduler has woken it. The work takes a millisecond, but the library
 // stops reading while it cannot write.
 const slotTime = 100 * time.Millisecond
 
 // Conn is an admitted connection as the SSH library reads and writes it. Until SetDone it
 // lets the library work on what has arrived only while the connection has a slot, except for
 // the opening, which costs little and follows the slot of the first write. It also notifies the gate when the handshake makes progress.
-// After SetDone only the end of the connection passes a turnstile, so that a crowd that leaves at once
+// After SetDone only the end of the connection waits for the scheduler, so that a crowd that leaves at once
 // does not delay raft.
 type Conn struct {
 	net.Conn
@@ -66,7 +66,7 @@ func (c *Conn) Read(b []byte) (int, error) {
 	if c.done.Load() {
 		n, err := c.Conn.Read(b)
 		if err != nil {
-			c.gate.ends.Pass()
+			c.gate.Scheduler.Wait(scheduler.Departure, scheduler.Shared)
 		}
 		return n, err
 	}
@@ -89,15 +89,14 @@ func (c *Conn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// slot waits for a slot, and reports false if the handshake ends first. With the slot it lets all goroutines
-// run that are ready. So handshakes advance no faster than the node does the work that follows them, such as
-// checking signatures and logging in, and that work never piles up before raft's.
+// slot waits for a slot and then for the scheduler, and reports false if the handshake ends first. The slots decide
+// which address is next, and the scheduler decides when.
 func (c *Conn) slot() bool {
 	if !c.gate.slot(c.ctx, c.c) {
 		return false
 	}
+	c.gate.Scheduler.Wait(scheduler.Handshake, scheduler.Shared)
 	c.overdue.Store(time.AfterFunc(slotTime, func() { c.gate.release(c.c) }))
-	runtime.Gosched()
 	return true
 }
 

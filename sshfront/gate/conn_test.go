@@ -92,10 +92,11 @@ func TestSlotIsHeldOnlyWhileTheServerWorks(t *testing.T) {
 	})
 }
 
-func TestCrowdIsGreetedAsFastAsTheProcessorsAllow(t *testing.T) {
+func TestCrowdIsGreetedAsFastAsTheLimitsAllow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := New(func() Limits { return usual })
-		g.slots = 4
+		few := usual
+		few.Handshakes, few.PerAddress = 4, 2
+		g := New(func() Limits { return few })
 		for i, want := range []int{1, 2, 2, 3, 4, 4, 4} { // three from each address
 			admitted, _, _ := g.Admit(from(fmt.Sprint("10.0.0.", i/3)), func() {})
 			client, server := net.Pipe()
@@ -127,8 +128,9 @@ func TestSlotIsReturnedWhileItsTimerFires(t *testing.T) {
 
 func TestEndedHandshakeIsNotQueuedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := New(func() Limits { return usual })
-		g.slots = 2 // of which an address gets one
+		few := usual
+		few.PerAddress = 1
+		g := New(func() Limits { return few })
 		first, _, _ := g.Admit(from("10.0.0.1"), func() {})
 		late, _, _ := g.Admit(from("10.0.0.1"), func() {})
 		g.slot(t.Context(), first)

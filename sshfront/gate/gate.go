@@ -12,23 +12,18 @@ import (
 	"cmp"
 	"context"
 	"math"
-	"runtime"
 	"sync"
 	"time"
 
-	"moniker/sshfront/internal/turnstile"
+	"moniker/sshfront/internal/scheduler"
 )
-
-// slotsPerCore is how many handshakes are worked on at a time for each processor, at most. More would
-// finish no sooner, and raft's goroutines would wait behind them.
-const slotsPerCore = 4
 
 // Gate admits connections. Its methods are safe for concurrent use.
 type Gate struct {
-	limits func() Limits
-	slots  int // at most, whatever the limits allow
+	// Scheduler paces the steps of handshakes and the ends of connections. It may be replaced before the first connection.
+	Scheduler *scheduler.Scheduler
 
-	ends turnstile.Turnstile // of authenticated connections
+	limits func() Limits
 
 	mu        sync.Mutex
 	admission *admission
@@ -37,7 +32,7 @@ type Gate struct {
 
 // New returns a gate. It asks for the limits, which operators may change, at each connection.
 func New(limits func() Limits) *Gate {
-	return &Gate{limits: limits, slots: slotsPerCore * runtime.GOMAXPROCS(0), admission: newAdmission()}
+	return &Gate{Scheduler: scheduler.New(), limits: limits, admission: newAdmission()}
 }
 
 // Admit admits a connection, or returns why not and the limits in force. It calls closeIt,
@@ -62,7 +57,7 @@ func (g *Gate) AdmitBalancer(from Source, closeIt func()) (*Connection, Refusal,
 func (g *Gate) admit(l, applied Limits, from Source, c *Connection) (*Connection, Refusal, Limits) {
 	c.granted = make(chan struct{}, 1)
 	g.mu.Lock()
-	g.current = l.within(g.slots)
+	g.current = l
 	why, closed := g.admission.admit(applied, from, c, time.Now())
 	g.grantLocked()
 	g.mu.Unlock()

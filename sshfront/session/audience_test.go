@@ -16,6 +16,7 @@ import (
 	"moniker/fsm/turn"
 	"moniker/sshfront/internal/fakecluster"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/internal/scheduler/schedulertest"
 )
 
 func TestOnlyConcernedSessionsAreWoken(t *testing.T) {
@@ -44,10 +45,8 @@ func TestOnlyConcernedSessionsAreWoken(t *testing.T) {
 			{fsm.Attach{Session: second, Identity: idOf("bob"), Nick: nameOf("bob")}, false},
 			{fsm.Claim{Session: second, Nick: nameOf("robert")}, true},
 		} {
-			zoe.Await()
 			synctest.Wait()
 			woken.Store(false)
-			zoe.Await()
 			before := r.cluster.Events.Head()
 			r.do(step.command)
 			synctest.Wait()
@@ -154,13 +153,13 @@ func TestQuietSessionThatJoinsARoomLosesNothing(t *testing.T) {
 	})
 }
 
-// No virtual time passes, so no slot is taken back.
-func TestStuckTerminalsHoldNoSlots(t *testing.T) {
+// No virtual time passes, and more terminals are stuck than a round wakes.
+func TestStuckTerminalsDelayNoOthers(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	lagTest(t, func(t *testing.T, r *run, alice *user) {
 		alice.types("/join #lobby\r")
 		hold := make(chan struct{})
-		for i := range 12 {
+		for i := range 70 {
 			name := fmt.Sprint("user", i)
 			c := connect(r.host, name, idOf(name).First())
 			defer c.hangUp()
@@ -172,6 +171,40 @@ func TestStuckTerminalsHoldNoSlots(t *testing.T) {
 			r.do(fsm.Post{Session: bobs, Token: r.token("bob"), Room: room.Lobby, Text: text})
 			if !alice.shows(text) {
 				t.Errorf("alice is not shown %q", text)
+			}
+		}
+	})
+}
+
+func TestEachStepOfAnAttachmentWaitsForTheScheduler(t *testing.T) {
+	lagTest(t, func(t *testing.T, r *run, _ *user) {
+		var seat, events, returned atomic.Bool
+		client := r.host.NewClient(idOf("zoe").First(), "zoe", &net.TCPAddr{})
+		client.Identify()
+		zoe := client.Attach(host.Terminal, func() { seat.Store(true) }, func() { events.Store(true) })
+		for _, step := range []struct {
+			name   string
+			act    func()
+			effect *atomic.Bool
+		}{
+			{"the login", func() { _, _ = zoe.Login(t.Context(), nameOf("zoe")) }, &returned},
+			{"a changed seat", func() { zoe.Seat().(*fakecluster.Seat).Wake() }, &seat},
+			{"more events", zoe.Again, &events},
+			{"the logout", func() { _ = zoe.Close(fsm.SaidBye, "", time.Second) }, &returned},
+		} {
+			synctest.Wait()
+			resume := schedulertest.Stall(r.host.Scheduler)
+			step.effect.Store(false)
+			go func() {
+				step.act()
+				returned.Store(true)
+			}()
+			synctest.Wait()
+			early := step.effect.Load()
+			resume()
+			synctest.Wait()
+			if early || !step.effect.Load() {
+				t.Errorf("%s takes effect before its turn: %v; after it: %v", step.name, early, step.effect.Load())
 			}
 		}
 	})

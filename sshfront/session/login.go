@@ -35,6 +35,7 @@ type login struct {
 	deadline    time.Time      // when the session ends unless the user has chosen a name
 	before      timeline.Visit // of the user, before the session asked for its name
 	unsurePlace bool           // see mayMeanOtherPlace
+	keysWait    func() bool    // reports whether input has arrived that the session has not taken in
 	stalled     bool           // keys that were typed during the login may still be on their way
 	absence     absence        // while the phase is suspended or reattaching
 }
@@ -201,7 +202,8 @@ func (l *login) returnEarlyLines() {
 	if !l.unsurePlace {
 		return
 	}
-	if movesOn := l.queue.ReturnUnseen(l.timeline.Title()); l.stalled && !movesOn {
+	movesOn := l.queue.ReturnUnseen(l.timeline.Title())
+	if (l.stalled || l.keysWait()) && !movesOn { // keys wait if the login has waited for the scheduler
 		l.queue.Surprised()
 	}
 }

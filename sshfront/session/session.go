@@ -11,6 +11,7 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/queue"
+	"moniker/sshfront/internal/scheduler"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/timeline"
 	"moniker/sshfront/line"
@@ -96,7 +97,7 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 	s.idle = idle{base: b}
 	s.health = health{b}
 	places := places{b, &s.drafts}
-	s.login = login{base: b, health: s.health, idle: &s.idle, places: places}
+	s.login = login{base: b, health: s.health, idle: &s.idle, places: places, keysWait: s.keysWait}
 	s.codes = codes{b, &s.login}
 	s.suspension = suspension{base: b, login: &s.login, drafts: &s.drafts}
 	s.keeper = keeper{b, s.health, &s.idle, places, &s.login}
@@ -159,7 +160,6 @@ func (s *Session) Run() int {
 	defer context.AfterFunc(s.ch.Context, func() { b.inbox.notify(linkEnds) })()
 	s.alarm.timer = time.AfterFunc(time.Hour, func() { b.inbox.notify(ofTime) })
 	for s.step() {
-		b.user.Yield()
 		if !s.deputy.write(s.typing) {
 			break
 		}
@@ -195,7 +195,6 @@ func (s *Session) step() bool {
 	}
 	if b.life.closing() && (b.life.linger.IsZero() || b.queue.Idle()) {
 		s.alarm.timer.Stop()
-		b.user.Yield()
 		s.exit = farewell{base: b, drafts: &s.drafts, runner: &s.runner, keyboard: &s.keyboard, status: &s.status}.run()
 		return false
 	}
@@ -257,14 +256,12 @@ func (s *Session) wait() {
 		default:
 		}
 	} else {
-		s.base.user.Await()
 		<-wake
 	}
 	s.awake()
 	if !s.mayType() {
 		return
 	}
-	s.base.user.Yield() // a command may take long
 	if rest := s.keyboard.rest; rest != nil {
 		s.keyboard.typed(rest)
 		return
@@ -287,17 +284,16 @@ func (s *Session) mayType() bool {
 	return s.typing && !b.life.closing() && s.keyboard.mayType() && !b.queue.PausesInput() && !b.screen.Out.Over(maxOutbox)
 }
 
+func (s *Session) keysWait() bool { return len(s.in) > 0 }
+
 // awake takes in what came with a wake-up.
 func (s *Session) awake() {
 	b := &s.base
 	n := b.inbox.takeNews()
-	if n&ofInput != 0 {
-		b.host.Input.Pass()
+	if n&ofInput != 0 && s.keysWait() { // the end of input does not wait, because a lost link has waited already
+		b.host.Scheduler.Wait(scheduler.Input, b.timeline.Place)
 	}
 	if n&ofCalls != 0 {
-		if b.life.phase != attached { // one entry can answer the logins of a crowd
-			b.host.Logins.Pass()
-		}
 		b.inbox.call()
 	}
 	b.screen.Resize()

@@ -279,7 +279,7 @@ func (r *reading) showPage(p host.Page, lost int, last bool) error {
 		return err
 	}
 	select { // the client's pace does not hold this search back
-	case <-time.After(time.Until(r.c.Host.ScanTurn())):
+	case <-time.After(time.Until(r.c.Host.Scheduler.NextScan())):
 		return nil
 	case <-r.c.ctx.Done():
 		return context.Cause(r.c.ctx)

@@ -78,7 +78,6 @@ func restOn[T any](s *session, from <-chan T, until time.Time) (v T, received bo
 	if !until.IsZero() {
 		timer = time.After(time.Until(until))
 	}
-	s.Await()
 	select {
 	case v = <-from:
 		return v, true

@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/turn"
 	"moniker/sshfront/gate"
 	"moniker/sshfront/internal/ops"
+	"moniker/sshfront/internal/scheduler"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 )
@@ -38,6 +39,7 @@ type Attachment struct {
 	way      Way
 	seat     atomic.Pointer[Seat]
 	name     lease.Nick // as the user knows it; zero while the session has none
+	onSeat   func()
 	listener listener
 	reading  bool   // there is a Reader, so messages wake the listener
 	place    string // see Reader.LookAt
@@ -48,17 +50,16 @@ type Attachment struct {
 
 // Attach returns an attachment without a name for the client, which is identified. onSeat is
 // called when the seat or the health of the node has changed, and onEvents when there may be events
-// for the user and the session has called Await. Neither may block. The caller calls Close.
+// for the user. Neither may block. The caller calls Close.
 func (c *Client) Attach(way Way, onSeat, onEvents func()) *Attachment {
-	a := &Attachment{client: c, way: way}
-	a.listener.onSeat, a.listener.onEvents = onSeat, onEvents
+	a := &Attachment{client: c, way: way, onSeat: onSeat, listener: listener{wake: onEvents}}
 	a.Reopen()
 	return a
 }
 
 // AttachOn is Attach for a bot whose seat the caller has opened, and leaves.
 func (c *Client) AttachOn(seat Seat) *Attachment {
-	a := &Attachment{client: c, way: Bot}
+	a := &Attachment{client: c, way: Bot, onSeat: func() {}, listener: listener{wake: func() {}}}
 	a.seat.Store(&seat)
 	return a
 }
@@ -69,10 +70,13 @@ type programSeat interface {
 	ForPipe()
 }
 
+// seatsQueue is the scheduler's queue for changed seats. They have their own, because a new leader changes all at once.
+const seatsQueue = "seats"
+
 // Reopen takes a new seat for the identity that the client has now. The caller has left the old one.
 func (a *Attachment) Reopen() {
 	c := a.client
-	seat := c.host.Cluster.Open(c.who, c.key, func() { c.host.audience.waker.seatChanged(&a.listener.sleeper) })
+	seat := c.host.Cluster.Open(c.who, c.key, func() { c.host.Scheduler.Wake(scheduler.Events, seatsQueue, a.onSeat) })
 	if from, ok := gate.AddressOf(c.addr); ok {
 		seat.From(from.String())
 	}
@@ -125,7 +129,7 @@ func (a *Attachment) NameRequest(n lease.Nick) func(context.Context) (fsm.Answer
 	}
 }
 
-// NameAnswered records the answer to a NameRequest.
+// NameAnswered records the answer to a NameRequest. A login waits for its turn here.
 func (a *Attachment) NameAnswered(n lease.Nick, answer fsm.Answer) {
 	counts := &a.client.host.counts
 	switch {
@@ -136,6 +140,7 @@ func (a *Attachment) NameAnswered(n lease.Nick, answer fsm.Answer) {
 		a.Log("changed name", "to", n.Display)
 		a.SetName(n)
 	default:
+		a.client.host.Scheduler.Wait(scheduler.Login, scheduler.Shared) // one entry can answer the logins of a crowd
 		a.SetName(n)
 		counts.begun.Add(1)
 		a.Log("joined")
@@ -164,6 +169,7 @@ func (a *Attachment) Close(how fsm.Parting, because string, limit time.Duration)
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	_, err := a.Seat().Leave(ctx, how)
+	a.client.host.Scheduler.Wait(scheduler.Departure, scheduler.Shared) // one entry can answer a crowd that leaves
 	return err
 }
 
@@ -204,16 +210,10 @@ func (a *Attachment) listen() {
 	a.client.host.audience.listen(&a.listener, groups)
 }
 
-// Await reports that the session is about to wait for onEvents and onSeat. Only a few sessions of a node are woken
-// at once, and each counts until it calls Await or Yield.
-func (a *Attachment) Await() { a.client.host.audience.waker.release(&a.listener.sleeper, true) }
-
-// Yield lets another session be woken. The session calls it before it waits for its client, or does long work.
-// The methods of this package that wait for the cluster or the archive do so themselves.
-func (a *Attachment) Yield() { a.client.host.audience.waker.release(&a.listener.sleeper, false) }
-
-// Again has onEvents called after the next Await, for a session that has more events to read.
-func (a *Attachment) Again() { a.client.host.audience.waker.call([]*sleeper{&a.listener.sleeper}) }
+// Again has onEvents called once more, for a session that has left events unread.
+func (a *Attachment) Again() {
+	a.client.host.Scheduler.Wake(scheduler.Events, scheduler.Shared, a.listener.wake)
+}
 
 // Wait returns when the user may make one more request. If that is now, it returns zero and counts
 // the request.

@@ -4,17 +4,9 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
-	"moniker/fsm/id"
 	"moniker/fsm/turn"
-)
-
-// A group rests after it was woken, so that its sessions show the events of that time in one write.
-const (
-	minResting     = 100 // sessions; a smaller group does not rest
-	restPerSession = 250 * time.Microsecond
-	maxRest        = 100 * time.Millisecond
+	"moniker/sshfront/internal/scheduler"
 )
 
 // audience wakes only the sessions on the route of an event, and lets the others skip it. So a message costs as much
@@ -22,13 +14,13 @@ const (
 //
 // Its goroutine runs while it has listeners. Its methods are safe for concurrent use.
 type audience struct {
-	cluster Cluster
-	routes  routes
-	waker   waker
-	sorted  atomic.Uint64 // the cursor of the feed up to which listeners know of their events
+	cluster   Cluster
+	routes    routes
+	scheduler *scheduler.Scheduler
+	sorted    atomic.Uint64 // the cursor of the feed up to which listeners know of their events
 
 	mu     sync.Mutex
-	groups map[group]map[*listener]struct{}
+	groups map[group]*members
 	stop   chan struct{} // ends the goroutine
 }
 
@@ -45,7 +37,7 @@ func (s span) with(more span) span {
 
 // listener is a session in the audience.
 type listener struct {
-	sleeper
+	wake   func()  // does not block
 	groups []group // that it is in; only its session changes them
 
 	mu     sync.Mutex
@@ -78,7 +70,7 @@ func (a *audience) skip(l *listener, at uint64) uint64 {
 // reread makes a listener skip none of the present events after a cursor, and wakes it.
 func (a *audience) reread(l *listener, from uint64) {
 	l.note(span{from, a.cluster.Feed().Head()})
-	a.waker.call([]*sleeper{&l.sleeper})
+	a.scheduler.Wake(scheduler.Events, scheduler.Shared, l.wake)
 }
 
 // listen puts a listener into some groups, and into no others. An event that gives a session a new interest is on
@@ -92,35 +84,23 @@ func (a *audience) listen(l *listener, groups []group) {
 }
 
 // leave takes a listener out of all groups.
-func (a *audience) leave(l *listener) {
-	a.waker.release(&l.sleeper, false)
-	a.listen(l, nil)
-}
-
-// yield takes the slots from the sessions of a user.
-func (a *audience) yield(who id.Identity) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for l := range a.groups[userGroup(who)] {
-		a.waker.takeBack(&l.sleeper)
-	}
-}
+func (a *audience) leave(l *listener) { a.move(l, nil) }
 
 func (a *audience) move(l *listener, to []group) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, g := range l.groups {
-		delete(a.groups[g], l)
-		if len(a.groups[g]) == 0 {
+		a.groups[g].remove(l)
+		if len(a.groups[g].all) == 0 {
 			delete(a.groups, g)
 		}
 	}
 	l.groups = to
 	for _, g := range to {
 		if a.groups[g] == nil {
-			a.groups[g] = map[*listener]struct{}{}
+			a.groups[g] = &members{index: map[*listener]int{}}
 		}
-		a.groups[g][l] = struct{}{}
+		a.groups[g].add(l)
 	}
 	switch empty := len(a.groups) == 0; {
 	case !empty && a.stop == nil:
@@ -132,17 +112,31 @@ func (a *audience) move(l *listener, to []group) {
 	}
 }
 
-// pending has the groups that rest, or that have events of which their listeners do not know.
-type pending map[group]struct {
-	events span
-	rests  time.Time // until then
+// members has the listeners of a group. Their order is stable, so that in a busy room each waits for one pass through
+// the group, and not for up to two.
+type members struct {
+	all    []*listener
+	index  map[*listener]int // in all
+	waking atomic.Bool       // the scheduler has not reached the last one yet
 }
 
-func (p pending) add(g group, events span) {
-	of := p[g]
-	of.events = of.events.with(events)
-	p[g] = of
+func (m *members) add(l *listener) {
+	m.index[l] = len(m.all)
+	m.all = append(m.all, l)
 }
+
+func (m *members) remove(l *listener) {
+	i, last := m.index[l], len(m.all)-1
+	m.all[i] = m.all[last]
+	m.index[m.all[i]] = i
+	m.all = slices.Delete(m.all, last, last+1)
+	delete(m.index, l)
+}
+
+// pending has the events of each group that its listeners do not know of.
+type pending map[group]span
+
+func (p pending) add(g group, events span) { p[g] = p[g].with(events) }
 
 // run sorts the events after a cursor, until stop is closed.
 func (a *audience) run(at uint64, stop <-chan struct{}) {
@@ -150,8 +144,6 @@ func (a *audience) run(at uint64, stop <-chan struct{}) {
 	more := NewSignal()
 	groups := pending{}
 	defer feed.Watch(more.Raise)()
-	rested := time.AfterFunc(maxRest, more.Raise)
-	defer rested.Stop()
 	for {
 		events, next, skipped := feed.Next(at, maxEvents)
 		a.sort(groups, events, span{at, next}, skipped > 0)
@@ -159,9 +151,7 @@ func (a *audience) run(at uint64, stop <-chan struct{}) {
 		if len(events) == maxEvents {
 			more.Raise()
 		}
-		if rest := a.wake(groups, at, time.Now()); rest > 0 {
-			rested.Reset(rest)
-		}
+		a.wake(groups, at, more, stop)
 		select {
 		case <-more:
 		case <-stop:
@@ -184,38 +174,41 @@ func (a *audience) sort(groups pending, events []turn.Event, all span, lost bool
 	}
 }
 
-// wake wakes the groups that have events and do not rest. All events before the cursor sorted are in groups. It returns
-// after what time it must be called again, or zero.
-func (a *audience) wake(groups pending, sorted uint64, now time.Time) (again time.Duration) {
+// wake hands the groups that have events to the scheduler. A group that it is still waking keeps its events, so
+// lines share a write only while the node is short of processor time. done is raised when a group has been woken.
+// All events before the cursor sorted are in groups.
+func (a *audience) wake(groups pending, sorted uint64, done Signal, stop <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for g, p := range groups {
-		rest := p.rests.Sub(now)
-		switch n := len(a.groups[g]); {
-		case p.events == span{} && rest > 0:
-		case p.events == span{} || n == 0:
+	if stop != a.stop { // the present listeners belong to a later goroutine
+		return
+	}
+	for g, events := range groups {
+		switch m := a.groups[g]; {
+		case m == nil:
 			delete(groups, g)
-		case rest > 0:
-			sorted = min(sorted, p.events.from)
-			if again == 0 || rest < again {
-				again = rest
-			}
+		case m.waking.Load():
+			sorted = min(sorted, events.from)
 		default:
-			all := make([]*sleeper, 0, n)
-			for l := range a.groups[g] {
-				l.note(p.events)
-				all = append(all, &l.sleeper)
-			}
-			a.waker.call(all)
-			p.events = span{}
-			if n >= minResting {
-				p.rests = now.Add(min(time.Duration(n)*restPerSession, maxRest))
-			}
-			groups[g] = p
+			a.wakeLocked(g, events, done)
+			delete(groups, g)
 		}
 	}
 	a.sorted.Store(sorted)
-	return again
+}
+
+func (a *audience) wakeLocked(g group, events span, done Signal) {
+	m := a.groups[g]
+	wakes := make([]func(), 0, len(m.all)+1)
+	for _, l := range m.all {
+		l.note(events)
+		wakes = append(wakes, l.wake)
+	}
+	m.waking.Store(true)
+	a.scheduler.Wake(scheduler.Events, g.name, append(wakes, func() {
+		m.waking.Store(false)
+		done.Raise()
+	})...)
 }
 
 // Signal wakes one goroutine, once for any number of calls of Raise.

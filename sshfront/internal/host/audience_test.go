@@ -1,16 +1,16 @@
 package host
 
 import (
+	"runtime"
 	"slices"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"pgregory.net/rapid"
 
 	"moniker/fsm/turn"
 	"moniker/sshfront/fake"
+	"moniker/sshfront/internal/scheduler/schedulertest"
 )
 
 // feedOnly is a cluster that has nothing but a feed.
@@ -30,10 +30,9 @@ func TestListenerSkipsNoEventOfItsRooms(t *testing.T) {
 		anyRoom := rapid.SampledFrom([]string{"#a", "#b", "#c"})
 		var rooms []string
 		var at uint64
-		l := &listener{}
-		for range minResting {
-			a.listen(&listener{}, []group{{ofMessages, "#a"}})
-		}
+		l := &listener{wake: func() {}}
+		a.listen(&listener{wake: func() {}}, []group{{ofMessages, "#a"}}) // an audience that was empty would start its goroutine
+		defer schedulertest.Stall(a.scheduler)()                          // the test decides when a group has been woken
 		read := func(events int) {
 			next := a.skip(l, at)
 			skipped, _, _ := feed.Next(at, int(next-at))
@@ -42,17 +41,20 @@ func TestListenerSkipsNoEventOfItsRooms(t *testing.T) {
 			}
 			_, at, _ = feed.Next(next, events)
 		}
-		l.onEvents = func() { read(0) } // while other groups have not been told
-		groups, sorted, now := pending{}, uint64(0), time.Now()
+		groups, sorted := pending{}, uint64(0)
 		t.Repeat(map[string]func(*rapid.T){
 			"say":  func(t *rapid.T) { feed.Publish([]turn.Event{{Kind: turn.Said, Place: anyRoom.Draw(t, "room")}}) },
 			"read": func(t *rapid.T) { read(rapid.IntRange(0, 3).Draw(t, "events")) },
-			"wait": func(*rapid.T) { a.waker.release(&l.sleeper, true) },
+			"woken": func(t *rapid.T) {
+				if m := a.groups[group{ofMessages, anyRoom.Draw(t, "room")}]; m != nil {
+					m.waking.Store(false)
+				}
+			},
 			"sort": func(t *rapid.T) {
 				events, next, _ := feed.Next(sorted, rapid.IntRange(1, 4).Draw(t, "events"))
 				a.sort(groups, events, span{sorted, next}, false)
-				sorted, now = next, now.Add(10*time.Millisecond)
-				a.wake(groups, sorted, now)
+				sorted = next
+				a.wake(groups, sorted, NewSignal(), a.stop)
 			},
 			"move": func(t *rapid.T) { // as a session does that enters a place
 				rooms = rapid.SliceOfDistinct(anyRoom, rapid.ID).Draw(t, "rooms")
@@ -67,41 +69,69 @@ func TestListenerSkipsNoEventOfItsRooms(t *testing.T) {
 	})
 }
 
-func TestOnlyALargeRoomRestsBetweenLines(t *testing.T) {
+// No virtual time passes in this test, so no line waits for a timer.
+func TestLinesShareAWakeUpOnlyWhileTheRoomIsBeingWoken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		const size = 1000
 		feed := &fake.Feed{}
 		a := &New(Config{Cluster: feedOnly{feed: feed}}).audience
-		woken := map[string]*atomic.Int64{"#large": {}, "#small": {}}
-		for name, n := range map[string]int{"#large": minResting, "#small": minResting - 1} {
-			for range n {
-				l := &listener{}
-				l.onEvents = func() { woken[name].Add(1); go a.waker.release(&l.sleeper, true) }
-				a.listen(l, []group{{ofMessages, name}})
-				defer a.leave(l)
-				a.waker.release(&l.sleeper, true)
-			}
+		woken := make(chan int, 10*size)
+		for i := range size {
+			l := &listener{wake: func() { woken <- i }}
+			a.listen(l, []group{{ofMessages, "#large"}})
+			defer a.leave(l)
 		}
-		expect := func(when string, large, small int64) {
+		expect := func(when string, passes int) {
 			synctest.Wait()
-			if l, s := woken["#large"].Swap(0), woken["#small"].Swap(0); l != large*minResting || s != small*(minResting-1) {
-				t.Errorf("%s: %d wake-ups in the large room, %d in the small one", when, l, s)
+			if len(woken) != passes*size {
+				t.Fatalf("%s: %d wake-ups", when, len(woken))
+			}
+			for i := range passes * size {
+				if got := <-woken; got != i%size {
+					t.Fatalf("%s: wake-up %d is for session %d", when, i, got)
+				}
 			}
 		}
-		say := func() {
-			feed.Publish([]turn.Event{{Kind: turn.Said, Place: "#large"}, {Kind: turn.Said, Place: "#small"}})
+		say := func(lines int) {
+			for range lines {
+				feed.Publish([]turn.Event{{Kind: turn.Said, Place: "#large"}})
+				feed.Wake()
+				synctest.Wait()
+			}
+		}
+		expect("at the start", 1)
+		say(5)
+		expect("with time to spare", 5)
+		resume := schedulertest.Stall(a.scheduler)
+		say(5)
+		resume()
+		expect("on a busy node", 2)
+	})
+}
+
+func TestSmallRoomDoesNotWaitForALargeOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		size := 200 * runtime.GOMAXPROCS(0) // several rounds
+		feed := &fake.Feed{}
+		a := &New(Config{Cluster: feedOnly{feed: feed}}).audience
+		var order []string
+		for _, name := range append(slices.Repeat([]string{"#large"}, size), "#small") {
+			l := &listener{wake: func() { order = append(order, name) }}
+			a.listen(l, []group{{ofMessages, name}})
+			defer a.leave(l)
+		}
+		synctest.Wait()
+		order = nil
+		resume := schedulertest.Stall(a.scheduler)
+		for _, name := range []string{"#large", "#small"} {
+			feed.Publish([]turn.Event{{Kind: turn.Said, Place: name}})
 			feed.Wake()
+			synctest.Wait()
 		}
-		expect("at the start", 1, 1)
-		for range 2 {
-			say()
-			expect("after a pause", 1, 1)
-			for range 3 {
-				say()
-				expect("during the rest", 0, 1)
-			}
-			<-time.After(minResting * restPerSession)
-			expect("after the rest", 1, 0)
-			<-time.After(maxRest)
+		resume()
+		synctest.Wait()
+		if i := slices.Index(order, "#small"); i < 0 || i == size {
+			t.Errorf("the small room is woken as number %d", i)
 		}
 	})
 }

@@ -219,7 +219,7 @@ func (v *verdict) banText(l lang.Lang) string {
 // command runs for.
 func (c *Client) AwaitExclusion(ctx context.Context, who id.Identity, hasSession func() bool) string {
 	news := NewSignal()
-	l := &listener{sleeper: sleeper{onEvents: news.Raise}}
+	l := &listener{wake: news.Raise}
 	c.host.audience.listen(l, []group{{}, userGroup(who)})
 	defer c.host.audience.leave(l)
 	for {
@@ -235,7 +235,6 @@ func (c *Client) AwaitExclusion(ctx context.Context, who id.Identity, hasSession
 		if why != "" {
 			return why
 		}
-		c.host.audience.waker.release(&l.sleeper, true)
 		select {
 		case <-news:
 		case <-ctx.Done():

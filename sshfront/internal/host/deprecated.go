@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"time"
 
 	"moniker/fsm/id"
 	"moniker/sshfront/internal/ops"
@@ -31,3 +32,26 @@ type Range struct {
 func (c *Client) Backlog(place string, r Range) *Backlog {
 	return c.OpenBacklog(Selection{Place: place, After: r.After, Before: r.Before, Since: r.Since, Until: r.Until, Backward: r.Backward}, r.Last)
 }
+
+// Turnstile is the type of Host.Input and Host.Logins.
+type Turnstile struct{}
+
+// Pass does nothing.
+//
+// Deprecated: The scheduler needs no call.
+func (*Turnstile) Pass() {}
+
+// Await does nothing.
+//
+// Deprecated: The scheduler needs no call.
+func (*Attachment) Await() {}
+
+// Yield does nothing.
+//
+// Deprecated: The scheduler needs no call.
+func (*Attachment) Yield() {}
+
+// ScanTurn returns when a search through many messages may take its next step.
+//
+// Deprecated: Use Scheduler.NextScan.
+func (h *Host) ScanTurn() time.Time { return h.Scheduler.NextScan() }

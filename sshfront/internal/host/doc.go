@@ -19,7 +19,6 @@
 //	user.Login(ctx, name)                  a session under a name
 //	user.Wait(cost, now), user.Propose     or user.Do, which repeats until there is an answer
 //	reader := user.NewReader()             reader.Next gives events; a Follower adds old messages
-//	user.Await(), user.Yield()             before it waits for a wake-up, and for its client
 //	user.Check()                           after each wake-up: why the session has ended
 //
 // A terminal does the same in steps, because it stays responsive while it waits.
@@ -42,5 +41,5 @@
 //	               mentions.go: those that are meant for a user
 //	follower.go    old messages and then events, for programs
 //	routes.go      which sessions an event is for; presence.go: which logins and logouts are announced
-//	audience.go    calls those sessions; waker.go lets only a few of them run at once
+//	audience.go    has the scheduler wake those sessions
 package host

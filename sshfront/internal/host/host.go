@@ -2,7 +2,6 @@ package host
 
 import (
 	"errors"
-	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -12,7 +11,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/sshfront/internal/turnstile"
+	"moniker/sshfront/internal/scheduler"
 )
 
 // Config is what sessions need to know of their node.
@@ -91,14 +90,16 @@ func (c Config) withDefaults() Config {
 
 // Host is what all clients of a node share. Its methods are safe for concurrent use.
 type Host struct {
-	Config                            // with all defaults
-	Input, Logins turnstile.Turnstile // for sessions that have input, and the answer to their login
-	RunSlash      SlashRunner
+	Config    // with all defaults
+	Scheduler *scheduler.Scheduler
+	RunSlash  SlashRunner
+
+	// Deprecated: They do nothing.
+	Input, Logins Turnstile
 
 	counts   counters
 	limiters limiters
 	wrong    *rate.Limiter // of all wrong codes
-	scans    *rate.Limiter // of all long searches for mentions
 	logins   logins
 	networks networks
 	floods   logLimiter
@@ -109,19 +110,14 @@ type Host struct {
 // New returns a host with a valid Config.
 func New(c Config) *Host {
 	h := &Host{Config: c.withDefaults(), wrong: rate.NewLimiter(rate.Every(wrongPause), wrongBurst)}
-	h.scans = rate.NewLimiter(scanRate, scanRate)
-	h.audience.cluster, h.audience.groups = c.Cluster, map[group]map[*listener]struct{}{}
-	h.audience.routes.view, h.audience.waker.slots = h.View, slotsPerCore*runtime.GOMAXPROCS(0)
+	h.Scheduler = scheduler.New()
+	h.audience.cluster = c.Cluster
+	h.audience.scheduler = h.Scheduler
+	h.audience.groups = map[group]*members{}
+	h.audience.routes.view = h.View
 	h.turns.reading = map[id.Identity]*userTurn{}
 	return h
 }
-
-// scanRate is how many steps a second all long searches of a node take together.
-const scanRate = 10
-
-// ScanTurn returns when a search through many messages may take its next step. So the users who return on one
-// morning leave the processor to the node.
-func (h *Host) ScanTurn() time.Time { return time.Now().Add(h.scans.Reserve().Delay()) }
 
 // MaxRows is how many rows a message has at most. More would push all others off the screen.
 const MaxRows = 60

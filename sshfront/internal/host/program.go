@@ -35,7 +35,6 @@ func (r Refusal) Error() string { return string(r) }
 // Login gives a program a session under a name, and returns the answer of the cluster. The error is
 // an *End.
 func (a *Attachment) Login(ctx context.Context, n lease.Nick) (fsm.Answer, error) {
-	a.Yield()
 	h := a.client.host
 	ctx, cancel := context.WithTimeout(ctx, h.Limits.Commit)
 	defer cancel()
@@ -155,7 +154,6 @@ func Repeats(answer fsm.Answer, err error) bool {
 // accepted or refused it or the node declines it, so it must not matter if it is applied twice. wake is the signal that
 // the attachment raises. An error is an *End, a result of Declined, or ErrUnsent or ErrUnknown by errors.Is.
 func (a *Attachment) Do(ctx context.Context, wake Signal, line string, change ops.Change) (fsm.Answer, error) {
-	a.Yield()
 	ctx, cancel := context.WithTimeout(ctx, maxAnswerTime)
 	defer cancel()
 	for unsure := ErrUnsent; ; {

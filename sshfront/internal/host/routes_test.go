@@ -14,6 +14,7 @@ import (
 func member(t *testing.T, way Way, place string) *listener {
 	h := New(Config{Cluster: feedOnly{feed: &fake.Feed{}}})
 	a := &Attachment{client: &Client{host: h, who: "zoe"}, way: way, reading: true, place: place, Access: Access{Rooms: []string{"#here"}}}
+	a.listener.wake = func() {}
 	a.listen()
 	t.Cleanup(a.StopListening)
 	return &a.listener

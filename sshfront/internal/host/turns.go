@@ -52,7 +52,6 @@ func (h *Host) archiveOf(who id.Identity) Archive {
 
 // Select implements Archive.
 func (a inTurn) Select(ctx context.Context, q archival.Query) (archival.Page, error) {
-	a.host.audience.yield(a.who)
 	own := a.host.turns.count(a.who, 1)
 	defer a.host.turns.count(a.who, -1)
 	select {

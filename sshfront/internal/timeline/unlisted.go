@@ -80,7 +80,7 @@ func (t *Timeline) searchRest(places []mention.Place, after id.Event) {
 func (t *Timeline) startSearch() {
 	t.reading.unlisted.quota = maxPrinted
 	if len(t.reading.unlisted.spans) > 0 && t.reading.unlisted.due.IsZero() {
-		t.reading.unlisted.due = t.host.ScanTurn()
+		t.reading.unlisted.due = t.host.Scheduler.NextScan()
 	}
 }
 
@@ -110,9 +110,9 @@ func (t *Timeline) searchStep() {
 	case u.quota == 0 || t.reading.overflowed:
 		t.hintAtMore()
 	case missing.Unavailable != nil:
-		u.due = t.host.ScanTurn().Add(retrySearch)
+		u.due = t.host.Scheduler.NextScan().Add(retrySearch)
 	default:
-		u.due = t.host.ScanTurn()
+		u.due = t.host.Scheduler.NextScan()
 	}
 }
 

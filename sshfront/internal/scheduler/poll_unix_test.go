@@ -1,0 +1,32 @@
+//go:build unix
+
+package scheduler
+
+import (
+	"os"
+	"runtime"
+	"testing"
+)
+
+// The pipe stands for a connection of raft. Each login of the crowd sends it a byte.
+func TestNetworkIsReadBetweenTheRoundsOfACrowd(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	const crowd = 1000
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	var wakes []func()
+	for range crowd {
+		wakes = append(wakes, func() { _, _ = w.WriteString("x") }) // a failure lowers the count below
+	}
+	New().Wake(Login, Shared, append(wakes, func() { w.Close() })...)
+	reads := 0
+	for buf := make([]byte, crowd); err == nil; reads++ {
+		_, err = r.Read(buf)
+	}
+	if reads < crowd/5 {
+		t.Errorf("the connection was read %d times in %d rounds", reads, crowd)
+	}
+}

@@ -1,0 +1,123 @@
+package scheduler
+
+import (
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestEachClassHasItsQuotaInEveryRound(t *testing.T) {
+	const cores = 3
+	s := &Scheduler{running: true} // the test does the rounds
+	var woken [classes]int
+	for c := range classes {
+		s.Wake(c, Shared, slices.Repeat([]func(){func() { woken[c]++ }}, 1000)...)
+	}
+	round, _ := s.nextRound(cores)
+	for _, wake := range round {
+		wake()
+	}
+	for c, n := range woken {
+		if n == 0 || n != cores*quota[c] {
+			t.Errorf("a round wakes %d of class %d", n, c)
+		}
+	}
+}
+
+func TestQueuesTakeTurnsAndKeepTheirOrder(t *testing.T) {
+	var qs queues
+	order := ""
+	for _, name := range []string{"abcdefg", "12", "X"} {
+		for _, letter := range name {
+			qs.add(name, []func(){func() { order += string(letter) }})
+		}
+	}
+	for !qs.isEmpty() {
+		for _, wake := range qs.take(nil, 2) {
+			wake()
+		}
+		order += " "
+	}
+	if order != "ab 12 Xc de fg " || len(qs.byName) > 0 {
+		t.Errorf("the rounds are %q, and %d queues are left", order, len(qs.byName))
+	}
+}
+
+// The goroutines block for good once they have run, as those of stuck clients do.
+func TestCrowdDoesNotPileUpInTheRunQueue(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	for _, c := range []Class{Events, Login} {
+		synctest.Test(t, func(t *testing.T) {
+			const crowd = 3000
+			var runnable, ran atomic.Int64
+			var longest int64
+			wake := func() {
+				longest = max(longest, runnable.Add(1))
+				go func() {
+					runnable.Add(-1)
+					ran.Add(1)
+					<-t.Context().Done()
+				}()
+			}
+			s := New()
+			s.Wake(c, Shared, slices.Repeat([]func(){wake}, crowd)...)
+			synctest.Wait()
+			if ran.Load() != crowd || longest > crowd/10 || s.running {
+				t.Errorf("class %d: %d have run, %d were runnable at once, and the scheduler runs: %v", c, ran.Load(), longest, s.running)
+			}
+		})
+	}
+}
+
+func TestGoroutineBehindABurstRunsBeforeMostOfIt(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, func(t *testing.T) {
+		const crowd = 200
+		s := New()
+		var arrived, passed, early atomic.Int64
+		for range crowd {
+			go func() {
+				if arrived.Add(1) == crowd {
+					early.Store(passed.Load())
+				}
+				s.Wait(Login, Shared)
+				passed.Add(1)
+			}()
+		}
+		synctest.Wait()
+		if early.Load() > crowd/4 || passed.Load() != crowd {
+			t.Errorf("%d have passed before the last goroutine ran, and %d in all", early.Load(), passed.Load())
+		}
+	})
+}
+
+func TestNoWaiterIsForgottenWhileTheSchedulerStopsAndStarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // it fails if a goroutine stays blocked
+		s := New()
+		var all sync.WaitGroup
+		for i := range 20 {
+			all.Go(func() {
+				for range 20 * i {
+					s.Wait(Class(i)%classes, Shared)
+				}
+			})
+		}
+		all.Wait()
+	})
+}
+
+func TestScansAreSpacedOutAfterABurst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := New()
+		for step := 1; step <= 2*scanBurst; step++ {
+			want := time.Duration(max(step-scanBurst, 0)) * time.Second / scanRate
+			if got := time.Until(s.NextScan()); got != want {
+				t.Errorf("step %d is due in %v, and not in %v", step, got, want)
+			}
+		}
+	})
+}
