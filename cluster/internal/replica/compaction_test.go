@@ -63,7 +63,7 @@ func TestStoppingNodeWritesNoSnapshot(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	im.(*snapshotWriter).isEnding = func() bool { return true }
+	n.machine.env.Leaving.Set()
 	var s sink
 	if err := im.Persist(&s); err == nil || !s.cancelled || s.Len() > 0 {
 		t.Errorf("%d bytes are written, cancelled %v: %v", s.Len(), s.cancelled, err)

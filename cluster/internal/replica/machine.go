@@ -278,7 +278,7 @@ func (m *Machine) Snapshot() (raft.FSMSnapshot, error) {
 	if m.isArchivedLocked() {
 		sync = func() error { return m.Hooks.Archive.Sync(index) }
 	}
-	return &snapshotWriter{m.state.Image(), m.env.IsEnding, sync, func(size int64) {
+	return &snapshotWriter{m.state.Image(), m.newThrottle().pause, sync, func(size int64) {
 		m.snapshots.Add(1)
 		m.mu.Lock()
 		defer m.mu.Unlock()

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -18,65 +19,82 @@ import (
 const snapshotWindow = 1 << 20 // in bytes; a larger window finds little more, because a folder removes distant repeats
 
 // WriteSnapshot writes a snapshot of a state.
-func WriteSnapshot(w io.Writer, im *fsm.Image) error {
+func WriteSnapshot(w io.Writer, im *fsm.Image) error { return writeSnapshot(w, im, noPause) }
+
+func noPause() error { return nil }
+
+// writeSnapshot calls pause before each piece, and ends with its error.
+func writeSnapshot(w io.Writer, im *fsm.Image, pause func() error) error {
 	z, err := zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(snapshotWindow))
 	if err != nil {
 		return err
 	}
 	f := newFolder(z, im.Level() > 1)
-	if err := im.Write(f.write); err != nil {
-		return errors.Join(err, z.Close())
+	err = im.Write(func(piece []byte) error {
+		if err := pause(); err != nil {
+			return err
+		}
+		return f.write(piece)
+	})
+	if err != nil {
+		return err // Close would write more, and this encoder has no goroutine to end
 	}
 	return errors.Join(f.close(), z.Close())
 }
 
 // ReadSnapshot reads a snapshot that WriteSnapshot wrote.
-func ReadSnapshot(r io.Reader) (*fsm.State, error) {
+func ReadSnapshot(r io.Reader) (*fsm.State, error) { return readSnapshot(r, noPause) }
+
+// readSnapshot calls pause before each piece, and ends with its error.
+func readSnapshot(r io.Reader, pause func() error) (*fsm.State, error) {
 	z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(snapshotWindow))
 	if err != nil {
 		return nil, fmt.Errorf("read the snapshot: %w", err)
 	}
 	defer z.Close()
-	state, err := fsm.Read(newUnfolder(z).next)
+	pieces := newUnfolder(z)
+	state, err := fsm.Read(func() ([]byte, error) {
+		if err := pause(); err != nil {
+			return nil, err
+		}
+		return pieces.next()
+	})
 	if err != nil {
 		return nil, fmt.Errorf("read the snapshot: %w", err)
 	}
 	return state, nil
 }
 
-// writeChecked is WriteSnapshot, and reads the snapshot back while it is written. A state that breaks
+// writeChecked writes a snapshot, reads it back, and returns its size. A state that breaks
 // an invariant does so on all replicas, and only reading shows it. If raft deleted the log behind such
-// snapshots, no node could start again.
-func writeChecked(w io.Writer, im *fsm.Image) error {
-	written, tee := io.Pipe()
-	read := make(chan error)
-	go func() {
-		_, err := ReadSnapshot(written)
-		_, _ = io.Copy(io.Discard, written) // the writer must not block; its error is reported below
-		read <- err
-	}()
-	err := WriteSnapshot(io.MultiWriter(w, tee), im)
-	tee.CloseWithError(err)
-	if unreadable := <-read; err == nil && unreadable != nil {
-		return fmt.Errorf("it could not be restored, so this node keeps its log. That is a bug in moniker: %w", unreadable)
+// snapshots, no node could start again. The two steps follow each other, so that they take only one core.
+func writeChecked(w io.Writer, im *fsm.Image, pause func() error) (size int64, err error) {
+	var written bytes.Buffer
+	if err := writeSnapshot(io.MultiWriter(w, &written), im, pause); err != nil {
+		return 0, err
 	}
-	return err
+	size = int64(written.Len())
+	_, err = readSnapshot(&written, pause)
+	if err != nil && !errors.Is(err, errStops) {
+		return 0, fmt.Errorf("it could not be restored, so this node keeps its log. That is a bug in moniker: %w", err)
+	}
+	return size, err
 }
 
 // snapshotWriter writes one snapshot for raft.
 type snapshotWriter struct {
-	image    *fsm.Image
-	isEnding func() bool
-	sync     func() error     // see Archive.Sync
-	written  func(size int64) // called when the snapshot is complete
+	image   *fsm.Image
+	pause   func() error     // see throttle.pause
+	sync    func() error     // see Archive.Sync
+	written func(size int64) // called when the snapshot is complete
 }
 
 // Persist implements raft.FSMSnapshot.
 func (s *snapshotWriter) Persist(sink raft.SnapshotSink) error {
-	out := &snapshotFile{sink, s.isEnding, 0}
+	var size int64
 	err := s.sync()
 	if err == nil {
-		err = writeChecked(out, s.image)
+		size, err = writeChecked(sink, s.image, s.pause)
 	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("write the snapshot: %w", err), sink.Cancel())
@@ -84,29 +102,12 @@ func (s *snapshotWriter) Persist(sink raft.SnapshotSink) error {
 	if err := sink.Close(); err != nil {
 		return err
 	}
-	s.written(out.size)
+	s.written(size)
 	return nil
 }
 
 // Release implements raft.FSMSnapshot.
 func (s *snapshotWriter) Release() {}
-
-// snapshotFile counts the bytes of a snapshot. A node that stops does not wait until a large
-// one is complete.
-type snapshotFile struct {
-	io.Writer
-	isEnding func() bool
-	size     int64
-}
-
-func (f *snapshotFile) Write(b []byte) (int, error) {
-	if f.isEnding() {
-		return 0, errors.New("this node stops")
-	}
-	n, err := f.Writer.Write(b)
-	f.size += int64(n)
-	return n, err
-}
 
 // countingReader counts the bytes that were read.
 type countingReader struct {

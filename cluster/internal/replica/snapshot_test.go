@@ -61,7 +61,7 @@ func crowdedState(t testing.TB) *fsm.State {
 // BenchmarkSnapshot measures writing and reading a snapshot of 100,000 leases, and its
 // size.
 func BenchmarkSnapshot(b *testing.B) {
-	im := &snapshotWriter{crowdedState(b).Image(), func() bool { return false }, func() error { return nil }, func(int64) {}}
+	im := &snapshotWriter{crowdedState(b).Image(), noPause, func() error { return nil }, func(int64) {}}
 	var s sink
 	b.Run("write", func(b *testing.B) {
 		for b.Loop() {
