@@ -14,7 +14,8 @@ import (
 
 const (
 	batchBytes = 1 << 20                // by Batch.Cost, of one write
-	linger     = 100 * time.Millisecond // changes wait so long for others, so that the disk syncs rarely beside raft
+	linger     = 500 * time.Millisecond // changes wait so long for others unless a reader waits, because a transaction costs more than its rows
+	retryPause = 100 * time.Millisecond // before a repair, and between two looks at a purge
 	idleWork   = time.Second            // between two calls of an idle store, and after a failure
 	storeEvery = 5 * time.Second        // entries without changes are in the stored coverage after so long
 	syncTime   = 30 * time.Second       // that a snapshot waits for the archive
@@ -48,7 +49,7 @@ func (a *Archiver) Run(ctx context.Context) {
 			return err
 		})
 		if errors.Is(err, archival.ErrDamaged) { // readers wait for the repair
-			base.Pause(ctx, linger)
+			base.Pause(ctx, retryPause)
 		} else if err != nil && !errors.Is(err, archival.ErrNone) {
 			base.Pause(ctx, idleWork)
 		}
@@ -285,6 +286,6 @@ func (a *Archiver) Scrub(ctx context.Context) error {
 		if !errors.Is(err, archival.ErrPurging) {
 			return err
 		}
-		base.Pause(ctx, linger) // Run purges
+		base.Pause(ctx, retryPause) // Run purges
 	}
 }
