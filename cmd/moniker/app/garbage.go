@@ -1,11 +1,14 @@
 package app
 
 import (
+	"context"
 	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"moniker/cluster"
 )
 
 // Each garbage collection visits the whole state and the stacks of all sessions. So a node lets
@@ -16,10 +19,11 @@ const (
 	maxGarbage   = 400
 )
 
-// A calm node does not need that room. If a calmTime has passed without a collection, it collects and returns
-// memory to the system, unless there is little to gain.
+// A calm node does not need that room. If a calmTime has passed without a collection and with few messages, it
+// collects and returns memory to the system, unless there is little to gain. A collection would delay the lines of a busy node.
 const (
 	calmTime     = 10 * time.Second
+	calmMessages = 10 // at most, in that time
 	calmGarbage  = 20 // percent of the memory in use
 	minTrimBytes = 8 << 20
 )
@@ -29,7 +33,6 @@ const (
 func PaceCollector() {
 	if os.Getenv("GOGC") == "" {
 		paceCollector(processLimit(os.DirFS("/")))
-		trimWhenCalm(0)
 	}
 }
 
@@ -42,15 +45,32 @@ func paceCollector(limit int64) {
 	runtime.AddCleanup(new(*byte), func(struct{}) { paceCollector(limit) }, struct{}{}) // the next collection finds it
 }
 
-// trimWhenCalm looks after each calmTime whether to return memory. collections is their number at the last look.
-func trimWhenCalm(collections uint64) {
-	time.AfterFunc(calmTime, func() {
+// trimWhenCalm looks after each calmTime whether to return memory, until ctx ends. It does nothing if the operator
+// has set GOGC.
+func trimWhenCalm(ctx context.Context, node *cluster.Node) {
+	if os.Getenv("GOGC") != "" {
+		return
+	}
+	var before activity
+	for {
+		select {
+		case <-time.After(calmTime):
+		case <-ctx.Done():
+			return
+		}
 		h := readHeap()
-		if h.worthTrimming(collections) {
+		now := activity{h.collections, node.Counts().Messages}
+		if h.worthTrimming(before, now) {
 			debug.FreeOSMemory()
 		}
-		trimWhenCalm(h.collections)
-	})
+		before = now
+	}
+}
+
+// activity has the counters that show whether a node is calm.
+type activity struct {
+	collections uint64
+	messages    int64
 }
 
 // heap holds the runtime's figures of its memory.
@@ -70,8 +90,9 @@ func readHeap() heap {
 	return heap{used: live + s[1].Value.Uint64(), spare: held - min(live, held), collections: s[2].Value.Uint64()}
 }
 
-func (h heap) worthTrimming(collectionsBefore uint64) bool {
-	return h.collections == collectionsBefore && h.spare > max(h.used*calmGarbage/100, minTrimBytes)
+func (h heap) worthTrimming(before, now activity) bool {
+	calm := now.collections == before.collections && now.messages-before.messages <= calmMessages
+	return calm && h.spare > max(h.used*calmGarbage/100, minTrimBytes)
 }
 
 func garbagePercent(used uint64) int {

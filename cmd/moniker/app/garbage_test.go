@@ -37,14 +37,21 @@ func TestCollectorFollowsTheMemoryInUse(t *testing.T) {
 }
 
 func TestOnlyACalmNodeReturnsMemory(t *testing.T) {
-	for h, want := range map[heap]bool{
-		{used: 200 << 20, spare: 50 << 20, collections: 7}: true,
-		{used: 200 << 20, spare: 50 << 20, collections: 8}: false,
-		{used: 200 << 20, spare: 30 << 20, collections: 7}: false,
-		{used: 4 << 20, spare: 4 << 20, collections: 7}:    false,
+	before := activity{collections: 7, messages: 3}
+	for _, c := range []struct {
+		heap heap
+		now  activity
+		want bool
+	}{
+		{heap{used: 200 << 20, spare: 50 << 20}, before, true},
+		{heap{used: 200 << 20, spare: 50 << 20}, activity{collections: 8, messages: 3}, false},
+		{heap{used: 200 << 20, spare: 50 << 20}, activity{collections: 7, messages: 4}, true},
+		{heap{used: 200 << 20, spare: 50 << 20}, activity{collections: 7, messages: 100}, false},
+		{heap{used: 200 << 20, spare: 30 << 20}, before, false},
+		{heap{used: 4 << 20, spare: 4 << 20}, before, false},
 	} {
-		if got := h.worthTrimming(7); got != want {
-			t.Errorf("%+v: %v", h, got)
+		if got := c.heap.worthTrimming(before, c.now); got != c.want {
+			t.Errorf("%+v: %v", c, got)
 		}
 	}
 }

@@ -258,6 +258,7 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 		}
 	})
 	all.Go(func() { backups.schedule(sshCtx) })
+	all.Go(func() { trimWhenCalm(sshCtx, node) })
 	all.Go(func() { rememberAncestors(sshCtx, node, p) })
 	all.Go(func() { recordLevel(operatorCtx, node, p) })
 	all.Go(func() { systemd().follow(node, sshCtx.Done(), operatorCtx.Done()) })
