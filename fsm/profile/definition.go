@@ -59,33 +59,44 @@ type Definition struct {
 	Level   uint64 // the feature level from which on there is this preference; zero: the first one
 }
 
+var definitions = []Definition{
+	{Name: Bell, Default: Mentions, Words: []string{On, Mentions, Off}},
+	{Name: Joins, Default: On, Words: []string{On, Off}},
+	{Name: Clock, Default: On, Words: []string{On, Seconds, Off}},
+	{Name: Zone, Token: true, Most: 64},
+	{Name: Lang, Words: []string{"en", "zh"}, Level: 2},
+	{Name: Colour, Default: On, Words: []string{On, Off}},
+	{Name: Theme, Default: "auto", Token: true, Most: 16},
+	{Name: Markdown, Default: On, Words: []string{On, Off}},
+	{Name: Emoji, Default: On, Words: []string{On, Off}},
+	{Name: Keywords, Most: 200, Level: 3},
+	{Name: Desktop, Default: Off, Words: []string{On, Off, OSC9, OSC99, OSC777}, Level: 3},
+	{Name: Preview, Default: Off, Words: []string{On, Off}, Level: 3},
+	{Name: Title, Default: Off, Words: []string{On, Off}, Level: 3},
+	{Name: Private, Default: Everyone, Words: []string{Everyone, Registered, Known}, Level: 3},
+	{Name: Pronouns, Most: 30},
+	{Name: Bio, Most: 200},
+}
+
 // Definitions returns all preferences in the order of display.
-func Definitions() []Definition {
-	return []Definition{
-		{Name: Bell, Default: Mentions, Words: []string{On, Mentions, Off}},
-		{Name: Joins, Default: On, Words: []string{On, Off}},
-		{Name: Clock, Default: On, Words: []string{On, Seconds, Off}},
-		{Name: Zone, Token: true, Most: 64},
-		{Name: Lang, Words: []string{"en", "zh"}, Level: 2},
-		{Name: Colour, Default: On, Words: []string{On, Off}},
-		{Name: Theme, Default: "auto", Token: true, Most: 16},
-		{Name: Markdown, Default: On, Words: []string{On, Off}},
-		{Name: Emoji, Default: On, Words: []string{On, Off}},
-		{Name: Keywords, Most: 200, Level: 3},
-		{Name: Desktop, Default: Off, Words: []string{On, Off, OSC9, OSC99, OSC777}, Level: 3},
-		{Name: Preview, Default: Off, Words: []string{On, Off}, Level: 3},
-		{Name: Title, Default: Off, Words: []string{On, Off}, Level: 3},
-		{Name: Private, Default: Everyone, Words: []string{Everyone, Registered, Known}, Level: 3},
-		{Name: Pronouns, Most: 30},
-		{Name: Bio, Most: 200},
+func Definitions() (all []Definition) {
+	for _, d := range definitions {
+		all = append(all, d.clone())
 	}
+	return all
+}
+
+// clone returns a copy that a caller may change.
+func (d Definition) clone() Definition {
+	d.Words = slices.Clone(d.Words)
+	return d
 }
 
 // Define returns the definition of a preference.
 func Define(name Name) (Definition, bool) {
-	for _, d := range Definitions() {
+	for _, d := range definitions {
 		if d.Name == name {
-			return d, true
+			return d.clone(), true
 		}
 	}
 	return Definition{}, false

@@ -55,7 +55,7 @@ func (r Row) empty() bool { return len(r.Values)+len(r.Ignores)+len(r.Quiet) == 
 // Code implements wire.Coded.
 func (r *Row) Code(x *wire.Coder) {
 	wire.String(x, &r.ID, maxIdentity)
-	wire.List(x, &r.Values, len(Definitions()), func(x *wire.Coder, v *Value) {
+	wire.List(x, &r.Values, len(definitions), func(x *wire.Coder, v *Value) {
 		wire.String(x, &v.Name, maxIdentity)
 		wire.String(x, &v.Text, MaxValue)
 	})
