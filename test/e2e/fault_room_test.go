@@ -244,6 +244,7 @@ func (a *roomTest) awaitRelease(t *testing.T, gone []*terminal, d time.Duration)
 
 // withSlow adds a client that reads one byte per second.
 func (a *roomTest) withSlow(t *testing.T, run int) {
+	a.change(t, "setting", "set", "lease.grace", "2h") // the last check may run only after all serial tests
 	round := 0
 	a.compare(t, slowRow, func() func() {
 		round++
