@@ -53,7 +53,7 @@ func TestMain(m *testing.M) {
 //	retry PROGRAM ARG...               run it again while there is no leader; it must then succeed
 //	eventually PATTERN PROGRAM ARG...  run it until it succeeds and its output matches
 //	stdout-is LINE...                  the last program has written exactly these lines, or nothing
-//	stderr-is LINE...                  the same for its standard error
+//	stderr-is LINE...                  the same for its standard error; see withoutProgress
 //	capture VARIABLE PATTERN           set a variable to the first group of a match in its output
 //	start NAME PROGRAM ARG...          run a program in the background, with its input open
 //	await NAME PATTERN                 wait until its output matches
@@ -92,6 +92,8 @@ type script struct {
 type background struct {
 	env      []string
 	programs map[string]*program
+
+	slowStderr string // of the last call of run, if it took long enough to report progress
 }
 
 // program runs in the background. It writes to the files NAME.out and NAME.err.
@@ -116,7 +118,7 @@ func setup(env *testscript.Env) error {
 	env.Setenv("LEVEL", fmt.Sprint(fsm.Newest))
 	env.Setenv("MONIKER_INIT_WAIT", "0") // no other cluster knows these ports
 	env.Setenv("GORACE", "halt_on_error=1 atexit_sleep_ms=0")
-	env.Values[scriptDir] = &background{append(slices.Clone(env.Vars), backgroundVariable+"=1"), map[string]*program{}}
+	env.Values[scriptDir] = &background{env: append(slices.Clone(env.Vars), backgroundVariable+"=1"), programs: map[string]*program{}}
 	return nil
 }
 
@@ -132,12 +134,27 @@ func command(minArgs int, run func(script, []string)) func(*testscript.TestScrip
 
 // run runs a program and returns its exit status.
 func (s script) run(args []string) int {
+	began := time.Now()
 	err := s.Exec(args[0], args[1:]...)
+	s.slowStderr = ""
+	if time.Since(began) >= time.Second {
+		s.slowStderr = s.ReadFile("stderr")
+	}
 	if exit, is := errors.AsType[*exec.ExitError](err); is {
 		return exit.ExitCode()
 	}
 	s.Check(err)
 	return cli.Done
+}
+
+// withoutProgress removes the lines of cli.Progress from the standard error of a program that has run for a
+// second or more. A faster one may not write any.
+func (s script) withoutProgress(stderr string) string {
+	if stderr != s.slowStderr {
+		return stderr
+	}
+	progress := s.pattern(`^(reading the data of \w+|reading the backup|checking the archive|writing the new cluster): \d.*\n`)
+	return progress.ReplaceAllString(stderr, "")
 }
 
 func (s script) wantStatus(got int, want string) {
@@ -197,8 +214,12 @@ func eventually(s script, args []string) {
 
 func outputIs(stream string) func(script, []string) {
 	return func(s script, lines []string) {
-		if want := strings.Join(append(lines, ""), "\n"); s.ReadFile(stream) != want {
-			s.Fatalf("%s is %q, want %q", stream, s.ReadFile(stream), want)
+		got := s.ReadFile(stream)
+		if stream == "stderr" {
+			got = s.withoutProgress(got)
+		}
+		if want := strings.Join(append(lines, ""), "\n"); got != want {
+			s.Fatalf("%s is %q, want %q", stream, got, want)
 		}
 	}
 }
