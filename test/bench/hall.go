@@ -187,16 +187,21 @@ func (h *hall) upheaval(name, what string, idle cost, act func() error) {
 	if h.err != nil {
 		return
 	}
-	term, readOnly := h.read("moniker_term"), h.read("moniker_times_read_only_total")
+	readOnly := h.read("moniker_times_read_only_total")
 	h.try(func() error { _, err := h.others.ask("talk"); return err })
 	var spent cost
-	_, err := h.cpu(name, func() error { spent = h.spend(idle, act); return nil })
-	h.try(func() error { return err })
 	var wait float64
-	h.try(func() (err error) { wait, err = h.others.ask("longest"); return err })
+	elections, err := h.elections(func() error {
+		_, err := h.cpu(name, func() error { spent = h.spend(idle, act); return nil })
+		if err == nil {
+			wait, err = h.others.ask("longest")
+		}
+		return err
+	})
+	h.try(func() error { return err })
 	h.note(what+": CPU of their node", "ms", 1e3*spent.cpu)
 	h.note(what+": longest delay of another user's line", "ms", wait)
-	h.note(what+": elections", "", h.read("moniker_term")-term)
+	h.note(what+": elections", "", elections)
 	h.note(what+": times that the node became read-only", "", h.read("moniker_times_read_only_total")-readOnly)
 }
 

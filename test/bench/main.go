@@ -1,7 +1,7 @@
 // Command bench measures moniker on this machine. It prints each figure beside what a raw disk, raw
 // raft, a bare SSH server or plain SQLite needs for the same work in the same run.
 //
-//	go run ./test/bench                        everything, in a few minutes
+//	go run ./test/bench                        everything
 //	go run ./test/bench -only crowd,room       some parts
 //	go run ./test/bench -runs 5 -o json        the medians of five runs, for a program
 //	go run ./test/bench -only room -profile D  with a CPU profile of each process in the folder D
@@ -21,7 +21,7 @@
 //	rush.go       more logins at once than the limits allow
 //	morning.go    users who return to many unread messages
 //	chat.go       moniker chat on a node that is killed
-//	size.go       logins and lines with a large state (state.go), also during snapshots
+//	size.go       logins and lines with a large state (state.go), also during snapshots and a backup
 //	reads.go      Tab and the state's lock with a large state
 //	scale.go      the same users on 3, 5 and 9 nodes, and a server without users
 //	search.go     pages of history and searches, in a generated archive (generate.go)

@@ -26,12 +26,6 @@ func (b *bench) scaleTo(g *group, nodes int) error {
 	}
 	c := newCrowd()
 	defer c.leave()
-	if err := c.come(g.clientAddrs(), 0, users, calmly); err != nil {
-		return err
-	}
-	if err := c.addSpeakers(g.clientAddrs(), rooms, func(i int) string { return userName(i * roomSize) }); err != nil {
-		return err
-	}
 	if _, err := g.admin("node lead " + nodeName(0)); err != nil {
 		return err
 	}
@@ -39,20 +33,29 @@ func (b *bench) scaleTo(g *group, nodes int) error {
 		b.add(fmt.Sprintf("%d users on %d nodes: %s of the leader", users, nodes, what), unit, factor*values[0])
 		b.add(fmt.Sprintf("%d users on %d nodes: %s of the last node", users, nodes, what), unit, factor*values[nodes-1])
 	}
-	if _, err := g.askAll("resident"); err != nil { // it collects the garbage of the logins
-		return err
-	}
 	elections, err := g.elections(func() error {
-		silent, err := g.rate("cpu", 3*b.length)
+		logins, err := g.cpu("logins", func() error { return c.come(g.clientAddrs(), 0, users, calmly) })
 		if err != nil {
 			return err
 		}
-		add("no lines, CPU", "% of a core", 100, silent)
+		add("a login to any node, CPU", "ms", 1e3/float64(users), logins)
+		if err := c.addSpeakers(g.clientAddrs(), rooms, func(i int) string { return userName(i * roomSize) }); err != nil {
+			return err
+		}
+		if _, err := g.askAll("resident"); err != nil { // it collects the garbage of the logins
+			return err
+		}
 		talk, err := g.converse(c, perSecond, roomSize, 2*b.length)
 		if err != nil {
 			return err
 		}
 		add(fmt.Sprint(perSecond, " lines a second, CPU"), "% of a core", 100, talk.busy)
+		<-time.After(keepalivePeriod) // until the nodes have stored the lines, and all clients are silent
+		silent, err := g.rate("cpu", 3*b.length)
+		if err != nil {
+			return err
+		}
+		add("no lines, CPU", "% of a core", 100, silent)
 		rss, err := g.askAll("rss")
 		add("RSS", "MiB", 1, rss)
 		return err

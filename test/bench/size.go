@@ -56,6 +56,28 @@ func measureSize(b *bench) error {
 		b.add("RSS of a node", "MiB", slices.Max(rss))
 		memory, err := g.askAll("memory")
 		b.add("memory that a node has in use", "MiB", slices.Max(memory)/mib)
+		if err != nil {
+			return err
+		}
+		var delays []time.Duration
+		elections, err = g.elections(func() (err error) {
+			delays, err = g.talkDuringBackup(c, perSecond, roomSize)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		b.add("delay, p99, during a backup", "ms", millis(percentile(delays, 99))).beside("without", calm)
+		b.add("elections during a backup", "", elections)
+		return nil
+	})
+}
+
+// talkDuringBackup returns the delays of a conversation that lasts while the first node writes a backup.
+func (g *group) talkDuringBackup(c *crowd, perSecond, readers int) ([]time.Duration, error) {
+	defer pauseCollector()()
+	return c.talkDuring(perSecond, readers, func() error {
+		_, err := g.admin("backup")
 		return err
 	})
 }
