@@ -161,7 +161,7 @@ func (a *Attachment) DropName(because string) {
 }
 
 // Close ends the session, and waits for the answer of the cluster for limit at most. Without an
-// answer the session ends with the lease of the node.
+// answer the session ends with the lease of the node. Close then waits for its turn in the scheduler.
 func (a *Attachment) Close(how fsm.Parting, because string, limit time.Duration) error {
 	a.StopListening()
 	a.auditor.stop()
