@@ -32,7 +32,7 @@
 //	snapshots.go  writing and reading a state
 //
 // What it is compared with is in raft.go, bare.go and plain.go. process.go runs the processes, probe.go
-// looks into them, and report.go prints the figures.
+// looks into them, and report.go prints the figures. ghosts.py is a program of its own, which measures two other chats.
 package main
 
 import (
