@@ -222,6 +222,8 @@ func (p *typist) writeFor(meant audience, how, command string) {
 		d.pause(1000, 4000)
 		if !strings.Contains(p.screen.prompt().draft, words[0]) {
 			d.affect([]*actor{p.actor}, 0, "misses the draft, and stops") // the node cannot know that the next key begins a new text
+
+			x.marks = x.marks[:1] // the second word was never typed
 			return
 		}
 		p.types(" " + words[1])
