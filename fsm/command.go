@@ -105,179 +105,102 @@ const (
 	maxShort   = 128
 )
 
-// command is the table of commands. It returns an empty command of kind k, and the feature
-// level from which on the log may hold it; nil if this version does not know k. It is a
-// switch because the state machine has no variables, and the compiler makes a table of it.
-func (k Kind) command() (blank Command, level uint64) {
-	switch k {
-	case KindLeaderStart:
-		return LeaderStart{}, 1
-	case KindTick:
-		return Tick{}, 1
-	case KindFound:
-		return Found{}, 1
-	case KindRegister:
-		return Register{}, 1
-	case KindRenew:
-		return Renew{}, 1
-	case KindExit:
-		return Exit{}, 1
-	case KindAttach:
-		return Attach{}, 1
-	case KindClaim:
-		return Claim{}, 1
-	case KindRelease:
-		return Release{}, 1
-	case KindDetach:
-		return Detach{}, 1
-	case KindPost:
-		return Post{}, 1
-	case KindJoin:
-		return Join{}, 1
-	case KindPart:
-		return Part{}, 1
-	case KindSetSetting:
-		return SetSetting{}, 1
-	case KindAddOperator:
-		return AddOperator{}, 1
-	case KindRemoveOperator:
-		return RemoveOperator{}, 1
-	case KindMakeToken:
-		return MakeToken{}, 1
-	case KindRevokeToken:
-		return RevokeToken{}, 1
-	case KindAddMember:
-		return AddMember{}, 1
-	case KindSetRole:
-		return SetRole{}, 1
-	case KindRemoveMember:
-		return RemoveMember{}, 1
-	case KindKick:
-		return Kick{}, 1
-	case KindFreeName:
-		return FreeName{}, 1
-	case KindKeepName:
-		return KeepName{}, 1
-	case KindGiveUp:
-		return GiveUp{}, 1
-	case KindReserveName:
-		return ReserveName{}, 1
-	case KindSetKept:
-		return SetKept{}, 1
-	case KindSetOwn:
-		return SetOwn{}, 1
-	case KindSetIgnored:
-		return SetIgnored{}, 1
-	case KindSetAway:
-		return SetAway{}, 1
-	case KindSetIdle:
-		return SetIdle{}, 1
-	case KindOpenCode:
-		return OpenCode{}, 1
-	case KindAddKey:
-		return AddKey{}, 1
-	case KindRemoveKey:
-		return RemoveKey{}, 1
-	case KindAmend:
-		return Amend{}, 1
-	case KindReact:
-		return React{}, 1
-	case KindSetTopic:
-		return SetTopic{}, 1
-	case KindSetPrivate:
-		return SetPrivate{}, 1
-	case KindSetSlow:
-		return SetSlow{}, 1
-	case KindInvite:
-		return Invite{}, 1
-	case KindRoomOperator:
-		return RoomOperator{}, 1
-	case KindRoomKick:
-		return RoomKick{}, 1
-	case KindRoomBan:
-		return RoomBan{}, 1
-	case KindRoomUnban:
-		return RoomUnban{}, 1
-	case KindBan:
-		return Ban{}, 1
-	case KindUnban:
-		return Unban{}, 1
-	case KindAllow:
-		return Allow{}, 1
-	case KindDisallow:
-		return Disallow{}, 1
-	case KindRenameName:
-		return RenameName{}, 1
-	case KindSetMotd:
-		return SetMotd{}, 1
-	case KindRaiseLevel:
-		return RaiseLevel{}, 1
-	case KindBeginAct:
-		return BeginAct{}, 2
-	case KindEndAct:
-		return EndAct{}, 2
-	case KindAssignKey:
-		return AssignKey{}, 2
-	case KindRevokeKey:
-		return RevokeKey{}, 2
-	case KindKeepDraft:
-		return KeepDraft{}, 2
-	case KindTakeDraft:
-		return TakeDraft{}, 2
-	case KindSetBot:
-		return SetBot{}, 2
-	case KindMarkBot:
-		return MarkBot{}, 2
-	case KindCallBot:
-		return CallBot{}, 2
-	case KindRefuseName:
-		return RefuseName{}, 2
-	case KindPermitName:
-		return PermitName{}, 2
-	case KindClear:
-		return Clear{}, 2
-	case KindRoomClear:
-		return RoomClear{}, 2
-	case KindSetRegistered:
-		return SetRegistered{}, 2
-	case KindForgetMember:
-		return ForgetMember{}, 2
-	case KindSetReadOnly:
-		return SetReadOnly{}, 3
-	case KindSetSecret:
-		return SetSecret{}, 3
-	case KindPermitNode:
-		return PermitNode{}, 3
-	case KindAdmitMember:
-		return AdmitMember{}, 3
-	case KindLearnHostKey:
-		return LearnHostKey{}, 3
-	case KindPartSafely:
-		return PartSafely{}, 3
-	case KindSetNotify:
-		return SetNotify{}, 3
-	case KindExpire:
-		return Expire{}, 3
-	case KindRoomRetain:
-		return RoomRetain{}, 3
-	case KindRetain:
-		return Retain{}, 3
-	case KindForgetPerson:
-		return ForgetPerson{}, 3
-	case KindForgetSelf:
-		return ForgetSelf{}, 3
-	case KindDeleteRoom:
-		return DeleteRoom{}, 3
-	case KindDeleteMessage:
-		return DeleteMessage{}, 3
-	case KindDisallowKey:
-		return DisallowKey{}, 4
-	case KindJoinTeam:
-		return JoinTeam{}, 4
-	case KindLeaveTeam:
-		return LeaveTeam{}, 4
+// commandSpecs lists every kind of command, with an empty command and the feature level that introduced it.
+var commandSpecs = [...]struct {
+	empty Command
+	level uint64
+}{
+	KindLeaderStart:    {LeaderStart{}, 1},
+	KindTick:           {Tick{}, 1},
+	KindFound:          {Found{}, 1},
+	KindRegister:       {Register{}, 1},
+	KindRenew:          {Renew{}, 1},
+	KindExit:           {Exit{}, 1},
+	KindAttach:         {Attach{}, 1},
+	KindClaim:          {Claim{}, 1},
+	KindRelease:        {Release{}, 1},
+	KindDetach:         {Detach{}, 1},
+	KindPost:           {Post{}, 1},
+	KindJoin:           {Join{}, 1},
+	KindPart:           {Part{}, 1},
+	KindSetSetting:     {SetSetting{}, 1},
+	KindAddOperator:    {AddOperator{}, 1},
+	KindRemoveOperator: {RemoveOperator{}, 1},
+	KindMakeToken:      {MakeToken{}, 1},
+	KindRevokeToken:    {RevokeToken{}, 1},
+	KindAddMember:      {AddMember{}, 1},
+	KindSetRole:        {SetRole{}, 1},
+	KindRemoveMember:   {RemoveMember{}, 1},
+	KindKick:           {Kick{}, 1},
+	KindFreeName:       {FreeName{}, 1},
+	KindKeepName:       {KeepName{}, 1},
+	KindGiveUp:         {GiveUp{}, 1},
+	KindReserveName:    {ReserveName{}, 1},
+	KindSetKept:        {SetKept{}, 1},
+	KindSetOwn:         {SetOwn{}, 1},
+	KindSetIgnored:     {SetIgnored{}, 1},
+	KindSetAway:        {SetAway{}, 1},
+	KindSetIdle:        {SetIdle{}, 1},
+	KindOpenCode:       {OpenCode{}, 1},
+	KindAddKey:         {AddKey{}, 1},
+	KindRemoveKey:      {RemoveKey{}, 1},
+	KindAmend:          {Amend{}, 1},
+	KindReact:          {React{}, 1},
+	KindSetTopic:       {SetTopic{}, 1},
+	KindSetPrivate:     {SetPrivate{}, 1},
+	KindSetSlow:        {SetSlow{}, 1},
+	KindInvite:         {Invite{}, 1},
+	KindRoomOperator:   {RoomOperator{}, 1},
+	KindRoomKick:       {RoomKick{}, 1},
+	KindRoomBan:        {RoomBan{}, 1},
+	KindRoomUnban:      {RoomUnban{}, 1},
+	KindBan:            {Ban{}, 1},
+	KindUnban:          {Unban{}, 1},
+	KindAllow:          {Allow{}, 1},
+	KindDisallow:       {Disallow{}, 1},
+	KindRenameName:     {RenameName{}, 1},
+	KindSetMotd:        {SetMotd{}, 1},
+	KindRaiseLevel:     {RaiseLevel{}, 1},
+	KindBeginAct:       {BeginAct{}, 2},
+	KindEndAct:         {EndAct{}, 2},
+	KindAssignKey:      {AssignKey{}, 2},
+	KindRevokeKey:      {RevokeKey{}, 2},
+	KindKeepDraft:      {KeepDraft{}, 2},
+	KindTakeDraft:      {TakeDraft{}, 2},
+	KindSetBot:         {SetBot{}, 2},
+	KindMarkBot:        {MarkBot{}, 2},
+	KindCallBot:        {CallBot{}, 2},
+	KindRefuseName:     {RefuseName{}, 2},
+	KindPermitName:     {PermitName{}, 2},
+	KindClear:          {Clear{}, 2},
+	KindRoomClear:      {RoomClear{}, 2},
+	KindSetRegistered:  {SetRegistered{}, 2},
+	KindForgetMember:   {ForgetMember{}, 2},
+	KindSetReadOnly:    {SetReadOnly{}, 3},
+	KindSetSecret:      {SetSecret{}, 3},
+	KindPermitNode:     {PermitNode{}, 3},
+	KindAdmitMember:    {AdmitMember{}, 3},
+	KindLearnHostKey:   {LearnHostKey{}, 3},
+	KindPartSafely:     {PartSafely{}, 3},
+	KindSetNotify:      {SetNotify{}, 3},
+	KindExpire:         {Expire{}, 3},
+	KindRoomRetain:     {RoomRetain{}, 3},
+	KindRetain:         {Retain{}, 3},
+	KindForgetPerson:   {ForgetPerson{}, 3},
+	KindForgetSelf:     {ForgetSelf{}, 3},
+	KindDeleteRoom:     {DeleteRoom{}, 3},
+	KindDeleteMessage:  {DeleteMessage{}, 3},
+	KindDisallowKey:    {DisallowKey{}, 4},
+	KindJoinTeam:       {JoinTeam{}, 4},
+	KindLeaveTeam:      {LeaveTeam{}, 4},
+}
+
+// command returns an empty command of kind k and its feature level, or nil if this version does not know k.
+func (k Kind) command() (empty Command, level uint64) {
+	if int(k) >= len(commandSpecs) {
+		return nil, 0
 	}
-	return nil, 0
+	return commandSpecs[k].empty, commandSpecs[k].level
 }
 
 // Command changes the state.

@@ -13,48 +13,6 @@ import (
 	"moniker/fsm/wire"
 )
 
-// Claim moves a session to another name, or does nothing. If it was the last session on
-// the old name, that name is in grace. Below level 2 it is free, or reserved if it is
-// registered.
-type Claim struct {
-	Session id.Session
-	Nick    lease.Nick
-}
-
-// Kind implements Command.
-func (Claim) Kind() Kind { return KindClaim }
-
-func (c Claim) fields(x *wire.Coder) Command {
-	c.Session.Code(x)
-	c.Nick.Code(x)
-	return c
-}
-
-func (c Claim) run(t *tx) Answer {
-	s, ok := t.liveSession(c.Session)
-	if !ok {
-		return refuse(NoSession)
-	}
-	if !c.Nick.Whole() {
-		return refuse(BadName)
-	}
-	leaving := ""
-	if old := t.lease.Name(s.Nick); len(old.Live) == 1 && !old.Registered && s.Nick != c.Nick.Key {
-		leaving = s.Nick
-	}
-	if a, ok := t.mayTake(s.Identity, c.Nick, leaving); !ok {
-		return a
-	}
-	if t.namesFull(s.Identity, c.Nick) {
-		return refuse(Full)
-	}
-	token, at := t.lease.Move(t.Turn, s, c.Nick, t.keep(), t.meta.level < 2)
-	t.autoRegister(s.Identity, c.Nick.Key, s.For)
-	t.endOldestGraces(s.Identity)
-	t.people.See(t.Turn, s.Identity, c.Nick.Display)
-	return Answer{Code: OK, Event: at, Token: token}
-}
-
 // autoRegister registers the name that a session has taken, if RegistersNames says so. A command
 // registers none, because it takes whichever name it can get. A further name is registered only if
 // limit.names then has room for another, so that the user can still change names.
@@ -180,7 +138,7 @@ func (c ReserveName) run(t *tx) Answer {
 		return a
 	}
 	c.Owner = owner
-	if a, ok := t.mayHave(c.Owner, c.Nick, ""); !ok {
+	if a, ok := t.checkOwnership(c.Owner, c.Nick, ""); !ok {
 		return a
 	}
 	if t.lease.Name(c.Nick.Key).State != lease.Free { // the identity has the name
@@ -286,13 +244,13 @@ func (c RenameName) run(t *tx) Answer {
 	case was.State != lease.Held:
 		return refuse(NotThere)
 	}
-	if a, ok := t.mayHave(was.Owner, c.To, c.Key); !ok {
+	if a, ok := t.checkOwnership(was.Owner, c.To, c.Key); !ok {
 		return a
 	}
 	token, at := t.lease.Rename(t.Turn, was, c.To, t.keep(), c.By)
 	t.refused.Lift(t.Turn, refused.ID{Key: c.To.Key, Who: was.Owner})
 	if t.meta.level >= 2 && was.Nick.Key != c.To.Key && !was.Owner.Guest() && t.refused.Len() < refused.Max {
-		t.refused.Put(t.Turn, refusal(was.Nick, was.Owner, c.By)) // so that the user stays renamed
+		t.refused.Put(t.Turn, refusedNameRow(was.Nick, was.Owner, c.By)) // so that the user stays renamed
 	}
 	t.people.See(t.Turn, was.Owner, c.To.Display)
 	return Answer{Code: OK, Event: at, Token: token}
@@ -315,7 +273,7 @@ func (c RefuseName) fields(x *wire.Coder) Command {
 }
 
 func (c RefuseName) run(t *tx) Answer {
-	row := refusal(c.Nick, "", c.By)
+	row := refusedNameRow(c.Nick, "", c.By)
 	switch {
 	case !c.Nick.Whole():
 		return refuse(BadName)
@@ -350,50 +308,36 @@ func (c PermitName) run(t *tx) Answer {
 	return done(at)
 }
 
-// refusal returns the row that refuses a name to an identity, or to everybody if who is empty.
-func refusal(n lease.Nick, who, by id.Identity) refused.Name {
+// refusedNameRow returns the row that refuses a name to an identity, or to everybody if who is empty.
+func refusedNameRow(n lease.Nick, who, by id.Identity) refused.Name {
 	return refused.Name{ID: refused.ID{Key: n.Key, Who: who}, Display: n.Display, Skeletons: n.Skeletons, By: by}
 }
 
 // MayReserve returns the refusal of ReserveName because of a rival or a limit of names, or the code OK.
 func (s *State) MayReserve(who id.Identity, n lease.Nick) Answer {
 	t := &tx{State: s}
-	if a, ok := t.mayHave(who, n, ""); !ok {
+	if a, ok := t.checkOwnership(who, n, ""); !ok {
 		return a
 	}
 	return Answer{Code: OK}
 }
 
-// mayTake is mayHave for a name that the identity itself asks for, which operators may refuse.
-func (t *tx) mayTake(who id.Identity, n lease.Nick, leaving string) (Answer, bool) {
-	if t.lease.Name(n.Key).Owner != who && !t.operator(who) && t.refused.Refuses(n.Skeletons, who) {
-		return refuse(Unwanted), false
-	}
-	return t.mayHave(who, n, leaving)
-}
-
-// mayHave reports whether an identity may take a name, and the refusal if not. leaving is
-// a name of the identity that will have no session then; it may be empty. From level 2 on,
-// names in grace do not count, because their owner did not choose to keep them.
-func (t *tx) mayHave(who id.Identity, n lease.Nick, leaving string) (Answer, bool) {
-	if rival, ok := t.lease.Rival(n, who); ok {
-		return Answer{Code: Taken, Refusal: &Refusal{Rival: rival}}, false
-	}
-	if t.lease.Name(n.Key).State != lease.Free {
-		return Answer{}, true // the identity has it
-	}
+// checkNickLimits reports whether an identity may own one more nickname, and returns the refusal if not. vacated is a
+// nickname that the identity is about to leave, or "". From feature level 2 on, nicknames in their grace period do not
+// count, because their owner did not choose to keep them.
+func (t *tx) checkNickLimits(who id.Identity, vacated string) (Answer, bool) {
 	owned := int64(len(t.lease.Owned(who)))
 	if t.meta.level >= 2 {
 		owned -= int64(len(t.inGrace(who)))
 	}
-	if leaving != "" {
+	if vacated != "" {
 		owned--
 	}
 	if limit := t.setting.Get(setting.LimitNames); owned >= limit {
 		return tooMany(limit), false
 	}
 	names, _ := t.lease.Counts()
-	if leaving != "" && t.meta.level < 2 {
+	if vacated != "" && t.meta.level < 2 {
 		names--
 	}
 	if limit := t.setting.Get(setting.LimitAllNames); int64(names) >= limit {

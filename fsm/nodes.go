@@ -4,7 +4,6 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/member"
-	"moniker/fsm/room"
 	"moniker/fsm/turn"
 	"moniker/fsm/wire"
 )
@@ -82,97 +81,6 @@ func (c Register) run(t *tx) Answer {
 	return done(id.Event{Index: t.Index, Sub: uint32(len(t.Events))})
 }
 
-// MaxReads is the number of read positions that a command can carry. With the longest
-// place names they fit MaxCommand.
-const MaxReads = 128
-
-const maxPlace = 200 // a conversation: two identities and two separators
-
-// Position says how far a session has read a place.
-type Position struct {
-	Session uint64 // its number under the incarnation that proposes this
-	Place   string
-	At      id.Event
-}
-
-func codeReads(x *wire.Coder, ps *[]Position) {
-	wire.List(x, ps, MaxReads, func(x *wire.Coder, p *Position) {
-		wire.Uint(x, &p.Session)
-		wire.String(x, &p.Place, maxPlace)
-		p.At.Code(x)
-	})
-}
-
-// readTo applies the read positions of an incarnation's sessions. It skips those for
-// places that the identity is not in, and those beyond the newest entry, because they are
-// hints that may be outdated.
-func (t *tx) readTo(inc id.Incarnation, ps []Position) {
-	var last id.Session
-	for _, p := range ps {
-		s, ok := t.lease.Session(id.Session{Incarnation: inc, Number: p.Session})
-		if !ok || p.At.Index >= t.Index || !t.Advances(s.Identity, p) {
-			continue
-		}
-		t.rooms.ReadTo(t.Turn, room.Read{Participant: room.Participant{Place: p.Place, Who: s.Identity}, At: p.At})
-		if s.ID != last {
-			last = s.ID
-			t.overtake(s)
-		}
-	}
-}
-
-// overtake adds the other terminals of a session's user to Outcome.Overtaken.
-func (t *tx) overtake(by lease.Session) {
-	for _, sid := range t.lease.Of(by.Identity) {
-		if other, _ := t.lease.Session(sid); sid != by.ID && !other.For.Program() {
-			t.overtaken = append(t.overtaken, sid)
-		}
-	}
-}
-
-// Advances reports whether the state would accept a position of an identity, and does not have it yet.
-func (s *State) Advances(who id.Identity, p Position) bool {
-	return p.At.Index <= s.meta.applied && s.mayRead(who, p.Place) && p.At.After(s.rooms.ReadAt(room.Participant{Place: p.Place, Who: who}))
-}
-
-func (s *State) mayRead(who id.Identity, place string) bool {
-	if a, b, private := room.Partners(place); private {
-		archived := s.HasArchive() && s.rooms.ReadAt(room.Participant{Place: place, Who: who}) != id.Event{}
-		return (who == a || who == b) && (archived || len(s.history.Last(place, 1)) > 0)
-	}
-	return s.rooms.In(place, who)
-}
-
-// Renew extends the lease of an incarnation to a ttl from now, and reports read positions.
-// A node sends one per third of a ttl for all its sessions, and more while positions wait.
-// Renew stands outside the stream, so that it never waits behind other commands. Counter
-// rises with each, so that a delayed copy has no effect.
-type Renew struct {
-	Incarnation id.Incarnation
-	Counter     uint64
-	Reads       []Position
-}
-
-// Kind implements Command.
-func (Renew) Kind() Kind { return KindRenew }
-
-func (c Renew) fields(x *wire.Coder) Command {
-	wire.Fixed64(x, &c.Incarnation)
-	wire.Uint(x, &c.Counter)
-	codeReads(x, &c.Reads)
-	return c
-}
-
-func (c Renew) run(t *tx) Answer {
-	if !t.lease.Live(c.Incarnation) {
-		return refuse(Stale)
-	}
-	if t.lease.Renew(t.Turn, c.Incarnation, c.Counter, t.ttl()) {
-		t.readTo(c.Incarnation, c.Reads)
-	}
-	return Answer{Code: OK}
-}
-
 // Exit ends an incarnation because its node stops. Its names are in grace at once.
 type Exit struct{ Incarnation id.Incarnation }
 
@@ -190,51 +98,6 @@ func (c Exit) run(t *tx) Answer {
 	}
 	t.lease.End(t.Turn, c.Incarnation, t.grace(), turn.NodeExited)
 	return Answer{Code: OK}
-}
-
-// TickBudget is the number of rows that one Tick cleans up, so that it does not hold up
-// the log.
-const TickBudget = 1000
-
-// Tick ends what has expired: node leases, then their sessions, graces and bans, up to
-// TickBudget rows. Nothing else ends because time passes. From level 2 on, it also removes
-// expired codes and drafts, and what is over a limit that was lowered. The leader puts it last in a
-// batch, so that renewals in the same batch count.
-type Tick struct{}
-
-// Kind implements Command.
-func (Tick) Kind() Kind { return KindTick }
-
-func (c Tick) fields(*wire.Coder) Command { return c }
-
-func (Tick) run(t *tx) Answer {
-	budget := t.bans.Tick(t.Turn, t.lease.Tick(t.Turn, t.keep(), TickBudget))
-	if t.meta.level >= 2 {
-		t.trim(t.drafts.Tick(t.Turn, t.keys.Tick(t.Turn, budget)))
-	}
-	return Answer{Code: OK}
-}
-
-// Due returns the cluster time at which a Tick has something to do, or false if nothing
-// will expire.
-func (s *State) Due() (id.Time, bool) {
-	due, some := s.lease.Due()
-	if over, ends := s.bans.Due(); ends && (!some || over < due) {
-		due, some = over, true
-	}
-	if s.meta.level < 2 {
-		return due, some
-	}
-	if s.overLimits() {
-		return 0, true
-	}
-	if over, ends := s.keys.Due(); ends && (!some || over < due) {
-		due, some = over, true
-	}
-	if over, ends := s.drafts.Due(); ends && (!some || over < due) {
-		due, some = over, true
-	}
-	return due, some
 }
 
 // Restless reports whether the leader should write the time to the log every second even

@@ -56,7 +56,7 @@ func (s *Server) keepaliveTimes() (ask, end, confirm time.Duration) {
 	s.View(func(st *fsm.State) {
 		ask = time.Duration(st.Settings().Span(setting.KeepaliveInterval)) * time.Microsecond
 		end = ask * time.Duration(st.Settings().Get(setting.KeepaliveMisses))
-		confirm = time.Duration(st.Settings().Span(setting.LeaseTTL)) * time.Microsecond * 2 / 9
+		confirm = time.Duration(st.Settings().Span(setting.LeaseTTL)) * time.Microsecond * 2 / (3 * fsm.RenewalsPerTTL)
 	})
 	return min(ask, end/2), end, confirm
 }

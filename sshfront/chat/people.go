@@ -171,7 +171,7 @@ func Silence(st *fsm.State, sid id.Session) id.Duration {
 // overdue by slack at most. Renewals are due every third of the lease's TTL.
 func silence(st *fsm.State, inc lease.Incarnation, slack id.Duration) id.Duration {
 	silent := st.Time().Sub(inc.Renewed)
-	if silent <= st.Settings().Span(setting.LeaseTTL)/3+slack {
+	if silent <= st.Settings().Span(setting.LeaseTTL)/fsm.RenewalsPerTTL+slack {
 		return 0
 	}
 	return silent

@@ -145,11 +145,11 @@ func statement(name, text string) file {
 	return example(name, "func f() { "+text+" }")
 }
 
-// The only switch over command kinds is in the decoder.
-func TestCommandKindsAreSwitchedOnInOnePlace(t *testing.T) {
+// A switch over command kinds would repeat the table in fsm/command.go.
+func TestNoSwitchOverCommandKinds(t *testing.T) {
 	r := func(files []file, report reporter) {
 		for _, f := range files {
-			if f.pkg != "fsm" || f.test || f.path == "fsm/command.go" {
+			if f.pkg != "fsm" || f.test {
 				continue
 			}
 			for n := range ast.Preorder(f.ast) {
@@ -162,14 +162,14 @@ func TestCommandKindsAreSwitchedOnInOnePlace(t *testing.T) {
 						e = sel.Sel
 					}
 					if name, ok := e.(*ast.Ident); ok && strings.HasPrefix(name.Name, "Kind") {
-						report("%s: a second switch over command kinds (%s)", f.line(c.Pos()), name.Name)
+						report("%s: a switch over command kinds (%s)", f.line(c.Pos()), name.Name)
 					}
 				}
 			}
 		}
 	}
 	enforce(t, r)
-	refuses(t, r, "a second switch", example("fsm/rooms.go", `func f() { switch k { case KindPost: } }`))
+	refuses(t, r, "a switch", example("fsm/rooms.go", `func f() { switch k { case KindPost: } }`))
 }
 
 func TestEveryPackageHasADoc(t *testing.T) {

@@ -9,8 +9,6 @@ const (
 	MaxInFlight = 8        // entries that the leader has given to raft and not yet applied
 	MaxLag      = 256      // entries that a node may lack when it is promoted
 
-	RenewalsPerTTL = 3 // how often a node renews its lease within lease.ttl
-
 	AskTimeout      = 800 * time.Millisecond // for a question that another node answers by itself
 	ProgressTimeout = time.Second            // for anything that needs the leader and a majority
 

@@ -231,7 +231,7 @@ func (k *Keeper) renew(ctx context.Context, f leaseView, now time.Duration) {
 	k.mu.Lock()
 	inFlight, since := k.counter > f.counter, now-k.renewedAt
 	k.mu.Unlock()
-	every := f.ttl / base.RenewalsPerTTL
+	every := f.ttl / fsm.RenewalsPerTTL
 	var renewals [][]fsm.Position
 	if inFlight {
 		every = min(every, k.timing.Stretch(base.ProgressTimeout))

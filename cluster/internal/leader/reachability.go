@@ -118,7 +118,7 @@ func (r *Reachability) ask(ctx context.Context, voter id.Node) contact {
 func (r *Reachability) renewalIsOverdue(voter id.Node) bool {
 	var ttl time.Duration
 	r.machine.View(func(s *fsm.State) { ttl = base.Duration(s.Settings().Span(setting.LeaseTTL)) })
-	return r.forwarder.renewals.since(voter) > ttl/base.RenewalsPerTTL+r.timing.Stretch(renewalSlack)
+	return r.forwarder.renewals.since(voter) > ttl/fsm.RenewalsPerTTL+r.timing.Stretch(renewalSlack)
 }
 
 // callBack answers peer.MsgCallBack. It tries the connection for commands and that for renewals, because a

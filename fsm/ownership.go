@@ -1,0 +1,327 @@
+package fsm
+
+import (
+	"cmp"
+
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/origin"
+	"moniker/fsm/room"
+	"moniker/fsm/turn"
+	"moniker/fsm/wire"
+)
+
+// This file has the life of a nickname, in order:
+//
+//	claim    Attach at a login, Claim at a rename. checkOwnership refuses a second owner.
+//	renew    Renew
+//	release  Release at once, Detach after a grace period
+//	expiry   Tick
+//
+// docs/nickname.md follows each of them through the other layers.
+
+// Attach claims a nickname for a new session. A free nickname is granted with a new fencing token. If the identity
+// already owns the nickname, the session joins it and the token stays.
+//
+// The claim is refused if another identity owns the nickname or a look-alike, if the user may not log in, or if a
+// limit is reached. At limit.sessions, older sessions of the identity may be evicted instead.
+type Attach struct {
+	Session  id.Session
+	Identity id.Identity
+	Nick     lease.Nick
+	By       id.Fingerprint // the key that authenticated; empty: the identity's first key
+	Address  string         // from where the user comes; from level 2 on
+	For      Purpose
+}
+
+// run checks the claim and grants it. The order of the checks decides which refusal a stored entry gets, so it must
+// not change.
+func (c Attach) run(t *tx) Answer {
+	if refusal, ok := c.checkLogin(t); !ok {
+		return refusal
+	}
+	if refusal, ok := t.checkClaim(c.Identity, c.Nick, ""); !ok {
+		return refusal
+	}
+	if refusal, ok := t.evictForSession(c.Identity, c.For.stored(t.meta.level)); !ok {
+		return refusal
+	}
+	answer := c.grant(t)
+	c.recordLogin(t)
+	return answer
+}
+
+// checkClaim reports whether an identity may claim a nickname, and returns the refusal if not. At a rename, vacated
+// is the nickname that the identity is about to leave. It does not count against the limits.
+func (t *tx) checkClaim(who id.Identity, nick lease.Nick, vacated string) (Answer, bool) {
+	if t.lease.Name(nick.Key).Owner != who && !t.operator(who) && t.refused.Refuses(nick.Skeletons, who) {
+		return refuse(Unwanted), false // an operator has blocked the nickname
+	}
+	if refusal, ok := t.checkOwnership(who, nick, vacated); !ok {
+		return refusal, false
+	}
+	if t.namesFull(who, nick) {
+		return refuse(Full), false
+	}
+	return Answer{}, true
+}
+
+// checkOwnership reports whether an identity may own a nickname, and returns the refusal if not. Claims call it, and
+// so do the commands with which an operator reserves or renames a nickname.
+func (t *tx) checkOwnership(who id.Identity, nick lease.Nick, vacated string) (Answer, bool) {
+	// One owner: this check refuses a second owner of a nickname or of its look-alikes. Every replica applies claims
+	// in log order, so all of them let the same claim win.
+	if conflict, found := t.lease.Rival(nick, who); found {
+		return Answer{Code: Taken, Refusal: &Refusal{Rival: conflict}}, false
+	}
+	if t.lease.Name(nick.Key).State != lease.Free {
+		return Answer{}, true // the identity already owns the nickname
+	}
+	return t.checkNickLimits(who, vacated)
+}
+
+// checkLogin reports whether the command is valid and its user may log in, and returns the refusal if not. It checks
+// the key again, because the proposing node may not have known that the key has moved to another identity.
+func (c Attach) checkLogin(t *tx) (Answer, bool) {
+	if c.Session.Incarnation != t.from || !room.Sound(c.Identity) || !c.Nick.Whole() {
+		return refuse(BadName), false
+	}
+	if t.hasSession(c.Session) {
+		return refuse(Exists), false
+	}
+	if refusal, ok := t.keyAllowed(c.By, c.Identity); !ok {
+		return refusal, false
+	}
+	if refusal, ok := t.guestAllowed(c.Identity); !ok {
+		return refusal, false
+	}
+	return t.mayEnterCluster(c.Identity, c.loginKey())
+}
+
+// loginKey returns the key with which the user has authenticated.
+func (c Attach) loginKey() id.Fingerprint { return cmp.Or(c.By, c.Identity.First()) }
+
+// grant creates the session and gives it the nickname. The answer carries the fencing token.
+func (c Attach) grant(t *tx) Answer {
+	if t.meta.level >= 2 {
+		t.lease.Compare(t.Turn, c.Nick)
+	}
+	purpose := c.For.stored(t.meta.level)
+	token, at := t.lease.Attach(t.Turn, lease.Attachment{
+		Session: c.Session, Identity: c.Identity, By: c.By, Nick: c.Nick, Command: c.For == ForCommand, For: purpose,
+	})
+	t.autoRegister(c.Identity, c.Nick.Key, purpose)
+	t.endOldestGraces(c.Identity)
+	return Answer{Code: OK, Event: at, Token: token}
+}
+
+// recordLogin records the user, key and address of the login, and makes sure that the user is in a room.
+func (c Attach) recordLogin(t *tx) {
+	if c.For == ForCommand {
+		t.people.Use(t.Turn, c.Identity, c.Nick.Display)
+	} else {
+		t.people.See(t.Turn, c.Identity, c.Nick.Display)
+	}
+	t.keys.Use(t.Turn, c.loginKey())
+	if c.Address != "" && t.meta.level >= 2 {
+		t.origins.Note(t.Turn, c.Identity, origin.Login{Session: c.Session, Address: c.Address}, t.hasSession)
+	}
+	t.ensureInRoom(c.Identity, c.Nick.Display)
+}
+
+// Kind implements Command.
+func (Attach) Kind() Kind { return KindAttach }
+
+func (c Attach) fields(x *wire.Coder) Command {
+	c.Session.Code(x)
+	wire.String(x, &c.Identity, lease.MaxIdentity)
+	c.Nick.Code(x)
+	wire.String(x, &c.By, lease.MaxIdentity)
+	wire.AddedBoth(x, &c.Address, origin.MaxAddress, &c.For)
+	return c
+}
+
+// Claim claims another nickname for an existing session, as /nick does. A refused claim changes nothing. If the old
+// nickname has no other session, its grace period begins. Below feature level 2 it is released at once.
+type Claim struct {
+	Session id.Session
+	Nick    lease.Nick
+}
+
+func (c Claim) run(t *tx) Answer {
+	s, ok := t.liveSession(c.Session)
+	if !ok {
+		return refuse(NoSession)
+	}
+	if !c.Nick.Whole() {
+		return refuse(BadName)
+	}
+	vacated := ""
+	if old := t.lease.Name(s.Nick); len(old.Live) == 1 && !old.Registered && s.Nick != c.Nick.Key {
+		vacated = s.Nick
+	}
+	if refusal, ok := t.checkClaim(s.Identity, c.Nick, vacated); !ok {
+		return refusal
+	}
+	token, at := t.lease.Move(t.Turn, s, c.Nick, t.keep(), t.meta.level < 2)
+	t.autoRegister(s.Identity, c.Nick.Key, s.For)
+	t.endOldestGraces(s.Identity)
+	t.people.See(t.Turn, s.Identity, c.Nick.Display)
+	return Answer{Code: OK, Event: at, Token: token}
+}
+
+// Kind implements Command.
+func (Claim) Kind() Kind { return KindClaim }
+
+func (c Claim) fields(x *wire.Coder) Command {
+	c.Session.Code(x)
+	c.Nick.Code(x)
+	return c
+}
+
+// Renew renews all nicknames of a node's sessions, by extending the node's lease to one TTL from now. A node sends it
+// RenewalsPerTTL times in each TTL. It also carries read positions, and a node sends extra renewals for them.
+//
+// Renew bypasses the node's stream, so that it never waits for other commands. Counter increases with each renewal,
+// so that a delayed duplicate has no effect.
+type Renew struct {
+	Incarnation id.Incarnation
+	Counter     uint64
+	Reads       []Position
+}
+
+// RenewalsPerTTL is how often a node renews its lease within one TTL, so that the lease survives a lost renewal.
+const RenewalsPerTTL = 3
+
+func (c Renew) run(t *tx) Answer {
+	if !t.lease.Live(c.Incarnation) {
+		return refuse(Stale)
+	}
+	if t.lease.Renew(t.Turn, c.Incarnation, c.Counter, t.ttl()) {
+		t.readTo(c.Incarnation, c.Reads)
+	}
+	return Answer{Code: OK}
+}
+
+// Kind implements Command.
+func (Renew) Kind() Kind { return KindRenew }
+
+func (c Renew) fields(x *wire.Coder) Command {
+	wire.Fixed64(x, &c.Incarnation)
+	wire.Uint(x, &c.Counter)
+	codeReads(x, &c.Reads)
+	return c
+}
+
+// Release ends a session and releases its nickname without a grace period, as /release does. A nickname that has other
+// sessions stays held.
+//
+// A released nickname is free, or reserved for its owner if it is registered. While State.RegistersNames is true, a
+// release also ends the registration, because the user did not ask for it. A nickname of the team stays reserved.
+type Release struct {
+	Session id.Session
+	Reads   []Position // what it has read; the session numbers in them are its own
+}
+
+func (c Release) run(t *tx) Answer {
+	s, ok := t.liveSession(c.Session)
+	if !ok {
+		return refuse(NoSession)
+	}
+	t.readTo(c.Session.Incarnation, c.Reads)
+	if n := t.lease.Name(s.Nick); t.RegistersNames() && len(n.Live) == 1 && !n.Team {
+		t.lease.Register(t.Turn, s.Nick, false, "")
+	}
+	return done(t.lease.Release(t.Turn, s, t.keep(), turn.Quit))
+}
+
+// Kind implements Command.
+func (Release) Kind() Kind { return KindRelease }
+
+func (c Release) fields(x *wire.Coder) Command {
+	c.Session.Code(x)
+	codeReads(x, &c.Reads)
+	return c
+}
+
+// Detach ends a session whose user has quit or lost the connection. If the nickname has no other session, its grace
+// period begins, in which only the owner can claim it.
+//
+// When a connection ends, its node proposes Detach even if the claim was never answered. Detach changes nothing if the
+// session does not exist.
+type Detach struct {
+	Session id.Session
+	Reads   []Position
+	How     Parting // LinkLost or, from level 2 on, SaidBye or Finished
+}
+
+func (c Detach) run(t *tx) Answer {
+	s, ok := t.liveSession(c.Session)
+	if !ok {
+		return refuse(NoSession)
+	}
+	t.readTo(c.Session.Incarnation, c.Reads)
+	why := turn.LinkEnded
+	switch c.How {
+	case SaidBye:
+		why = turn.Quit
+	case Finished:
+		why = turn.ForCommand
+	}
+	return done(t.lease.Detach(t.Turn, s, t.keep(), why))
+}
+
+// Kind implements Command.
+func (Detach) Kind() Kind { return KindDetach }
+
+func (c Detach) fields(x *wire.Coder) Command {
+	c.Session.Code(x)
+	codeReads(x, &c.Reads)
+	wire.Added(x, &c.How)
+	return c
+}
+
+// Tick is the only command that lets anything expire. It compares deadlines with the time that the leader has stamped
+// on its entry, and ends node leases, their sessions, grace periods and bans. From feature level 2 on, it also removes
+// expired key codes and drafts, and rows that exceed a lowered limit.
+//
+// The leader puts Tick last in a batch, so that renewals in the same batch count.
+type Tick struct{}
+
+// TickBudget is the maximum number of rows that one Tick cleans up, so that it does not delay other commands.
+const TickBudget = 1000
+
+func (Tick) run(t *tx) Answer {
+	budget := t.bans.Tick(t.Turn, t.lease.Tick(t.Turn, t.keep(), TickBudget))
+	if t.meta.level >= 2 {
+		t.trim(t.drafts.Tick(t.Turn, t.keys.Tick(t.Turn, budget)))
+	}
+	return Answer{Code: OK}
+}
+
+// Kind implements Command.
+func (Tick) Kind() Kind { return KindTick }
+
+func (c Tick) fields(*wire.Coder) Command { return c }
+
+// Due returns the cluster time at which a Tick has something to do, or false if nothing
+// will expire.
+func (s *State) Due() (id.Time, bool) {
+	due, some := s.lease.Due()
+	if over, ends := s.bans.Due(); ends && (!some || over < due) {
+		due, some = over, true
+	}
+	if s.meta.level < 2 {
+		return due, some
+	}
+	if s.overLimits() {
+		return 0, true
+	}
+	if over, ends := s.keys.Due(); ends && (!some || over < due) {
+		due, some = over, true
+	}
+	if over, ends := s.drafts.Due(); ends && (!some || over < due) {
+		due, some = over, true
+	}
+	return due, some
+}
