@@ -10,7 +10,6 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/sshfront/render"
 )
 
 // allowedJSON is a key that the allowlist admits.
@@ -132,12 +131,12 @@ func (c *call) allowList(cmd *cobra.Command, _ []string) error {
 	if !c.json {
 		defer c.warn(exceptions)
 	}
-	return c.show(all, func() render.Table {
-		t := render.Table{Columns: []render.Column{{Title: "KEY"}, {Title: "NAME"}, {Title: "NOTE"}, {Title: "SINCE (UTC)"}, {Title: "BY"}}}
-		for _, a := range all {
-			t.Rows = append(t.Rows, []string{string(a.Key), a.Nick.orDash(), a.Note.orDash(), a.Since.clock(now), by(a.By)})
-		}
-		return t
+	return showList(c, all, []column[allowedJSON]{
+		{title: "KEY", cell: func(a allowedJSON) string { return string(a.Key) }},
+		{title: "NAME", cell: func(a allowedJSON) string { return a.Nick.orDash() }},
+		{title: "NOTE", cell: func(a allowedJSON) string { return a.Note.orDash() }},
+		{title: "SINCE (UTC)", cell: func(a allowedJSON) string { return a.Since.clock(now) }},
+		{title: "BY", cell: func(a allowedJSON) string { return by(a.By) }},
 	})
 }
 

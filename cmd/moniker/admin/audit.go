@@ -16,7 +16,6 @@ import (
 	"moniker/sshfront/amount"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/pubkey"
-	"moniker/sshfront/render"
 )
 
 // actJSON is an act of an operator.
@@ -102,15 +101,15 @@ func (c *call) auditList(cmd *cobra.Command, f actFilter) error {
 	if f.last > 0 {
 		all = all[max(0, len(all)-f.last):]
 	}
-	return c.show(all, func() render.Table {
-		t := render.Table{Columns: []render.Column{
-			{Title: "TIME (UTC)"}, {Title: "BY"}, {Title: "FROM"}, {Title: "NODE"}, {Title: "RESULT"},
-			{Title: "COMMAND", Cut: true}, {Title: "ERROR", Cut: true}, {Title: "KEY"},
-		}}
-		for _, a := range all {
-			t.Rows = append(t.Rows, []string{a.Time.clock(now), a.name(), a.from(), a.Node, a.result(), a.Command, a.Error.orDash(), a.key()})
-		}
-		return t
+	return showList(c, all, []column[actJSON]{
+		{title: "TIME (UTC)", cell: func(a actJSON) string { return a.Time.clock(now) }},
+		{title: "BY", cell: actJSON.name},
+		{title: "FROM", cell: actJSON.from},
+		{title: "NODE", cell: func(a actJSON) string { return a.Node }},
+		{title: "RESULT", cell: actJSON.result},
+		{title: "COMMAND", cut: true, cell: func(a actJSON) string { return a.Command }},
+		{title: "ERROR", cut: true, cell: func(a actJSON) string { return a.Error.orDash() }},
+		{title: "KEY", cell: actJSON.key},
 	})
 }
 

@@ -253,16 +253,13 @@ func (c *call) sanctionList(cmd *cobra.Command, k sanction) error {
 	if err != nil {
 		return err
 	}
-	return c.show(all, func() render.Table {
-		t := render.Table{Columns: []render.Column{
-			{Title: "WHO"}, {Title: "KEY"}, {Title: "LEFT"}, {Title: "BY"}, {Title: "SINCE (UTC)"}, {Title: "REASON", Cut: true},
-		}}
-		for _, b := range all {
-			t.Rows = append(t.Rows, []string{
-				b.who(), text(short(b.Identity)).orDash(), b.left(), b.by(), b.Since.clock(now), b.Reason.orDash(),
-			})
-		}
-		return t
+	return showList(c, all, []column[banJSON]{
+		{title: "WHO", cell: banJSON.who},
+		{title: "KEY", cell: func(b banJSON) string { return text(short(b.Identity)).orDash() }},
+		{title: "LEFT", cell: banJSON.left},
+		{title: "BY", cell: banJSON.by},
+		{title: "SINCE (UTC)", cell: func(b banJSON) string { return b.Since.clock(now) }},
+		{title: "REASON", cut: true, cell: func(b banJSON) string { return b.Reason.orDash() }},
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/id"
-	"moniker/sshfront/render"
 )
 
 // botJSON is a bot.
@@ -56,15 +55,10 @@ func (c *call) botList(cmd *cobra.Command, _ []string) error {
 	}); err != nil {
 		return err
 	}
-	return c.show(bots, func() render.Table {
-		t := render.Table{Columns: []render.Column{{Title: "NAME"}, {Title: "KEY"}, {Title: "ONLINE"}, {Title: "COMMANDS"}}}
-		for _, b := range bots {
-			online := "no"
-			if b.Online {
-				online = "yes"
-			}
-			t.Rows = append(t.Rows, []string{string(b.Nick), short(string(b.Identity)), online, strings.Join(b.Commands, " ")})
-		}
-		return t
+	return showList(c, bots, []column[botJSON]{
+		{title: "NAME", cell: func(b botJSON) string { return string(b.Nick) }},
+		{title: "KEY", cell: func(b botJSON) string { return short(b.Identity) }},
+		{title: "ONLINE", cell: func(b botJSON) string { return yesNo(b.Online) }},
+		{title: "COMMANDS", cell: func(b botJSON) string { return strings.Join(b.Commands, " ") }},
 	})
 }

@@ -10,7 +10,6 @@ import (
 
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
-	"moniker/sshfront/render"
 )
 
 // nodeCAJSON is the CA that a node uses.
@@ -46,18 +45,15 @@ func (c *call) caShow(cmd *cobra.Command, _ []string) error {
 			Do: "Try again in a moment, or ask another node.",
 		}
 	}
-	return c.show(nodes, func() render.Table {
-		t := render.Table{Columns: []render.Column{{Title: "NODE"}, {Title: "CA"}, {Title: "HAS KEY"}}}
-		for _, n := range nodes {
-			key := "no"
-			if n.HasKey {
-				key = "yes"
-			} else if n.Fingerprint == "" {
-				key = "-"
+	return showList(c, nodes, []column[nodeCAJSON]{
+		{title: "NODE", cell: func(n nodeCAJSON) string { return n.Node }},
+		{title: "CA", cell: func(n nodeCAJSON) string { return n.Fingerprint.orDash() }},
+		{title: "HAS KEY", cell: func(n nodeCAJSON) string {
+			if !n.HasKey && n.Fingerprint == "" {
+				return "-"
 			}
-			t.Rows = append(t.Rows, []string{n.Node, n.Fingerprint.orDash(), key})
-		}
-		return t
+			return yesNo(n.HasKey)
+		}},
 	})
 }
 

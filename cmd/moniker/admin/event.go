@@ -139,9 +139,8 @@ func (w *watcher) appendEvent(out []byte, e *turn.Event) []byte {
 	if e.Kind == turn.SettingSet || e.Kind == turn.LevelRaised {
 		key = j.By
 	}
-	return append(out, w.layout.line(
-		stamp(e.Wall).time().Format("15:04:05"), j.Event, name.orDash(), j.Token.orDash(), text(short(key)).orDash(), j.Node.orDash(), why.orDash(),
-	)...)
+	row := watchRow{at: stamp(e.Wall), event: j.Event, name: name, token: j.Token, key: key, node: j.Node, why: why}
+	return append(out, w.layout.row(row)...)
 }
 
 func (w *watcher) copyEvent(e *turn.Event) eventJSON {
@@ -214,30 +213,56 @@ func (w *watcher) nodeName(node id.Node) string {
 // layout has the column widths of a table that is written row by row. A cell that is wider
 // than its column moves the rest of its row.
 type layout struct {
-	width int // of the terminal; 0: there is none
-	cells []int
+	width   int // of the terminal; 0: there is none
+	columns []watchColumn
 }
 
-func watchColumns() []string {
-	return []string{"TIME (UTC)", "EVENT", "NAME", "TOKEN", "KEY", "NODE", "WHY"}
+// watchRow holds the values that watch shows for one event.
+type watchRow struct {
+	at                          stamp
+	event                       string
+	name, token, key, node, why text
 }
 
-const tokenColumn = 3 // aligned to the right
+// watchColumn is a column with a fixed width, because watch writes each row before it knows the next.
+type watchColumn struct {
+	title string
+	cell  func(watchRow) string
+	right bool // align the cells to the right
+	width int  // of the cells; a longer title widens the column
+}
 
 func newLayout(width, token, node int) layout {
-	return layout{width, []int{len("TIME (UTC)"), len("attached"), 8, max(len("TOKEN"), token), len("SHA256:") + 8, max(len("NODE"), node), 0}}
+	return layout{width, []watchColumn{
+		{title: "TIME (UTC)", cell: func(r watchRow) string { return r.at.time().Format("15:04:05") }},
+		{title: "EVENT", width: len("attached"), cell: func(r watchRow) string { return r.event }},
+		{title: "NAME", width: 8, cell: func(r watchRow) string { return r.name.orDash() }},
+		{title: "TOKEN", width: token, right: true, cell: func(r watchRow) string { return r.token.orDash() }},
+		{title: "KEY", width: len("SHA256:") + 8, cell: func(r watchRow) string { return text(short(r.key)).orDash() }},
+		{title: "NODE", width: node, cell: func(r watchRow) string { return r.node.orDash() }},
+		{title: "WHY", cell: func(r watchRow) string { return r.why.orDash() }},
+	}}
+}
+
+func (s layout) header() string {
+	return s.line(func(col watchColumn) string { return col.title })
+}
+
+func (s layout) row(r watchRow) string {
+	return s.line(func(col watchColumn) string { return col.cell(r) })
 }
 
 // line returns a row. Cells that do not fit are left out from the right.
-func (s layout) line(cells ...string) string {
+func (s layout) line(cellOf func(watchColumn) string) string {
 	var out strings.Builder
 	at, column := 0, 0 // end of the text so far, and begin of the column
-	for i, cell := range cells {
-		cell = safe.Line(cell)
+	for i, col := range s.columns {
+		cell := safe.Line(cellOf(col))
 		size := displaywidth.String(cell)
+		width := max(col.width, len(col.title))
 		start := column
-		if i == tokenColumn {
-			start += max(s.cells[i]-size, 0)
+		if col.right {
+			start += max(width-size, 0)
 		}
 		if i > 0 {
 			start = max(start, at+len(render.ColumnGap))
@@ -247,7 +272,7 @@ func (s layout) line(cells ...string) string {
 		}
 		out.WriteString(strings.Repeat(" ", start-at) + cell)
 		at = start + size
-		column += s.cells[i] + len(render.ColumnGap)
+		column += width + len(render.ColumnGap)
 	}
 	return out.String() + "\n"
 }

@@ -23,15 +23,6 @@ import (
 	"moniker/sshfront/when"
 )
 
-// show writes v as JSON if the call asks for that, else the table.
-func (c *call) show(v any, table func() render.Table) error {
-	if !c.json {
-		io.WriteString(c.Stdout, table().Text(c.Width, c.Color))
-		return nil
-	}
-	return c.showJSON(v)
-}
-
 // showJSON writes v as one line of JSON.
 func (c *call) showJSON(v any) error {
 	e := json.NewEncoder(c.Stdout)
@@ -83,6 +74,13 @@ func (t text) orDash() string {
 		return "-"
 	}
 	return string(t)
+}
+
+func yesNo(b bool) string {
+	if b {
+		return "yes"
+	}
+	return "no"
 }
 
 // left formats the milliseconds until a deadline.

@@ -19,7 +19,6 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
-	"moniker/sshfront/render"
 )
 
 // hostKeysJSON describes the SSH host keys.
@@ -73,10 +72,15 @@ func (c *call) hostKeyShow(cmd *cobra.Command, _ []string) error {
 	if c.json {
 		return c.showJSON(keys)
 	}
-	t := render.Table{Columns: []render.Column{{Title: "HOST KEY"}, {Title: "FINGERPRINT"}}, Rows: [][]string{{"now", keys.Now}}}
+	type row struct{ label, fingerprint string }
+	rows := []row{{"now", keys.Now}}
 	if keys.Next != "" {
-		t.Rows = append(t.Rows, []string{"next", string(keys.Next)})
+		rows = append(rows, row{"next", string(keys.Next)})
 	}
+	t := newTable(rows, []column[row]{
+		{title: "HOST KEY", cell: func(r row) string { return r.label }},
+		{title: "FINGERPRINT", cell: func(r row) string { return r.fingerprint }},
+	})
 	fmt.Fprintf(c.Stdout, "%s\nLines for known_hosts:\n%s\n%s", t.Text(c.Width, c.Color), strings.Join(keys.KnownHosts, "\n"), advice)
 	return nil
 }
@@ -99,7 +103,7 @@ func (c *call) hostKeyPending(cmd *cobra.Command, _ []string) error {
 	} else {
 		l = countLearners(c.node, id.Fingerprint(keys.Next))
 	}
-	return c.show(l.pending, l.table)
+	return showList(c, l.pending, l.columns())
 }
 
 // describeHostKeys returns the public side of the keys, without counts.
@@ -254,7 +258,7 @@ func (c *call) setHostKeys(ctx context.Context, keys cluster.HostKeys, finish bo
 		return c.showJSON(now)
 	case finish:
 		if len(now.LockedOut) > 0 {
-			fmt.Fprintln(c.Stdout, l.table().Text(c.Width, c.Color))
+			fmt.Fprintln(c.Stdout, newTable(l.pending, l.columns()).Text(c.Width, c.Color))
 		}
 		fmt.Fprintf(c.Stdout, "All nodes show this host key from now on: %s\n%s\n", now.Now, l.sentence())
 		if l.behind > 0 {

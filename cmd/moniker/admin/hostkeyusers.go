@@ -114,17 +114,16 @@ func (l learners) advice() string {
 	return l.sentence() + "\n  " + listPending + "\n"
 }
 
-func (l learners) table() render.Table {
-	t := render.Table{Columns: []render.Column{{Title: "NAME"}, {Title: "KEY"}, {Title: "LAST SEEN"}, {Title: "BOT"}}}
-	for _, p := range l.pending {
-		seen, bot := p.Seen.clock(l.now), "no"
-		if p.Online {
-			seen = "online"
-		}
-		if p.Bot {
-			bot = "yes"
-		}
-		t.Rows = append(t.Rows, []string{p.Nick.orDash(), short(p.Key), seen, bot})
+func (l learners) columns() []column[pendingJSON] {
+	return []column[pendingJSON]{
+		{title: "NAME", cell: func(p pendingJSON) string { return p.Nick.orDash() }},
+		{title: "KEY", cell: func(p pendingJSON) string { return short(p.Key) }},
+		{title: "LAST SEEN", cell: func(p pendingJSON) string {
+			if p.Online {
+				return "online"
+			}
+			return p.Seen.clock(l.now)
+		}},
+		{title: "BOT", cell: func(p pendingJSON) string { return yesNo(p.Bot) }},
 	}
-	return t
 }

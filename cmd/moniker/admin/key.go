@@ -67,16 +67,16 @@ func (c *call) keyList(cmd *cobra.Command, args []string) error {
 	}); err != nil {
 		return err
 	}
-	return c.show(keys, func() render.Table {
-		t := render.Table{Columns: []render.Column{{Title: "KEY"}, {Title: "ADDED (UTC)"}, {Title: "LAST LOGIN (UTC)"}, {Title: "SESSIONS", Right: true}}}
-		for _, k := range keys {
-			added := k.Added.clock(now)
+	return showList(c, keys, []column[keyJSON]{
+		{title: "KEY", cell: func(k keyJSON) string { return string(k.Key) }},
+		{title: "ADDED (UTC)", cell: func(k keyJSON) string {
 			if k.First {
-				added = "first key"
+				return "first key"
 			}
-			t.Rows = append(t.Rows, []string{string(k.Key), added, k.Used.clock(now), render.Thousands(int64(k.Sessions))})
-		}
-		return t
+			return k.Added.clock(now)
+		}},
+		{title: "LAST LOGIN (UTC)", cell: func(k keyJSON) string { return k.Used.clock(now) }},
+		{title: "SESSIONS", right: true, cell: func(k keyJSON) string { return render.Thousands(int64(k.Sessions)) }},
 	})
 }
 

@@ -258,11 +258,10 @@ func (c *call) apply(ctx context.Context, l keyList, changes []changeJSON) ([]ch
 }
 
 func (c *call) showChanges(changes []changeJSON) error {
-	return c.show(changes, func() render.Table {
-		t := render.Table{Columns: []render.Column{{Title: "CHANGE"}, {Title: "KEY"}, {Title: "NAME"}, {Title: "NOTE", Cut: true}}}
-		for _, ch := range changes {
-			t.Rows = append(t.Rows, []string{ch.Change, string(ch.Key), ch.Nick.orDash(), ch.Note.orDash()})
-		}
-		return t
+	return showList(c, changes, []column[changeJSON]{
+		{title: "CHANGE", cell: func(ch changeJSON) string { return ch.Change }},
+		{title: "KEY", cell: func(ch changeJSON) string { return string(ch.Key) }},
+		{title: "NAME", cell: func(ch changeJSON) string { return ch.Nick.orDash() }},
+		{title: "NOTE", cut: true, cell: func(ch changeJSON) string { return ch.Note.orDash() }},
 	})
 }

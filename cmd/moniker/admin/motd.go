@@ -92,11 +92,14 @@ func (c *call) motdShow(cmd *cobra.Command, _ []string) error {
 	if m.Text == "" {
 		m = setting.Motd{}
 	}
-	return c.show(motdJSON{text(m.Text), text(m.By), text(m.Nick), stamp(m.Wall)}, func() render.Table {
-		t := render.Table{Columns: []render.Column{{Title: "SINCE (UTC)"}, {Title: "BY"}, {Title: "TEXT"}}}
-		if m.Text != "" {
-			t.Rows = append(t.Rows, []string{stamp(m.Wall).clock(now), by(text(m.By)), strings.ReplaceAll(m.Text, "\n", "⏎")})
-		}
-		return t
+	j := motdJSON{text(m.Text), text(m.By), text(m.Nick), stamp(m.Wall)}
+	var rows []motdJSON
+	if j.Text != "" {
+		rows = append(rows, j)
+	}
+	return showTable(c, j, rows, []column[motdJSON]{
+		{title: "SINCE (UTC)", cell: func(m motdJSON) string { return m.Since.clock(now) }},
+		{title: "BY", cell: func(m motdJSON) string { return by(m.By) }},
+		{title: "TEXT", cell: func(m motdJSON) string { return strings.ReplaceAll(string(m.Text), "\n", "⏎") }},
 	})
 }

@@ -18,7 +18,6 @@ import (
 	"moniker/sshfront/chat"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/record"
-	"moniker/sshfront/render"
 )
 
 // nameJSON is a user name.
@@ -69,14 +68,13 @@ func (c *call) nickList(cmd *cobra.Command, _ []string) error {
 	}
 	names = append(names, slices.Concat(groups[:]...)...)
 	slices.SortFunc(names, func(a, b nameJSON) int { return cmp.Compare(a.Nick, b.Nick) })
-	return c.show(names, func() render.Table {
-		t := render.Table{Columns: []render.Column{
-			{Title: "NAME"}, {Title: "STATE"}, {Title: "TOKEN", Right: true}, {Title: "LEFT"}, {Title: "KEY"}, {Title: "SESSIONS"},
-		}}
-		for _, n := range names {
-			t.Rows = append(t.Rows, []string{n.Nick, n.State, n.Token, n.left(), short(n.Owner), text(strings.Join(n.nodes(), ", ")).orDash()})
-		}
-		return t
+	return showList(c, names, []column[nameJSON]{
+		{title: "NAME", cell: func(n nameJSON) string { return n.Nick }},
+		{title: "STATE", cell: func(n nameJSON) string { return n.State }},
+		{title: "TOKEN", right: true, cell: func(n nameJSON) string { return n.Token }},
+		{title: "LEFT", cell: nameJSON.left},
+		{title: "KEY", cell: func(n nameJSON) string { return short(n.Owner) }},
+		{title: "SESSIONS", cell: func(n nameJSON) string { return text(strings.Join(n.nodes(), ", ")).orDash() }},
 	})
 }
 
@@ -184,16 +182,13 @@ func (c *call) nickHistory(cmd *cobra.Command, args []string) error {
 	for _, e := range changes {
 		events = append(events, pastEvent(e))
 	}
-	return c.show(events, func() render.Table {
-		t := render.Table{Columns: []render.Column{
-			{Title: "TIME (UTC)"}, {Title: "EVENT"}, {Title: "TOKEN", Right: true}, {Title: "KEY"}, {Title: "NODE"}, {Title: "WHY"},
-		}}
-		for _, e := range events {
-			t.Rows = append(t.Rows, []string{
-				e.Time.clock(now), e.Event, string(e.Token), short(e.Owner), e.Node.orDash(), e.Why.orDash(),
-			})
-		}
-		return t
+	return showList(c, events, []column[eventJSON]{
+		{title: "TIME (UTC)", cell: func(e eventJSON) string { return e.Time.clock(now) }},
+		{title: "EVENT", cell: func(e eventJSON) string { return e.Event }},
+		{title: "TOKEN", right: true, cell: func(e eventJSON) string { return string(e.Token) }},
+		{title: "KEY", cell: func(e eventJSON) string { return short(e.Owner) }},
+		{title: "NODE", cell: func(e eventJSON) string { return e.Node.orDash() }},
+		{title: "WHY", cell: func(e eventJSON) string { return e.Why.orDash() }},
 	})
 }
 

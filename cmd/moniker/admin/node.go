@@ -83,12 +83,15 @@ func (c *call) nodeList(cmd *cobra.Command, _ []string) error {
 	if c.json {
 		return c.showJSON(nodes)
 	}
-	t := render.Table{Columns: []render.Column{
-		{Title: "NODE"}, {Title: "ROLE"}, {Title: "SSH"}, {Title: "PEER"}, {Title: "LEVEL", Right: true}, {Title: "KEY"}, {Title: "RELEASE"},
-	}}
-	for _, n := range nodes {
-		t.Rows = append(t.Rows, []string{n.Name, n.Role, n.SSH.orDash(), n.Peer, strconv.FormatUint(n.Version, 10), short(n.ID), n.Release.orDash()})
-	}
+	t := newTable(nodes, []column[memberJSON]{
+		{title: "NODE", cell: func(n memberJSON) string { return n.Name }},
+		{title: "ROLE", cell: func(n memberJSON) string { return n.Role }},
+		{title: "SSH", cell: func(n memberJSON) string { return n.SSH.orDash() }},
+		{title: "PEER", cell: func(n memberJSON) string { return n.Peer }},
+		{title: "LEVEL", right: true, cell: func(n memberJSON) string { return strconv.FormatUint(n.Version, 10) }},
+		{title: "KEY", cell: func(n memberJSON) string { return short(n.ID) }},
+		{title: "RELEASE", cell: func(n memberJSON) string { return n.Release.orDash() }},
+	})
 	io.WriteString(c.Stdout, t.Text(c.Width, c.Color)+levelLine(s))
 	return nil
 }

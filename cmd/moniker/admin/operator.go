@@ -10,7 +10,6 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/keyring"
 	"moniker/fsm/setting"
-	"moniker/sshfront/render"
 )
 
 // operatorJSON is an operator.
@@ -69,13 +68,20 @@ func (c *call) operatorList(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return c.show(operators, func() render.Table {
-		t := render.Table{Columns: []render.Column{{Title: "KEY"}, {Title: "NOTE"}, {Title: "SINCE (UTC)"}, {Title: "BY"}}}
-		for _, o := range operators {
-			for _, k := range o.keys {
-				t.Rows = append(t.Rows, []string{string(k.Print), o.Note.orDash(), o.Since.clock(now), by(o.By)})
-			}
+	type row struct {
+		operatorJSON
+		key keyring.Key
+	}
+	var rows []row
+	for _, o := range operators {
+		for _, k := range o.keys {
+			rows = append(rows, row{o, k})
 		}
-		return t
+	}
+	return showTable(c, operators, rows, []column[row]{
+		{title: "KEY", cell: func(r row) string { return string(r.key.Print) }},
+		{title: "NOTE", cell: func(r row) string { return r.Note.orDash() }},
+		{title: "SINCE (UTC)", cell: func(r row) string { return r.Since.clock(now) }},
+		{title: "BY", cell: func(r row) string { return by(r.By) }},
 	})
 }

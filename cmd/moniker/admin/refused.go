@@ -8,7 +8,6 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/lease"
-	"moniker/sshfront/render"
 )
 
 // refusedJSON is a name that is refused.
@@ -81,15 +80,15 @@ func (c *call) nickRefused(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return c.show(all, func() render.Table {
-		t := render.Table{Columns: []render.Column{{Title: "NAME"}, {Title: "TO"}, {Title: "SINCE (UTC)"}, {Title: "BY"}}}
-		for _, n := range all {
-			to := "everybody"
-			if n.Identity != "" {
-				to = short(string(n.Identity))
+	return showList(c, all, []column[refusedJSON]{
+		{title: "NAME", cell: func(n refusedJSON) string { return n.Nick }},
+		{title: "TO", cell: func(n refusedJSON) string {
+			if n.Identity == "" {
+				return "everybody"
 			}
-			t.Rows = append(t.Rows, []string{n.Nick, to, n.Since.clock(now), by(n.By)})
-		}
-		return t
+			return short(n.Identity)
+		}},
+		{title: "SINCE (UTC)", cell: func(n refusedJSON) string { return n.Since.clock(now) }},
+		{title: "BY", cell: func(n refusedJSON) string { return by(n.By) }},
 	})
 }

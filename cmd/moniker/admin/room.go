@@ -110,42 +110,25 @@ func (c *call) roomList(cmd *cobra.Command, closed bool) error {
 			rooms[i].count(archived[name])
 		}
 	}
-	return c.show(rooms, func() render.Table { return roomTable(rooms, closed, err == nil) })
+	return showList(c, rooms, roomColumns(closed, err == nil))
 }
 
-func roomTable(rooms []roomJSON, closed, archived bool) render.Table {
-	t := render.Table{Columns: []render.Column{{Title: "ROOM"}}}
-	if !closed {
-		t.Columns = append(t.Columns, []render.Column{{Title: "MEMBERS", Right: true}, {Title: "MESSAGES", Right: true}, {Title: "PRIVATE"}, {Title: "SLOW"}}...)
+func roomColumns(closed, archived bool) []column[roomJSON] {
+	return []column[roomJSON]{
+		{title: "ROOM", cell: func(r roomJSON) string { return r.Room }},
+		{title: "MEMBERS", right: true, hidden: closed, cell: func(r roomJSON) string { return render.Thousands(int64(r.Members)) }},
+		{title: "MESSAGES", right: true, hidden: closed, cell: func(r roomJSON) string { return render.Thousands(int64(r.Messages)) }},
+		{title: "PRIVATE", hidden: closed, cell: func(r roomJSON) string { return yesNo(r.Private) }},
+		{title: "SLOW", hidden: closed, cell: func(r roomJSON) string {
+			if r.Slow == nil {
+				return "-"
+			}
+			return left(*r.Slow)
+		}},
+		{title: "ARCHIVED", right: true, hidden: !archived, cell: func(r roomJSON) string { return render.Thousands(*r.Archived) }},
+		{title: "BYTES", right: true, hidden: !archived, cell: func(r roomJSON) string { return render.Thousands(*r.ArchivedBytes) }},
+		{title: "TOPIC", cut: true, hidden: closed, cell: func(r roomJSON) string { return r.Topic.orDash() }},
 	}
-	if archived {
-		t.Columns = append(t.Columns, []render.Column{{Title: "ARCHIVED", Right: true}, {Title: "BYTES", Right: true}}...)
-	}
-	if !closed {
-		t.Columns = append(t.Columns, render.Column{Title: "TOPIC", Cut: true})
-	}
-	for _, r := range rooms {
-		private, slow := "no", "-"
-		if r.Private {
-			private = "yes"
-		}
-		if r.Slow != nil {
-			slow = left(*r.Slow)
-		}
-		cells := map[string]string{
-			"ROOM": r.Room, "MEMBERS": render.Thousands(int64(r.Members)), "MESSAGES": render.Thousands(int64(r.Messages)),
-			"PRIVATE": private, "SLOW": slow, "TOPIC": r.Topic.orDash(),
-		}
-		if archived {
-			cells["ARCHIVED"], cells["BYTES"] = render.Thousands(*r.Archived), render.Thousands(*r.ArchivedBytes)
-		}
-		var row []string
-		for _, column := range t.Columns {
-			row = append(row, cells[column.Title])
-		}
-		t.Rows = append(t.Rows, row)
-	}
-	return t
 }
 
 func copyRoom(s *fsm.State, r room.Room) roomJSON {

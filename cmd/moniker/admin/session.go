@@ -14,7 +14,6 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
 	"moniker/sshfront/nick"
-	"moniker/sshfront/render"
 )
 
 // sessionJSON is a session.
@@ -53,18 +52,21 @@ func (c *call) sessionList(cmd *cobra.Command, _ []string) error {
 	slices.SortFunc(sessions, func(a, b sessionJSON) int {
 		return cmp.Or(cmp.Compare(a.Nick, b.Nick), cmp.Compare(a.Since, b.Since), cmp.Compare(a.ID, b.ID))
 	})
-	return c.show(sessions, func() render.Table {
-		t := render.Table{Columns: []render.Column{
-			{Title: "SESSION"}, {Title: "NAME"}, {Title: "NODE"}, {Title: "SINCE (UTC)"}, {Title: "LAST HEARD"}, {Title: "ADDRESS"}, {Title: "KEY"}, {Title: "AWAY"}, {Title: "FOR"},
-		}}
-		for _, s := range sessions {
-			heard, away := ago(s.Heard)+" ago", "-"
-			if s.Away != nil {
-				away = ago(*s.Away)
+	return showList(c, sessions, []column[sessionJSON]{
+		{title: "SESSION", cell: func(s sessionJSON) string { return s.ID }},
+		{title: "NAME", cell: func(s sessionJSON) string { return s.Nick }},
+		{title: "NODE", cell: func(s sessionJSON) string { return s.Node }},
+		{title: "SINCE (UTC)", cell: func(s sessionJSON) string { return s.Since.clock(now) }},
+		{title: "LAST HEARD", cell: func(s sessionJSON) string { return ago(s.Heard) + " ago" }},
+		{title: "ADDRESS", cell: func(s sessionJSON) string { return s.Address.orDash() }},
+		{title: "KEY", cell: func(s sessionJSON) string { return short(s.Key) }},
+		{title: "AWAY", cell: func(s sessionJSON) string {
+			if s.Away == nil {
+				return "-"
 			}
-			t.Rows = append(t.Rows, []string{s.ID, s.Nick, s.Node, s.Since.clock(now), heard, s.Address.orDash(), short(s.Key), away, s.Purpose.orDash()})
-		}
-		return t
+			return ago(*s.Away)
+		}},
+		{title: "FOR", cell: func(s sessionJSON) string { return s.Purpose.orDash() }},
 	})
 }
 

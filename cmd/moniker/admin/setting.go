@@ -69,12 +69,11 @@ func (c *call) settingList(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return c.show(all, func() render.Table {
-		t := render.Table{Columns: []render.Column{{Title: "SETTING"}, {Title: "VALUE", Right: true}, {Title: "DEFAULT", Right: true}, {Title: "WHAT", Cut: true}}}
-		for _, s := range all {
-			t.Rows = append(t.Rows, []string{string(s.Name), s.Value, s.Default, s.Help})
-		}
-		return t
+	return showList(c, all, []column[settingJSON]{
+		{title: "SETTING", cell: func(s settingJSON) string { return string(s.Name) }},
+		{title: "VALUE", right: true, cell: func(s settingJSON) string { return s.Value }},
+		{title: "DEFAULT", right: true, cell: func(s settingJSON) string { return s.Default }},
+		{title: "WHAT", cut: true, cell: func(s settingJSON) string { return s.Help }},
 	})
 }
 

@@ -321,29 +321,25 @@ func statusLine(s cluster.Status, width int, color bool) string {
 }
 
 func statusTable(s cluster.Status) render.Table {
-	const stateColumn = 2
-	t := render.Table{Columns: []render.Column{
-		{Title: "NODE"}, {Title: "VOTER"}, {Title: "STATE"}, {Title: "APPLIED", Right: true}, {Title: "SESSIONS", Right: true}, {Title: "SSH"}, {Title: "RELEASE"},
-	}}
-	t.Bold = func(row, col int) bool {
-		return col == stateColumn && (!s.Nodes[row].Serves() || s.Nodes[row].IsBehind())
-	}
-	for _, n := range s.Nodes {
-		voter := "no"
-		applied := "-"
-		sessions := "-"
-		if n.Voter {
-			voter = "yes"
-		}
-		if n.Reachable || n.Applied > 0 {
-			applied = render.Thousands(int64(n.Applied))
-		}
-		if n.Reachable {
-			sessions = render.Thousands(int64(n.Sessions))
-		}
-		t.Rows = append(t.Rows, []string{n.Name, voter, nodeState(n), applied, sessions, n.SSH, text(n.Release).orDash()})
-	}
-	return t
+	return newTable(s.Nodes, []column[cluster.NodeStatus]{
+		{title: "NODE", cell: func(n cluster.NodeStatus) string { return n.Name }},
+		{title: "VOTER", cell: func(n cluster.NodeStatus) string { return yesNo(n.Voter) }},
+		{title: "STATE", cell: nodeState, bold: func(n cluster.NodeStatus) bool { return !n.Serves() || n.IsBehind() }},
+		{title: "APPLIED", right: true, cell: func(n cluster.NodeStatus) string {
+			if n.Reachable || n.Applied > 0 {
+				return render.Thousands(int64(n.Applied))
+			}
+			return "-"
+		}},
+		{title: "SESSIONS", right: true, cell: func(n cluster.NodeStatus) string {
+			if n.Reachable {
+				return render.Thousands(int64(n.Sessions))
+			}
+			return "-"
+		}},
+		{title: "SSH", cell: func(n cluster.NodeStatus) string { return n.SSH }},
+		{title: "RELEASE", cell: func(n cluster.NodeStatus) string { return text(n.Release).orDash() }},
+	})
 }
 
 // electionLines returns why there is no leader, and which nodes do not stand for election.

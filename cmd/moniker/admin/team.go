@@ -225,12 +225,11 @@ func (c *call) showTeamChanges(j teamSyncedJSON) error {
 	if len(j.Changes) == 0 && !c.json {
 		return nil
 	}
-	return c.show(j, func() render.Table {
-		t := render.Table{Columns: []render.Column{{Title: "CHANGE"}, {Title: "NAME"}, {Title: "KEY"}, {Title: "NOTE", Cut: true}}}
-		for _, change := range j.Changes {
-			t.Rows = append(t.Rows, []string{string(change.Change), change.Nick.orDash(), text(short(change.Key)).orDash(), change.Note.orDash()})
-		}
-		return t
+	return showTable(c, j, j.Changes, []column[teamChangeJSON]{
+		{title: "CHANGE", cell: func(ch teamChangeJSON) string { return string(ch.Change) }},
+		{title: "NAME", cell: func(ch teamChangeJSON) string { return ch.Nick.orDash() }},
+		{title: "KEY", cell: func(ch teamChangeJSON) string { return text(short(ch.Key)).orDash() }},
+		{title: "NOTE", cut: true, cell: func(ch teamChangeJSON) string { return ch.Note.orDash() }},
 	})
 }
 

@@ -14,7 +14,6 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
-	"moniker/sshfront/render"
 	"moniker/transport"
 )
 
@@ -113,12 +112,12 @@ func (c *call) tokenList(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return c.show(tokens, func() render.Table {
-		t := render.Table{Columns: []render.Column{{Title: "TOKEN"}, {Title: "ROLE"}, {Title: "LEFT"}, {Title: "USED BY"}, {Title: "BY"}}}
-		for _, k := range tokens {
-			t.Rows = append(t.Rows, []string{k.ID, k.Role, left(k.Expires), k.Used.orDash(), by(k.By)})
-		}
-		return t
+	return showList(c, tokens, []column[tokenJSON]{
+		{title: "TOKEN", cell: func(k tokenJSON) string { return k.ID }},
+		{title: "ROLE", cell: func(k tokenJSON) string { return k.Role }},
+		{title: "LEFT", cell: func(k tokenJSON) string { return left(k.Expires) }},
+		{title: "USED BY", cell: func(k tokenJSON) string { return k.Used.orDash() }},
+		{title: "BY", cell: func(k tokenJSON) string { return by(k.By) }},
 	})
 }
 
@@ -193,10 +192,10 @@ func (c *call) secretShow(cmd *cobra.Command, _ []string) error {
 			own = "a secret"
 		}
 	}
-	return c.show(j, func() render.Table {
-		return render.Table{
-			Columns: []render.Column{{Title: "SECRET"}, {Title: "THIS NODE HAS"}, {Title: "REMOVED NAMES"}, {Title: "FINGERPRINT"}},
-			Rows:    [][]string{{j.State, own, cmp.Or(strings.Join(j.Barred, ", "), "-"), j.Fingerprint.orDash()}},
-		}
+	return showTable(c, j, []secretJSON{j}, []column[secretJSON]{
+		{title: "SECRET", cell: func(s secretJSON) string { return s.State }},
+		{title: "THIS NODE HAS", cell: func(secretJSON) string { return own }},
+		{title: "REMOVED NAMES", cell: func(s secretJSON) string { return cmp.Or(strings.Join(s.Barred, ", "), "-") }},
+		{title: "FINGERPRINT", cell: func(s secretJSON) string { return s.Fingerprint.orDash() }},
 	})
 }

@@ -68,7 +68,7 @@ func (c *call) watch(ctx context.Context, typed []string) error {
 	check := time.NewTicker(checkEvery)
 	defer check.Stop()
 	if !w.json {
-		w.write(w.layout.line(watchColumns()...))
+		w.write(w.layout.header())
 	}
 	for {
 		if err := w.drain(ctx); err != nil {
