@@ -42,7 +42,8 @@ func TestMain(m *testing.M) {
 				os.Exit(cli.Failed)
 			}()
 		}
-		main()
+		// Progress lines would make standard error depend on the speed of the machine.
+		os.Exit(run(cli.WithProgressDelay(context.Background(), time.Hour)))
 	}})
 }
 
@@ -53,7 +54,7 @@ func TestMain(m *testing.M) {
 //	retry PROGRAM ARG...               run it again while there is no leader; it must then succeed
 //	eventually PATTERN PROGRAM ARG...  run it until it succeeds and its output matches
 //	stdout-is LINE...                  the last program has written exactly these lines, or nothing
-//	stderr-is LINE...                  the same for its standard error; see withoutProgress
+//	stderr-is LINE...                  the same for its standard error
 //	capture VARIABLE PATTERN           set a variable to the first group of a match in its output
 //	start NAME PROGRAM ARG...          run a program in the background, with its input open
 //	await NAME PATTERN                 wait until its output matches
@@ -92,8 +93,6 @@ type script struct {
 type background struct {
 	env      []string
 	programs map[string]*program
-
-	slowStderr string // of the last call of run, if it took long enough to report progress
 }
 
 // program runs in the background. It writes to the files NAME.out and NAME.err.
@@ -134,27 +133,12 @@ func command(minArgs int, run func(script, []string)) func(*testscript.TestScrip
 
 // run runs a program and returns its exit status.
 func (s script) run(args []string) int {
-	began := time.Now()
 	err := s.Exec(args[0], args[1:]...)
-	s.slowStderr = ""
-	if time.Since(began) >= time.Second {
-		s.slowStderr = s.ReadFile("stderr")
-	}
 	if exit, is := errors.AsType[*exec.ExitError](err); is {
 		return exit.ExitCode()
 	}
 	s.Check(err)
 	return cli.Done
-}
-
-// withoutProgress removes the lines of cli.Progress from the standard error of a program that has run for a
-// second or more. A faster one may not write any.
-func (s script) withoutProgress(stderr string) string {
-	if stderr != s.slowStderr {
-		return stderr
-	}
-	progress := s.pattern(`^(reading the data of \w+|reading the backup|checking the archive|writing the new cluster): \d.*\n`)
-	return progress.ReplaceAllString(stderr, "")
 }
 
 func (s script) wantStatus(got int, want string) {
@@ -215,9 +199,6 @@ func eventually(s script, args []string) {
 func outputIs(stream string) func(script, []string) {
 	return func(s script, lines []string) {
 		got := s.ReadFile(stream)
-		if stream == "stderr" {
-			got = s.withoutProgress(got)
-		}
 		if want := strings.Join(append(lines, ""), "\n"); got != want {
 			s.Fatalf("%s is %q, want %q", stream, got, want)
 		}

@@ -63,7 +63,7 @@ func (c *call) archiveCheck(cmd *cobra.Command, _ []string) error {
 		return err
 	}
 	began := time.Now()
-	stop := cli.Progress(c.Stderr, func() string { return "checking the archive: " + render.Ago(time.Since(began)) + " so far" })
+	stop := cli.ProgressContext(ctx, c.Stderr, func() string { return "checking the archive: " + render.Ago(time.Since(began)) + " so far" })
 	found, err := c.config.Repairer.Check(ctx)
 	stop()
 	if err != nil {

@@ -95,7 +95,7 @@ func (c *call) fill(ctx context.Context) error {
 // and belongs to this cluster.
 func (c *call) receiveBackup(ctx context.Context, spool io.Writer) (has archival.Coverage, err error) {
 	copied := &counter{Writer: spool}
-	stop := cli.Progress(c.Stderr, func() string {
+	stop := cli.ProgressContext(ctx, c.Stderr, func() string {
 		return "checking the backup: " + archivetext.Size(copied.written.Load()) + " read so far"
 	})
 	b, err := backup.ReadAll(io.TeeReader(c.stdin(), copied), nil)
@@ -131,7 +131,7 @@ func (c *call) cannotSpool(why error) error {
 // importBackup passes the rows of a checked backup to the archive.
 func (c *call) importBackup(ctx context.Context, has archival.Coverage, spool io.ReadSeeker) error {
 	var rows atomic.Int64
-	defer cli.Progress(c.Stderr, func() string {
+	defer cli.ProgressContext(ctx, c.Stderr, func() string {
 		return "filling the archive: " + render.Plural(int(rows.Load()), "message") + " read so far"
 	})()
 	return c.config.Repairer.Import(ctx, has, func(put func(archival.Batch) error) error {

@@ -101,7 +101,7 @@ func (c *call) sendBackup(ctx context.Context, confirm, stateOnly bool) error {
 	out := &counter{Writer: c.Stdout}
 	stop := func() {}
 	if !confirm { // else the program shows it
-		stop = cli.Progress(c.Stderr, func() string { return archivetext.Size(out.written.Load()) + " written" })
+		stop = cli.ProgressContext(ctx, c.Stderr, func() string { return archivetext.Size(out.written.Load()) + " written" })
 	}
 	var err error
 	if stateOnly || c.config.BackupAll == nil {

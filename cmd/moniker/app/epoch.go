@@ -45,12 +45,12 @@ type epoch struct {
 // it, because it has another CA. The folder has the old files or the new ones, whenever this
 // is interrupted. The new ones are read back before they count. Gaps of the archive stay gaps,
 // until an operator fills them or accepts the loss.
-func beginEpoch(f *folder.Folder, e epoch, errs io.Writer) error {
+func beginEpoch(ctx context.Context, f *folder.Folder, e epoch, errs io.Writer) error {
 	began := time.Now()
 	r := e.record
 	state := e.state
 	host := e.host
-	defer cli.Progress(errs, func() string { return "writing the new cluster: " + render.Ago(time.Since(began)) + " so far" })()
+	defer cli.ProgressContext(ctx, errs, func() string { return "writing the new cluster: " + render.Ago(time.Since(began)) + " so far" })()
 	signers, err := parseHostKeys(host)
 	if err != nil {
 		return cli.Failf("", "the SSH host key cannot be read: %s.", err)

@@ -249,7 +249,7 @@ func TestEpochThatCannotBeReadBackReplacesNothing(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := beginEpoch(f, epoch{record: r, state: state, host: cluster.HostKeys{Now: h.HostKey}, command: "restore"}, io.Discard); err == nil || clusterID(t, c) != was {
+		if err := beginEpoch(t.Context(), f, epoch{record: r, state: state, host: cluster.HostKeys{Now: h.HostKey}, command: "restore"}, io.Discard); err == nil || clusterID(t, c) != was {
 			t.Fatalf("%s has replaced the folder: %v", name, err)
 		}
 	}

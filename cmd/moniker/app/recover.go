@@ -110,7 +110,7 @@ func recoverNode(ctx context.Context, dir string, yes, copied bool, s Streams) e
 	if copied {
 		next.cleared = &cleared
 	}
-	if err := beginEpoch(f, next, s.Err); err != nil {
+	if err := beginEpoch(ctx, f, next, s.Err); err != nil {
 		return err
 	}
 	printHostKeys(s.Out, hostKeysOf(keys), r.Name)
@@ -122,7 +122,7 @@ func recoverNode(ctx context.Context, dir string, yes, copied bool, s Streams) e
 // readRemains reads the store of a stopped node.
 func readRemains(ctx context.Context, dir string, r folder.Record, errs io.Writer) (left cluster.Remains, err error) {
 	var done, all atomic.Uint64
-	defer cli.Progress(errs, func() string {
+	defer cli.ProgressContext(ctx, errs, func() string {
 		return fmt.Sprintf("reading the data of %s: %s of %s entries", r.Name, render.Thousands(int64(done.Load())), render.Thousands(int64(all.Load())))
 	})()
 	disk, err := store.Open(dir, r.Cluster+"/"+r.Node, false, hclog.NewNullLogger())

@@ -35,7 +35,7 @@ func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, left
 		}
 	}
 	began := time.Now()
-	defer cli.Progress(errs, func() string { return "checking the archive: " + render.Ago(time.Since(began)) + " so far" })()
+	defer cli.ProgressContext(ctx, errs, func() string { return "checking the archive: " + render.Ago(time.Since(began)) + " so far" })()
 	warning = gapWarning(ctx, db, left.Archive.Coverage(has), r.Name)
 	later, err := left.Later(ctx, db)
 	if err == nil {

@@ -106,7 +106,7 @@ func restore(ctx context.Context, c Config, from string, s Streams) error {
 	}
 	warning := lossWarning(ctx, b)
 	var cleared ages
-	if err := beginEpoch(target.folder, epoch{
+	if err := beginEpoch(ctx, target.folder, epoch{
 		record: r, state: b.State, sequel: cluster.SequelOf(b.State), host: hostKeysIn(b.Header), files: target.files, cleared: &cleared,
 		command: lineage.Restored(b),
 	}, s.Err); err != nil {
@@ -247,7 +247,7 @@ func readBackup(ctx context.Context, from string, s Streams, put func(archival.B
 	}
 	defer file.Close()
 	in := &countedFile{Reader: file, ctx: ctx}
-	stop := cli.Progress(s.Err, func() string { return fmt.Sprintf("reading the backup: %s so far", archivetext.Size(in.read.Load())) })
+	stop := cli.ProgressContext(ctx, s.Err, func() string { return fmt.Sprintf("reading the backup: %s so far", archivetext.Size(in.read.Load())) })
 	b, err = backup.ReadAll(in, put)
 	stop()
 	switch {

@@ -94,7 +94,7 @@ func infoOf(w io.Writer) (info os.FileInfo) {
 // the command. unsaved is the error of out or of commit.
 func receive(ctx context.Context, dir string, call socket.Call, out io.Writer, commit func() error, errs, progress io.Writer) (exit int, unsaved, err error) {
 	var size byteCount
-	stop := cli.Progress(progress, func() string { return archivetext.Size(size.Load()) + " written" })
+	stop := cli.ProgressContext(ctx, progress, func() string { return archivetext.Size(size.Load()) + " written" })
 	written, committed := &checked{Writer: io.MultiWriter(out, &size)}, false
 	finish := sync.OnceValue(func() error {
 		unsaved = commit()

@@ -1,19 +1,39 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"time"
 )
 
+type progressDelayKey struct{}
+
+// WithProgressDelay returns a context that sets how long ProgressContext waits before its first line.
+// Tests use it so that their output does not depend on the speed of the machine. delay must be positive.
+func WithProgressDelay(ctx context.Context, delay time.Duration) context.Context {
+	return context.WithValue(ctx, progressDelayKey{}, delay)
+}
+
 // Progress writes to w how far something is, if it takes longer than a second. It writes less
 // and less often, so that a long one does not fill a log. far returns the text and is called
 // by another goroutine. That has ended when stop returns.
 func Progress(w io.Writer, far func() string) (stop func()) {
+	return ProgressContext(context.Background(), w, far)
+}
+
+// ProgressContext writes the result of far to w at doubling intervals until stop is called, even if ctx
+// is canceled. The first interval is one second, unless WithProgressDelay has set another.
+// far runs in a separate goroutine, and stop waits for that goroutine to exit.
+func ProgressContext(ctx context.Context, w io.Writer, far func() string) (stop func()) {
+	delay, ok := ctx.Value(progressDelayKey{}).(time.Duration)
+	if !ok {
+		delay = time.Second
+	}
 	over, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
-		for wait := time.Second; ; wait *= 2 {
+		for wait := delay; ; wait *= 2 {
 			next := time.NewTimer(wait)
 			select {
 			case <-next.C:

@@ -25,3 +25,17 @@ func TestProgressIsWrittenForWhatTakesLong(t *testing.T) {
 		}
 	})
 }
+
+func TestContextSetsProgressDelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out bytes.Buffer
+		began := time.Now()
+		ctx := WithProgressDelay(t.Context(), time.Minute)
+		stop := ProgressContext(ctx, &out, func() string { return fmt.Sprint("after ", time.Since(began)) })
+		time.Sleep(4 * time.Minute) // virtual time
+		stop()
+		if want := "after 1m0s\nafter 3m0s\n"; out.String() != want {
+			t.Errorf("got %q, want %q", out.String(), want)
+		}
+	})
+}
