@@ -10,7 +10,6 @@ import (
 // CostOfSize returns how many messages of an archive a value of retention.bytes erases now. With an error it erases
 // at least so many. view is Node.View.
 func CostOfSize(ctx context.Context, a retention.Archive, view func(func(*fsm.State)), limit int64) (int64, error) {
-	var open retention.OpenRooms
-	view(func(s *fsm.State) { open = retention.OpenRoomsOf(s) })
+	open := fsm.Query(view, func(s *fsm.State) retention.OpenRooms { return retention.OpenRoomsOf(s) })
 	return retention.CostOfSize(ctx, a, open, limit)
 }

@@ -73,11 +73,11 @@ func (t *tx) lastEvent() id.Event { return id.Event{Index: t.Index, Sub: uint32(
 func (t *tx) beginArchive(at id.Event) {
 	t.changes.Begins, t.changes.Seed = true, t.Logs()
 	if oldest, full := t.HistoryBegins(); full {
-		t.erase(archival.Erasure{Version: at, Through: archival.Previous(oldest.ID)})
+		t.erase(archival.Erasure{Version: at, Through: oldest.ID.Previous()})
 	}
 	for _, l := range t.changes.Seed {
 		if t.HistoryCut(l.Place, id.Event{}) { // the floor is its own version, so that a copy can take them in pages
-			floor := archival.Previous(l.Messages[0].ID)
+			floor := l.Messages[0].ID.Previous()
 			t.erase(archival.Erasure{Version: floor, Place: l.Place, Through: floor})
 		}
 	}
@@ -147,7 +147,7 @@ func (s *State) Forgotten(who id.Identity, token id.Token) bool {
 
 // ForgottenSince is Forgotten for a user who was erased after an event.
 func (s *State) ForgottenSince(who id.Identity, at id.Event) bool {
-	if who == forgotten.AnyUser || at == (id.Event{}) {
+	if who == forgotten.AnyUser || at.IsZero() {
 		return false
 	}
 	e, _ := s.forgotten.Of(who)

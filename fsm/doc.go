@@ -40,7 +40,7 @@
 //
 // State.Apply (apply.go) reads the time stamp of an entry and runs its commands. Each subject has a file with its
 // commands, such as ownership.go, messages.go and rooms.go, and command.go lists them all. rights.go decides who may do
-// what in a room. State.BeginEpoch (epoch.go) is not a command. It derives the state of a new cluster from the state
+// what in a room. State.NextEpoch (epoch.go) is not a command. It derives the state of a new cluster from the state
 // of a lost cluster.
 //
 // Commands change tables. Each table is a small package: lease (names, sessions and node

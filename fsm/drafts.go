@@ -90,7 +90,7 @@ func (s *State) DraftFits(d draft.Draft) bool {
 	m, in := s.rooms.Member(room.Participant{Place: d.Place, Who: d.Who})
 	r, _ := s.rooms.Room(d.Place)
 	since := r.Made
-	if since == (id.Event{}) && r.Name != room.Lobby {
+	if since.IsZero() && r.Name != room.Lobby {
 		since = m.Since // the room is at least as old as this membership
 	}
 	return in && since.Index < d.Kept

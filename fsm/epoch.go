@@ -14,7 +14,7 @@ import (
 	"moniker/fsm/turn"
 )
 
-// BeginEpoch turns the state of a cluster that is lost into that of a new cluster, whose only
+// NextEpoch turns the state of a cluster that is lost into that of a new cluster, whose only
 // node is self. The old one may have gone on after this state. So nothing that it may have
 // given out is given out again: every token and every event is newer. People keep what
 // they have, and names without a session keep their full time, because their owners may
@@ -22,13 +22,8 @@ import (
 //
 // It is not a command: the new cluster's log begins after it. If it returns an error, the
 // state must not be used.
-func (s *State) BeginEpoch(cluster string, self member.Member) error {
-	_, err := s.NextEpoch(cluster, self)
-	return err
-}
-
-// NextEpoch is BeginEpoch, and returns what that changes in the archive. It ends all guests, for example, and so
-// erases their conversations.
+//
+// The result has the changes for the archive. For example, the conversations of all guests are erased.
 func (s *State) NextEpoch(cluster string, self member.Member) (b archival.Batch, err error) {
 	switch {
 	case s.meta.cluster == "":
@@ -57,7 +52,7 @@ func (s *State) NextEpoch(cluster string, self member.Member) (b archival.Batch,
 }
 
 // RecordAct adds the act that has begun an epoch to the record of operators' acts, if the feature level has
-// that record. Like BeginEpoch, which it follows, it is not a command.
+// that record. Like NextEpoch, which it follows, it is not a command.
 func (s *State) RecordAct(a audit.Act) {
 	if s.Level() < KindBeginAct.Level() {
 		return
@@ -69,7 +64,7 @@ func (s *State) RecordAct(a audit.Act) {
 }
 
 // ClearAges ends retention.age and the ages of rooms, so that an old state loses no messages when it runs again.
-// Rooms that keep nothing stay so. Like BeginEpoch, which it follows, it is not a command.
+// Rooms that keep nothing stay so. Like NextEpoch, which it follows, it is not a command.
 func (s *State) ClearAges() {
 	s.step(func(t *tx) {
 		if t.Retention().Age > 0 {
@@ -83,7 +78,7 @@ func (s *State) ClearAges() {
 	})
 }
 
-// RepeatErasures removes from the history what a newer archive knows to be deleted or erased. Like BeginEpoch, which it
+// RepeatErasures removes from the history what a newer archive knows to be deleted or erased. Like NextEpoch, which it
 // follows, it is not a command.
 func (s *State) RepeatErasures(b archival.Batch) {
 	s.step(func(t *tx) {

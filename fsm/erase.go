@@ -127,7 +127,7 @@ func (c DeleteRoom) run(t *tx) Answer {
 	switch {
 	case !room.Valid(c.Room):
 		return refuse(BadName)
-	case c.Closed && exists && r.Made == (id.Event{}): // the room is older than the archive
+	case c.Closed && exists && r.Made.IsZero():
 		return refuse(NotThere)
 	case c.Closed:
 		e.Kind = turn.ClosedDeleted

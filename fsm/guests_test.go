@@ -47,7 +47,7 @@ func (st *story) wasNeverHere() {
 		st.t.Error("her room is there")
 	}
 	talk := room.Conversation(carol, alice)
-	if said := st.s.History().Last(talk, 9); len(said) > 0 || st.s.Rooms().ReadAt(room.Participant{Place: talk, Who: alice}) != (id.Event{}) {
+	if said := st.s.History().Last(talk, 9); len(said) > 0 || !st.s.Rooms().ReadAt(room.Participant{Place: talk, Who: alice}).IsZero() {
 		st.t.Errorf("what was said in private is there: %v", said)
 	}
 	if rows := st.s.Profiles().Rows(); len(rows) > 0 {

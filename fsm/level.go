@@ -149,7 +149,7 @@ func RefuseNewer(c Command, level uint64) (a Answer, newer bool) {
 		d, _ := profile.Define(set.Name)
 		needs = max(needs, d.Level)
 	}
-	if post, ok := c.(Post); ok && post.ReplyTo != (id.Event{}) {
+	if post, ok := c.(Post); ok && !post.ReplyTo.IsZero() {
 		needs = 3
 	}
 	if needs <= level {

@@ -212,7 +212,7 @@ func TestRoomsFromBeforeTheUpgradeHaveNoEvent(t *testing.T) {
 	st.ok(0, RaiseLevel{Level: 3})
 	st.visitor("bob", ForUser).ok(join(id.Session{}, 0, "#old"))
 	for _, r := range restored(t, st.s).Rooms().Rooms() {
-		if r.Made != (id.Event{}) {
+		if !r.Made.IsZero() {
 			t.Errorf("%s was made by %v", r.Name, r.Made)
 		}
 	}

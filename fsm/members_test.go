@@ -225,7 +225,7 @@ func TestReadPositions(t *testing.T) {
 	c := sess(incB, 2)
 	tb := st.attach(c, bob, nick("bob")).Token
 	st.ok(incB, Part{c, tb, "#lobby"})
-	if got := place(bob, "#lobby"); got != (id.Event{}) {
+	if got := place(bob, "#lobby"); !got.IsZero() {
 		t.Fatalf("out of the room his place is %v", got)
 	}
 }

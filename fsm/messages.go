@@ -1,6 +1,9 @@
 package fsm
 
 import (
+	"slices"
+	"unicode/utf8"
+
 	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
@@ -10,8 +13,6 @@ import (
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
 	"moniker/fsm/wire"
-	"slices"
-	"unicode/utf8"
 )
 
 // Post sends a message to a room, or in private to the owner of a name, who may be
@@ -132,7 +133,7 @@ func (t *tx) resolvePlace(e *turn.Event, c Post) (Answer, bool) {
 
 // resolveReply sets the message that a reply answers.
 func (t *tx) resolveReply(e *turn.Event, c Post) (Answer, bool) {
-	if c.ReplyTo == (id.Event{}) {
+	if c.ReplyTo.IsZero() {
 		return Answer{}, true
 	}
 	if a, newer := RefuseNewer(c, t.meta.level); newer {
@@ -218,7 +219,7 @@ func (t *tx) replaceMessage(m history.Message, e turn.Event) id.Event {
 // message, so that the message counts as unread.
 func (t *tx) startReading(who id.Identity, place string, at id.Event) {
 	seat := room.Participant{Place: place, Who: who}
-	if t.rooms.ReadAt(seat) == (id.Event{}) {
+	if t.rooms.ReadAt(seat).IsZero() {
 		t.rooms.ReadTo(t.Turn, room.Read{Participant: seat, At: id.Event{Index: at.Index, Sub: at.Sub - 1}})
 	}
 }

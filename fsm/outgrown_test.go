@@ -4,7 +4,6 @@ import (
 	"slices"
 	"testing"
 
-	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
@@ -22,7 +21,7 @@ func TestConversationInTheArchiveKeepsItsReadPositions(t *testing.T) {
 	for range 100 {
 		st.ok(inc, Post{Session: its, Token: token, Room: "#lobby", Text: "chatter"})
 	}
-	if read := st.s.Rooms().ReadAt(roomSeat(talk, alice)); len(st.s.History().Last(talk, 1)) > 0 || read != archival.Previous(at) {
+	if read := st.s.Rooms().ReadAt(roomSeat(talk, alice)); len(st.s.History().Last(talk, 1)) > 0 || read != at.Previous() {
 		t.Errorf("alice has read up to %v, and the message is %v", read, at)
 	}
 	if !st.s.Advances(alice, Position{Place: talk, At: at}) {

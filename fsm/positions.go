@@ -62,7 +62,7 @@ func (s *State) Advances(who id.Identity, p Position) bool {
 
 func (s *State) mayRead(who id.Identity, place string) bool {
 	if a, b, private := room.Partners(place); private {
-		archived := s.HasArchive() && s.rooms.ReadAt(room.Participant{Place: place, Who: who}) != id.Event{}
+		archived := s.HasArchive() && !s.rooms.ReadAt(room.Participant{Place: place, Who: who}).IsZero()
 		return (who == a || who == b) && (archived || len(s.history.Last(place, 1)) > 0)
 	}
 	return s.rooms.In(place, who)

@@ -19,7 +19,7 @@ func observed(s *State) string {
 		draft, _ := s.Drafts().Of(who)
 		mark, _ := s.Bots().Get(who)
 		out += fmt.Sprintln(draft, mark)
-		weakest, _ := s.Lease().Weakest(who)
+		weakest := s.Lease().WeakestFirst(who)
 		person, known := s.People().Get(who)
 		out += fmt.Sprintln(who, s.Lease().Owned(who), s.Lease().Of(who), weakest, person, known)
 		out += fmt.Sprintln(s.Rooms().Of(who), s.Rooms().Reads(who))

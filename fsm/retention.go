@@ -67,7 +67,7 @@ func (c Expire) run(t *tx) Answer {
 		if f.Through.Index >= t.Index {
 			return refuse(BadName)
 		}
-		if r, _ := t.rooms.Room(f.Place); f.Keeps != 0 || f.Made != (id.Event{}) {
+		if r, _ := t.rooms.Room(f.Place); f.Keeps != 0 || !f.Made.IsZero() {
 			holds = holds && r.Keeps == f.Keeps && r.Made == f.Made
 		}
 	}
@@ -81,7 +81,7 @@ func (c Expire) run(t *tx) Answer {
 		t.endConversations(emptied)
 		if t.HasBelow(f) {
 			first, _ := t.history.First(f.Place)
-			f.Through = archival.Previous(first)
+			f.Through = first.Previous()
 		}
 		t.expire(f)
 	}

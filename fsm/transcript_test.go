@@ -119,6 +119,7 @@ func tell(t *testing.T, text string, restores bool) string {
 // read runs one line: "3s Alice on n1 says hi", "+1s Tick".
 func (w *teller) read(n int, line string) []string {
 	if m := regexp.MustCompile(`^(\+?)([0-9][0-9a-z]*) +(.*)$`).FindStringSubmatch(line); m != nil {
+		//lint:ignore SA1019 package fsm may not import its replacement
 		v, err := setting.Parse(setting.Span, m[2])
 		if err != nil {
 			w.t.Fatalf("line %d: %v", n, err)

@@ -66,6 +66,7 @@ func phrases() []phrase {
 		}},
 		{`an operator sets (\S+) (\S+)`, func(w *teller, m []string) []Proposal {
 			d, _ := setting.Define(setting.Name(m[1]))
+			//lint:ignore SA1019 package fsm may not import its replacement
 			v, err := setting.Parse(d.Unit, m[2])
 			if err != nil {
 				w.t.Fatal(err)

@@ -91,7 +91,6 @@ func fewerOperators(feed session.Feed, at uint64) (next uint64, fewer bool) {
 	}
 }
 
-func (s *Server) bannedNetworks() (list *ban.Networks) {
-	s.Cluster.View(func(st *fsm.State) { list = st.Bans().Networks() })
-	return list
+func (s *Server) bannedNetworks() *ban.Networks {
+	return fsm.Query(s.Cluster.View, func(st *fsm.State) *ban.Networks { return st.Bans().Networks() })
 }

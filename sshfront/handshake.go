@@ -71,8 +71,7 @@ func serverConfig() *ssh.ServerConfig {
 // them how to make a key. The method "none" cannot do that, because clients try it first, so that
 // a user with a key would become a guest.
 func (s *Server) withoutKey(ssh.ConnMetadata, ssh.KeyboardInteractiveChallenge) (*ssh.Permissions, error) {
-	guests := false
-	s.View(func(st *fsm.State) { guests = st.Settings().Get(setting.Guests) > 0 })
+	guests := fsm.QuerySetting(s.View, setting.Guests) > 0
 	if !guests {
 		return nil, &ssh.BannerError{Err: errors.New("no key"), Message: howToMakeAKey}
 	}

@@ -99,9 +99,8 @@ func (k *keyChoice) fits(user string, key id.Fingerprint) (fits bool) {
 }
 
 // replacesProven reports whether a key logs in as a user of the team, and the remembered key does not.
-func (k *keyChoice) replacesProven(key id.Fingerprint) (replaces bool) {
-	k.view(func(st *fsm.State) { replaces = isTeamKey(st, key) && !isTeamKey(st, k.proven) })
-	return replaces
+func (k *keyChoice) replacesProven(key id.Fingerprint) bool {
+	return fsm.Query(k.view, func(st *fsm.State) bool { return isTeamKey(st, key) && !isTeamKey(st, k.proven) })
 }
 
 func isTeamKey(st *fsm.State, key id.Fingerprint) bool {

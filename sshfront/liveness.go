@@ -11,6 +11,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/setting"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/proxy"
 	"moniker/sshfront/internal/scheduler"
 	"moniker/sshfront/session"
@@ -54,9 +55,9 @@ func (c *conn) silence() time.Duration { return time.Since(c.began) - time.Durat
 // positions in the last third of the time between two renewals, which is a third of the ttl.
 func (s *Server) keepaliveTimes() (ask, end, confirm time.Duration) {
 	s.View(func(st *fsm.State) {
-		ask = time.Duration(st.Settings().Span(setting.KeepaliveInterval)) * time.Microsecond
+		ask = fsmtime.ToDuration(st.Settings().Span(setting.KeepaliveInterval))
 		end = ask * time.Duration(st.Settings().Get(setting.KeepaliveMisses))
-		confirm = time.Duration(st.Settings().Span(setting.LeaseTTL)) * time.Microsecond * 2 / (3 * fsm.RenewalsPerTTL)
+		confirm = fsmtime.ToDuration(st.Settings().Span(setting.LeaseTTL)) * 2 / (3 * fsm.RenewalsPerTTL)
 	})
 	return min(ask, end/2), end, confirm
 }

@@ -7,6 +7,7 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/setting"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/proxy"
 	"moniker/sshfront/render"
 )
@@ -25,7 +26,7 @@ const (
 // holdTime returns after what silence the connection of a suspended client is closed.
 func (s *Server) holdTime() (hold time.Duration) {
 	s.View(func(st *fsm.State) {
-		hold = time.Duration(st.Settings().Span(setting.KeepaliveHold)) * time.Microsecond
+		hold = fsmtime.ToDuration(st.Settings().Span(setting.KeepaliveHold))
 	})
 	return hold
 }

@@ -129,10 +129,10 @@ func (b *builder) read(v *view) bool {
 		w.full = int64(len(b.ids)) == v.segmentRows || len(b.list) >= maxPostings
 	}
 	next := w.run()
-	if next == (id.Event{}) && b.limit != end() {
+	if next.IsZero() && b.limit != end() {
 		b.through = b.limit
 	}
-	return w.full || next == id.Event{}
+	return w.full || next.IsZero()
 }
 
 // store writes the segment and its index in place of the older ones.
@@ -147,7 +147,7 @@ func (b *builder) store(c *change) {
 		}
 	}
 	if last != nil && last.through != b.through {
-		last.after, last.rows = later(last.after, b.through), rows-b.rows
+		last.after, last.rows = last.after.Max(b.through), rows-b.rows
 		if last.rows < 2*c.segmentRows {
 			r := c.one("SELECT min(wall), max(wall) FROM messages WHERE id > ? AND id <= ?", key(last.after), key(last.through))
 			last.oldest, last.newest = id.Wall(r.int(0)), id.Wall(r.int(1))

@@ -185,20 +185,6 @@ func key(e id.Event) []byte {
 // end returns the position after all events.
 func end() id.Event { return archival.End(math.MaxUint64) }
 
-func earlier(a, b id.Event) id.Event {
-	if a.After(b) {
-		return b
-	}
-	return a
-}
-
-func later(a, b id.Event) id.Event {
-	if a.After(b) {
-		return a
-	}
-	return b
-}
-
 // hash returns 47 bits of a name's FNV-1a, or 0 for an empty name. A collision only makes a query read more.
 func hash[S ~string](name S) int64 {
 	if name == "" {

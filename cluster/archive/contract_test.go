@@ -71,11 +71,11 @@ func selectAll(t tester, s archiver.Store, q archival.Query) (rows []archival.Ro
 		if len(p.Rows) > q.Limit {
 			t.Fatalf("a page has %d rows, and the limit is %d", len(p.Rows), q.Limit)
 		}
-		if p.Next == (id.Event{}) {
+		if p.Next.IsZero() {
 			return rows, floors
 		}
 		next := q.Continued(p)
-		if q.Forward && !next.After.After(q.After) || !q.Forward && q.Before != (id.Event{}) && !q.Before.After(next.Before) {
+		if q.Forward && !next.After.After(q.After) || !q.Forward && !q.Before.IsZero() && !q.Before.After(next.Before) {
 			t.Fatalf("the page of %+v makes no progress: %v", q, p.Next)
 		}
 		q = next

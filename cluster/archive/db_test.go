@@ -160,7 +160,7 @@ func TestWorkOfAPageIsBounded(t *testing.T) {
 		q.Everywhere, q.Limit = true, 9
 		p, err := d.Select(t.Context(), matching(q))
 		must(t, err)
-		return len(p.Rows), p.Next == id.Event{}
+		return len(p.Rows), p.Next.IsZero()
 	}
 	want := func(what string, q archival.Query, finds bool) {
 		t.Helper()

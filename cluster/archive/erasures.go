@@ -62,12 +62,12 @@ func (v *view) floors(q *archival.Query) []archival.Floor {
 		if e.After.After(after) {
 			return after
 		}
-		return later(after, e.Through)
+		return after.Max(e.Through)
 	}
 	q.After = above("", q.After)
 	q.Spans = slices.Clone(q.Spans)
 	for i, s := range q.Spans {
-		q.Spans[i].After = above(s.Place, later(s.After, q.After))
+		q.Spans[i].After = above(s.Place, s.After.Max(q.After))
 	}
 	if q.Partner != "" {
 		for _, index := range []string{"erasures_floor_one WHERE one = ?", "erasures_floor_other WHERE other = ?"} {
@@ -139,7 +139,7 @@ func (c *change) insertErasure(e archival.Erasure) {
 		key(e.Version), key(e.Through), hash(e.Place), hash(e.Who), one, other, key(id.Event{}), c.encode(&e))
 	c.addSums(e.Version, sumsOfErasure(e))
 	c.scopes.add(hash(e.Place), hash(e.Who))
-	c.meta.erased = later(c.meta.erased, later(e.Version, e.Through))
+	c.meta.erased = c.meta.erased.Max(e.Version.Max(e.Through))
 	c.cached = lookups{}
 }
 
@@ -171,7 +171,7 @@ func (f *file) purge() (bool, error) {
 			var purged any
 			at, left := c.purge(e, r.event(1), budget)
 			budget = left - 4*changeCost
-			if at != (id.Event{}) {
+			if !at.IsZero() {
 				purged = key(at)
 			}
 			c.exec("UPDATE erasures SET purged = ? WHERE rowid = ?", purged, r.int(0))
@@ -182,9 +182,9 @@ func (f *file) purge() (bool, error) {
 // purge applies an erasure to the rows after an event. It returns where to continue, or zero, and the rest of the budget.
 func (c *change) purge(e archival.Erasure, after id.Event, budget int) (id.Event, int) {
 	q := archival.Query{Everywhere: e.Place == "", Spans: []archival.Span{{Place: e.Place}}, Forward: true}
-	w := &walk{view: &c.view, q: &q, after: later(after, e.After), through: e.Through, budget: budget}
+	w := &walk{view: &c.view, q: &q, after: after.Max(e.After), through: e.Through, budget: budget}
 	if e.OfPerson() {
-		w.after, w.through = after, later(e.Version, e.Through)
+		w.after, w.through = after, e.Version.Max(e.Through)
 		w.clauses = []clause{{tokens: []token{nameToken(ofPerson, e.Who)}}}
 	} else if e.Who != "" {
 		q.Authors = []id.Identity{e.Who}

@@ -102,7 +102,7 @@ func (c *change) dropRow(at id.Event) {
 	// against the true one.
 	unreadable := x.Done() != nil
 	replaces := r.Version != r.ID && (r.Edited || r.Deleted() || unreadable)
-	blank := archival.Row{Place: r.Place, Version: archival.Previous(r.Version), Message: history.Message{ID: r.ID, Wall: r.Wall, Edited: true}}
+	blank := archival.Row{Place: r.Place, Version: r.Version.Previous(), Message: history.Message{ID: r.ID, Wall: r.Wall, Edited: true}}
 	if archival.IsMadeUp(r.Version) { // other nodes may have the row under its true version, which can be any since the message
 		if unreadable || !r.Deleted() {
 			blank.Version = id.Event{Index: r.ID.Index, Sub: r.ID.Sub + 1}

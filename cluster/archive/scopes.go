@@ -113,7 +113,7 @@ func (v *view) around(s scope, after, through id.Event) iter.Seq[archival.Erasur
 				return
 			}
 			if e.After.After(after) {
-				limit = earlier(limit, e.Version)
+				limit = limit.Min(e.Version)
 			}
 		}
 	}
@@ -128,11 +128,11 @@ type stretch struct {
 // stretchAt returns a stretch that contains an id.
 func (v *view) stretchAt(s scope, at id.Event) stretch {
 	through := end()
-	for e := range v.around(s, archival.Previous(at), at) {
+	for e := range v.around(s, at.Previous(), at) {
 		if at.After(e.After) {
 			return stretch{e.After, e.Through, true}
 		}
-		through = earlier(through, e.After)
+		through = through.Min(e.After)
 	}
 	return stretch{v.lastBelow(s, at).Through, through, false}
 }

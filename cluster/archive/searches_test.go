@@ -69,7 +69,7 @@ func TestCostlySearchesDoNotMakeAnotherMiss(t *testing.T) {
 					within, cancel := context.WithTimeout(ctx, 5*time.Second)
 					p, err := d.Select(within, slowSearch(id.Identity(fmt.Sprint(i)), "zz", 5*time.Millisecond))
 					cancel()
-					if ctx.Err() == nil && (err != nil || p.Next == id.Event{}) {
+					if ctx.Err() == nil && (err != nil || p.Next.IsZero()) {
 						t.Errorf("a costly search gets %+v, %v; want a short page", p, err)
 					}
 				}

@@ -51,7 +51,7 @@ func (s *segment) Code(x *wire.Coder) {
 
 // note records that a row was added (1), changed (0) or removed (-1).
 func (s *segment) note(r *archival.Row, rows int64, to state) {
-	s.after = earlier(s.after, archival.Previous(r.ID))
+	s.after = s.after.Min(r.ID.Previous())
 	s.oldest = min(s.oldest, r.Wall)
 	s.newest = max(s.newest, r.Wall)
 	s.rows, s.state = s.rows+rows, max(s.state, to)

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"moniker/fsm/archival"
-	"moniker/fsm/id"
 )
 
 // searchPatience is the time after which a search returns a shorter page.
@@ -45,14 +44,14 @@ func (s *selection) read(v *view, yield func() bool) (more bool) {
 	s.page.Floors = v.floors(&narrowed) // each time, because messages may have expired since the last transaction
 	if s.walk == nil {
 		s.walk = &walk{q: &narrowed, after: narrowed.After, through: end(), clauses: clausesOf(&narrowed), budget: s.budget, visit: s.visit}
-		if s.q.Before != (id.Event{}) {
-			s.walk.through = archival.Previous(s.q.Before)
+		if !s.q.Before.IsZero() {
+			s.walk.through = s.q.Before.Previous()
 		}
 	}
 	w := s.walk
 	w.view, w.yield = v, yield
 	s.page.Next = w.run()
-	if s.page.Next == (id.Event{}) {
+	if s.page.Next.IsZero() {
 		s.page.Reach = 0
 		return false
 	}

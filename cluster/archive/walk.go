@@ -78,15 +78,15 @@ func (w *walk) left(at id.Event) bool { return at.After(w.after) && !at.After(w.
 // pass records that the walk is done with a range, and with all that comes before it in the query's order.
 func (w *walk) pass(after, through id.Event) {
 	if w.q.Forward {
-		w.after = later(w.after, through)
+		w.after = w.after.Max(through)
 	} else {
-		w.through = earlier(w.through, after)
+		w.through = w.through.Min(after)
 	}
 }
 
 func (w *walk) look(r *archival.Row) {
 	w.budget -= 1 + len(r.Text)/rowBytes
-	w.pass(archival.Previous(r.ID), r.ID)
+	w.pass(r.ID.Previous(), r.ID)
 	w.moved, w.reach = true, r.Wall
 	w.visit(r)
 }
@@ -158,7 +158,7 @@ func (w *walk) passSegments() {
 		after, through := s.after, s.through
 		for ; way == scanning && i+1 < len(segments) && w.way(segments[i+1]) == scanning; i++ {
 			s = segments[i+1]
-			after, through = earlier(after, s.after), later(through, s.through)
+			after, through = after.Min(s.after), through.Max(s.through)
 		}
 		before, was := w.after, w.through
 		if (way == searching && !w.search(s)) || (way >= scanning && !w.scan(after, through, way == sifting)) {
@@ -241,7 +241,7 @@ func (w *walk) cursors(after, through id.Event, sift bool) (all []*cursor) {
 	}
 	byPlace := query("place WHERE place = ?3")
 	for _, s := range w.q.Spans {
-		all = append(all, &cursor{query: byPlace, hash: hash(s.Place), after: later(after, s.After), through: through})
+		all = append(all, &cursor{query: byPlace, hash: hash(s.Place), after: after.Max(s.After), through: through})
 	}
 	if who := w.q.Partner; who != "" {
 		all = append(all, &cursor{query: query("one WHERE one = ?3"), hash: hash(who), after: after, through: through},
@@ -268,7 +268,7 @@ func (w *walk) fill(c *cursor) bool {
 		if w.q.Forward {
 			c.after = e.id
 		} else {
-			c.through = archival.Previous(e.id)
+			c.through = e.id.Previous()
 		}
 		c.entries, bytes = append(c.entries, e), bytes+len(e.data)
 		if len(c.entries) == c.batch || bytes > 128<<10 {
@@ -299,7 +299,7 @@ func (w *walk) scan(after, through id.Event, sift bool) bool {
 		}
 		return b.entries[0].id.Compare(a.entries[0].id)
 	}
-	open := slices.DeleteFunc(w.cursors(later(after, w.after), earlier(through, w.through), sift), func(c *cursor) bool { return !w.fill(c) })
+	open := slices.DeleteFunc(w.cursors(after.Max(w.after), through.Min(w.through), sift), func(c *cursor) bool { return !w.fill(c) })
 	slices.SortFunc(open, order)
 	var r archival.Row
 	for skipped := 0; len(open) > 0; {
@@ -309,7 +309,7 @@ func (w *walk) scan(after, through id.Event, sift bool) bool {
 		case w.spent():
 			return false
 		case e.data == nil:
-			w.pass(archival.Previous(e.id), e.id)
+			w.pass(e.id.Previous(), e.id)
 			w.moved = true
 			w.reach = e.wall
 			skipped = skipped + 1

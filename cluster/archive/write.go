@@ -52,7 +52,7 @@ func (f *file) write(b archival.Batch, coverage archival.Coverage) error {
 		}
 		for _, r := range b.Rows {
 			c.filling = lacks.Contains(r.Version.Index)
-			if r.ID != (id.Event{}) && c.stays(&r) {
+			if !r.ID.IsZero() && c.stays(&r) {
 				c.put(&r)
 			}
 		}

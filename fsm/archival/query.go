@@ -64,7 +64,7 @@ func (q *Query) Searches() bool { return q.counts || len(q.Terms)+len(q.Authors)
 
 // Bounds reports whether a row is in the places, events and times of the query.
 func (q *Query) Bounds(r *Row) bool {
-	if !r.ID.After(q.After) || (q.Before != (id.Event{}) && !q.Before.After(r.ID)) ||
+	if !r.ID.After(q.After) || (!q.Before.IsZero() && !q.Before.After(r.ID)) ||
 		(q.Since != 0 && r.Wall < q.Since) || (q.Until != 0 && r.Wall >= q.Until) {
 		return false
 	}
@@ -131,7 +131,7 @@ func (q *Query) Losses(lost Ranges) (floors []Floor) {
 	for _, r := range lost {
 		f, misses := q.Misses(Erasure{Through: End(r.Through)})
 		f.After = End(r.After)
-		if misses && (q.Before == id.Event{} || Previous(q.Before).After(f.After)) {
+		if misses && (q.Before.IsZero() || q.Before.Previous().After(f.After)) {
 			floors = append(floors, f)
 		}
 	}
@@ -172,7 +172,7 @@ func (q Query) Count(page func(Query) (Page, error), kept func() []Log) (n int, 
 			}
 		}
 		next = q.Continued(p)
-		if err == nil && p.Next == (id.Event{}) {
+		if err == nil && p.Next.IsZero() {
 			return n, nil
 		}
 	}
@@ -208,7 +208,7 @@ type Floor struct {
 }
 
 // Lost reports whether the floor is of an accepted loss, so that older messages may still be kept.
-func (f Floor) Lost() bool { return f.After != id.Event{} }
+func (f Floor) Lost() bool { return !f.After.IsZero() }
 
 // Usage counts the rows that an archive has under the name of a place.
 type Usage struct {

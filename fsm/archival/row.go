@@ -66,7 +66,7 @@ func (e Erasure) endsGuest() bool {
 func (e Erasure) OfPerson() bool { return e.Place == "" && e.Who != "" }
 
 // OfRecovery reports whether the erasure is of the entries that were newer than a recovered state.
-func (e Erasure) OfRecovery() bool { return e.Place == "" && e.Who == "" && e.After != id.Event{} }
+func (e Erasure) OfRecovery() bool { return e.Place == "" && e.Who == "" && !e.After.IsZero() }
 
 // Covers reports whether the erasure removes a row.
 func (e Erasure) Covers(r *Row) bool {
@@ -163,11 +163,3 @@ func MadeUpVersion(entry id.Index) id.Event { return id.Event{Index: entry, Sub:
 
 // IsMadeUp reports whether a version comes from MadeUpVersion.
 func IsMadeUp(version id.Event) bool { return !MadeUpVersion(version.Index).After(version) }
-
-// Previous returns the position just before an event, which must not be zero.
-func Previous(e id.Event) id.Event {
-	if e.Sub == 0 {
-		return End(e.Index - 1)
-	}
-	return id.Event{Index: e.Index, Sub: e.Sub - 1}
-}

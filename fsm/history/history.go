@@ -73,7 +73,7 @@ func (m *Message) Code(x *wire.Coder) {
 	wire.String(x, &m.Nick, maxName)
 	wire.String(x, &m.To, maxName)
 	wire.String(x, &m.ToNick, maxName)
-	reply := m.ReplyTo != id.Event{}
+	reply := !m.ReplyTo.IsZero()
 	x.Flags(&m.Emote, &m.Verbatim, &m.Here, &reply)
 	wire.String(x, &m.Text, MaxText)
 	x.Bool(&m.Edited)
@@ -84,7 +84,7 @@ func (m *Message) Code(x *wire.Coder) {
 	if reply {
 		m.ReplyTo.Code(x)
 		wire.String(x, &m.Answers, maxName)
-		if m.ReplyTo == (id.Event{}) {
+		if m.ReplyTo.IsZero() {
 			x.Fail(wire.ErrCanonical)
 		}
 	}

@@ -4,6 +4,7 @@ package id
 
 import (
 	"cmp"
+	"math"
 	"strconv"
 	"strings"
 
@@ -75,6 +76,12 @@ func (i Identity) First() Fingerprint { return Fingerprint(i) }
 // Own returns the identity that is made from the key.
 func (f Fingerprint) Own() Identity { return Identity(f) }
 
+// Short abbreviates a fingerprint or an identity for display. Of a fingerprint it keeps "SHA256:" and eight characters.
+func Short[S ~string](key S) string {
+	const length = len("SHA256:") + 8
+	return string(key[:min(len(key), length)])
+}
+
 // Node is a node's id: the fingerprint of its ed25519 key.
 type Node string
 
@@ -127,3 +134,38 @@ func (e Event) Compare(o Event) int {
 
 // After reports whether e happened after o.
 func (e Event) After(o Event) bool { return e.Compare(o) > 0 }
+
+// IsZero reports whether e is the zero position, which is before all events.
+func (e Event) IsZero() bool { return e == Event{} }
+
+// Next returns the position directly after e. Use it to include e in a range whose upper bound is exclusive.
+func (e Event) Next() Event {
+	if e.Sub == math.MaxUint32 {
+		return Event{Index: e.Index + 1}
+	}
+	return Event{Index: e.Index, Sub: e.Sub + 1}
+}
+
+// Previous returns the position directly before e, which must not be zero.
+func (e Event) Previous() Event {
+	if e.Sub == 0 {
+		return Event{Index: e.Index - 1, Sub: math.MaxUint32}
+	}
+	return Event{Index: e.Index, Sub: e.Sub - 1}
+}
+
+// Max returns the later of two positions.
+func (e Event) Max(o Event) Event {
+	if e.After(o) {
+		return e
+	}
+	return o
+}
+
+// Min returns the earlier of two positions.
+func (e Event) Min(o Event) Event {
+	if e.After(o) {
+		return o
+	}
+	return e
+}

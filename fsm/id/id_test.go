@@ -1,6 +1,7 @@
 package id
 
 import (
+	"math"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -34,5 +35,21 @@ func TestShort(t *testing.T) {
 func TestSpans(t *testing.T) {
 	if Day != 86_400_000_000 || Time(5).Add(Second).Sub(5) != Second || (1999*Microsecond).Milliseconds() != 1 {
 		t.Fatal("microseconds they are")
+	}
+}
+
+func TestNextAndPreviousCrossEntryBoundaries(t *testing.T) {
+	for _, pair := range [][2]Event{{{}, {0, 1}}, {{7, 3}, {7, 4}}, {{7, math.MaxUint32}, {8, 0}}} {
+		first, second := pair[0], pair[1]
+		if first.Next() != second || second.Previous() != first {
+			t.Errorf("%v and %v are not neighbours", first, second)
+		}
+	}
+}
+
+func TestMinAndMaxCompareIndexFirst(t *testing.T) {
+	early, late := Event{7, 9}, Event{8, 0}
+	if early.Min(late) != early || late.Min(early) != early || early.Max(late) != late || late.Max(early) != late {
+		t.Errorf("%v is not before %v", early, late)
 	}
 }

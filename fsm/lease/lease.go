@@ -145,17 +145,6 @@ func (t *Table) Row(key string) Name {
 	return r.Name
 }
 
-// Held returns how a name is written, if it has a live session. It is faster than Name.
-func (t *Table) Held(key string) (display string, ok bool) {
-	r, _ := t.names.Get(key)
-	for _, sid := range r.Sessions {
-		if t.Live(sid.Incarnation) {
-			return r.Display, true
-		}
-	}
-	return "", false
-}
-
 // Groups is the number of groups that names and sessions are in. To list all in order takes
 // long, so readers look at one group at a time under the lock on the state, and sort what they
 // found without it.

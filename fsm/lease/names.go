@@ -293,14 +293,6 @@ func (t *Table) Touch(tn *turn.Turn, s Session) {
 	t.putSession(tn, s)
 }
 
-// Weakest returns the first session of WeakestFirst, or false if there is none.
-func (t *Table) Weakest(who id.Identity) (Session, bool) {
-	if all := t.WeakestFirst(who); len(all) > 0 {
-		return all[0], true
-	}
-	return Session{}, false
-}
-
 // WeakestFirst returns the live sessions of an identity, the one that was heard from longest ago
 // first. A renewal of the node counts for all its sessions.
 func (t *Table) WeakestFirst(who id.Identity) (all []Session) {

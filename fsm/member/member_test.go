@@ -45,7 +45,7 @@ func TestRowsSurviveSnapshot(t *testing.T) {
 	want := fmt.Sprint(tab.Members(), tab.Tokens(), tab.Operators())
 	tab.DropOperator(&turn.Turn{}, "o0")
 	k, _ := tab.Token("t0")
-	if e := tab.DropToken(&turn.Turn{}, k, false); e != (id.Event{}) {
+	if e := tab.DropToken(&turn.Turn{}, k, false); !e.IsZero() {
 		t.Fatalf("that it is over is told as %v", e)
 	}
 	tabletest.Read(t, clone(), back.Parts())

@@ -356,13 +356,6 @@ type Departure struct {
 	Reason string
 }
 
-// Part removes an identity and its read position from a room. If no operator is left, the
-// longest member becomes one. If no member is left, the room is deleted with its
-// invitations, except the lobby, and gone is true.
-func (t *Table) Part(tn *turn.Turn, d Departure) (at id.Event, gone bool) {
-	return t.PartTo(tn, d, func(id.Identity) bool { return true })
-}
-
 // PartTo is Part for a room that only some members are fit to run. When its last such operator
 // leaves, the room passes to the longest such member. Without one, it has no operator and
 // awaits the one who left, unless that is a guest, whose identity passes to the next guest of that name.

@@ -139,7 +139,7 @@ func TestRoomsAgreeWithModel(t *testing.T) {
 						continue
 					}
 					rooms = append(rooms, s.Place)
-					if want[s] != (id.Event{}) {
+					if !want[s].IsZero() {
 						reads = append(reads, s.Place)
 					}
 					if !tab.In(s.Place, who) || !slices.Contains(tab.Members(s.Place), who) || tab.ReadAt(s) != want[s] {

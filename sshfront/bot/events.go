@@ -63,7 +63,7 @@ func (e *events) report(kept host.Page) skipped {
 		}
 		for _, place := range places {
 			one := gap{Room: place, Until: record.ID(oldest.ID), Time: record.Time(oldest.Wall)}
-			if oldest.ID == (id.Event{}) { // no message is kept
+			if oldest.ID.IsZero() { // no message is kept
 				one.Until, one.Time = record.ID(e.reader.Position().Event), record.Time(time.Now().UnixMicro())
 			}
 			if other, private := ops.Partner(place, who); private {

@@ -143,15 +143,14 @@ func (j *job) inReadable() (ops.Actor, error) {
 }
 
 // reads reports whether the user may read a place.
-func (j *job) reads(place string) (may bool) {
-	j.host.View(func(st *fsm.State) { may = j.user.Client().Reads(st, place) })
-	return may
+func (j *job) reads(place string) bool {
+	return fsm.Query(j.host.View, func(st *fsm.State) bool { return j.user.Client().Reads(st, place) })
 }
 
 // isArchived reports whether the message that a request is about can still be read.
 func (j *job) isArchived() bool {
 	of := id.Event(cmp.Or(j.Of, j.ReplyTo))
-	if of == (id.Event{}) {
+	if of.IsZero() {
 		return false
 	}
 	row, _ := j.user.Client().Past().Find(j.place, of)
@@ -166,8 +165,7 @@ func (j *job) onUser(find func(ops.Actor, string) (ops.User, error)) (c ops.Acto
 	if c, err = j.inRoom(); err != nil {
 		return c, who, err
 	}
-	may := false
-	c.View(func(st *fsm.State) { may = ops.Inside(st, c.Place, c.Who) })
+	may := fsm.Query(c.View, func(st *fsm.State) bool { return ops.Inside(st, c.Place, c.Who) })
 	who.ID = id.Identity(j.Owner)
 	switch {
 	case (j.Nick == "") == (who.ID == ""):

@@ -6,6 +6,7 @@ import (
 
 	"moniker/fsm/ban"
 	"moniker/sshfront/internal/host"
+	"moniker/sshfront/plain"
 )
 
 // kind is an entry in the table of requests.
@@ -56,7 +57,7 @@ func kinds() []kind {
 		{"deop", onUser, host.Line, setOperator(false)},
 
 		{"nick", "nick", host.Line, (*job).changeName},
-		{"away", "text", host.Line, func(j *job) (step, error) { return proposing(j.actor().SetAway(oneLine(j.Text))) }},
+		{"away", "text", host.Line, func(j *job) (step, error) { return proposing(j.actor().SetAway(plain.SafeLine(j.Text))) }},
 		{"back", "", host.Line, func(j *job) (step, error) { return proposing(j.actor().SetBack()) }},
 		{"offer", "bot commands", host.Line, (*job).offer},
 		{doCommand, inPlace + "text", host.Line, (*job).slash},

@@ -9,7 +9,6 @@ import (
 	"moniker/fsm/room"
 	"moniker/sshfront/internal/online"
 	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/internal/past"
 	"moniker/sshfront/record"
 )
 
@@ -67,7 +66,7 @@ func (j *job) listPlaces(all []place) (s step) {
 			p.More = counts[name].Cut
 			p.Heir = ops.Heir(st, name, actor.Who)
 			p.To = ops.With(st, name, actor.Who)
-			p.Read = record.ID(past.Later(st.Rooms().ReadAt(room.Participant{Place: name, Who: actor.Who}), read.of(name)))
+			p.Read = record.ID(st.Rooms().ReadAt(room.Participant{Place: name, Who: actor.Who}).Max(read.of(name)))
 			if last := st.History().Last(name, 1); len(last) > 0 {
 				p.LastMicros = int64(last[0].Wall)
 			}
@@ -85,8 +84,7 @@ func (j *job) listRooms() (step, error) {
 		}
 		listed = actor.RoomsNamed([]string{j.place})
 	case j.Joined:
-		var own []string
-		actor.View(func(st *fsm.State) { own = slices.Sorted(slices.Values(st.Rooms().Of(actor.Who))) })
+		own := fsm.Query(actor.View, func(st *fsm.State) []string { return slices.Sorted(slices.Values(st.Rooms().Of(actor.Who))) })
 		listed = actor.RoomsNamed(own)
 	default:
 		listed = actor.Rooms()
@@ -105,9 +103,8 @@ func (j *job) listRooms() (step, error) {
 }
 
 func (j *job) listConversations() (step, error) {
-	var names []string
 	actor := j.actor()
-	j.host.View(func(st *fsm.State) { names = slices.Clone(st.Rooms().Reads(actor.Who)) })
+	names := fsm.Query(j.host.View, func(st *fsm.State) []string { return slices.Clone(st.Rooms().Reads(actor.Who)) })
 	slices.Sort(names)
 	own := actor.Profile()
 	var all []place

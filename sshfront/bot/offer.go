@@ -1,21 +1,18 @@
 package bot
 
 import (
-	"strings"
-
 	"moniker/fsm"
 	"moniker/fsm/bot"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/plain"
-	"moniker/sshfront/safe"
 )
 
 // offer marks the bot as one, with the slash commands that it offers.
 func (j *job) offer() (step, error) {
 	c := fsm.SetBot{Bot: j.Bot == nil || *j.Bot}
 	for _, one := range j.Commands {
-		o := bot.Command{Name: one.Name, Usage: oneLine(one.Usage), Help: oneLine(one.Help)}
+		o := bot.Command{Name: one.Name, Usage: plain.SafeLine(one.Usage), Help: plain.SafeLine(one.Help)}
 		switch why := chat.OfferRefusal(o.Name); {
 		case o.Name == "":
 			return step{}, refusal{badRequest, "The field name of a command is missing."}
@@ -34,6 +31,3 @@ func (j *job) offer() (step, error) {
 	}
 	return step{change: ops.Change{Command: c.By}}, nil
 }
-
-// oneLine returns a topic, a reason or the help of a command as users see it.
-func oneLine(text string) string { return strings.TrimSpace(safe.Line(plain.Text(text))) }

@@ -36,7 +36,7 @@ type message struct {
 // hash returns the line id that only this message has.
 func (m *message) hash() string {
 	fields := fmt.Appendf(nil, "%q %q %t %q", m.id, m.to, m.emote, m.text)
-	if m.reply != (id.Event{}) {
+	if !m.reply.IsZero() {
 		fields = fmt.Append(fields, m.reply)
 	}
 	sum := sha256.Sum256(fields)

@@ -27,9 +27,11 @@ type positions struct {
 func (p *positions) of(place string) id.Event { return p.known[place] }
 
 // latest returns the later of the positions that the bot and the state have for a place.
-func (p *positions) latest(c *host.Client, place string) (at id.Event) {
-	c.Past().View(func(st *fsm.State) { at = st.Rooms().ReadAt(room.Participant{Place: place, Who: c.Identity()}) })
-	return past.Later(at, p.of(place))
+func (p *positions) latest(c *host.Client, place string) id.Event {
+	at := fsm.Query(c.Past().View, func(st *fsm.State) id.Event {
+		return st.Rooms().ReadAt(room.Participant{Place: place, Who: c.Identity()})
+	})
+	return at.Max(p.of(place))
 }
 
 // update takes the positions of the state, and returns the places in which they are later.
@@ -78,7 +80,7 @@ func positionOf(c *host.Client, place string, at id.Event) position {
 			p.ToOwner = other
 		})
 	}
-	if last, found := c.Past().First(past.Query{Places: past.In(place), Before: past.Next(at)}); found {
+	if last, found := c.Past().First(past.Query{Places: past.In(place), Before: at.Next()}); found {
 		p.Micros = int64(last.Wall)
 	}
 	return p
@@ -106,7 +108,7 @@ func (j *job) markRead() (s step, err error) {
 	}
 	if advances {
 		j.user.Seat().Read(c.Place, at)
-		p.known[c.Place] = past.Later(p.known[c.Place], at)
+		p.known[c.Place] = p.known[c.Place].Max(at)
 	}
 	s.found.Positions = []position{positionOf(client, c.Place, p.latest(client, c.Place))}
 	return s, nil

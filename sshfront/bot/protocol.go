@@ -158,68 +158,57 @@ const (
 )
 
 // errorOf returns the error for a refusal of the state machine.
-func errorOf(c fsm.Code) string { return cmp.Or(listedError(c), refused) }
+func errorOf(c fsm.Code) string { return cmp.Or(errorNames[c], refused) }
 
-// listedError returns the error for a code, or "" for a code that is not listed.
-func listedError(c fsm.Code) string {
-	switch c {
-	case fsm.BadName, fsm.BadValue:
-		return badRequest
-	case fsm.Taken:
-		return "name taken"
-	case fsm.TooMany:
-		return "limit"
-	case fsm.Full:
-		return "full"
-	case fsm.TooLong:
-		return tooLong
-	case fsm.NotInRoom:
-		return "not in room"
-	case fsm.NoSuchName:
-		return "no such name"
-	case fsm.NotThere:
-		return "no such message"
-	case fsm.NotTheirs:
-		return "other owner"
-	case fsm.Barred:
-		return "banned"
-	case fsm.Silenced:
-		return "muted"
-	case fsm.TooSoon:
-		return "slow mode"
-	case fsm.Uninvited:
-		return "private room"
-	case fsm.NotAllowed, fsm.KeyDenied, fsm.NotByKey, fsm.NoKey, fsm.NoGuests, fsm.IsOperator:
-		return notAllowed
-	case fsm.NotOperator:
-		return "not operator"
-	case fsm.LastOperator:
-		return "last operator"
-	case fsm.NotAuthor:
-		return "not author"
-	case fsm.TooOld:
-		return "too old"
-	case fsm.Exists:
-		return "exists"
-	case fsm.Alike:
-		return "looks like another room"
-	case fsm.NeedsLevel:
-		return "upgrade needed"
-	case fsm.Unregistered:
-		return "not registered"
-	case fsm.ReadOnly:
-		return "read-only"
-	case fsm.Unwelcome:
-		return "unwelcome"
-	case fsm.Unwanted:
-		return "name refused"
-	case fsm.Stale, fsm.NoSession, fsm.Fenced:
-		return sessionEnded
-	case fsm.Denied:
-		return unreachable
-	case fsm.Superseded, fsm.NoSuchNode, fsm.NoSuchToken, fsm.LastVoter, fsm.InUse, fsm.NoSuchCode,
-		fsm.LastKey, fsm.KeyTaken, fsm.Outdated, fsm.HeldBack, fsm.OfTeam, fsm.NoForget:
-		return refused // at most a slash command is answered with these
-	}
-	return ""
+// errorNames maps each refusal of the state machine to its error in the protocol.
+var errorNames = map[fsm.Code]string{
+	fsm.BadName:      badRequest,
+	fsm.BadValue:     badRequest,
+	fsm.Taken:        "name taken",
+	fsm.TooMany:      "limit",
+	fsm.Full:         "full",
+	fsm.TooLong:      tooLong,
+	fsm.NotInRoom:    "not in room",
+	fsm.NoSuchName:   "no such name",
+	fsm.NotThere:     "no such message",
+	fsm.NotTheirs:    "other owner",
+	fsm.Barred:       "banned",
+	fsm.Silenced:     "muted",
+	fsm.TooSoon:      "slow mode",
+	fsm.Uninvited:    "private room",
+	fsm.NotAllowed:   notAllowed,
+	fsm.KeyDenied:    notAllowed,
+	fsm.NotByKey:     notAllowed,
+	fsm.NoKey:        notAllowed,
+	fsm.NoGuests:     notAllowed,
+	fsm.IsOperator:   notAllowed,
+	fsm.NotOperator:  "not operator",
+	fsm.LastOperator: "last operator",
+	fsm.NotAuthor:    "not author",
+	fsm.TooOld:       "too old",
+	fsm.Exists:       "exists",
+	fsm.Alike:        "looks like another room",
+	fsm.NeedsLevel:   "upgrade needed",
+	fsm.Unregistered: "not registered",
+	fsm.ReadOnly:     "read-only",
+	fsm.Unwelcome:    "unwelcome",
+	fsm.Unwanted:     "name refused",
+	fsm.Stale:        sessionEnded,
+	fsm.NoSession:    sessionEnded,
+	fsm.Fenced:       sessionEnded,
+	fsm.Denied:       unreachable,
+
+	// A bot can get these refusals only through a slash command.
+	fsm.Superseded:  refused,
+	fsm.NoSuchNode:  refused,
+	fsm.NoSuchToken: refused,
+	fsm.LastVoter:   refused,
+	fsm.InUse:       refused,
+	fsm.NoSuchCode:  refused,
+	fsm.LastKey:     refused,
+	fsm.KeyTaken:    refused,
+	fsm.Outdated:    refused,
+	fsm.HeldBack:    refused,
+	fsm.OfTeam:      refused,
+	fsm.NoForget:    refused,
 }

@@ -22,8 +22,8 @@ func TestEachRefusalHasAnErrorOfTheSchema(t *testing.T) {
 	}
 	code := fsm.OK + 1
 	for ; code.String() != fsm.Code(0).String(); code++ {
-		if e := listedError(code); !slices.Contains(schema.Defs.Error.Enum, e) {
-			t.Errorf("the refusal %q has the error %q: list it in listedError and in schema.json", code, e)
+		if e := errorNames[code]; !slices.Contains(schema.Defs.Error.Enum, e) {
+			t.Errorf("the refusal %q has the error %q: list it in errorNames and in schema.json", code, e)
 		}
 	}
 	if code <= fsm.Unregistered {

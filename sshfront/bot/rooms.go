@@ -8,6 +8,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/words"
+	"moniker/sshfront/plain"
 )
 
 const notAMember = "That user is not in the room."
@@ -34,7 +35,7 @@ func (j *job) setTopic() (step, error) {
 	if err != nil {
 		return step{}, err
 	}
-	return proposing(c.SetTopic(oneLine(j.Text)))
+	return proposing(c.SetTopic(plain.SafeLine(j.Text)))
 }
 
 func (j *job) invite() (step, error) {
@@ -46,7 +47,7 @@ func (j *job) invite() (step, error) {
 	return step{change: change, already: fsm.Exists, note: func() string { return c.NoAccessNote(who) }}, err
 }
 
-func (j *job) reason() string { return words.OneLine(oneLine(j.Reason)) }
+func (j *job) reason() string { return words.OneLine(plain.SafeLine(j.Reason)) }
 
 func (j *job) kick() (step, error) {
 	c, who, err := j.onUser(ops.Actor.Member)

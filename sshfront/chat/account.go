@@ -112,9 +112,8 @@ func changeNick(c Call) Outcome {
 }
 
 // registersNames reports whether the cluster registers names at login.
-func registersNames(c Call) (does bool) {
-	c.View(func(st *fsm.State) { does = st.RegistersNames() })
-	return does
+func registersNames(c Call) bool {
+	return fsm.Query(c.View, (*fsm.State).RegistersNames)
 }
 
 func release(c Call) Outcome {

@@ -20,7 +20,7 @@ func edit(c Call) Outcome {
 	if text == "" {
 		return editInPrompt(c, n)
 	}
-	if word, _ := cutWord(text); n == 0 && !c.Target.Picked() && c.atTerminal() && hitAt(c, mark(word)) != (id.Event{}) {
+	if word, _ := cutWord(text); n == 0 && !c.Target.Picked() && c.atTerminal() && !hitAt(c, mark(word)).IsZero() {
 		return c.refusef("/edit does not take the mark of a search. To change your Nth last message here: /edit N TEXT")
 	}
 	was, is, times := substitution(text)
@@ -136,7 +136,7 @@ func hitAt(c Call, n int) (at id.Event) {
 // mayMeanHit reports whether a person who has just been shown the hit [n] may mean that, and not the nth last
 // message m.
 func mayMeanHit(c Call, n int, m history.Message) bool {
-	return c.atTerminal() && c.Warned == hitsShown && hitAt(c, n) != id.Event{} && hitAt(c, n) != m.ID
+	return c.atTerminal() && c.Warned == hitsShown && !hitAt(c, n).IsZero() && hitAt(c, n) != m.ID
 }
 
 // deleteHit deletes a message that /search has found, in any place of the user.
@@ -145,8 +145,7 @@ func deleteHit(c Call, n int) Outcome {
 	if err != nil {
 		return refuse(c.Lang.Text("Nothing was deleted.") + "\n" + c.Lang.Error(err))
 	}
-	runs := false
-	c.View(func(st *fsm.State) { runs = st.Runs(r.Place, c.Who) })
+	runs := fsm.Query(c.View, func(st *fsm.State) bool { return st.Runs(r.Place, c.Who) })
 	if r.From != c.Who && !runs {
 		return c.refusef("That message is by %s. You can change only your own.", r.Nick)
 	}

@@ -9,6 +9,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/texts"
@@ -171,10 +172,10 @@ func cutSpan(c Call, args string) (d time.Duration, rest, why string) {
 
 // limitSpan returns a span as cluster time, or says that it is too long.
 func limitSpan(c Call, d time.Duration, limit id.Duration) (id.Duration, string) {
-	if d > texts.Duration(limit) {
+	if d > fsmtime.ToDuration(limit) {
 		return 0, c.Lang.Text("That is too long. The limit is %s.", texts.Span(limit))
 	}
-	return id.Duration(d.Microseconds()), ""
+	return fsmtime.FromDuration(d), ""
 }
 
 // parseReason returns the reason that a user typed, or says why it cannot be one. A reason that is only

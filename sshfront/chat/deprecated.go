@@ -1,10 +1,13 @@
 package chat
 
 import (
+	"math"
+	"slices"
 	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/ban"
+	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
@@ -261,4 +264,23 @@ func reasonOf(c Call, err error) string {
 		return ""
 	}
 	return c.refused(err).Answer
+}
+
+// Heard returns messages without those of users whom the reader ignores.
+//
+// Deprecated: It exists only for programs that were written against earlier releases.
+func Heard(st *fsm.State, reader id.Identity, said []history.Message) []history.Message {
+	own := st.Profiles().Of(reader)
+	if len(own.Ignores) == 0 {
+		return said
+	}
+	return slices.DeleteFunc(slices.Clone(said), func(m history.Message) bool { return own.Ignoring(m.From) })
+}
+
+// LastHeard returns the last n messages of a place that are not of users whom the reader ignores.
+// Of the deleted ones it has only those that WithoutDeleted leaves.
+//
+// Deprecated: It exists only for programs that were written against earlier releases.
+func LastHeard(st *fsm.State, reader id.Identity, place string, n int) []history.Message {
+	return lastWithoutDeleted(Heard(st, reader, st.History().Last(place, math.MaxInt)), n)
 }

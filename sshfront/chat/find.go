@@ -70,8 +70,7 @@ func findCommands() []Command {
 }
 
 func showMotd(c Call) Outcome {
-	var m setting.Motd
-	c.View(func(st *fsm.State) { m = st.Settings().Motd() })
+	m := fsm.Query(c.View, func(st *fsm.State) setting.Motd { return st.Settings().Motd() })
 	if m.Text == "" {
 		return answer(c.staleNote() + c.Lang.Text("There is no message of the day."))
 	}

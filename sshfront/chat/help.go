@@ -130,8 +130,7 @@ func withLimits(c Call, text string) string {
 }
 
 func limit(c Call, name setting.Name) string {
-	var v int64
-	c.View(func(st *fsm.State) { v = st.Settings().Get(name) })
+	v := fsm.QuerySetting(c.View, name)
 	if d, _ := setting.Define(name); d.Unit == setting.Span {
 		return texts.Lasted(id.Duration(v)).In(c.Lang)
 	}

@@ -129,7 +129,7 @@ func historyArgs(c Call) (b Bookmark, refusal string, ok bool) {
 		}
 	}
 	if was := c.bookmark(); more && was != nil && (!named || b.place == was.place) && (b.period == search.Period{} || b.period == was.period) {
-		if was.next == (id.Event{}) {
+		if was.next.IsZero() {
 			return b, c.Lang.Text("Your last /history has no more pages."), false
 		}
 		n := b.n
@@ -156,7 +156,7 @@ func showHistory(c Call) Outcome {
 		Places: past.In(b.place), Conversations: b.private,
 		Since: b.period.Since, Until: b.period.Until, Forward: b.dated(), Filter: past.Thin(),
 	}
-	first := b.next == id.Event{}
+	first := b.next.IsZero()
 	cursor := c.past().Open(q.From(b.next))
 	rows, missing := cursor.Next(past.Budget{Rows: int(min(b.n, maxHistory)), Bytes: historyBytes})
 	if !q.Forward {
@@ -188,7 +188,7 @@ func (b *Bookmark) relevant(c Call, missing past.Missing, first bool) past.Missi
 			missing.Gaps = nil
 		}
 	})
-	if (b.dated() && !first) || (!b.dated() && b.next != id.Event{}) {
+	if (b.dated() && !first) || (!b.dated() && !b.next.IsZero()) {
 		return past.Missing{Gaps: missing.WithoutExpired().Gaps}
 	}
 	return past.Missing{Gaps: missing.Gaps, Unavailable: missing.Unavailable}
@@ -196,7 +196,7 @@ func (b *Bookmark) relevant(c Call, missing past.Missing, first bool) past.Missi
 
 // end says what follows a page of some messages, or that it is empty. It may return nil.
 func (b *Bookmark) end(c Call, shown int, missing past.Missing, first bool) *lang.Phrase {
-	more, dated := b.next != id.Event{}, b.dated()
+	more, dated := !b.next.IsZero(), b.dated()
 	switch {
 	case more && dated:
 		return lang.New("For later ones: /history more")

@@ -1,7 +1,6 @@
 package chat
 
 import (
-	"math"
 	"slices"
 	"strings"
 
@@ -25,7 +24,7 @@ func ignoredBy(c Call) (all []ops.User) {
 				u.Name = n.Display
 			}
 			if u.Name == "" {
-				u.Name = texts.Short(who)
+				u.Name = id.Short(who)
 			}
 			all = append(all, u)
 		}
@@ -67,7 +66,7 @@ func unignore(c Call) Outcome {
 	if i < 0 { // the name may have another owner now
 		i = slices.IndexFunc(all, func(u ops.User) bool {
 			last, _, _ := strings.Cut(u.Name, " ")
-			return strings.EqualFold(u.Name, typed) || strings.EqualFold(last, typed) || texts.Short(u.ID) == typed
+			return strings.EqualFold(u.Name, typed) || strings.EqualFold(last, typed) || id.Short(u.ID) == typed
 		})
 	}
 	if i >= 0 {
@@ -83,27 +82,12 @@ func completeIgnored(c Call, before, word string) []string {
 	var names []string
 	for _, u := range ignoredBy(c) {
 		if name, _, former := strings.Cut(u.Name, " "); former {
-			names = append(names, texts.Short(u.ID))
+			names = append(names, id.Short(u.ID))
 		} else {
 			names = append(names, name)
 		}
 	}
 	return withPrefix(names, word)
-}
-
-// Heard returns messages without those of users whom the reader ignores.
-func Heard(st *fsm.State, reader id.Identity, said []history.Message) []history.Message {
-	own := st.Profiles().Of(reader)
-	if len(own.Ignores) == 0 {
-		return said
-	}
-	return slices.DeleteFunc(slices.Clone(said), func(m history.Message) bool { return own.Ignoring(m.From) })
-}
-
-// LastHeard returns the last n messages of a place that are not of users whom the reader ignores.
-// Of the deleted ones it has only those that WithoutDeleted leaves.
-func LastHeard(st *fsm.State, reader id.Identity, place string, n int) []history.Message {
-	return lastWithoutDeleted(Heard(st, reader, st.History().Last(place, math.MaxInt)), n)
 }
 
 // WithoutDeleted leaves out deleted messages, except one of each author, and one where several

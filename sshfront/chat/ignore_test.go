@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"moniker/fsm"
+	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/sshfront/internal/texts"
 )
 
 func textsShown(out Outcome) (all []string) {
@@ -117,14 +117,14 @@ func TestUnignoreMeansOwnerOfName(t *testing.T) {
 	delete(w.users, "zoe")
 	w.connectWith("zoe", "SHA256:zzother", 1)
 	w.mustDo("alice", "/ignore zoe")
-	w.wantAnswer("alice", "/ignore", "You ignore 2: zoe, zoe ("+texts.Short(former)+")")
+	w.wantAnswer("alice", "/ignore", "You ignore 2: zoe, zoe ("+id.Short(former)+")")
 	w.mustDo("alice", "/unignore zoe")
 	if own := w.State.Profiles().Of(identityOf("alice")); own.Ignoring("SHA256:zzother") || !own.Ignoring(former) {
 		t.Errorf("alice ignores %v", own.Ignores)
 	}
-	if got := w.complete("alice", "/unignore S"); got != texts.Short(former)+" " {
+	if got := w.complete("alice", "/unignore S"); got != id.Short(former)+" " {
 		t.Errorf("offered is %q", got)
 	}
-	w.mustDo("alice", "/unignore "+texts.Short(former))
+	w.mustDo("alice", "/unignore "+id.Short(former))
 	w.wantAnswer("alice", "/ignore", "You ignore nobody. To ignore a user: /ignore NAME")
 }

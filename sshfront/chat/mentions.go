@@ -40,7 +40,7 @@ func showMentions(c Call) Outcome {
 	switch asked, err := amount.Number(c.Args); {
 	case c.Args == "":
 	case strings.EqualFold(c.Args, moreWord):
-		if was := c.bookmark(); was != nil && was.next == (id.Event{}) {
+		if was := c.bookmark(); was != nil && was.next.IsZero() {
 			return c.refusef("Your last /mentions has no more pages.")
 		} else if was != nil {
 			b = *was
@@ -52,7 +52,7 @@ func showMentions(c Call) Outcome {
 	default:
 		b.n = min(asked, maxHistory)
 	}
-	first := b.next == id.Event{}
+	first := b.next.IsZero()
 	found := findMentions(c, &b)
 	out := Outcome{Bookmark: &b, ListUnread: c.Args == ""}
 	for _, hit := range found.shown {
@@ -64,7 +64,7 @@ func showMentions(c Call) Outcome {
 		out.Answer = c.Lang.Text("%s for you from before that.", lang.Count(len(found.hits), "message"))
 	case len(found.hits) > 0:
 		out.Answer = c.Lang.Text("%s of %s for you; unread: %s.", texts.Count(len(out.Shown)), lang.Count(len(found.hits), "message"), texts.Count(unread))
-	case b.next != id.Event{}:
+	case !b.next.IsZero():
 		out.Answer = c.Lang.Text("Nothing is found so far.")
 	case first:
 		out.Answer = c.Lang.Text("The history has no message that mentions you or is private.")
@@ -74,7 +74,7 @@ func showMentions(c Call) Outcome {
 	switch note := found.missing.Note(); {
 	case note != nil:
 		out.Answer += "\n" + note.In(c.Lang)
-	case found.rest != id.Event{}:
+	case !found.rest.IsZero():
 		out.Answer += "\n" + c.Lang.Text("Older messages have not been searched. To search them: /mentions more")
 	}
 	if found.missing.Expired() {
@@ -103,14 +103,14 @@ func findMentions(c Call, b *Bookmark) (found mentions) {
 		places, rule = mention.Since(st, c.Who, id.Event{}, c.readAt()), mention.NewRule(c.View, st, c.Who, c.Nick.Display)
 	})
 	places = slices.DeleteFunc(places, func(p mention.Place) bool { return !rule.Wants(p.Name) })
-	if b.next != (id.Event{}) {
+	if !b.next.IsZero() {
 		return olderMentions(c.past(), &rule, places, b)
 	}
 	unavailable := mention.Extend(c.past(), places).Unavailable
 	found.hits, found.missing = rule.Find(places), rule.Missed(places...)
 	found.missing.Unavailable = unavailable
 	for _, p := range places {
-		found.rest = past.Later(found.rest, p.Rest)
+		found.rest = found.rest.Max(p.Rest)
 	}
 	var wanted []mention.Hit // the most important first
 	if c.Args == "" {
@@ -124,7 +124,7 @@ func findMentions(c Call, b *Bookmark) (found mentions) {
 		if fits[hit.ID] {
 			found.shown, b.shown = append(found.shown, hit), append(b.shown, hit.ID)
 		} else {
-			b.next = past.Later(b.next, past.Next(hit.ID))
+			b.next = b.next.Max(hit.ID.Next())
 		}
 	}
 	return found

@@ -8,7 +8,6 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
-	"moniker/sshfront/internal/texts"
 )
 
 func newOps(t *testing.T) *testCluster {
@@ -206,7 +205,7 @@ func TestInvitationIsForOwnerOfName(t *testing.T) {
 
 func TestFormerMemberIsNamedByKey(t *testing.T) {
 	w, former, lena := newCrew(t)
-	key := texts.Short(former)
+	key := id.Short(former)
 	note := " A member who was lena before has the key " + key + ", which you can type instead of the name."
 	w.wantAnswer("alice", "/kick lena", "lena is not in #crew."+note)
 	w.wantAnswer("alice", "/op lena", "lena is not in #crew."+note)

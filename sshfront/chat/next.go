@@ -63,8 +63,7 @@ func numbered(st *fsm.State, who id.Identity) []string {
 }
 
 func goToNumber(c Call, n int) Outcome {
-	var all []string
-	c.View(func(st *fsm.State) { all = numbered(st, c.Who) })
+	all := fsm.Query(c.View, func(st *fsm.State) []string { return numbered(st, c.Who) })
 	switch {
 	case n > len(all):
 		return c.refusef("You have no room with the number %d. /rooms shows the numbers.", n)

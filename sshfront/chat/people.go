@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/clipperhouse/displaywidth"
 
@@ -15,6 +14,7 @@ import (
 	"moniker/fsm/profile"
 	"moniker/fsm/setting"
 	"moniker/fsm/turn"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/internal/online"
 	"moniker/sshfront/internal/ops"
@@ -341,7 +341,7 @@ func (n *nameInfo) addLocalTime(c Call, text string) string {
 	if !set || err != nil {
 		return text
 	}
-	local := c.Lang.Text("local time %s", time.UnixMicro(int64(n.clock)).In(z).Format("15:04"))
+	local := c.Lang.Text("local time %s", fsmtime.ToTime(n.clock).In(z).Format("15:04"))
 	last := text[strings.LastIndexByte(text, '\n')+1:]
 	if c.Width == 0 || displaywidth.String(last)+localTimeIndent+displaywidth.String(local) <= c.Width {
 		return text + strings.Repeat(" ", localTimeIndent) + local

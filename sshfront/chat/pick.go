@@ -26,7 +26,7 @@ func pickCommand() Command {
 func (l Line) Picks() bool { return l.command.Name == "pick" }
 
 func pick(c Call) Outcome {
-	if !c.Person || c.Target.Shown == (id.Event{}) {
+	if !c.Person || c.Target.Shown.IsZero() {
 		return c.refusef("/pick needs a terminal.")
 	}
 	m, err := messageToPick(c)
@@ -47,7 +47,7 @@ func pick(c Call) Outcome {
 // markedHit returns the hit of the last search that has a mark.
 func markedHit(c Call, n int) (Said, error) {
 	at := hitAt(c, n)
-	if at == (id.Event{}) {
+	if at.IsZero() {
 		return Said{}, lang.New("Your last search has no message with the mark [%d]. To search: /search WORDS", n)
 	}
 	rows, missing := c.past().Get(past.Ref{ID: at})

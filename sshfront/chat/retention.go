@@ -2,13 +2,13 @@ package chat
 
 import (
 	"strings"
-	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
@@ -20,7 +20,7 @@ func Keeps(typed string, cluster fsm.Retention) (id.Duration, error) {
 	word := strings.ToLower(fold(typed))
 	long, err := amount.Age(typed)
 	_, notSwitch := amount.Switch(typed)
-	switch keeps := id.Duration(long / time.Microsecond); {
+	switch keeps := fsmtime.FromDuration(long); {
 	case word == "nothing":
 		return room.KeepsNothing, nil
 	case word == "default", long == amount.Forever && cluster.Age == 0:
@@ -52,8 +52,7 @@ func keepsIn(l lang.Lang, r room.Room, cluster fsm.Retention) string {
 // keep shows or sets how long the room keeps its messages.
 func keep(c Call) Outcome {
 	r := c.actor().RoomRow()
-	var cluster fsm.Retention
-	c.View(func(st *fsm.State) { cluster = st.Retention() })
+	cluster := fsm.Query(c.View, (*fsm.State).Retention)
 	if c.Args == "" && c.actor().IsIn(c.Place) {
 		return Outcome{Answer: keepsIn(c.Lang, r, cluster)}
 	}

@@ -163,8 +163,7 @@ func part(c Call) Outcome {
 }
 
 func leave(c Call, name, parting string) Outcome {
-	var others []string
-	c.View(func(st *fsm.State) { others = slices.Clone(st.Rooms().Of(c.Who)) })
+	others := fsm.Query(c.View, func(st *fsm.State) []string { return slices.Clone(st.Rooms().Of(c.Who)) })
 	others = slices.DeleteFunc(others, func(other string) bool { return other == name })
 	in := c.actor().IsIn(name)
 	if !in && name == c.Place {
@@ -226,8 +225,7 @@ func listRooms(c Call) Outcome {
 }
 
 func roomTable(c Call, list []ops.ListedRoom) string {
-	var keys []string
-	c.View(func(st *fsm.State) { keys = numbered(st, c.Who) })
+	keys := fsm.Query(c.View, func(st *fsm.State) []string { return numbered(st, c.Who) })
 	own, unread := c.actor().Profile(), c.actor().Unread(c.readAt(), nil)
 	var rows [][]string
 	for _, r := range list {

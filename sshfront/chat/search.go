@@ -5,10 +5,9 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"time"
 
-	"moniker/fsm/id"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/search"
 	"moniker/sshfront/lang"
 )
@@ -48,7 +47,7 @@ func queriesOf(c Call, r *search.Recall) (all []search.Query, err error) {
 	if everywhere {
 		places = nil
 	}
-	now := time.UnixMicro(int64(r.At)).In(c.Now.Location())
+	now := fsmtime.ToTime(r.At).In(c.Now.Location())
 	q, err := search.Parse(typed, now, func(typed string) (string, error) { return ownPlace(c, typed) })
 	if err == nil {
 		if q.Places == nil {
@@ -64,12 +63,12 @@ func queriesOf(c Call, r *search.Recall) (all []search.Query, err error) {
 }
 
 func runSearch(c Call) Outcome {
-	r := &search.Recall{Typed: c.Args, Place: c.Place, At: id.Wall(c.Now.UnixMicro())}
+	r := &search.Recall{Typed: c.Args, Place: c.Place, At: fsmtime.FromTime(c.Now)}
 	if continuesSearch(c) {
 		r = c.Searched
 		if r == nil {
 			return usage(c)
-		} else if r.Next == (id.Event{}) {
+		} else if r.Next.IsZero() {
 			return refuse(c.Lang.Text("Your last search has no more pages.") + "\n" + explain(c, c.command))
 		}
 	}
@@ -118,7 +117,7 @@ func runSearch(c Call) Outcome {
 
 // continuesSearch reports whether a call asks for the next page. If there is none, more is a word to search for.
 func continuesSearch(c Call) bool {
-	return c.Args == "" || (strings.EqualFold(c.Args, moreWord) && c.Searched != nil && c.Searched.Next != id.Event{})
+	return c.Args == "" || (strings.EqualFold(c.Args, moreWord) && c.Searched != nil && !c.Searched.Next.IsZero())
 }
 
 // noHits returns the sentences for a page without hits.

@@ -10,7 +10,6 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/archival"
-	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront/render"
 )
@@ -40,7 +39,7 @@ func (a *indexed) Select(ctx context.Context, q archival.Query) (archival.Page, 
 		a.t.Errorf("the terms are %q", q.Terms)
 	}
 	if match := q.Match; match != nil {
-		if len(q.Terms)+len(q.Names) == 0 && q.After == (id.Event{}) {
+		if len(q.Terms)+len(q.Names) == 0 && q.After.IsZero() {
 			a.unaided++
 		}
 		searchable := render.NewSearchable()

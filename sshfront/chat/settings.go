@@ -3,15 +3,14 @@ package chat
 import (
 	"slices"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"github.com/clipperhouse/displaywidth"
 
 	"moniker/fsm"
-	"moniker/fsm/id"
 	"moniker/fsm/profile"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/internal/words"
 	"moniker/sshfront/internal/zone"
@@ -138,9 +137,8 @@ func language(word string) string {
 }
 
 // ownValue returns the user's value of a setting, or its default.
-func ownValue(c Call, d profile.Definition) (value string) {
-	c.View(func(st *fsm.State) { value = st.Profiles().Of(c.Who).Get(d.Name) })
-	return value
+func ownValue(c Call, d profile.Definition) string {
+	return fsm.Query(c.View, func(st *fsm.State) string { return st.Profiles().Of(c.Who).Get(d.Name) })
 }
 
 func listSettings(c Call) string {
@@ -263,13 +261,12 @@ func meaningOf(c Call, d profile.Definition, value string) string {
 
 // timeIn returns the present time in a zone.
 func timeIn(c Call, name string) string {
-	var now id.Wall
-	c.View(func(st *fsm.State) { now = st.Clock() })
+	now := fsm.Query(c.View, (*fsm.State).Clock)
 	z, err := zone.Location(name)
 	if err != nil {
 		return c.Lang.Text("an unknown time")
 	}
-	return time.UnixMicro(int64(now)).In(z).Format("15:04")
+	return fsmtime.ToTime(now).In(z).Format("15:04")
 }
 
 // completeSet completes the name of a setting, then its values. A zone is also completed by

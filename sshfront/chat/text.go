@@ -2,15 +2,15 @@ package chat
 
 import (
 	"strings"
-	"time"
 
 	"github.com/clipperhouse/displaywidth"
 
 	"moniker/fsm/id"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/render"
 )
 
-func utc(w id.Wall) string { return time.UnixMicro(int64(w)).UTC().Format("15:04") }
+func utc(w id.Wall) string { return fsmtime.ToTime(w).UTC().Format("15:04") }
 
 // flow returns head and items, with sep between the items, in rows of width cells; 0 means
 // one row. All rows but the first are indented by indent cells. Rows break only between items. If sep

@@ -90,10 +90,6 @@ func (e *Editor) cycle(c completion, dir int) {
 	e.completion = c
 }
 
-// ReplaceWord replaces the word before the cursor, which is the Text of a Complete action, by
-// s and moves the cursor after it. It does nothing if the draft would exceed its limit.
-func (e *Editor) ReplaceWord(s string) { e.replaceWord(s) }
-
 func (e *Editor) replaceWord(s string) (done bool) {
 	s = Sanitize(s)
 	from := e.wordStart()

@@ -20,6 +20,7 @@ import (
 
 	"moniker/sshfront/charset"
 	"moniker/sshfront/lang"
+	"moniker/sshfront/safe"
 )
 
 const (
@@ -73,6 +74,9 @@ func Text(s string) string {
 	t := terminal{crEndsLine: !strings.Contains(s, "\n")}
 	return strings.ToValidUTF8(string(t.write([]byte(s), true)), "\ufffd")
 }
+
+// SafeLine converts input to a single line that is safe to show, without surrounding spaces.
+func SafeLine(input string) string { return strings.TrimSpace(safe.Line(Text(input))) }
 
 // Read returns what a terminal would show of all that r has. It fails if that is more than limit
 // bytes, and with an UnreadableError if it is no text.

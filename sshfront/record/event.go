@@ -160,64 +160,9 @@ func (e *Event) in(place string) {
 // nameOf returns the name of an event that reader gets, or "".
 func nameOf(e *turn.Event, reader id.Identity) string {
 	mine := e.Identity == reader
-	switch e.Kind {
-	case turn.Said:
-		return Message
-	case turn.Amended:
-		if e.Text == "" {
-			return Deleted
-		}
-		return Edited
-	case turn.Cleared:
-		return Cleared
-	case turn.Forgotten:
-		return Forgotten
-	case turn.RoomDeleted:
-		return RoomDeleted
-	case turn.Reacted:
-		return Reacted
-	case turn.Unreacted:
-		return Unreacted
-	case turn.RoomJoined:
-		return Joined
-	case turn.RoomParted:
-		return Left
-	case turn.Granted, turn.Attached:
-		return Connected
-	case turn.Detached:
-		return Disconnected
-	case turn.Renamed:
-		return Renamed
-	case turn.TopicSet:
-		return Topic
-	case turn.RoomHidden:
-		return Private
-	case turn.RoomOpened:
-		return Public
-	case turn.RoomForRegistered:
-		return Registered
-	case turn.RoomForAll:
-		return ForAll
-	case turn.RoomReadOnly:
-		return ReadOnly
-	case turn.RoomWritable:
-		return Writable
-	case turn.RoomSlowed:
-		return Slow
-	case turn.RoomRetained:
-		return Retention
-	case turn.RoomGiven:
-		return RoomGiven
-	case turn.RoomTaken:
-		return RoomTaken
-	case turn.Invited:
-		return Invited
-	case turn.Uninvited:
-		return Uninvited
-	case turn.MotdSet:
-		return Motd
-	}
 	switch {
+	case e.Kind == turn.Amended && e.Text == "":
+		return Deleted
 	case e.Kind == turn.BotCalled && e.To == reader:
 		return Called
 	case e.Kind == turn.Muted && mine:
@@ -229,60 +174,64 @@ func nameOf(e *turn.Event, reader id.Identity) string {
 	case e.Kind == turn.Unbanned && mine:
 		return Unbanned
 	}
-	return ""
+	return eventNames[e.Kind]
+}
+
+// eventNames has the JSON names of the events that do not depend on the reader.
+var eventNames = map[turn.Kind]string{
+	turn.Said:              Message,
+	turn.Amended:           Edited,
+	turn.Cleared:           Cleared,
+	turn.Forgotten:         Forgotten,
+	turn.RoomDeleted:       RoomDeleted,
+	turn.Reacted:           Reacted,
+	turn.Unreacted:         Unreacted,
+	turn.RoomJoined:        Joined,
+	turn.RoomParted:        Left,
+	turn.Granted:           Connected,
+	turn.Attached:          Connected,
+	turn.Detached:          Disconnected,
+	turn.Renamed:           Renamed,
+	turn.TopicSet:          Topic,
+	turn.RoomHidden:        Private,
+	turn.RoomOpened:        Public,
+	turn.RoomForRegistered: Registered,
+	turn.RoomForAll:        ForAll,
+	turn.RoomReadOnly:      ReadOnly,
+	turn.RoomWritable:      Writable,
+	turn.RoomSlowed:        Slow,
+	turn.RoomRetained:      Retention,
+	turn.RoomGiven:         RoomGiven,
+	turn.RoomTaken:         RoomTaken,
+	turn.Invited:           Invited,
+	turn.Uninvited:         Uninvited,
+	turn.MotdSet:           Motd,
 }
 
 // Cause returns the reason for an event, or "" if there is none. Programs compare these texts.
-func Cause(w turn.Why) string {
-	switch w {
-	case turn.WasFree:
-		return "was free"
-	case turn.ItsOwner:
-		return "its owner"
-	case turn.LinkEnded:
-		return "connection ended"
-	case turn.Quit:
-		return "/quit"
-	case turn.Nick:
-		return "/nick"
-	case turn.NodeExpired:
-		return "node lease over"
-	case turn.NodeReplaced:
-		return "node began anew"
-	case turn.NodeExited:
-		return "node stopped"
-	case turn.NodeRemoved:
-		return "node removed"
-	case turn.GraceOver:
-		return "grace over"
-	case turn.ByOperator:
-		return "an operator"
-	case turn.GaveWay:
-		return "too many sessions"
-	case turn.WasReserved:
-		return "was reserved"
-	case turn.Unused:
-		return "not used for too long"
-	case turn.Unregistered:
-		return "unregistered"
-	case turn.KeyMoved:
-		return "key is another's now"
-	case turn.KeyGone:
-		return "key removed"
-	case turn.Kicked:
-		return "put out"
-	case turn.Barred:
-		return "banned"
-	case turn.Over:
-		return "its time is over"
-	case turn.Moved:
-		return "renamed by an operator"
-	case turn.ForCommand:
-		return "for a command"
-	case turn.Erased:
-		return "erased"
-	case turn.RoomGone:
-		return "room deleted"
-	}
-	return ""
+func Cause(w turn.Why) string { return causes[w] }
+
+var causes = map[turn.Why]string{
+	turn.WasFree:      "was free",
+	turn.ItsOwner:     "its owner",
+	turn.LinkEnded:    "connection ended",
+	turn.NodeExpired:  "node lease over",
+	turn.NodeReplaced: "node began anew",
+	turn.NodeExited:   "node stopped",
+	turn.NodeRemoved:  "node removed",
+	turn.GraceOver:    "grace over",
+	turn.ByOperator:   "an operator",
+	turn.GaveWay:      "too many sessions",
+	turn.WasReserved:  "was reserved",
+	turn.Unused:       "not used for too long",
+	turn.Unregistered: "unregistered",
+	turn.KeyMoved:     "key is another's now",
+	turn.KeyGone:      "key removed",
+	turn.Kicked:       "put out",
+	turn.Barred:       "banned",
+	turn.Over:         "its time is over",
+	turn.Moved:        "renamed by an operator",
+	turn.ForCommand:   "for a command",
+	turn.Erased:       "erased",
+	turn.RoomGone:     "room deleted",
 }

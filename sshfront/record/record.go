@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"moniker/fsm/id"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/lang"
 )
 
@@ -58,7 +59,7 @@ type Time id.Wall
 
 // MarshalText implements encoding.TextMarshaler.
 func (t Time) MarshalText() ([]byte, error) {
-	return time.UnixMicro(int64(t)).UTC().AppendFormat(nil, time.RFC3339), nil
+	return fsmtime.ToTime(id.Wall(t)).UTC().AppendFormat(nil, time.RFC3339), nil
 }
 
 // UnmarshalText implements encoding.TextUnmarshaler.

@@ -11,15 +11,6 @@ import (
 	"moniker/sshfront/nick"
 )
 
-// Mentions reports whether a reader would take a name in text for that of the user: it is a word of
-// its own, in any spelling that Fold makes equal, and not part of a link or an address. Without @, it
-// is not part of a path or code either. Chinese and Japanese have no blanks around a name, and Korean
-// has particles after it. There the name counts unless it is part of a longer one. present reports
-// whether a user of the place has a name; it may be nil.
-func Mentions(text, name string, present func(longer string) bool) bool {
-	return (&MentionSearch{Name: name}).In(text, false, present)
-}
-
 // Bounds of one MentionSearch.
 const (
 	maxLookups  = 1_000   // calls of present, each of which takes the lock of the state
@@ -48,7 +39,12 @@ type Rivals interface {
 // Reset renews the bounds.
 func (s *MentionSearch) Reset() { s.lookups, s.examined = 0, 0 }
 
-// In is Mentions for one more text. A verbatim text has no markup, and so no code.
+// In reports whether text mentions the nickname. The nickname must be a word of its own, in any spelling that Fold makes
+// equal, and not part of a link or an address. Without @, it must not be part of a path or of code either. A verbatim
+// text has no markup, so it contains no code.
+//
+// Chinese and Japanese have no spaces around a nickname, and Korean appends particles. In these scripts the nickname
+// counts unless it is part of a longer nickname for which present returns true. present may be nil.
 func (s *MentionSearch) In(text string, verbatim bool, present func(longer string) bool) bool {
 	for range s.all(text, verbatim, present) {
 		return true

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"moniker/sshfront/internal/reconnect"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/line"
 )
@@ -287,14 +288,14 @@ func (c *client) learned() []string {
 func (c *client) beginSearch(last string) {
 	ctx, cancel := context.WithCancel(c.ctx)
 	c.stopSearch = cancel
-	learned := spread(c.learned(), last)
+	learned := reconnect.Order(c.learned(), last)
 	c.refusal = nil
 	c.learnedErr = nil
 	c.hopeful = len(learned) > 0
 	headStart, endHeadStart := context.WithTimeout(ctx, stagger)
 	c.running.Go(func() {
 		defer endHeadStart()
-		c.search(ctx, spread(c.Nodes, last), func(err error) {
+		c.search(ctx, reconnect.Order(c.Nodes, last), func(err error) {
 			endHeadStart()
 			c.notFound(err)
 		})

@@ -202,17 +202,6 @@ func (c *client) search(ctx context.Context, nodes []string, failed func(error))
 	}
 }
 
-// spread returns nodes in a random order, so that the users of a node spread over the others. The terminal's
-// last node is at the end, if it is one of them.
-func spread(nodes []string, last string) []string {
-	nodes = slices.Clone(nodes)
-	rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
-	if i := slices.Index(nodes, last); i >= 0 {
-		return slices.Concat(nodes[:i], nodes[i+1:], []string{last})
-	}
-	return nodes
-}
-
 // refused reports whether each node refuses this client for good.
 func refused(err error) bool {
 	all, ok := err.(interface{ Unwrap() []error })

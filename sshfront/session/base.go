@@ -201,8 +201,8 @@ func (b *base) call() chat.Call {
 
 // title returns a place as the user knows it.
 func (b *base) title(place string) string {
-	who, with := b.client.Identity(), ""
-	b.host.View(func(st *fsm.State) { with = ops.With(st, place, who) })
+	who := b.client.Identity()
+	with := fsm.Query(b.host.View, func(st *fsm.State) string { return ops.With(st, place, who) })
 	switch _, private := ops.Partner(place, who); {
 	case with != "":
 		return "@" + with

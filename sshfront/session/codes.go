@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"moniker/fsm"
+	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/keycode"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
@@ -101,7 +101,7 @@ func (c codes) answered(a fsm.Answer, err error) {
 		c.notDone(c.screen.Text("the code"), err)
 		c.askAgain()
 	case a.Code == fsm.OK:
-		c.user.Log("key added", "its own", texts.Short(c.client.Key().Own()))
+		c.user.Log("key added", "its own", id.Short(c.client.Key().Own()))
 		c.login.switchIdentity()
 	default:
 		if a.Code == fsm.NoSuchCode {

@@ -7,6 +7,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/fsmtime"
 )
 
 // idlePause is how long a session waits before it repeats a report that was not accepted.
@@ -64,7 +65,7 @@ func (i *idle) check(now time.Time) {
 	var limit time.Duration
 	var changes id.Duration // after which the text is another
 	i.host.View(func(st *fsm.State) {
-		limit = time.Duration(st.Settings().Span(setting.IdleAway)) * time.Microsecond
+		limit = fsmtime.ToDuration(st.Settings().Span(setting.IdleAway))
 		i.away, changes = chat.AbsenceIn(i.screen.Prefs.Lang, st, i.client.Identity())
 	})
 	left := limit - now.Sub(i.typed)
@@ -73,7 +74,7 @@ func (i *idle) check(now time.Time) {
 	if isIdle {
 		i.next = now.Add(idlePause)
 	}
-	if next := time.Duration(changes) * time.Microsecond; i.away != "" && (next < left || i.reported) {
+	if next := fsmtime.ToDuration(changes); i.away != "" && (next < left || i.reported) {
 		i.next = now.Add(next)
 	}
 	if !i.inFlight && isIdle != i.reported && !(isIdle && i.held()) {
@@ -83,7 +84,7 @@ func (i *idle) check(now time.Time) {
 
 func (i *idle) report(now time.Time, isIdle bool) {
 	i.inFlight = true
-	long := id.Duration(now.Sub(i.typed) / time.Microsecond)
+	long := fsmtime.FromDuration(now.Sub(i.typed))
 	i.user.Propose("", fsm.SetIdle{Idle: isIdle, For: long}.By, func(a fsm.Answer, err error) {
 		i.inbox.post(func() {
 			i.inFlight = false

@@ -380,8 +380,7 @@ func (k *keyboard) complete(a line.Action) {
 	if !k.user.Named() {
 		return
 	}
-	costly := false
-	k.host.View(func(st *fsm.State) { costly = st.People().Len() > maxPeopleForFreeTab })
+	costly := fsm.Query(k.host.View, func(st *fsm.State) bool { return st.People().Len() > maxPeopleForFreeTab })
 	if costly && !k.user.Wait(host.Read, time.Now()).IsZero() {
 		k.queue.Note = k.screen.Text("rate limit: Tab has completed nothing")
 		return

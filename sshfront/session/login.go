@@ -214,8 +214,8 @@ func (l *login) refused(wanted lease.Nick, a fsm.Answer) {
 	if l.life.reached() == reattaching { // the session continues as after a login
 		l.life.enter(connecting)
 	}
-	why, owns := l.texts().NameRefused(wanted, a), false
-	l.host.View(func(st *fsm.State) { owns = len(st.Lease().Owned(l.client.Identity())) > 0 })
+	why := l.texts().NameRefused(wanted, a)
+	owns := fsm.Query(l.host.View, func(st *fsm.State) bool { return len(st.Lease().Owned(l.client.Identity())) > 0 })
 	switch c := a.Code; {
 	case c == fsm.NotByKey: // the key has another owner, and this node has learned it only now
 		l.switchIdentity()

@@ -3,7 +3,6 @@ package session
 import (
 	"slices"
 
-	"moniker/fsm/id"
 	"moniker/sshfront/chat"
 	"moniker/sshfront/resume"
 )
@@ -15,7 +14,7 @@ type origins []resume.Origin
 // add records a text, if its audience can grow or change.
 func (o *origins) add(place, text string, t chat.Target) {
 	l := chat.Parse(text)
-	if text == "" || !(l.Private() || (l.NeedsPlace() && t.PrivateRoom != id.Event{})) {
+	if text == "" || !(l.Private() || (l.NeedsPlace() && !t.PrivateRoom.IsZero())) {
 		return
 	}
 	o.remove(place, text)

@@ -80,7 +80,7 @@ func sumOf(text string) uint32 { return crc32.ChecksumIEEE([]byte(text)) }
 
 // typesBlind reports whether the keys that come now were pressed before the terminal showed what it had missed.
 func (p *picker) typesBlind() bool {
-	return p.blind.Shown != id.Event{} && (p.sees.IsZero() || time.Now().Before(p.sees))
+	return !p.blind.Shown.IsZero() && (p.sees.IsZero() || time.Now().Before(p.sees))
 }
 
 // seen returns what the user can have seen, as a target without a pick.
@@ -103,7 +103,7 @@ func (p *picker) blindUntilInformed() (informed func()) {
 
 // beforeKeys fixes the target if the next keys begin a line.
 func (p *picker) beforeKeys() {
-	if p.screen.Editor.Blank() || p.target.Shown == (id.Event{}) {
+	if p.screen.Editor.Blank() || p.target.Shown.IsZero() {
 		p.begin()
 	}
 }
@@ -178,7 +178,7 @@ func (p *picker) park() {
 }
 
 func (p *picker) tie(t resume.Tie) {
-	if t.Sum != sumOf("") && t.Pick != (id.Event{}) {
+	if t.Sum != sumOf("") && !t.Pick.IsZero() {
 		p.tied = append(slices.Clip(p.tied[max(0, len(p.tied)-maxTied+1):]), t)
 	}
 }
@@ -211,8 +211,8 @@ func (p *picker) step(dir int, away bool) {
 	if p.target.Whole { // the text in the prompt is of this message and no other
 		return
 	}
-	seen, behind := p.seen().Shown, false
-	p.host.View(func(st *fsm.State) { behind = away && st.Applied() < seen.Index })
+	seen := p.seen().Shown
+	behind := fsm.Query(p.host.View, func(st *fsm.State) bool { return away && st.Applied() < seen.Index })
 	if behind {
 		p.set(id.Event{Index: math.MaxInt64}, false, false) // the last node has shown more, so the line is refused
 		return

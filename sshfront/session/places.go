@@ -30,7 +30,7 @@ type places struct {
 // welcome begins in the first room, or in the conversation of a draft, for a user who has just logged in.
 func (p places) welcome(before timeline.Visit) {
 	first := p.firstRoom()
-	if t := p.timeline; t.Past() != (id.Event{}) && t.Place != first { // the session has had a name, and lost it
+	if t := p.timeline; !t.Past().IsZero() && t.Place != first { // the session has had a name, and lost it
 		p.queue.SetAside(t.Title())
 	}
 	p.timeline.Where = timeline.InRoom(first)

@@ -328,9 +328,8 @@ func (r *runner) nextStep(p proposal) {
 	}
 }
 
-func (r *runner) archived() (is bool) {
-	r.host.View(func(st *fsm.State) { is = st.HasArchive() })
-	return is
+func (r *runner) archived() bool {
+	return fsm.Query(r.host.View, (*fsm.State).HasArchive)
 }
 
 func (r *runner) accepted(p proposal) {

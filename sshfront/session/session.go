@@ -78,8 +78,7 @@ func New(h *Host, client *Client, conn Conn, ch Channel) *Session {
 	s.deputy = deputy{inbox: &b.inbox, wait: s.wait, step: s.step, done: make(chan bool)}
 
 	client.Identify()
-	var prefs profile.Row
-	h.View(func(st *fsm.State) { prefs = st.Profiles().Of(client.Identity()) })
+	prefs := fsm.Query(h.View, func(st *fsm.State) profile.Row { return st.Profiles().Of(client.Identity()) })
 	b.screen = screen.New(h.screens, ch.Terminal, screen.Output{Out: ch.Output, Err: ch.Errors, Drained: b.inbox.poke, Stuck: conn.Stuck}, prefs)
 	client.SetLang(b.screen.Prefs.Lang)
 	s.deputy.out = b.screen.Out

@@ -42,7 +42,7 @@ func (r *restored) prepare(dir string, self id.Node, c nodeConfig) error {
 		if err != nil {
 			return err
 		}
-		err = state.BeginEpoch(benchCluster, member.Member{ID: self, Name: c.Name, Peer: c.Peer, Wall: id.Wall(time.Now().UnixMicro())})
+		_, err = state.NextEpoch(benchCluster, member.Member{ID: self, Name: c.Name, Peer: c.Peer, Wall: id.Wall(time.Now().UnixMicro())})
 		if err != nil {
 			return err
 		}

@@ -69,7 +69,7 @@ func (c *copied) addPile(p pile, count int) (float64, error) {
 	for i := range erasures {
 		at := c.nextID()
 		place, who := p.scope(i)
-		erasures[i] = archival.Erasure{Version: at, Place: place, Who: who, After: archival.Previous(at), Through: at}
+		erasures[i] = archival.Erasure{Version: at, Place: place, Who: who, After: at.Previous(), Through: at}
 	}
 	err := c.write(archival.Batch{Erasures: erasures})
 	for more := true; more && err == nil; {
@@ -110,7 +110,7 @@ func operations() []operation {
 		}},
 		{"a post that is not kept", func(c *copied) error {
 			at := c.nextID()
-			c.made = cmp.Or(c.made, archival.Previous(at))
+			c.made = cmp.Or(c.made, at.Previous())
 			return c.write(archival.Batch{Erasures: []archival.Erasure{{Version: at, Place: noisyRoom, After: c.made, Through: at}}})
 		}},
 	}

@@ -34,7 +34,7 @@ func (q question) askPlain(db *sql.DB) (found int, err error) {
 	}
 	where, args := "place = (SELECT place FROM messages WHERE id = ?)", []any{plainKey(generatedID(first))}
 	and := func(condition string, arg any) { where, args = where+" AND "+condition, append(args, arg) }
-	if q.before != (id.Event{}) {
+	if !q.before.IsZero() {
 		and("id < ?", plainKey(q.before))
 	}
 	if q.until != 0 {

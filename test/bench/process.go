@@ -85,7 +85,7 @@ func (g *group) cpu(name string, load func() error) ([]float64, error) {
 	for _, p := range g.nodes {
 		file := ""
 		if g.profiles != "" {
-			file = filepath.Join(g.profiles, name+"-"+p.name+".pprof")
+			file = filepath.Join(g.profiles, fmt.Sprintf("%s-%s-of-%d.pprof", name, p.name, len(g.nodes)))
 		}
 		if _, err := p.ask("begin " + file); err != nil {
 			return nil, err

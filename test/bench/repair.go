@@ -123,7 +123,7 @@ func (c commands) addRepair(a *cluster.Archive) {
 		if err != nil {
 			return 0, err
 		}
-		q := archival.Query{Everywhere: true, After: archival.Previous(generatedID(message)), Before: generatedID(message + 1), Limit: 1}
+		q := archival.Query{Everywhere: true, After: generatedID(message).Previous(), Before: generatedID(message + 1), Limit: 1}
 		began := time.Now()
 		for tick := time.Tick(10 * time.Millisecond); ; <-tick { // the parent limits the time
 			if p, _ := a.Select(ctx, q); len(p.Rows) > 0 && a.Report().Complete() {

@@ -34,7 +34,7 @@ func (b *bench) scaleTo(g *group, nodes int) error {
 		b.add(fmt.Sprintf("%d users on %d nodes: %s of the last node", users, nodes, what), unit, factor*values[nodes-1])
 	}
 	elections, err := g.elections(func() error {
-		logins, err := g.cpu("logins", func() error { return c.come(g.clientAddrs(), 0, users, calmly) })
+		logins, err := g.loginCPUByNode(c, users)
 		if err != nil {
 			return err
 		}

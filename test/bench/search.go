@@ -77,7 +77,7 @@ func (q question) ask(from selector) (found int, err error) {
 		query.Limit = pageRows - found
 		page, err := from.Select(context.Background(), query)
 		found += len(page.Rows)
-		if err != nil || found == pageRows || page.Next == (id.Event{}) {
+		if err != nil || found == pageRows || page.Next.IsZero() {
 			return found, err
 		}
 		query = query.Continued(page)

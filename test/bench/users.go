@@ -94,8 +94,13 @@ func (g *group) growth(sessions int, begin func() error) (float64, error) {
 
 // logins logs in users, and returns the microseconds of CPU that each costs all nodes together.
 func (g *group) logins(c *crowd, users int) (float64, error) {
-	cpu, err := g.cpu(fmt.Sprint("logins", users), func() error { return c.come(g.clientAddrs(), 0, users, calmly) })
+	cpu, err := g.loginCPUByNode(c, users)
 	return 1e6 * sum(cpu) / float64(users), err
+}
+
+// loginCPUByNode logs users in at all nodes, and returns the seconds of CPU that each node has used.
+func (g *group) loginCPUByNode(c *crowd, users int) ([]float64, error) {
+	return g.cpu(fmt.Sprint("logins", users), func() error { return c.come(g.clientAddrs(), 0, users, calmly) })
 }
 
 // deliver says lines as fast as all users get them. It returns the microseconds

@@ -16,7 +16,6 @@ import (
 	"moniker/cluster/archive"
 	"moniker/cmd/moniker/folder"
 	"moniker/fsm/archival"
-	"moniker/fsm/id"
 	"moniker/sshfront/render"
 	"moniker/test/rig"
 )
@@ -108,7 +107,7 @@ func archived(t *testing.T, n *node) []archival.Row {
 		p, err := db.Select(t.Context(), q)
 		must(t, err)
 		rows = append(rows, p.Rows...)
-		if p.Next == (id.Event{}) {
+		if p.Next.IsZero() {
 			return rows
 		}
 		q = q.Continued(p)

@@ -110,7 +110,7 @@ func (w *world) look(n *sim.Node, wanted func(*message) bool) (failure error) {
 					w.breach(erasedStaysGone, fmt.Errorf("%s shows revision %d of %v in %s; the state knows %v", n.Name, shown[m], m, way.name, state[m]))
 				}
 			}
-			more = p.Next != id.Event{} && (q.Before == id.Event{} || q.Before.After(p.Next))
+			more = !p.Next.IsZero() && (q.Before.IsZero() || q.Before.After(p.Next))
 			q = q.Continued(p)
 		}
 		for _, m := range w.past.messages {

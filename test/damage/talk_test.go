@@ -97,7 +97,7 @@ func (u *users) seat(p person, place string) *cluster.Seat {
 func (u *users) propose(kind string, cmd fsm.Command) (id.Event, bool) {
 	a, err := u.c.Nodes[0].Propose(u.patience(), cmd)
 	u.must(err)
-	if a.Code != fsm.OK || a.Event == (id.Event{}) {
+	if a.Code != fsm.OK || a.Event.IsZero() {
 		return id.Event{}, false
 	}
 	u.reached[kind]++

@@ -87,7 +87,7 @@ func (y *year) sameState() bool {
 func (y *year) checkNames(n *names) (broken []string) {
 	for _, g := range y.grants {
 		e, known := y.record.events[g.answer.Event]
-		if g.answer.Event != (id.Event{}) && (!known || e.Identity != g.who || e.Key != g.name || e.Token != g.answer.Token) {
+		if !g.answer.Event.IsZero() && (!known || e.Identity != g.who || e.Key != g.name || e.Token != g.answer.Token) {
 			broken = append(broken, fmt.Sprintf("%s was told to have %s by %+v, and the event is %+v", g.who, g.name, g.answer, e))
 		}
 	}

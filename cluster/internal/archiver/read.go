@@ -52,7 +52,7 @@ func floorOf(q archival.Query, ranges archival.Ranges) (archival.Floor, bool) {
 // erased in that gap.
 func (a *Archiver) Select(ctx context.Context, q archival.Query) (p archival.Page, err error) {
 	through := everything
-	if q.Before != (id.Event{}) {
+	if !q.Before.IsZero() {
 		through = q.Before.Index
 	}
 	err = a.read(ctx, through, func(c archival.Coverage) (err error) {
@@ -77,7 +77,7 @@ func (a *Archiver) selectAbove(ctx context.Context, q archival.Query, gap id.Eve
 	}
 	q.After = gap
 	p, err := a.store.Select(ctx, q)
-	if err != nil || p.Next != (id.Event{}) {
+	if err != nil || !p.Next.IsZero() {
 		return p, err
 	}
 	if len(p.Rows) == 0 {

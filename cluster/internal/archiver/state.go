@@ -13,9 +13,8 @@ import (
 
 // The state has the newest messages and knows some erasures, but not their versions. The functions that write need the turn.
 
-func (a *Archiver) stateLogs() (logs []archival.Log) {
-	a.machine.View(func(s *fsm.State) { logs = s.Logs() })
-	return logs
+func (a *Archiver) stateLogs() []archival.Log {
+	return fsm.Query(a.machine.View, (*fsm.State).Logs)
 }
 
 // writeState stores the state's messages in place of entries that no running member has. A message that differs from its row
@@ -45,7 +44,7 @@ func (a *Archiver) withoutStored(ctx context.Context, l archival.Log) (archival.
 		return l, nil
 	}
 	stored := map[string]bool{}
-	q := archival.Query{Spans: []archival.Span{{Place: l.Place}}, After: archival.Previous(l.Messages[0].ID), Forward: true, Limit: len(l.Messages)}
+	q := archival.Query{Spans: []archival.Span{{Place: l.Place}}, After: l.Messages[0].ID.Previous(), Forward: true, Limit: len(l.Messages)}
 	for more := true; more; {
 		p, err := a.store.Select(ctx, q)
 		if err != nil {
@@ -54,7 +53,7 @@ func (a *Archiver) withoutStored(ctx context.Context, l archival.Log) (archival.
 		for _, r := range p.Rows {
 			stored[string(peer.Encode(&r.Message))] = true
 		}
-		q, more = q.Continued(p), p.Next != id.Event{}
+		q, more = q.Continued(p), !p.Next.IsZero()
 	}
 	l.Messages = slices.DeleteFunc(slices.Clone(l.Messages), func(m history.Message) bool { return stored[string(peer.Encode(&m))] })
 	return l, nil

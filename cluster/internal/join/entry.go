@@ -147,8 +147,7 @@ func (e *Entry) missingVote() string {
 	if m, _ := e.view.Member(e.env.Self); m.Role != member.NonVoter && !e.view.HasVote(e.env.Self) {
 		return "it is catching up with the leader, and has no vote"
 	}
-	unused := false
-	e.machine.View(func(s *fsm.State) { unused = s.Epoch() == 0 && s.Lease().Last() == 0 })
+	unused := fsm.Query(e.machine.View, func(s *fsm.State) bool { return s.Epoch() == 0 && s.Lease().Last() == 0 })
 	// A peer that an operator has demoted or removed is not awaited.
 	arrived := map[string]bool{}
 	for _, m := range e.view.Members() {

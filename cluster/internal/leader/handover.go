@@ -146,8 +146,7 @@ func (h *Handover) serve(ctx context.Context, target id.Node) byte {
 func (h *Handover) awaitLeader(ctx context.Context, target id.Node) bool {
 	for {
 		changed := h.machine.Changed()
-		var term uint64
-		h.machine.View(func(s *fsm.State) { term = s.Term() })
+		term := fsm.Query(h.machine.View, (*fsm.State).Term)
 		if leader, _, ok := h.view.Leader(); ok && leader == target && term == h.view.Term() {
 			return true
 		}

@@ -116,8 +116,7 @@ func (r *Reachability) ask(ctx context.Context, voter id.Node) contact {
 
 // renewalIsOverdue reports whether a voter's renewal should have arrived.
 func (r *Reachability) renewalIsOverdue(voter id.Node) bool {
-	var ttl time.Duration
-	r.machine.View(func(s *fsm.State) { ttl = base.Duration(s.Settings().Span(setting.LeaseTTL)) })
+	ttl := fsm.Query(r.machine.View, func(s *fsm.State) time.Duration { return base.Duration(s.Settings().Span(setting.LeaseTTL)) })
 	return r.forwarder.renewals.since(voter) > ttl/fsm.RenewalsPerTTL+r.timing.Stretch(renewalSlack)
 }
 

@@ -86,8 +86,7 @@ func (all *departures) read() {
 // grace and all events up to that moment were read.
 func (all *departures) log() {
 	for inc, d := range all.gone {
-		over := false
-		all.machine.View(func(s *fsm.State) { over = s.Lease().Carried(inc) == 0 && all.machine.Feed().Head() == all.at })
+		over := fsm.Query(all.machine.View, func(s *fsm.State) bool { return s.Lease().Carried(inc) == 0 && all.machine.Feed().Head() == all.at })
 		if !over {
 			continue
 		}

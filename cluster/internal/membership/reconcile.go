@@ -191,8 +191,8 @@ func (r *Reconciler) canSpare(ctx context.Context, without id.Node, servers []ra
 // forgetOne deletes a node from the state that was removed long ago and has left raft's
 // configuration. It reports whether it did.
 func (r *Reconciler) forgetOne(ctx context.Context, members []member.Member) bool {
-	i := slices.IndexFunc(members, func(m member.Member) (due bool) {
-		r.machine.View(func(s *fsm.State) { due = s.Members().MayForget(m.ID, s.Time()) })
+	i := slices.IndexFunc(members, func(m member.Member) bool {
+		due := fsm.Query(r.machine.View, func(s *fsm.State) bool { return s.Members().MayForget(m.ID, s.Time()) })
 		return due && !r.view.IsServer(m.ID)
 	})
 	if i < 0 {

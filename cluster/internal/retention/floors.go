@@ -29,7 +29,7 @@ func walk(ctx context.Context, a Archive, in archival.Span, before id.Event, nex
 				return nil
 			}
 		}
-		if p.Next == (id.Event{}) {
+		if p.Next.IsZero() {
 			return nil
 		}
 		q = q.Continued(p)
@@ -52,7 +52,7 @@ func byAge(ctx context.Context, a Archive, now id.Wall, age id.Duration, rooms [
 			return nil, err
 		}
 		f.Through = old.floor()
-		if f.Through != (id.Event{}) {
+		if !f.Through.IsZero() {
 			floors = append(floors, f)
 		}
 	}

@@ -122,8 +122,7 @@ func (x *Expirer) look(ctx context.Context) error {
 
 // applySize erases what exceeds retention.bytes, and counts it.
 func (x *Expirer) applySize(ctx context.Context, rules fsm.Retention) error {
-	var open OpenRooms
-	x.machine.View(func(s *fsm.State) { open = OpenRoomsOf(s) })
+	open := fsm.Query(x.machine.View, func(s *fsm.State) OpenRooms { return OpenRoomsOf(s) })
 	cuts, err := bySize(ctx, x.archive, open, rules.Bytes)
 	if len(cuts) == 0 {
 		return err

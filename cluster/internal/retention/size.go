@@ -85,7 +85,7 @@ func plan(ctx context.Context, a Archive, places []archival.Usage, open OpenRoom
 	for i := range cuts {
 		c := &cuts[i]
 		before := open.closedBefore(c.had.Place)
-		if before == (id.Event{}) {
+		if before.IsZero() {
 			continue
 		}
 		if err := c.extend(ctx, a, total-goal, before); err != nil {

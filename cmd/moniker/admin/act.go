@@ -55,8 +55,7 @@ func (c *call) beginAct(ctx context.Context) error {
 
 // recordAct adds the command to the cluster's record. Clusters of feature level 1 have none.
 func (c *call) recordAct(ctx context.Context) error {
-	level := uint64(0)
-	c.node.View(func(s *fsm.State) { level = s.Level() })
+	level := fsm.QueryLevel(c.node.View)
 	if level < fsm.KindBeginAct.Level() {
 		return nil
 	}
@@ -82,10 +81,10 @@ func (c *call) endAct(ctx context.Context, err error) {
 	c.logAct(result)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordWithin)
 	defer cancel()
-	if c.act.id == (id.Event{}) && c.recordAct(ctx) != nil { // the command may have raised the feature level
+	if c.act.id.IsZero() && c.recordAct(ctx) != nil { // the command may have raised the feature level
 		return
 	}
-	if c.act.id != (id.Event{}) {
+	if !c.act.id.IsZero() {
 		c.node.Propose(ctx, fsm.EndAct{Act: c.act.id, Result: result}) // without it, the record says that no result came
 	}
 }

@@ -100,8 +100,7 @@ func alsoAdmitted(s *fsm.State, who id.Identity, named map[id.Fingerprint]bool) 
 const allowlistOff = "The allowlist is off, so every key may log in. To turn it on: moniker admin setting set allowlist 1"
 
 func (c *call) warnIfAllowlistOff() {
-	inForce := false
-	c.node.View(func(s *fsm.State) { inForce = s.Settings().Get(setting.Allowlist) == 1 })
+	inForce := fsm.QuerySetting(c.node.View, setting.Allowlist) == 1
 	if !inForce {
 		fmt.Fprintln(c.Stderr, allowlistOff)
 	}
@@ -164,8 +163,7 @@ func allowlistExceptions(s *fsm.State, listed []allowedJSON) (lines []string) {
 
 // warnIfAllowlistEmpty writes a hint if the allowlist is on and has no entry.
 func (c *call) warnIfAllowlistEmpty() {
-	empty := false
-	c.node.View(func(s *fsm.State) { empty = len(s.ListedKeys()) == 0 && s.Settings().Get(setting.Allowlist) == 1 })
+	empty := fsm.Query(c.node.View, func(s *fsm.State) bool { return len(s.ListedKeys()) == 0 && s.Settings().Get(setting.Allowlist) == 1 })
 	if empty {
 		fmt.Fprint(c.Stderr, "The allowlist is on and empty, so only operators can log in. Open sessions stay.\n"+
 			"  To add a key: moniker admin allow add KEY\n")

@@ -13,6 +13,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/plain"
 	"moniker/sshfront/render"
 )
 
@@ -102,7 +103,7 @@ func (c *call) sanctionAdd(k sanction) *cobra.Command {
 				return err
 			}
 		}
-		return c.sanction(cmd, k, args[0], fsm.Ban{What: k.kind, For: d, Reason: oneLine(reason), By: c.Who}, o)
+		return c.sanction(cmd, k, args[0], fsm.Ban{What: k.kind, For: d, Reason: plain.SafeLine(reason), By: c.Who}, o)
 	})
 	cmd.Long = k.long + keyOfPerson
 	cmd.Flags().StringVar(&span, "for", "", "how long: 10m, 2h, 7d, 1w; without it, or with forever, until it is removed")
@@ -323,8 +324,7 @@ func (c *call) sanctionRemove(cmd *cobra.Command, k sanction, typed string) erro
 		return cli.Failf("Use a key instead of the name: "+subjects(found), k.ambiguous, len(found), typed)
 	}
 	b := found[0]
-	var was banJSON
-	c.node.View(func(s *fsm.State) { was = copyBan(s, b) })
+	was := fsm.Query(c.node.View, func(s *fsm.State) banJSON { return copyBan(s, b) })
 	if err := c.propose(cmd.Context(), fsm.Unban{What: k.kind, Subject: b.ID.Subject, By: c.Who}, k.name+" of "+was.who()); err != nil {
 		return err
 	}

@@ -336,7 +336,7 @@ func (c *call) roomDelete(ctx context.Context, typed string, closed bool) error 
 	if closed && open {
 		q.Before = r.Made
 	}
-	if !closed || !open || r.Made != (id.Event{}) { // else the room is older than the archive
+	if !closed || !open || !r.Made.IsZero() { // else the room is older than the archive
 		out.erasedJSON = c.countQuickly(ctx, q)
 	}
 	var what string

@@ -39,8 +39,7 @@ func (c *call) personExportCommand() *cobra.Command {
 func (c *call) exportCommand(use, short string, run func(*cobra.Command, string, export.Export) error) *cobra.Command {
 	var since, until string
 	cmd := queryCommand(use, short, func(cmd *cobra.Command, args []string) error {
-		var now stamp
-		c.node.View(func(s *fsm.State) { now = stamp(s.Clock()) })
+		now := fsm.Query(c.node.View, func(s *fsm.State) stamp { return stamp(s.Clock()) })
 		from, to, err := timeFlags(withMinutes(c.Stderr, since), withMinutes(c.Stderr, until), now)
 		if err != nil {
 			return err

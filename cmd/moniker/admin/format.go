@@ -17,6 +17,7 @@ import (
 	"moniker/fsm/member"
 	"moniker/fsm/setting"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/nick"
 	"moniker/sshfront/render"
 	"moniker/sshfront/safe"
@@ -41,7 +42,7 @@ func (s stamp) MarshalJSON() ([]byte, error) {
 	return json.Marshal(s.time().Format(time.RFC3339))
 }
 
-func (s stamp) time() time.Time { return time.UnixMicro(int64(s)).UTC() }
+func (s stamp) time() time.Time { return fsmtime.ToTime(id.Wall(s)).UTC() }
 
 // clock returns the time to the second, with the day and the year if they are not those of now.
 func (s stamp) clock(now stamp) string {
@@ -105,9 +106,8 @@ func by(who text) string {
 
 // short cuts a fingerprint to 8 digits.
 func short[S ~string](full S) string {
-	const digits = 8
-	if rest, ok := strings.CutPrefix(string(full), "SHA256:"); ok && len(rest) > digits {
-		return "SHA256:" + rest[:digits]
+	if strings.HasPrefix(string(full), "SHA256:") {
+		return id.Short(full)
 	}
 	return string(full)
 }
@@ -152,7 +152,7 @@ func parseNick(typed string) (nick.Name, error) {
 func spanFlag(cmd *cobra.Command, flag, typed string, limit id.Duration) (id.Duration, error) {
 	longest := setting.Format(setting.Span, int64(limit))
 	span, err := amount.Span(typed)
-	d := id.Duration(span.Microseconds())
+	d := fsmtime.FromDuration(span)
 	switch {
 	case err != nil:
 		return 0, &cli.Error{Exit: cli.Usage, What: err.Error() + ".", Do: flag + " is between 1s and " + longest + "."}
@@ -186,4 +186,4 @@ func withMinutes(notes io.Writer, typed string) string {
 const timeExamples = "30min, 7d, or in UTC: yesterday, 2026-01-31, 2026-01-31T08:00"
 
 // exactSpan formats a duration that was typed, for the answer that repeats it.
-func exactSpan(d id.Duration) string { return amount.FormatSpan(time.Duration(d) * time.Microsecond) }
+func exactSpan(d id.Duration) string { return amount.FormatSpan(fsmtime.ToDuration(d)) }

@@ -33,9 +33,6 @@ func ReadText(r io.Reader) (string, error) {
 	return text, nil
 }
 
-// oneLine returns free text, such as a reason or a note, as it is stored.
-func oneLine(typed string) string { return strings.TrimSpace(safe.Line(plain.Text(typed))) }
-
 // readInput passes standard input to read, if the caller is permitted and there is a leader.
 func (c *call) readInput(cmd *cobra.Command, read func(io.Reader) error) error {
 	ctx := cmd.Context()

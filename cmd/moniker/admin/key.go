@@ -148,8 +148,7 @@ func (c *call) changeKey(
 	if err := c.keyRefusal(answer, found, key); err != nil {
 		return err
 	}
-	var warnings []string
-	c.node.View(func(s *fsm.State) { warnings = keyWarnings(s, id.Identity(found.subject)) })
+	warnings := fsm.Query(c.node.View, func(s *fsm.State) []string { return keyWarnings(s, id.Identity(found.subject)) })
 	defer c.warn(warnings)
 	text, ended := done(found, key)
 	if c.json {

@@ -13,6 +13,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/plain"
 	"moniker/sshfront/pubkey"
 	"moniker/sshfront/render"
 )
@@ -165,7 +166,7 @@ func (c *call) addCommand(l keyList, short string, then func()) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		note = oneLine(note)
+		note = plain.SafeLine(note)
 		if len(note) > fsm.MaxNote {
 			return tooLong("the note", fsm.MaxNote)
 		}

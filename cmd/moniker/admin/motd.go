@@ -35,7 +35,7 @@ func (c *call) motdCommand() *cobra.Command {
 			}); err != nil {
 				return err
 			}
-			c.act.input = cli.QuoteArg(oneLine(typed))
+			c.act.input = cli.QuoteArg(plain.SafeLine(typed))
 		} else if len(args) == 0 {
 			return missing(cmd)
 		}
@@ -49,7 +49,7 @@ func (c *call) motdCommand() *cobra.Command {
 		case typed == "":
 			fmt.Fprintln(c.Stderr, "TEXT is empty, which deletes the message of the day.")
 		case len(args) > 1 && c.Line != "" && !strings.HasSuffix(c.Line, typed):
-			fmt.Fprintf(c.Stderr, "Blanks, quotes and options were read as in a shell, so TEXT is: %s\nTo keep them: %s\n", oneLine(typed), withStdin(cmd))
+			fmt.Fprintf(c.Stderr, "Blanks, quotes and options were read as in a shell, so TEXT is: %s\nTo keep them: %s\n", plain.SafeLine(typed), withStdin(cmd))
 		}
 		return c.motdSet(cmd, typed)
 	}))

@@ -29,8 +29,7 @@ func (c *call) nickRefuse(cmd *cobra.Command, args []string) error {
 	if err := c.propose(cmd.Context(), fsm.RefuseName{Nick: lease.Nick(n), By: c.Who}, n.Display); err != nil {
 		return err
 	}
-	var has lease.Status
-	c.node.View(func(s *fsm.State) { has = s.Lease().Name(n.Key) })
+	has := fsm.Query(c.node.View, func(s *fsm.State) lease.Status { return s.Lease().Name(n.Key) })
 	if c.json {
 		return c.showJSON(refusedJSON{Nick: n.Display, By: text(c.Who), Since: c.now()})
 	}
@@ -41,9 +40,8 @@ func (c *call) nickRefuse(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-func (c *call) now() (now stamp) {
-	c.node.View(func(s *fsm.State) { now = stamp(s.Clock()) })
-	return now
+func (c *call) now() stamp {
+	return fsm.Query(c.node.View, func(s *fsm.State) stamp { return stamp(s.Clock()) })
 }
 
 func (c *call) nickPermit(cmd *cobra.Command, args []string) error {

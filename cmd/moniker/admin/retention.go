@@ -91,8 +91,7 @@ func (c *call) setRetention(ctx context.Context, d setting.Definition, value int
 	default:
 		cost = c.costOfSize(ctx, value)
 	}
-	var was int64
-	c.node.View(func(s *fsm.State) { was = s.Settings().Get(d.Name) })
+	was := fsm.QuerySetting(c.node.View, d.Name)
 	rule := fmt.Sprintf("%s is %s", d.Name, describeSetting(d, value))
 	if isStricter(value, was) {
 		if err := c.confirmCost(ctx, rule, cost); err != nil {
@@ -112,8 +111,8 @@ func isStricter(limit, was int64) bool { return limit != 0 && (was == 0 || limit
 
 // confirmCost asks before a rule erases messages, or may do so.
 func (c *call) confirmCost(ctx context.Context, rule string, cost expiry) error {
-	archived := false // without an archive the rule is refused
-	c.node.View(func(s *fsm.State) { archived = s.HasArchive() })
+	// Without an archive the rule is refused.
+	archived := fsm.Query(c.node.View, func(s *fsm.State) bool { return s.HasArchive() })
 	if !archived || (cost.messages == 0 && cost.uncounted == nil) {
 		return nil
 	}

@@ -108,8 +108,8 @@ func (c *call) kick(cmd *cobra.Command, args []string) error {
 	case len(found) == 0:
 		return cli.Failf("To list all sessions: moniker admin session list", "there is no session %s.", typed)
 	}
-	was, name := found[0], ""
-	c.node.View(func(s *fsm.State) { name = s.Lease().Name(was.Nick).Display })
+	was := found[0]
+	name := fsm.Query(c.node.View, func(s *fsm.State) string { return s.Lease().Name(was.Nick).Display })
 	if err := c.propose(cmd.Context(), fsm.Kick{Session: was.ID, By: c.Who}, "session "+typed); err != nil {
 		return err
 	}

@@ -15,13 +15,6 @@ func WithProgressDelay(ctx context.Context, delay time.Duration) context.Context
 	return context.WithValue(ctx, progressDelayKey{}, delay)
 }
 
-// Progress writes to w how far something is, if it takes longer than a second. It writes less
-// and less often, so that a long one does not fill a log. far returns the text and is called
-// by another goroutine. That has ended when stop returns.
-func Progress(w io.Writer, far func() string) (stop func()) {
-	return ProgressContext(context.Background(), w, far)
-}
-
 // ProgressContext writes the result of far to w at doubling intervals until stop is called, even if ctx
 // is canceled. The first interval is one second, unless WithProgressDelay has set another.
 // far runs in a separate goroutine, and stop waits for that goroutine to exit.

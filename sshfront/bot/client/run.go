@@ -8,11 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"moniker/sshfront/internal/reconnect"
 )
 
 const (
@@ -44,11 +45,8 @@ func (c *Client) Run(ctx context.Context) error {
 	last := ""
 	for ctx.Err() == nil {
 		began, nodes := time.Now(), slices.Clone(c.config.Nodes())
-		if t.admitted { // so that the clients of a dead node spread out
-			rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
-		}
-		if i := slices.Index(nodes, last); i >= 0 {
-			nodes = append(slices.Delete(nodes, i, i+1), last)
+		if t.admitted {
+			nodes = reconnect.Order(nodes, last)
 		}
 		var failed []error
 		for _, node := range nodes {

@@ -8,7 +8,9 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/text/width"
 
+	"moniker/fsm/id"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/online"
 	"moniker/sshfront/lang"
@@ -73,7 +75,7 @@ func (c command) who() int {
 		if u.Away != nil {
 			away = render.Ago(time.Duration(*u.Away) * time.Millisecond)
 		}
-		since := time.UnixMicro(int64(u.Sessions[0].Since)).UTC().Format(time.TimeOnly)
+		since := fsmtime.ToTime(id.Wall(u.Sessions[0].Since)).UTC().Format(time.TimeOnly)
 		name := u.Nick
 		if u.Bot {
 			name += " (bot)"

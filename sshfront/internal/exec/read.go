@@ -15,6 +15,7 @@ import (
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/ops"
 	"moniker/sshfront/internal/past"
@@ -133,8 +134,8 @@ func placeOf(a ops.Actor, err error) (string, error) {
 	if err == nil || ops.RefusalOf(err).Code != fsm.NotInRoom {
 		return a.Place, err
 	}
-	sees, word := false, strings.TrimPrefix(a.Place, "#")
-	a.View(func(st *fsm.State) { sees = st.Sees(a.Place, a.Who) })
+	word := strings.TrimPrefix(a.Place, "#")
+	sees := fsm.Query(a.View, func(st *fsm.State) bool { return st.Sees(a.Place, a.Who) })
 	if sees {
 		return a.Place, notIn{lang.New("You are not in %s. To join it: ssh HOST join %s", a.Place, word)}
 	}
@@ -424,7 +425,7 @@ func logParts(e record.Event) (at, text string) {
 	case e.Event == record.Topic:
 		text = "-- " + e.Nick + " set the topic: " + e.Text
 	}
-	return time.UnixMicro(int64(e.Time)).UTC().Format(time.DateTime), safe.Text(text)
+	return fsmtime.ToTime(id.Wall(e.Time)).UTC().Format(time.DateTime), safe.Text(text)
 }
 
 // quoteLine returns the row below a reply, or "". It is indented less than the rows of a text, so that no

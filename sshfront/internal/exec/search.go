@@ -11,6 +11,7 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/search"
@@ -103,7 +104,7 @@ func (s *searching) find(q search.Query) (search.Page, error) {
 // show prints the hits, oldest first, and on stderr how far back the search has looked. It reads the texts a
 // page at a time, because a client can take hours to read.
 func (s *searching) show(q search.Query, page search.Page) error {
-	clock := func(at id.Wall) string { return time.UnixMicro(int64(at)).UTC().Format(time.DateTime) }
+	clock := func(at id.Wall) string { return fsmtime.ToTime(at).UTC().Format(time.DateTime) }
 	reader := search.Reader{Lang: s.c.Client.Lang(), Now: s.c.Host.Now().UTC(), Clock: clock, Title: s.finder.Title}
 	reported := false
 	report := func(m past.Missing) error {

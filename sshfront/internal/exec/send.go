@@ -227,7 +227,7 @@ func (s *sending) say(text string) error {
 		return err
 	}
 	s.silent, s.since = 0, time.Time{}
-	if at == (id.Event{}) { // an earlier command has sent it
+	if at.IsZero() { // an earlier command has sent it
 		return nil
 	}
 	if s.text != "" || strings.Contains(text, "@here") || s.partnerHasNoAccess() { // piped text is a program's, in which names are not meant

@@ -80,9 +80,8 @@ func (w *World) Away(name string) (a fsm.Away, is bool) {
 }
 
 // CheckState returns an error if the state breaks an invariant.
-func (w *World) CheckState() (err error) {
-	w.N1.View(func(st *fsm.State) { err = st.Invariants() })
-	return err
+func (w *World) CheckState() error {
+	return fsm.Query(w.N1.View, (*fsm.State).Invariants)
 }
 
 // Said returns the texts that were said in a place, from all events.

@@ -113,8 +113,7 @@ func (s *Seat) Leave(ctx context.Context, how fsm.Parting) (fsm.Answer, error) {
 	if !proposed {
 		return fsm.Answer{Code: fsm.NoSession}, nil
 	}
-	var level uint64
-	s.Node.View(func(st *fsm.State) { level = st.Level() })
+	level := fsm.QueryLevel(s.Node.View)
 	c := how.Leave(h.Session, reads, level)
 	answer := make(chan fsm.Answer, 1)
 	s.Node.World.propose(func() { s.commit(c, func(a fsm.Answer) { answer <- a }) })

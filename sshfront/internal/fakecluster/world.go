@@ -293,9 +293,8 @@ func (w *World) Set(name setting.Name, value int64) {
 }
 
 // State returns a name's present state.
-func (w *World) State(key string) (s lease.Status) {
-	w.N1.View(func(st *fsm.State) { s = st.Lease().Name(key) })
-	return s
+func (w *World) State(key string) lease.Status {
+	return fsm.Query(w.N1.View, func(st *fsm.State) lease.Status { return st.Lease().Name(key) })
 }
 
 // Seats returns the seats of both nodes, oldest first.

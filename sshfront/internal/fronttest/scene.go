@@ -196,9 +196,8 @@ func (s *Scene) Said(room string) (texts []string) {
 }
 
 // IsIn reports whether alice is a member of a room.
-func (s *Scene) IsIn(room string) (in bool) {
-	s.World.N1.View(func(st *fsm.State) { in = st.Rooms().In("#"+room, testkey.ID("alice")) })
-	return in
+func (s *Scene) IsIn(room string) bool {
+	return fsm.Query(s.World.N1.View, func(st *fsm.State) bool { return st.Rooms().In("#"+room, testkey.ID("alice")) })
 }
 
 // Dial connects alice to n1.
@@ -362,9 +361,8 @@ func (s *Scene) Command(line string) *Visit {
 }
 
 // Kept returns the last messages of a room that the state keeps.
-func (s *Scene) Kept(room string) (all []history.Message) {
-	s.World.N1.View(func(st *fsm.State) { all = st.History().Last("#"+room, 100) })
-	return all
+func (s *Scene) Kept(room string) []history.Message {
+	return fsm.Query(s.World.N1.View, func(st *fsm.State) []history.Message { return st.History().Last("#"+room, 100) })
 }
 
 // Has checks the texts of #ops. A reply ends in ^ and the number of the message that it answers.

@@ -57,13 +57,6 @@ func (c *Client) Attach(way Way, onSeat, onEvents func()) *Attachment {
 	return a
 }
 
-// AttachOn is Attach for a bot whose seat the caller has opened, and leaves.
-func (c *Client) AttachOn(seat Seat) *Attachment {
-	a := &Attachment{client: c, way: Bot, onSeat: func() {}, listener: listener{wake: func() {}}}
-	a.seat.Store(&seat)
-	return a
-}
-
 // programSeat is a Seat that can also record that it is for a bot or a pipe.
 type programSeat interface {
 	ForBot()
@@ -273,7 +266,7 @@ func (a *Attachment) SetLang(l lang.Lang) { a.client.SetLang(l) }
 
 // Log logs what the user did, or what happened to their session.
 func (a *Attachment) Log(what string, more ...any) {
-	args := []any{"name", a.name.Display, "key", texts.Short(a.client.who), "session", a.Seat().Holds().Session.Short(), "from", a.client.addr}
+	args := []any{"name", a.name.Display, "key", id.Short(a.client.who), "session", a.Seat().Holds().Session.Short(), "from", a.client.addr}
 	if a.way != Terminal {
 		args = append(args, "way", string(a.way))
 	}
@@ -351,8 +344,7 @@ func (a *Attachment) WhyEnded() *End {
 // ErasedSince returns an end if the user was erased after the last event that a client has seen, and else nil.
 // A client that comes back by itself must not make the user again.
 func (a *Attachment) ErasedSince(seen id.Event) *End {
-	erased := false
-	a.client.host.View(func(st *fsm.State) { erased = st.ForgottenSince(a.client.who, seen) })
+	erased := fsm.Query(a.client.host.View, func(st *fsm.State) bool { return st.ForgottenSince(a.client.who, seen) })
 	if erased {
 		return a.erased()
 	}

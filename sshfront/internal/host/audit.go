@@ -44,10 +44,10 @@ func (a *Attachment) applyAudited(ctx context.Context, change ops.Change, act fs
 	var result audit.Result
 	if answer.Code != fsm.OK {
 		result = audit.Result{Exit: 1, Error: answer.Code.String()}
-	} else if recorded == (id.Event{}) {
+	} else if recorded.IsZero() {
 		recorded, _ = h.beginAct(ctx, act, change.Audit()) // after an error, only the log has it
 	}
-	if recorded != (id.Event{}) {
+	if !recorded.IsZero() {
 		ctx, cancel := context.WithTimeout(ctx, maxResultWait)
 		defer cancel()
 		_, _ = h.Cluster.Propose(ctx, fsm.EndAct{Act: recorded, Result: result})
@@ -62,8 +62,7 @@ func (h *Host) beginAct(ctx context.Context, act fsm.BeginAct, command string) (
 		return id.Event{}, nil
 	}
 	h.Logger.Info("command of an operator", "key", act.Who, "from", act.Address, "command", command)
-	var level uint64
-	h.View(func(st *fsm.State) { level = st.Level() })
+	level := fsm.QueryLevel(h.View)
 	if level < fsm.KindBeginAct.Level() {
 		return id.Event{}, nil
 	}

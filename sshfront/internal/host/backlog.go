@@ -50,10 +50,10 @@ func (c *Client) query(s Selection, end id.Event) (q past.Query, openEnded bool)
 	q.Since, q.Until = s.Since, s.Until
 	q.Forward = !s.Backward
 	q = q.From(s.From)
-	if q.Before == (id.Event{}) || q.Before.After(end) {
-		q.Before = past.Next(end)
+	if q.Before.IsZero() || q.Before.After(end) {
+		q.Before = end.Next()
 	}
-	if s.Mentions || q.After != (id.Event{}) {
+	if s.Mentions || !q.After.IsZero() {
 		return q, false
 	}
 	q.Filter = past.Thin()
@@ -116,7 +116,7 @@ const All = math.MaxInt
 func (c *Client) OpenBacklog(s Selection, last int) *Backlog {
 	end := c.host.position()
 	q, openEnded := c.query(s, end.Event)
-	end.Event = past.Later(end.Event, s.After) // this node may be behind the client's last one
+	end.Event = end.Event.Max(s.After) // this node may be behind the client's last one
 	b := &Backlog{client: c, place: s.Place, end: end, after: s.After, openEnded: openEnded}
 	if last == All {
 		b.rows = c.Past().Open(q)

@@ -152,9 +152,8 @@ func (c *Client) judge(st *fsm.State) verdict {
 	return v
 }
 
-func (c *Client) verdict() (v verdict) {
-	c.host.View(func(st *fsm.State) { v = c.judge(st) })
-	return v
+func (c *Client) verdict() verdict {
+	return fsm.Query(c.host.View, func(st *fsm.State) verdict { return c.judge(st) })
 }
 
 // NotAdmitted identifies the client, and returns why it may not begin a session or a command, or ""

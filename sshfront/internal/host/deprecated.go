@@ -19,6 +19,8 @@ func (s *Sender) Run(ctx context.Context, line string) error {
 }
 
 // Range has the bounds of Client.Backlog. See Selection.
+//
+// Deprecated: Use Selection.
 type Range struct {
 	After, Before id.Event
 	Since, Until  id.Wall
@@ -34,6 +36,8 @@ func (c *Client) Backlog(place string, r Range) *Backlog {
 }
 
 // Turnstile is the type of Host.Input and Host.Logins.
+//
+// Deprecated: The scheduler needs no call.
 type Turnstile struct{}
 
 // Pass does nothing.
@@ -55,3 +59,36 @@ func (*Attachment) Yield() {}
 //
 // Deprecated: Use Scheduler.NextScan.
 func (h *Host) ScanTurn() time.Time { return h.Scheduler.NextScan() }
+
+// NewSender logs the client in. If that fails, there is nothing to close. again is an id that the
+// user has chosen for all messages of the command, so that a repeated command sends none of them
+// twice; it may be empty.
+//
+// Deprecated: Use CommandSession.NewSender.
+func (c *Client) NewSender(ctx context.Context, again string) (*Sender, error) {
+	user := c.NewCommandSession(false)
+	if err := user.Open(ctx); err != nil {
+		user.End()
+		return nil, err
+	}
+	return user.NewSender(again, func(ctx context.Context, d time.Duration) error {
+		if !pause(ctx, d, nil) {
+			return ErrUnsent
+		}
+		return nil
+	}), nil
+}
+
+// Close logs the client out.
+//
+// Deprecated: Only a Sender from Client.NewSender needs it.
+func (s *Sender) Close() { s.user.End() }
+
+// AttachOn is Attach for a bot whose seat the caller has opened, and leaves.
+//
+// Deprecated: Use Attach.
+func (c *Client) AttachOn(seat Seat) *Attachment {
+	a := &Attachment{client: c, way: Bot, onSeat: func() {}, listener: listener{wake: func() {}}}
+	a.seat.Store(&seat)
+	return a
+}

@@ -123,9 +123,8 @@ func New(c Config) *Host {
 const MaxRows = 60
 
 // TextLimit returns how many characters a message may have.
-func (h *Host) TextLimit() (n int) {
-	h.View(func(st *fsm.State) { n = int(st.Settings().Get(setting.LimitText)) })
-	return n
+func (h *Host) TextLimit() int {
+	return int(fsm.QuerySetting(h.View, setting.LimitText))
 }
 
 // View runs f on the newest state that this node has applied. f copies what it needs.

@@ -5,7 +5,6 @@ import (
 
 	"moniker/fsm"
 	"moniker/fsm/history"
-	"moniker/fsm/id"
 	"moniker/fsm/turn"
 	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/internal/past"
@@ -13,9 +12,9 @@ import (
 
 // mentionRule returns the rule of a command. It runs for days, and its user may change their name at a terminal
 // meanwhile.
-func (c *Client) mentionRule() (r mention.Rule) {
+func (c *Client) mentionRule() mention.Rule {
 	name := c.DefaultName().Display
-	c.host.View(func(st *fsm.State) { r = mention.NewRule(c.host.View, st, c.who, name) })
+	r := fsm.Query(c.host.View, func(st *fsm.State) mention.Rule { return mention.NewRule(c.host.View, st, c.who, name) })
 	if !c.Person {
 		r.IgnoreOwn()
 	}
@@ -26,7 +25,7 @@ func (c *Client) mentionRule() (r mention.Rule) {
 func (c *Client) mentions(s Selection) (q past.Query) {
 	rule := c.mentionRule()
 	c.host.View(func(st *fsm.State) {
-		if s.After == (id.Event{}) {
+		if s.After.IsZero() {
 			q = rule.UnreadQuery(mention.Unread(st, c.who, s.Read))
 		} else {
 			q = rule.Query(mention.Since(st, c.who, s.After, nil))

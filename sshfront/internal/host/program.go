@@ -57,8 +57,7 @@ func (a *Attachment) nameRefused(n lease.Nick, answer fsm.Answer) *End {
 // takeForProgram asks for the first name of a program, which must not end a terminal. Below
 // purposeLevel the node refuses it if the user has as many sessions as they may have.
 func (h *Host) takeForProgram(ctx context.Context, seat Seat, who id.Identity, n lease.Nick) (fsm.Answer, error) {
-	var level uint64
-	h.View(func(st *fsm.State) { level = st.Level() })
+	level := fsm.QueryLevel(h.View)
 	if level >= purposeLevel {
 		return seat.Take(ctx, n)
 	}

@@ -27,7 +27,7 @@ type Quoter struct {
 // Quote returns what the client may see of the message that a reply in a place answers. It returns zero
 // if of is.
 func (f *Quoter) Quote(place string, of id.Event) (q record.Quote) {
-	if of == (id.Event{}) {
+	if of.IsZero() {
 		return q
 	}
 	var m history.Message

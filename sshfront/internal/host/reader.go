@@ -24,9 +24,8 @@ func (h *Host) PositionOf(st *fsm.State) Position {
 }
 
 // position returns the present position. It takes the state's lock.
-func (h *Host) position() (at Position) {
-	h.View(func(st *fsm.State) { at = h.PositionOf(st) })
-	return at
+func (h *Host) position() Position {
+	return fsm.Query(h.View, func(st *fsm.State) Position { return h.PositionOf(st) })
 }
 
 // Reader gives a session its events. It belongs to the goroutine of its attachment.

@@ -7,7 +7,6 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
-	"moniker/sshfront/internal/past"
 )
 
 // messageOf returns the message whose text an event has.
@@ -114,7 +113,7 @@ func (v *revisions) scan(feed Feed, from, to uint64) bool {
 			case turn.Cleared, turn.Forgotten, turn.RoomDeleted:
 				v.cleared[room.Participant{Place: e.Place, Who: e.Identity}] = e.ID
 			case turn.Expired:
-				if of, end := (room.Participant{Place: e.Place}), past.Next(e.Of); end.After(v.cleared[of]) {
+				if of, end := (room.Participant{Place: e.Place}), e.Of.Next(); end.After(v.cleared[of]) {
 					v.cleared[of] = end
 				}
 			}

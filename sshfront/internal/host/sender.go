@@ -9,6 +9,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/people"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/ops"
 )
 
@@ -25,23 +26,6 @@ type Sender struct {
 	pause  func(context.Context, time.Duration) error // waits in slow mode
 	again  string                                     // the id that the user has chosen; may be empty
 	series *series                                    // nil before Begin
-}
-
-// NewSender logs the client in. If that fails, there is nothing to close. again is an id that the
-// user has chosen for all messages of the command, so that a repeated command sends none of them
-// twice; it may be empty.
-func (c *Client) NewSender(ctx context.Context, again string) (*Sender, error) {
-	user := c.NewCommandSession(false)
-	if err := user.Open(ctx); err != nil {
-		user.End()
-		return nil, err
-	}
-	return user.NewSender(again, func(ctx context.Context, d time.Duration) error {
-		if !pause(ctx, d, nil) {
-			return ErrUnsent
-		}
-		return nil
-	}), nil
 }
 
 // NewSender is Client.NewSender for a session that the caller opens and ends. In a room in slow mode
@@ -72,9 +56,6 @@ func (s *Sender) Behind() error {
 	}
 	return nil
 }
-
-// Close logs the client out.
-func (s *Sender) Close() { s.user.End() }
 
 // Name returns the name that the messages are sent under.
 func (s *Sender) Name() string { return s.user.name.Display }
@@ -122,7 +103,7 @@ func (s *Sender) Send(ctx context.Context, place, text string) (id.Event, error)
 		case a.Code != fsm.TooSoon || a.Refusal == nil:
 			return id.Event{}, Refusal(s.user.Texts().Refused(a))
 		default: // the room is in slow mode
-			if err := s.pause(ctx, time.Duration(a.Refusal.Wait)*time.Microsecond); err != nil {
+			if err := s.pause(ctx, fsmtime.ToDuration(a.Refusal.Wait)); err != nil {
 				return id.Event{}, err
 			}
 		}

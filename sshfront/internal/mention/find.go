@@ -33,7 +33,7 @@ type Place struct {
 }
 
 // Open reports whether the place may have older messages that Extend has not read yet.
-func (p Place) Open() bool { return p.Rest != id.Event{} }
+func (p Place) Open() bool { return !p.Rest.IsZero() }
 
 // Private reports whether the place is a conversation.
 func (p Place) Private() bool {
@@ -80,7 +80,7 @@ func Since(st *fsm.State, who id.Identity, after id.Event, shown func(place stri
 	all := Unread(st, who, shown)
 	for i, p := range all {
 		m, _ := st.Rooms().Member(room.Participant{Place: p.Name, Who: who})
-		all[i] = p.From(st, past.Later(after, m.Since))
+		all[i] = p.From(st, after.Max(m.Since))
 	}
 	return all
 }
@@ -180,7 +180,7 @@ func (r *Rule) Query(places []Place) past.Query {
 func (r *Rule) UnreadQuery(places []Place) past.Query {
 	q := r.Query(places)
 	for _, p := range places {
-		q.CaughtUp = past.Later(q.CaughtUp, p.Read)
+		q.CaughtUp = q.CaughtUp.Max(p.Read)
 	}
 	return q
 }

@@ -46,9 +46,8 @@ func (a Actor) SetRegistration(on bool) (Change, error) {
 }
 
 // HasTeamName reports whether the actor's session is on their name in the team.
-func (a Actor) HasTeamName() (has bool) {
-	a.View(func(st *fsm.State) { has = st.Lease().Row(a.Nick.Key).Team })
-	return has
+func (a Actor) HasTeamName() bool {
+	return fsm.Query(a.View, func(st *fsm.State) bool { return st.Lease().Row(a.Nick.Key).Team })
 }
 
 // Release gives up a name of the actor that no session uses.
@@ -57,8 +56,7 @@ func (a Actor) Release(name string) (Change, error) {
 	if err != nil {
 		return Change{}, err
 	}
-	var n lease.Status
-	a.View(func(st *fsm.State) { n = st.Lease().Name(typed.Key) })
+	n := fsm.Query(a.View, func(st *fsm.State) lease.Status { return st.Lease().Name(typed.Key) })
 	switch {
 	case n.State == lease.Free:
 		return Change{}, refuse(fsm.NoSuchName, "Nobody has the name %s.", typed.Display)
@@ -84,8 +82,7 @@ func (a Actor) Ignore(name string) (Change, error) {
 		Command: fsm.SetIgnored{Who: owned.Owner, On: true}.By,
 		Note:    a.note("You ignore %s, under any name. /unignore %s ends it.", owned.Display, owned.Display),
 	}
-	limit := 0
-	a.View(func(st *fsm.State) { limit = int(st.Settings().Get(setting.LimitIgnored)) })
+	limit := int(fsm.QuerySetting(a.View, setting.LimitIgnored))
 	switch own := a.Profile(); {
 	case owned.Owner == a.Who:
 		return Change{}, refuse(fsm.BadValue, "%s is you.", owned.Display)

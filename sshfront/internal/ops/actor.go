@@ -106,7 +106,6 @@ func (a Actor) note(format string, args ...any) func() string {
 func (a Actor) past() past.Reader { return past.Reader{View: a.View, Archive: a.Archive, Who: a.Who} }
 
 // Profile returns the actor's preferences, and whom they ignore.
-func (a Actor) Profile() (own profile.Row) {
-	a.View(func(st *fsm.State) { own = st.Profiles().Of(a.Who) })
-	return own
+func (a Actor) Profile() profile.Row {
+	return fsm.Query(a.View, func(st *fsm.State) profile.Row { return st.Profiles().Of(a.Who) })
 }

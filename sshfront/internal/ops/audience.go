@@ -11,7 +11,6 @@ import (
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
 	"moniker/sshfront/internal/past"
-	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
 )
 
@@ -31,10 +30,10 @@ type Target struct {
 }
 
 // Picked reports whether the user has picked a message.
-func (t Target) Picked() bool { return t.Pick != id.Event{} }
+func (t Target) Picked() bool { return !t.Pick.IsZero() }
 
 // missed reports whether an event came after the line was begun.
-func (t Target) missed(e id.Event) bool { return t.Shown != id.Event{} && e.After(t.Shown) }
+func (t Target) missed(e id.Event) bool { return !t.Shown.IsZero() && e.After(t.Shown) }
 
 // Screen is what a terminal knows about the line that it runs.
 type Screen struct {
@@ -71,7 +70,7 @@ func PrivateRoom(st *fsm.State, place string, who id.Identity) id.Event {
 // checkStillPrivate refuses text for a room that was private when its writer began it.
 func (a Actor) checkStillPrivate() (err error) {
 	was := a.Target.PrivateRoom
-	if was == (id.Event{}) {
+	if was.IsZero() {
 		return nil
 	}
 	a.View(func(st *fsm.State) {
@@ -85,15 +84,14 @@ func (a Actor) checkStillPrivate() (err error) {
 // checkSameOwner returns a question if a person at a terminal may mean an earlier owner of a name. act tells the questions apart.
 func (a Actor) checkSameOwner(act string, now lease.Status) error {
 	question := act + now.Token.String()
-	if !a.mustAsk(question) || a.Target.Shown == (id.Event{}) {
+	if !a.mustAsk(question) || a.Target.Shown.IsZero() {
 		return nil
 	}
-	inDoubt := false
-	a.View(func(st *fsm.State) { inDoubt = a.mayMeanEarlierOwner(st, now) })
+	inDoubt := fsm.Query(a.View, func(st *fsm.State) bool { return a.mayMeanEarlierOwner(st, now) })
 	if !inDoubt {
 		return nil
 	}
-	r := doubt("The name %s has a new owner, with the key %s. If you mean that user, enter the line again.", now.Display, texts.Short(now.Owner))
+	r := doubt("The name %s has a new owner, with the key %s. If you mean that user, enter the line again.", now.Display, id.Short(now.Owner))
 	r.Question = question
 	return r
 }
@@ -169,7 +167,7 @@ func (a Actor) lastPrivateMessage() (writer User, found bool) {
 	if !a.Person {
 		seen = a.Wrote.At
 	}
-	if seen != (id.Event{}) {
+	if !seen.IsZero() {
 		writer = User{a.Wrote.From, a.Wrote.Nick}
 		if seen != a.Wrote.At {
 			row, _ := a.find(seen)
@@ -180,8 +178,8 @@ func (a Actor) lastPrivateMessage() (writer User, found bool) {
 		}
 	}
 	q := past.Query{Conversations: true, Match: func(r *archival.Row) bool { return r.From != a.Who }}
-	if a.Target.Shown != (id.Event{}) {
-		q.Before = past.Next(a.Target.Shown)
+	if !a.Target.Shown.IsZero() {
+		q.Before = a.Target.Shown.Next()
 	}
 	row, found := a.past().First(q)
 	return User{row.From, row.Nick}, found
@@ -259,11 +257,11 @@ func (a Actor) rivalOf(c Choice, chosen id.Event) (archival.Row, bool) {
 	lowest := a.Target.Other
 	if c.Author == a.Who {
 		lowest = a.Target.Own
-		if a.Person && (a.Target.missed(a.Sent) || lowest == id.Event{}) { // the line was typed ahead
+		if a.Person && (a.Target.missed(a.Sent) || lowest.IsZero()) { // the line was typed ahead
 			lowest = a.Sent
 		}
 	}
-	if lowest == (id.Event{}) || lowest == chosen {
+	if lowest.IsZero() || lowest == chosen {
 		return archival.Row{}, false
 	}
 	counts := a.counts(c)
@@ -274,7 +272,7 @@ func (a Actor) rivalOf(c Choice, chosen id.Event) (archival.Row, bool) {
 		return row, isRival(&row)
 	case !kept || isRival(&row):
 		return row, true
-	case chosen == id.Event{}, c.N == 1 && !row.Deleted() && counts(&row.Message): // the lowest one is here, and fits
+	case chosen.IsZero(), c.N == 1 && !row.Deleted() && counts(&row.Message): // the lowest one is here, and fits
 		return row, false
 	}
 	onScreen := func(r *archival.Row) bool {
@@ -309,7 +307,6 @@ func (a Actor) nthLast(c Choice) (history.Message, error) {
 }
 
 // recentMessages returns the messages of the actor's place that can still be changed, oldest first.
-func (a Actor) recentMessages() (said []history.Message) {
-	a.View(func(st *fsm.State) { said = st.History().Last(a.Place, fsm.AmendBack) })
-	return said
+func (a Actor) recentMessages() []history.Message {
+	return fsm.Query(a.View, func(st *fsm.State) []history.Message { return st.History().Last(a.Place, fsm.AmendBack) })
 }

@@ -30,8 +30,8 @@ func (a Actor) OpenCode(text string) (keycode.Code, bool) {
 }
 
 // codesMayBeOpen reports whether any user has a code of /key add, or the node cannot know.
-func (a Actor) codesMayBeOpen() (open bool) {
-	a.View(func(st *fsm.State) { open = st.Keys().Codes() > 0 })
+func (a Actor) codesMayBeOpen() bool {
+	open := fsm.Query(a.View, func(st *fsm.State) bool { return st.Keys().Codes() > 0 })
 	return open || a.Stale
 }
 

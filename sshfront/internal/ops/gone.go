@@ -3,13 +3,13 @@ package ops
 import (
 	"cmp"
 	"strings"
-	"time"
 
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/lookup"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/nick"
@@ -81,14 +81,13 @@ func (a Actor) sharedRoom(st *fsm.State, other id.Identity) (shares bool, writab
 // DayAndClock formats a time that may be days ago.
 func (a Actor) DayAndClock(w id.Wall) string {
 	if a.Clock == nil {
-		return time.UnixMicro(int64(w)).UTC().Format("2006-01-02 15:04 UTC")
+		return fsmtime.ToTime(w).UTC().Format("2006-01-02 15:04 UTC")
 	}
 	return a.Clock(w)
 }
 
 // refuseGone refuses a message to a user who has lost their name. otherwise is the reason if UserGone has none.
 func (a Actor) refuseGone(was User, otherwise *lang.Phrase) error {
-	var why *lang.Phrase
-	a.View(func(st *fsm.State) { why = a.UserGone(st, was) })
+	why := fsm.Query(a.View, func(st *fsm.State) *lang.Phrase { return a.UserGone(st, was) })
 	return &Refusal{Code: fsm.NoSuchName, Phrase: cmp.Or(why, otherwise)}
 }

@@ -73,7 +73,7 @@ func (a Actor) sayInRoom(m Message) Change {
 	post.Room = a.Place
 	return Change{Command: post.By, Note: func() string {
 		said := history.Message{Text: m.Text, Verbatim: post.Form&fsm.Verbatim != 0}
-		if m.ReplyTo != (id.Event{}) {
+		if !m.ReplyTo.IsZero() {
 			said.Answers = a.recentMessage(m.ReplyTo).From
 		}
 		return strings.TrimSpace(a.hereNote(word, m.Text) + "\n" + a.mentionNotes(said, history.Message{}))
@@ -120,8 +120,7 @@ func (a Actor) DeleteRecent(of id.Event) Change {
 
 // Delete deletes a message of any age and place, which the caller has read.
 func (a Actor) Delete(m past.Said) Change {
-	archived := false
-	a.View(func(st *fsm.State) { archived = st.HasArchive() })
+	archived := fsm.Query(a.View, (*fsm.State).HasArchive)
 	if !archived {
 		return a.In(m.Place).DeleteRecent(m.ID)
 	}

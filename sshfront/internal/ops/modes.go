@@ -17,8 +17,7 @@ import (
 func (a Actor) SetTopic(text string) (Change, error) {
 	text = words.OneLine(text)
 	change := Change{Command: fsm.SetTopic{Room: a.Place, Text: text}.By, Obstacle: a.CheckOperator()}
-	limit := 0
-	a.View(func(st *fsm.State) { limit = int(st.Settings().Get(setting.LimitTopic)) })
+	limit := int(fsm.QuerySetting(a.View, setting.LimitTopic))
 	n := utf8.RuneCountInString(text)
 	switch tooLong := (&Refusal{Code: fsm.TooLong, Phrase: texts.TooLong(lang.New("A topic"), n, limit)}); {
 	case len(text) > room.MaxTopic: // no command can carry it
@@ -48,8 +47,7 @@ func (a Actor) SetPrivate(on bool) (Change, error) {
 // SetRegistered limits the actor's room to registered users, or ends that.
 func (a Actor) SetRegistered(on bool) (Change, error) {
 	change := Change{Command: fsm.SetRegistered{Room: a.Place, On: on}.By, Obstacle: a.CheckOperator()}
-	is := false
-	a.View(func(st *fsm.State) { is = st.Rooms().Registered(a.Place) })
+	is := fsm.Query(a.View, func(st *fsm.State) bool { return st.Rooms().Registered(a.Place) })
 	switch {
 	case on && is:
 		change.Needless = lang.New("%s is already limited to registered users.", a.Place)

@@ -139,7 +139,7 @@ func NameOf(st *fsm.State, who id.Identity, lastKnown string) (lease.Status, boo
 func ToldApart(st *fsm.State, who id.Identity, name string) string {
 	n, err := parseName(name)
 	if now := st.Lease().Name(n.Key); err == nil && now.State != lease.Free && now.Owner != who {
-		return name + " (" + texts.Short(who) + ")"
+		return name + " (" + id.Short(who) + ")"
 	}
 	return name
 }

@@ -74,9 +74,8 @@ func (a Actor) mentionNotes(m, before history.Message) string {
 
 // presentHere returns a function that reports whether a name belongs to a member of the actor's room.
 func (a Actor) presentHere() func(name string) bool {
-	return func(name string) (is bool) {
-		a.View(func(st *fsm.State) { is = mention.Present(st, a.Place, name) })
-		return is
+	return func(name string) bool {
+		return fsm.Query(a.View, func(st *fsm.State) bool { return mention.Present(st, a.Place, name) })
 	}
 }
 
@@ -190,7 +189,7 @@ func (a Actor) missing(st *fsm.State, place string, r reader) (note string, said
 // repeats reports whether the user has written another message of said that is meant for a
 // reader. edited is the message that the note is about. If it is zero, that is the user's last one.
 func (a Actor) repeats(said []history.Message, edited id.Event, meant func(*history.Message) bool) bool {
-	skipsLast := edited == id.Event{}
+	skipsLast := edited.IsZero()
 	for i := len(said) - 1; i >= 0; i-- {
 		if m := &said[i]; m.From == a.Who && m.ID != edited && meant(m) {
 			if !skipsLast {

@@ -105,8 +105,7 @@ func (a Actor) CheckInRoom() error {
 
 // CheckOperator refuses an actor who is no operator of their room.
 func (a Actor) CheckOperator() error {
-	operator := false
-	a.View(func(st *fsm.State) { operator = st.Runs(a.Place, a.Who) })
+	operator := fsm.Query(a.View, func(st *fsm.State) bool { return st.Runs(a.Place, a.Who) })
 	if err := a.CheckInRoom(); err != nil || operator {
 		return err
 	}
@@ -141,9 +140,8 @@ func Inside(st *fsm.State, room string, who id.Identity) bool {
 
 // IsIn reports whether the user is in a room. A room on the user's screen may be one from
 // which the user was removed.
-func (a Actor) IsIn(name string) (in bool) {
-	a.View(func(st *fsm.State) { in = st.Rooms().In(name, a.Who) })
-	return in
+func (a Actor) IsIn(name string) bool {
+	return fsm.Query(a.View, func(st *fsm.State) bool { return st.Rooms().In(name, a.Who) })
 }
 
 // Joined returns the event by which a user joined a room. It is zero if they are not in it.

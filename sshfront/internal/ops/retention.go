@@ -56,8 +56,7 @@ func (a Actor) countIn(until id.Wall, name string) (n int, exact bool) {
 
 // countOfOthers counts the messages of ErasedWith.
 func (a Actor) countOfOthers(all []id.Identity) (n int, exact bool) {
-	var queries []archival.Query
-	a.View(func(st *fsm.State) { queries = ErasedWith(st, all) })
+	queries := fsm.Query(a.View, func(st *fsm.State) []archival.Query { return ErasedWith(st, all) })
 	for _, q := range queries {
 		more, exact := a.past().Count(q)
 		n += more

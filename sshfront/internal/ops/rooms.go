@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"moniker/fsm"
-	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/setting"
 	"moniker/sshfront/internal/texts"
@@ -228,7 +227,7 @@ func (a Actor) newRoomNote(name string) func() string {
 		a.View(func(st *fsm.State) {
 			r, _ := st.Rooms().Room(name)
 			m, in := st.Rooms().Member(room.Participant{Place: name, Who: a.Who})
-			made = in && (r.Made == m.Since || (r.Made == id.Event{} && !existed && st.Rooms().Runs(m.Participant))) // Made needs level 3
+			made = in && (r.Made == m.Since || (r.Made.IsZero() && !existed && st.Rooms().Runs(m.Participant))) // Made needs level 3
 		})
 		if !made || was || name == room.Lobby {
 			return ""

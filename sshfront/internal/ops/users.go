@@ -163,8 +163,7 @@ func (a Actor) findBanned(kind ban.Kind, typed string, bans func(*fsm.State, str
 
 // membersByKey returns the members of the user's room whose identity, or whose key in /whois, begins with prefix.
 func (a Actor) membersByKey(prefix string) []User {
-	var members []id.Identity
-	a.View(func(st *fsm.State) { members = st.Rooms().Crowd(a.Place) })
+	members := fsm.Query(a.View, func(st *fsm.State) []id.Identity { return st.Rooms().Crowd(a.Place) })
 	var found []id.Identity
 	ViewInParts(a.View, members, func(st *fsm.State, some []id.Identity) {
 		for _, who := range some {
@@ -212,8 +211,7 @@ func (a Actor) withLastNames(all []id.Identity, match func(last string) bool) (f
 // formerNote says that a name does not mean the members who had it before, and how to name them.
 // It is empty if there are none, or if the owner of the name is a member.
 func (a Actor) formerNote(who User) string {
-	in := false
-	a.View(func(st *fsm.State) { in = st.Rooms().In(a.Place, who.ID) })
+	in := fsm.Query(a.View, func(st *fsm.State) bool { return st.Rooms().In(a.Place, who.ID) })
 	if in {
 		return ""
 	}
@@ -226,7 +224,7 @@ func (a Actor) formerNote(who User) string {
 
 func keysOf(all []User) (keys []string) {
 	for _, u := range all {
-		keys = append(keys, texts.Short(u.ID))
+		keys = append(keys, id.Short(u.ID))
 	}
 	return keys
 }

@@ -101,11 +101,11 @@ type Cursor struct {
 
 // Open returns a cursor over the messages of a query. Without q.Before, it has those that have been said so far.
 func (r Reader) Open(q Query) *Cursor {
-	if q.Forward && q.Before == (id.Event{}) {
-		r.View(func(st *fsm.State) { q.Before = Next(archival.End(st.Applied())) })
+	if q.Forward && q.Before.IsZero() {
+		r.View(func(st *fsm.State) { q.Before = archival.End(st.Applied()).Next() })
 	}
 	c := &Cursor{read: r.read, who: r.Who, rest: q, gaps: &gapFilter{reader: r}}
-	c.done = q.Before != id.Event{} && !q.Before.After(Next(q.After))
+	c.done = !q.Before.IsZero() && !q.Before.After(q.After.Next())
 	c.reached = c.edge()
 	return c
 }
@@ -225,23 +225,23 @@ func (c *Cursor) take(p *page, got *batch) {
 func (c *Cursor) advance(p page) {
 	c.rest = c.rest.From(p.Next)
 	c.time = p.Reach
-	c.done = p.Next == id.Event{}
+	c.done = p.Next.IsZero()
 	c.skipped = c.skipped || missingOf(p.err, nil).Unavailable != nil
 	switch {
 	case c.skipped:
 	case !c.done:
 		c.reached = p.Next
 	case c.rest.Forward:
-		c.reached = archival.Previous(c.rest.Before)
+		c.reached = c.rest.Before.Previous()
 	default:
-		c.reached = Next(c.rest.After)
+		c.reached = c.rest.After.Next()
 	}
 }
 
 // endBeforeGap ends a forward page, which begins after an event, where lost messages begin. It reports whether it did.
 func (p *page) endBeforeGap(after id.Event) (ended bool) {
 	for _, f := range p.Floors {
-		if f.After.After(after) && (p.Next == id.Event{} || !f.After.After(p.Next)) {
+		if f.After.After(after) && (p.Next.IsZero() || !f.After.After(p.Next)) {
 			p.Rows = slices.DeleteFunc(p.Rows, func(row archival.Row) bool { return row.ID.After(f.After) })
 			p.Next, ended = f.After, true
 		}

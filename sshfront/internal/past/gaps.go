@@ -50,7 +50,7 @@ func (f *gapFilter) passed(rest Query, done bool, floors []archival.Floor) (gaps
 	}
 	if slices.ContainsFunc(gaps, Gap.Lost) && rest.Until != 0 {
 		later := f.nearest(rest, Query{Since: rest.Until, Forward: true})
-		gaps = slices.DeleteFunc(gaps, func(g Gap) bool { return later != id.Event{} && !later.After(g.After) })
+		gaps = slices.DeleteFunc(gaps, func(g Gap) bool { return !later.IsZero() && !later.After(g.After) })
 	}
 	return gaps
 }
@@ -82,7 +82,7 @@ func (f *gapFilter) nearest(places, period Query) id.Event {
 // is none.
 func (r Reader) FirstAfter(g Gap) history.Message {
 	if g.Place == "" && !g.Lost() {
-		oldest, _ := r.begins(archival.Previous(g.Through), 0)
+		oldest, _ := r.begins(g.Through.Previous(), 0)
 		return oldest
 	}
 	r.Ignored = true
@@ -98,11 +98,11 @@ func (r Reader) begins(after id.Event, since id.Wall) (oldest history.Message, g
 		oldest, cut = st.HistoryBegins()
 		archived = r.Archive != nil && st.HasArchive()
 	})
-	if oldest.ID != (id.Event{}) && (!oldest.ID.After(after) || oldest.Wall <= since) {
+	if !oldest.ID.IsZero() && (!oldest.ID.After(after) || oldest.Wall <= since) {
 		return history.Message{}, nil
 	}
 	if cut {
-		gaps = []Gap{{Through: archival.Previous(oldest.ID)}}
+		gaps = []Gap{{Through: oldest.ID.Previous()}}
 	}
 	if archived {
 		ctx, cancel := context.WithTimeout(context.Background(), maxWait)
@@ -111,7 +111,7 @@ func (r Reader) begins(after id.Event, since id.Wall) (oldest history.Message, g
 		p, _ := r.Archive.Select(ctx, q) // the readers of places report a failure
 		gaps = p.Floors
 		for _, f := range p.Floors {
-			q.After = Later(q.After, f.Through)
+			q.After = q.After.Max(f.Through)
 		}
 		if len(p.Rows) > 0 && !p.Rows[0].ID.After(q.After) {
 			p, _ = r.Archive.Select(ctx, q) // a lost range has older messages before it

@@ -58,11 +58,11 @@ func queryOf(refs []Ref) (q Query) {
 			continue
 		}
 		if !slices.ContainsFunc(q.Places, func(s archival.Span) bool { return s.Place == ref.Place }) {
-			q.Places = append(q.Places, archival.Span{Place: ref.Place, After: archival.Previous(ref.ID)})
+			q.Places = append(q.Places, archival.Span{Place: ref.Place, After: ref.ID.Previous()})
 		}
 		q.Everywhere = q.Everywhere || ref.Place == ""
 		q.ids = append(q.ids, ref.ID)
-		q.After, q.Before = archival.Previous(q.ids[0]), Next(ref.ID)
+		q.After, q.Before = q.ids[0].Previous(), ref.ID.Next()
 	}
 	q.ids = slices.Compact(q.ids)
 	return q

@@ -62,7 +62,7 @@ func (r Reader) look(q archival.Query) *kept {
 		r.View(func(st *fsm.State) {
 			for _, s := range some {
 				if readable, may := st.Readable(r.Who, s.Place); may {
-					k.add(st, archival.Span{Place: s.Place, After: Later(s.After, readable.After)})
+					k.add(st, archival.Span{Place: s.Place, After: s.After.Max(readable.After)})
 				}
 			}
 		})
@@ -73,24 +73,16 @@ func (r Reader) look(q archival.Query) *kept {
 	return k
 }
 
-// Later returns the later of two events.
-func Later(a, b id.Event) id.Event {
-	if a.After(b) {
-		return a
-	}
-	return b
-}
-
 // Lacks returns before which event the state may lack messages of a place that came after another event, or zero
 // if it has them all. It drops the oldest messages of a place first, so it has all that are newer than one which
 // it has.
 func Lacks(st *fsm.State, place string, after id.Event) (before id.Event) {
 	if all := st.History().Last(place, math.MaxInt); len(all) == 0 {
-		before = Next(archival.End(st.Applied()))
+		before = archival.End(st.Applied()).Next()
 	} else {
 		before = all[0].ID
 	}
-	if !before.After(Next(after)) {
+	if !before.After(after.Next()) {
 		return id.Event{}
 	}
 	return before
@@ -101,15 +93,15 @@ func (k *kept) add(st *fsm.State, s archival.Span) {
 	if _, _, private := room.Partners(s.Place); !private || k.query.Partner == "" {
 		k.query.Spans = append(k.query.Spans, s)
 	}
-	after := Later(s.After, k.query.After)
+	after := s.After.Max(k.query.After)
 	switch before := Lacks(st, s.Place, after); {
-	case before == id.Event{}:
+	case before.IsZero():
 	case before.Index > st.Applied():
 		k.lacks(st, after)
 	default:
-		k.wholeFrom = Later(k.wholeFrom, before)
+		k.wholeFrom = k.wholeFrom.Max(before)
 		if st.HistoryCut(s.Place, after) {
-			k.floors = append(k.floors, archival.Floor{Place: s.Place, Through: archival.Previous(before)})
+			k.floors = append(k.floors, archival.Floor{Place: s.Place, Through: before.Previous()})
 		}
 	}
 	k.addLog(archival.Log{Place: s.Place, Messages: st.History().After(s.Place, after)})
@@ -121,7 +113,7 @@ func (k *kept) addLog(l archival.Log) {
 		n, _ := slices.BinarySearchFunc(l.Messages, at, func(m history.Message, at id.Event) int { return m.ID.Compare(at) })
 		return n
 	}
-	l.Messages = l.Messages[before(Next(k.query.After)):]
+	l.Messages = l.Messages[before(k.query.After.Next()):]
 	l.Messages = l.Messages[:before(cmp.Or(k.query.Before, never()))]
 	if len(l.Messages) > 0 {
 		k.logs = append(k.logs, l)
@@ -131,8 +123,8 @@ func (k *kept) addLog(l archival.Log) {
 // lacks records that the state has no message of a place which may have had some after an event.
 func (k *kept) lacks(st *fsm.State, after id.Event) {
 	k.wholeFrom = never()
-	if oldest, full := st.HistoryBegins(); full && oldest.ID.After(Next(after)) {
-		if floor := (archival.Floor{Through: archival.Previous(oldest.ID)}); !slices.Contains(k.floors, floor) {
+	if oldest, full := st.HistoryBegins(); full && oldest.ID.After(after.Next()) {
+		if floor := (archival.Floor{Through: oldest.ID.Previous()}); !slices.Contains(k.floors, floor) {
 			k.floors = append(k.floors, floor)
 		}
 	}
@@ -140,7 +132,7 @@ func (k *kept) lacks(st *fsm.State, after id.Event) {
 
 // mayBeWhole reports whether a scan can give a page that needs no archive.
 func (k *kept) mayBeWhole() bool {
-	return k.wholeFrom == id.Event{} || (!k.query.Forward && k.wholeFrom != never())
+	return k.wholeFrom.IsZero() || (!k.query.Forward && k.wholeFrom != never())
 }
 
 // costly reports whether a search is better left to the archive, which has an index and limits the searches that run at once.

@@ -10,7 +10,6 @@ package past
 
 import (
 	"context"
-	"math"
 	"slices"
 	"time"
 
@@ -104,8 +103,7 @@ func (r Reader) Count(q archival.Query) (n int, exact bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), maxTime)
 	defer cancel()
 	q.For = r.Who
-	archived := false
-	r.View(func(st *fsm.State) { archived = r.Archive != nil && st.HasArchive() })
+	archived := fsm.Query(r.View, func(st *fsm.State) bool { return r.Archive != nil && st.HasArchive() })
 	n, err := q.Count(func(q archival.Query) (archival.Page, error) {
 		if !archived {
 			return archival.Page{}, archival.ErrNone
@@ -113,19 +111,10 @@ func (r Reader) Count(q archival.Query) (n int, exact bool) {
 			return archival.Page{}, err
 		}
 		return r.Archive.Select(ctx, q)
-	}, func() (kept []archival.Log) {
-		r.View(func(st *fsm.State) { kept = st.Logs() })
-		return kept
+	}, func() []archival.Log {
+		return fsm.Query(r.View, func(st *fsm.State) []archival.Log { return st.Logs() })
 	})
 	return n, err == nil
-}
-
-// Next returns the position just after an event. As a query's Before, it takes that event in.
-func Next(e id.Event) id.Event {
-	if e.Sub == math.MaxUint32 {
-		return id.Event{Index: e.Index + 1}
-	}
-	return id.Event{Index: e.Index, Sub: e.Sub + 1}
 }
 
 // Messages returns the messages of rows.

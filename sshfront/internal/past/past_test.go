@@ -108,7 +108,7 @@ func TestStateAnswersIfTheArchiveDoesNot(t *testing.T) {
 	for why, unavailable := range map[error]bool{archival.ErrNone: false, archival.ErrIncomplete: true, context.DeadlineExceeded: true} {
 		k.log.Archive.Fail(why)
 		rows, m := k.reader().Open(past.Query{Everywhere: true}).Next(past.Budget{Rows: 99})
-		gaps := []past.Gap{{Place: "#ops", Through: archival.Previous(k.said[20])}}
+		gaps := []past.Gap{{Place: "#ops", Through: k.said[20].Previous()}}
 		if len(rows) != 20 || errors.Is(m.Unavailable, why) != unavailable || m.NoArchive == unavailable || !slices.Equal(m.Gaps, gaps) {
 			t.Errorf("%v: %d rows, %+v", why, len(rows), m)
 		}

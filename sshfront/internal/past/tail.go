@@ -56,7 +56,7 @@ func (t *Tail) findStart() {
 	}
 	t.seek -= len(rows)
 	if t.seek == 0 {
-		t.query.After = archival.Previous(rows[len(rows)-1].ID)
+		t.query.After = rows[len(rows)-1].ID.Previous()
 	}
 	if t.seek == 0 || t.cursor.Done() {
 		t.seek = 0

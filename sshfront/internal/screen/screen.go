@@ -22,6 +22,7 @@ import (
 
 	"moniker/fsm/id"
 	"moniker/fsm/profile"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/line"
 	"moniker/sshfront/render"
 )
@@ -133,7 +134,7 @@ func (s *Screen) Refused() bool { return s.refused }
 // System shows a message of the server with a clock, unless it is "".
 func (s *Screen) System(text string, trouble bool) {
 	if text != "" {
-		s.SystemAt(id.Wall(s.shared.now().UnixMicro()), text, trouble)
+		s.SystemAt(fsmtime.FromTime(s.shared.now()), text, trouble)
 	}
 }
 
@@ -267,7 +268,7 @@ func (s *Screen) Abandon(trailer []byte) {
 // stamp returns the clock before a line. The first line of another day than that of the line
 // before is shown below a marker with the date.
 func (s *Screen) stamp(at id.Wall) string {
-	t := time.UnixMicro(int64(at))
+	t := fsmtime.ToTime(at)
 	text, day := s.shared.drawn.Stamp(&s.style, t)
 	if day != s.day {
 		s.day = day
@@ -281,7 +282,7 @@ func (s *Screen) today() { s.day = s.style.Day(s.shared.now()) }
 
 // Clock returns a time for use in a sentence.
 func (s *Screen) Clock(at id.Wall) string {
-	return s.style.Clock(time.UnixMicro(int64(at)), s.shared.now())
+	return s.style.Clock(fsmtime.ToTime(at), s.shared.now())
 }
 
 // Now returns the time in the user's time zone.

@@ -26,7 +26,7 @@ func (f Finder) Find(queries []Query, before id.Event, limit int) (page Page) {
 		ask := f.asking(q)
 		ask.Before = before
 		if page.More() {
-			ask.After = archival.Previous(page.Next)
+			ask.After = page.Next.Previous()
 		}
 		cursor := f.Open(ask)
 		found, missing := cursor.Next(past.Budget{Rows: limit + 1, Bytes: PageBytes})
@@ -116,7 +116,7 @@ func (f Finder) ReadFirst(q Query, hits []past.Ref) (all []past.Said, done int, 
 		return slices.BinarySearchFunc(hits, at, func(h past.Ref, at id.Event) int { return h.ID.Compare(at) })
 	}
 	ask := f.asking(q)
-	ask.After, ask.Before = archival.Previous(hits[0].ID), past.Next(hits[len(hits)-1].ID)
+	ask.After, ask.Before = hits[0].ID.Previous(), hits[len(hits)-1].ID.Next()
 	ask.Forward = true
 	ask.Filter = func(row *archival.Row) bool {
 		_, is := find(row.ID)
@@ -126,7 +126,7 @@ func (f Finder) ReadFirst(q Query, hits []past.Ref) (all []past.Said, done int, 
 	rows, missing := cursor.Next(past.Budget{Rows: len(hits), Bytes: pageBytes, Pages: 1})
 	done = len(hits)
 	if !cursor.Done() {
-		done, _ = find(past.Next(cursor.Position()))
+		done, _ = find(cursor.Position().Next())
 	}
 	return past.SaidOf(rows), done, past.Missing{Unavailable: missing.Unavailable}
 }
@@ -140,7 +140,7 @@ func (f Finder) Around(at id.Event, n int) (all []past.Said, missing past.Missin
 	}
 	place := past.In(hit[0].Place)
 	earlier, before := f.Open(past.Query{Places: place, Before: at, Match: past.Undeleted}).Next(past.Budget{Rows: n})
-	later, after := f.Open(past.Query{Places: place, After: archival.Previous(at), Match: past.Undeleted, Forward: true}).Next(past.Budget{Rows: n + 1})
+	later, after := f.Open(past.Query{Places: place, After: at.Previous(), Match: past.Undeleted, Forward: true}).Next(past.Budget{Rows: n + 1})
 	if len(later) == 0 || later[0].ID != at { // it has just gone
 		return nil, past.Missing{Unavailable: after.Unavailable}
 	}

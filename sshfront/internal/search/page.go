@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"moniker/fsm/id"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/when"
@@ -33,7 +34,7 @@ type Page struct {
 
 // More reports whether there is a next page. That page may have no hits, because the work of a page is
 // bounded.
-func (p Page) More() bool { return p.Next != id.Event{} }
+func (p Page) More() bool { return !p.Next.IsZero() }
 
 // Reader is the user for whom a page is described.
 type Reader struct {
@@ -58,7 +59,7 @@ func (r Reader) names(places []string) string {
 // Searched returns a sentence about how far back a page of a query has looked, or "" if there was nothing to search.
 func (r Reader) Searched(q Query, p Page) string {
 	reach := r.Clock(p.Reach)
-	if at := time.UnixMicro(int64(p.Reach)).In(r.Now.Location()); at.Before(r.Now.AddDate(0, -6, 0)) {
+	if at := fsmtime.ToTime(p.Reach).In(r.Now.Location()); at.Before(r.Now.AddDate(0, -6, 0)) {
 		reach = at.Format(time.DateOnly)
 	}
 	switch {

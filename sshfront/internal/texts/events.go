@@ -90,9 +90,8 @@ func (u User) retained(e *turn.Event) string {
 
 // isIn reports whether the user is in a room. It is true for "", which is the whole cluster.
 // Decisions about the user in another room are shown when they join it.
-func (u User) isIn(place string) (in bool) {
-	u.View(func(st *fsm.State) { in = place == "" || st.Rooms().In(place, u.Who) })
-	return in
+func (u User) isIn(place string) bool {
+	return fsm.Query(u.View, func(st *fsm.State) bool { return place == "" || st.Rooms().In(place, u.Who) })
 }
 
 // details says by whom, for how long and why something was done. The reason is left out if
@@ -148,7 +147,7 @@ func (u User) KeyNotice(e *turn.Event, session id.Session) string {
 	if e.Identity != u.Who || e.Session == session || (e.Kind == turn.KeyRemoved && e.Key == string(u.Key)) {
 		return ""
 	}
-	key := Short(id.Fingerprint(e.Key))
+	key := id.Short(id.Fingerprint(e.Key))
 	switch byOperator := e.Why == turn.ByOperator; {
 	case e.Kind == turn.KeyRemoved && byOperator:
 		return u.Lang.Text("An operator has removed %s from your keys.", key)

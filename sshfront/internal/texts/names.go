@@ -124,8 +124,8 @@ func (u User) tooManyNames(r *fsm.Refusal) string {
 
 // SessionEnded says why the cluster has ended the session.
 func (u User) SessionEnded(w turn.Why) string {
-	mine, name := false, u.Name.Display
-	u.View(func(st *fsm.State) { mine = st.Lease().Name(u.Name.Key).Owner == u.Who })
+	name := u.Name.Display
+	mine := fsm.Query(u.View, func(st *fsm.State) bool { return st.Lease().Name(u.Name.Key).Owner == u.Who })
 	switch {
 	case w == turn.KeyGone:
 		return u.Lang.Text("Your key was removed. This session has ended.")

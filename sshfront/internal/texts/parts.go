@@ -12,6 +12,7 @@ import (
 	"moniker/fsm/ban"
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
@@ -54,7 +55,7 @@ func TimeLeft(l lang.Lang, b ban.Ban, now id.Time) string {
 	if b.Until == 0 {
 		return l.Text("for good")
 	}
-	return lang.Span(render.Left(Duration(b.Until.Sub(now)))).In(l)
+	return lang.Span(render.Left(fsmtime.ToDuration(b.Until.Sub(now)))).In(l)
 }
 
 // MotdIn returns the message of the day as users see it. by is empty if it was set through a
@@ -75,8 +76,7 @@ func InvitedIn(l lang.Lang, by, place string) string {
 
 // OffDisksIn says when erased text has left the disks, and what keeps it.
 func OffDisksIn(l lang.Lang, view func(func(*fsm.State))) string {
-	var within id.Duration
-	view(func(st *fsm.State) { within = st.Settings().Span(setting.EraseWithin) })
+	within := fsm.Query(view, func(st *fsm.State) id.Duration { return st.Settings().Span(setting.EraseWithin) })
 	return l.Text("What is erased leaves the disks of this server within %s. Backups that were made before keep it.", Exact(within))
 }
 

@@ -153,8 +153,7 @@ func (u User) banned(b ban.Ban) string {
 	if id.Identity(b.ID.Subject) == u.Who {
 		return u.Lang.Text("You are banned from %s%s.", place, because)
 	}
-	runs := false
-	u.View(func(st *fsm.State) { runs = st.Runs(b.ID.Place, u.Who) })
+	runs := fsm.Query(u.View, func(st *fsm.State) bool { return st.Runs(b.ID.Place, u.Who) })
 	if runs {
 		return u.Lang.Text("%s is banned from %s%s. /unban %s first.", b.Nick, place, because, b.Nick)
 	}

@@ -15,6 +15,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/lang"
 	"moniker/sshfront/render"
 )
@@ -38,27 +39,20 @@ type User struct {
 
 func (u User) clock(at id.Wall) string {
 	if u.Clock == nil {
-		return time.UnixMicro(int64(at)).UTC().Format(time.DateTime) + " UTC"
+		return fsmtime.ToTime(at).UTC().Format(time.DateTime) + " UTC"
 	}
 	return u.Clock(at)
 }
 
-func (u User) clusterTime() (now id.Time) {
-	u.View(func(st *fsm.State) { now = st.Time() })
-	return now
+func (u User) clusterTime() id.Time {
+	return fsm.Query(u.View, (*fsm.State).Time)
 }
 
 // Left returns how much longer something lasts, rounded up.
-func Left(d id.Duration) string { return render.Left(time.Duration(d) * time.Microsecond) }
+func Left(d id.Duration) string { return render.Left(fsmtime.ToDuration(d)) }
 
 // Count returns a number with separators between its thousands.
 func Count(n int) string { return render.Thousands(int64(n)) }
-
-// Short returns the part of a fingerprint by which users tell keys apart.
-func Short[S ~string](key S) string {
-	const prefix, digits = "SHA256:", 8
-	return string(key[:min(len(key), len(prefix)+digits)])
-}
 
 // Terminals returns those of some sessions that are not known to be of programs.
 func Terminals(st *fsm.State, sessions []id.Session) (all []id.Session) {
@@ -78,14 +72,11 @@ func NodeOf(l lang.Lang, st *fsm.State, sid id.Session) string {
 	return st.NodeName(sid.Incarnation)
 }
 
-// Duration converts a duration of cluster time.
-func Duration(d id.Duration) time.Duration { return time.Duration(d) * time.Microsecond }
-
 // Lasted returns a rounded duration as an argument of a text.
-func Lasted(d id.Duration) lang.Span { return lang.Span(render.Ago(Duration(d))) }
+func Lasted(d id.Duration) lang.Span { return lang.Span(render.Ago(fsmtime.ToDuration(d))) }
 
 // Exact returns a duration to the second, as an argument of a text.
-func Exact(d id.Duration) lang.Span { return lang.Span(render.Exact(Duration(d))) }
+func Exact(d id.Duration) lang.Span { return lang.Span(render.Exact(fsmtime.ToDuration(d))) }
 
 // Span returns a duration that a user has typed, without rounding.
-func Span(d id.Duration) lang.Span { return lang.Span(amount.FormatSpan(Duration(d))) }
+func Span(d id.Duration) lang.Span { return lang.Span(amount.FormatSpan(fsmtime.ToDuration(d))) }

@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/setting"
 	"moniker/sshfront/chat"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/texts"
 	"moniker/sshfront/lang"
@@ -139,7 +140,7 @@ func (t *Timeline) goLive(r *recap) {
 func (t *Timeline) Welcome(before Visit) {
 	t.terminals.returned(before.Lost)
 	cause := ByKey
-	if t.Past() != (id.Event{}) { // the session has lost its name, and may have got one by itself
+	if !t.Past().IsZero() { // the session has lost its name, and may have got one by itself
 		cause = ByItself
 	}
 	t.reading = reading{}
@@ -203,7 +204,7 @@ func (t *Timeline) Continue(absence time.Duration, fromLostNode bool) {
 	if absence > 0 {
 		why = returned
 		away = render.Ago(absence)
-		left = id.Wall(t.screen.Now().Add(-absence).UnixMicro())
+		left = fsmtime.FromTime(t.screen.Now().Add(-absence))
 	}
 	t.reading.looked = t.reading.looked.With(t.Place, t.Past())
 	_, r := t.arrive(why, left)
@@ -250,7 +251,7 @@ func (t *Timeline) Enter(place, with string, cause Cause, leaving func()) bool {
 	}
 	t.screen.Answer(t.heading(&a))
 	r := t.recapOf(a.backlog, nil)
-	t.showRecap(r, lang.New("%s since you looked here last", r.count()), t.reading.looked.Of(place) != id.Event{}, cause)
+	t.showRecap(r, lang.New("%s since you looked here last", r.count()), !t.reading.looked.Of(place).IsZero(), cause)
 	if with == "" && r.news[0].Name == place { // an empty room counts as read, too, so that the next login begins in it
 		t.readHere(a.at.Event)
 	}

@@ -32,7 +32,7 @@ func (t *Timeline) backlogOf(st *fsm.State, place string, why occasion) backlog 
 		read = nil
 	}
 	here := mention.UnreadIn(st, t.who(), place, read)
-	if here.Read == (id.Event{}) { // the user has never been there
+	if here.Read.IsZero() { // the user has never been there
 		here = mention.Place{Name: place}
 	}
 	b := backlog{why: why, unread: []mention.Place{here}, inView: 1}
@@ -71,7 +71,7 @@ func (b *backlog) extend(r past.Reader, end id.Event) {
 	if n > maxPrinted {
 		return
 	}
-	q := past.Query{Places: past.In(place), Before: past.Next(end), Filter: past.Thin()}
+	q := past.Query{Places: past.In(place), Before: end.Next(), Filter: past.Thin()}
 	if n > 0 {
 		q.Before = b.news[0].Messages[0].ID
 	}

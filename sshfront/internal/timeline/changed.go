@@ -10,6 +10,7 @@ import (
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/lang"
@@ -83,7 +84,7 @@ func (t *Timeline) showLostChanges(reader past.Reader, after id.Event) {
 // findChanges returns the changes of a query, at least up to the event end. The state knows which messages have ever
 // changed, and only the archive knows when. If it cannot say, all of them count.
 func (t *Timeline) findChanges(reader past.Reader, q changeQuery, end id.Event) (c missedChanges) {
-	end = archival.Previous(end) // so that keepFirstRoom finds a later event
+	end = end.Previous() // so that keepFirstRoom finds a later event
 	var here, elsewhere []past.Ref
 	for _, f := range q.followed {
 		for _, m := range t.everChanged(f.Place, t.lastMessages(reader, f), q.login) {
@@ -129,7 +130,7 @@ func (t *Timeline) lastMessages(reader past.Reader, known screen.Mark) (last []h
 		return last
 	}
 	// The newer messages may have pushed the others out of the state.
-	rows, _ := reader.Open(past.Query{Places: past.In(known.Place), Before: past.Next(known.At)}).Next(past.Budget{Rows: maxPrinted})
+	rows, _ := reader.Open(past.Query{Places: past.In(known.Place), Before: known.At.Next()}).Next(past.Budget{Rows: maxPrinted})
 	slices.Reverse(rows)
 	return append(past.Messages(rows), last[len(last)-newer:]...)
 }
@@ -195,7 +196,7 @@ func (t *Timeline) showChanges(c *missedChanges, cause Cause) {
 
 // showReactions shows all reactions to a message in one line.
 func (t *Timeline) showReactions(p *post) {
-	e := turn.Event{Place: p.place, Of: p.ID, ToNick: p.Nick, Wall: id.Wall(t.screen.Now().UnixMicro())}
+	e := turn.Event{Place: p.place, Of: p.ID, ToNick: p.Nick, Wall: fsmtime.FromTime(t.screen.Now())}
 	for _, r := range p.Reactions {
 		for _, who := range r.Who {
 			t.host.View(func(st *fsm.State) {

@@ -28,7 +28,7 @@ func (g *gap) find(st *fsm.State) {
 			p = p.From(st, shown)
 		}
 		if p.Rest.After(t.lost) { // the search is bounded, so later messages must not use it up
-			p.Rest = past.Next(t.lost)
+			p.Rest = t.lost.Next()
 		}
 		g.places = append(g.places, p)
 	}

@@ -173,7 +173,7 @@ func (t *Timeline) recordLowest(p *post) {
 		t.sight.Own = p.ID
 	case p.To != "":
 		t.sight.Other = p.ID
-		t.sight.Private = past.Later(t.sight.Private, p.ID)
+		t.sight.Private = t.sight.Private.Max(p.ID)
 	default:
 		t.sight.Other = p.ID
 	}

@@ -6,13 +6,11 @@ import (
 	"slices"
 
 	"moniker/fsm"
-	"moniker/fsm/archival"
 	"moniker/fsm/history"
 	"moniker/fsm/id"
 	"moniker/fsm/room"
 	"moniker/fsm/turn"
 	"moniker/sshfront/internal/mention"
-	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/screen"
 )
 
@@ -52,7 +50,7 @@ func (t *Timeline) follows(place string, m *history.Message) bool {
 // admitChange reports whether an event that changes a message is shown now, and records that it is shown or hidden.
 func (t *Timeline) admitChange(e *turn.Event) bool {
 	if t.Focus && e.Place != t.Place {
-		t.Printed.Hidden = cmp.Or(t.Printed.Hidden, archival.Previous(e.ID))
+		t.Printed.Hidden = cmp.Or(t.Printed.Hidden, e.ID.Previous())
 		return false
 	}
 	t.reading.changes = t.reading.changes.With(e.Place, e.ID)
@@ -63,7 +61,7 @@ func (t *Timeline) admitChange(e *turn.Event) bool {
 // one. That is zero if it has missed none. A focus puts them off until its end.
 func (t *Timeline) followedElsewhere(after id.Event) (followed screen.Marks) {
 	after = cmp.Or(t.Printed.Hidden, after)
-	if t.Focus || after == (id.Event{}) {
+	if t.Focus || after.IsZero() {
 		t.Printed.Hidden = after
 		return nil
 	}
@@ -71,7 +69,7 @@ func (t *Timeline) followedElsewhere(after id.Event) (followed screen.Marks) {
 	t.host.View(func(st *fsm.State) {
 		for _, place := range st.Rooms().Reads(t.who()) {
 			if place != t.Place {
-				followed = append(followed, screen.Mark{Place: place, At: past.Later(after, t.reading.looked.Of(place))})
+				followed = append(followed, screen.Mark{Place: place, At: after.Max(t.reading.looked.Of(place))})
 			}
 		}
 	})

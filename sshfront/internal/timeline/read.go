@@ -23,13 +23,12 @@ const (
 )
 
 // readAt returns the read position of a place, with what this terminal has not reported yet.
-func (t *Timeline) readAt(place string) (at id.Event) {
-	t.host.View(func(st *fsm.State) { at = t.readAtIn(st, place) })
-	return at
+func (t *Timeline) readAt(place string) id.Event {
+	return fsm.Query(t.host.View, func(st *fsm.State) id.Event { return t.readAtIn(st, place) })
 }
 
 func (t *Timeline) readAtIn(st *fsm.State, place string) id.Event {
-	return past.Later(st.Rooms().ReadAt(room.Participant{Place: place, Who: t.who()}), t.Read.Of(place))
+	return st.Rooms().ReadAt(room.Participant{Place: place, Who: t.who()}).Max(t.Read.Of(place))
 }
 
 // ownReadAt returns how far a place was read at this terminal.
@@ -37,7 +36,7 @@ func (t *Timeline) ownReadAt(place string) id.Event { return t.Read.Of(place) }
 
 // printedUpTo returns the last event of a place that this terminal has printed or skipped.
 func (t *Timeline) printedUpTo(place string) id.Event {
-	return past.Later(t.reading.looked.Of(place), t.Read.Of(place))
+	return t.reading.looked.Of(place).Max(t.Read.Of(place))
 }
 
 // markRead moves a read position, as soon as the client has confirmed the present lines.
@@ -233,8 +232,7 @@ func (t *Timeline) keepFirstRoom() {
 	own := t.Read.Of(t.Room)
 	overtaken := func(m screen.Mark) bool { return !isConversation(m.Place) && m.At.After(own) }
 	if slices.ContainsFunc(t.Read, overtaken) {
-		var now id.Event
-		t.host.View(func(st *fsm.State) { now = t.host.PositionOf(st).Event })
+		now := fsm.Query(t.host.View, func(st *fsm.State) id.Event { return t.host.PositionOf(st).Event })
 		t.readElsewhere(t.Room, now, nil)
 	}
 }

@@ -3,7 +3,6 @@ package timeline
 import (
 	"slices"
 
-	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/screen"
@@ -51,7 +50,7 @@ func (r *reading) awaitsKey() bool { return len(r.unseen)+len(r.changes) > 0 || 
 func (r *reading) beforeUnseen(place string, at id.Event) id.Event {
 	for i := range r.unseen {
 		if u := &r.unseen[i]; !u.id.After(at) && u.place == place {
-			at = archival.Previous(u.id)
+			at = u.id.Previous()
 		}
 	}
 	return at

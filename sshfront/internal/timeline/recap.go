@@ -193,7 +193,7 @@ func (t *Timeline) listRecap(r *recap, hints int) []post {
 // unless it is zero. It returns what it has printed.
 func (t *Timeline) listHits(list, rest []mention.Hit, followed id.Event) (listed []post) {
 	for _, hit := range list {
-		listed = append(listed, post{place: hit.Place, Message: hit.Message, missed: followed != id.Event{} && hit.ID.After(followed)})
+		listed = append(listed, post{place: hit.Place, Message: hit.Message, missed: !followed.IsZero() && hit.ID.After(followed)})
 	}
 	for _, hit := range rest {
 		t.leaveUnlisted(hit.Place, hit.ID)

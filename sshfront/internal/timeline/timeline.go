@@ -31,7 +31,6 @@ import (
 	"moniker/sshfront/internal/host"
 	"moniker/sshfront/internal/mention"
 	"moniker/sshfront/internal/ops"
-	"moniker/sshfront/internal/past"
 	"moniker/sshfront/internal/screen"
 	"moniker/sshfront/internal/search"
 )
@@ -185,8 +184,7 @@ func (t *Timeline) Look() {
 
 // LoadPrefs makes the screen follow what the user has set, at any of their terminals.
 func (t *Timeline) LoadPrefs() {
-	var row profile.Row
-	t.host.View(func(st *fsm.State) { row = st.Profiles().Of(t.who()) })
+	row := fsm.Query(t.host.View, func(st *fsm.State) profile.Row { return st.Profiles().Of(t.who()) })
 	t.screen.SetPrefs(row)
 	t.meantFor = ""
 	t.user.SetLang(t.screen.Prefs.Lang)
@@ -236,10 +234,10 @@ func (t *Timeline) follow(head uint64) bool {
 // says little, because most are no messages.
 func (t *Timeline) fellBehind(after, until id.Event) {
 	var places []mention.Place
-	g := gap{t: t, after: past.Later(after, t.lost)}
+	g := gap{t: t, after: after.Max(t.lost)}
 	t.host.View(func(st *fsm.State) {
 		t.lost = t.host.PositionOf(st).Event
-		if until != (id.Event{}) {
+		if !until.IsZero() {
 			t.lost = id.Event{Index: until.Index, Sub: until.Sub - 1}
 		}
 		places = mention.Unread(st, t.who(), t.ownReadAt)

@@ -48,7 +48,7 @@ func (u *unlisted) add(s span) {
 	if was.after.After(s.after) {
 		was.after = s.after
 	}
-	was.through = past.Later(was.through, s.through)
+	was.through = was.through.Max(s.through)
 }
 
 // drop removes the spans of some places, and those that have become empty.
@@ -60,7 +60,7 @@ func (u *unlisted) drop(places ...string) {
 // because its position moves only over seen messages.
 func (t *Timeline) leaveUnlisted(place string, message id.Event) {
 	if place == t.Place {
-		t.reading.unlisted.add(span{place, archival.Previous(message), message})
+		t.reading.unlisted.add(span{place, message.Previous(), message})
 	}
 }
 
@@ -69,8 +69,8 @@ func (t *Timeline) leaveUnlisted(place string, message id.Event) {
 func (t *Timeline) searchRest(places []mention.Place, after id.Event) {
 	rule := t.rule()
 	for _, p := range places {
-		if p.Open() && p.Rest.After(past.Next(after)) && rule.Wants(p.Name) && (p.Name == t.Place || p.Private()) {
-			t.reading.unlisted.add(span{p.Name, past.Later(p.After, after), archival.Previous(p.Rest)})
+		if p.Open() && p.Rest.After(after.Next()) && rule.Wants(p.Name) && (p.Name == t.Place || p.Private()) {
+			t.reading.unlisted.add(span{p.Name, p.After.Max(after), p.Rest.Previous()})
 			t.startSearch()
 		}
 	}
@@ -98,7 +98,7 @@ func (t *Timeline) searchStep() {
 		}
 	}
 	for i := range u.spans {
-		u.spans[i].after = past.Later(u.spans[i].after, cursor.Reached())
+		u.spans[i].after = u.spans[i].after.Max(cursor.Reached())
 	}
 	u.drop()
 	u.quota -= len(found)
@@ -122,13 +122,13 @@ func (t *Timeline) unlistedQuery() past.Query {
 	var end id.Event
 	through := map[string]id.Event{}
 	for _, s := range t.reading.unlisted.spans {
-		places = append(places, mention.Place{Name: s.place, After: past.Later(s.after, t.readAt(s.place))})
+		places = append(places, mention.Place{Name: s.place, After: s.after.Max(t.readAt(s.place))})
 		through[s.place] = s.through
-		end = past.Later(end, s.through)
+		end = end.Max(s.through)
 	}
 	rule := t.rule()
 	q := rule.Query(places)
-	q.Before = past.Next(end)
+	q.Before = end.Next()
 	q.Match = func(row *archival.Row) bool { return !row.ID.After(through[row.Place]) }
 	return q
 }
@@ -152,12 +152,12 @@ func (t *Timeline) skipListed(seen map[id.Event]bool) {
 // before returns the last event of a span up to which no message stops a reader, as far as bounded work can show that.
 func (t *Timeline) before(s span, stops func(*history.Message) bool) id.Event {
 	cursor := t.user.Client().Past().Open(past.Query{
-		Places: past.In(s.place), After: s.after, Before: past.Next(s.through), Forward: true,
+		Places: past.In(s.place), After: s.after, Before: s.through.Next(), Forward: true,
 		Filter: func(row *archival.Row) bool { return stops(&row.Message) },
 	})
 	rows, _ := cursor.Next(past.Budget{Rows: 1})
 	if len(rows) > 0 && !rows[0].ID.After(cursor.Reached()) {
-		return archival.Previous(rows[0].ID)
+		return rows[0].ID.Previous()
 	}
 	return cursor.Reached()
 }

@@ -52,12 +52,12 @@ type unreadPlace struct {
 // uncounted returns the start of a count, for a place that mention.Extend has read.
 func uncounted(of mention.Place) unreadPlace {
 	missing := of.Missing.In(archival.Span{Place: of.Name, After: of.Read})
-	return unreadPlace{read: of.Read, cut: of.Rest.After(past.Next(of.Read)) || missing.Expired()}
+	return unreadPlace{read: of.Read, cut: of.Rest.After(of.Read.Next()) || missing.Expired()}
 }
 
 // mayBeForUser widens the span of the messages for the user.
 func (p *unreadPlace) mayBeForUser(m id.Event) {
-	if p.from == (id.Event{}) || p.from.After(m) {
+	if p.from.IsZero() || p.from.After(m) {
 		p.from = m
 	}
 	if m.After(p.to) {
@@ -99,7 +99,7 @@ func (p *unreadPlace) keep(was unreadPlace, of mention.Place) {
 	p.n = p.n + 1
 	p.cut = true
 	p.first = was.first
-	p.last = past.Later(p.last, was.last)
+	p.last = p.last.Max(was.last)
 	p.with = cmp.Or(p.with, was.with)
 	if was.forUser > 0 && dropped(was.from, of) {
 		p.forUser++
@@ -297,8 +297,7 @@ func (t *Timeline) recount() { t.unread.stale = true }
 
 // count counts the unread messages of all other places again, up to an event.
 func (t *Timeline) count(upTo id.Event) {
-	var all []mention.Place
-	t.host.View(func(st *fsm.State) { all = mention.Unread(st, t.who(), t.ownReadAt) })
+	all := fsm.Query(t.host.View, func(st *fsm.State) []mention.Place { return mention.Unread(st, t.who(), t.ownReadAt) })
 	was := t.unread.places
 	t.unread = unread{places: map[string]unreadPlace{}}
 	all = slices.DeleteFunc(all, func(p mention.Place) bool { return p.Name == t.Place })
@@ -318,7 +317,7 @@ func (t *Timeline) countIn(all []mention.Place, hits []mention.Hit, upTo id.Even
 	t.unread = unread{places: map[string]unreadPlace{}}
 	for i := range all {
 		p := &all[i]
-		p.Read = past.Later(p.Read, t.ownReadAt(p.Name))
+		p.Read = p.Read.Max(t.ownReadAt(p.Name))
 		count := uncounted(*p)
 		count.weighed = upTo
 		t.unread.places[p.Name] = count

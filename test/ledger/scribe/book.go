@@ -85,7 +85,7 @@ func (b *Book) Look(n *cluster.Node, lost func() archival.Ranges) (err error) {
 				look.Texts = append(look.Texts, r.Text)
 			}
 		}
-		q, look.Whole = q.Continued(p), p.Next == id.Event{}
+		q, look.Whole = q.Continued(p), p.Next.IsZero()
 	}
 	if !look.Whole && len(look.Texts) == 0 {
 		return err

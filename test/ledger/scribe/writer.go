@@ -198,7 +198,7 @@ func (w *Writer) propose(act *ledger.Act, cmd fsm.Command) id.Event {
 		if w.node.Health().Standing != cluster.Serving || outcome == ledger.Unknown {
 			defer w.Leave()
 		}
-	case at != id.Event{}:
+	case !at.IsZero():
 		act.Span = At(at.Index)
 	default:
 		act.To = int64(Applied(w.node))

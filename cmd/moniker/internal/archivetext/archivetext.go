@@ -6,11 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"moniker/cluster"
 	"moniker/fsm/archival"
-	"moniker/fsm/id"
+	"moniker/sshfront/fsmtime"
 )
 
 // Size returns a number of bytes as "1.2 MB" or "35.0 GB".
@@ -79,10 +78,10 @@ func when(ctx context.Context, a Archive, r archival.Range) string {
 		q.Everywhere, q.Limit = true, 1
 		p, err := a.Select(ctx, q)
 		if len(p.Rows) == 0 {
-			answered = answered && err == nil && p.Next == id.Event{}
+			answered = answered && err == nil && p.Next.IsZero()
 			return ""
 		}
-		return time.UnixMicro(int64(p.Rows[0].Wall)).UTC().Format("2 Jan 2006 15:04 UTC")
+		return fsmtime.ToTime(p.Rows[0].Wall).UTC().Format("2 Jan 2006 15:04 UTC")
 	}
 	since, until := date(archival.Query{Before: archival.End(r.After)}), date(archival.Query{After: archival.End(r.Through), Forward: true})
 	switch {

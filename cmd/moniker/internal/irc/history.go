@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"moniker/fsm/archival"
 	"moniker/sshfront/bot/client"
 	rules "moniker/sshfront/nick"
 )
@@ -183,7 +182,7 @@ func (s *session) selectMessages(subcommand string, r client.Request, a, b bound
 		add(before(r, a), limit/2)
 		r.Since = a.at
 		if a.id != "" {
-			r.After = idText(archival.Previous(eventID(a.id)))
+			r.After = idText(eventID(a.id).Previous())
 		}
 		add(oldest(r), limit-min(len(found.messages), limit/2))
 	}

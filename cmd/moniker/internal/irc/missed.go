@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"moniker/fsm/archival"
 	"moniker/sshfront/bot/client"
 	"moniker/sshfront/record"
 )
@@ -54,7 +53,7 @@ func (s *session) showMentions() bool {
 // unshownForUser returns the unread messages for the user that this connection has not shown, oldest first. cut reports
 // that there may be more.
 func (s *session) unshownForUser() (all []client.Event, cut bool) {
-	all, last, err := s.messages(oldest(client.Request{Do: "mentions", Before: idText(following(s.lastEvent))}), maxPages*pageSize)
+	all, last, err := s.messages(oldest(client.Request{Do: "mentions", Before: idText(s.lastEvent.Next())}), maxPages*pageSize)
 	return slices.DeleteFunc(all, s.hasShown), err != nil || last.Next != "" || last.Incomplete
 }
 
@@ -71,7 +70,7 @@ func (s *session) lastUnread(p client.Place, earlier deliveries) []client.Event 
 	}
 	in := place{p.Room, p.ToOwner}
 	r := in.request("history")
-	r.After, r.Before = p.Read, idText(following(s.lastEvent))
+	r.After, r.Before = p.Read, idText(s.lastEvent.Next())
 	if delivered := earlier.last(in); delivered.After(eventID(p.Read)) {
 		r.After = idText(delivered)
 	}
@@ -114,7 +113,7 @@ func (s *session) showChanges(sent deliveries) {
 	places := slices.SortedFunc(maps.Keys(sent), func(a, b place) int { return sent.last(b).Compare(sent.last(a)) })
 	for _, p := range places[:min(len(places), comparedPlaces)] {
 		r := p.request("history")
-		r.After, r.Before = idText(archival.Previous(sent[p][0].id)), idText(following(sent.last(p)))
+		r.After, r.Before = idText(sent[p][0].id.Previous()), idText(sent.last(p).Next())
 		r.Limit = pageSize
 		page, _ := s.cluster.Do(s.ctx, r) // the user may have left the place
 		for _, m := range page.Messages {

@@ -3,7 +3,6 @@ package irc
 import (
 	"slices"
 
-	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/sshfront/bot/client"
 )
@@ -86,7 +85,7 @@ func (s *session) resendPositions() {
 func (s *session) receivedUpTo(p place, read, last id.Event) (reached id.Event, lacking client.Event) {
 	r := p.request("history")
 	for range maxPages {
-		r.After, r.Before = idText(read), idText(following(last))
+		r.After, r.Before = idText(read), idText(last.Next())
 		r.Limit = pageSize
 		page, err := s.cluster.Do(s.ctx, oldest(r))
 		if err != nil || page.Incomplete {
@@ -96,7 +95,7 @@ func (s *session) receivedUpTo(p place, read, last id.Event) (reached id.Event, 
 			d, _ := s.shown.find(p, eventID(m.ID))
 			received := s.hasShown(m) && s.receipts.confirmed(d)
 			if m.Mention && s.placeOfMessage(m) == p && !received {
-				return archival.Previous(eventID(m.ID)), m
+				return eventID(m.ID).Previous(), m
 			}
 		}
 		if page.Next == "" {

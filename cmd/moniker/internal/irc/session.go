@@ -15,7 +15,6 @@ import (
 
 	"github.com/ergochat/irc-go/ircmsg"
 
-	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/sshfront/bot/client"
 	"moniker/sshfront/record"
@@ -262,7 +261,7 @@ func (s *session) showEvents(own id.Event) {
 		if err != nil {
 			return
 		}
-		s.out.foreign = e.Event != "named" && (own == id.Event{} || eventID(e.ID).Index != own.Index)
+		s.out.foreign = e.Event != "named" && (own.IsZero() || eventID(e.ID).Index != own.Index)
 		if e.ID != "" && e.Event != "hello" { // a hello is ahead of the events that follow it
 			s.lastEvent = eventID(e.ID)
 		}
@@ -302,14 +301,6 @@ func eventID(text string) id.Event {
 }
 
 func idText(at id.Event) string { return record.ID(at).String() }
-
-// following returns the bound before which an event is the last.
-func following(at id.Event) id.Event {
-	if at == archival.End(at.Index) {
-		return id.Event{Index: at.Index + 1}
-	}
-	return id.Event{Index: at.Index, Sub: at.Sub + 1}
-}
 
 func (s *session) ping(l line) {
 	if len(l.Params) == 0 {

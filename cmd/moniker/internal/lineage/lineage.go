@@ -62,8 +62,7 @@ func Load(f *folder.Folder) Ancestors {
 // Remember adds the ancestors in a node's state to those of its folder.
 func Remember(f *folder.Folder, view func(func(*fsm.State))) error {
 	known := Load(f)
-	var all Ancestors
-	view(func(s *fsm.State) { all = known.With(s) })
+	all := fsm.Query(view, func(s *fsm.State) Ancestors { return known.With(s) })
 	if len(all) == len(known) {
 		return nil
 	}

@@ -1,5 +1,7 @@
 // Package client keeps bots compiling that were written with these names. It only calls
 // moniker/sshfront/bot/client, which has the whole protocol and is the one for new programs.
+//
+// Deprecated: Use moniker/sshfront/bot/client.
 package client
 
 import (
