@@ -11,10 +11,12 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"moniker/cluster"
 	"moniker/cmd/moniker/backup"
+	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/backupdir"
-	"moniker/cmd/moniker/metrics"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/sshfront/amount"
@@ -23,7 +25,9 @@ import (
 const (
 	defaultBackupEvery = "24h"
 	defaultBackupKeep  = "7"
-	// majorityWithin is how long a scheduled backup waits for a majority, so that an election is no failure.
+)
+
+const ( // majorityWithin is how long a scheduled backup waits for a majority, so that an election is no failure.
 	majorityWithin = 30 * time.Second
 	// maxSpread is the time over which nodes spread their backups, so that not all need the memory at once.
 	maxSpread = 2 * time.Minute
@@ -58,29 +62,33 @@ func isInside(path, dir string) bool {
 	return false
 }
 
-// backups makes the backups of a node, for its schedule and for `admin backup`.
-type backups struct {
-	parts
-	node  *cluster.Node
-	tally *backupdir.Tally
+// backupConfig describes the node whose backups are made.
+type backupConfig struct {
+	Folder  *folder.Folder
+	Record  folder.Record
+	Release string // written to the header of each backup
+	Now     func() time.Time
+	Logger  hclog.Logger
 }
 
-// newBackups also adds the metrics of backups.
-func newBackups(p parts, node *cluster.Node) backups {
-	b := backups{p, node, backupdir.NewTally(p.folder, p.clock.Now)}
-	p.metrics.Add(func() []metrics.Metric {
-		last, failures := b.tally.Counts()
-		return []metrics.Metric{
-			gauge("moniker_last_backup_timestamp_seconds", "Unix time of the newest good backup that this node has made or has seen in --backup-dir; 0 if none", last),
-			counter("moniker_backup_failures_total", "backups of this node that failed, scheduled or by 'admin backup'", failures),
-		}
-	})
-	return b
+// backups makes the backups of a node, for its schedule and for `admin backup`.
+type backups struct {
+	config backupConfig
+	node   *cluster.Node
+	tally  *backupdir.Tally
 }
+
+// newBackups returns the backup service of a node. It starts no goroutine.
+func newBackups(node *cluster.Node, c backupConfig) backups {
+	return backups{config: c, node: node, tally: backupdir.NewTally(c.Folder, c.Now)}
+}
+
+// counts returns the Unix time of the last successful backup and the number of failed backups.
+func (b backups) counts() (last, failures int64) { return b.tally.Counts() }
 
 func (b backups) header() backup.Header {
 	host := b.node.HostKeys()
-	return backup.Header{Release: buildVersion(), Made: b.clock.Now().UTC(), Node: b.record.Name, HostKey: host.Now, NextHostKey: host.Next}
+	return backup.Header{Release: b.config.Release, Made: b.config.Now().UTC(), Node: b.config.Record.Name, HostKey: host.Now, NextHostKey: host.Next}
 }
 
 // writeState writes a backup of what this node has applied, without the archive.
@@ -106,14 +114,14 @@ func (b backups) writeCovered(ctx context.Context, w io.Writer) (has archival.Co
 
 // readCoverage checks a backup, and returns its coverage.
 func readCoverage(ctx context.Context, r io.Reader) (archival.Coverage, error) {
-	b, err := backup.ReadAll(&countedFile{Reader: r, ctx: ctx}, nil)
+	b, err := backup.ReadAll(newCountedFile(ctx, r), nil)
 	return b.Coverage, err
 }
 
 // ended records the result of an `admin backup`.
 func (b backups) ended(good bool) {
 	if good {
-		b.tally.Good(b.clock.Now())
+		b.tally.Good(b.config.Now())
 	} else {
 		b.tally.Failed()
 	}
@@ -121,27 +129,29 @@ func (b backups) ended(good bool) {
 
 // schedule makes backups in --backup-dir from when the node serves until ctx ends.
 func (b backups) schedule(ctx context.Context) {
-	r, log := b.record, b.log.Named("backup")
+	r, log := b.config.Record, b.config.Logger
 	if r.BackupDir == "" {
 		if r.BackupEvery != "" || r.BackupKeep != "" {
 			log.Warn("--backup-every and --backup-keep have no effect without --backup-dir")
 		}
 		return
 	}
-	typedEvery, typedKeep := cmp.Or(r.BackupEvery, defaultBackupEvery), cmp.Or(r.BackupKeep, defaultBackupKeep)
-	if err := errors.Join(checkBackupEvery("--backup-every", typedEvery), checkBackupKeep("--backup-keep", typedKeep)); err != nil { // the folder has remembered them
+	every, keep, err := backupSchedule(r)
+	if err != nil {
 		log.Error("this node makes no backups", "error", err)
 		return
 	}
-	every, _ := amount.Span(typedEvery)
-	keep, _ := amount.Number(typedKeep)
-	if !await(ctx, b.node.Ready()) {
+	select {
+	case <-b.node.Ready():
+	case <-ctx.Done():
 		return
 	}
 	(&backupdir.Schedule{
-		Dir: r.BackupDir, Every: every, Keep: int(keep), Cluster: r.Cluster, Node: r.Name, Spread: min(every/10, maxSpread),
-		Sync: b.sync, Write: b.writeCovered, Read: readCoverage, Now: b.clock.Now, Tally: b.tally, Log: log,
-		Room: func() error { return checkRoom(diskFree, b.node.Space().LeftByBackups(), b.folder.Dir(), r.BackupDir) },
+		Dir: r.BackupDir, Every: every, Keep: keep, Cluster: r.Cluster, Node: r.Name, Spread: min(every/10, maxSpread),
+		Sync: b.sync, Write: b.writeCovered, Read: readCoverage, Now: b.config.Now, Tally: b.tally, Log: log,
+		Room: func() error {
+			return checkRoom(diskFree, b.node.Space().LeftByBackups(), b.config.Folder.Dir(), r.BackupDir)
+		},
 	}).Run(ctx)
 }
 
@@ -163,4 +173,16 @@ func checkRoom(free func(dir string) int64, reserve int64, dirs ...string) error
 		}
 	}
 	return fmt.Errorf("%w: the last %d MiB are left to the node", syscall.ENOSPC, reserve>>20)
+}
+
+// backupSchedule returns the interval between scheduled backups and the number to keep. It validates both,
+// because they may come from the data directory instead of the command line.
+func backupSchedule(r folder.Record) (every time.Duration, keep int, err error) {
+	typedEvery, typedKeep := cmp.Or(r.BackupEvery, defaultBackupEvery), cmp.Or(r.BackupKeep, defaultBackupKeep)
+	if err := errors.Join(checkBackupEvery("--backup-every", typedEvery), checkBackupKeep("--backup-keep", typedKeep)); err != nil {
+		return 0, 0, err
+	}
+	every, _ = amount.Span(typedEvery)
+	count, _ := amount.Number(typedKeep)
+	return every, int(count), nil
 }

@@ -100,7 +100,7 @@ func TestFileOfABackupIsReplacedOnlyAfterSuccess(t *testing.T) {
 		if err := os.WriteFile(file, []byte("old"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		exit, out, errs := command(t, "admin", "--dir", oldNode(t, status), "backup", "--to", file)
+		exit, out, errs := adminOutput(t, "--dir", oldNode(t, status), "backup", "--to", file)
 		got, _ := os.ReadFile(file)
 		if left, _ := os.ReadDir(filepath.Dir(file)); exit != status || out+errs != "" || string(got) != want || len(left) != 1 {
 			t.Errorf("exit status %d, the file has %q, its folder %v\n%s%s", exit, got, left, out, errs)
@@ -116,7 +116,7 @@ func TestBackupIntoAFileThatOthersMayReadGetsAWarning(t *testing.T) {
 		}
 		defer file.Close()
 		var errs strings.Builder
-		exit := Main(t.Context(), []string{"admin", "--dir", oldNode(t, cli.Done), "backup"}, Streams{Out: file, Err: &errs})
+		exit := runAdmin(t.Context(), []string{"--dir", oldNode(t, cli.Done), "backup"}, Streams{Out: file, Err: &errs})
 		if exit != cli.Done || strings.Contains(errs.String(), "other users may read") != warned {
 			t.Errorf("mode %o: exit status %d, %s", mode, exit, &errs)
 		}
@@ -198,7 +198,7 @@ func TestHangupLeavesNoUnfinishedBackup(t *testing.T) {
 		}
 		return cli.Done
 	})
-	exit, _, errs := command(t, "admin", "--dir", dir, "backup", "--to", filepath.Join(to, "backup"))
+	exit, _, errs := adminOutput(t, "--dir", dir, "backup", "--to", filepath.Join(to, "backup"))
 	if left, _ := os.ReadDir(to); exit != cli.Failed || len(left) > 0 {
 		t.Errorf("exit status %d, and the folder has %v: %s", exit, left, errs)
 	}

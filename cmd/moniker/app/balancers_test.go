@@ -10,10 +10,4 @@ func TestProxyFromTakesAddressesAndNetworks(t *testing.T) {
 	if got, want := fmt.Sprint(all), "[10.0.0.9/32 10.0.1.0/24 2001:db8::1/128 2001:db8:1::/48 10.0.0.8/32 10.2.0.0/16]"; err != nil || got != want {
 		t.Errorf("%s, %v; want %s", got, err, want)
 	}
-	for typed, says := range map[string]string{
-		"lb.example.org": "without names and ports", "10.0.0.9:2222": "without names and ports", "10.0.0.0/33": "invalid address",
-		"fe80::1%eth0": "invalid address", "10.0.0.9,off": "invalid address", ",": "has no address", "10.0.0.9/24": "Write 10.0.0.9 or 10.0.0.0/24.",
-	} {
-		wantUsage(t, says, "serve", "--dir", t.TempDir(), "--proxy-from", typed)
-	}
 }

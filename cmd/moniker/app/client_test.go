@@ -73,7 +73,7 @@ func TestCallThatReadInputIsNotRepeated(t *testing.T) {
 			return cli.Done
 		})
 		var out bytes.Buffer
-		exit := Main(t.Context(), []string{"admin", "--dir", dir, "status"}, Streams{In: strings.NewReader("input"), Out: &out, Err: io.Discard})
+		exit := runAdmin(t.Context(), []string{"--dir", dir, "status"}, Streams{In: strings.NewReader("input"), Out: &out, Err: io.Discard})
 		if exit != c.exit || out.String() != c.out {
 			t.Errorf("input read: %v; exit status %d, %q", c.reads, exit, out.String())
 		}

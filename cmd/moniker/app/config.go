@@ -1,5 +1,3 @@
-// Package app parses the command line and connects the parts of a node. It is the only
-// package that knows all of them.
 package app
 
 import (

@@ -68,18 +68,14 @@ func TestAdminTakesTheFirstFolderInWhichANodeRuns(t *testing.T) {
 	}
 }
 
-func TestEmptyDirDoesNotMeanTheUserDir(t *testing.T) {
+func TestEmptyDirVariableDoesNotSelectTheUserDir(t *testing.T) {
 	data := t.TempDir()
 	t.Setenv("XDG_DATA_HOME", data)
 	dir := filepath.Join(data, "moniker", "node")
 	must(t, os.Mkdir(filepath.Dir(dir), 0o700))
 	watched(t, filepath.Dir(dir), "node", nil)
-	const wrong = "--ssh=?" // so that no node starts if the test fails
-	wantUsage(t, "--dir is empty", "serve", "--init", "--dir", "", wrong)
 	for _, empty := range []string{"", `""`, "\r"} {
 		t.Setenv("MONIKER_DIR", empty)
-		wantUsage(t, "MONIKER_DIR is empty", "serve", "--init", wrong)
-		wantUsage(t, "--name is missing", "serve", "--dir", filepath.Join(data, "other"), "--join", "127.0.0.1:1")
 		if dirToAsk(io.Discard) == dir {
 			t.Errorf("with MONIKER_DIR=%q, admin asks the user's server", empty)
 		}

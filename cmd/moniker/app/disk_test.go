@@ -6,10 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"moniker/cluster"
 	"moniker/cluster/archive"
 	"moniker/cluster/store"
-	"moniker/sshfront/session"
 )
 
 func TestNodeWithALinkedArchiveReportsTheFullerDisk(t *testing.T) {
@@ -27,14 +25,6 @@ func TestNodeWithALinkedArchiveReportsTheFullerDisk(t *testing.T) {
 		})
 		if got.Free != min(c.own, c.other) {
 			t.Errorf("%+v: %+v", c, got)
-		}
-	}
-}
-
-func TestFrontLearnsWhyACommandWasDeclined(t *testing.T) {
-	for from, want := range map[error]error{cluster.ErrBusy: session.ErrBusy, cluster.ErrDiskFull: session.ErrDiskFull} {
-		if got := frontError(from); !errors.Is(got, want) || !errors.Is(got, session.ErrUnsent) {
-			t.Errorf("%v becomes %v", from, got)
 		}
 	}
 }

@@ -199,6 +199,14 @@ type countedFile struct {
 	read atomic.Int64
 }
 
+// newCountedFile returns a reader of r that fails after ctx ends.
+func newCountedFile(ctx context.Context, r io.Reader) *countedFile {
+	return &countedFile{Reader: r, ctx: ctx}
+}
+
+// Count returns the number of bytes read. It is safe to call during a Read.
+func (c *countedFile) Count() int64 { return c.read.Load() }
+
 // Read implements io.Reader.
 func (c *countedFile) Read(p []byte) (int, error) {
 	if err := c.ctx.Err(); err != nil {

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 
-	"moniker/cluster"
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/lineage"
 	"moniker/cmd/moniker/socket"
 )
 
@@ -21,7 +19,7 @@ func askSlow(ctx context.Context, dir string, call socket.Call, s Streams) (exit
 			return 0, err
 		}
 		from = cmp.Or(from, stdin)
-		file, err := s.open(ctx, from)
+		file, err := openInput(ctx, s, from)
 		if err != nil {
 			return 0, cli.Failf("Nothing was changed. The file with the backup: --from FILE", "cannot read %s: %s.", inputName(from), cli.Reason(err))
 		}
@@ -36,12 +34,16 @@ func askSlow(ctx context.Context, dir string, call socket.Call, s Streams) (exit
 	return socket.Do(ctx, conn, call, socket.Streams{In: s.In, Out: s.Out, Err: s.Err})
 }
 
-// spoolIn returns the function that makes temporary files in a node's folder. A write fails if room does.
-func spoolIn(f *folder.Folder, room func() error) func() (admin.Spool, error) {
-	return func() (admin.Spool, error) {
-		file, err := f.Spool()
-		return guardedSpool{file, room}, err
-	}
+// spool creates a temporary file for an uploaded backup. Writes fail when the disk is down to the node's reserve.
+func (b backups) spool() (admin.Spool, error) {
+	f := b.config.Folder
+	return spoolIn(f, func() error { return checkRoom(diskFree, b.node.Space().LeftByBackups(), f.Dir()) })
+}
+
+// spoolIn creates a temporary file in the data directory. A write fails if check returns an error.
+func spoolIn(f *folder.Folder, check func() error) (admin.Spool, error) {
+	file, err := f.Spool()
+	return guardedSpool{file, check}, err
 }
 
 type guardedSpool struct {
@@ -55,14 +57,4 @@ func (s guardedSpool) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	return s.Spool.Write(p)
-}
-
-// rememberAncestors records whose backups can fill the archive, once the node has the cluster's state.
-func rememberAncestors(ctx context.Context, node *cluster.Node, p parts) {
-	if !await(ctx, node.Ready()) {
-		return
-	}
-	if err := lineage.Remember(p.folder, node.View); err != nil {
-		p.log.Warn("cannot record from which clusters this one was restored", "error", err)
-	}
 }

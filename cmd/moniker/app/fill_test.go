@@ -120,7 +120,7 @@ func TestSpoolHasNoNameAndLeavesTheReserve(t *testing.T) {
 	f, err := folder.Open(t.TempDir(), folder.Node)
 	must(t, err)
 	defer f.Close()
-	spool, err := spoolIn(f, func() error { return syscall.ENOSPC })()
+	spool, err := spoolIn(f, func() error { return syscall.ENOSPC })
 	must(t, err)
 	defer spool.Close()
 	if _, err := spool.Write([]byte("x")); !errors.Is(err, syscall.ENOSPC) {

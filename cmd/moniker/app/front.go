@@ -29,7 +29,7 @@ func newFront(p parts, n *cluster.Node, commands *admin.Commands) (*sshfront.Ser
 	}
 	server, err := sshfront.New(sshfront.Config{
 		HostKeys: p.hostKeys.get, Admin: commands.Run, ClientMemory: clientMemory(), OpenFiles: openFiles(os.DirFS("/")), ProxyFrom: balancers,
-		HostKeysChanged: p.hostKeys.changed,
+		HostKeysChanged: p.hostKeys.changes(),
 		Config: session.Config{
 			NodeName: p.record.Name, Cluster: frontCluster{n}, Archive: n.Archive(), Logger: p.log.Named("ssh"), Now: p.clock.Now,
 			Health: func() session.Health { return frontHealth(n.Health()) },

@@ -1,15 +1,18 @@
 package app
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"time"
 
+	"moniker/cluster"
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/folder"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
+	"moniker/sshfront/session"
 	"moniker/test/memlog"
 )
 
@@ -49,5 +52,13 @@ func TestCommandForAnotherNodeWorks(t *testing.T) {
 	apply(1, fsm.AddMember{Token: "u", Node: "SHA256:c", Name: "n3", Peer: "127.0.0.1:7203", SSH: "127.0.0.1:2202"})
 	if got := otherNodes(known{s: log.State}, folder.Record{Node: "SHA256:a"}, "bob", "bob"); len(got) != 1 {
 		t.Errorf("%q, want the address once", got)
+	}
+}
+
+func TestFrontLearnsWhyACommandWasDeclined(t *testing.T) {
+	for from, want := range map[error]error{cluster.ErrBusy: session.ErrBusy, cluster.ErrDiskFull: session.ErrDiskFull} {
+		if got := frontError(from); !errors.Is(got, want) || !errors.Is(got, session.ErrUnsent) {
+			t.Errorf("%v becomes %v", from, got)
+		}
 	}
 }

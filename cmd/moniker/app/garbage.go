@@ -7,8 +7,6 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
-
-	"moniker/cluster"
 )
 
 // Each garbage collection visits the whole state and the stacks of all sessions. So a node lets
@@ -46,8 +44,8 @@ func paceCollector(limit int64) {
 }
 
 // trimWhenCalm looks after each calmTime whether to return memory, until ctx ends. It does nothing if the operator
-// has set GOGC.
-func trimWhenCalm(ctx context.Context, node *cluster.Node) {
+// has set GOGC. messages returns how many messages the node has applied.
+func trimWhenCalm(ctx context.Context, messages func() int64) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
@@ -59,7 +57,7 @@ func trimWhenCalm(ctx context.Context, node *cluster.Node) {
 			return
 		}
 		h := readHeap()
-		now := activity{h.collections, node.Counts().Messages}
+		now := activity{h.collections, messages()}
 		if h.worthTrimming(before, now) {
 			debug.FreeOSMemory()
 		}

@@ -62,3 +62,20 @@ func must(t *testing.T, err error) {
 		t.Fatal(err)
 	}
 }
+
+// runAdmin runs the admin command with args and returns its exit status.
+func runAdmin(ctx context.Context, args []string, s Streams) (exit int) {
+	cmd := adminCommand(s, &exit)
+	cmd.SetContext(ctx)
+	if err := cmd.RunE(cmd, args); err != nil {
+		return cli.Print(s.Err, err)
+	}
+	return exit
+}
+
+// adminOutput runs the admin command with empty input and captures its output.
+func adminOutput(t *testing.T, args ...string) (exit int, out, errs string) {
+	var o, e bytes.Buffer
+	exit = runAdmin(t.Context(), args, Streams{In: strings.NewReader(""), Out: &o, Err: &e})
+	return exit, o.String(), e.String()
+}

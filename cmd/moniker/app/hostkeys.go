@@ -20,6 +20,9 @@ func newHostKeys() *hostKeys { return &hostKeys{changed: make(chan struct{}, 1)}
 // get returns the key that clients are shown, and then those that they learn.
 func (h *hostKeys) get() []ssh.Signer { return *h.signers.Load() }
 
+// changes returns a channel that receives a value after the keys are replaced.
+func (h *hostKeys) changes() <-chan struct{} { return h.changed }
+
 // set replaces the keys. It changes nothing if it returns an error.
 func (h *hostKeys) set(k cluster.HostKeys) error {
 	signers, err := parseHostKeys(k)
@@ -47,20 +50,4 @@ func parseHostKeys(k cluster.HostKeys) ([]ssh.Signer, error) {
 // hostKeysOf returns the SSH host keys of a folder.
 func hostKeysOf(k folder.Keys) cluster.HostKeys {
 	return cluster.HostKeys{Version: k.Version, Now: k.HostPEM, Next: k.NextPEM}
-}
-
-// keepHostKeys stores new host keys, uses them and logs that.
-func (p parts) keepHostKeys(host cluster.HostKeys) error {
-	if err := p.folder.SetKeys(folder.Keys{HostPEM: host.Now, NextPEM: host.Next, Version: host.Version}); err != nil {
-		return err
-	}
-	if err := p.hostKeys.set(host); err != nil {
-		return err
-	}
-	var prints []any
-	for i, key := range p.hostKeys.get() {
-		prints = append(prints, [...]string{"shown", "next"}[i], ssh.FingerprintSHA256(key.PublicKey()))
-	}
-	p.log.Info("the SSH host keys have changed", prints...)
-	return nil
 }

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/hashicorp/go-hclog"
+
 	"moniker/cmd/moniker/cli"
 	"moniker/transport"
 )
@@ -42,7 +44,7 @@ func TestNameOfALoopbackAddressGetsAWarning(t *testing.T) {
 	const warning = "chat1 is 127.0.0.1 here, so other machines cannot connect to chat1:22. To listen on all addresses: --ssh :22 --advertise-ssh chat1:22"
 	for addr, want := range map[string]string{"chat1:22": warning, "localhost:22": "", "127.0.0.1:22": ""} {
 		var log strings.Builder
-		warnOfLoopback(logStyle{}.logger(&log), l, addr, "--ssh")
+		warnOfLoopback(hclog.New(&hclog.LoggerOptions{Output: &log}), l, addr, "--ssh")
 		if (log.Len() == 0) != (want == "") || !strings.Contains(log.String(), want) {
 			t.Errorf("%s: %q", addr, log.String())
 		}

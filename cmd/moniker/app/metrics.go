@@ -8,10 +8,19 @@ import (
 	"moniker/sshfront"
 )
 
+// addNodeMetrics registers the metrics of a node, its archive and its data directory.
+func addNodeMetrics(e *metrics.Exporter, n *cluster.Node, dir, clusterID, release string) {
+	e.Add(func() []metrics.Metric { return nodeMetrics(n.Counts()) })
+	e.Add(func() []metrics.Metric { return archiveMetrics(n.Archive().Report()) })
+	e.Add(func() []metrics.Metric { return machineMetrics(dir, release) })
+	info := clusterMetric(clusterID)
+	e.Add(func() []metrics.Metric { return []metrics.Metric{info} })
+}
+
 // machineMetrics returns the release of this program and the free space in the node's folder.
-func machineMetrics(dir string) []metrics.Metric {
+func machineMetrics(dir, release string) []metrics.Metric {
 	build := gauge("moniker_build_info", "always 1; its labels have the release and the version of Go", 1)
-	build.Labels = map[string]string{"version": buildVersion(), "goversion": runtime.Version()}
+	build.Labels = map[string]string{"version": release, "goversion": runtime.Version()}
 	return []metrics.Metric{build, gauge("moniker_disk_free_bytes", "free space for the node's folder; -1 if unknown", diskFree(dir))}
 }
 
@@ -120,6 +129,14 @@ func frontMetrics(c sshfront.Counts) []metrics.Metric {
 		counter("moniker_ssh_evicted_floods_total", "SSH connections closed because of too many requests", c.EvictedFloods),
 		gauge("moniker_ssh_client_bytes", "bytes that SSH connections hold beyond the first MiB of each", c.ClientBytes),
 		counter("moniker_ssh_over_budget_total", "times that an SSH connection held too much memory, and lost sessions or was closed", c.OverBudget),
+	}
+}
+
+// backupMetricsOf returns the metrics of a node's backups. last is a Unix time.
+func backupMetricsOf(last, failures int64) []metrics.Metric {
+	return []metrics.Metric{
+		gauge("moniker_last_backup_timestamp_seconds", "Unix time of the newest good backup that this node has made or has seen in --backup-dir; 0 if none", last),
+		counter("moniker_backup_failures_total", "backups of this node that failed, scheduled or by 'admin backup'", failures),
 	}
 }
 

@@ -60,9 +60,10 @@ func TestRulesAndDashboardUseOnlyMetricsThatExist(t *testing.T) {
 
 func TestMetricsFollowTheConventionsOfPrometheus(t *testing.T) {
 	t.Parallel()
+	const exception = "moniker_clock_ahead_milliseconds"
 	r := promtool(t, scrapeOfNewNode(t), "check", "metrics")
-	if said := r.Out + r.Err; !strings.HasPrefix(said, oldClockMetric+" ") || strings.Count(said, "\n") != 1 {
-		t.Errorf("want only a complaint about %s: %s", oldClockMetric, r)
+	if said := r.Out + r.Err; !strings.HasPrefix(said, exception+" ") || strings.Count(said, "\n") != 1 {
+		t.Errorf("want only a complaint about %s: %s", exception, r)
 	}
 }
 

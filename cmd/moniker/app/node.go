@@ -7,11 +7,13 @@ import (
 	"errors"
 	"time"
 
+	"golang.org/x/crypto/ssh"
+
 	"moniker/cluster"
 	"moniker/cluster/store"
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/metrics"
+	"moniker/cmd/moniker/internal/lineage"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/transport"
@@ -55,11 +57,7 @@ func newNode(p *parts) (*cluster.Node, error) {
 		messages.Close()
 		return nil, err
 	}
-	p.metrics.Add(func() []metrics.Metric { return nodeMetrics(n.Counts()) })
-	p.metrics.Add(func() []metrics.Metric { return archiveMetrics(n.Archive().Report()) })
-	p.metrics.Add(func() []metrics.Metric { return machineMetrics(p.folder.Dir()) })
-	info := clusterMetric(p.record.Cluster)
-	p.metrics.Add(func() []metrics.Metric { return []metrics.Metric{info} })
+	addNodeMetrics(p.metrics, n, dir, p.record.Cluster, buildVersion())
 	if !p.record.Initialised {
 		p.record.Initialised = true
 		if err := p.folder.SetRecord(p.record); err != nil {
@@ -98,4 +96,30 @@ func random() uint64 {
 	var b [8]byte
 	rand.Read(b[:])
 	return binary.BigEndian.Uint64(b[:])
+}
+
+// rememberAncestors records whose backups can fill the archive, once the node has the cluster's state.
+func rememberAncestors(ctx context.Context, node *cluster.Node, p parts) {
+	if !await(ctx, node.Ready()) {
+		return
+	}
+	if err := lineage.Remember(p.folder, node.View); err != nil {
+		p.log.Warn("cannot record from which clusters this one was restored", "error", err)
+	}
+}
+
+// keepHostKeys stores new host keys, uses them and logs that.
+func (p parts) keepHostKeys(host cluster.HostKeys) error {
+	if err := p.folder.SetKeys(folder.Keys{HostPEM: host.Now, NextPEM: host.Next, Version: host.Version}); err != nil {
+		return err
+	}
+	if err := p.hostKeys.set(host); err != nil {
+		return err
+	}
+	var prints []any
+	for i, key := range p.hostKeys.get() {
+		prints = append(prints, [...]string{"shown", "next"}[i], ssh.FingerprintSHA256(key.PublicKey()))
+	}
+	p.log.Info("the SSH host keys have changed", prints...)
+	return nil
 }

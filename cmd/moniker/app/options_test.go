@@ -285,3 +285,43 @@ func TestNodeKeepsWhatItHasUnderAnOddName(t *testing.T) {
 		t.Errorf("a value of the last start: %q, %v", warnings, err)
 	}
 }
+
+func TestInvalidProxyFromIsRefused(t *testing.T) {
+	for typed, says := range map[string]string{
+		"lb.example.org": "without names and ports", "10.0.0.9:2222": "without names and ports", "10.0.0.0/33": "invalid address",
+		"fe80::1%eth0": "invalid address", "10.0.0.9,off": "invalid address", ",": "has no address", "10.0.0.9/24": "Write 10.0.0.9 or 10.0.0.0/24.",
+	} {
+		wantUsage(t, says, "serve", "--dir", t.TempDir(), "--proxy-from", typed)
+	}
+}
+
+func TestEmptyDirDoesNotMeanTheUserDir(t *testing.T) {
+	data := t.TempDir()
+	t.Setenv("XDG_DATA_HOME", data)
+	dir := filepath.Join(data, "moniker", "node")
+	must(t, os.Mkdir(filepath.Dir(dir), 0o700))
+	watched(t, filepath.Dir(dir), "node", nil)
+	const wrong = "--ssh=?" // so that no node starts if the test fails
+	wantUsage(t, "--dir is empty", "serve", "--init", "--dir", "", wrong)
+	for _, empty := range []string{"", `""`, "\r"} {
+		t.Setenv("MONIKER_DIR", empty)
+		wantUsage(t, "MONIKER_DIR is empty", "serve", "--init", wrong)
+		wantUsage(t, "--name is missing", "serve", "--dir", filepath.Join(data, "other"), "--join", "127.0.0.1:1")
+	}
+}
+
+func TestRefusalNamesAllThatIsMissing(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("HOME", "")
+	t.Setenv("XDG_DATA_HOME", "")
+	for line, says := range map[string]string{
+		"serve --init":                       "--dir is missing.\n",
+		"serve --init --advertise-peer a:1":  "--dir is missing; --peer is missing.\n",
+		"serve --join a:1":                   "--dir is missing; --name is missing; --ssh is missing; --peer is missing; --join requires a token.\n",
+		"serve --dir x --join a:1 --peer :1": "--name is missing; --ssh is missing; --join requires a token; other nodes cannot connect to :1.\n",
+		"serve --name a --peers a:1,b:2":     "--dir is missing; --peer is missing; --peers requires a secret",
+		"restore":                            "--dir is missing; --from is missing.\n",
+	} {
+		wantUsage(t, "moniker: "+says, strings.Fields(line)...)
+	}
+}

@@ -319,6 +319,9 @@ func TestWrongSharedOptionsAreNamed(t *testing.T) {
 		t.Setenv("MONIKER_SECRET", path)
 		wantUsage(t, "MONIKER_SECRET=@FILE", "serve", "--dir", "n1", "--peers", "a:1")
 	}
+}
+
+func TestSecretMayBeginWithASlash(t *testing.T) {
 	if secret, err := parseSecret("/"+aSecret[1:], "a file"); err != nil || secret.flaw != nil {
 		t.Errorf("base64 that begins with a slash: %v, %v", err, secret.flaw)
 	}

@@ -1,17 +1,22 @@
 package app
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
 	"moniker/transport"
@@ -137,6 +142,9 @@ func TestServeWritesOnlyJSONIfAsked(t *testing.T) {
 		wantJSON(t, out+errs, run.messages...)
 	}
 	wantJSON(t, readLog(t, c.Dir), "n1 is ready", "is in use by another program")
+}
+
+func TestLostLinesAreReportedInJSON(t *testing.T) {
 	wantJSON(t, string(logStyle{json: true}.lostLines(3)), "warn 3 lines lost here")
 }
 
@@ -182,5 +190,74 @@ func TestClientsCannotForgeLinesOrFields(t *testing.T) {
 	got := write(logStyle{name: "n1", json: true})
 	if err := json.Unmarshal([]byte(got), &line); err != nil || line["from"] != "[::1]:22" || line["why"] != lines || line["name"] != fields || line["n"] != 7.0 || line["@module"] != "n1.ssh" {
 		t.Errorf("%v in %s", err, got)
+	}
+}
+
+// stuck is an output that blocks until it is closed.
+type stuck chan struct{}
+
+func (s stuck) Write(p []byte) (int, error) {
+	<-s
+	return len(p), nil
+}
+
+// serving runs "moniker serve" as a new cluster of one node until the test ends. ended
+// gets its exit status.
+func serving(t *testing.T, s Streams) (dir string, stop func(), ended <-chan int) {
+	t.Helper()
+	dir = filepath.Join(t.TempDir(), "n1")
+	ctx, stop := context.WithCancel(t.Context())
+	exit, done := make(chan int, 1), make(chan struct{})
+	args := []string{"serve", "--dir", dir, "--name", "n1", "--ssh", ports.FreeAddr(t), "--peer", ports.FreeAddr(t), "--init", "--init-wait=0"}
+	go func() {
+		defer close(done)
+		exit <- Main(ctx, args, s)
+	}()
+	t.Cleanup(func() {
+		stop()
+		<-done
+	})
+	return dir, stop, exit
+}
+
+func TestNodeRunsWhileOutputIsBlocked(t *testing.T) {
+	long.Only(t, "it waits for real time-outs")
+	t.Parallel()
+	nobody := make(stuck)
+	dir, stop, ended := serving(t, Streams{In: strings.NewReader(""), Out: nobody, Err: nobody})
+	t.Cleanup(func() { close(nobody) })
+	rig.Eventually(t, time.Minute, "the node elects itself", func() bool {
+		exit, _, _ := command(t, "admin", "--dir", dir, "setting", "set", "guests", "0")
+		return exit == 0
+	})
+	stop()
+	select {
+	case exit := <-ended:
+		if exit != 0 {
+			t.Errorf("exit status %d", exit)
+		}
+	case <-time.After(time.Minute):
+		t.Error("it does not stop")
+	}
+}
+
+func TestHangupReopensLog(t *testing.T) {
+	long.SkipIfShort(t, "it waits for a real node")
+	out := new(rig.Output)
+	dir, _, _ := serving(t, Streams{In: strings.NewReader(""), Out: out, Err: io.Discard})
+	out.Await(t, "n1 is ready")
+	path := filepath.Join(dir, folder.LogFile)
+	if err := os.Rename(path, path+".1"); err != nil {
+		t.Fatal(err)
+	}
+	if err := syscall.Kill(os.Getpid(), syscall.SIGHUP); err != nil {
+		t.Fatal(err)
+	}
+	rig.Eventually(t, time.Minute, "there is a new log", func() bool {
+		data, _ := os.ReadFile(path)
+		return strings.Contains(string(data), "reopened the log file")
+	})
+	if exit, _, errs := command(t, "admin", "--dir", dir, "status"); exit != 0 {
+		t.Errorf("the node does not go on: exit status %d, %s", exit, errs)
 	}
 }

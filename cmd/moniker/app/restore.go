@@ -237,7 +237,7 @@ func onHost(c Config, host string, withPeers bool) Config {
 
 // readBackup reads and checks all of a backup. put gets its archive, and may be nil. Its error must be a cli.Error.
 func readBackup(ctx context.Context, from string, s Streams, put func(archival.Batch) error) (b backup.Contents, err error) {
-	file, err := s.open(ctx, from)
+	file, err := openInput(ctx, s, from)
 	if err != nil {
 		do := ""
 		if errors.Is(err, fs.ErrPermission) {
@@ -246,8 +246,8 @@ func readBackup(ctx context.Context, from string, s Streams, put func(archival.B
 		return b, cli.Failf(do, "cannot read %s: %s.", inputName(from), cli.Reason(err))
 	}
 	defer file.Close()
-	in := &countedFile{Reader: file, ctx: ctx}
-	stop := cli.Progress(s.Err, func() string { return fmt.Sprintf("reading the backup: %s so far", archivetext.Size(in.read.Load())) })
+	in := newCountedFile(ctx, file)
+	stop := cli.Progress(s.Err, func() string { return fmt.Sprintf("reading the backup: %s so far", archivetext.Size(in.Count())) })
 	b, err = backup.ReadAll(in, put)
 	stop()
 	switch {

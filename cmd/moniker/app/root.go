@@ -151,7 +151,7 @@ func serveFlags(ctx context.Context, c Config, s Streams, token string, fd, swit
 	if c.Dir == "" && hasDirVariable() {
 		return usageError("MONIKER_DIR is empty.", "Set it to the node's folder, or add --dir DIR.")
 	}
-	if c.Token, err = Token(token, variable("MONIKER_TOKEN"), func(path string) ([]byte, error) { return s.readTokenFile(ctx, path) }); err != nil {
+	if c.Token, err = Token(token, variable("MONIKER_TOKEN"), func(path string) ([]byte, error) { return readTokenFile(ctx, s, path) }); err != nil {
 		return err
 	}
 	if fd == 0 {

@@ -20,6 +20,7 @@ import (
 	"moniker/cmd/moniker/metrics"
 	"moniker/cmd/moniker/page"
 	"moniker/cmd/moniker/socket"
+	"moniker/fsm"
 	"moniker/sshfront"
 	"moniker/transport"
 )
@@ -127,7 +128,7 @@ func serveFolder(ctx context.Context, c Config, f *folder.Folder, was, r folder.
 		ssh.Close()
 		ssh = nil
 	}
-	peerNetwork, clock := c.networkAndClock()
+	peerNetwork, clock := networkAndClock(c)
 	peer, err := listen(peerNetwork, r.Peer, "--peer")
 	if err != nil {
 		return err
@@ -186,7 +187,7 @@ func markRemoved(f *folder.Folder, err error) error {
 	return err
 }
 
-func (c Config) networkAndClock() (transport.Network, cluster.Clock) {
+func networkAndClock(c Config) (transport.Network, cluster.Clock) {
 	network, clock := c.Network, c.Clock
 	if network == nil {
 		network = transport.TCP{}
@@ -207,14 +208,15 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 	}
 	sshCtx, stopSSH := context.WithCancel(ctx)
 	defer stopSSH()
-	backups := newBackups(p, node)
+	backups := newBackups(node, backupConfig{Folder: p.folder, Record: p.record, Release: buildVersion(), Now: p.clock.Now, Logger: p.log.Named("backup")})
+	p.metrics.Add(func() []metrics.Metric { return backupMetricsOf(backups.counts()) })
 	commands := admin.New(node, node, admin.Config{
 		Archive: node.Archive(), Stored: node.Archive().Stored(),
 		Self: p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(), Ready: node.Ready(),
 		Age:    func() time.Duration { return node.Health().Away },
 		Backup: backups.writeState, BackupAll: backups.write, BackupEnded: backups.ended,
 		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys, Secret: p.secret.Fingerprint(),
-		Repairer: node.Archive(), Spool: spoolIn(p.folder, func() error { return checkRoom(diskFree, node.Space().LeftByBackups(), p.folder.Dir()) }),
+		Repairer: node.Archive(), Spool: backups.spool,
 		Ancestors: func() []string { return lineage.Load(p.folder) },
 	})
 	front, err := newFront(p, node, commands)
@@ -258,10 +260,10 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 		}
 	})
 	all.Go(func() { backups.schedule(sshCtx) })
-	all.Go(func() { trimWhenCalm(sshCtx, node) })
+	all.Go(func() { trimWhenCalm(sshCtx, func() int64 { return node.Counts().Messages }) })
 	all.Go(func() { rememberAncestors(sshCtx, node, p) })
 	all.Go(func() { recordLevel(operatorCtx, node, p) })
-	all.Go(func() { systemd().follow(node, sshCtx.Done(), operatorCtx.Done()) })
+	all.Go(func() { notifySystemd(node, sshCtx.Done(), operatorCtx.Done()) })
 	if p.scrape != nil {
 		all.Go(func() {
 			if err := p.metrics.Serve(operatorCtx, p.scrape); err != nil {
@@ -334,4 +336,21 @@ func closeNode(node *cluster.Node, why error) error {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	return errors.Join(why, node.Run(ended))
+}
+
+// sayReady reports how to log in. A single server adds the first steps for its owner.
+func sayReady(p parts, node *cluster.Node) {
+	host, port, _ := net.SplitHostPort(sshAddress(p.record))
+	p.out.say("%s is ready: ssh -p %s %s", p.record.Name, port, host)
+	if !node.IsOnlyMember() || p.record.Peers != "" {
+		return
+	}
+	if login := remoteLogin(p.record, hostName()); login != "" {
+		p.out.say("From other machines: %s", login)
+	}
+	operators := 0
+	node.View(func(s *fsm.State) { operators = s.Members().OperatorsLen() })
+	if operators == 0 {
+		p.out.say("To become an operator, with your public key: moniker admin --dir %s operator add ~/.ssh/id_ed25519.pub", cli.QuoteArg(p.folder.Dir()))
+	}
 }

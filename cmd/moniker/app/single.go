@@ -7,10 +7,7 @@ import (
 	"os"
 	"strings"
 
-	"moniker/cluster"
-	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/fsm"
 )
 
 // The defaults of --init.
@@ -43,23 +40,6 @@ func withInitDefaults(r folder.Record, host string) folder.Record {
 		r.Peer = cmp.Or(r.Peer, loopbackPeer)
 	}
 	return r
-}
-
-// sayReady reports how to log in. A single server adds the first steps for its owner.
-func sayReady(p parts, node *cluster.Node) {
-	host, port, _ := net.SplitHostPort(sshAddress(p.record))
-	p.out.say("%s is ready: ssh -p %s %s", p.record.Name, port, host)
-	if !node.IsOnlyMember() || p.record.Peers != "" {
-		return
-	}
-	if login := remoteLogin(p.record, hostName()); login != "" {
-		p.out.say("From other machines: %s", login)
-	}
-	operators := 0
-	node.View(func(s *fsm.State) { operators = s.Members().OperatorsLen() })
-	if operators == 0 {
-		p.out.say("To become an operator, with your public key: moniker admin --dir %s operator add ~/.ssh/id_ed25519.pub", cli.QuoteArg(p.folder.Dir()))
-	}
 }
 
 // remoteLogin returns the command for users on other machines, if the node listens for them and knows only its

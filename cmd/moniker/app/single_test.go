@@ -27,19 +27,3 @@ func TestInitWorksOnEveryHost(t *testing.T) {
 		t.Errorf("a node with options of its own: %+v, %q", r, remoteLogin(r, "new"))
 	}
 }
-
-func TestRefusalNamesAllThatIsMissing(t *testing.T) {
-	t.Chdir(t.TempDir())
-	t.Setenv("HOME", "")
-	t.Setenv("XDG_DATA_HOME", "")
-	for line, says := range map[string]string{
-		"serve --init":                       "--dir is missing.\n",
-		"serve --init --advertise-peer a:1":  "--dir is missing; --peer is missing.\n",
-		"serve --join a:1":                   "--dir is missing; --name is missing; --ssh is missing; --peer is missing; --join requires a token.\n",
-		"serve --dir x --join a:1 --peer :1": "--name is missing; --ssh is missing; --join requires a token; other nodes cannot connect to :1.\n",
-		"serve --name a --peers a:1,b:2":     "--dir is missing; --peer is missing; --peers requires a secret",
-		"restore":                            "--dir is missing; --from is missing.\n",
-	} {
-		wantUsage(t, "moniker: "+says, strings.Fields(line)...)
-	}
-}

@@ -78,7 +78,7 @@ func (s *standby) during(ctx context.Context, f *folder.Folder, scrape net.Liste
 	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var all sync.WaitGroup
 	all.Go(func() { socket.Server{Run: s.refuse}.Serve(serving, local) }) // the node opens its ports anew, and reports failures then
-	all.Go(func() { systemd().follow(s, ctx.Done(), serving.Done()) })
+	all.Go(func() { notifySystemd(s, ctx.Done(), serving.Done()) })
 	if scrape != nil {
 		pages := metrics.New() // without those of a node, so that the alerts count it as down
 		pages.Handle("/", readiness(s, ctx.Done()))

@@ -24,9 +24,12 @@ type serviceManager struct {
 	watchdog time.Duration // it restarts a process that is silent for so long; zero: never
 }
 
-func systemd() serviceManager {
+// notifySystemd reports the node's status to systemd until ended is closed. It has no effect unless systemd
+// started this process.
+func notifySystemd(n probed, stopping, ended <-chan struct{}) {
 	every, _ := daemon.SdWatchdogEnabled(false)
-	return serviceManager{func(state string) { daemon.SdNotify(false, state) }, every}
+	m := serviceManager{func(state string) { daemon.SdNotify(false, state) }, every}
+	m.follow(n, stopping, ended)
 }
 
 // follow notifies the service manager when the node serves and when it stops, and keeps its status

@@ -81,8 +81,8 @@ func findToken(data []byte, source string) (token transport.JoinToken, err error
 }
 
 // readTokenFile reads enough of a file for findToken.
-func (s Streams) readTokenFile(ctx context.Context, path string) ([]byte, error) {
-	file, err := s.open(ctx, cli.ExpandPath(path))
+func readTokenFile(ctx context.Context, s Streams, path string) ([]byte, error) {
+	file, err := openInput(ctx, s, cli.ExpandPath(path))
 	if err != nil {
 		return nil, err
 	}
@@ -93,8 +93,8 @@ func (s Streams) readTokenFile(ctx context.Context, path string) ([]byte, error)
 // stdin is the name of standard input where a file is expected.
 const stdin = "-"
 
-// open opens a file that an option names. A read of standard input ends with ctx.
-func (s Streams) open(ctx context.Context, path string) (io.ReadCloser, error) {
+// openInput opens a file that an option names. A read of standard input ends with ctx.
+func openInput(ctx context.Context, s Streams, path string) (io.ReadCloser, error) {
 	if path != stdin {
 		return os.Open(path)
 	}

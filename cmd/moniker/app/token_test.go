@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"io"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"unicode/utf16"
@@ -13,8 +11,6 @@ import (
 	"pgregory.net/rapid"
 
 	"moniker/cmd/moniker/cli"
-	"moniker/test/ports"
-	"moniker/test/rig"
 	"moniker/transport"
 )
 
@@ -58,43 +54,12 @@ func TestTextWithoutAUsableTokenIsNamed(t *testing.T) {
 	}
 }
 
-func TestJoinTriesEachAddress(t *testing.T) {
-	dir := t.TempDir()
-	n1 := Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
-	first, _ := start(t, n1)
-	first.Await(t, "n1 is ready")
-	file := filepath.Join(dir, "token")
-	token := adminOf(t, n1, "token", "create", "--non-voter", "-o", "json")
-	if err := os.WriteFile(file, []byte(token), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	own, dead, gone := ports.FreeAddr(t), ports.FreeAddr(t), ports.FreeAddr(t)
-	line := []string{"serve", "--dir", filepath.Join(dir, "n2"), "--name", "n2", "--ssh", ports.FreeAddr(t), "--peer", own, "--join", own + ",\n" + dead}
-
-	exit, _, errs := command(t, append(line, "--join", gone, "--token", "@"+file)...)
-	if want := "moniker: the join failed at each address of --join.\n  no answer from " + dead + ": connection refused.\n  no answer from " + gone +
-		": connection refused.\n  Is it the --peer address of a running node?\n"; exit != cli.Failed || errs != want {
-		t.Errorf("exit status %d: %s", exit, errs)
-	}
-
-	ctx, stop := context.WithCancel(t.Context())
-	out, ended := new(rig.Output), make(chan int)
-	defer func() {
-		stop()
-		<-ended
-	}()
-	go func() {
-		ended <- Main(ctx, append(line, "--join", n1.Peer, "--join", gone, "--token", "-"), Streams{In: strings.NewReader(token), Out: out, Err: out})
-	}()
-	out.Await(t, "n2 is ready")
-}
-
 func TestWaitForStandardInputEndsWithTheCommand(t *testing.T) {
 	in, silent := io.Pipe()
 	defer silent.Close()
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
-	if _, err := (Streams{In: in}).readTokenFile(ctx, stdin); err == nil {
+	if _, err := readTokenFile(ctx, Streams{In: in}, stdin); err == nil {
 		t.Error("there is no error")
 	}
 }

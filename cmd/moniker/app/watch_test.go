@@ -56,7 +56,7 @@ func stops(name string) func(context.Context, admin.Request, func(string)) int {
 func TestWatchContinuesThroughAnotherNode(t *testing.T) {
 	dir := t.TempDir()
 	watched(t, dir, "n1", stops("n1"))
-	exit, out, errs := command(t, "admin", "--dir", dir, "watch", "bob")
+	exit, out, errs := adminOutput(t, "--dir", dir, "watch", "bob")
 	if exit != 1 || out != "from n1: watch bob\n" || errs != "1 event skipped\nmoniker: n1 is stopping.\n  Watch through another node.\n" {
 		t.Errorf("alone: exit %d\n%s%s", exit, out, errs)
 	}
@@ -64,12 +64,12 @@ func TestWatchContinuesThroughAnotherNode(t *testing.T) {
 		fmt.Fprintln(r.Stdout, "from n2")
 		return cli.Print(r.Stderr, cli.Failf("End one of them.", "16 watches run on n2."))
 	})
-	exit, out, errs = command(t, "admin", "--dir", dir, "watch", "bob")
+	exit, out, errs = adminOutput(t, "--dir", dir, "watch", "bob")
 	if exit != 1 || out != "from n1: watch bob\nfrom n2\n" ||
 		errs != "1 event skipped\nn1 is stopping; watching through n2\nmoniker: 16 watches run on n2.\n  End one of them.\n" {
 		t.Errorf("with n2: exit %d\n%s%s", exit, out, errs)
 	}
-	exit, _, errs = command(t, "admin", "--dir", filepath.Join(dir, "n1"), "watch")
+	exit, _, errs = adminOutput(t, "--dir", filepath.Join(dir, "n1"), "watch")
 	if exit != 1 || strings.Contains(errs, "through n2") {
 		t.Errorf("of n1 alone: exit %d\n%s", exit, errs)
 	}
@@ -80,7 +80,7 @@ func TestWatchContinuesWhenSeveralNodesStop(t *testing.T) {
 	for _, n := range []string{"n1", "n2", "n3"} {
 		watched(t, dir, n, stops(n))
 	}
-	exit, out, errs := command(t, "admin", "--dir", dir, "watch")
+	exit, out, errs := adminOutput(t, "--dir", dir, "watch")
 	const skipped = "1 event skipped\n"
 	if exit != 1 || out != "from n1: watch\nfrom n2: watch\nfrom n3: watch\n" ||
 		errs != skipped+"n1 is stopping; watching through n2\n"+skipped+"n2 is stopping; watching through n3\n"+skipped+
@@ -120,7 +120,7 @@ func TestWatchContinuesWhenNodeDies(t *testing.T) {
 		return 0
 	})
 	var out, errs bytes.Buffer
-	exit := Main(ctx, []string{"admin", "--dir", dir, "watch"}, Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
+	exit := runAdmin(ctx, []string{"--dir", dir, "watch"}, Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
 	<-dead
 	if exit != 0 || errs.String() != "the node ended; watching through n2\n" {
 		t.Errorf("exit %d\n%s%s", exit, out.String(), errs.String())
