@@ -27,6 +27,9 @@ var frontHelpers = []string{"sshfront/internal/fakecluster", "sshfront/internal/
 // bridgeHelper lets the front end's tests run the bridges, which are internal to cmd/moniker.
 const bridgeHelper = "cmd/moniker/bridge/bridgetest"
 
+// commandHelper holds the fixtures that the tests of cmd/moniker share.
+const commandHelper = "cmd/moniker/internal/cmdtest"
+
 // forTests reports whether a file is a test or belongs to frontHelpers.
 func (f file) forTests() bool { return f.test || under(f.pkg, frontHelpers...) }
 
@@ -47,7 +50,7 @@ func TestImportsRunOnlyDownward(t *testing.T) {
 				if ok && !under(ours, allowed...) && !(f.forTests() && under(ours, "test/long", "test/memarchive", "test/memlog", "test/ports", "test/rig", "test/sources")) {
 					report("%s: %s may not import %s", f.path, top, imp)
 				}
-				if ok && (under(ours, frontHelpers...) || ours == bridgeHelper) && !f.forTests() {
+				if ok && (under(ours, frontHelpers...) || ours == bridgeHelper || ours == commandHelper) && !f.forTests() {
 					report("%s: only tests may import %s", f.path, imp)
 				}
 				if ok && under(f.pkg, "test/rig") && !under(ours, "test/long", "test/ports", "test/sources") {
@@ -66,6 +69,7 @@ func TestImportsRunOnlyDownward(t *testing.T) {
 	refuses(t, r, "cluster may not import", example("cluster/a_test.go", `import "moniker/test/sim"`))
 	refuses(t, r, "only tests may import", example("sshfront/a.go", `import "moniker/sshfront/internal/fakecluster"`))
 	refuses(t, r, "only tests may import", example("cmd/moniker/a.go", `import "moniker/cmd/moniker/bridge/bridgetest"`))
+	refuses(t, r, "only tests may import", example("cmd/moniker/a.go", `import "moniker/cmd/moniker/internal/cmdtest"`))
 	refuses(t, r, "sshfront may not import", example("sshfront/a_test.go", `import "moniker/cmd/moniker/bridge"`))
 	refuses(t, r, "may import the rig", example("test/rig/a.go", `import "moniker/fsm"`))
 	refuses(t, r, "may import raft", example("cmd/moniker/a.go", `import "github.com/hashicorp/raft"`))

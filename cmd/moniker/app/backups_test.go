@@ -17,6 +17,7 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/test/ports"
 	"moniker/test/rig"
 )
@@ -83,7 +84,7 @@ func TestAuditAndMetricsKnowWhetherABackupWasSaved(t *testing.T) {
 // oldNode returns the folder of a node that answers backup as release 0.2.0 does.
 func oldNode(t *testing.T, exit int) string {
 	dir := t.TempDir()
-	watched(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
+	cmdtest.FakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
 		if !slices.Equal(r.Args, []string{"backup"}) {
 			io.WriteString(r.Stderr, "no such option")
 			return cli.Usage
@@ -189,7 +190,7 @@ func TestHangupLeavesNoUnfinishedBackup(t *testing.T) {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // also under nohup
 	defer signal.Reset(syscall.SIGHUP)
 	dir, to := t.TempDir(), t.TempDir()
-	watched(t, dir, "n1", func(ctx context.Context, _ admin.Request, _ func(string)) int {
+	cmdtest.FakeNode(t, dir, "n1", func(ctx context.Context, _ admin.Request, _ func(string)) int {
 		self, _ := os.FindProcess(os.Getpid())
 		self.Signal(syscall.SIGHUP)
 		select {

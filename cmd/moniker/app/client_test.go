@@ -12,6 +12,7 @@ import (
 
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/cmdtest"
 )
 
 // full is an output on a full disk.
@@ -21,7 +22,7 @@ func (full) Write([]byte) (int, error) { return 0, syscall.ENOSPC }
 
 func TestLostAnswerHasNoUsageStatus(t *testing.T) {
 	dir := t.TempDir()
-	watched(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
+	cmdtest.FakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
 		io.WriteString(r.Stdout, "the answer\n")
 		return cli.Done
 	})
@@ -62,13 +63,13 @@ func TestCallThatReadInputIsNotRepeated(t *testing.T) {
 		out   string
 	}{{false, cli.Done, "n2"}, {true, cli.NoLeader, ""}} {
 		dir := t.TempDir()
-		watched(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
+		cmdtest.FakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
 			if c.reads {
 				io.ReadFull(r.Stdin, make([]byte, 2))
 			}
 			return cli.NoLeader
 		})
-		watched(t, dir, "n2", func(_ context.Context, r admin.Request, _ func(string)) int {
+		cmdtest.FakeNode(t, dir, "n2", func(_ context.Context, r admin.Request, _ func(string)) int {
 			io.WriteString(r.Stdout, "n2")
 			return cli.Done
 		})

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/cmdtest"
 )
 
 func TestUserDirFollowsTheSystem(t *testing.T) {
@@ -52,8 +53,8 @@ func TestAdminTakesTheFirstFolderInWhichANodeRuns(t *testing.T) {
 	t.Chdir(t.TempDir())
 	must(t, os.Mkdir("stopped", 0o700))
 	must(t, os.Mkdir("old", 0o700))
-	watched(t, "demo", "n1", nil)
-	watched(t, ".", "server", nil)
+	cmdtest.FakeNode(t, "demo", "n1", nil)
+	cmdtest.FakeNode(t, ".", "server", nil)
 	for dirs, want := range map[string][2]string{
 		"none,":              {"none", ""},
 		"none,stopped,":      {"stopped", ""},
@@ -73,7 +74,7 @@ func TestEmptyDirVariableDoesNotSelectTheUserDir(t *testing.T) {
 	t.Setenv("XDG_DATA_HOME", data)
 	dir := filepath.Join(data, "moniker", "node")
 	must(t, os.Mkdir(filepath.Dir(dir), 0o700))
-	watched(t, filepath.Dir(dir), "node", nil)
+	cmdtest.FakeNode(t, filepath.Dir(dir), "node", nil)
 	for _, empty := range []string{"", `""`, "\r"} {
 		t.Setenv("MONIKER_DIR", empty)
 		if dirToAsk(io.Discard) == dir {

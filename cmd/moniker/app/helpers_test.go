@@ -3,8 +3,6 @@ package app
 import (
 	"bytes"
 	"context"
-	"errors"
-	"fmt"
 	"regexp"
 	"strings"
 	"sync"
@@ -47,14 +45,6 @@ func command(t *testing.T, args ...string) (exit int, out, errs string) {
 
 // testSwitchWarning matches what serve says of the variables that choose the tests.
 var testSwitchWarning = regexp.MustCompile(`.*MONIKER_(CI|LONG) is no option.*\n`)
-
-func wantTrouble(t *testing.T, err error, exit int, what string) {
-	t.Helper()
-	var e *cli.Error
-	if !errors.As(err, &e) || e.Exit != exit || e.What != what {
-		t.Errorf("got %v\nwant %d: %s", fmt.Sprintf("%+v", err), exit, what)
-	}
-}
 
 func must(t *testing.T, err error) {
 	t.Helper()

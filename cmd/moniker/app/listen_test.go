@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/transport"
 )
 
@@ -24,7 +25,7 @@ func (forbidden) Listen(string) (net.Listener, error) {
 
 func TestForbiddenPortHasHint(t *testing.T) {
 	_, err := listen(forbidden{}, "10.0.0.1:22", "--ssh")
-	wantTrouble(t, err, cli.Failed, "cannot listen on 10.0.0.1:22: permission denied.")
+	cmdtest.WantError(t, err, cli.Failed, "cannot listen on 10.0.0.1:22: permission denied.")
 	want := "root"
 	if runtime.GOOS == "linux" {
 		program, err := os.Executable()

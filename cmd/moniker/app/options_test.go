@@ -14,6 +14,7 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/test/ports"
 )
 
@@ -300,7 +301,7 @@ func TestEmptyDirDoesNotMeanTheUserDir(t *testing.T) {
 	t.Setenv("XDG_DATA_HOME", data)
 	dir := filepath.Join(data, "moniker", "node")
 	must(t, os.Mkdir(filepath.Dir(dir), 0o700))
-	watched(t, filepath.Dir(dir), "node", nil)
+	cmdtest.FakeNode(t, filepath.Dir(dir), "node", nil)
 	const wrong = "--ssh=?" // so that no node starts if the test fails
 	wantUsage(t, "--dir is empty", "serve", "--init", "--dir", "", wrong)
 	for _, empty := range []string{"", `""`, "\r"} {

@@ -13,12 +13,11 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
 )
-
-const aSecret = "dGhpcyBpcyBvbmx5IGEgdGVzdCwgbm8gc2VjcmV0IQ=="
 
 // equals returns the configurations of nodes with the same --peers, in the order of that list.
 func equals(t *testing.T, n int) []Config {
@@ -32,7 +31,7 @@ func equals(t *testing.T, n int) []Config {
 	for i := range all {
 		name := fmt.Sprint("n", i+1)
 		all[i] = Config{
-			Dir: filepath.Join(t.TempDir(), name), Name: name, SSH: ports.FreeAddr(t), Peer: list[i], Peers: strings.Join(list, ","), SecretText: aSecret,
+			Dir: filepath.Join(t.TempDir(), name), Name: name, SSH: ports.FreeAddr(t), Peer: list[i], Peers: strings.Join(list, ","), SecretText: cmdtest.Secret,
 		}
 	}
 	return all
@@ -87,7 +86,7 @@ func TestWaitingNodeAnswersProbesAndNoUsers(t *testing.T) {
 		t.Error("the port for users is open")
 	}
 
-	all[1].SecretText = aSecret + "x"
+	all[1].SecretText = cmdtest.Secret + "x"
 	_, stopOther := start(t, all[1])
 	awaitReason(t, c, "(it has another --secret, or none)")
 	if err := errors.Join(stop(), stopOther(), folder.CheckEmpty(c.Dir)); err != nil {
@@ -141,7 +140,7 @@ func TestOperatorDecidesWhoReturnsByTheSecret(t *testing.T) {
 		return exit == cli.Done
 	})
 	stops[2]()
-	wantTrouble(t, withExitStatus(failedStart(t, all[2])), cli.Removed, cluster.ErrRemoved.Error()+".")
+	cmdtest.WantError(t, withExitStatus(failedStart(t, all[2])), cli.Removed, cluster.ErrRemoved.Error()+".")
 	wipe(t, all[2], func() error { return nil })
 
 	out, _ := start(t, all[2])
@@ -168,7 +167,7 @@ func TestSecretIsReplaced(t *testing.T) {
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
-	alone.SecretText, all[1].SecretText = aSecret+"2", aSecret+"2"
+	alone.SecretText, all[1].SecretText = cmdtest.Secret+"2", cmdtest.Secret+"2"
 	log, _ := ready(t, alone)
 	log.Await(t, "no node can join by this node's secret")
 	out, _ := start(t, all[1])
@@ -179,7 +178,7 @@ func TestSecretIsReplaced(t *testing.T) {
 
 	files, _ := filepath.Glob(filepath.Join(alone.Dir, "*"))
 	for _, file := range files {
-		if data, _ := os.ReadFile(file); strings.Contains(string(data), aSecret) {
+		if data, _ := os.ReadFile(file); strings.Contains(string(data), cmdtest.Secret) {
 			t.Errorf("%s has the secret", file)
 		}
 	}
@@ -188,7 +187,7 @@ func TestSecretIsReplaced(t *testing.T) {
 func TestNoClusterIsFoundedWhileMembersCall(t *testing.T) {
 	t.Parallel()
 	lost, n2, _, _ := lostFolder(t)
-	lost.Init, lost.Peers, lost.SecretText, lost.InitWait = false, lost.Peer, aSecret, time.Minute
+	lost.Init, lost.Peers, lost.SecretText, lost.InitWait = false, lost.Peer, cmdtest.Secret, time.Minute
 	start(t, lost)
 	awaitReason(t, lost, `no cluster is founded while "cluster `+clusterID(t, n2))
 }
@@ -260,7 +259,7 @@ func TestOthersJoinARecoveredNodeByTheSecret(t *testing.T) {
 	_, stop := start(t, all[0])
 	awaitReason(t, all[0], "n2 knows no leader")
 	stop()
-	all[0].SecretText, all[1].SecretText = aSecret+"2", aSecret+"2" // the first start registers it
+	all[0].SecretText, all[1].SecretText = cmdtest.Secret+"2", cmdtest.Secret+"2" // the first start registers it
 	out, _ := start(t, all[0])
 	stops[1]()
 	if exit, _, errs := command(t, "recover", "--dir", all[1].Dir, "--yes"); exit != cli.Done {
@@ -294,20 +293,20 @@ func TestCommandLineWithPeersIsComplete(t *testing.T) {
 
 func TestWrongSharedOptionsAreNamed(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for name, text := range map[string]string{"good": aSecret, "short": "hunter2\n", "raw": "\xc3(\xa0\xa1" + aSecret, "command": "$(head -c 32 /dev/urandom | base64 -w 0 -)"} {
+	for name, text := range map[string]string{"good": cmdtest.Secret, "short": "hunter2\n", "raw": "\xc3(\xa0\xa1" + cmdtest.Secret, "command": "$(head -c 32 /dev/urandom | base64 -w 0 -)"} {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for line, says := range map[string]string{
-		"--peers a:1,b:1":                                     "--peers requires a secret",
-		"--peers a:1,b:1 --secret " + aSecret:                 "--secret requires a file: --secret @FILE.\n",
+		"--peers a:1,b:1": "--peers requires a secret",
+		"--peers a:1,b:1 --secret " + cmdtest.Secret:          "--secret requires a file: --secret @FILE.\n",
 		"--peers a:1,b:1 --secret @short":                     "too short: it needs 32 characters.\n  To make one, once for all nodes: head -c 32 /dev/urandom | base64\n",
 		"--peers a:1,b:1 --secret @raw":                       "A secret is text.",
 		"--peers a:1,b:1 --secret @command":                   "that no shell has replaced",
 		"--peers a:1,b:1 --secret @good --init":               "--peers excludes --init and --join.",
 		"--peers a:1 --peers A:1 --secret @good":              "--peers has a:1 twice.",
-		"--peers a:1,b:1 --secret @" + aSecret:                "the secret begins with @",
+		"--peers a:1,b:1 --secret @" + cmdtest.Secret:         "the secret begins with @",
 		"--peers a,b --secret @good":                          "invalid address for --peers: a.",
 		"--peers :1,b:1 --secret @good":                       "other nodes cannot connect to :1.",
 		"--peers a:1,b:2 --secret @good":                      "--peer is missing.",
@@ -322,18 +321,18 @@ func TestWrongSharedOptionsAreNamed(t *testing.T) {
 }
 
 func TestSecretMayBeginWithASlash(t *testing.T) {
-	if secret, err := parseSecret("/"+aSecret[1:], "a file"); err != nil || secret.flaw != nil {
+	if secret, err := parseSecret("/"+cmdtest.Secret[1:], "a file"); err != nil || secret.flaw != nil {
 		t.Errorf("base64 that begins with a slash: %v, %v", err, secret.flaw)
 	}
 }
 
 func TestSecretIsTheSameHoweverItWasSaved(t *testing.T) {
-	want, err := Config{SecretText: aSecret}.secret(folder.Record{})
+	want, err := Config{SecretText: cmdtest.Secret}.secret(folder.Record{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	wide := "\xff\xfe" + strings.Join(strings.Split(aSecret+"\r\n", ""), "\x00") + "\x00"
-	for _, text := range []string{aSecret + "\n", "\ufeff" + aSecret + " \r\n\r\n", aSecret[:20] + "\n" + aSecret[20:], `"` + aSecret + `"`, wide} {
+	wide := "\xff\xfe" + strings.Join(strings.Split(cmdtest.Secret+"\r\n", ""), "\x00") + "\x00"
+	for _, text := range []string{cmdtest.Secret + "\n", "\ufeff" + cmdtest.Secret + " \r\n\r\n", cmdtest.Secret[:20] + "\n" + cmdtest.Secret[20:], `"` + cmdtest.Secret + `"`, wide} {
 		path := filepath.Join(t.TempDir(), "secret")
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

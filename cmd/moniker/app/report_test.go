@@ -16,6 +16,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
@@ -45,27 +46,6 @@ func readLog(t *testing.T, dir string) string {
 func lastLineOf(text string) string {
 	text = strings.TrimSuffix(text, "\n")
 	return text[strings.LastIndexByte(text, '\n')+1:]
-}
-
-// wantJSON checks that each line of text is a line of the log in JSON, and that it has the messages.
-func wantJSON(t *testing.T, text string, messages ...string) {
-	t.Helper()
-	var all string
-	for l := range strings.Lines(text) {
-		var line struct {
-			Level   string `json:"@level"`
-			Message string `json:"@message"`
-		}
-		if err := json.Unmarshal([]byte(l), &line); err != nil {
-			t.Errorf("%q: %v", l, err)
-		}
-		all += line.Level + " " + line.Message + "\n"
-	}
-	for _, m := range messages {
-		if !strings.Contains(all, m) {
-			t.Errorf("no %q in\n%s", m, all)
-		}
-	}
 }
 
 func TestReasonOfFailedStartIsLastLineOfLog(t *testing.T) {
@@ -124,8 +104,8 @@ func TestServeWritesOnlyJSONIfAsked(t *testing.T) {
 	out, stop := start(t, c)
 	out.Await(t, " is ready: ")
 	stop()
-	wantJSON(t, out.String(), "info n1 is starting: moniker serve", "info n1 is ready: ssh -p")
-	wantJSON(t, log.String(), "info stopped")
+	cmdtest.WantJSONLog(t, out.String(), "info n1 is starting: moniker serve", "info n1 is ready: ssh -p")
+	cmdtest.WantJSONLog(t, log.String(), "info stopped")
 
 	empty := filepath.Join(t.TempDir(), "n2")
 	for _, run := range []struct{ args, messages []string }{
@@ -139,20 +119,20 @@ func TestServeWritesOnlyJSONIfAsked(t *testing.T) {
 		if exit == 0 {
 			t.Errorf("%q did not fail", run.args)
 		}
-		wantJSON(t, out+errs, run.messages...)
+		cmdtest.WantJSONLog(t, out+errs, run.messages...)
 	}
-	wantJSON(t, readLog(t, c.Dir), "n1 is ready", "is in use by another program")
+	cmdtest.WantJSONLog(t, readLog(t, c.Dir), "n1 is ready", "is in use by another program")
 }
 
 func TestLostLinesAreReportedInJSON(t *testing.T) {
-	wantJSON(t, string(logStyle{json: true}.lostLines(3)), "warn 3 lines lost here")
+	cmdtest.WantJSONLog(t, string(logStyle{json: true}.lostLines(3)), "warn 3 lines lost here")
 }
 
 func TestLogFormatOfEnvironmentAppliesToEarlyErrors(t *testing.T) {
 	t.Setenv("MONIKER_LOG_FORMAT", "json")
 	for _, args := range [][]string{{"serve"}, {"serve", "--shh"}} {
 		_, out, errs := command(t, args...)
-		wantJSON(t, out+errs, "error exiting: ")
+		cmdtest.WantJSONLog(t, out+errs, "error exiting: ")
 	}
 }
 
@@ -171,7 +151,7 @@ func TestLogLevelIsRememberedAndLeavesMessages(t *testing.T) {
 		}
 	}
 	c.LogLevel = "off"
-	wantTrouble(t, c.Validate(), 2, "invalid log level: off.")
+	cmdtest.WantError(t, c.Validate(), 2, "invalid log level: off.")
 }
 
 func TestClientsCannotForgeLinesOrFields(t *testing.T) {

@@ -10,22 +10,21 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/test/ports"
 	"moniker/test/rig"
 	"moniker/transport"
 )
 
-const oddSecret = "vault:secret/data/moniker/cluster#value"
-
 func TestPlaceholderIsAnOddSecret(t *testing.T) {
 	for text, odd := range map[string]bool{
-		oddSecret:                                         true,
+		cmdtest.PlaceholderSecret:                         true,
 		"$CREDENTIALS_DIRECTORY/moniker-secret":           true,
 		"{{ vault_moniker_cluster_shared_secret }}":       true,
 		"__MONIKER_CLUSTER_SHARED_SECRET__":               true,
 		"projects/1/secrets/moniker/versions/latest":      true,
-		"MONIKER_SECRET=" + aSecret:                       true,
-		aSecret:                                           false,
+		"MONIKER_SECRET=" + cmdtest.Secret:                true,
+		cmdtest.Secret:                                    false,
 		"5f1c0e7a-9b3d-42c8-a6e4-f0b1d7c39e25":            false,
 		"größere Pferde, kleinere Batterien und Klammern": false,
 	} {
@@ -40,11 +39,11 @@ func TestOddSecretFoundsNoCluster(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	listed := equals(t, 1)[0]
-	listed.SecretText = oddSecret
+	listed.SecretText = cmdtest.PlaceholderSecret
 	alone := listed
 	alone.Peers, alone.Init = "", true
 	for _, c := range []Config{listed, alone} {
-		wantTrouble(t, Serve(ctx, c), cli.Usage, "the secret in MONIKER_SECRET may be a placeholder that no tool has replaced, which others can guess.")
+		cmdtest.WantError(t, Serve(ctx, c), cli.Usage, "the secret in MONIKER_SECRET may be a placeholder that no tool has replaced, which others can guess.")
 		must(t, folder.CheckEmpty(c.Dir))
 	}
 }
@@ -64,14 +63,14 @@ func TestMemberAndJoinerStartWithAnOddSecret(t *testing.T) {
 	wantIn(t, log.String(), "no node can join by the secret here")
 	logs := []*rig.Output{new(rig.Output), new(rig.Output)}
 	for i := range all {
-		all[i].SecretText, all[i].Stderr = oddSecret, logs[i]
+		all[i].SecretText, all[i].Stderr = cmdtest.PlaceholderSecret, logs[i]
 	}
 	together(t, all...)
 	for _, log := range logs {
 		wantIn(t, log.String(), "may be a placeholder")
 	}
-	_, _, errs := command(t, "admin", "--dir", first.Dir, "token", "revoke", aSecret)
-	if said := errs + adminOf(t, first, "audit") + logs[0].String(); strings.Contains(said, aSecret) || strings.Contains(said, oddSecret) {
+	_, _, errs := command(t, "admin", "--dir", first.Dir, "token", "revoke", cmdtest.Secret)
+	if said := errs + adminOf(t, first, "audit") + logs[0].String(); strings.Contains(said, cmdtest.Secret) || strings.Contains(said, cmdtest.PlaceholderSecret) {
 		t.Errorf("a secret is shown:\n%s", said)
 	}
 }
@@ -81,7 +80,7 @@ func TestNoErrorShowsASecret(t *testing.T) {
 	token, err := transport.NewJoinToken(rand.Reader)
 	must(t, err)
 	node := "serve --dir n1 --name n1 --ssh " + ports.FreeAddr(t) + " --peer " + ports.FreeAddr(t) + " --join " + ports.FreeAddr(t) + " --token @none "
-	for _, secret := range []string{token.Text(), aSecret, "Ab/" + aSecret[3:], strings.Repeat("5f1c0e7a", 4)} {
+	for _, secret := range []string{token.Text(), cmdtest.Secret, "Ab/" + cmdtest.Secret[3:], strings.Repeat("5f1c0e7a", 4)} {
 		must(t, os.WriteFile("latin1", []byte(secret+"\xa7\n"), 0o600))
 		for _, words := range []string{
 			"VALUE", "MONIKER_SECRET=VALUE", "--secret VALUE", "--secret @VALUE", "--secret:VALUE", "--secret @latin1", "--token VALUE", "--token @VALUE", "--token @latin1",

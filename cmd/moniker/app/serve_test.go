@@ -17,6 +17,7 @@ import (
 	"moniker/cluster/store"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/fsm"
 	"moniker/test/ports"
 	"moniker/test/rig"
@@ -141,11 +142,11 @@ func TestBusyAddressOrFolderIsReported(t *testing.T) {
 	defer l.Close()
 	busy := l.Addr().String()
 	c := Config{Dir: dir, Name: "n1", SSH: busy, Peer: ports.FreeAddr(t), Init: true}
-	wantTrouble(t, serve(t.Context(), c), 1, busy+" is in use by another program.")
+	cmdtest.WantError(t, serve(t.Context(), c), 1, busy+" is in use by another program.")
 	c.SSH, c.Peer = c.Peer, busy
-	wantTrouble(t, serve(t.Context(), c), 1, busy+" is in use by another program.")
+	cmdtest.WantError(t, serve(t.Context(), c), 1, busy+" is in use by another program.")
 	c.SSH, c.Peer, c.Metrics = ports.FreeAddr(t), ports.FreeAddr(t), busy
-	wantTrouble(t, serve(t.Context(), c), 1, busy+" is in use by another program.")
+	cmdtest.WantError(t, serve(t.Context(), c), 1, busy+" is in use by another program.")
 	c.Metrics = ""
 	if _, ok, _ := folder.ReadRecord(dir); ok {
 		t.Error("a node that never ran is remembered")
@@ -156,7 +157,7 @@ func TestBusyAddressOrFolderIsReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	wantTrouble(t, serve(t.Context(), c), 1, fmt.Sprintf("%s is in use by a running node (pid %d).", dir, os.Getpid()))
+	cmdtest.WantError(t, serve(t.Context(), c), 1, fmt.Sprintf("%s is in use by a running node (pid %d).", dir, os.Getpid()))
 }
 
 func TestConfigIsMergedWithRecord(t *testing.T) {
@@ -224,7 +225,7 @@ func TestInterruptedEnrolmentContinues(t *testing.T) {
 	}
 	f.Remove("node.key")
 	_, _, err = enrolling(c, f).enrol(t.Context(), two)
-	wantTrouble(t, err, 1, f.Path("node.key")+" is damaged: it is missing, and the cluster identifies n1 by it.")
+	cmdtest.WantError(t, err, 1, f.Path("node.key")+" is damaged: it is missing, and the cluster identifies n1 by it.")
 }
 
 func TestTokenFromFileOrEnvironment(t *testing.T) {
@@ -270,7 +271,7 @@ func TestJoinWithoutAnswer(t *testing.T) {
 		Dir: t.TempDir(), Name: "n2", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: addr,
 		Token: func() (transport.JoinToken, error) { return token, nil },
 	}
-	wantTrouble(t, serve(t.Context(), c), cli.Failed, "no answer from "+addr+": connection refused.")
+	cmdtest.WantError(t, serve(t.Context(), c), cli.Failed, "no answer from "+addr+": connection refused.")
 }
 
 func TestOnlyANodeThatWasAskedRefusesAToken(t *testing.T) {
@@ -279,9 +280,9 @@ func TestOnlyANodeThatWasAskedRefusesAToken(t *testing.T) {
 	for _, err := range []error{
 		transport.ErrTokenRefused, transport.ErrServerUnproven,
 	} {
-		wantTrouble(t, joinError(addr, err), cli.Failed, want)
+		cmdtest.WantError(t, joinError(addr, err), cli.Failed, want)
 	}
-	wantTrouble(t, joinError(addr, &transport.RefusedError{Text: "there is an n2"}), cli.Failed, addr+" refused the join: there is an n2.")
+	cmdtest.WantError(t, joinError(addr, &transport.RefusedError{Text: "there is an n2"}), cli.Failed, addr+" refused the join: there is an n2.")
 	token, _ := transport.NewJoinToken(strings.NewReader(strings.Repeat("x", 40)))
 	swapped := strings.Replace(token.Text(), "eHh4", "eHhX", 1)
 	mistyped, err := Token("", swapped, os.ReadFile)
@@ -289,7 +290,7 @@ func TestOnlyANodeThatWasAskedRefusesAToken(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := Config{Dir: t.TempDir(), Name: "n2", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: addr, Token: mistyped}
-	wantTrouble(t, serve(t.Context(), c), cli.Failed, "the join token in MONIKER_TOKEN is mistyped or incomplete.")
+	cmdtest.WantError(t, serve(t.Context(), c), cli.Failed, "the join token in MONIKER_TOKEN is mistyped or incomplete.")
 }
 
 func TestReachableAddresses(t *testing.T) {

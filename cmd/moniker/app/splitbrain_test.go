@@ -12,6 +12,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
@@ -70,7 +71,7 @@ func TestInitMakesNoSecondCluster(t *testing.T) {
 	lost, n2, _, stop := lostFolder(t)
 	lost.InitWait = time.Minute
 	call := "a node of cluster " + clusterID(t, n2) + " dialled " + lost.Peer + " from 127.0.0.1."
-	wantTrouble(t, failedStart(t, lost), cli.Usage, "--init makes no second cluster: "+call)
+	cmdtest.WantError(t, failedStart(t, lost), cli.Usage, "--init makes no second cluster: "+call)
 	if err := folder.CheckEmpty(lost.Dir); err != nil {
 		t.Errorf("restore cannot use the folder: %v", err)
 	}
@@ -78,7 +79,7 @@ func TestInitMakesNoSecondCluster(t *testing.T) {
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
-	wantTrouble(t, failedStart(t, lost), cli.Usage, "--init makes no second cluster: at an earlier start, "+call)
+	cmdtest.WantError(t, failedStart(t, lost), cli.Usage, "--init makes no second cluster: at an earlier start, "+call)
 
 	ready(t, n2)
 	adminOf(t, n2, "node", "remove", "n1")
@@ -169,11 +170,11 @@ func TestJoinOfAnotherClusterEndsANodeThatWasAlwaysAlone(t *testing.T) {
 	ready(t, other)
 	log.Await(t, "n1: stopped")
 	want := "n1 cannot join cluster " + clusterID(t, other) + " at " + other.Peer + ", because --init made " + lone.Dir + " a cluster of its own, " + clusterID(t, lone) + "."
-	wantTrouble(t, stop(), cli.Usage, want)
+	cmdtest.WantError(t, stop(), cli.Usage, want)
 
 	out := new(rig.Output)
 	lone.Stdout = out
-	wantTrouble(t, failedStart(t, lone), cli.Usage, want)
+	cmdtest.WantError(t, failedStart(t, lone), cli.Usage, want)
 	if out.String() != "" {
 		t.Errorf("it has started first: %s", out)
 	}

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/transport"
 )
 
@@ -50,7 +51,7 @@ func TestTextWithoutAUsableTokenIsNamed(t *testing.T) {
 		strings.Repeat("x", maxTokenFile+1):       "FILE is too large for a join token.",
 	} {
 		_, err := findToken([]byte(text), "FILE")
-		wantTrouble(t, err, cli.Failed, want)
+		cmdtest.WantError(t, err, cli.Failed, want)
 	}
 }
 

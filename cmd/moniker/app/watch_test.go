@@ -9,39 +9,14 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/socket"
+	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/transport"
 )
-
-// watched runs a node of a demo that answers calls with run, until the test ends.
-func watched(t *testing.T, dir, name string, run func(context.Context, admin.Request, func(string)) int) {
-	t.Helper()
-	f, err := folder.Open(filepath.Join(dir, name), folder.Node)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := f.SetRecord(folder.Record{Name: name, SSH: "127.0.0.1:1", Peer: "127.0.0.1:2"}); err != nil {
-		t.Fatal(err)
-	}
-	l, err := socket.Listen(f)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	var server sync.WaitGroup
-	server.Go(func() { socket.Server{Run: run}.Serve(ctx, l) })
-	t.Cleanup(func() {
-		cancel()
-		server.Wait()
-		f.Close()
-	})
-}
 
 // stops returns the answer of a node that is about to stop.
 func stops(name string) func(context.Context, admin.Request, func(string)) int {
@@ -55,12 +30,12 @@ func stops(name string) func(context.Context, admin.Request, func(string)) int {
 
 func TestWatchContinuesThroughAnotherNode(t *testing.T) {
 	dir := t.TempDir()
-	watched(t, dir, "n1", stops("n1"))
+	cmdtest.FakeNode(t, dir, "n1", stops("n1"))
 	exit, out, errs := adminOutput(t, "--dir", dir, "watch", "bob")
 	if exit != 1 || out != "from n1: watch bob\n" || errs != "1 event skipped\nmoniker: n1 is stopping.\n  Watch through another node.\n" {
 		t.Errorf("alone: exit %d\n%s%s", exit, out, errs)
 	}
-	watched(t, dir, "n2", func(_ context.Context, r admin.Request, _ func(string)) int {
+	cmdtest.FakeNode(t, dir, "n2", func(_ context.Context, r admin.Request, _ func(string)) int {
 		fmt.Fprintln(r.Stdout, "from n2")
 		return cli.Print(r.Stderr, cli.Failf("End one of them.", "16 watches run on n2."))
 	})
@@ -78,7 +53,7 @@ func TestWatchContinuesThroughAnotherNode(t *testing.T) {
 func TestWatchContinuesWhenSeveralNodesStop(t *testing.T) {
 	dir := t.TempDir()
 	for _, n := range []string{"n1", "n2", "n3"} {
-		watched(t, dir, n, stops(n))
+		cmdtest.FakeNode(t, dir, n, stops(n))
 	}
 	exit, out, errs := adminOutput(t, "--dir", dir, "watch")
 	const skipped = "1 event skipped\n"
@@ -113,7 +88,7 @@ func TestWatchContinuesWhenNodeDies(t *testing.T) {
 		conn.Close()
 	}()
 	ctx, cancel := context.WithCancel(t.Context())
-	watched(t, dir, "n2", func(ctx context.Context, r admin.Request, _ func(string)) int {
+	cmdtest.FakeNode(t, dir, "n2", func(ctx context.Context, r admin.Request, _ func(string)) int {
 		fmt.Fprintln(r.Stdout, "from n2")
 		cancel() // as Ctrl-C does
 		<-ctx.Done()
