@@ -17,6 +17,7 @@ import (
 	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/backupdir"
+	"moniker/cmd/moniker/internal/stdio"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/sshfront/amount"
@@ -114,7 +115,7 @@ func (b backups) writeCovered(ctx context.Context, w io.Writer) (has archival.Co
 
 // readCoverage checks a backup, and returns its coverage.
 func readCoverage(ctx context.Context, r io.Reader) (archival.Coverage, error) {
-	b, err := backup.ReadAll(newCountedFile(ctx, r), nil)
+	b, err := backup.ReadAll(stdio.NewContextReader(ctx, r), nil)
 	return b.Coverage, err
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/stdio"
 	"moniker/cmd/moniker/socket"
 )
 
@@ -82,7 +83,7 @@ func adminCommand(s Streams, exit *int) *cobra.Command {
 // goes where the warning would go, as after 2>&1.
 func warnOfLocalOptions(args []string, s Streams) {
 	_, rest, _ := takeDir(args)
-	if !admin.WritesFile(rest) || isTerminal(s.Err) || !os.SameFile(infoOf(s.Out), infoOf(s.Err)) {
+	if !admin.WritesFile(rest) || stdio.IsTerminal(s.Err) || !os.SameFile(infoOf(s.Out), infoOf(s.Err)) {
 		cli.Warn(s.Err, cli.Overridden(admin.Tree(), args, "dir", "to", "from")...)
 	}
 }
@@ -90,7 +91,7 @@ func warnOfLocalOptions(args []string, s Streams) {
 // questioner returns the function that asks a node's question. It is nil unless a user sees standard
 // error and types standard input. A terminal without a size is a script's, as sshd makes one for `ssh -tt`.
 func questioner(s Streams) func(context.Context, string) string {
-	if width, _ := terminal(s.Err, os.Getenv); width == 0 || !isTerminal(s.In) {
+	if width, _ := terminal(s.Err, os.Getenv); width == 0 || !stdio.IsTerminal(s.In) {
 		return nil
 	}
 	return func(ctx context.Context, question string) string { return cli.Ask(ctx, s.In, s.Err, question) }

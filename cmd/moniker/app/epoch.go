@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/user"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -191,28 +190,3 @@ func contents(s *fsm.State, archived int64) string {
 }
 
 func day(t time.Time) string { return t.UTC().Format("2 Jan 2006 15:04:05 UTC") }
-
-// countedFile is a file that is read until ctx ends. It counts the bytes.
-type countedFile struct {
-	io.Reader
-	ctx  context.Context
-	read atomic.Int64
-}
-
-// newCountedFile returns a reader of r that fails after ctx ends.
-func newCountedFile(ctx context.Context, r io.Reader) *countedFile {
-	return &countedFile{Reader: r, ctx: ctx}
-}
-
-// Count returns the number of bytes read. It is safe to call during a Read.
-func (c *countedFile) Count() int64 { return c.read.Load() }
-
-// Read implements io.Reader.
-func (c *countedFile) Read(p []byte) (int, error) {
-	if err := c.ctx.Err(); err != nil {
-		return 0, err
-	}
-	n, err := c.Reader.Read(p)
-	c.read.Add(int64(n))
-	return n, err
-}

@@ -7,6 +7,7 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/stdio"
 	"moniker/cmd/moniker/socket"
 )
 
@@ -18,10 +19,10 @@ func askSlow(ctx context.Context, dir string, call socket.Call, s Streams) (exit
 		if err != nil {
 			return 0, err
 		}
-		from = cmp.Or(from, stdin)
-		file, err := openInput(ctx, s, from)
+		from = cmp.Or(from, stdio.StdinPath)
+		file, err := stdio.Open(ctx, s, from)
 		if err != nil {
-			return 0, cli.Failf("Nothing was changed. The file with the backup: --from FILE", "cannot read %s: %s.", inputName(from), cli.Reason(err))
+			return 0, cli.Failf("Nothing was changed. The file with the backup: --from FILE", "cannot read %s: %s.", stdio.InputName(from), cli.Reason(err))
 		}
 		defer file.Close()
 		call.Args = args

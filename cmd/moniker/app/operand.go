@@ -10,10 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/term"
-
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/stdio"
 	"moniker/sshfront/pubkey"
 )
 
@@ -25,7 +24,7 @@ func readOperand(ctx context.Context, args []string, s Streams) ([]string, io.Re
 	if s.In == nil {
 		s.In = strings.NewReader("")
 	}
-	if len(words) == 0 && kind != "" && kind != admin.Person && !isTerminal(s.In) {
+	if len(words) == 0 && kind != "" && kind != admin.Person && !stdio.IsTerminal(s.In) {
 		words = []string{"-"}
 	}
 	if !slices.Equal(words, []string{"-"}) && !areFiles(kind, words) {
@@ -61,12 +60,6 @@ func readOperand(ctx context.Context, args []string, s Streams) ([]string, io.Re
 		}
 		return append(rest, "-"), keyFiles{strings.NewReader(r.text)}, r.err
 	}
-}
-
-// isTerminal reports whether a standard stream is a terminal.
-func isTerminal(stream any) bool {
-	file, _ := stream.(*os.File)
-	return file != nil && term.IsTerminal(int(file.Fd()))
 }
 
 // keyFiles is the text of files of keys, on its way to a node.

@@ -25,6 +25,7 @@ import (
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/archivetext"
 	"moniker/cmd/moniker/internal/lineage"
+	"moniker/cmd/moniker/internal/stdio"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/member"
@@ -85,7 +86,7 @@ func restore(ctx context.Context, c Config, from string, s Streams) error {
 		return err
 	}
 	input := from
-	if from == stdin {
+	if from == stdio.StdinPath {
 		input = ""
 	}
 	if err := folder.CheckUser(c.Dir, "restore"+strings.TrimPrefix(commandLine(c.Dir, given), "moniker serve")+" --from -", input); err != nil {
@@ -237,16 +238,16 @@ func onHost(c Config, host string, withPeers bool) Config {
 
 // readBackup reads and checks all of a backup. put gets its archive, and may be nil. Its error must be a cli.Error.
 func readBackup(ctx context.Context, from string, s Streams, put func(archival.Batch) error) (b backup.Contents, err error) {
-	file, err := openInput(ctx, s, from)
+	file, err := stdio.Open(ctx, s, from)
 	if err != nil {
 		do := ""
 		if errors.Is(err, fs.ErrPermission) {
 			do = "Let root read it, and give - as the file: sudo cat " + cli.QuoteArg(from) + " | ..."
 		}
-		return b, cli.Failf(do, "cannot read %s: %s.", inputName(from), cli.Reason(err))
+		return b, cli.Failf(do, "cannot read %s: %s.", stdio.InputName(from), cli.Reason(err))
 	}
 	defer file.Close()
-	in := newCountedFile(ctx, file)
+	in := stdio.NewContextReader(ctx, file)
 	stop := cli.Progress(s.Err, func() string { return fmt.Sprintf("reading the backup: %s so far", archivetext.Size(in.Count())) })
 	b, err = backup.ReadAll(in, put)
 	stop()
@@ -256,12 +257,12 @@ func readBackup(ctx context.Context, from string, s Streams, put func(archival.B
 	case errors.As(err, new(*cli.Error)):
 		return b, err
 	case errors.As(err, new(backup.NewerError)):
-		return b, cli.Failf("Nothing was changed. Install that release, or a later one.", "%s cannot be restored: %s.", inputName(from), safe.Line(err.Error()))
+		return b, cli.Failf("Nothing was changed. Install that release, or a later one.", "%s cannot be restored: %s.", stdio.InputName(from), safe.Line(err.Error()))
 	case err != nil:
-		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: %s.", inputName(from), cli.Reason(err))
+		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: %s.", stdio.InputName(from), cli.Reason(err))
 	}
 	if _, err := parseHostKeys(hostKeysIn(b.Header)); err != nil {
-		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: its SSH host key cannot be read: %s.", inputName(from), err)
+		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: its SSH host key cannot be read: %s.", stdio.InputName(from), err)
 	}
 	return b, nil
 }

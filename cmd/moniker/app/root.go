@@ -13,21 +13,16 @@ import (
 	"moniker/cmd/moniker/bridge"
 	"moniker/cmd/moniker/chat"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/stdio"
 	"moniker/sshfront/amount"
 )
 
 const defaultDir = "./moniker-demo"
 
-// Streams are the standard streams of the process.
-type Streams struct {
-	In       io.Reader
-	Out, Err io.Writer
-}
-
 // Main runs a command line and returns its exit status.
 func Main(ctx context.Context, args []string, s Streams) int {
 	exit := cli.Done
-	out := &checked{Writer: s.Out}
+	out := &stdio.CheckedWriter{Writer: s.Out}
 	root := tree(s, out, &exit)
 	serves := len(args) > 0 && args[0] == "serve"
 	for _, warning := range cli.Overridden(root, args) {
@@ -43,8 +38,8 @@ func Main(ctx context.Context, args []string, s Streams) int {
 		}
 		return cli.Print(s.Err, err)
 	}
-	if out.err != nil {
-		return cli.Print(s.Err, cli.Failf("", "cannot write to standard output: %s.", cli.Reason(out.err)))
+	if out.Err != nil {
+		return cli.Print(s.Err, cli.Failf("", "cannot write to standard output: %s.", cli.Reason(out.Err)))
 	}
 	return exit
 }
@@ -67,20 +62,6 @@ func tree(s Streams, out io.Writer, exit *int) *cobra.Command {
 	root.SetOut(out)
 	root.SetErr(s.Err)
 	return root
-}
-
-// checked keeps the error of a write, because cobra ignores it.
-type checked struct {
-	io.Writer
-	err error
-}
-
-func (c *checked) Write(p []byte) (int, error) {
-	n, err := c.Writer.Write(p)
-	if err != nil {
-		c.err = err
-	}
-	return n, err
 }
 
 func serveCommand(s Streams, exit *int) *cobra.Command {

@@ -19,6 +19,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/archivetext"
 	"moniker/cmd/moniker/internal/backupdir"
+	"moniker/cmd/moniker/internal/stdio"
 	"moniker/cmd/moniker/socket"
 )
 
@@ -29,7 +30,7 @@ func save(ctx context.Context, dir string, call socket.Call, s Streams) (exit in
 		return 0, err
 	}
 	call.Args = args
-	if to == "" || to == stdin {
+	if to == "" || to == stdio.StdinPath {
 		return saveToOutput(ctx, dir, call, s)
 	}
 	failed := func(err error) error {
@@ -55,7 +56,7 @@ func save(ctx context.Context, dir string, call socket.Call, s Streams) (exit in
 
 // saveToOutput is save for standard output.
 func saveToOutput(ctx context.Context, dir string, call socket.Call, s Streams) (exit int, err error) {
-	if isTerminal(s.Out) { // a terminal that does not report its width looks like a file to the node
+	if stdio.IsTerminal(s.Out) { // a terminal that does not report its width looks like a file to the node
 		return 0, admin.BackupToTerminal()
 	}
 	info, commit := infoOf(s.Out), func() error { return nil }
@@ -95,7 +96,7 @@ func infoOf(w io.Writer) (info os.FileInfo) {
 func receive(ctx context.Context, dir string, call socket.Call, out io.Writer, commit func() error, errs, progress io.Writer) (exit int, unsaved, err error) {
 	var size byteCount
 	stop := cli.Progress(progress, func() string { return archivetext.Size(size.Load()) + " written" })
-	written, committed := &checked{Writer: io.MultiWriter(out, &size)}, false
+	written, committed := &stdio.CheckedWriter{Writer: io.MultiWriter(out, &size)}, false
 	finish := sync.OnceValue(func() error {
 		unsaved = commit()
 		committed = unsaved == nil
@@ -113,7 +114,7 @@ func receive(ctx context.Context, dir string, call socket.Call, out io.Writer, c
 		finish()
 	}
 	stop()
-	unsaved = cmp.Or(written.err, unsaved)
+	unsaved = cmp.Or(written.Err, unsaved)
 	if unsaved == nil {
 		said.WriteTo(errs)
 	}

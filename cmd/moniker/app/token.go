@@ -4,13 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"io"
-	"os"
 	"regexp"
 	"strings"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/stdio"
 	"moniker/sshfront/plain"
 	"moniker/transport"
 )
@@ -21,8 +20,8 @@ const maxTokenFile = 64 << 10
 // Token returns a function that reads the join token. value is that of --token: @FILE, or - for
 // standard input. Without it, environment has the token or @FILE. Token returns nil if there is neither.
 func Token(value, environment string, read func(path string) ([]byte, error)) (func() (transport.JoinToken, error), error) {
-	if value == stdin {
-		value = "@" + stdin
+	if value == stdio.StdinPath {
+		value = "@" + stdio.StdinPath
 	}
 	path, isFile := strings.CutPrefix(cmp.Or(value, environment), "@")
 	switch {
@@ -33,9 +32,9 @@ func Token(value, environment string, read func(path string) ([]byte, error)) (f
 				return transport.JoinToken{}, cli.Failf("After @ comes the name of a file, and not the token.", "cannot read the file of the token: %s.", cli.Reason(err))
 			}
 			if err != nil {
-				return transport.JoinToken{}, cli.Failf("", "cannot read %s: %s.", inputName(path), cli.Reason(err))
+				return transport.JoinToken{}, cli.Failf("", "cannot read %s: %s.", stdio.InputName(path), cli.Reason(err))
 			}
-			return findToken(data, inputName(path))
+			return findToken(data, stdio.InputName(path))
 		}, nil
 	case value != "":
 		return nil, usageError("--token requires a file: --token @FILE.", "Every user of this machine can read command lines. The token can also be in MONIKER_TOKEN.")
@@ -82,39 +81,10 @@ func findToken(data []byte, source string) (token transport.JoinToken, err error
 
 // readTokenFile reads enough of a file for findToken.
 func readTokenFile(ctx context.Context, s Streams, path string) ([]byte, error) {
-	file, err := openInput(ctx, s, cli.ExpandPath(path))
+	file, err := stdio.Open(ctx, s, cli.ExpandPath(path))
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
 	return io.ReadAll(io.LimitReader(file, maxTokenFile+1))
-}
-
-// stdin is the name of standard input where a file is expected.
-const stdin = "-"
-
-// openInput opens a file that an option names. A read of standard input ends with ctx.
-func openInput(ctx context.Context, s Streams, path string) (io.ReadCloser, error) {
-	if path != stdin {
-		return os.Open(path)
-	}
-	if isTerminal(s.In) {
-		return nil, errors.New("it is a terminal. Name the file, or add < FILE")
-	}
-	r, w := io.Pipe()
-	stop := context.AfterFunc(ctx, func() { w.CloseWithError(errors.New("interrupted")) })
-	go func() { // nothing can interrupt a read of a pipe, so this may end only with the process
-		defer stop()
-		_, err := io.Copy(w, s.In)
-		w.CloseWithError(err)
-	}()
-	return r, nil
-}
-
-// inputName returns the name of such a file for display.
-func inputName(path string) string {
-	if path == stdin {
-		return "standard input"
-	}
-	return cli.Path(path)
 }

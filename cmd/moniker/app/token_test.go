@@ -12,6 +12,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/cmd/moniker/internal/stdio"
 	"moniker/transport"
 )
 
@@ -60,7 +61,7 @@ func TestWaitForStandardInputEndsWithTheCommand(t *testing.T) {
 	defer silent.Close()
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
-	if _, err := readTokenFile(ctx, Streams{In: in}, stdin); err == nil {
+	if _, err := readTokenFile(ctx, Streams{In: in}, stdio.StdinPath); err == nil {
 		t.Error("there is no error")
 	}
 }
