@@ -17,6 +17,7 @@ import (
 	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/backupdir"
+	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/stdio"
 	"moniker/fsm"
 	"moniker/fsm/archival"
@@ -36,14 +37,14 @@ const ( // majorityWithin is how long a scheduled backup waits for a majority, s
 
 func checkBackupEvery(flag, typed string) error {
 	if every, err := amount.Span(typed); err != nil || every < time.Second || every == amount.Forever {
-		return usageError(fmt.Sprintf("invalid value for %s: %s.", flag, shown(typed)), "It is a time such as 24h or 30m. To make no backups: --backup-dir off")
+		return clierror.Usage(fmt.Sprintf("invalid value for %s: %s.", flag, shown(typed)), "It is a time such as 24h or 30m. To make no backups: --backup-dir off")
 	}
 	return nil
 }
 
 func checkBackupKeep(flag, typed string) error {
 	if keep, err := amount.Number(typed); err != nil || keep < 1 || int64(int(keep)) != keep {
-		return usageError(fmt.Sprintf("invalid value for %s: %s.", flag, shown(typed)), "It is a number of backups, and at least 1.")
+		return clierror.Usage(fmt.Sprintf("invalid value for %s: %s.", flag, shown(typed)), "It is a number of backups, and at least 1.")
 	}
 	return nil
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+
+	"moniker/cmd/moniker/internal/clierror"
 )
 
 const balancerForms = "It takes IP addresses and networks, without names and ports: 10.0.0.9, 10.0.1.0/24, 2001:db8::/64"
@@ -11,7 +13,7 @@ const balancerForms = "It takes IP addresses and networks, without names and por
 func checkBalancers(flag, list string) error {
 	all, err := parseBalancers(list)
 	if err == nil && len(all) == 0 {
-		return usageError(flag+" has no address.", balancerForms)
+		return clierror.Usage(flag+" has no address.", balancerForms)
 	}
 	return err
 }
@@ -25,9 +27,9 @@ func parseBalancers(list string) (all []netip.Prefix, err error) {
 		}
 		switch {
 		case err != nil:
-			return nil, usageError("invalid address for --proxy-from: "+shown(typed)+".", balancerForms)
+			return nil, clierror.Usage("invalid address for --proxy-from: "+shown(typed)+".", balancerForms)
 		case p != p.Masked(): // as `ip address` shows one machine
-			return nil, usageError(typed+" in --proxy-from can mean an address or its network.", fmt.Sprintf("Write %s or %s.", p.Addr(), p.Masked()))
+			return nil, clierror.Usage(typed+" in --proxy-from can mean an address or its network.", fmt.Sprintf("Write %s or %s.", p.Addr(), p.Masked()))
 		case p.Addr().Is4In6():
 			p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)
 		}

@@ -18,6 +18,7 @@ import (
 
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/stdio"
 	"moniker/cmd/moniker/socket"
 )
@@ -233,7 +234,7 @@ func takePath(args []string, option, hint string) (path string, rest []string, e
 			i++
 			value = args[i]
 		case args[i] == option:
-			return "", nil, usageError(option+" requires a value.", hint)
+			return "", nil, clierror.Usage(option+" requires a value.", hint)
 		default:
 			rest = append(rest, args[i])
 			continue

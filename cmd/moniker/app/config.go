@@ -10,6 +10,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/clierror"
 	"moniker/transport"
 )
 
@@ -50,11 +51,11 @@ type Config struct {
 func (c Config) Validate() error {
 	switch {
 	case c.InitWait < 0:
-		return usageError("--init-wait is negative.", "It is a time such as 30s, or 0.")
+		return clierror.Usage("--init-wait is negative.", "It is a time such as 30s, or 0.")
 	case c.Init && c.Join != "":
-		return usageError("--init and --join exclude each other.", "--init makes a new cluster, and --join joins an existing one.")
+		return clierror.Usage("--init and --join exclude each other.", "--init makes a new cluster, and --join joins an existing one.")
 	case c.isComplete() && (c.Join != "" || (c.Init && len(splitList(c.Peers)) > 1)): // --init may confirm a list of one
-		return usageError("--peers excludes --init and --join.", "Leave them out. With --peers, the nodes found a cluster or join theirs by themselves.")
+		return clierror.Usage("--peers excludes --init and --join.", "Leave them out. With --peers, the nodes found a cluster or join theirs by themselves.")
 	}
 	if err := c.checkOptions(); err != nil {
 		return err
@@ -67,8 +68,6 @@ func (c Config) Validate() error {
 	}
 	return nil
 }
-
-func usageError(what, do string) error { return &cli.Error{Exit: cli.Usage, What: what, Do: do} }
 
 // othersToJoin returns the addresses in Join without the node's own, so that all nodes can have one list.
 // If there is no other, it returns the node's own.
@@ -95,13 +94,13 @@ func (c Config) record(was folder.Record) folder.Record {
 func (c Config) merge(was folder.Record, known bool) (folder.Record, error) {
 	r := c.record(was)
 	if r.BackupDir != "" && isInside(r.BackupDir, c.Dir) {
-		return r, usageError("--backup-dir is in the node's folder, "+cli.Path(c.Dir)+".", "That folder is emptied before a restore. Choose one outside of it, best on another disk.")
+		return r, clierror.Usage("--backup-dir is in the node's folder, "+cli.Path(c.Dir)+".", "That folder is emptied before a restore. Choose one outside of it, best on another disk.")
 	}
 	if known && was.Node != "" && r.Name != was.Name {
 		return r, cli.Failf("Start it as "+was.Name+", or use another folder: --dir OTHER", "%s is the folder of %s.", cli.Path(c.Dir), was.Name)
 	}
 	if isNew(r) && c.isComplete() && r.Advertise != "" && ownEntry(r) == "" {
-		return r, usageError("--peers does not have "+r.Advertise+", the address of this node.", "It must name all voters.")
+		return r, clierror.Usage("--peers does not have "+r.Advertise+", the address of this node.", "It must name all voters.")
 	}
 	return r, c.checkMissing(r)
 }

@@ -9,6 +9,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/demo"
+	"moniker/cmd/moniker/internal/clierror"
 )
 
 func demoCommand(s Streams) *cobra.Command {
@@ -22,7 +23,7 @@ func demoCommand(s Streams) *cobra.Command {
 		c.Home, _ = os.UserHomeDir()
 		for flag, n := range map[string]int{"nodes": c.Nodes, "ssh-port": c.SSHPort} {
 			if n == 0 && cmd.Flags().Changed(flag) { // in demo.Config, 0 is the default
-				return usageError("--"+flag+" cannot be 0.", "Leave it out for the default.")
+				return clierror.Usage("--"+flag+" cannot be 0.", "Leave it out for the default.")
 			}
 		}
 		return demo.Run(cmd.Context(), c)

@@ -11,6 +11,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/clierror"
 )
 
 func TestHangingPartDelaysEndByFiveSeconds(t *testing.T) {
@@ -35,7 +36,7 @@ func TestRemovedNodeHasAnExitStatusOfItsOwn(t *testing.T) {
 		cluster.ErrRemoved: cli.Removed, errors.Join(cluster.ErrRemoved, errHangs): cli.Removed, errHangs: cli.Failed,
 	} {
 		var e *cli.Error
-		if !errors.As(withExitStatus(err), &e) || e.Exit != want {
+		if !errors.As(clierror.WithExitStatus(err), &e) || e.Exit != want {
 			t.Errorf("%v ends with %+v, want exit status %d", err, e, want)
 		}
 	}

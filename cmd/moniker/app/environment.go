@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/clierror"
 	"moniker/sshfront/amount"
 )
 
@@ -35,7 +36,7 @@ func readEnvironment(flags *pflag.FlagSet, except ...string) (err error) {
 			return
 		}
 		if wrong := setOption(f, value); wrong != nil {
-			err = usageError(fmt.Sprintf("invalid %s: %s.", variableOf(f.Name), shown(value)), fmt.Sprintf("It is the value of --%s: %s.", f.Name, cli.Redact(strings.TrimRight(wrong.Error(), "."))))
+			err = clierror.Usage(fmt.Sprintf("invalid %s: %s.", variableOf(f.Name), shown(value)), fmt.Sprintf("It is the value of --%s: %s.", f.Name, cli.Redact(strings.TrimRight(wrong.Error(), "."))))
 		}
 	})
 	return err
@@ -116,6 +117,6 @@ func withServiceHint(err error) error {
 	if os.Getenv("NOTIFY_SOCKET") == "" || !errors.As(err, &e) || e.Exit != cli.Usage {
 		return err
 	}
-	return usageError(e.What, strings.TrimLeft(e.Do+"\n", "\n")+"moniker.service takes its options from the variables in /etc/default/moniker.\n"+
+	return clierror.Usage(e.What, strings.TrimLeft(e.Do+"\n", "\n")+"moniker.service takes its options from the variables in /etc/default/moniker.\n"+
 		"A line there has no # or export before it, and no comment after it.")
 }

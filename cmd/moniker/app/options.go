@@ -14,6 +14,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/clierror"
 	"moniker/fsm/member"
 )
 
@@ -188,7 +189,7 @@ func splitList(list string) []string {
 
 func checkName(_, name string) error {
 	if len(name) > member.MaxName || strings.ContainsFunc(name, notInName) {
-		return usageError(fmt.Sprintf("invalid node name: %s.", shown(name)), "A node name has up to 64 of the characters a-z, A-Z, 0-9, - _ .")
+		return clierror.Usage(fmt.Sprintf("invalid node name: %s.", shown(name)), "A node name has up to 64 of the characters a-z, A-Z, 0-9, - _ .")
 	}
 	return nil
 }
@@ -199,14 +200,14 @@ func notInName(r rune) bool {
 
 func checkLogFormat(_, format string) error {
 	if format != "text" && format != "json" {
-		return usageError("invalid log format: "+shown(format)+".", "A log format is text or json.")
+		return clierror.Usage("invalid log format: "+shown(format)+".", "A log format is text or json.")
 	}
 	return nil
 }
 
 func checkAddress(flag, addr string) error {
 	if !address(addr) {
-		return usageError(fmt.Sprintf("invalid address for %s: %s.", flag, shown(addr)), addressHint(addr))
+		return clierror.Usage(fmt.Sprintf("invalid address for %s: %s.", flag, shown(addr)), addressHint(addr))
 	}
 	return nil
 }
@@ -215,7 +216,7 @@ func checkAddress(flag, addr string) error {
 func checkAddresses(flag, list string) error {
 	all := splitList(list)
 	if len(all) == 0 {
-		return usageError(flag+" has no address.", "An address is HOST:PORT.")
+		return clierror.Usage(flag+" has no address.", "An address is HOST:PORT.")
 	}
 	for _, addr := range all {
 		if err := checkAddress(flag, addr); err != nil {
@@ -227,7 +228,7 @@ func checkAddresses(flag, list string) error {
 
 func checkUsersAddress(flag, addr string) error {
 	if host, _, _ := net.SplitHostPort(addr); address(addr) && isWildcard(host) {
-		return usageError("users cannot connect to "+addr+".", flag+" is the address that they can use: HOST:PORT")
+		return clierror.Usage("users cannot connect to "+addr+".", flag+" is the address that they can use: HOST:PORT")
 	}
 	return checkAddress(flag, addr)
 }

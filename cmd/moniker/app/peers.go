@@ -11,6 +11,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/peers"
 	"moniker/transport"
 )
@@ -30,14 +31,14 @@ func checkPeers(flag, list string) error {
 	all := peers.Sorted(splitList(list))
 	for i, addr := range all {
 		if host, _, _ := net.SplitHostPort(addr); isWildcard(host) {
-			return usageError("other nodes cannot connect to "+addr+".", flag+" has the addresses at which the nodes reach each other.")
+			return clierror.Usage("other nodes cannot connect to "+addr+".", flag+" has the addresses at which the nodes reach each other.")
 		}
 		if i > 0 && addr == all[i-1] {
-			return usageError(flag+" has "+addr+" twice.", "It has one address for each node.")
+			return clierror.Usage(flag+" has "+addr+" twice.", "It has one address for each node.")
 		}
 	}
 	if len(all) > maxPeers {
-		return usageError(flag+" has more than 15 addresses.", "It lists the voters, usually three or five. Further nodes join with: moniker admin token create --non-voter")
+		return clierror.Usage(flag+" has more than 15 addresses.", "It lists the voters, usually three or five. Further nodes join with: moniker admin token create --non-voter")
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/test/long"
 	"moniker/test/ports"
@@ -140,7 +141,7 @@ func TestOperatorDecidesWhoReturnsByTheSecret(t *testing.T) {
 		return exit == cli.Done
 	})
 	stops[2]()
-	cmdtest.WantError(t, withExitStatus(failedStart(t, all[2])), cli.Removed, cluster.ErrRemoved.Error()+".")
+	cmdtest.WantError(t, clierror.WithExitStatus(failedStart(t, all[2])), cli.Removed, cluster.ErrRemoved.Error()+".")
 	wipe(t, all[2], func() error { return nil })
 
 	out, _ := start(t, all[2])

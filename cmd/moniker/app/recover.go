@@ -16,6 +16,7 @@ import (
 	"moniker/cluster/store"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/lineage"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -30,7 +31,7 @@ func recoverCommand(s Streams) *cobra.Command {
 		if err := readEnvironment(cmd.Flags(), "yes", "from-copy"); err != nil {
 			return err
 		}
-		return withExitStatus(recoverNode(cmd.Context(), dir, yes, copied, s))
+		return clierror.WithExitStatus(recoverNode(cmd.Context(), dir, yes, copied, s))
 	})
 	cmd.Long = "Make a stopped node a new cluster of one, with all that it has. This is for the case that\n" +
 		"a majority of the nodes is lost for good, so that the others can decide nothing any more.\n" +
@@ -48,7 +49,7 @@ func recoverCommand(s Streams) *cobra.Command {
 
 func recoverNode(ctx context.Context, dir string, yes, copied bool, s Streams) error {
 	if dir == "" {
-		return usageError("--dir is missing.", "The folder of the node that is left: --dir DIR")
+		return clierror.Usage("--dir is missing.", "The folder of the node that is left: --dir DIR")
 	}
 	command := "recover"
 	if copied {

@@ -13,6 +13,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/clierror"
 	"moniker/sshfront/render"
 	"moniker/transport"
 )
@@ -110,7 +111,7 @@ func logLevel(name string) hclog.Level {
 
 func checkLogLevel(_, name string) error {
 	if logLevel(name) == hclog.NoLevel {
-		return usageError("invalid log level: "+shown(name)+".", "A log level is debug, info, warn or error.")
+		return clierror.Usage("invalid log level: "+shown(name)+".", "A log level is debug, info, warn or error.")
 	}
 	return nil
 }
@@ -149,7 +150,7 @@ func (s logStyle) lostLines(n int) []byte {
 // exitLine returns the line of the log with the error that ends the process, or nil if there is none.
 func (s logStyle) exitLine(err error) []byte {
 	var e *cli.Error
-	if !errors.As(withExitStatus(err), &e) {
+	if !errors.As(clierror.WithExitStatus(err), &e) {
 		return nil
 	}
 	args := []any{"status", e.Exit}

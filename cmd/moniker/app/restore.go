@@ -24,6 +24,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/archivetext"
+	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/lineage"
 	"moniker/cmd/moniker/internal/stdio"
 	"moniker/fsm"
@@ -39,14 +40,14 @@ func restoreCommand(s Streams) *cobra.Command {
 	cmd := cli.Command("restore", "make a new cluster from a backup, or check a backup", func(cmd *cobra.Command, _ []string) error {
 		switch {
 		case check != "" && from != "":
-			return usageError("--check and --from exclude each other.", "--check FILE only reads a backup, and --from FILE restores it.")
+			return clierror.Usage("--check and --from exclude each other.", "--check FILE only reads a backup, and --from FILE restores it.")
 		case check != "":
-			return withExitStatus(checkBackup(cmd.Context(), check, s))
+			return clierror.WithExitStatus(checkBackup(cmd.Context(), check, s))
 		}
 		if err := readEnvironment(cmd.Flags(), "from", "check"); err != nil {
 			return err
 		}
-		return withExitStatus(restore(cmd.Context(), c, from, s))
+		return clierror.WithExitStatus(restore(cmd.Context(), c, from, s))
 	})
 	cmd.Long = "Make a new cluster of one node from a backup: moniker restore --dir DIR --from FILE\n" +
 		"The folder must be empty. Start the node with `moniker serve` then, and let other nodes\n" +
@@ -73,7 +74,7 @@ func restore(ctx context.Context, c Config, from string, s Streams) error {
 	}
 	wrong := c.Validate()
 	if from == "" {
-		wrong = joinUsage(wrong, usageError("--from is missing.", "To make a backup: moniker admin backup --to FILE\nThen here: --from FILE"))
+		wrong = clierror.JoinUsage(wrong, clierror.Usage("--from is missing.", "To make a backup: moniker admin backup --to FILE\nThen here: --from FILE"))
 	}
 	if wrong != nil {
 		return wrong
@@ -134,7 +135,7 @@ type restoration struct {
 func (r *restoration) put(b archival.Batch) error {
 	if r.held.Len() > 0 {
 		if err := r.write(archival.Coverage{}); err != nil {
-			return withExitStatus(err)
+			return clierror.WithExitStatus(err)
 		}
 	}
 	r.held = b

@@ -13,6 +13,7 @@ import (
 	"moniker/cmd/moniker/bridge"
 	"moniker/cmd/moniker/chat"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/stdio"
 	"moniker/sshfront/amount"
 )
@@ -130,7 +131,7 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 // serveFlags runs a node with c and the other flags and the environment.
 func serveFlags(ctx context.Context, c Config, s Streams, token string, fd, switches int) (err error) {
 	if c.Dir == "" && hasDirVariable() {
-		return usageError("MONIKER_DIR is empty.", "Set it to the node's folder, or add --dir DIR.")
+		return clierror.Usage("MONIKER_DIR is empty.", "Set it to the node's folder, or add --dir DIR.")
 	}
 	if c.Token, err = Token(token, variable("MONIKER_TOKEN"), func(path string) ([]byte, error) { return readTokenFile(ctx, s, path) }); err != nil {
 		return err

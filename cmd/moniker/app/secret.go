@@ -12,6 +12,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/clierror"
 	"moniker/sshfront/plain"
 	"moniker/transport"
 )
@@ -26,10 +27,10 @@ const (
 // checkSecretOption never repeats the value, because it may be the secret.
 func checkSecretOption(flag, value string) error {
 	if !strings.HasPrefix(value, "@") || value == "@" {
-		return usageError(flag+" requires a file: "+flag+" @FILE.", "Every user of this machine can read command lines. The secret can also be in MONIKER_SECRET.")
+		return clierror.Usage(flag+" requires a file: "+flag+" @FILE.", "Every user of this machine can read command lines. The secret can also be in MONIKER_SECRET.")
 	}
 	if _, err := os.Stat(cli.ExpandPath(value[1:])); err != nil && mayBeSecret(value) {
-		return usageError("the secret begins with @, and so is taken for a file, which cannot be read: "+cli.Reason(err)+".", makeSecret)
+		return clierror.Usage("the secret begins with @, and so is taken for a file, which cannot be read: "+cli.Reason(err)+".", makeSecret)
 	}
 	return nil
 }
@@ -112,7 +113,7 @@ func (c Config) secret(r folder.Record) (sharedSecret, error) {
 		err = errors.New("it is neither UTF-8 nor UTF-16 text")
 	}
 	if err != nil {
-		return sharedSecret{}, usageError(cli.Path(path)+" has no secret: "+cli.Reason(err)+".", "A secret is text. "+makeSecret)
+		return sharedSecret{}, clierror.Usage(cli.Path(path)+" has no secret: "+cli.Reason(err)+".", "A secret is text. "+makeSecret)
 	}
 	return parseSecret(text, cli.Path(path))
 }
@@ -131,13 +132,13 @@ func parseSecret(text, source string) (secret sharedSecret, err error) {
 	_, notAFile := os.Stat(text)
 	switch {
 	case strings.HasPrefix(text, "$(") || strings.HasPrefix(text, "${") || strings.HasPrefix(text, "`"):
-		secret.flaw = usageError(source+" has a command or a variable that no shell has replaced.", "Write the secret itself. "+makeSecret)
+		secret.flaw = clierror.Usage(source+" has a command or a variable that no shell has replaced.", "Write the secret itself. "+makeSecret)
 	case notAFile == nil || (strings.HasPrefix(strings.TrimLeft(text, ".~"), "/") && cli.LooksLikePath(text)):
-		secret.flaw = usageError(source+" has the name of a file in place of the secret.", "To name a file: MONIKER_SECRET=@FILE")
+		secret.flaw = clierror.Usage(source+" has the name of a file in place of the secret.", "To name a file: MONIKER_SECRET=@FILE")
 	case utf8.RuneCountInString(text) < minSecret:
-		secret.flaw = usageError("the secret in "+source+" is too short: it needs 32 characters.", makeSecret)
+		secret.flaw = clierror.Usage("the secret in "+source+" is too short: it needs 32 characters.", makeSecret)
 	case !plainSecret.MatchString(text) || variableName.MatchString(text) || cli.LooksLikePath(text):
-		secret.flaw = usageError("the secret in "+source+" may be a placeholder that no tool has replaced, which others can guess.",
+		secret.flaw = clierror.Usage("the secret in "+source+" may be a placeholder that no tool has replaced, which others can guess.",
 			"The secret of a new cluster is base64, hex or words, with nothing around it.\n"+makeSecret)
 		fallthrough // a cluster may have it already
 	default:

@@ -12,10 +12,10 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"moniker/cluster"
-	"moniker/cluster/store"
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/lineage"
 	"moniker/cmd/moniker/metrics"
 	"moniker/cmd/moniker/page"
@@ -46,30 +46,7 @@ type parts struct {
 // Serve runs a node until ctx ends or the node must stop. It locks the folder and opens
 // every port first, so that conflicts are reported at once. All goroutines have ended when
 // it returns, unless one of them hangs: see awaitEnd.
-func Serve(ctx context.Context, c Config) error { return withExitStatus(serve(ctx, c)) }
-
-// withExitStatus turns every other error into a cli.Error with exit status Failed.
-func withExitStatus(err error) error {
-	var known *cli.Error
-	if err == nil || errors.As(err, &known) {
-		return err
-	}
-	var twin cluster.TwinError
-	if errors.As(err, &twin) {
-		return cli.Failf("A folder is one node and runs once. For another node, use an empty folder and a new token: moniker admin token create", "%s.", twin.Error())
-	}
-	var unusable *store.Error
-	if errors.As(err, &unusable) {
-		return cli.Failf(unusable.Do, "%s.", unusable.What)
-	}
-	if errors.Is(err, cluster.ErrRemoved) {
-		return &cli.Error{
-			Exit: cli.Removed, What: cluster.ErrRemoved.Error() + ".",
-			Do: "To let this machine join again, use an empty folder and a new token: moniker admin token create",
-		}
-	}
-	return cli.Failf("", "%s.", strings.TrimRight(err.Error(), "."))
-}
+func Serve(ctx context.Context, c Config) error { return clierror.WithExitStatus(serve(ctx, c)) }
 
 func serve(ctx context.Context, c Config) (err error) {
 	if err := c.Validate(); err != nil {

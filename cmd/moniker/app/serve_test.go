@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -14,7 +13,6 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/cluster/store"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/cmdtest"
@@ -303,14 +301,6 @@ func TestReachableAddresses(t *testing.T) {
 		if got := reach(c[0], c[1]); got != c[2] {
 			t.Errorf("reach(%s, %s) is %s", c[0], c[1], got)
 		}
-	}
-}
-
-func TestDamagedStoreHasHint(t *testing.T) {
-	err := withExitStatus(errors.Join(&store.Error{What: "n1/raft.db is damaged", Do: "do this"}))
-	var e *cli.Error
-	if !errors.As(err, &e) || e.What != "n1/raft.db is damaged." || e.Do != "do this" || e.Exit != cli.Failed {
-		t.Errorf("%+v", err)
 	}
 }
 

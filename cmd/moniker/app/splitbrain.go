@@ -9,6 +9,7 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/clierror"
 	"moniker/transport"
 )
 
@@ -57,7 +58,7 @@ func checkNoClusterCalls(ctx context.Context, c Config, f *folder.Folder, r fold
 
 // initRefused returns the error of --init. Its exit status keeps systemd from trying again.
 func initRefused(f *folder.Folder, r folder.Record, why string) error {
-	return usageError("--init makes no second cluster: "+why+".", fmt.Sprintf(
+	return clierror.Usage("--init makes no second cluster: "+why+".", fmt.Sprintf(
 		"If %s belongs to that cluster, its folder is lost or not mounted. If it is lost, run on another node:\n"+
 			"  moniker admin node remove %[1]s\n  moniker admin token create\n"+
 			"Then start %[1]s with --join ADDR --token @FILE in place of --init.\n"+
@@ -132,7 +133,7 @@ func (j *joinCheck) compare(addr, other string, alone func() bool) error {
 	switch {
 	case other == p.record.Cluster:
 	case j.lone && alone():
-		return usageError(
+		return clierror.Usage(
 			fmt.Sprintf("%s cannot join cluster %s at %s, because --init made %s a cluster of its own, %s.", p.record.Name, other, addr, cli.Path(p.folder.Dir()), p.record.Cluster),
 			"To join, start with an empty folder. What users did in this folder's cluster does not come along.\nTo keep the two clusters apart, leave --join out.")
 	default:

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/stdio"
 	"moniker/sshfront/plain"
 	"moniker/transport"
@@ -37,7 +38,7 @@ func Token(value, environment string, read func(path string) ([]byte, error)) (f
 			return findToken(data, stdio.InputName(path))
 		}, nil
 	case value != "":
-		return nil, usageError("--token requires a file: --token @FILE.", "Every user of this machine can read command lines. The token can also be in MONIKER_TOKEN.")
+		return nil, clierror.Usage("--token requires a file: --token @FILE.", "Every user of this machine can read command lines. The token can also be in MONIKER_TOKEN.")
 	case environment == "":
 		return nil, nil
 	}
