@@ -12,6 +12,7 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/memlimit"
 	"moniker/cmd/moniker/metrics"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -28,7 +29,7 @@ func newFront(p parts, n *cluster.Node, commands *admin.Commands) (*sshfront.Ser
 		return nil, err
 	}
 	server, err := sshfront.New(sshfront.Config{
-		HostKeys: p.hostKeys.get, Admin: commands.Run, ClientMemory: clientMemory(), OpenFiles: openFiles(os.DirFS("/")), ProxyFrom: balancers,
+		HostKeys: p.hostKeys.get, Admin: commands.Run, ClientMemory: memlimit.ClientMemory(), OpenFiles: memlimit.OpenFiles(os.DirFS("/")), ProxyFrom: balancers,
 		HostKeysChanged: p.hostKeys.changes(),
 		Config: session.Config{
 			NodeName: p.record.Name, Cluster: frontCluster{n}, Archive: n.Archive(), Logger: p.log.Named("ssh"), Now: p.clock.Now,

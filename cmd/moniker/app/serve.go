@@ -17,6 +17,7 @@ import (
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/lineage"
+	"moniker/cmd/moniker/internal/memlimit"
 	"moniker/cmd/moniker/metrics"
 	"moniker/cmd/moniker/page"
 	"moniker/cmd/moniker/socket"
@@ -237,7 +238,7 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 		}
 	})
 	all.Go(func() { backups.schedule(sshCtx) })
-	all.Go(func() { trimWhenCalm(sshCtx, func() int64 { return node.Counts().Messages }) })
+	all.Go(func() { memlimit.TrimWhenIdle(sshCtx, func() int64 { return node.Counts().Messages }) })
 	all.Go(func() { rememberAncestors(sshCtx, node, p) })
 	all.Go(func() { recordLevel(operatorCtx, node, p) })
 	all.Go(func() { notifySystemd(node, sshCtx.Done(), operatorCtx.Done()) })

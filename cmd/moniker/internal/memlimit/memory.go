@@ -1,4 +1,4 @@
-package app
+package memlimit
 
 import (
 	"io/fs"
@@ -19,9 +19,9 @@ const (
 	minClientMemory = 16 << 20
 )
 
-// clientMemory returns the node's budget for its clients, or zero if nothing shows how much memory
+// ClientMemory returns the node's budget for its clients, or zero if nothing shows how much memory
 // there is.
-func clientMemory() int64 {
+func ClientMemory() int64 {
 	root, chosen := os.DirFS("/"), int64(unlimited)
 	if os.Getenv("GOMEMLIMIT") != "" {
 		chosen = debug.SetMemoryLimit(-1)
@@ -53,8 +53,8 @@ func processLimit(root fs.FS) int64 {
 	return limit
 }
 
-// openFiles returns how many files Linux lets this process have open, or zero if nothing shows that.
-func openFiles(root fs.FS) int {
+// OpenFiles returns how many files Linux lets this process have open, or zero if nothing shows that.
+func OpenFiles(root fs.FS) int {
 	if n := numberAfter(root, "proc/self/limits", "Max open files", 1); n <= math.MaxInt32 {
 		return int(n)
 	}

@@ -1,4 +1,4 @@
-package app
+package memlimit
 
 import (
 	"context"
@@ -43,9 +43,9 @@ func paceCollector(limit int64) {
 	runtime.AddCleanup(new(*byte), func(struct{}) { paceCollector(limit) }, struct{}{}) // the next collection finds it
 }
 
-// trimWhenCalm looks after each calmTime whether to return memory, until ctx ends. It does nothing if the operator
+// TrimWhenIdle looks after each calmTime whether to return memory, until ctx ends. It does nothing if the operator
 // has set GOGC. messages returns how many messages the node has applied.
-func trimWhenCalm(ctx context.Context, messages func() int64) {
+func TrimWhenIdle(ctx context.Context, messages func() int64) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
