@@ -18,6 +18,7 @@ import (
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/backupdir"
 	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/diskspace"
 	"moniker/cmd/moniker/internal/stdio"
 	"moniker/fsm"
 	"moniker/fsm/archival"
@@ -152,7 +153,7 @@ func (b backups) schedule(ctx context.Context) {
 		Dir: r.BackupDir, Every: every, Keep: keep, Cluster: r.Cluster, Node: r.Name, Spread: min(every/10, maxSpread),
 		Sync: b.sync, Write: b.writeCovered, Read: readCoverage, Now: b.config.Now, Tally: b.tally, Log: log,
 		Room: func() error {
-			return checkRoom(diskFree, b.node.Space().LeftByBackups(), b.config.Folder.Dir(), r.BackupDir)
+			return checkRoom(diskspace.Free, b.node.Space().LeftByBackups(), b.config.Folder.Dir(), r.BackupDir)
 		},
 	}).Run(ctx)
 }

@@ -7,6 +7,7 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/diskspace"
 	"moniker/cmd/moniker/internal/stdio"
 	"moniker/cmd/moniker/socket"
 )
@@ -38,7 +39,7 @@ func askSlow(ctx context.Context, dir string, call socket.Call, s Streams) (exit
 // spool creates a temporary file for an uploaded backup. Writes fail when the disk is down to the node's reserve.
 func (b backups) spool() (admin.Spool, error) {
 	f := b.config.Folder
-	return spoolIn(f, func() error { return checkRoom(diskFree, b.node.Space().LeftByBackups(), f.Dir()) })
+	return spoolIn(f, func() error { return checkRoom(diskspace.Free, b.node.Space().LeftByBackups(), f.Dir()) })
 }
 
 // spoolIn creates a temporary file in the data directory. A write fails if check returns an error.

@@ -4,6 +4,7 @@ import (
 	"runtime"
 
 	"moniker/cluster"
+	"moniker/cmd/moniker/internal/diskspace"
 	"moniker/cmd/moniker/metrics"
 	"moniker/sshfront"
 )
@@ -21,7 +22,7 @@ func addNodeMetrics(e *metrics.Exporter, n *cluster.Node, dir, clusterID, releas
 func machineMetrics(dir, release string) []metrics.Metric {
 	build := gauge("moniker_build_info", "always 1; its labels have the release and the version of Go", 1)
 	build.Labels = map[string]string{"version": release, "goversion": runtime.Version()}
-	return []metrics.Metric{build, gauge("moniker_disk_free_bytes", "free space for the node's folder; -1 if unknown", diskFree(dir))}
+	return []metrics.Metric{build, gauge("moniker_disk_free_bytes", "free space for the node's folder; -1 if unknown", diskspace.Free(dir))}
 }
 
 // clusterMetric returns the id of the node's cluster. Its label is not called cluster, because many

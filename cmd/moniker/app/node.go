@@ -13,6 +13,7 @@ import (
 	"moniker/cluster/store"
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/diskspace"
 	"moniker/cmd/moniker/internal/lineage"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -35,7 +36,7 @@ func newNode(p *parts) (*cluster.Node, error) {
 	if err != nil {
 		return nil, errors.Join(err, disk.Close())
 	}
-	messages.Free = func(dir string) int64 { return spaceIn(dir).ForArchive() }
+	messages.Free = func(dir string) int64 { return diskspace.Measure(dir).ForArchive() }
 	dir := p.folder.Dir()
 	n, err := cluster.New(cluster.Config{
 		Name: p.record.Name, Cluster: p.record.Cluster, Self: id.Node(p.record.Node),
@@ -49,7 +50,7 @@ func newNode(p *parts) (*cluster.Node, error) {
 		},
 		Authority: p.keys.Authority, HostKeys: host, Members: p.keys.Members, KeepHostKeys: p.keepHostKeys, KeepCA: p.folder.SetCA,
 		Store: disk, Archive: messages, Release: buildVersion(), Clock: p.clock, Random: random, Logger: p.log,
-		Space:     func() store.Space { return spaceOfNode(dir, spaceIn) },
+		Space:     func() store.Space { return diskspace.OfNode(dir, diskspace.Measure) },
 		Committed: p.metrics.Durations("moniker_commit_seconds", "how long it took until a command of this node was committed and applied here"),
 	})
 	if err != nil {

@@ -1,4 +1,4 @@
-package app
+package diskspace
 
 import (
 	"path/filepath"
@@ -7,8 +7,8 @@ import (
 	"moniker/cluster/store"
 )
 
-// diskFree returns the bytes that can still be written to a folder, or -1 if that is not known.
-func diskFree(dir string) int64 {
+// Free returns the bytes that can still be written to a folder, or -1 if that is not known.
+func Free(dir string) int64 {
 	size, free := diskBytes(dir)
 	if size <= 0 {
 		return -1
@@ -16,8 +16,8 @@ func diskFree(dir string) int64 {
 	return free
 }
 
-// spaceIn measures the disk of a folder.
-func spaceIn(dir string) store.Space {
+// Measure measures the disk of a folder.
+func Measure(dir string) store.Space {
 	size, free := diskBytes(dir)
 	if size <= 0 {
 		return store.Space{}
@@ -25,8 +25,8 @@ func spaceIn(dir string) store.Space {
 	return store.Space{Size: size, Free: free, Copies: store.Copies(dir)}
 }
 
-// spaceOfNode measures the disk of a data directory. If the archive is a link to a fuller disk, it returns that disk.
-func spaceOfNode(dir string, measure func(dir string) store.Space) store.Space {
+// OfNode measures the disk of a data directory. If the archive is a link to a fuller disk, it returns that disk.
+func OfNode(dir string, measure func(dir string) store.Space) store.Space {
 	own := measure(dir)
 	target, err := filepath.EvalSymlinks(filepath.Join(dir, archive.File))
 	if err != nil || filepath.Dir(target) == dir {

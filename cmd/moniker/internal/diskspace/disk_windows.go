@@ -1,4 +1,4 @@
-package app
+package diskspace
 
 import "golang.org/x/sys/windows"
 

@@ -1,4 +1,4 @@
-package app
+package diskspace
 
 import (
 	"errors"
@@ -17,7 +17,7 @@ func TestNodeWithALinkedArchiveReportsTheFullerDisk(t *testing.T) {
 	}
 	const full, low, ample = 1e6, 1e9, 9e9
 	for _, c := range []struct{ own, other int64 }{{ample, low}, {low, ample}, {low, full}, {full, low}} {
-		got := spaceOfNode(dir, func(of string) store.Space {
+		got := OfNode(dir, func(of string) store.Space {
 			if of == dir {
 				return store.Space{Size: 10e9, Free: c.own}
 			}

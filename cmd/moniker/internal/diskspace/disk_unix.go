@@ -1,6 +1,6 @@
 //go:build !windows
 
-package app
+package diskspace
 
 import "golang.org/x/sys/unix"
 

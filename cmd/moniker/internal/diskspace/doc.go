@@ -1,0 +1,2 @@
+// Package diskspace measures the disks that hold a node's data.
+package diskspace
