@@ -17,6 +17,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/archivetext"
+	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/audit"
@@ -50,7 +51,7 @@ func beginEpoch(f *folder.Folder, e epoch, errs io.Writer) error {
 	state := e.state
 	host := e.host
 	defer cli.Progress(errs, func() string { return "writing the new cluster: " + render.Ago(time.Since(began)) + " so far" })()
-	signers, err := parseHostKeys(host)
+	signers, err := nodekeys.ParseHostKeys(host)
 	if err != nil {
 		return cli.Failf("", "the SSH host key cannot be read: %s.", err)
 	}
@@ -64,7 +65,7 @@ func beginEpoch(f *folder.Folder, e epoch, errs io.Writer) error {
 	r.Node = keys.Node.ID()
 	r.Initialised = true
 	r.Level = state.Level()
-	if r, keys, err = newCluster(r, keys); err != nil {
+	if r, keys, err = nodekeys.NewCluster(r, keys); err != nil {
 		return err
 	}
 	changes, err := state.NextEpoch(r.Cluster, member.Member{
@@ -145,7 +146,7 @@ func writeEpoch(files *folder.Folder, r folder.Record, keys folder.Keys, state *
 // printHostKeys shows the SSH host keys of a new epoch, because only the operator can know whether they
 // are the newest. source is where they are from.
 func printHostKeys(out io.Writer, host cluster.HostKeys, source string) {
-	signers, err := parseHostKeys(host)
+	signers, err := nodekeys.ParseHostKeys(host)
 	if err != nil {
 		return // beginEpoch reports it
 	}

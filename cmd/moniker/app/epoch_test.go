@@ -19,6 +19,7 @@ import (
 	"moniker/cluster/store"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/fsm"
 	"moniker/fsm/member"
 	"moniker/test/memlog"
@@ -152,7 +153,7 @@ func TestNodeWithoutDataIsNotRecovered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, keys, err := newCluster(folder.Record{Name: "n3", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2", Node: key.ID(), Initialised: true}, folder.Keys{Node: key})
+	r, keys, err := nodekeys.NewCluster(folder.Record{Name: "n3", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2", Node: key.ID(), Initialised: true}, folder.Keys{Node: key})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,8 +29,8 @@ func newFront(p parts, n *cluster.Node, commands *admin.Commands) (*sshfront.Ser
 		return nil, err
 	}
 	server, err := sshfront.New(sshfront.Config{
-		HostKeys: p.hostKeys.get, Admin: commands.Run, ClientMemory: memlimit.ClientMemory(), OpenFiles: memlimit.OpenFiles(os.DirFS("/")), ProxyFrom: balancers,
-		HostKeysChanged: p.hostKeys.changes(),
+		HostKeys: p.hostKeys.Get, Admin: commands.Run, ClientMemory: memlimit.ClientMemory(), OpenFiles: memlimit.OpenFiles(os.DirFS("/")), ProxyFrom: balancers,
+		HostKeysChanged: p.hostKeys.Changes(),
 		Config: session.Config{
 			NodeName: p.record.Name, Cluster: frontCluster{n}, Archive: n.Archive(), Logger: p.log.Named("ssh"), Now: p.clock.Now,
 			Health: func() session.Health { return frontHealth(n.Health()) },

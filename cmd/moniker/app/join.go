@@ -3,7 +3,6 @@ package app
 import (
 	"context"
 	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/fsm"
 	"moniker/transport"
 )
@@ -96,29 +96,7 @@ func (e enrolment) found(r folder.Record, keys folder.Keys) (folder.Record, fold
 	if e.secret.flaw != nil {
 		return r, keys, e.secret.flaw
 	}
-	return newCluster(r, keys)
-}
-
-// newCluster makes a cluster's id and its CA, and the SSH host key that all its nodes share
-// unless keys has one.
-func newCluster(r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
-	var b [8]byte
-	rand.Read(b[:])
-	authority, err := transport.NewAuthority(hex.EncodeToString(b[:]), rand.Reader)
-	if err != nil {
-		return r, keys, err
-	}
-	keys.Authority, keys.CA = authority, authority.Cert()
-	if keys.Cert, err = authority.Sign(keys.Node.Public(), r.Name); err != nil {
-		return r, keys, err
-	}
-	if keys.Host == nil {
-		if keys.HostPEM, keys.Host, err = folder.NewHostKey(); err != nil {
-			return r, keys, err
-		}
-	}
-	r.Cluster, r.Founder = authority.ClusterID(), true
-	return r, keys, nil
+	return nodekeys.NewCluster(r, keys)
 }
 
 // join asks the nodes at c.Join, one after the other, to add this node to their cluster.

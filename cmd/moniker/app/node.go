@@ -15,6 +15,7 @@ import (
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/diskspace"
 	"moniker/cmd/moniker/internal/lineage"
+	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/transport"
@@ -28,8 +29,8 @@ func newNode(p *parts) (*cluster.Node, error) {
 		return nil, err
 	}
 	disk.Appended = p.metrics.Durations("moniker_fsync_seconds", "how long it took to write entries to the log, with fsync")
-	host := hostKeysOf(p.keys)
-	if err := p.hostKeys.set(host); err != nil {
+	host := nodekeys.HostKeysOf(p.keys)
+	if err := p.hostKeys.Set(host); err != nil {
 		return nil, errors.Join(err, disk.Close())
 	}
 	messages, err := openArchive(p.folder, p.record, p.log.Named("archive"))
@@ -114,11 +115,11 @@ func (p parts) keepHostKeys(host cluster.HostKeys) error {
 	if err := p.folder.SetKeys(folder.Keys{HostPEM: host.Now, NextPEM: host.Next, Version: host.Version}); err != nil {
 		return err
 	}
-	if err := p.hostKeys.set(host); err != nil {
+	if err := p.hostKeys.Set(host); err != nil {
 		return err
 	}
 	var prints []any
-	for i, key := range p.hostKeys.get() {
+	for i, key := range p.hostKeys.Get() {
 		prints = append(prints, [...]string{"shown", "next"}[i], ssh.FingerprintSHA256(key.PublicKey()))
 	}
 	p.log.Info("the SSH host keys have changed", prints...)

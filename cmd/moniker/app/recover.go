@@ -18,6 +18,7 @@ import (
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/lineage"
+	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
@@ -106,7 +107,7 @@ func recoverNode(ctx context.Context, dir string, yes, copied bool, s Streams) e
 	left.Archive.Add(later.Undo)
 	command = lineage.Recovered(command, r.Cluster, left.Index, left.Term)
 	r.ArchiveOwner = archiveOwner(r)
-	next := epoch{record: r, state: left.State, sequel: left.Archive, host: hostKeysOf(keys), command: command, erased: later.Erased}
+	next := epoch{record: r, state: left.State, sequel: left.Archive, host: nodekeys.HostKeysOf(keys), command: command, erased: later.Erased}
 	var cleared ages
 	if copied {
 		next.cleared = &cleared
@@ -114,7 +115,7 @@ func recoverNode(ctx context.Context, dir string, yes, copied bool, s Streams) e
 	if err := beginEpoch(f, next, s.Err); err != nil {
 		return err
 	}
-	printHostKeys(s.Out, hostKeysOf(keys), r.Name)
+	printHostKeys(s.Out, nodekeys.HostKeysOf(keys), r.Name)
 	printBegun(s.Out, dir, r)
 	io.WriteString(s.Out, cleared.advice(dir))
 	return nil

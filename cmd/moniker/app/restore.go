@@ -26,6 +26,7 @@ import (
 	"moniker/cmd/moniker/internal/archivetext"
 	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/lineage"
+	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/cmd/moniker/internal/stdio"
 	"moniker/fsm"
 	"moniker/fsm/archival"
@@ -262,7 +263,7 @@ func readBackup(ctx context.Context, from string, s Streams, put func(archival.B
 	case err != nil:
 		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: %s.", stdio.InputName(from), cli.Reason(err))
 	}
-	if _, err := parseHostKeys(hostKeysIn(b.Header)); err != nil {
+	if _, err := nodekeys.ParseHostKeys(hostKeysIn(b.Header)); err != nil {
 		return b, cli.Failf("Nothing was changed.", "%s cannot be restored: its SSH host key cannot be read: %s.", stdio.InputName(from), err)
 	}
 	return b, nil
@@ -296,7 +297,7 @@ func checkBackup(ctx context.Context, from string, s Streams) error {
 	row("nodes", "%s", strings.Join(nodes, ", "))
 	row("feature level", "%d", state.Level())
 	row("contents", "%s", contents(state, b.Messages))
-	signers, _ := parseHostKeys(hostKeysIn(h)) // readBackup has checked them
+	signers, _ := nodekeys.ParseHostKeys(hostKeysIn(h)) // readBackup has checked them
 	for i, signer := range signers {
 		row([]string{"host key", "next host key"}[i], "%s", ssh.FingerprintSHA256(signer.PublicKey()))
 	}

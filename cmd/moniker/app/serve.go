@@ -18,6 +18,7 @@ import (
 	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/lineage"
 	"moniker/cmd/moniker/internal/memlimit"
+	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/cmd/moniker/metrics"
 	"moniker/cmd/moniker/page"
 	"moniker/cmd/moniker/socket"
@@ -41,7 +42,7 @@ type parts struct {
 	log     hclog.Logger // out.log
 	hints   []string     // addresses at which other members may be
 
-	hostKeys *hostKeys
+	hostKeys *nodekeys.HostKeys
 }
 
 // Serve runs a node until ctx ends or the node must stop. It locks the folder and opens
@@ -115,7 +116,7 @@ func serveFolder(ctx context.Context, c Config, f *folder.Folder, was, r folder.
 	network := &boundNetwork{Network: peerNetwork, l: peer}
 	defer network.Close()
 	p := parts{
-		folder: f, network: network, clock: clock, ssh: ssh, secret: secret.token, metrics: metrics.New(), hostKeys: newHostKeys(),
+		folder: f, network: network, clock: clock, ssh: ssh, secret: secret.token, metrics: metrics.New(), hostKeys: nodekeys.NewHostKeys(),
 		out: out, log: out.log,
 	}
 	scrape, err := listenForMetrics(r)
