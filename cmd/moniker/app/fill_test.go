@@ -12,11 +12,9 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"moniker/cluster"
 	"moniker/cluster/archive"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/fsm/archival"
 	"moniker/test/rig"
 )
 
@@ -140,27 +138,4 @@ func TestEarlierBackupFillsAClusterThatWasRestoredWithoutTheArchive(t *testing.T
 	ready(t, c)
 	wantIn(t, adminOf(t, c, "archive", "fill", "--from", whole, "--yes"), "had 20 messages, and now has 50")
 	wantIn(t, adminOf(t, c, "room", "export", "lobby"), "a newer text")
-}
-
-func TestPageAndMetricsTellGapsApart(t *testing.T) {
-	some := archival.Ranges{{Through: 9}}
-	gap := archival.Coverage{Gaps: some}
-	for want, a := range map[string]cluster.ArchiveReport{
-		"being filled: gaps": {Coverage: gap},
-		"has a gap that cannot be filled yet: gaps waiting":         {Coverage: gap, Waits: "for n3"},
-		"has a gap that no member can fill: gaps unfillable_ranges": {Coverage: gap, Unfillable: some},
-		"lacks damaged messages: holes":                             {Coverage: archival.Coverage{Holes: some}},
-		"0, after a loss: lost_ranges":                              {Coverage: archival.Coverage{Lost: some}},
-	} {
-		a.Kept = true
-		got := archiveCell(&a) + ":"
-		for _, m := range archiveMetrics(a) {
-			if m.Value > 0 {
-				got += " " + strings.TrimPrefix(m.Name, "moniker_archive_")
-			}
-		}
-		if got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/memlimit"
+	"moniker/cmd/moniker/internal/monitor"
 	"moniker/cmd/moniker/metrics"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -38,7 +39,7 @@ func newFront(p parts, n *cluster.Node, commands *admin.Commands) (*sshfront.Ser
 		},
 	})
 	if err == nil {
-		p.metrics.Add(func() []metrics.Metric { return frontMetrics(server.Counts()) })
+		p.metrics.Add(func() []metrics.Metric { return monitor.FrontMetrics(server.Counts()) })
 	}
 	return server, err
 }

@@ -15,6 +15,7 @@ import (
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/diskspace"
 	"moniker/cmd/moniker/internal/lineage"
+	"moniker/cmd/moniker/internal/monitor"
 	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -59,7 +60,7 @@ func newNode(p *parts) (*cluster.Node, error) {
 		messages.Close()
 		return nil, err
 	}
-	addNodeMetrics(p.metrics, n, dir, p.record.Cluster, buildVersion())
+	monitor.AddNodeMetrics(p.metrics, n, dir, p.record.Cluster, buildVersion())
 	if !p.record.Initialised {
 		p.record.Initialised = true
 		if err := p.folder.SetRecord(p.record); err != nil {

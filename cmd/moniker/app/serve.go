@@ -18,6 +18,7 @@ import (
 	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/lineage"
 	"moniker/cmd/moniker/internal/memlimit"
+	"moniker/cmd/moniker/internal/monitor"
 	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/cmd/moniker/metrics"
 	"moniker/cmd/moniker/page"
@@ -188,7 +189,7 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 	sshCtx, stopSSH := context.WithCancel(ctx)
 	defer stopSSH()
 	backups := newBackups(node, backupConfig{Folder: p.folder, Record: p.record, Release: buildVersion(), Now: p.clock.Now, Logger: p.log.Named("backup")})
-	p.metrics.Add(func() []metrics.Metric { return backupMetricsOf(backups.counts()) })
+	p.metrics.Add(func() []metrics.Metric { return monitor.BackupMetrics(backups.counts()) })
 	commands := admin.New(node, node, admin.Config{
 		Archive: node.Archive(), Stored: node.Archive().Stored(),
 		Self: p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(), Ready: node.Ready(),
@@ -202,9 +203,9 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 	if err != nil {
 		return closeNode(node, err)
 	}
-	p.metrics.Handle("/", page.Handler(lookAtCluster(node, p.clock.Boot)))
-	p.metrics.Handle("/healthz", alive(node))
-	p.metrics.Handle("/readyz", readiness(node, sshCtx.Done()))
+	p.metrics.Handle("/", page.Handler(monitor.StatusPage(node, p.clock.Boot)))
+	p.metrics.Handle("/healthz", monitor.Liveness(node))
+	p.metrics.Handle("/readyz", monitor.Readiness(node, sshCtx.Done()))
 	local, err := socket.Listen(p.folder)
 	if err != nil {
 		return closeNode(node, err)
@@ -242,7 +243,7 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 	all.Go(func() { memlimit.TrimWhenIdle(sshCtx, func() int64 { return node.Counts().Messages }) })
 	all.Go(func() { rememberAncestors(sshCtx, node, p) })
 	all.Go(func() { recordLevel(operatorCtx, node, p) })
-	all.Go(func() { notifySystemd(node, sshCtx.Done(), operatorCtx.Done()) })
+	all.Go(func() { monitor.NotifySystemd(node, sshCtx.Done(), operatorCtx.Done()) })
 	if p.scrape != nil {
 		all.Go(func() {
 			if err := p.metrics.Serve(operatorCtx, p.scrape); err != nil {

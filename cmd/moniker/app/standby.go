@@ -12,6 +12,7 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/monitor"
 	"moniker/cmd/moniker/metrics"
 	"moniker/cmd/moniker/socket"
 	"moniker/fsm"
@@ -49,19 +50,19 @@ func (s *standby) waits(why string) {
 	}
 }
 
-// View implements probed. There is no state.
+// View implements monitor.Node. There is no state.
 func (*standby) View(func(*fsm.State)) {}
 
-// Ready implements probed. The channel is never ready.
+// Ready implements monitor.Node. The channel is never ready.
 func (*standby) Ready() <-chan struct{} { return nil }
 
-// Health implements probed.
+// Health implements monitor.Node.
 func (*standby) Health() cluster.Health { return cluster.Health{Standing: cluster.Starting} }
 
-// Copies implements probed.
+// Copies implements monitor.Node.
 func (*standby) Copies() bool { return false }
 
-// Awaits implements probed.
+// Awaits implements monitor.Node.
 func (s *standby) Awaits() string {
 	if why, ok := s.why.Load().(string); ok {
 		return why
@@ -78,12 +79,12 @@ func (s *standby) during(ctx context.Context, f *folder.Folder, scrape net.Liste
 	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var all sync.WaitGroup
 	all.Go(func() { socket.Server{Run: s.refuse}.Serve(serving, local) }) // the node opens its ports anew, and reports failures then
-	all.Go(func() { notifySystemd(s, ctx.Done(), serving.Done()) })
+	all.Go(func() { monitor.NotifySystemd(s, ctx.Done(), serving.Done()) })
 	if scrape != nil {
 		pages := metrics.New() // without those of a node, so that the alerts count it as down
-		pages.Handle("/", readiness(s, ctx.Done()))
-		pages.Handle("/healthz", alive(s))
-		pages.Handle("/readyz", readiness(s, ctx.Done()))
+		pages.Handle("/", monitor.Readiness(s, ctx.Done()))
+		pages.Handle("/healthz", monitor.Liveness(s))
+		pages.Handle("/readyz", monitor.Readiness(s, ctx.Done()))
 		all.Go(func() { pages.Serve(serving, scrape) })
 	}
 	err = enrol()

@@ -1,4 +1,4 @@
-package app
+package monitor
 
 import (
 	"cmp"
@@ -9,8 +9,8 @@ import (
 	"moniker/fsm"
 )
 
-// probed is the node as the probes see it.
-type probed interface {
+// Node is the node as the probes see it.
+type Node interface {
 	View(func(*fsm.State))
 	Ready() <-chan struct{}
 	Health() cluster.Health
@@ -18,18 +18,18 @@ type probed interface {
 	Copies() bool
 }
 
-// alive answers /healthz. It answers nothing while the node's state is locked, so that a node
+// Liveness answers /healthz. It answers nothing while the node's state is locked, so that a node
 // that hangs fails the probe. A node without a majority is alive, because a restart would not help.
-func alive(n probed) http.Handler {
+func Liveness(n Node) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		n.View(func(*fsm.State) {})
 		probe(w, http.StatusOK, "ok")
 	})
 }
 
-// readiness answers /readyz: with status 200 if users can log in here and talk, or with 503 and
+// Readiness answers /readyz: with status 200 if users can log in here and talk, or with 503 and
 // the reason.
-func readiness(n probed, stopping <-chan struct{}) http.Handler {
+func Readiness(n Node, stopping <-chan struct{}) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if why := notReady(n, stopping); why != "" {
 			probe(w, http.StatusServiceUnavailable, why)
@@ -40,7 +40,7 @@ func readiness(n probed, stopping <-chan struct{}) http.Handler {
 }
 
 // notReady returns why users cannot log in and talk, or nothing if they can.
-func notReady(n probed, stopping <-chan struct{}) string {
+func notReady(n Node, stopping <-chan struct{}) string {
 	select {
 	case <-stopping:
 		return "stopping"

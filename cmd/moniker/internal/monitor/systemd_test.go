@@ -1,4 +1,4 @@
-package app
+package monitor
 
 import (
 	"slices"
@@ -50,7 +50,7 @@ func TestServiceManagerFollowsTheNode(t *testing.T) {
 
 // changingNode is a node whose standing a test changes while others read it.
 type changingNode struct {
-	probed
+	Node
 	standing atomic.Value
 }
 
@@ -62,7 +62,7 @@ func TestServiceStatusShowsALostMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		state := newStateNode(t)
 		close(state.ready)
-		n := &changingNode{probed: state}
+		n := &changingNode{Node: state}
 		n.standing.Store(cluster.Serving)
 		told := make(chan string)
 		go serviceManager{notify: func(state string) { told <- state }}.follow(n, nil, t.Context().Done())
@@ -77,7 +77,7 @@ func TestServiceStatusShowsALostMajority(t *testing.T) {
 	})
 }
 
-type copyingNode struct{ probed }
+type copyingNode struct{ Node }
 
 func (copyingNode) Copies() bool { return true }
 

@@ -1,4 +1,4 @@
-package app
+package monitor
 
 import (
 	"cmp"
@@ -22,15 +22,15 @@ const (
 	rateOver   = 10 * time.Second // the time over which lines a second are counted
 )
 
-// pageNode is the node as the status page needs it.
-type pageNode interface {
+// PageNode is the node as the status page needs it.
+type PageNode interface {
 	View(func(*fsm.State))
 	Status(context.Context) cluster.Status
 	Counts() cluster.Counts
 }
 
-// lookAtCluster returns the function that gathers what the status page shows.
-func lookAtCluster(n pageNode, now func() time.Duration) func() page.View {
+// StatusPage returns the function that gathers what the status page shows.
+func StatusPage(n PageNode, now func() time.Duration) func() page.View {
 	var lines rate
 	return func() page.View {
 		v := statusView(n.Status(context.Background())) // takes less than a second
@@ -76,7 +76,7 @@ func archiveCell(a *cluster.ArchiveReport) string {
 }
 
 // shownNames returns names that are held or in grace. more says that there are others.
-func shownNames(n pageNode) (names []page.Name, more bool) {
+func shownNames(n PageNode) (names []page.Name, more bool) {
 	for group := 0; group < lease.Groups && len(names) <= namesShown; group++ { // one more than is shown
 		n.View(func(s *fsm.State) {
 			for _, name := range s.Lease().NamesIn(group) {

@@ -1,4 +1,4 @@
-package app
+package monitor
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/page"
 	"moniker/fsm"
+	"moniker/fsm/archival"
 	"moniker/fsm/id"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
@@ -57,7 +58,7 @@ func (n *stateNode) apply(t *testing.T, from id.Incarnation, c fsm.Command) {
 
 func TestStatusPageShowsNamesOnlyIfOperatorsWantIt(t *testing.T) {
 	n := newStateNode(t)
-	look := lookAtCluster(n, func() time.Duration { return 0 })
+	look := StatusPage(n, func() time.Duration { return 0 })
 	join := func(number uint64, name string) {
 		n.apply(t, pageInc, fsm.Attach{
 			Session: id.Session{Incarnation: pageInc, Number: number}, Identity: id.Identity("SHA256:key-of-" + name),
@@ -94,7 +95,7 @@ func TestStatusPageMarksANodeThatIsBehind(t *testing.T) {
 }
 
 func TestStatusPageShowsNodes(t *testing.T) {
-	v := lookAtCluster(newStateNode(t), func() time.Duration { return 0 })()
+	v := StatusPage(newStateNode(t), func() time.Duration { return 0 })()
 	want := []page.Node{
 		{Name: "n1", State: "leader", Up: true, Voter: true, Sessions: "2", Applied: "18,231", Release: "v1.4.0"},
 		{Name: "n2", State: "unreachable", Voter: true, Sessions: "-", Applied: "-"},
@@ -117,6 +118,29 @@ func TestRateIsOverTheLastLooks(t *testing.T) {
 	} {
 		if got := r.next(look.at, look.count); got != look.want {
 			t.Errorf("after %s: %s, want %s", look.at, got, look.want)
+		}
+	}
+}
+
+func TestPageAndMetricsTellGapsApart(t *testing.T) {
+	some := archival.Ranges{{Through: 9}}
+	gap := archival.Coverage{Gaps: some}
+	for want, a := range map[string]cluster.ArchiveReport{
+		"being filled: gaps": {Coverage: gap},
+		"has a gap that cannot be filled yet: gaps waiting":         {Coverage: gap, Waits: "for n3"},
+		"has a gap that no member can fill: gaps unfillable_ranges": {Coverage: gap, Unfillable: some},
+		"lacks damaged messages: holes":                             {Coverage: archival.Coverage{Holes: some}},
+		"0, after a loss: lost_ranges":                              {Coverage: archival.Coverage{Lost: some}},
+	} {
+		a.Kept = true
+		got := archiveCell(&a) + ":"
+		for _, m := range archiveMetrics(a) {
+			if m.Value > 0 {
+				got += " " + strings.TrimPrefix(m.Name, "moniker_archive_")
+			}
+		}
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

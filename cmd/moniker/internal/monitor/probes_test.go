@@ -1,4 +1,4 @@
-package app
+package monitor
 
 import (
 	"net/http"
@@ -19,7 +19,7 @@ func TestProbes(t *testing.T) {
 			t.Errorf("%d %q, want %d %q", w.Code, w.Body, status, text)
 		}
 	}
-	ready := readiness(n, stopping)
+	ready := Readiness(n, stopping)
 	want(ready, 503, "starting: not in touch with a majority of the nodes yet")
 	close(n.ready)
 	for standing, why := range map[cluster.Standing]string{
@@ -28,7 +28,7 @@ func TestProbes(t *testing.T) {
 	} {
 		n.health.Standing = standing
 		want(ready, 503, why)
-		want(alive(n), 200, "ok")
+		want(Liveness(n), 200, "ok")
 	}
 	n.health.Standing = cluster.Serving
 	want(ready, 200, "ready")

@@ -1,4 +1,4 @@
-package app
+package monitor
 
 import (
 	"cmp"
@@ -24,9 +24,9 @@ type serviceManager struct {
 	watchdog time.Duration // it restarts a process that is silent for so long; zero: never
 }
 
-// notifySystemd reports the node's status to systemd until ended is closed. It has no effect unless systemd
+// NotifySystemd reports the node's status to systemd until ended is closed. It has no effect unless systemd
 // started this process.
-func notifySystemd(n probed, stopping, ended <-chan struct{}) {
+func NotifySystemd(n Node, stopping, ended <-chan struct{}) {
 	every, _ := daemon.SdWatchdogEnabled(false)
 	m := serviceManager{func(state string) { daemon.SdNotify(false, state) }, every}
 	m.follow(n, stopping, ended)
@@ -35,7 +35,7 @@ func notifySystemd(n probed, stopping, ended <-chan struct{}) {
 // follow notifies the service manager when the node serves and when it stops, and keeps its status
 // line equal to the answer of /readyz. Until ended is closed, it also reports that the node is alive,
 // unless the node's state stays locked.
-func (m serviceManager) follow(n probed, stopping, ended <-chan struct{}) {
+func (m serviceManager) follow(n Node, stopping, ended <-chan struct{}) {
 	var alive <-chan time.Time
 	if m.watchdog > 0 {
 		ticker := time.NewTicker(m.watchdog / 3)

@@ -1,4 +1,4 @@
-package app
+package monitor
 
 import (
 	"runtime"
@@ -9,8 +9,8 @@ import (
 	"moniker/sshfront"
 )
 
-// addNodeMetrics registers the metrics of a node, its archive and its data directory.
-func addNodeMetrics(e *metrics.Exporter, n *cluster.Node, dir, clusterID, release string) {
+// AddNodeMetrics registers the metrics of a node, its archive and its data directory.
+func AddNodeMetrics(e *metrics.Exporter, n *cluster.Node, dir, clusterID, release string) {
 	e.Add(func() []metrics.Metric { return nodeMetrics(n.Counts()) })
 	e.Add(func() []metrics.Metric { return archiveMetrics(n.Archive().Report()) })
 	e.Add(func() []metrics.Metric { return machineMetrics(dir, release) })
@@ -103,8 +103,8 @@ func archiveMetrics(a cluster.ArchiveReport) []metrics.Metric {
 	}
 }
 
-// frontMetrics returns the SSH server's counters under the names that scrapers know.
-func frontMetrics(c sshfront.Counts) []metrics.Metric {
+// FrontMetrics returns the SSH server's counters under the names that scrapers know.
+func FrontMetrics(c sshfront.Counts) []metrics.Metric {
 	return []metrics.Metric{
 		gauge("moniker_ssh_connections", "open SSH connections", c.Connections),
 		gauge("moniker_ssh_unproven_connections", "open SSH connections that have not authenticated yet", c.Unproven),
@@ -133,8 +133,8 @@ func frontMetrics(c sshfront.Counts) []metrics.Metric {
 	}
 }
 
-// backupMetricsOf returns the metrics of a node's backups. last is a Unix time.
-func backupMetricsOf(last, failures int64) []metrics.Metric {
+// BackupMetrics returns the metrics of a node's backups. last is a Unix time.
+func BackupMetrics(last, failures int64) []metrics.Metric {
 	return []metrics.Metric{
 		gauge("moniker_last_backup_timestamp_seconds", "Unix time of the newest good backup that this node has made or has seen in --backup-dir; 0 if none", last),
 		counter("moniker_backup_failures_total", "backups of this node that failed, scheduled or by 'admin backup'", failures),

@@ -1,4 +1,4 @@
-package app
+package monitor
 
 import (
 	"reflect"
@@ -22,7 +22,7 @@ func TestEveryCounterHasOneMetric(t *testing.T) {
 	for _, c := range []struct {
 		counts any
 		shown  []metrics.Metric
-	}{{node, nodeMetrics(node)}, {front, frontMetrics(front)}} {
+	}{{node, nodeMetrics(node)}, {front, FrontMetrics(front)}} {
 		kind := reflect.TypeOf(c.counts)
 		values := map[int64]bool{}
 		for _, m := range c.shown {
