@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"syscall"
 	"time"
 
@@ -17,17 +15,11 @@ import (
 	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/backupdir"
-	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/diskspace"
 	"moniker/cmd/moniker/internal/stdio"
 	"moniker/fsm"
 	"moniker/fsm/archival"
-	"moniker/sshfront/amount"
-)
-
-const (
-	defaultBackupEvery = "24h"
-	defaultBackupKeep  = "7"
 )
 
 const ( // majorityWithin is how long a scheduled backup waits for a majority, so that an election is no failure.
@@ -35,35 +27,6 @@ const ( // majorityWithin is how long a scheduled backup waits for a majority, s
 	// maxSpread is the time over which nodes spread their backups, so that not all need the memory at once.
 	maxSpread = 2 * time.Minute
 )
-
-func checkBackupEvery(flag, typed string) error {
-	if every, err := amount.Span(typed); err != nil || every < time.Second || every == amount.Forever {
-		return clierror.Usage(fmt.Sprintf("invalid value for %s: %s.", flag, shown(typed)), "It is a time such as 24h or 30m. To make no backups: --backup-dir off")
-	}
-	return nil
-}
-
-func checkBackupKeep(flag, typed string) error {
-	if keep, err := amount.Number(typed); err != nil || keep < 1 || int64(int(keep)) != keep {
-		return clierror.Usage(fmt.Sprintf("invalid value for %s: %s.", flag, shown(typed)), "It is a number of backups, and at least 1.")
-	}
-	return nil
-}
-
-// isInside reports whether an absolute path is dir or is below it. Neither has to exist.
-func isInside(path, dir string) bool {
-	dir, _ = filepath.Abs(dir)
-	outer, _ := os.Stat(dir)
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target
-	}
-	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
-		if info, _ := os.Stat(path); path == dir || os.SameFile(info, outer) {
-			return true
-		}
-	}
-	return false
-}
 
 // backupConfig describes the node whose backups are made.
 type backupConfig struct {
@@ -139,7 +102,7 @@ func (b backups) schedule(ctx context.Context) {
 		}
 		return
 	}
-	every, keep, err := backupSchedule(r)
+	every, keep, err := config.BackupSchedule(r)
 	if err != nil {
 		log.Error("this node makes no backups", "error", err)
 		return
@@ -176,16 +139,4 @@ func checkRoom(free func(dir string) int64, reserve int64, dirs ...string) error
 		}
 	}
 	return fmt.Errorf("%w: the last %d MiB are left to the node", syscall.ENOSPC, reserve>>20)
-}
-
-// backupSchedule returns the interval between scheduled backups and the number to keep. It validates both,
-// because they may come from the data directory instead of the command line.
-func backupSchedule(r folder.Record) (every time.Duration, keep int, err error) {
-	typedEvery, typedKeep := cmp.Or(r.BackupEvery, defaultBackupEvery), cmp.Or(r.BackupKeep, defaultBackupKeep)
-	if err := errors.Join(checkBackupEvery("--backup-every", typedEvery), checkBackupKeep("--backup-keep", typedKeep)); err != nil {
-		return 0, 0, err
-	}
-	every, _ = amount.Span(typedEvery)
-	count, _ := amount.Number(typedKeep)
-	return every, int(count), nil
 }

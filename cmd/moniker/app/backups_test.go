@@ -16,7 +16,6 @@ import (
 
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/test/ports"
 	"moniker/test/rig"
@@ -142,13 +141,6 @@ func TestScheduleThatWouldKeepOrMakeNothingIsRefused(t *testing.T) {
 	}
 }
 
-func TestFolderOfBackupsIsRememberedAsAnAbsolutePath(t *testing.T) {
-	r := Config{BackupDir: "backups"}.applyOptions(folder.Record{})
-	if off := (Config{BackupDir: unset}).applyOptions(r); !filepath.IsAbs(r.BackupDir) || off.BackupDir != "" {
-		t.Errorf("it is %q, and %q after off", r.BackupDir, off.BackupDir)
-	}
-}
-
 func TestNodeThatStartsWithoutAMajorityMakesNoStaleBackup(t *testing.T) {
 	t.Parallel()
 	n1, _, stop := pair(t)
@@ -166,22 +158,6 @@ func TestNodeThatStartsWithoutAMajorityMakesNoStaleBackup(t *testing.T) {
 	wantIn(t, errs, "n1 has not caught up since its start", "moniker recover")
 	if exit != cli.Failed || out != "" {
 		t.Errorf("exit status %d and %d bytes", exit, len(out))
-	}
-}
-
-func TestBackupsAreNotKeptInTheFolderOfTheNode(t *testing.T) {
-	top := t.TempDir()
-	if err := errors.Join(os.Mkdir(top+"/n1", 0o700), os.Symlink(top+"/n1", top+"/link")); err != nil {
-		t.Fatal(err)
-	}
-	for dirs, want := range map[[2]string]bool{
-		{"n1", "n1"}: true, {"new", "new/backups"}: true, {"n1", "link"}: true, {"link", "n1/backups"}: true,
-		{"n1", "n1-backups"}: false, {"new", "backups"}: false, {"n1", "."}: false,
-	} {
-		c := Config{Dir: filepath.Join(top, dirs[0]), BackupDir: filepath.Join(top, dirs[1]), Name: "n1", SSH: ":1", Peer: "a:2", Init: true}
-		if _, err := c.merge(folder.Record{}, false); (err != nil) != want {
-			t.Errorf("%q: %v", dirs, err)
-		}
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/stdio"
 	"moniker/cmd/moniker/socket"
 )
@@ -217,7 +218,7 @@ func (c *countingReader) Read(p []byte) (int, error) {
 // takeDir removes the option --dir from args. Without it, the folder is MONIKER_DIR, which may be empty.
 func takeDir(args []string) (dir string, rest []string, err error) {
 	dir, rest, err = takePath(args, "--dir", "The folder of a node or a demo: --dir DIR")
-	return cmp.Or(dir, cli.ExpandPath(variable("MONIKER_DIR"))), rest, err
+	return cmp.Or(dir, cli.ExpandPath(config.Getenv("MONIKER_DIR"))), rest, err
 }
 
 // takePath removes an option for this process from args, wherever it is before "--", and returns its value

@@ -10,10 +10,11 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/demo"
 	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/config"
 )
 
 func demoCommand(s Streams) *cobra.Command {
-	c := demo.Config{Dir: defaultDir, Stdin: s.In, Stdout: s.Out}
+	c := demo.Config{Dir: config.DemoDir, Stdin: s.In, Stdout: s.Out}
 	cmd := cli.Command("demo", "run a cluster on this machine to try moniker", func(cmd *cobra.Command, _ []string) error {
 		program, err := os.Executable()
 		if err != nil {

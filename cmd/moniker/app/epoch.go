@@ -17,6 +17,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/archivetext"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/fsm"
 	"moniker/fsm/archival"
@@ -69,7 +70,7 @@ func beginEpoch(f *folder.Folder, e epoch, errs io.Writer) error {
 		return err
 	}
 	changes, err := state.NextEpoch(r.Cluster, member.Member{
-		ID: id.Node(r.Node), Name: r.Name, Peer: peerAddress(r), SSH: sshAddress(r), Wall: id.Wall(time.Now().UnixMicro()),
+		ID: id.Node(r.Node), Name: r.Name, Peer: config.PeerAddress(r), SSH: config.SSHAddress(r), Wall: id.Wall(time.Now().UnixMicro()),
 	})
 	if err != nil {
 		return err

@@ -19,6 +19,7 @@ import (
 	"moniker/cluster/store"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/fsm"
 	"moniker/fsm/member"
@@ -281,8 +282,8 @@ func readTree(t *testing.T, dir string) map[string]string {
 
 func TestRestoredNodeIsNamedAfterItsHost(t *testing.T) {
 	for peer, want := range map[string]string{"": "chat2.example.org:7201", ":7300": "chat2.example.org:7300", "10.0.0.2:1": "10.0.0.2:1"} {
-		r, err := onHost(Config{Dir: "x", Init: true, Peer: peer}, "chat2.example.org", true).merge(folder.Record{}, false)
-		if err != nil || r.Name != "chat2" || r.SSH != ":2222" || peerAddress(r) != want {
+		r, err := onHost(config.Config{Dir: "x", Init: true, Peer: peer}, "chat2.example.org", true).Merge(folder.Record{}, false)
+		if err != nil || r.Name != "chat2" || r.SSH != ":2222" || config.PeerAddress(r) != want {
 			t.Errorf("with --peer %q: %+v, %v", peer, r, err)
 		}
 	}

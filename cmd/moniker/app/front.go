@@ -12,6 +12,7 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/memlimit"
 	"moniker/cmd/moniker/internal/monitor"
 	"moniker/cmd/moniker/metrics"
@@ -25,7 +26,7 @@ import (
 
 // newFront returns the SSH server of a node.
 func newFront(p parts, n *cluster.Node, commands *admin.Commands) (*sshfront.Server, error) {
-	balancers, err := parseBalancers(p.record.ProxyFrom)
+	balancers, err := config.ParseBalancers(p.record.ProxyFrom)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/test/long"
 	"moniker/test/rig"
 )
@@ -21,7 +22,7 @@ func start(t *testing.T, c Config) (out *rig.Output, stop func() error) {
 	out = new(rig.Output)
 	c.Stdout = out
 	done := make(chan error, 1)
-	go func() { done <- serve(ctx, c) }()
+	go func() { done <- serve(ctx, config.Config(c)) }()
 	var once sync.Once
 	var err error
 	stop = func() error {

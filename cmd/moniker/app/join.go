@@ -12,6 +12,7 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/fsm"
 	"moniker/transport"
@@ -19,11 +20,11 @@ import (
 
 // enrolment makes a node a member of a cluster.
 type enrolment struct {
-	config  Config
+	config  config.Config
 	folder  *folder.Folder
 	was     folder.Record // of the last start
 	network *boundNetwork
-	secret  sharedSecret
+	secret  config.SharedSecret
 	standby *standby
 }
 
@@ -32,7 +33,7 @@ type enrolment struct {
 // same command line continues, because the node's certificate is written last.
 func (e enrolment) enrol(ctx context.Context, r folder.Record) (folder.Record, folder.Keys, error) {
 	f := e.folder
-	if e.config.Init && !e.config.isComplete() && isNew(r) { // with --peers, seek listens
+	if e.config.Init && !e.config.HasPeers() && config.IsNew(r) { // with --peers, seek listens
 		if err := checkNoClusterCalls(ctx, e.config, f, r, e.network, e.standby.out); err != nil {
 			return r, folder.Keys{}, err
 		}
@@ -41,7 +42,7 @@ func (e enrolment) enrol(ctx context.Context, r folder.Record) (folder.Record, f
 	if err != nil {
 		return r, keys, err
 	}
-	if keys.Node.IsZero() || (e.config.isComplete() && r.Node == "" && isNew(r) && keys.Cert == nil) { // machines may be clones of one that has waited
+	if keys.Node.IsZero() || (e.config.HasPeers() && r.Node == "" && config.IsNew(r) && keys.Cert == nil) { // machines may be clones of one that has waited
 		if r.Initialised {
 			return r, keys, folder.Damaged(f.Path("node.key"), "it is missing, and the cluster identifies "+r.Name+" by it")
 		}
@@ -81,28 +82,28 @@ func (e enrolment) enrol(ctx context.Context, r folder.Record) (folder.Record, f
 
 func (e enrolment) admit(ctx context.Context, r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
 	switch c := e.config; {
-	case c.isComplete():
+	case c.HasPeers():
 		return e.seek(ctx, r, keys)
 	case c.Init:
 		return e.found(r, keys)
 	case c.Join != "":
 		return join(ctx, c, r, keys, e.network)
 	}
-	return r, keys, e.config.notInCluster(r)
+	return r, keys, e.config.NotInCluster(r)
 }
 
 // found makes a new cluster, unless its secret may be guessed.
 func (e enrolment) found(r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
-	if e.secret.flaw != nil {
-		return r, keys, e.secret.flaw
+	if e.secret.Flaw != nil {
+		return r, keys, e.secret.Flaw
 	}
 	return nodekeys.NewCluster(r, keys)
 }
 
 // join asks the nodes at c.Join, one after the other, to add this node to their cluster.
-func join(ctx context.Context, c Config, r folder.Record, keys folder.Keys, network *boundNetwork) (folder.Record, folder.Keys, error) {
+func join(ctx context.Context, c config.Config, r folder.Record, keys folder.Keys, network *boundNetwork) (folder.Record, folder.Keys, error) {
 	if c.Token == nil {
-		return r, keys, noToken()
+		return r, keys, config.NoToken()
 	}
 	token, err := c.Token()
 	if err != nil {
@@ -111,7 +112,7 @@ func join(ctx context.Context, c Config, r folder.Record, keys folder.Keys, netw
 	stop, answers := transport.AnswerReaches(network.listener(), keys.Node)
 	defer stop()
 	var failures []*cli.Error
-	for _, addr := range c.othersToJoin(r) {
+	for _, addr := range c.OthersToJoin(r) {
 		j, err := cluster.Join(ctx, network, addr, token, keys.Node, applicant(r, answers))
 		switch {
 		case err == nil:
@@ -125,7 +126,7 @@ func join(ctx context.Context, c Config, r folder.Record, keys folder.Keys, netw
 }
 
 func applicant(r folder.Record, answers bool) cluster.Applicant {
-	return cluster.Applicant{Name: r.Name, Peer: peerAddress(r), SSH: sshAddress(r), Release: buildVersion(), Level: fsm.Newest, Answers: answers}
+	return cluster.Applicant{Name: r.Name, Peer: config.PeerAddress(r), SSH: config.SSHAddress(r), Release: buildVersion(), Level: fsm.Newest, Answers: answers}
 }
 
 // joined adds what the node at addr has answered to the record and the keys.

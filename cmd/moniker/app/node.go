@@ -13,6 +13,7 @@ import (
 	"moniker/cluster/store"
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/diskspace"
 	"moniker/cmd/moniker/internal/lineage"
 	"moniker/cmd/moniker/internal/monitor"
@@ -42,8 +43,8 @@ func newNode(p *parts) (*cluster.Node, error) {
 	dir := p.folder.Dir()
 	n, err := cluster.New(cluster.Config{
 		Name: p.record.Name, Cluster: p.record.Cluster, Self: id.Node(p.record.Node),
-		Peer: peerAddress(p.record), SSH: sshAddress(p.record), Found: p.record.Founder, Hints: p.hints,
-		Shared: cluster.Shared{Peers: peersOf(p.record), Secret: p.secret},
+		Peer: config.PeerAddress(p.record), SSH: config.SSHAddress(p.record), Found: p.record.Founder, Hints: p.hints,
+		Shared: cluster.Shared{Peers: config.PeersOf(p.record), Secret: p.secret},
 		Port: func(removed, stranger func(string) bool) (*transport.Port, error) {
 			return transport.NewPort(transport.Config{
 				Network: p.network, Addr: p.record.Peer, Credentials: p.keys.Credentials(p.record.Cluster),

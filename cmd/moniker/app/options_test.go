@@ -15,6 +15,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/test/ports"
 )
 
@@ -215,7 +216,7 @@ func TestEveryOptionOfServeHasAVariable(t *testing.T) {
 		t.Setenv("MONIKER_"+strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_")), want[f.Name])
 	})
 	want["name"] = "typed"
-	if err := errors.Join(serve.ParseFlags([]string{"--name", "typed", "--ssh", ""}), readEnvironment(serve.Flags())); err != nil {
+	if err := errors.Join(serve.ParseFlags([]string{"--name", "typed", "--ssh", ""}), config.ReadEnvironment(serve.Flags())); err != nil {
 		t.Fatal(err)
 	}
 	for name, value := range want {
@@ -246,7 +247,7 @@ func TestUnknownVariableGetsAWarning(t *testing.T) {
 		"MONIKER_PEER=a:1": "", "MONIKER_SECRET=hush": "", "MONIKER_OPTIONS=": "", "HOME=/": "",
 		"MONIKER_PORT=tcp://10.0.0.1:22": "", "MONIKER_NODES_SERVICE_PORT_SSH=22": "", "MONIKER_PORT_22_TCP_ADDR=10.0.0.1": "",
 	} {
-		got := strings.Join(unknownVariables(serve.Flags(), []string{entry}), "")
+		got := strings.Join(config.UnknownVariables(serve.Flags(), []string{entry}), "")
 		if (got == "") != (says == "") || !strings.Contains(got, says) || strings.Contains(got, "hush") {
 			t.Errorf("%s: got %q, want %q", entry, got, says)
 		}
@@ -270,20 +271,6 @@ func TestPlaceholderIsRefusedBeforeAnythingIsCreated(t *testing.T) {
 	}
 	for _, value := range []string{"[fe80::1%eth0]:1,[fe80::2%eth0]:1", "my%20chat%C3%A9", "share$/100%"} {
 		must(t, cli.CheckPlaceholder("it", value))
-	}
-}
-
-func TestNodeKeepsWhatItHasUnderAnOddName(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "$STATE_DIRECTORY")
-	must(t, os.Mkdir(dir, 0o700))
-	for _, path := range []string{dir, filepath.Join(dir, "new")} {
-		f, err := folder.Open(path, folder.Node)
-		must(t, err)
-		f.Close()
-	}
-	r := folder.Record{Advertise: "%H:7201"}
-	if warnings, err := checkPlaceholders(r, r); err != nil || len(warnings) != 1 {
-		t.Errorf("a value of the last start: %q, %v", warnings, err)
 	}
 }
 

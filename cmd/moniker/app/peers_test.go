@@ -15,6 +15,7 @@ import (
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
@@ -27,7 +28,7 @@ func equals(t *testing.T, n int) []Config {
 	for range n {
 		list = append(list, ports.FreeAddr(t))
 	}
-	list = peersOf(folder.Record{Further: folder.Further{Peers: strings.Join(list, ",")}})
+	list = config.PeersOf(folder.Record{Further: folder.Further{Peers: strings.Join(list, ",")}})
 	all := make([]Config, n)
 	for i := range all {
 		name := fmt.Sprint("n", i+1)
@@ -273,25 +274,6 @@ func TestOthersJoinARecoveredNodeByTheSecret(t *testing.T) {
 	}
 }
 
-func TestCommandLineWithPeersIsComplete(t *testing.T) {
-	was := folder.Record{Name: "n1", Node: "x", Cluster: "c", SSH: "a:22", Peer: "a:1", Metrics: "a:3"}
-	c := Config{Dir: "x", Peers: "a:1,b:1", Secret: "@/secret"}
-	r, err := c.merge(was, true)
-	if line := commandLine("x", r); err != nil || line != "moniker serve --dir x --name n1 --ssh :2222 --peer :1 --peers a:1,b:1 --secret @/secret" {
-		t.Errorf("%s: %v", line, err)
-	}
-	if lacks := strings.Join(c.forgotten(was, r), " "); lacks != "--ssh a:22 --peer a:1 --metrics a:3" {
-		t.Errorf("it warns of %s", lacks)
-	}
-	if again, err := (Config{Dir: "x"}).merge(r, true); again != r || err != nil {
-		t.Errorf("--dir alone: %+v, %v", again, err)
-	}
-	host, _ := os.Hostname()
-	if r, err := c.merge(folder.Record{}, false); err != nil || r.Name == "" || !strings.HasPrefix(host+".", r.Name+".") {
-		t.Errorf("the name on %s is %q: %v", host, r.Name, err)
-	}
-}
-
 func TestWrongSharedOptionsAreNamed(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for name, text := range map[string]string{"good": cmdtest.Secret, "short": "hunter2\n", "raw": "\xc3(\xa0\xa1" + cmdtest.Secret, "command": "$(head -c 32 /dev/urandom | base64 -w 0 -)"} {
@@ -318,28 +300,5 @@ func TestWrongSharedOptionsAreNamed(t *testing.T) {
 	for _, path := range []string{"good", "/home/Admin/moniker/the-cluster-secret", "/run/secrets/moniker/cluster/secret"} {
 		t.Setenv("MONIKER_SECRET", path)
 		wantUsage(t, "MONIKER_SECRET=@FILE", "serve", "--dir", "n1", "--peers", "a:1")
-	}
-}
-
-func TestSecretMayBeginWithASlash(t *testing.T) {
-	if secret, err := parseSecret("/"+cmdtest.Secret[1:], "a file"); err != nil || secret.flaw != nil {
-		t.Errorf("base64 that begins with a slash: %v, %v", err, secret.flaw)
-	}
-}
-
-func TestSecretIsTheSameHoweverItWasSaved(t *testing.T) {
-	want, err := Config{SecretText: cmdtest.Secret}.secret(folder.Record{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	wide := "\xff\xfe" + strings.Join(strings.Split(cmdtest.Secret+"\r\n", ""), "\x00") + "\x00"
-	for _, text := range []string{cmdtest.Secret + "\n", "\ufeff" + cmdtest.Secret + " \r\n\r\n", cmdtest.Secret[:20] + "\n" + cmdtest.Secret[20:], `"` + cmdtest.Secret + `"`, wide} {
-		path := filepath.Join(t.TempDir(), "secret")
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if got, err := (Config{}).secret(folder.Record{Further: folder.Further{Secret: "@" + path}}); got != want || err != nil {
-			t.Errorf("%q is another secret: %v", text, err)
-		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/lineage"
 	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/fsm"
@@ -29,7 +30,7 @@ func recoverCommand(s Streams) *cobra.Command {
 	var dir string
 	var yes, copied bool
 	cmd := cli.Command("recover", "make a node a new cluster when the majority is lost for good", func(cmd *cobra.Command, _ []string) error {
-		if err := readEnvironment(cmd.Flags(), "yes", "from-copy"); err != nil {
+		if err := config.ReadEnvironment(cmd.Flags(), "yes", "from-copy"); err != nil {
 			return err
 		}
 		return clierror.WithExitStatus(recoverNode(cmd.Context(), dir, yes, copied, s))

@@ -14,6 +14,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/sshfront/render"
 	"moniker/transport"
 )
@@ -34,7 +35,7 @@ type reporter struct {
 }
 
 // openReporter opens the log file of f. The caller must call close.
-func openReporter(c Config, f *folder.Folder, r folder.Record) (*reporter, error) {
+func openReporter(c config.Config, f *folder.Folder, r folder.Record) (*reporter, error) {
 	file, err := openLog(f.Path(folder.LogFile))
 	if err != nil {
 		return nil, cli.Failf("", "cannot write %s: %s.", cli.Path(f.Path(folder.LogFile)), cli.Reason(err))
@@ -91,29 +92,7 @@ type logStyle struct {
 }
 
 func styleOf(r folder.Record) logStyle {
-	return logStyle{name: r.Name, json: r.LogFormat == "json", level: logLevel(r.LogLevel)}
-}
-
-// logLevel returns the level with a name, or hclog.NoLevel.
-func logLevel(name string) hclog.Level {
-	switch strings.ToLower(strings.TrimSpace(name)) {
-	case "debug", "trace", "verbose":
-		return hclog.Debug
-	case "info", "information", "notice":
-		return hclog.Info
-	case "warn", "warning", "warnings":
-		return hclog.Warn
-	case "error", "errors", "err":
-		return hclog.Error
-	}
-	return hclog.NoLevel
-}
-
-func checkLogLevel(_, name string) error {
-	if logLevel(name) == hclog.NoLevel {
-		return clierror.Usage("invalid log level: "+shown(name)+".", "A log level is debug, info, warn or error.")
-	}
-	return nil
+	return logStyle{name: r.Name, json: r.LogFormat == "json", level: config.LogLevel(r.LogLevel)}
 }
 
 // logger returns a logger that writes to to.

@@ -25,6 +25,7 @@ import (
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/archivetext"
 	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/lineage"
 	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/cmd/moniker/internal/stdio"
@@ -36,7 +37,7 @@ import (
 )
 
 func restoreCommand(s Streams) *cobra.Command {
-	c := Config{Init: true}
+	c := config.Config{Init: true}
 	var from, check string
 	cmd := cli.Command("restore", "make a new cluster from a backup, or check a backup", func(cmd *cobra.Command, _ []string) error {
 		switch {
@@ -45,7 +46,7 @@ func restoreCommand(s Streams) *cobra.Command {
 		case check != "":
 			return clierror.WithExitStatus(checkBackup(cmd.Context(), check, s))
 		}
-		if err := readEnvironment(cmd.Flags(), "from", "check"); err != nil {
+		if err := config.ReadEnvironment(cmd.Flags(), "from", "check"); err != nil {
 			return err
 		}
 		return clierror.WithExitStatus(restore(cmd.Context(), c, from, s))
@@ -62,16 +63,16 @@ func restoreCommand(s Streams) *cobra.Command {
 	cli.PathVar(flags, &c.Dir, "dir", "empty folder for the data of the node")
 	cli.PathVar(flags, &from, "from", "file with the backup, which may be compressed with gzip or zstd; -: standard input")
 	cli.PathVar(flags, &check, "check", "only read the backup in this file and show what it has; it needs no other option")
-	c.defineOptions(flags, "name", "ssh", "peer", "advertise-peer", "advertise-ssh")
+	c.DefineOptions(flags, "name", "ssh", "peer", "advertise-peer", "advertise-ssh")
 	cli.AllowEmpty(flags, "advertise-peer", "advertise-ssh")
 	return cmd
 }
 
 // restore has checked the whole backup before anything in the folder counts.
-func restore(ctx context.Context, c Config, from string, s Streams) error {
-	given := c.applyOptions(folder.Record{})
+func restore(ctx context.Context, c config.Config, from string, s Streams) error {
+	given := c.ApplyOptions(folder.Record{})
 	if host, err := os.Hostname(); err == nil {
-		c = onHost(c, host, variable("MONIKER_PEERS") != "")
+		c = onHost(c, host, config.Getenv("MONIKER_PEERS") != "")
 	}
 	wrong := c.Validate()
 	if from == "" {
@@ -80,18 +81,18 @@ func restore(ctx context.Context, c Config, from string, s Streams) error {
 	if wrong != nil {
 		return wrong
 	}
-	r, err := c.merge(folder.Record{}, false)
+	r, err := c.Merge(folder.Record{}, false)
 	if err != nil {
 		return err
 	}
-	if _, err := checkPlaceholders(folder.Record{}, r); err != nil {
+	if _, err := config.CheckPlaceholders(folder.Record{}, r); err != nil {
 		return err
 	}
 	input := from
 	if from == stdio.StdinPath {
 		input = ""
 	}
-	if err := folder.CheckUser(c.Dir, "restore"+strings.TrimPrefix(commandLine(c.Dir, given), "moniker serve")+" --from -", input); err != nil {
+	if err := folder.CheckUser(c.Dir, "restore"+strings.TrimPrefix(config.CommandLine(c.Dir, given), "moniker serve")+" --from -", input); err != nil {
 		return err
 	}
 	if err := folder.CheckEmpty(c.Dir); err != nil {
@@ -229,10 +230,10 @@ func lossWarning(ctx context.Context, b backup.Contents) string {
 
 // onHost returns c with the defaults of restore. The addresses matter only until serve is given others. If the node
 // will start with --peers, it finds its address in that list, so --peer need not have a host.
-func onHost(c Config, host string, withPeers bool) Config {
-	c.Name = cmp.Or(c.Name, nodeName(host))
+func onHost(c config.Config, host string, withPeers bool) config.Config {
+	c.Name = cmp.Or(c.Name, config.NodeName(host))
 	c.Peer = cmp.Or(c.Peer, net.JoinHostPort(host, "7201"))
-	if listens, port, err := net.SplitHostPort(c.Peer); err == nil && isWildcard(listens) && withPeers {
+	if listens, port, err := net.SplitHostPort(c.Peer); err == nil && config.IsWildcard(listens) && withPeers {
 		c.AdvertisePeer = cmp.Or(c.AdvertisePeer, net.JoinHostPort(host, port))
 	}
 	return c

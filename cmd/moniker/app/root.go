@@ -14,11 +14,10 @@ import (
 	"moniker/cmd/moniker/chat"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/stdio"
 	"moniker/sshfront/amount"
 )
-
-const defaultDir = "./moniker-demo"
 
 // Main runs a command line and returns its exit status.
 func Main(ctx context.Context, args []string, s Streams) int {
@@ -35,7 +34,7 @@ func Main(ctx context.Context, args []string, s Streams) int {
 	}
 	if err := cli.Execute(ctx, root, args); err != nil {
 		if serves {
-			return styleOfArgs(args[1:]).printError(s.Err, withServiceHint(err))
+			return styleOfArgs(args[1:]).printError(s.Err, config.WithServiceHint(err))
 		}
 		return cli.Print(s.Err, err)
 	}
@@ -66,34 +65,34 @@ func tree(s Streams, out io.Writer, exit *int) *cobra.Command {
 }
 
 func serveCommand(s Streams, exit *int) *cobra.Command {
-	var c Config
+	var c config.Config
 	var token string
 	var fd, switches int
 	cmd := cli.Command("serve", "run a node", func(cmd *cobra.Command, _ []string) error {
 		var wrong error
 		var unknown []string
 		if fd == 0 { // all nodes of a demo inherit its environment, and only one could use a port
-			wrong = readEnvironment(cmd.Flags())
-			unknown = unknownVariables(cmd.Flags(), os.Environ())
+			wrong = config.ReadEnvironment(cmd.Flags())
+			unknown = config.UnknownVariables(cmd.Flags(), os.Environ())
 		}
 		signal.Ignore(syscall.SIGPIPE) // the node keeps running when the reader of its output ends
 		hangup := make(chan os.Signal, 1)
 		signal.Notify(hangup, syscall.SIGHUP)
 		defer signal.Stop(hangup)
-		c.Dir = c.dirToServe()
+		c.Dir = c.DirToServe()
 		style := styleOfConfig(c)
 		out, errs := newOutput(s.Out, style), newOutput(s.Err, style)
 		c.Hangup = hangup
 		c.Stdout = out
 		c.Stderr = errs
-		for _, warning := range append(emptyOptions(cmd.Flags()), unknown...) {
+		for _, warning := range append(config.EmptyOptions(cmd.Flags()), unknown...) {
 			errs.Write(style.warning(warning))
 		}
 		var last bytes.Buffer
 		if wrong == nil {
 			wrong = serveFlags(cmd.Context(), c, s, token, fd, switches)
 		}
-		*exit = style.printError(&last, withServiceHint(wrong))
+		*exit = style.printError(&last, config.WithServiceHint(wrong))
 		out.Close(nil)
 		errs.Close(last.Bytes())
 		return nil
@@ -114,11 +113,11 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 		"  moniker serve --dir data --peers chat1:7201,chat2:7201,chat3:7201 --secret @secret"
 	flags := cmd.Flags()
 	cli.PathVar(flags, &c.Dir, "dir", "folder for the data of the node; by default moniker/node in your place for data, with --init or if a node is there")
-	c.defineOptions(flags)
+	c.DefineOptions(flags)
 	flags.BoolVar(&c.Init, "init", false, "make a new cluster if the folder is empty, unless a cluster dials --peer already; with --peers, only to confirm a list of one")
 	c.InitWait = defaultInitWait
 	flags.Var((*amount.SpanFlag)(&c.InitWait), "init-wait", "how long a node listens for such a cluster before it makes one; 0: not at all")
-	flags.Var((*listValue)(&c.Join), "join", "join the cluster of the node whose --peer is HOST:PORT, or of the first of several that answers; a member looks there for nodes that have moved")
+	flags.Var((*config.ListValue)(&c.Join), "join", "join the cluster of the node whose --peer is HOST:PORT, or of the first of several that answers; a member looks there for nodes that have moved")
 	flags.StringVar(&token, "token", "", "@FILE with the join token; MONIKER_TOKEN may have the token itself")
 	flags.IntVar(&fd, "until-eof-of-fd", 0, "stop when this file descriptor reaches its end")
 	flags.MarkHidden("until-eof-of-fd")
@@ -129,15 +128,15 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 }
 
 // serveFlags runs a node with c and the other flags and the environment.
-func serveFlags(ctx context.Context, c Config, s Streams, token string, fd, switches int) (err error) {
-	if c.Dir == "" && hasDirVariable() {
+func serveFlags(ctx context.Context, c config.Config, s Streams, token string, fd, switches int) (err error) {
+	if c.Dir == "" && config.HasDirVariable() {
 		return clierror.Usage("MONIKER_DIR is empty.", "Set it to the node's folder, or add --dir DIR.")
 	}
-	if c.Token, err = Token(token, variable("MONIKER_TOKEN"), func(path string) ([]byte, error) { return readTokenFile(ctx, s, path) }); err != nil {
+	if c.Token, err = config.Token(token, config.Getenv("MONIKER_TOKEN"), func(path string) ([]byte, error) { return config.ReadTokenFile(ctx, s, path) }); err != nil {
 		return err
 	}
 	if fd == 0 {
-		c.readSecretVariable()
+		c.ReadSecretVariable()
 	} else {
 		c.Stderr = nil // a demo started this node, and reads the log in the folder
 		var stop func()
@@ -149,7 +148,7 @@ func serveFlags(ctx context.Context, c Config, s Streams, token string, fd, swit
 		c.Network, stop = cuttableNetwork(switches)
 		defer stop()
 	}
-	return Serve(ctx, c)
+	return Serve(ctx, Config(c))
 }
 
 // untilEOF returns a context that also ends when the process at the other end of a pipe

@@ -16,24 +16,6 @@ import (
 	"moniker/transport"
 )
 
-func TestPlaceholderIsAnOddSecret(t *testing.T) {
-	for text, odd := range map[string]bool{
-		cmdtest.PlaceholderSecret:                         true,
-		"$CREDENTIALS_DIRECTORY/moniker-secret":           true,
-		"{{ vault_moniker_cluster_shared_secret }}":       true,
-		"__MONIKER_CLUSTER_SHARED_SECRET__":               true,
-		"projects/1/secrets/moniker/versions/latest":      true,
-		"MONIKER_SECRET=" + cmdtest.Secret:                true,
-		cmdtest.Secret:                                    false,
-		"5f1c0e7a-9b3d-42c8-a6e4-f0b1d7c39e25":            false,
-		"größere Pferde, kleinere Batterien und Klammern": false,
-	} {
-		if secret, err := parseSecret(text, "a file"); err != nil || secret.token.ID == "" || (secret.flaw != nil) != odd {
-			t.Errorf("%s: %v, %v", text, secret.flaw, err)
-		}
-	}
-}
-
 func TestOddSecretFoundsNoCluster(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

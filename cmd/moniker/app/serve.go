@@ -16,6 +16,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/lineage"
 	"moniker/cmd/moniker/internal/memlimit"
 	"moniker/cmd/moniker/internal/monitor"
@@ -49,13 +50,15 @@ type parts struct {
 // Serve runs a node until ctx ends or the node must stop. It locks the folder and opens
 // every port first, so that conflicts are reported at once. All goroutines have ended when
 // it returns, unless one of them hangs: see awaitEnd.
-func Serve(ctx context.Context, c Config) error { return clierror.WithExitStatus(serve(ctx, c)) }
+func Serve(ctx context.Context, c Config) error {
+	return clierror.WithExitStatus(serve(ctx, config.Config(c)))
+}
 
-func serve(ctx context.Context, c Config) (err error) {
+func serve(ctx context.Context, c config.Config) (err error) {
 	if err := c.Validate(); err != nil {
 		return err
 	}
-	if err := folder.CheckUser(c.Dir, c.asCommand(), ""); err != nil {
+	if err := folder.CheckUser(c.Dir, c.AsCommand(), ""); err != nil {
 		return err
 	}
 	if err := folder.FinishReplacing(c.Dir); err != nil {
@@ -65,11 +68,11 @@ func serve(ctx context.Context, c Config) (err error) {
 	if err != nil {
 		return err
 	}
-	r, err := c.merge(was, known)
+	r, err := c.Merge(was, known)
 	if err != nil {
 		return err
 	}
-	warnings, err := checkPlaceholders(was, r)
+	warnings, err := config.CheckPlaceholders(was, r)
 	if err != nil {
 		return err
 	}
@@ -86,15 +89,15 @@ func serve(ctx context.Context, c Config) (err error) {
 	for _, warning := range warnings {
 		out.log.Warn(warning)
 	}
-	if lacks := c.forgotten(was, r); len(lacks) > 0 {
+	if lacks := c.DroppedOptions(was, r); len(lacks) > 0 {
 		out.log.Warn("options of the last start do not count, because a command line with --peers is complete: " + strings.Join(lacks, " "))
 	}
 	return withPeersAdvice(serveFolder(ctx, c, f, was, r, out), r)
 }
 
 // serveFolder runs the node of an open folder. was is the record of its last start, and r that of this one.
-func serveFolder(ctx context.Context, c Config, f *folder.Folder, was, r folder.Record, out *reporter) error {
-	secret, err := c.secretForStart(r, out.log)
+func serveFolder(ctx context.Context, c config.Config, f *folder.Folder, was, r folder.Record, out *reporter) error {
+	secret, err := c.SecretForStart(r, out.log)
 	if err != nil {
 		return err
 	}
@@ -117,7 +120,7 @@ func serveFolder(ctx context.Context, c Config, f *folder.Folder, was, r folder.
 	network := &boundNetwork{Network: peerNetwork, l: peer}
 	defer network.Close()
 	p := parts{
-		folder: f, network: network, clock: clock, ssh: ssh, secret: secret.token, metrics: metrics.New(), hostKeys: nodekeys.NewHostKeys(),
+		folder: f, network: network, clock: clock, ssh: ssh, secret: secret.Token, metrics: metrics.New(), hostKeys: nodekeys.NewHostKeys(),
 		out: out, log: out.log,
 	}
 	scrape, err := listenForMetrics(r)
@@ -131,7 +134,7 @@ func serveFolder(ctx context.Context, c Config, f *folder.Folder, was, r folder.
 		p.record, p.keys, err = enrolment{config: c, folder: f, was: was, network: network, secret: secret, standby: waiting}.enrol(ctx, r)
 		return err
 	}
-	if isNew(r) && (c.isComplete() || (c.Init && c.InitWait > 0)) {
+	if config.IsNew(r) && (c.HasPeers() || (c.Init && c.InitWait > 0)) {
 		if err = waiting.during(ctx, f, scrape, enrol); err == nil {
 			scrape, err = listenForMetrics(r)
 			defer closeIfOpen(scrape)
@@ -149,12 +152,12 @@ func serveFolder(ctx context.Context, c Config, f *folder.Folder, was, r folder.
 	if p.record.Founder && r.Cluster != p.record.Cluster {
 		p.log.Info("made a new cluster", "cluster", p.record.Cluster)
 	}
-	p.hints = c.othersToJoin(p.record)
+	p.hints = c.OthersToJoin(p.record)
 	join, err := checkJoin(ctx, p.hints, p)
 	if err != nil {
 		return err
 	}
-	out.say("%s is starting: %s", p.record.Name, commandLine(c.Dir, p.record))
+	out.say("%s is starting: %s", p.record.Name, config.CommandLine(c.Dir, p.record))
 	return markRemoved(f, run(ctx, p, join))
 }
 
@@ -167,7 +170,7 @@ func markRemoved(f *folder.Folder, err error) error {
 	return err
 }
 
-func networkAndClock(c Config) (transport.Network, cluster.Clock) {
+func networkAndClock(c config.Config) (transport.Network, cluster.Clock) {
 	network, clock := c.Network, c.Clock
 	if network == nil {
 		network = transport.TCP{}
@@ -320,12 +323,12 @@ func closeNode(node *cluster.Node, why error) error {
 
 // sayReady reports how to log in. A single server adds the first steps for its owner.
 func sayReady(p parts, node *cluster.Node) {
-	host, port, _ := net.SplitHostPort(sshAddress(p.record))
+	host, port, _ := net.SplitHostPort(config.SSHAddress(p.record))
 	p.out.say("%s is ready: ssh -p %s %s", p.record.Name, port, host)
 	if !node.IsOnlyMember() || p.record.Peers != "" {
 		return
 	}
-	if login := remoteLogin(p.record, hostName()); login != "" {
+	if login := config.RemoteLogin(p.record, config.HostName()); login != "" {
 		p.out.say("From other machines: %s", login)
 	}
 	operators := 0

@@ -16,6 +16,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/fsm"
 	"moniker/test/ports"
 	"moniker/test/rig"
@@ -140,11 +141,11 @@ func TestBusyAddressOrFolderIsReported(t *testing.T) {
 	defer l.Close()
 	busy := l.Addr().String()
 	c := Config{Dir: dir, Name: "n1", SSH: busy, Peer: ports.FreeAddr(t), Init: true}
-	cmdtest.WantError(t, serve(t.Context(), c), 1, busy+" is in use by another program.")
+	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), 1, busy+" is in use by another program.")
 	c.SSH, c.Peer = c.Peer, busy
-	cmdtest.WantError(t, serve(t.Context(), c), 1, busy+" is in use by another program.")
+	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), 1, busy+" is in use by another program.")
 	c.SSH, c.Peer, c.Metrics = ports.FreeAddr(t), ports.FreeAddr(t), busy
-	cmdtest.WantError(t, serve(t.Context(), c), 1, busy+" is in use by another program.")
+	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), 1, busy+" is in use by another program.")
 	c.Metrics = ""
 	if _, ok, _ := folder.ReadRecord(dir); ok {
 		t.Error("a node that never ran is remembered")
@@ -155,49 +156,7 @@ func TestBusyAddressOrFolderIsReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	cmdtest.WantError(t, serve(t.Context(), c), 1, fmt.Sprintf("%s is in use by a running node (pid %d).", dir, os.Getpid()))
-}
-
-func TestConfigIsMergedWithRecord(t *testing.T) {
-	was := folder.Record{Name: "n2", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2", Cluster: "c", Node: "k", Initialised: true}
-	moved := was
-	moved.SSH = "127.0.0.1:9"
-	behindNAT := was
-	behindNAT.AdvertiseSSH = "chat.example:22"
-	structured := was
-	structured.LogFormat = "json"
-	counted := was
-	counted.Metrics = "127.0.0.1:8"
-	for _, c := range []struct {
-		config Config
-		was    folder.Record
-		known  bool
-		want   folder.Record
-		err    string
-	}{
-		{Config{Dir: "x"}, was, true, was, ""},
-		{Config{Dir: "x", SSH: "127.0.0.1:9"}, was, true, moved, ""},
-		{Config{Dir: "x", Metrics: "127.0.0.1:8"}, was, true, counted, ""},
-		{Config{Dir: "x"}, counted, true, counted, ""},
-		{Config{Dir: "x", Metrics: "off"}, counted, true, was, ""},
-		{Config{Dir: "x", LogFormat: "json"}, was, true, structured, ""},
-		{Config{Dir: "x"}, structured, true, structured, ""},
-		{Config{Dir: "x", LogFormat: "text"}, structured, true, was, ""},
-		{Config{Dir: "x", AdvertiseSSH: "chat.example:22"}, was, true, behindNAT, ""},
-		{Config{Dir: "x"}, behindNAT, true, behindNAT, ""},
-		{Config{Dir: "x", AdvertiseSSH: "off"}, behindNAT, true, was, ""},
-		{Config{Dir: "x", Name: "n1"}, was, true, folder.Record{}, "./x is the folder of n2."},
-		{Config{Dir: "x"}, folder.Record{}, false, folder.Record{}, "the node of ./x is not in a cluster yet."},
-		{Config{Dir: "x", Name: "n1", SSH: "a:1", Peer: "a:2"}, folder.Record{}, false, folder.Record{}, "n1 is not in a cluster yet."},
-		{Config{Dir: "x", Name: "n1", SSH: "a:1", Peer: "a:2", Join: "b:2"}, folder.Record{}, false, folder.Record{}, "--join requires a token."},
-		{Config{Dir: "x", Join: "b:2"}, was, true, was, ""}, // the token is not needed any more
-		{Config{Dir: "x", Name: "n1", SSH: "a:1", Peer: ":2", Init: true}, folder.Record{}, false, folder.Record{}, "other nodes cannot connect to :2."},
-	} {
-		got, err := c.config.merge(c.was, c.known)
-		if c.err == "" && (err != nil || got != c.want) || c.err != "" && (err == nil || err.Error() != c.err) {
-			t.Errorf("%+v: %+v, %v", c.config, got, err)
-		}
-	}
+	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), 1, fmt.Sprintf("%s is in use by a running node (pid %d).", dir, os.Getpid()))
 }
 
 func TestInterruptedEnrolmentContinues(t *testing.T) {
@@ -206,7 +165,7 @@ func TestInterruptedEnrolmentContinues(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	c := Config{Dir: f.Dir(), Init: true}
+	c := config.Config{Dir: f.Dir(), Init: true}
 	r := folder.Record{Name: "n1", SSH: "a:1", Peer: "a:2"}
 	one, keys, err := enrolling(c, f).enrol(t.Context(), r)
 	if err != nil || !one.Founder || one.Cluster == "" {
@@ -218,48 +177,12 @@ func TestInterruptedEnrolmentContinues(t *testing.T) {
 		t.Fatalf("%+v, %v", two, err)
 	}
 	two.Initialised = true
-	if _, _, err := enrolling(Config{Dir: f.Dir()}, f).enrol(t.Context(), two); err != nil {
+	if _, _, err := enrolling(config.Config{Dir: f.Dir()}, f).enrol(t.Context(), two); err != nil {
 		t.Error(err)
 	}
 	f.Remove("node.key")
 	_, _, err = enrolling(c, f).enrol(t.Context(), two)
 	cmdtest.WantError(t, err, 1, f.Path("node.key")+" is damaged: it is missing, and the cluster identifies n1 by it.")
-}
-
-func TestTokenFromFileOrEnvironment(t *testing.T) {
-	token, err := transport.NewJoinToken(strings.NewReader(strings.Repeat("x", 40)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	read := func(path string) ([]byte, error) {
-		if path == "f" {
-			return []byte(token.Text() + "\n"), nil
-		}
-		return nil, os.ErrNotExist
-	}
-	for _, c := range []struct{ named, env, err string }{
-		{"@f", "", ""},
-		{"", token.Text(), ""},
-		{"@f", "nonsense", ""},
-		{"@g", "", "cannot read ./g: file does not exist."},
-		{token.Text(), "", "--token requires a file: --token @FILE."},
-		{"", "nonsense", "MONIKER_TOKEN has no join token."},
-		{"", "@f", ""},
-	} {
-		get, err := Token(c.named, c.env, read)
-		if err == nil {
-			var got transport.JoinToken
-			if got, err = get(); err == nil && got != token {
-				t.Errorf("%+v: another token", c)
-			}
-		}
-		if c.err == "" && err != nil || c.err != "" && (err == nil || err.Error() != c.err) {
-			t.Errorf("%+v: %v", c, err)
-		}
-	}
-	if get, err := Token("", "", read); get != nil || err != nil {
-		t.Errorf("a token out of nothing: %v", err)
-	}
 }
 
 func TestJoinWithoutAnswer(t *testing.T) {
@@ -269,7 +192,7 @@ func TestJoinWithoutAnswer(t *testing.T) {
 		Dir: t.TempDir(), Name: "n2", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: addr,
 		Token: func() (transport.JoinToken, error) { return token, nil },
 	}
-	cmdtest.WantError(t, serve(t.Context(), c), cli.Failed, "no answer from "+addr+": connection refused.")
+	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), cli.Failed, "no answer from "+addr+": connection refused.")
 }
 
 func TestOnlyANodeThatWasAskedRefusesAToken(t *testing.T) {
@@ -288,20 +211,7 @@ func TestOnlyANodeThatWasAskedRefusesAToken(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := Config{Dir: t.TempDir(), Name: "n2", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: addr, Token: mistyped}
-	cmdtest.WantError(t, serve(t.Context(), c), cli.Failed, "the join token in MONIKER_TOKEN is mistyped or incomplete.")
-}
-
-func TestReachableAddresses(t *testing.T) {
-	for _, c := range [][3]string{
-		{"10.0.0.1:22", "10.9.9.9:7201", "10.0.0.1:22"},
-		{":22", "10.9.9.9:7201", "10.9.9.9:22"},
-		{"[::]:22", "10.9.9.9:7201", "10.9.9.9:22"},
-		{"0.0.0.0:22", "[fd00::1]:7201", "[fd00::1]:22"},
-	} {
-		if got := reach(c[0], c[1]); got != c[2] {
-			t.Errorf("reach(%s, %s) is %s", c[0], c[1], got)
-		}
-	}
+	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), cli.Failed, "the join token in MONIKER_TOKEN is mistyped or incomplete.")
 }
 
 func TestLogCanBeJSON(t *testing.T) {
@@ -313,7 +223,7 @@ func TestLogCanBeJSON(t *testing.T) {
 	}
 }
 
-func enrolling(c Config, f *folder.Folder) enrolment {
+func enrolling(c config.Config, f *folder.Folder) enrolment {
 	return enrolment{config: c, folder: f, network: &boundNetwork{Network: transport.TCP{}}, standby: new(standby)}
 }
 

@@ -10,6 +10,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/transport"
 )
 
@@ -24,7 +25,7 @@ const (
 // checkNoClusterCalls listens at the peer address of a node that is about to make a cluster, and
 // returns an error if a cluster has this address as a member's. The folder remembers that, because the
 // node may be restarted until the other nodes happen to be down.
-func checkNoClusterCalls(ctx context.Context, c Config, f *folder.Folder, r folder.Record, network *boundNetwork, out *reporter) error {
+func checkNoClusterCalls(ctx context.Context, c config.Config, f *folder.Folder, r folder.Record, network *boundNetwork, out *reporter) error {
 	what, refused, err := f.Read(folder.InitRefusedFile)
 	if err != nil {
 		return err
@@ -35,7 +36,7 @@ func checkNoClusterCalls(ctx context.Context, c Config, f *folder.Folder, r fold
 	if c.InitWait <= 0 {
 		return nil
 	}
-	out.say("%s listens for %v whether a cluster knows %s already", r.Name, c.InitWait, peerAddress(r))
+	out.say("%s listens for %v whether a cluster knows %s already", r.Name, c.InitWait, config.PeerAddress(r))
 	within, cancel := context.WithTimeout(ctx, c.InitWait)
 	defer cancel()
 	caller, called := transport.AwaitCaller(within, network.listener())
@@ -45,7 +46,7 @@ func checkNoClusterCalls(ctx context.Context, c Config, f *folder.Folder, r fold
 		if caller.Cluster != "" {
 			other = "cluster " + caller.Cluster
 		}
-		what := fmt.Sprintf("a node of %s dialled %s from %s", other, peerAddress(r), caller.Host)
+		what := fmt.Sprintf("a node of %s dialled %s from %s", other, config.PeerAddress(r), caller.Host)
 		if err := f.Write(folder.InitRefusedFile, []byte(what)); err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
@@ -38,7 +39,7 @@ func ready(t *testing.T, c Config) (log *rig.Output, stop func() error) {
 func failedStart(t *testing.T, c Config) error {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	return serve(ctx, c)
+	return serve(ctx, config.Config(c))
 }
 
 func clusterID(t *testing.T, c Config) string {

@@ -1,4 +1,4 @@
-package app
+package config
 
 import (
 	"errors"
@@ -17,21 +17,21 @@ import (
 	"moniker/sshfront/amount"
 )
 
-// variable returns an environment variable without the line end, blanks and quotes that an environment
+// Getenv returns an environment variable without the line end, blanks and quotes that an environment
 // file may leave around its value.
-func variable(name string) string { return strings.Trim(os.Getenv(name), " \t\r\n\"'") }
+func Getenv(name string) string { return strings.Trim(os.Getenv(name), " \t\r\n\"'") }
 
 // variableOf returns the name of an option's environment variable.
 func variableOf(flag string) string {
 	return "MONIKER_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// readEnvironment gives each option that the command line lacks, or has empty, the value of its variable.
+// ReadEnvironment gives each option that the command line lacks, or has empty, the value of its variable.
 // It leaves out the options in except, the token and the secret, whose variables may have what a command line must not.
-func readEnvironment(flags *pflag.FlagSet, except ...string) (err error) {
+func ReadEnvironment(flags *pflag.FlagSet, except ...string) (err error) {
 	except = append(except, "help", "token", "secret")
 	flags.VisitAll(func(f *pflag.Flag) {
-		value := variable(variableOf(f.Name))
+		value := Getenv(variableOf(f.Name))
 		if err != nil || value == "" || f.Hidden || (f.Changed && f.Value.String() != "") || slices.Contains(except, f.Name) {
 			return
 		}
@@ -53,9 +53,9 @@ func setOption(f *pflag.Flag, value string) error {
 	return f.Value.Set(strconv.FormatBool(on))
 }
 
-// emptyOptions returns warnings of options of serve that have no value. An empty option is no error,
+// EmptyOptions returns warnings of options of serve that have no value. An empty option is no error,
 // because scripts use it for one that only some nodes have.
-func emptyOptions(flags *pflag.FlagSet) (warnings []string) {
+func EmptyOptions(flags *pflag.FlagSet) (warnings []string) {
 	flags.Visit(func(f *pflag.Flag) {
 		if f.Value.String() == "" {
 			warnings = append(warnings, fmt.Sprintf("--%s is empty, so it counts as not given.", f.Name))
@@ -72,9 +72,9 @@ var (
 	foreignVariable = regexp.MustCompile(`^MONIKER_OPTIONS=|^\w+_(SERVICE_(HOST|PORT)|PORT_\d+_(TCP|UDP|SCTP)|PORT=\w+://)`)
 )
 
-// unknownVariables returns a warning for each variable that begins with MONIKER_ and is no option's. A
+// UnknownVariables returns a warning for each variable that begins with MONIKER_ and is no option's. A
 // warning has no value, because that may be a secret.
-func unknownVariables(flags *pflag.FlagSet, environment []string) (warnings []string) {
+func UnknownVariables(flags *pflag.FlagSet, environment []string) (warnings []string) {
 	var known []string
 	flags.VisitAll(func(f *pflag.Flag) {
 		if !f.Hidden {
@@ -110,9 +110,9 @@ func variableHint(name string, known []string) string {
 	return "See 'moniker serve --help' for options, and 'moniker admin setting list' for settings."
 }
 
-// withServiceHint adds where the options come from to an error about them, if systemd has started this
+// WithServiceHint adds where the options come from to an error about them, if systemd has started this
 // process. systemd passes over a line of that file that it cannot read.
-func withServiceHint(err error) error {
+func WithServiceHint(err error) error {
 	var e *cli.Error
 	if os.Getenv("NOTIFY_SOCKET") == "" || !errors.As(err, &e) || e.Exit != cli.Usage {
 		return err

@@ -1,4 +1,4 @@
-package app
+package config
 
 import (
 	"errors"
@@ -45,9 +45,9 @@ func mayBeSecret(name string) bool {
 	return len(name) >= minSecret && !cli.LooksLikePath(name)
 }
 
-// readSecretVariable gives c what MONIKER_SECRET has, unless it has a secret.
-func (c *Config) readSecretVariable() {
-	switch value := variable("MONIKER_SECRET"); {
+// ReadSecretVariable gives c what MONIKER_SECRET has, unless it has a secret.
+func (c *Config) ReadSecretVariable() {
+	switch value := Getenv("MONIKER_SECRET"); {
 	case c.Secret != "":
 	case value == unset || strings.HasPrefix(value, "@"):
 		c.Secret = value
@@ -68,44 +68,44 @@ func (c Config) secretOption() string {
 	return c.Secret
 }
 
-// sharedSecret is the secret that the nodes share.
-type sharedSecret struct {
-	token transport.JoinToken // zero if there is no secret, or one that no cluster can have
-	flaw  error               // why no cluster may be founded with it; nil if it is good
+// SharedSecret is the secret that the nodes share.
+type SharedSecret struct {
+	Token transport.JoinToken // zero if there is no secret, or one that no cluster can have
+	Flaw  error               // why no cluster may be founded with it; nil if it is good
 }
 
-// secretForStart returns the secret with which a node starts, and warns of its flaw. A new node is refused
+// SecretForStart returns the secret with which a node starts, and warns of its flaw. A new node is refused
 // only if no cluster can have that secret, because it may be about to join one.
-func (c Config) secretForStart(r folder.Record, log hclog.Logger) (sharedSecret, error) {
+func (c Config) SecretForStart(r folder.Record, log hclog.Logger) (SharedSecret, error) {
 	const unusable = "no node can join by the secret here: "
 	secret, err := c.secret(r)
 	switch {
 	case err != nil && c.Secret == "" && c.SecretText == "": // the folder remembers a file that is gone
 		log.Warn(unusable + err.Error())
-	case err != nil || secret.flaw == nil:
+	case err != nil || secret.Flaw == nil:
 		return secret, err
-	case secret.token.ID != "":
-		log.Warn(secret.flaw.Error() + " It founds no cluster, but it lets nodes join one that exists. To replace it: moniker admin token secret set --help")
-	case isNew(r):
-		return secret, secret.flaw
+	case secret.Token.ID != "":
+		log.Warn(secret.Flaw.Error() + " It founds no cluster, but it lets nodes join one that exists. To replace it: moniker admin token secret set --help")
+	case IsNew(r):
+		return secret, secret.Flaw
 	default:
-		log.Warn(unusable + secret.flaw.Error())
+		log.Warn(unusable + secret.Flaw.Error())
 	}
 	return secret, nil
 }
 
 // secret reads the secret. It returns the zero value if there is none.
-func (c Config) secret(r folder.Record) (sharedSecret, error) {
+func (c Config) secret(r folder.Record) (SharedSecret, error) {
 	path, isFile := strings.CutPrefix(r.Secret, "@")
 	switch {
 	case c.SecretText != "":
 		return parseSecret(c.SecretText, "MONIKER_SECRET")
 	case !isFile:
-		return sharedSecret{}, nil
+		return SharedSecret{}, nil
 	}
 	file, err := os.Open(path)
 	if err != nil {
-		return sharedSecret{}, cli.Failf("", "cannot read the secret in %s: %s.", cli.Path(path), cli.Reason(err))
+		return SharedSecret{}, cli.Failf("", "cannot read the secret in %s: %s.", cli.Path(path), cli.Reason(err))
 	}
 	defer file.Close()
 	text, err := plain.Read(file, maxSecretFile)
@@ -113,7 +113,7 @@ func (c Config) secret(r folder.Record) (sharedSecret, error) {
 		err = errors.New("it is neither UTF-8 nor UTF-16 text")
 	}
 	if err != nil {
-		return sharedSecret{}, clierror.Usage(cli.Path(path)+" has no secret: "+cli.Reason(err)+".", "A secret is text. "+makeSecret)
+		return SharedSecret{}, clierror.Usage(cli.Path(path)+" has no secret: "+cli.Reason(err)+".", "A secret is text. "+makeSecret)
 	}
 	return parseSecret(text, cli.Path(path))
 }
@@ -127,22 +127,22 @@ var (
 
 // parseSecret ignores blanks, line ends and quotes around the text, so that a secret is the same in a file
 // and in a variable. A flaw names the text as source, and never repeats it.
-func parseSecret(text, source string) (secret sharedSecret, err error) {
+func parseSecret(text, source string) (secret SharedSecret, err error) {
 	text = strings.Trim(strings.Join(strings.Fields(text), ""), `"'`)
 	_, notAFile := os.Stat(text)
 	switch {
 	case strings.HasPrefix(text, "$(") || strings.HasPrefix(text, "${") || strings.HasPrefix(text, "`"):
-		secret.flaw = clierror.Usage(source+" has a command or a variable that no shell has replaced.", "Write the secret itself. "+makeSecret)
+		secret.Flaw = clierror.Usage(source+" has a command or a variable that no shell has replaced.", "Write the secret itself. "+makeSecret)
 	case notAFile == nil || (strings.HasPrefix(strings.TrimLeft(text, ".~"), "/") && cli.LooksLikePath(text)):
-		secret.flaw = clierror.Usage(source+" has the name of a file in place of the secret.", "To name a file: MONIKER_SECRET=@FILE")
+		secret.Flaw = clierror.Usage(source+" has the name of a file in place of the secret.", "To name a file: MONIKER_SECRET=@FILE")
 	case utf8.RuneCountInString(text) < minSecret:
-		secret.flaw = clierror.Usage("the secret in "+source+" is too short: it needs 32 characters.", makeSecret)
+		secret.Flaw = clierror.Usage("the secret in "+source+" is too short: it needs 32 characters.", makeSecret)
 	case !plainSecret.MatchString(text) || variableName.MatchString(text) || cli.LooksLikePath(text):
-		secret.flaw = clierror.Usage("the secret in "+source+" may be a placeholder that no tool has replaced, which others can guess.",
+		secret.Flaw = clierror.Usage("the secret in "+source+" may be a placeholder that no tool has replaced, which others can guess.",
 			"The secret of a new cluster is base64, hex or words, with nothing around it.\n"+makeSecret)
 		fallthrough // a cluster may have it already
 	default:
-		secret.token, err = transport.SecretToken(text)
+		secret.Token, err = transport.SecretToken(text)
 	}
 	return secret, err
 }

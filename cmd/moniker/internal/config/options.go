@@ -1,4 +1,4 @@
-package app
+package config
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/pflag"
 
 	"moniker/cmd/moniker/cli"
@@ -71,8 +72,8 @@ func options(c *Config, r *folder.Record) []option {
 // unset as a value removes the value that the folder remembers.
 const unset = "off"
 
-// defineOptions adds the options with these names to flags, or all if there are no names.
-func (c *Config) defineOptions(flags *pflag.FlagSet, names ...string) {
+// DefineOptions adds the options with these names to flags, or all if there are no names.
+func (c *Config) DefineOptions(flags *pflag.FlagSet, names ...string) {
 	for _, o := range options(c, new(folder.Record)) {
 		switch {
 		case len(names) > 0 && !slices.Contains(names, o.flag):
@@ -80,7 +81,7 @@ func (c *Config) defineOptions(flags *pflag.FlagSet, names ...string) {
 		case o.path:
 			cli.PathVar(flags, o.given, o.flag, o.usage)
 		case o.list:
-			flags.Var((*listValue)(o.given), o.flag, o.usage)
+			flags.Var((*ListValue)(o.given), o.flag, o.usage)
 		default:
 			flags.StringVar(o.given, o.flag, "", o.usage)
 		}
@@ -101,9 +102,9 @@ func (c Config) checkOptions() error {
 	return nil
 }
 
-// checkPlaceholders refuses an option of r with a placeholder that no tool has replaced. If the last start, was,
+// CheckPlaceholders refuses an option of r with a placeholder that no tool has replaced. If the last start, was,
 // had the same value, it only returns a warning.
-func checkPlaceholders(was, r folder.Record) (warnings []string, err error) {
+func CheckPlaceholders(was, r folder.Record) (warnings []string, err error) {
 	before := options(new(Config), &was)
 	for i, o := range options(new(Config), &r) {
 		switch err := cli.CheckPlaceholder("--"+o.flag, *o.kept); {
@@ -117,8 +118,8 @@ func checkPlaceholders(was, r folder.Record) (warnings []string, err error) {
 	return warnings, nil
 }
 
-// applyOptions returns r with the options that c has.
-func (c Config) applyOptions(r folder.Record) folder.Record {
+// ApplyOptions returns r with the options that c has.
+func (c Config) ApplyOptions(r folder.Record) folder.Record {
 	c.Secret = c.secretOption()
 	for _, o := range options(&c, &r) {
 		*o.kept = cmp.Or(*o.given, *o.kept)
@@ -135,8 +136,8 @@ func (c Config) applyOptions(r folder.Record) folder.Record {
 	return r
 }
 
-// commandLine returns a command that starts the node with all its options.
-func commandLine(dir string, r folder.Record) string {
+// CommandLine returns a command that starts the node with all its options.
+func CommandLine(dir string, r folder.Record) string {
 	line := "moniker serve --dir " + cli.QuoteArg(dir)
 	for _, o := range options(new(Config), &r) {
 		if *o.kept != "" && !o.hidden {
@@ -146,13 +147,13 @@ func commandLine(dir string, r folder.Record) string {
 	return line
 }
 
-// asCommand returns the arguments that have the effect of c. They have @FILE in the place of a secret or a token.
-func (c Config) asCommand() string {
-	r := c.applyOptions(folder.Record{})
+// AsCommand returns the arguments that have the effect of c. They have @FILE in the place of a secret or a token.
+func (c Config) AsCommand() string {
+	r := c.ApplyOptions(folder.Record{})
 	if c.SecretText != "" {
 		r.Secret = "@FILE"
 	}
-	line := strings.TrimPrefix(commandLine(c.Dir, r), "moniker ")
+	line := strings.TrimPrefix(CommandLine(c.Dir, r), "moniker ")
 	if c.Init {
 		line += " --init"
 	}
@@ -162,23 +163,32 @@ func (c Config) asCommand() string {
 	return line
 }
 
-// listValue is an option that may be repeated. It joins its values with commas.
-type listValue string
+// ListValue is an option that may be repeated. It joins its values with commas.
+type ListValue string
 
-func (l *listValue) String() string         { return string(*l) }
-func (l *listValue) Type() string           { return "list" }
-func (l *listValue) Set(value string) error { return l.Append(value) }
-func (l *listValue) GetSlice() []string     { return splitList(string(*l)) }
-func (l *listValue) Replace(all []string) error {
-	*l = listValue(strings.Join(all, ","))
+func (l *ListValue) String() string { return string(*l) }
+
+// Type implements pflag.Value.
+func (l *ListValue) Type() string { return "list" }
+
+// Set implements pflag.Value.
+func (l *ListValue) Set(value string) error { return l.Append(value) }
+
+// GetSlice implements pflag.SliceValue.
+func (l *ListValue) GetSlice() []string { return splitList(string(*l)) }
+
+// Replace implements pflag.SliceValue.
+func (l *ListValue) Replace(all []string) error {
+	*l = ListValue(strings.Join(all, ","))
 	return nil
 }
 
-func (l *listValue) Append(value string) error {
+// Append implements pflag.SliceValue.
+func (l *ListValue) Append(value string) error {
 	if *l != "" {
 		*l += ","
 	}
-	*l += listValue(value)
+	*l += ListValue(value)
 	return nil
 }
 
@@ -227,7 +237,7 @@ func checkAddresses(flag, list string) error {
 }
 
 func checkUsersAddress(flag, addr string) error {
-	if host, _, _ := net.SplitHostPort(addr); address(addr) && isWildcard(host) {
+	if host, _, _ := net.SplitHostPort(addr); address(addr) && IsWildcard(host) {
 		return clierror.Usage("users cannot connect to "+addr+".", flag+" is the address that they can use: HOST:PORT")
 	}
 	return checkAddress(flag, addr)
@@ -268,4 +278,26 @@ func shown(value string) string {
 		return strconv.Quote(cli.Redact(value))
 	}
 	return cli.Redact(value)
+}
+
+// LogLevel returns the level with a name, or hclog.NoLevel.
+func LogLevel(name string) hclog.Level {
+	switch strings.ToLower(strings.TrimSpace(name)) {
+	case "debug", "trace", "verbose":
+		return hclog.Debug
+	case "info", "information", "notice":
+		return hclog.Info
+	case "warn", "warning", "warnings":
+		return hclog.Warn
+	case "error", "errors", "err":
+		return hclog.Error
+	}
+	return hclog.NoLevel
+}
+
+func checkLogLevel(_, name string) error {
+	if LogLevel(name) == hclog.NoLevel {
+		return clierror.Usage("invalid log level: "+shown(name)+".", "A log level is debug, info, warn or error.")
+	}
+	return nil
 }

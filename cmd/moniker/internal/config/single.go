@@ -1,4 +1,4 @@
-package app
+package config
 
 import (
 	"cmp"
@@ -16,14 +16,14 @@ const (
 	firstName    = "n1" // if the host's name cannot be that of a node
 )
 
-// hostName returns the name of this machine, or "".
-func hostName() string {
+// HostName returns the name of this machine, or "".
+func HostName() string {
 	host, _ := os.Hostname()
 	return host
 }
 
-// nodeName returns the first label of a host's name, or "" if a node cannot have that name.
-func nodeName(host string) string {
+// NodeName returns the first label of a host's name, or "" if a node cannot have that name.
+func NodeName(host string) string {
 	name, _, _ := strings.Cut(host, ".")
 	if checkName("", name) != nil {
 		return ""
@@ -34,7 +34,7 @@ func nodeName(host string) string {
 // withInitDefaults fills in the options that a single server lacks. A node that advertises a peer address
 // expects other machines, so it gets no port on loopback.
 func withInitDefaults(r folder.Record, host string) folder.Record {
-	r.Name = cmp.Or(r.Name, nodeName(host), firstName)
+	r.Name = cmp.Or(r.Name, NodeName(host), firstName)
 	r.SSH = cmp.Or(r.SSH, defaultSSH)
 	if r.Advertise == "" {
 		r.Peer = cmp.Or(r.Peer, loopbackPeer)
@@ -42,15 +42,15 @@ func withInitDefaults(r folder.Record, host string) folder.Record {
 	return r
 }
 
-// remoteLogin returns the command for users on other machines, if the node listens for them and knows only its
+// RemoteLogin returns the command for users on other machines, if the node listens for them and knows only its
 // loopback address. Otherwise it returns "".
-func remoteLogin(r folder.Record, host string) string {
+func RemoteLogin(r folder.Record, host string) string {
 	listens, port, _ := net.SplitHostPort(r.SSH)
-	known, _, _ := net.SplitHostPort(sshAddress(r))
-	if !isWildcard(listens) || !net.ParseIP(known).IsLoopback() {
+	known, _, _ := net.SplitHostPort(SSHAddress(r))
+	if !IsWildcard(listens) || !net.ParseIP(known).IsLoopback() {
 		return ""
 	}
-	if name := nodeName(host); name == "" || name == "localhost" || strings.ContainsFunc(host, notInName) {
+	if name := NodeName(host); name == "" || name == "localhost" || strings.ContainsFunc(host, notInName) {
 		host = "HOST"
 	}
 	return fmt.Sprintf("ssh -p %s NAME@%s", port, host)

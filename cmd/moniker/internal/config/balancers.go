@@ -1,4 +1,4 @@
-package app
+package config
 
 import (
 	"fmt"
@@ -11,15 +11,15 @@ import (
 const balancerForms = "It takes IP addresses and networks, without names and ports: 10.0.0.9, 10.0.1.0/24, 2001:db8::/64"
 
 func checkBalancers(flag, list string) error {
-	all, err := parseBalancers(list)
+	all, err := ParseBalancers(list)
 	if err == nil && len(all) == 0 {
 		return clierror.Usage(flag+" has no address.", balancerForms)
 	}
 	return err
 }
 
-// parseBalancers returns the networks of --proxy-from. An address stands only for itself.
-func parseBalancers(list string) (all []netip.Prefix, err error) {
+// ParseBalancers returns the networks of --proxy-from. An address stands only for itself.
+func ParseBalancers(list string) (all []netip.Prefix, err error) {
 	for _, typed := range splitList(list) {
 		p, err := netip.ParsePrefix(typed)
 		if a, notAddr := netip.ParseAddr(typed); notAddr == nil && !strings.Contains(typed, "%") {

@@ -1,4 +1,4 @@
-package app
+package config
 
 import (
 	"bytes"
@@ -80,8 +80,8 @@ func findToken(data []byte, source string) (token transport.JoinToken, err error
 	return token, cli.Failf("A token begins with monik1, and @FILE names a file with one.\n"+makeOne, "%s has no join token.", source)
 }
 
-// readTokenFile reads enough of a file for findToken.
-func readTokenFile(ctx context.Context, s Streams, path string) ([]byte, error) {
+// ReadTokenFile reads enough of a file for findToken.
+func ReadTokenFile(ctx context.Context, s stdio.Streams, path string) ([]byte, error) {
 	file, err := stdio.Open(ctx, s, cli.ExpandPath(path))
 	if err != nil {
 		return nil, err

@@ -1,4 +1,4 @@
-package app
+package config
 
 import (
 	"cmp"
@@ -11,8 +11,8 @@ import (
 
 // checkMissing returns one error for all options that a start with c needs and r lacks.
 func (c Config) checkMissing(r folder.Record) error {
-	if isNew(r) && !c.Init && c.Join == "" && !c.isComplete() { // the rest depends on that choice
-		return c.notInCluster(r)
+	if IsNew(r) && !c.Init && c.Join == "" && !c.HasPeers() { // the rest depends on that choice
+		return c.NotInCluster(r)
 	}
 	var all []error
 	for _, o := range []struct{ flag, value, hint string }{
@@ -28,25 +28,26 @@ func (c Config) checkMissing(r folder.Record) error {
 	if c.lacksSecret() {
 		all = append(all, clierror.Usage("--peers requires a secret: --secret @FILE, or MONIKER_SECRET.", makeSecret))
 	}
-	if isNew(r) && c.Join != "" && c.Token == nil {
-		all = append(all, noToken())
+	if IsNew(r) && c.Join != "" && c.Token == nil {
+		all = append(all, NoToken())
 	}
-	if host, _, err := net.SplitHostPort(r.Peer); err == nil && r.Advertise == "" && isWildcard(host) && r.Peers == "" {
+	if host, _, err := net.SplitHostPort(r.Peer); err == nil && r.Advertise == "" && IsWildcard(host) && r.Peers == "" {
 		all = append(all, clierror.Usage("other nodes cannot connect to "+r.Peer+".", "Add the address that they can use: --advertise-peer HOST:PORT"))
 	}
 	return clierror.JoinUsage(all...)
 }
 
 func (c Config) lacksSecret() bool {
-	return c.isComplete() && c.SecretText == "" && (c.Secret == "" || c.Secret == unset)
+	return c.HasPeers() && c.SecretText == "" && (c.Secret == "" || c.Secret == unset)
 }
 
-func noToken() error {
+// NoToken returns the error for --join without a token.
+func NoToken() error {
 	return clierror.Usage("--join requires a token.", "On a node of the cluster: moniker admin token create\nThen here: --token @FILE, or MONIKER_TOKEN")
 }
 
-// notInCluster returns the error that names the ways to start.
-func (c Config) notInCluster(r folder.Record) error {
+// NotInCluster returns the error that names the ways to start.
+func (c Config) NotInCluster(r folder.Record) error {
 	if c.Dir == "" {
 		return clierror.Usage("there is no node to start yet.", "A new chat on this machine: moniker serve --init\n"+
 			"A node that has run before: moniker serve --dir DIR\n"+

@@ -1,9 +1,10 @@
-package app
+package config
 
 import (
 	"context"
 	"encoding/binary"
 	"io"
+	"os"
 	"strings"
 	"testing"
 	"unicode/utf16"
@@ -61,7 +62,43 @@ func TestWaitForStandardInputEndsWithTheCommand(t *testing.T) {
 	defer silent.Close()
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
-	if _, err := readTokenFile(ctx, Streams{In: in}, stdio.StdinPath); err == nil {
+	if _, err := ReadTokenFile(ctx, stdio.Streams{In: in}, stdio.StdinPath); err == nil {
 		t.Error("there is no error")
+	}
+}
+
+func TestTokenFromFileOrEnvironment(t *testing.T) {
+	token, err := transport.NewJoinToken(strings.NewReader(strings.Repeat("x", 40)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	read := func(path string) ([]byte, error) {
+		if path == "f" {
+			return []byte(token.Text() + "\n"), nil
+		}
+		return nil, os.ErrNotExist
+	}
+	for _, c := range []struct{ named, env, err string }{
+		{"@f", "", ""},
+		{"", token.Text(), ""},
+		{"@f", "nonsense", ""},
+		{"@g", "", "cannot read ./g: file does not exist."},
+		{token.Text(), "", "--token requires a file: --token @FILE."},
+		{"", "nonsense", "MONIKER_TOKEN has no join token."},
+		{"", "@f", ""},
+	} {
+		get, err := Token(c.named, c.env, read)
+		if err == nil {
+			var got transport.JoinToken
+			if got, err = get(); err == nil && got != token {
+				t.Errorf("%+v: another token", c)
+			}
+		}
+		if c.err == "" && err != nil || c.err != "" && (err == nil || err.Error() != c.err) {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+	if get, err := Token("", "", read); get != nil || err != nil {
+		t.Errorf("a token out of nothing: %v", err)
 	}
 }

@@ -1,4 +1,4 @@
-package app
+package config
 
 import (
 	"io"
@@ -39,7 +39,7 @@ type Config struct {
 	Token         func() (transport.JoinToken, error)
 	Hangup        <-chan os.Signal // each signal reopens the log file; may be nil
 
-	// The node waits for these writers, so they must not block. See output.
+	// The node waits for these writers, so they must not block. See nodelog.Output.
 	Stdout io.Writer // for messages to the user; may be nil
 	Stderr io.Writer // for a copy of the log; may be nil
 
@@ -54,7 +54,7 @@ func (c Config) Validate() error {
 		return clierror.Usage("--init-wait is negative.", "It is a time such as 30s, or 0.")
 	case c.Init && c.Join != "":
 		return clierror.Usage("--init and --join exclude each other.", "--init makes a new cluster, and --join joins an existing one.")
-	case c.isComplete() && (c.Join != "" || (c.Init && len(splitList(c.Peers)) > 1)): // --init may confirm a list of one
+	case c.HasPeers() && (c.Join != "" || (c.Init && len(splitList(c.Peers)) > 1)): // --init may confirm a list of one
 		return clierror.Usage("--peers excludes --init and --join.", "Leave them out. With --peers, the nodes found a cluster or join theirs by themselves.")
 	}
 	if err := c.checkOptions(); err != nil {
@@ -62,54 +62,54 @@ func (c Config) Validate() error {
 	}
 	switch {
 	case c.Dir == "" || c.lacksSecret(): // no folder can add these
-		return c.checkMissing(c.record(folder.Record{}))
+		return c.checkMissing(c.Record(folder.Record{}))
 	case c.Join != "":
 		return checkAddresses("--join", c.Join)
 	}
 	return nil
 }
 
-// othersToJoin returns the addresses in Join without the node's own, so that all nodes can have one list.
+// OthersToJoin returns the addresses in Join without the node's own, so that all nodes can have one list.
 // If there is no other, it returns the node's own.
-func (c Config) othersToJoin(r folder.Record) []string {
-	if others := slices.DeleteFunc(splitList(c.Join), func(addr string) bool { return addr == peerAddress(r) }); len(others) > 0 {
+func (c Config) OthersToJoin(r folder.Record) []string {
+	if others := slices.DeleteFunc(splitList(c.Join), func(addr string) bool { return addr == PeerAddress(r) }); len(others) > 0 {
 		return others
 	}
 	return splitList(c.Join)
 }
 
-// record returns the folder's record with the changes of c, and with the defaults of its way to start.
-func (c Config) record(was folder.Record) folder.Record {
+// Record returns the folder's record with the changes of c, and with the defaults of its way to start.
+func (c Config) Record(was folder.Record) folder.Record {
 	switch {
-	case c.isComplete():
+	case c.HasPeers():
 		return c.withDefaults(was)
 	case c.Init:
-		return withInitDefaults(c.applyOptions(was), hostName())
+		return withInitDefaults(c.ApplyOptions(was), HostName())
 	}
-	return c.applyOptions(was)
+	return c.ApplyOptions(was)
 }
 
-// merge returns the record of this start, and an error if the node cannot start with it. known reports
+// Merge returns the record of this start, and an error if the node cannot start with it. known reports
 // whether the folder has a record.
-func (c Config) merge(was folder.Record, known bool) (folder.Record, error) {
-	r := c.record(was)
+func (c Config) Merge(was folder.Record, known bool) (folder.Record, error) {
+	r := c.Record(was)
 	if r.BackupDir != "" && isInside(r.BackupDir, c.Dir) {
 		return r, clierror.Usage("--backup-dir is in the node's folder, "+cli.Path(c.Dir)+".", "That folder is emptied before a restore. Choose one outside of it, best on another disk.")
 	}
 	if known && was.Node != "" && r.Name != was.Name {
 		return r, cli.Failf("Start it as "+was.Name+", or use another folder: --dir OTHER", "%s is the folder of %s.", cli.Path(c.Dir), was.Name)
 	}
-	if isNew(r) && c.isComplete() && r.Advertise != "" && ownEntry(r) == "" {
+	if IsNew(r) && c.HasPeers() && r.Advertise != "" && OwnEntry(r) == "" {
 		return r, clierror.Usage("--peers does not have "+r.Advertise+", the address of this node.", "It must name all voters.")
 	}
 	return r, c.checkMissing(r)
 }
 
-// isNew reports whether a node is in no cluster yet.
-func isNew(r folder.Record) bool { return !r.Initialised && r.Cluster == "" }
+// IsNew reports whether a node is in no cluster yet.
+func IsNew(r folder.Record) bool { return !r.Initialised && r.Cluster == "" }
 
-// isWildcard reports whether a listener on host accepts connections to every address.
-func isWildcard(host string) bool {
+// IsWildcard reports whether a listener on host accepts connections to every address.
+func IsWildcard(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "" || (ip != nil && ip.IsUnspecified())
 }
@@ -118,25 +118,25 @@ func isWildcard(host string) bool {
 // that is the host of peer.
 func reach(addr, peer string) string {
 	host, port, _ := net.SplitHostPort(addr)
-	if !isWildcard(host) {
+	if !IsWildcard(host) {
 		return addr
 	}
 	host, _, _ = net.SplitHostPort(peer)
 	return net.JoinHostPort(host, port)
 }
 
-// peerAddress returns the address at which other nodes reach the node.
-func peerAddress(r folder.Record) string {
+// PeerAddress returns the address at which other nodes reach the node.
+func PeerAddress(r folder.Record) string {
 	if r.Advertise != "" {
 		return r.Advertise
 	}
 	return r.Peer
 }
 
-// sshAddress returns the address at which users reach the node.
-func sshAddress(r folder.Record) string {
+// SSHAddress returns the address at which users reach the node.
+func SSHAddress(r folder.Record) string {
 	if r.AdvertiseSSH != "" {
 		return r.AdvertiseSSH
 	}
-	return reach(r.SSH, peerAddress(r))
+	return reach(r.SSH, PeerAddress(r))
 }

@@ -1,0 +1,60 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/clierror"
+	"moniker/sshfront/amount"
+)
+
+const (
+	defaultBackupEvery = "24h"
+	defaultBackupKeep  = "7"
+)
+
+func checkBackupEvery(flag, typed string) error {
+	if every, err := amount.Span(typed); err != nil || every < time.Second || every == amount.Forever {
+		return clierror.Usage(fmt.Sprintf("invalid value for %s: %s.", flag, shown(typed)), "It is a time such as 24h or 30m. To make no backups: --backup-dir off")
+	}
+	return nil
+}
+
+func checkBackupKeep(flag, typed string) error {
+	if keep, err := amount.Number(typed); err != nil || keep < 1 || int64(int(keep)) != keep {
+		return clierror.Usage(fmt.Sprintf("invalid value for %s: %s.", flag, shown(typed)), "It is a number of backups, and at least 1.")
+	}
+	return nil
+}
+
+// isInside reports whether an absolute path is dir or is below it. Neither has to exist.
+func isInside(path, dir string) bool {
+	dir, _ = filepath.Abs(dir)
+	outer, _ := os.Stat(dir)
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
+		if info, _ := os.Stat(path); path == dir || os.SameFile(info, outer) {
+			return true
+		}
+	}
+	return false
+}
+
+// BackupSchedule returns the interval between scheduled backups and the number to keep. It validates both,
+// because they may come from the data directory instead of the command line.
+func BackupSchedule(r folder.Record) (every time.Duration, keep int, err error) {
+	typedEvery, typedKeep := cmp.Or(r.BackupEvery, defaultBackupEvery), cmp.Or(r.BackupKeep, defaultBackupKeep)
+	if err := errors.Join(checkBackupEvery("--backup-every", typedEvery), checkBackupKeep("--backup-keep", typedKeep)); err != nil {
+		return 0, 0, err
+	}
+	every, _ = amount.Span(typedEvery)
+	count, _ := amount.Number(typedKeep)
+	return every, int(count), nil
+}

@@ -1,0 +1,33 @@
+package config
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"moniker/cmd/moniker/folder"
+)
+
+func TestFolderOfBackupsIsRememberedAsAnAbsolutePath(t *testing.T) {
+	r := Config{BackupDir: "backups"}.ApplyOptions(folder.Record{})
+	if off := (Config{BackupDir: unset}).ApplyOptions(r); !filepath.IsAbs(r.BackupDir) || off.BackupDir != "" {
+		t.Errorf("it is %q, and %q after off", r.BackupDir, off.BackupDir)
+	}
+}
+
+func TestBackupsAreNotKeptInTheFolderOfTheNode(t *testing.T) {
+	top := t.TempDir()
+	if err := errors.Join(os.Mkdir(top+"/n1", 0o700), os.Symlink(top+"/n1", top+"/link")); err != nil {
+		t.Fatal(err)
+	}
+	for dirs, want := range map[[2]string]bool{
+		{"n1", "n1"}: true, {"new", "new/backups"}: true, {"n1", "link"}: true, {"link", "n1/backups"}: true,
+		{"n1", "n1-backups"}: false, {"new", "backups"}: false, {"n1", "."}: false,
+	} {
+		c := Config{Dir: filepath.Join(top, dirs[0]), BackupDir: filepath.Join(top, dirs[1]), Name: "n1", SSH: ":1", Peer: "a:2", Init: true}
+		if _, err := c.Merge(folder.Record{}, false); (err != nil) != want {
+			t.Errorf("%q: %v", dirs, err)
+		}
+	}
+}

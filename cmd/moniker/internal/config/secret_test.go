@@ -1,0 +1,52 @@
+package config
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/cmdtest"
+)
+
+func TestSecretMayBeginWithASlash(t *testing.T) {
+	if secret, err := parseSecret("/"+cmdtest.Secret[1:], "a file"); err != nil || secret.Flaw != nil {
+		t.Errorf("base64 that begins with a slash: %v, %v", err, secret.Flaw)
+	}
+}
+
+func TestSecretIsTheSameHoweverItWasSaved(t *testing.T) {
+	want, err := Config{SecretText: cmdtest.Secret}.secret(folder.Record{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	wide := "\xff\xfe" + strings.Join(strings.Split(cmdtest.Secret+"\r\n", ""), "\x00") + "\x00"
+	for _, text := range []string{cmdtest.Secret + "\n", "\ufeff" + cmdtest.Secret + " \r\n\r\n", cmdtest.Secret[:20] + "\n" + cmdtest.Secret[20:], `"` + cmdtest.Secret + `"`, wide} {
+		path := filepath.Join(t.TempDir(), "secret")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := (Config{}).secret(folder.Record{Further: folder.Further{Secret: "@" + path}}); got != want || err != nil {
+			t.Errorf("%q is another secret: %v", text, err)
+		}
+	}
+}
+
+func TestPlaceholderIsAnOddSecret(t *testing.T) {
+	for text, odd := range map[string]bool{
+		cmdtest.PlaceholderSecret:                         true,
+		"$CREDENTIALS_DIRECTORY/moniker-secret":           true,
+		"{{ vault_moniker_cluster_shared_secret }}":       true,
+		"__MONIKER_CLUSTER_SHARED_SECRET__":               true,
+		"projects/1/secrets/moniker/versions/latest":      true,
+		"MONIKER_SECRET=" + cmdtest.Secret:                true,
+		cmdtest.Secret:                                    false,
+		"5f1c0e7a-9b3d-42c8-a6e4-f0b1d7c39e25":            false,
+		"größere Pferde, kleinere Batterien und Klammern": false,
+	} {
+		if secret, err := parseSecret(text, "a file"); err != nil || secret.Token.ID == "" || (secret.Flaw != nil) != odd {
+			t.Errorf("%s: %v, %v", text, secret.Flaw, err)
+		}
+	}
+}
