@@ -32,7 +32,7 @@ func (e enrolment) seeker(r folder.Record, key transport.NodeKey) peers.Seeker {
 
 // seek makes a new node a member of the cluster of its peers, or its founder.
 func (e enrolment) seek(ctx context.Context, r folder.Record, keys folder.Keys) (folder.Record, folder.Keys, error) {
-	e.standby.out.say("%s is starting. Its folder is empty.", r.Name)
+	e.standby.out.Announce("%s is starting. Its folder is empty.", r.Name)
 	found, err := e.seeker(r, keys.Node).Seek(ctx)
 	switch {
 	case err != nil:
@@ -56,7 +56,7 @@ func (e enrolment) locate(ctx context.Context, r folder.Record, key transport.No
 		return at(r, addr)
 	}
 	if host, _, _ := net.SplitHostPort(config.PeerAddress(r)); config.IsWildcard(host) {
-		e.standby.out.log.Warn("this node does not reach itself at an entry of --peers, so its address stays " + config.PeerAddress(e.was) + ". To name its entry: --advertise-peer HOST:PORT")
+		e.standby.out.Log.Warn("this node does not reach itself at an entry of --peers, so its address stays " + config.PeerAddress(e.was) + ". To name its entry: --advertise-peer HOST:PORT")
 		return at(r, config.PeerAddress(e.was))
 	}
 	return r

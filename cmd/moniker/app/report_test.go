@@ -2,19 +2,15 @@ package app
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"io"
 	"net"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
-	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/test/long"
@@ -76,13 +72,6 @@ func TestReasonOfFailedStartIsLastLineOfLog(t *testing.T) {
 	}
 }
 
-func TestCommandsOfAHintStayApartInTheLog(t *testing.T) {
-	line := string(logStyle{json: true}.exitLine(cli.Failf("On another\nnode:\n  moniker a\n  moniker b\nThen wait.", "damaged.")))
-	if !strings.Contains(line, `"On another node: moniker a; moniker b; Then wait."`) {
-		t.Errorf("logged %s", line)
-	}
-}
-
 func TestLogSaysWhichHostKeyIsShown(t *testing.T) {
 	t.Parallel()
 	c := founder(t, "n1")
@@ -124,10 +113,6 @@ func TestServeWritesOnlyJSONIfAsked(t *testing.T) {
 	cmdtest.WantJSONLog(t, readLog(t, c.Dir), "n1 is ready", "is in use by another program")
 }
 
-func TestLostLinesAreReportedInJSON(t *testing.T) {
-	cmdtest.WantJSONLog(t, string(logStyle{json: true}.lostLines(3)), "warn 3 lines lost here")
-}
-
 func TestLogFormatOfEnvironmentAppliesToEarlyErrors(t *testing.T) {
 	t.Setenv("MONIKER_LOG_FORMAT", "json")
 	for _, args := range [][]string{{"serve"}, {"serve", "--shh"}} {
@@ -152,25 +137,6 @@ func TestLogLevelIsRememberedAndLeavesMessages(t *testing.T) {
 	}
 	c.LogLevel = "off"
 	cmdtest.WantError(t, c.Validate(), 2, "invalid log level: off.")
-}
-
-func TestClientsCannotForgeLinesOrFields(t *testing.T) {
-	const lines, fields = "a\n2030-01-01T00:00:00.000Z [ERROR] n1: \x1b[2J", `b\" from=192.0.2.9:1 x="`
-	write := func(style logStyle) string {
-		var out strings.Builder
-		from := &net.TCPAddr{IP: net.IPv6loopback, Port: 22}
-		style.logger(&out).Named("ssh").Info("said "+lines, "from", from, "why", errors.New(lines), "name", fields, "n", 7)
-		return out.String()
-	}
-	want := ` [INFO]  n1.ssh: said ` + strings.Trim(strconv.Quote(lines), `"`) + `: from=[::1]:22 why=` + strconv.Quote(lines) + " name=" + strconv.Quote(fields) + " n=7\n"
-	if got := write(logStyle{name: "n1"}); !strings.HasSuffix(got, want) {
-		t.Errorf("got  %s\nwant %s", got, want)
-	}
-	var line map[string]any
-	got := write(logStyle{name: "n1", json: true})
-	if err := json.Unmarshal([]byte(got), &line); err != nil || line["from"] != "[::1]:22" || line["why"] != lines || line["name"] != fields || line["n"] != 7.0 || line["@module"] != "n1.ssh" {
-		t.Errorf("%v in %s", err, got)
-	}
 }
 
 // stuck is an output that blocks until it is closed.

@@ -15,6 +15,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/config"
+	"moniker/cmd/moniker/internal/nodelog"
 	"moniker/cmd/moniker/internal/stdio"
 	"moniker/sshfront/amount"
 )
@@ -27,14 +28,14 @@ func Main(ctx context.Context, args []string, s Streams) int {
 	serves := len(args) > 0 && args[0] == "serve"
 	for _, warning := range cli.Overridden(root, args) {
 		if serves {
-			s.Err.Write(styleOfArgs(args[1:]).warning(warning))
+			s.Err.Write(styleOfArgs(args[1:]).Warning(warning))
 		} else {
 			cli.Warn(s.Err, warning)
 		}
 	}
 	if err := cli.Execute(ctx, root, args); err != nil {
 		if serves {
-			return styleOfArgs(args[1:]).printError(s.Err, config.WithServiceHint(err))
+			return styleOfArgs(args[1:]).PrintError(s.Err, config.WithServiceHint(err))
 		}
 		return cli.Print(s.Err, err)
 	}
@@ -81,18 +82,18 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 		defer signal.Stop(hangup)
 		c.Dir = c.DirToServe()
 		style := styleOfConfig(c)
-		out, errs := newOutput(s.Out, style), newOutput(s.Err, style)
+		out, errs := nodelog.NewOutput(s.Out, style), nodelog.NewOutput(s.Err, style)
 		c.Hangup = hangup
 		c.Stdout = out
 		c.Stderr = errs
 		for _, warning := range append(config.EmptyOptions(cmd.Flags()), unknown...) {
-			errs.Write(style.warning(warning))
+			errs.Write(style.Warning(warning))
 		}
 		var last bytes.Buffer
 		if wrong == nil {
 			wrong = serveFlags(cmd.Context(), c, s, token, fd, switches)
 		}
-		*exit = style.printError(&last, config.WithServiceHint(wrong))
+		*exit = style.PrintError(&last, config.WithServiceHint(wrong))
 		out.Close(nil)
 		errs.Close(last.Bytes())
 		return nil

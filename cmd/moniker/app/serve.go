@@ -21,6 +21,7 @@ import (
 	"moniker/cmd/moniker/internal/memlimit"
 	"moniker/cmd/moniker/internal/monitor"
 	"moniker/cmd/moniker/internal/nodekeys"
+	"moniker/cmd/moniker/internal/nodelog"
 	"moniker/cmd/moniker/metrics"
 	"moniker/cmd/moniker/page"
 	"moniker/cmd/moniker/socket"
@@ -40,7 +41,7 @@ type parts struct {
 	secret  transport.JoinToken // that the nodes share; may be zero
 	metrics *metrics.Exporter
 	scrape  net.Listener // for --metrics; nil: there is none
-	out     *reporter
+	out     *nodelog.Reporter
 	log     hclog.Logger // out.log
 	hints   []string     // addresses at which other members may be
 
@@ -81,23 +82,23 @@ func serve(ctx context.Context, c config.Config) (err error) {
 		return err
 	}
 	defer f.Close()
-	out, err := openReporter(c, f, r)
+	out, err := nodelog.Open(c, f, r)
 	if err != nil {
 		return err
 	}
-	defer func() { out.close(err) }()
+	defer func() { out.Close(err) }()
 	for _, warning := range warnings {
-		out.log.Warn(warning)
+		out.Log.Warn(warning)
 	}
 	if lacks := c.DroppedOptions(was, r); len(lacks) > 0 {
-		out.log.Warn("options of the last start do not count, because a command line with --peers is complete: " + strings.Join(lacks, " "))
+		out.Log.Warn("options of the last start do not count, because a command line with --peers is complete: " + strings.Join(lacks, " "))
 	}
 	return withPeersAdvice(serveFolder(ctx, c, f, was, r, out), r)
 }
 
 // serveFolder runs the node of an open folder. was is the record of its last start, and r that of this one.
-func serveFolder(ctx context.Context, c config.Config, f *folder.Folder, was, r folder.Record, out *reporter) error {
-	secret, err := c.SecretForStart(r, out.log)
+func serveFolder(ctx context.Context, c config.Config, f *folder.Folder, was, r folder.Record, out *nodelog.Reporter) error {
+	secret, err := c.SecretForStart(r, out.Log)
 	if err != nil {
 		return err
 	}
@@ -106,7 +107,7 @@ func serveFolder(ctx context.Context, c config.Config, f *folder.Folder, was, r 
 		return err
 	}
 	defer ssh.Close()
-	warnOfLoopback(out.log, ssh, r.SSH, "--ssh")
+	warnOfLoopback(out.Log, ssh, r.SSH, "--ssh")
 	if r.Peers != "" { // the node may wait for long, and clients and load balancers should pass it over
 		ssh.Close()
 		ssh = nil
@@ -116,19 +117,19 @@ func serveFolder(ctx context.Context, c config.Config, f *folder.Folder, was, r 
 	if err != nil {
 		return err
 	}
-	warnOfLoopback(out.log, peer, r.Peer, "--peer")
+	warnOfLoopback(out.Log, peer, r.Peer, "--peer")
 	network := &boundNetwork{Network: peerNetwork, l: peer}
 	defer network.Close()
 	p := parts{
 		folder: f, network: network, clock: clock, ssh: ssh, secret: secret.Token, metrics: metrics.New(), hostKeys: nodekeys.NewHostKeys(),
-		out: out, log: out.log,
+		out: out, log: out.Log,
 	}
 	scrape, err := listenForMetrics(r)
 	if err != nil {
 		return err
 	}
 	defer closeIfOpen(scrape)
-	warnOfLoopback(out.log, scrape, r.Metrics, "--metrics")
+	warnOfLoopback(out.Log, scrape, r.Metrics, "--metrics")
 	waiting := &standby{name: r.Name, out: out}
 	enrol := func() (err error) {
 		p.record, p.keys, err = enrolment{config: c, folder: f, was: was, network: network, secret: secret, standby: waiting}.enrol(ctx, r)
@@ -157,7 +158,7 @@ func serveFolder(ctx context.Context, c config.Config, f *folder.Folder, was, r 
 	if err != nil {
 		return err
 	}
-	out.say("%s is starting: %s", p.record.Name, config.CommandLine(c.Dir, p.record))
+	out.Announce("%s is starting: %s", p.record.Name, config.CommandLine(c.Dir, p.record))
 	return markRemoved(f, run(ctx, p, join))
 }
 
@@ -324,16 +325,16 @@ func closeNode(node *cluster.Node, why error) error {
 // sayReady reports how to log in. A single server adds the first steps for its owner.
 func sayReady(p parts, node *cluster.Node) {
 	host, port, _ := net.SplitHostPort(config.SSHAddress(p.record))
-	p.out.say("%s is ready: ssh -p %s %s", p.record.Name, port, host)
+	p.out.Announce("%s is ready: ssh -p %s %s", p.record.Name, port, host)
 	if !node.IsOnlyMember() || p.record.Peers != "" {
 		return
 	}
 	if login := config.RemoteLogin(p.record, config.HostName()); login != "" {
-		p.out.say("From other machines: %s", login)
+		p.out.Announce("From other machines: %s", login)
 	}
 	operators := 0
 	node.View(func(s *fsm.State) { operators = s.Members().OperatorsLen() })
 	if operators == 0 {
-		p.out.say("To become an operator, with your public key: moniker admin --dir %s operator add ~/.ssh/id_ed25519.pub", cli.QuoteArg(p.folder.Dir()))
+		p.out.Announce("To become an operator, with your public key: moniker admin --dir %s operator add ~/.ssh/id_ed25519.pub", cli.QuoteArg(p.folder.Dir()))
 	}
 }

@@ -1,9 +1,7 @@
 package app
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -212,15 +210,6 @@ func TestOnlyANodeThatWasAskedRefusesAToken(t *testing.T) {
 	}
 	c := Config{Dir: t.TempDir(), Name: "n2", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: addr, Token: mistyped}
 	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), cli.Failed, "the join token in MONIKER_TOKEN is mistyped or incomplete.")
-}
-
-func TestLogCanBeJSON(t *testing.T) {
-	var out bytes.Buffer
-	logStyle{name: "n1", json: true}.logger(&out).Named("ssh").Info("joined", "name", "\"al\nice\"")
-	var line map[string]any
-	if err := json.Unmarshal(out.Bytes(), &line); err != nil || strings.Count(out.String(), "\n") != 1 || line["name"] != "\"al\nice\"" || line["@module"] != "n1.ssh" {
-		t.Errorf("%v in %s", err, out.String())
-	}
 }
 
 func enrolling(c config.Config, f *folder.Folder) enrolment {

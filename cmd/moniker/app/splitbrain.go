@@ -11,6 +11,7 @@ import (
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/config"
+	"moniker/cmd/moniker/internal/nodelog"
 	"moniker/transport"
 )
 
@@ -25,7 +26,7 @@ const (
 // checkNoClusterCalls listens at the peer address of a node that is about to make a cluster, and
 // returns an error if a cluster has this address as a member's. The folder remembers that, because the
 // node may be restarted until the other nodes happen to be down.
-func checkNoClusterCalls(ctx context.Context, c config.Config, f *folder.Folder, r folder.Record, network *boundNetwork, out *reporter) error {
+func checkNoClusterCalls(ctx context.Context, c config.Config, f *folder.Folder, r folder.Record, network *boundNetwork, out *nodelog.Reporter) error {
 	what, refused, err := f.Read(folder.InitRefusedFile)
 	if err != nil {
 		return err
@@ -36,7 +37,7 @@ func checkNoClusterCalls(ctx context.Context, c config.Config, f *folder.Folder,
 	if c.InitWait <= 0 {
 		return nil
 	}
-	out.say("%s listens for %v whether a cluster knows %s already", r.Name, c.InitWait, config.PeerAddress(r))
+	out.Announce("%s listens for %v whether a cluster knows %s already", r.Name, c.InitWait, config.PeerAddress(r))
 	within, cancel := context.WithTimeout(ctx, c.InitWait)
 	defer cancel()
 	caller, called := transport.AwaitCaller(within, network.listener())

@@ -13,6 +13,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
 	"moniker/cmd/moniker/internal/monitor"
+	"moniker/cmd/moniker/internal/nodelog"
 	"moniker/cmd/moniker/metrics"
 	"moniker/cmd/moniker/socket"
 	"moniker/fsm"
@@ -27,7 +28,7 @@ const (
 // node that waits is not taken for one that hangs.
 type standby struct {
 	name string
-	out  *reporter
+	out  *nodelog.Reporter
 	why  atomic.Value // a string
 
 	// These belong to the caller of waits.
@@ -43,10 +44,10 @@ func (s *standby) waits(why string) {
 	case now.Before(s.sayAt):
 	case s.said:
 		s.sayAt = now.Add(warnEvery)
-		s.out.log.Warn(why)
+		s.out.Log.Warn(why)
 	default:
 		s.sayAt, s.said = now.Add(warnEvery/2), true
-		s.out.say("%s", why)
+		s.out.Announce("%s", why)
 	}
 }
 

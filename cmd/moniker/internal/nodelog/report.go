@@ -1,4 +1,4 @@
-package app
+package nodelog
 
 import (
 	"bytes"
@@ -19,41 +19,41 @@ import (
 	"moniker/transport"
 )
 
-// reporter writes what a node reports while its folder is locked: the log, to DIR/log and to standard
+// Reporter writes what a node reports while its folder is locked: the log, to DIR/log and to standard
 // error, and messages for the operator, to standard output. No method waits for a disk or a reader,
-// except close.
-type reporter struct {
-	log hclog.Logger
+// except Close.
+type Reporter struct {
+	Log hclog.Logger
 
-	style  logStyle
+	style  Style
 	stdout io.Writer // may be nil
 	file   *logFile
-	queue  *output // of file
+	queue  *Output // of file
 
 	closing chan struct{}
 	hangups sync.WaitGroup
 }
 
-// openReporter opens the log file of f. The caller must call close.
-func openReporter(c config.Config, f *folder.Folder, r folder.Record) (*reporter, error) {
+// Open opens the log file of f. The caller must call Close.
+func Open(c config.Config, f *folder.Folder, r folder.Record) (*Reporter, error) {
 	file, err := openLog(f.Path(folder.LogFile))
 	if err != nil {
 		return nil, cli.Failf("", "cannot write %s: %s.", cli.Path(f.Path(folder.LogFile)), cli.Reason(err))
 	}
-	style := styleOf(r)
-	out := &reporter{style: style, stdout: c.Stdout, file: file, queue: newOutput(file, style), closing: make(chan struct{})}
+	style := StyleOf(r)
+	out := &Reporter{style: style, stdout: c.Stdout, file: file, queue: NewOutput(file, style), closing: make(chan struct{})}
 	var to io.Writer = out.queue
 	if c.Stderr != nil {
 		to = io.MultiWriter(to, c.Stderr)
 	}
-	out.log = style.logger(to)
+	out.Log = style.logger(to)
 	out.hangups.Go(func() { out.reopenAt(c.Hangup) })
 	return out, nil
 }
 
-// say writes a message for the operator to standard output and to the log file. The message is one
+// Announce writes a message for the operator to standard output and to the log file. The message is one
 // line, without a line end.
-func (r *reporter) say(format string, args ...any) {
+func (r *Reporter) Announce(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if r.stdout != nil {
 		r.stdout.Write(r.style.message(hclog.Info, text, text))
@@ -61,22 +61,22 @@ func (r *reporter) say(format string, args ...any) {
 	r.style.logger(r.queue).Info(text)
 }
 
-// reopenAt reopens the log file at every signal from hangup, until close is called.
-func (r *reporter) reopenAt(hangup <-chan os.Signal) {
+// reopenAt reopens the log file at every signal from hangup, until Close is called.
+func (r *Reporter) reopenAt(hangup <-chan os.Signal) {
 	for {
 		select {
 		case <-hangup:
 			r.file.Reopen()
-			r.log.Info("reopened the log file")
+			r.Log.Info("reopened the log file")
 		case <-r.closing:
 			return
 		}
 	}
 }
 
-// close closes the log file. Its last line is why, unless that is nil. Standard error gets why from
-// the caller of Serve.
-func (r *reporter) close(why error) {
+// Close closes the log file. Its last line is why, unless that is nil. Standard error gets why from
+// the caller of app.Serve.
+func (r *Reporter) Close(why error) {
 	close(r.closing)
 	r.hangups.Wait()
 	if r.queue.Close(r.style.exitLine(why)) == nil { // otherwise the disk hangs, and the file stays open until the process ends
@@ -84,24 +84,25 @@ func (r *reporter) close(why error) {
 	}
 }
 
-// logStyle is the form of all lines that serve writes.
-type logStyle struct {
+// Style is the form of all lines that serve writes.
+type Style struct {
 	name  string // of the node; may be empty
 	json  bool
 	level hclog.Level // hclog.NoLevel: info
 }
 
-func styleOf(r folder.Record) logStyle {
-	return logStyle{name: r.Name, json: r.LogFormat == "json", level: config.LogLevel(r.LogLevel)}
+// StyleOf returns the style that the options in r select.
+func StyleOf(r folder.Record) Style {
+	return Style{name: r.Name, json: r.LogFormat == "json", level: config.LogLevel(r.LogLevel)}
 }
 
 // logger returns a logger that writes to to.
-func (s logStyle) logger(to io.Writer) hclog.Logger {
+func (s Style) logger(to io.Writer) hclog.Logger {
 	return asText(hclog.New(&hclog.LoggerOptions{Name: s.name, Level: s.level, Output: to, JSONFormat: s.json}))
 }
 
 // line returns one line of the log, whatever the level of s is.
-func (s logStyle) line(level hclog.Level, text string, args ...any) []byte {
+func (s Style) line(level hclog.Level, text string, args ...any) []byte {
 	var b bytes.Buffer
 	s.level = level
 	s.logger(&b).Log(level, text, args...)
@@ -110,24 +111,24 @@ func (s logStyle) line(level hclog.Level, text string, args ...any) []byte {
 
 // message returns a line that does not come from the logger: plain in the text format, and text as a
 // line of the log in JSON.
-func (s logStyle) message(level hclog.Level, plain, text string) []byte {
+func (s Style) message(level hclog.Level, plain, text string) []byte {
 	if s.json {
 		return s.line(level, text)
 	}
 	return []byte(plain + "\n")
 }
 
-// warning returns a warning about the options, for standard error.
-func (s logStyle) warning(text string) []byte { return s.message(hclog.Warn, "moniker: "+text, text) }
+// Warning returns a warning about the options, for standard error.
+func (s Style) Warning(text string) []byte { return s.message(hclog.Warn, "moniker: "+text, text) }
 
 // lostLines returns the line that stands in place of n lines that could not be written.
-func (s logStyle) lostLines(n int) []byte {
+func (s Style) lostLines(n int) []byte {
 	text := render.Plural(n, "line") + " lost here: the output was blocked"
 	return s.message(hclog.Warn, "("+text+")", text)
 }
 
 // exitLine returns the line of the log with the error that ends the process, or nil if there is none.
-func (s logStyle) exitLine(err error) []byte {
+func (s Style) exitLine(err error) []byte {
 	var e *cli.Error
 	if !errors.As(clierror.WithExitStatus(err), &e) {
 		return nil
@@ -150,8 +151,8 @@ func oneLine(hint string) string {
 	return strings.Join(strings.Fields(strings.Join(lines, " ")), " ")
 }
 
-// printError is cli.Print in this style.
-func (s logStyle) printError(w io.Writer, err error) int {
+// PrintError is cli.Print in this style.
+func (s Style) PrintError(w io.Writer, err error) int {
 	if s.json {
 		w.Write(s.exitLine(err))
 		w = io.Discard

@@ -1,4 +1,4 @@
-package app
+package nodelog
 
 import (
 	"errors"
@@ -12,10 +12,10 @@ const (
 	closeWithin = time.Second
 )
 
-// output writes lines to a file, a pipe or a terminal in its own goroutine, so that Write
+// Output writes lines to a file, a pipe or a terminal in its own goroutine, so that Write
 // never waits for a reader or a disk. If the destination is too slow or returns an error,
 // lines are lost. Their number is written in their place as soon as writing works again.
-type output struct {
+type Output struct {
 	to   lossy         // used only by run
 	done chan struct{} // closed when run returns
 
@@ -33,15 +33,15 @@ type line struct {
 
 var errStuck = errors.New("the output is blocked")
 
-// newOutput returns an output that writes to to. Its goroutine ends after Close.
-func newOutput(to io.Writer, style logStyle) *output {
-	o := &output{to: lossy{to: to, style: style}, lines: make(chan line, outputQueue+1), done: make(chan struct{})}
+// NewOutput returns an output that writes to to. Its goroutine ends after Close.
+func NewOutput(to io.Writer, style Style) *Output {
+	o := &Output{to: lossy{to: to, style: style}, lines: make(chan line, outputQueue+1), done: make(chan struct{})}
 	go o.run()
 	return o
 }
 
 // Write queues a copy of p, or drops it if the queue is full. It always succeeds.
-func (o *output) Write(p []byte) (int, error) {
+func (o *Output) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	switch {
@@ -54,14 +54,14 @@ func (o *output) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (o *output) queueLocked(p []byte) {
+func (o *Output) queueLocked(p []byte) {
 	o.lines <- line{append([]byte(nil), p...), o.lost}
 	o.lost = 0
 }
 
 // Close queues last, even if the queue is full, and drops everything after it. last may be
 // empty. Close returns when all lines are written, or errStuck after closeWithin.
-func (o *output) Close(last []byte) error {
+func (o *Output) Close(last []byte) error {
 	o.mu.Lock()
 	if !o.closed {
 		o.closed = true
@@ -81,7 +81,7 @@ func (o *output) Close(last []byte) error {
 	}
 }
 
-func (o *output) run() {
+func (o *Output) run() {
 	defer close(o.done)
 	for l := range o.lines {
 		o.to.write(l.text, l.lost)
@@ -93,7 +93,7 @@ func (o *output) run() {
 
 // takeLost returns and resets the number of lines dropped since the last queued line. While
 // lines are queued it returns 0, because the next one has the number.
-func (o *output) takeLost() int {
+func (o *Output) takeLost() int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if len(o.lines) > 0 {
@@ -107,7 +107,7 @@ func (o *output) takeLost() int {
 // lossy writes lines and counts those that it could not write.
 type lossy struct {
 	to    io.Writer
-	style logStyle
+	style Style
 	lost  int  // since the last line that was written
 	torn  bool // the last line was written only in part
 }

@@ -1,4 +1,4 @@
-package app
+package nodelog
 
 import (
 	"bytes"
@@ -17,10 +17,10 @@ import (
 func TestOutputCountsLostLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reader := make(chan string)
-		o := newOutput(writerFunc(func(p []byte) (int, error) {
+		o := NewOutput(writerFunc(func(p []byte) (int, error) {
 			reader <- string(p)
 			return len(p), nil
-		}), logStyle{})
+		}), Style{})
 		const lost = 3
 		io.WriteString(o, "first\n")
 		synctest.Wait() // it is being written
@@ -45,10 +45,10 @@ func TestOutputCountsLostLines(t *testing.T) {
 func TestFullOutputStillTakesLastLine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nobody, all := make(chan struct{}), new(bytes.Buffer)
-		o := newOutput(writerFunc(func(p []byte) (int, error) {
+		o := NewOutput(writerFunc(func(p []byte) (int, error) {
 			<-nobody
 			return all.Write(p)
-		}), logStyle{})
+		}), Style{})
 		for range 2 * outputQueue {
 			io.WriteString(o, "line\n")
 		}
@@ -69,13 +69,13 @@ func TestOutputContinuesAfterErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var got bytes.Buffer
 		takes := -1 // bytes until the disk is full; negative: no limit
-		o := newOutput(writerFunc(func(p []byte) (int, error) {
+		o := NewOutput(writerFunc(func(p []byte) (int, error) {
 			if takes >= 0 && len(p) > takes {
 				n, _ := got.Write(p[:takes])
 				return n, syscall.ENOSPC
 			}
 			return got.Write(p)
-		}), logStyle{})
+		}), Style{})
 		for _, c := range []struct {
 			takes int
 			line  string
