@@ -8,7 +8,6 @@ import (
 	"sync"
 	"testing"
 
-	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/config"
 	"moniker/test/long"
 	"moniker/test/rig"
@@ -52,21 +51,4 @@ func must(t *testing.T, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-// runAdmin runs the admin command with args and returns its exit status.
-func runAdmin(ctx context.Context, args []string, s Streams) (exit int) {
-	cmd := adminCommand(s, &exit)
-	cmd.SetContext(ctx)
-	if err := cmd.RunE(cmd, args); err != nil {
-		return cli.Print(s.Err, err)
-	}
-	return exit
-}
-
-// adminOutput runs the admin command with empty input and captures its output.
-func adminOutput(t *testing.T, args ...string) (exit int, out, errs string) {
-	var o, e bytes.Buffer
-	exit = runAdmin(t.Context(), args, Streams{In: strings.NewReader(""), Out: &o, Err: &e})
-	return exit, o.String(), e.String()
 }

@@ -77,16 +77,6 @@ func TestLastValueOfAnOptionCounts(t *testing.T) {
 	}
 }
 
-func TestWarningDoesNotSpoilABackup(t *testing.T) {
-	file, err := os.Create(filepath.Join(t.TempDir(), "backup"))
-	must(t, err)
-	defer file.Close()
-	warnOfLocalOptions([]string{"--dir=a", "--dir=b", "backup"}, Streams{Out: file, Err: file})
-	if infoOf(file).Size() > 0 {
-		t.Error("the warning is in the file")
-	}
-}
-
 func TestEmptyValueIsRefusedUnlessItIsHarmless(t *testing.T) {
 	harmless := map[string][]string{
 		"serve":   {"name", "ssh", "peer", "advertise-peer", "advertise-ssh", "metrics", "join", "token", "log-format", "ssh-config"},

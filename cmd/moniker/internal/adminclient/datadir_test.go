@@ -1,4 +1,4 @@
-package app
+package adminclient
 
 import (
 	"io"
@@ -12,8 +12,12 @@ import (
 
 func TestAdminTakesTheFirstFolderInWhichANodeRuns(t *testing.T) {
 	t.Chdir(t.TempDir())
-	must(t, os.Mkdir("stopped", 0o700))
-	must(t, os.Mkdir("old", 0o700))
+	if err := os.Mkdir("stopped", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Mkdir("old", 0o700); err != nil {
+		t.Fatal(err)
+	}
 	cmdtest.FakeNode(t, "demo", "n1", nil)
 	cmdtest.FakeNode(t, ".", "server", nil)
 	for dirs, want := range map[string][2]string{
@@ -34,7 +38,9 @@ func TestEmptyDirVariableDoesNotSelectTheUserDir(t *testing.T) {
 	data := t.TempDir()
 	t.Setenv("XDG_DATA_HOME", data)
 	dir := filepath.Join(data, "moniker", "node")
-	must(t, os.Mkdir(filepath.Dir(dir), 0o700))
+	if err := os.Mkdir(filepath.Dir(dir), 0o700); err != nil {
+		t.Fatal(err)
+	}
 	cmdtest.FakeNode(t, filepath.Dir(dir), "node", nil)
 	for _, empty := range []string{"", `""`, "\r"} {
 		t.Setenv("MONIKER_DIR", empty)

@@ -1,4 +1,4 @@
-package app
+package adminclient
 
 import (
 	"bytes"
@@ -24,7 +24,7 @@ import (
 )
 
 // save is ask for `admin backup`. It returns when the backup is on the disk.
-func save(ctx context.Context, dir string, call socket.Call, s Streams) (exit int, err error) {
+func save(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (exit int, err error) {
 	to, args, err := takePath(call.Args, "--to", "The file for the backup: --to FILE")
 	if err != nil {
 		return 0, err
@@ -55,7 +55,7 @@ func save(ctx context.Context, dir string, call socket.Call, s Streams) (exit in
 }
 
 // saveToOutput is save for standard output.
-func saveToOutput(ctx context.Context, dir string, call socket.Call, s Streams) (exit int, err error) {
+func saveToOutput(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (exit int, err error) {
 	if stdio.IsTerminal(s.Out) { // a terminal that does not report its width looks like a file to the node
 		return 0, admin.BackupToTerminal()
 	}
@@ -105,10 +105,10 @@ func receive(ctx context.Context, dir string, call socket.Call, out io.Writer, c
 	confirming := call
 	confirming.Args = append(slices.Clone(call.Args), admin.Confirm)
 	var said bytes.Buffer
-	exit, err = ask(ctx, dir, confirming, Streams{In: &confirmation{finish: finish}, Out: written, Err: &said})
+	exit, err = ask(ctx, dir, confirming, stdio.Streams{In: &confirmation{finish: finish}, Out: written, Err: &said})
 	if err == nil && exit == cli.Usage { // a node of 0.2.0 does not know the option
 		said.Reset()
-		exit, err = ask(ctx, dir, call, Streams{Out: written, Err: &said})
+		exit, err = ask(ctx, dir, call, stdio.Streams{Out: written, Err: &said})
 	}
 	if err == nil && exit == cli.Done {
 		finish()

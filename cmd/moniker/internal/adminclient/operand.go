@@ -1,4 +1,4 @@
-package app
+package adminclient
 
 import (
 	"context"
@@ -19,7 +19,7 @@ import (
 // readOperand reads the files or the standard input that the last argument of an admin command
 // stands for, because a node opens no files. It returns the arguments and the input for the node.
 // Free text becomes an argument, because a node of 0.2.0 would take "-" for the text.
-func readOperand(ctx context.Context, args []string, s Streams) ([]string, io.Reader, error) {
+func readOperand(ctx context.Context, args []string, s stdio.Streams) ([]string, io.Reader, error) {
 	kind, rest, words := admin.SplitOperand(args)
 	if s.In == nil {
 		s.In = strings.NewReader("")
@@ -67,7 +67,7 @@ type keyFiles struct{ *strings.Reader }
 
 // explainUnread adds a hint to the error of a node that has not read the keys. A node of 0.2.0 takes
 // "-" for the key itself.
-func explainUnread(s Streams, exit int) {
+func explainUnread(s stdio.Streams, exit int) {
 	if in, is := s.In.(keyFiles); is && int64(in.Len()) == in.Size() && (exit == cli.Failed || exit == cli.Usage) {
 		fmt.Fprintln(s.Err, "  The node has not read the keys. If it runs 0.2.0 or older, give it one fingerprint as an argument.")
 	}

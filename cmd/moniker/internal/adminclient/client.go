@@ -1,4 +1,4 @@
-package app
+package adminclient
 
 import (
 	"bytes"
@@ -24,9 +24,9 @@ import (
 	"moniker/cmd/moniker/socket"
 )
 
-// adminCommand passes its arguments to a running node, which parses them. Only --dir is
+// Command passes its arguments to a running node, which parses them. Only --dir is
 // parsed here.
-func adminCommand(s Streams, exit *int) *cobra.Command {
+func Command(s stdio.Streams, exit *int) *cobra.Command {
 	return &cobra.Command{
 		Use: "admin [--dir DIR] COMMAND", Short: "inspect and change the cluster", DisableFlagParsing: true,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -83,7 +83,7 @@ func adminCommand(s Streams, exit *int) *cobra.Command {
 
 // warnOfLocalOptions warns of the repeated options that the node does not see. It is silent if a backup
 // goes where the warning would go, as after 2>&1.
-func warnOfLocalOptions(args []string, s Streams) {
+func warnOfLocalOptions(args []string, s stdio.Streams) {
 	_, rest, _ := takeDir(args)
 	if !admin.WritesFile(rest) || stdio.IsTerminal(s.Err) || !os.SameFile(infoOf(s.Out), infoOf(s.Err)) {
 		cli.Warn(s.Err, cli.Overridden(admin.Tree(), args, "dir", "to", "from")...)
@@ -92,7 +92,7 @@ func warnOfLocalOptions(args []string, s Streams) {
 
 // questioner returns the function that asks a node's question. It is nil unless a user sees standard
 // error and types standard input. A terminal without a size is a script's, as sshd makes one for `ssh -tt`.
-func questioner(s Streams) func(context.Context, string) string {
+func questioner(s stdio.Streams) func(context.Context, string) string {
 	if width, _ := terminal(s.Err, os.Getenv); width == 0 || !stdio.IsTerminal(s.In) {
 		return nil
 	}
@@ -141,7 +141,7 @@ func certainIfQuery(args []string, err error) error {
 // ask passes a call to the node of a folder. For a demo's folder it asks one node after the
 // other until one has a leader. Only the last error is shown, because a node without a
 // leader changes nothing.
-func ask(ctx context.Context, dir string, call socket.Call, s Streams) (exit int, err error) {
+func ask(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (exit int, err error) {
 	asked := map[string]bool{}
 	conn, name, demo := socket.Other(dir, asked)
 	if !demo {
@@ -168,7 +168,7 @@ func ask(ctx context.Context, dir string, call socket.Call, s Streams) (exit int
 // watch runs a call that ends when ctx does. If the node stops or dies and dir is a demo's
 // folder, the call continues through another node, once through each. Events in between are
 // not shown.
-func watch(ctx context.Context, dir string, call socket.Call, s Streams) (exit int, err error) {
+func watch(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (exit int, err error) {
 	conn, err := socket.Any(dir)
 	if err != nil {
 		return 0, err

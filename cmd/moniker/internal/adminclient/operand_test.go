@@ -1,4 +1,4 @@
-package app
+package adminclient
 
 import (
 	"context"
@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"moniker/cmd/moniker/internal/stdio"
 )
 
 func TestClientReadsFilesForTheNode(t *testing.T) {
@@ -35,7 +37,7 @@ func TestClientReadsFilesForTheNode(t *testing.T) {
 		if c.want == "" {
 			c.want = c.line + " < " + b
 		}
-		args, in, err := readOperand(t.Context(), strings.Fields(c.line), Streams{In: strings.NewReader(b), Err: io.Discard})
+		args, in, err := readOperand(t.Context(), strings.Fields(c.line), stdio.Streams{In: strings.NewReader(b), Err: io.Discard})
 		var input []byte
 		if in != nil {
 			input, _ = io.ReadAll(in)
@@ -57,7 +59,7 @@ func TestClientThatWaitsForInputSaysSoAndCanBeInterrupted(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		var said strings.Builder
-		_, _, err := readOperand(ctx, []string{"allow", "sync"}, Streams{In: in, Err: &said})
+		_, _, err := readOperand(ctx, []string{"allow", "sync"}, stdio.Streams{In: in, Err: &said})
 		synctest.Wait()
 		if err == nil || !strings.HasPrefix(said.String(), "Reading standard input.") {
 			t.Errorf("%v, after %q", err, said.String())
@@ -67,7 +69,7 @@ func TestClientThatWaitsForInputSaysSoAndCanBeInterrupted(t *testing.T) {
 
 func TestNodeThatTakesNoFilesIsExplained(t *testing.T) {
 	var said strings.Builder
-	s := Streams{In: keyFiles{strings.NewReader("keys")}, Err: &said}
+	s := stdio.Streams{In: keyFiles{strings.NewReader("keys")}, Err: &said}
 	explainUnread(s, 2)
 	io.ReadAll(s.In)
 	explainUnread(s, 2)

@@ -1,0 +1,90 @@
+package adminclient
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/creack/pty"
+
+	"moniker/cmd/moniker/admin"
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/cmd/moniker/internal/stdio"
+)
+
+// A call is repeated through another node only if it has read no input, because the input
+// cannot be read twice.
+func TestCallThatReadInputIsNotRepeated(t *testing.T) {
+	for _, c := range []struct {
+		reads bool
+		exit  int
+		out   string
+	}{{false, cli.Done, "n2"}, {true, cli.NoLeader, ""}} {
+		dir := t.TempDir()
+		cmdtest.FakeNode(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
+			if c.reads {
+				io.ReadFull(r.Stdin, make([]byte, 2))
+			}
+			return cli.NoLeader
+		})
+		cmdtest.FakeNode(t, dir, "n2", func(_ context.Context, r admin.Request, _ func(string)) int {
+			io.WriteString(r.Stdout, "n2")
+			return cli.Done
+		})
+		var out bytes.Buffer
+		exit := runAdmin(t.Context(), []string{"--dir", dir, "status"}, stdio.Streams{In: strings.NewReader("input"), Out: &out, Err: io.Discard})
+		if exit != c.exit || out.String() != c.out {
+			t.Errorf("input read: %v; exit status %d, %q", c.reads, exit, out.String())
+		}
+	}
+}
+
+func TestTerminalWithoutASizeIsNotAsked(t *testing.T) {
+	keyboard, tty, err := pty.Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer keyboard.Close()
+	defer tty.Close()
+	for width, want := range map[uint16]bool{0: false, 80: true} {
+		if err := pty.Setsize(tty, &pty.Winsize{Cols: width}); err != nil {
+			t.Fatal(err)
+		}
+		if asks := questioner(stdio.Streams{In: tty, Err: tty}) != nil; asks != want {
+			t.Errorf("with %d columns it asks: %v", width, asks)
+		}
+	}
+}
+
+func TestDirOptionIsFoundAnywhere(t *testing.T) {
+	for _, c := range []struct{ line, dir, words string }{
+		{"nick list", "", "nick list"},
+		{"--dir x nick list", "x", "nick list"},
+		{"nick list --dir=x --json", "x", "nick list --json"},
+		{"setting set -- --dir x", "", "setting set -- --dir x"},
+	} {
+		dir, words, err := takeDir(strings.Fields(c.line))
+		if err != nil || dir != c.dir || !slices.Equal(words, strings.Fields(c.words)) {
+			t.Errorf("%s: %s %q %v", c.line, dir, words, err)
+		}
+	}
+}
+
+func TestWithoutTerminalNoWidthAndNoColor(t *testing.T) {
+	file, err := os.Open(os.DevNull)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	env := func(name string) string { return map[string]string{"TERM": "xterm"}[name] }
+	for _, out := range []any{file, &strings.Builder{}} {
+		if width, color := terminal(out, env); width != 0 || color {
+			t.Errorf("%T: %d, %v", out, width, color)
+		}
+	}
+}
