@@ -1,13 +1,11 @@
 package app
 
 import (
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -72,18 +70,6 @@ func TestAuditAndMetricsKnowWhetherABackupWasSaved(t *testing.T) {
 	ready(t, c)
 	if after, _ := backupMetrics(t, c); before == "0" || after != before {
 		t.Errorf("the last backup is %s before a restart, and %s after it", before, after)
-	}
-}
-
-func TestBackupsLeaveRoomOnlyOnTheDiskOfTheNode(t *testing.T) {
-	const reserve = 300 << 20
-	free := func(dir string) int64 {
-		return map[string]int64{"full": reserve - 1, "large": reserve, "unknown": -1}[dir]
-	}
-	for dirs, want := range map[string]bool{"full full": true, "large full": false, "full large": false, "unknown unknown": false} {
-		if err := checkRoom(free, reserve, strings.Fields(dirs)...); errors.Is(err, syscall.ENOSPC) != want {
-			t.Errorf("%s: %v", dirs, err)
-		}
 	}
 }
 

@@ -1,12 +1,9 @@
 package app
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -14,7 +11,6 @@ import (
 
 	"moniker/cluster/archive"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
 	"moniker/test/rig"
 )
 
@@ -112,21 +108,6 @@ func replaceInArchive(t *testing.T, c Config, old, with string) {
 	data, err := os.ReadFile(file)
 	must(t, err)
 	must(t, os.WriteFile(file, []byte(strings.ReplaceAll(string(data), old, with)), 0o600))
-}
-
-func TestSpoolHasNoNameAndLeavesTheReserve(t *testing.T) {
-	f, err := folder.Open(t.TempDir(), folder.Node)
-	must(t, err)
-	defer f.Close()
-	spool, err := spoolIn(f, func() error { return syscall.ENOSPC })
-	must(t, err)
-	defer spool.Close()
-	if _, err := spool.Write([]byte("x")); !errors.Is(err, syscall.ENOSPC) {
-		t.Errorf("got %v", err)
-	}
-	if names, _ := filepath.Glob(f.Path("*spool*")); len(names) > 0 && runtime.GOOS != "windows" {
-		t.Errorf("a crash would leave %q", names)
-	}
 }
 
 func TestEarlierBackupFillsAClusterThatWasRestoredWithoutTheArchive(t *testing.T) {

@@ -20,6 +20,7 @@ import (
 	"moniker/cmd/moniker/internal/lineage"
 	"moniker/cmd/moniker/internal/memlimit"
 	"moniker/cmd/moniker/internal/monitor"
+	"moniker/cmd/moniker/internal/nodebackup"
 	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/cmd/moniker/internal/nodelog"
 	"moniker/cmd/moniker/metrics"
@@ -192,15 +193,15 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 	}
 	sshCtx, stopSSH := context.WithCancel(ctx)
 	defer stopSSH()
-	backups := newBackups(node, backupConfig{Folder: p.folder, Record: p.record, Release: buildVersion(), Now: p.clock.Now, Logger: p.log.Named("backup")})
-	p.metrics.Add(func() []metrics.Metric { return monitor.BackupMetrics(backups.counts()) })
+	backups := nodebackup.New(node, nodebackup.Config{Folder: p.folder, Record: p.record, Release: buildVersion(), Now: p.clock.Now, Logger: p.log.Named("backup")})
+	p.metrics.Add(func() []metrics.Metric { return monitor.BackupMetrics(backups.Counts()) })
 	commands := admin.New(node, node, admin.Config{
 		Archive: node.Archive(), Stored: node.Archive().Stored(),
 		Self: p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(), Ready: node.Ready(),
 		Age:    func() time.Duration { return node.Health().Away },
-		Backup: backups.writeState, BackupAll: backups.write, BackupEnded: backups.ended,
+		Backup: backups.WriteState, BackupAll: backups.WriteAll, BackupEnded: backups.RecordResult,
 		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys, Secret: p.secret.Fingerprint(),
-		Repairer: node.Archive(), Spool: backups.spool,
+		Repairer: node.Archive(), Spool: backups.Spool,
 		Ancestors: func() []string { return lineage.Load(p.folder) },
 	})
 	front, err := newFront(p, node, commands)
@@ -243,7 +244,7 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 			stopSSH()
 		}
 	})
-	all.Go(func() { backups.schedule(sshCtx) })
+	all.Go(func() { backups.RunSchedule(sshCtx) })
 	all.Go(func() { memlimit.TrimWhenIdle(sshCtx, func() int64 { return node.Counts().Messages }) })
 	all.Go(func() { rememberAncestors(sshCtx, node, p) })
 	all.Go(func() { recordLevel(operatorCtx, node, p) })

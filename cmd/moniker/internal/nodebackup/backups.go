@@ -1,4 +1,4 @@
-package app
+package nodebackup
 
 import (
 	"cmp"
@@ -28,8 +28,8 @@ const ( // majorityWithin is how long a scheduled backup waits for a majority, s
 	maxSpread = 2 * time.Minute
 )
 
-// backupConfig describes the node whose backups are made.
-type backupConfig struct {
+// Config describes the node whose backups are made.
+type Config struct {
 	Folder  *folder.Folder
 	Record  folder.Record
 	Release string // written to the header of each backup
@@ -37,37 +37,37 @@ type backupConfig struct {
 	Logger  hclog.Logger
 }
 
-// backups makes the backups of a node, for its schedule and for `admin backup`.
-type backups struct {
-	config backupConfig
+// Service makes the backups of a node, for its schedule and for `admin backup`.
+type Service struct {
+	config Config
 	node   *cluster.Node
 	tally  *backupdir.Tally
 }
 
-// newBackups returns the backup service of a node. It starts no goroutine.
-func newBackups(node *cluster.Node, c backupConfig) backups {
-	return backups{config: c, node: node, tally: backupdir.NewTally(c.Folder, c.Now)}
+// New returns the backup service of a node. It starts no goroutine.
+func New(node *cluster.Node, c Config) Service {
+	return Service{config: c, node: node, tally: backupdir.NewTally(c.Folder, c.Now)}
 }
 
-// counts returns the Unix time of the last successful backup and the number of failed backups.
-func (b backups) counts() (last, failures int64) { return b.tally.Counts() }
+// Counts returns the Unix time of the last successful backup and the number of failed backups.
+func (b Service) Counts() (last, failures int64) { return b.tally.Counts() }
 
-func (b backups) header() backup.Header {
+func (b Service) header() backup.Header {
 	host := b.node.HostKeys()
 	return backup.Header{Release: b.config.Release, Made: b.config.Now().UTC(), Node: b.config.Record.Name, HostKey: host.Now, NextHostKey: host.Next}
 }
 
-// writeState writes a backup of what this node has applied, without the archive.
-func (b backups) writeState(w io.Writer) error { return backup.Write(w, b.header(), b.node.Image()) }
+// WriteState writes a backup of what this node has applied, without the archive.
+func (b Service) WriteState(w io.Writer) error { return backup.Write(w, b.header(), b.node.Image()) }
 
-// write is writeState with the archive. Below feature level 3 there is none, and release 0.2.0 can read the file.
-func (b backups) write(ctx context.Context, w io.Writer) error {
+// WriteAll is WriteState with the archive. Below feature level 3 there is none, and release 0.2.0 can read the file.
+func (b Service) WriteAll(ctx context.Context, w io.Writer) error {
 	_, err := b.writeCovered(ctx, w)
 	return err
 }
 
 // writeCovered writes a backup with the archive, and returns its coverage.
-func (b backups) writeCovered(ctx context.Context, w io.Writer) (has archival.Coverage, err error) {
+func (b Service) writeCovered(ctx context.Context, w io.Writer) (has archival.Coverage, err error) {
 	if image := b.node.Image(); !b.node.Archive().Report().Kept { // the image is older, so it is of no higher level
 		return has, backup.Write(w, b.header(), image)
 	}
@@ -84,8 +84,8 @@ func readCoverage(ctx context.Context, r io.Reader) (archival.Coverage, error) {
 	return b.Coverage, err
 }
 
-// ended records the result of an `admin backup`.
-func (b backups) ended(good bool) {
+// RecordResult records the result of an `admin backup`.
+func (b Service) RecordResult(good bool) {
 	if good {
 		b.tally.Good(b.config.Now())
 	} else {
@@ -93,8 +93,8 @@ func (b backups) ended(good bool) {
 	}
 }
 
-// schedule makes backups in --backup-dir from when the node serves until ctx ends.
-func (b backups) schedule(ctx context.Context) {
+// RunSchedule makes backups in --backup-dir from when the node serves until ctx ends.
+func (b Service) RunSchedule(ctx context.Context) {
 	r, log := b.config.Record, b.config.Logger
 	if r.BackupDir == "" {
 		if r.BackupEvery != "" || r.BackupKeep != "" {
@@ -122,7 +122,7 @@ func (b backups) schedule(ctx context.Context) {
 }
 
 // sync returns nil once the node has the newest state and host keys.
-func (b backups) sync(ctx context.Context) error {
+func (b Service) sync(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, majorityWithin)
 	defer cancel()
 	if b.node.Read(ctx) != nil || b.node.FetchHostKeys(ctx) != nil {

@@ -1,4 +1,4 @@
-package app
+package nodebackup
 
 import (
 	"moniker/cmd/moniker/admin"
@@ -6,8 +6,8 @@ import (
 	"moniker/cmd/moniker/internal/diskspace"
 )
 
-// spool creates a temporary file for an uploaded backup. Writes fail when the disk is down to the node's reserve.
-func (b backups) spool() (admin.Spool, error) {
+// Spool creates a temporary file for an uploaded backup. Writes fail when the disk is down to the node's reserve.
+func (b Service) Spool() (admin.Spool, error) {
 	f := b.config.Folder
 	return spoolIn(f, func() error { return checkRoom(diskspace.Free, b.node.Space().LeftByBackups(), f.Dir()) })
 }

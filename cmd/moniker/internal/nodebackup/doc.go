@@ -1,0 +1,4 @@
+// Package nodebackup writes the backups of a running node, on request and on a schedule, and spools
+// uploaded backups. Package backup defines the file format, and package backupdir manages the directory of
+// scheduled backups.
+package nodebackup
