@@ -11,15 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
-
-	"moniker/cluster"
 	"moniker/cluster/archive"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
-	"moniker/fsm/archival"
-	"moniker/fsm/history"
-	"moniker/fsm/id"
 	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
@@ -111,24 +104,6 @@ func TestNewEpochsNameTheirLossFirst(t *testing.T) {
 	rotten, _ := restored(t, adminOf(t, first, "backup"))
 	replaceInArchive(t, rotten, "a line", "a lane")
 	wantIn(t, recovered(t, rotten), "The archive of n5 is damaged.", "even if its term is lower")
-}
-
-func TestSequelIsAddedOnceAfterACrash(t *testing.T) {
-	f, err := folder.Open(t.TempDir(), folder.Node)
-	must(t, err)
-	defer f.Close()
-	at := id.Event{Index: 7}
-	q := cluster.Sequel{Entries: archival.Range{Through: 9}}
-	q.Rows = []archival.Row{{Place: "#lobby", Version: at, Message: history.Message{ID: at, Text: "hello"}}}
-	for _, through := range []id.Index{9, 12} { // the second time, the file has outlived its removal
-		must(t, writeSequel(f, q))
-		db, err := openArchive(f, folder.Record{Cluster: "c", Node: "n"}, hclog.NewNullLogger())
-		must(t, err)
-		if _, err := os.Stat(f.Path(sequelFile)); err == nil || db.Size().Messages != 1 || db.Coverage().Through != through {
-			t.Errorf("the archive has %+v and %+v, and the file %v", db.Size(), db.Coverage(), err)
-		}
-		must(t, errors.Join(db.Write(archival.Batch{}, archival.Coverage{Through: 12}), db.Close()))
-	}
 }
 
 func TestLastCopyOfOldMessagesIsGivenUpOnlyByAnOperator(t *testing.T) {

@@ -4,8 +4,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"io"
-	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,15 +13,10 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"moniker/cluster"
 	"moniker/cluster/store"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/nodekeys"
-	"moniker/fsm"
-	"moniker/fsm/member"
-	"moniker/test/memlog"
 	"moniker/test/ports"
 	"moniker/test/rig"
 	"moniker/transport"
@@ -168,14 +161,6 @@ func TestNodeWithoutDataIsNotRecovered(t *testing.T) {
 	}
 }
 
-func TestForecastHasTheLastEntryOfTheLogWithItsTerm(t *testing.T) {
-	left := cluster.Remains{State: fsm.New(), Term: 3, Index: 1032}
-	const want = "The data of n2 ends at entry 1,032 of term 3, "
-	if got := forecast(folder.Record{Name: "n2"}, left, 0, time.Now()); !strings.Contains(got, want) {
-		t.Errorf("no %q in\n%s", want, got)
-	}
-}
-
 func TestRecoverHelpSaysWhichNodeToChoose(t *testing.T) {
 	_, help, _ := command(t, "recover", "--help")
 	wantIn(t, strings.ReplaceAll(help, "\n", " "), "the highest term, and of those the one with the highest entry")
@@ -235,57 +220,6 @@ func TestCopyOfTheOnlyVoterBeginsAnEpochWithItsHostKeys(t *testing.T) {
 	ready(t, c)
 	if adminOf(t, c, "hostkey", "show") != keys {
 		t.Error("the host keys have changed")
-	}
-}
-
-func TestEpochThatCannotBeReadBackReplacesNothing(t *testing.T) {
-	f, err := folder.Open(t.TempDir(), folder.Node)
-	must(t, err)
-	defer f.Close()
-	hostKey, _, err := folder.NewHostKey()
-	must(t, err)
-	valid := folder.Record{Name: "n1", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2"}
-	begin := func(r folder.Record) error {
-		log := memlog.New(time.UnixMicro(0))
-		log.Commit(0, fsm.Found{Cluster: "c", Node: "SHA256:a", Name: valid.Name, Peer: valid.Peer, SSH: valid.SSH})
-		log.Commit(0, fsm.Register{Node: "SHA256:a", Incarnation: 1, Peer: valid.Peer, SSH: valid.SSH, Version: fsm.Newest})
-		log.Commit(0, fsm.RaiseLevel{Level: fsm.Newest})
-		return beginEpoch(f, epoch{record: r, state: log.State, sequel: cluster.SequelOf(log.State), host: cluster.HostKeys{Now: hostKey}, command: "restore"}, io.Discard)
-	}
-	must(t, begin(valid))
-	before := readTree(t, f.Dir())
-	for name, r := range map[string]folder.Record{
-		"a snapshot with an address that is too long": {Name: "n1", SSH: strings.Repeat("x", member.MaxAddr) + ":1", Peer: valid.Peer},
-		"a record without an address":                 {Name: "n1", Peer: valid.Peer},
-	} {
-		if err := begin(r); err == nil || !maps.Equal(readTree(t, f.Dir()), before) {
-			t.Fatalf("%s has changed the data directory: %v", name, err)
-		}
-	}
-}
-
-// readTree returns the contents of all files below dir by path. A directory has empty contents.
-func readTree(t *testing.T, dir string) map[string]string {
-	t.Helper()
-	files := map[string]string{}
-	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		var data []byte
-		if err == nil && !entry.IsDir() {
-			data, err = os.ReadFile(path)
-		}
-		files[path] = string(data)
-		return err
-	})
-	must(t, err)
-	return files
-}
-
-func TestRestoredNodeIsNamedAfterItsHost(t *testing.T) {
-	for peer, want := range map[string]string{"": "chat2.example.org:7201", ":7300": "chat2.example.org:7300", "10.0.0.2:1": "10.0.0.2:1"} {
-		r, err := onHost(config.Config{Dir: "x", Init: true, Peer: peer}, "chat2.example.org", true).Merge(folder.Record{}, false)
-		if err != nil || r.Name != "chat2" || r.SSH != ":2222" || config.PeerAddress(r) != want {
-			t.Errorf("with --peer %q: %+v, %v", peer, r, err)
-		}
 	}
 }
 

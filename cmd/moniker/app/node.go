@@ -18,6 +18,7 @@ import (
 	"moniker/cmd/moniker/internal/lineage"
 	"moniker/cmd/moniker/internal/monitor"
 	"moniker/cmd/moniker/internal/nodekeys"
+	"moniker/cmd/moniker/internal/recovery"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/transport"
@@ -35,7 +36,7 @@ func newNode(p *parts) (*cluster.Node, error) {
 	if err := p.hostKeys.Set(host); err != nil {
 		return nil, errors.Join(err, disk.Close())
 	}
-	messages, err := openArchive(p.folder, p.record, p.log.Named("archive"))
+	messages, err := recovery.OpenArchive(p.folder, p.record, p.log.Named("archive"))
 	if err != nil {
 		return nil, errors.Join(err, disk.Close())
 	}

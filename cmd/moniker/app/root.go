@@ -17,6 +17,7 @@ import (
 	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/nodelog"
+	"moniker/cmd/moniker/internal/recovery"
 	"moniker/cmd/moniker/internal/stdio"
 	"moniker/sshfront/amount"
 )
@@ -54,7 +55,7 @@ func Tree() *cobra.Command { return tree(Streams{}, io.Discard, new(int)) }
 func tree(s Streams, out io.Writer, exit *int) *cobra.Command {
 	root := cli.Group("moniker", "a chat server over SSH in which every name has exactly one owner",
 		chat.Command(s.In, s.Out, exit), bridge.IRC(s.In, s.Out, s.Err), bridge.Webhook(s.In, s.Out, s.Err),
-		demoCommand(s), serveCommand(s, exit), adminclient.Command(s, exit), restoreCommand(s), recoverCommand(s), versionCommand(out))
+		demoCommand(s), serveCommand(s, exit), adminclient.Command(s, exit), recovery.RestoreCommand(s), recovery.RecoverCommand(s), versionCommand(out))
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.Version = versionLine()
 	root.SetVersionTemplate("{{.Version}}\n")

@@ -12,6 +12,7 @@ import (
 	"moniker/cmd/moniker/internal/clierror"
 	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/nodelog"
+	"moniker/cmd/moniker/internal/recovery"
 	"moniker/transport"
 )
 
@@ -87,7 +88,7 @@ func checkJoin(ctx context.Context, addrs []string, p parts) (*joinCheck, error)
 	}
 	j.lone = !p.record.Initialised
 	if p.record.Initialised {
-		left, err := readRemains(ctx, p.folder.Dir(), p.record, io.Discard)
+		left, err := recovery.ReadRemains(ctx, p.folder.Dir(), p.record, io.Discard)
 		j.lone = err == nil && left.NeverJoined // newNode reports the error
 	}
 	if !j.lone {

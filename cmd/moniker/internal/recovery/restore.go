@@ -1,4 +1,4 @@
-package app
+package recovery
 
 import (
 	"cmp"
@@ -36,7 +36,8 @@ import (
 	"moniker/sshfront/safe"
 )
 
-func restoreCommand(s Streams) *cobra.Command {
+// RestoreCommand returns the command `moniker restore`.
+func RestoreCommand(s stdio.Streams) *cobra.Command {
 	c := config.Config{Init: true}
 	var from, check string
 	cmd := cli.Command("restore", "make a new cluster from a backup, or check a backup", func(cmd *cobra.Command, _ []string) error {
@@ -69,7 +70,7 @@ func restoreCommand(s Streams) *cobra.Command {
 }
 
 // restore has checked the whole backup before anything in the folder counts.
-func restore(ctx context.Context, c config.Config, from string, s Streams) error {
+func restore(ctx context.Context, c config.Config, from string, s stdio.Streams) error {
 	given := c.ApplyOptions(folder.Record{})
 	if host, err := os.Hostname(); err == nil {
 		c = onHost(c, host, config.Getenv("MONIKER_PEERS") != "")
@@ -167,7 +168,7 @@ func (r *restoration) open() (err error) {
 	if r.files, err = r.folder.Replacement(); err != nil {
 		return err
 	}
-	r.db, err = openArchive(r.files, r.record, hclog.NewNullLogger())
+	r.db, err = OpenArchive(r.files, r.record, hclog.NewNullLogger())
 	return err
 }
 
@@ -240,7 +241,7 @@ func onHost(c config.Config, host string, withPeers bool) config.Config {
 }
 
 // readBackup reads and checks all of a backup. put gets its archive, and may be nil. Its error must be a cli.Error.
-func readBackup(ctx context.Context, from string, s Streams, put func(archival.Batch) error) (b backup.Contents, err error) {
+func readBackup(ctx context.Context, from string, s stdio.Streams, put func(archival.Batch) error) (b backup.Contents, err error) {
 	file, err := stdio.Open(ctx, s, from)
 	if err != nil {
 		do := ""
@@ -275,7 +276,7 @@ func hostKeysIn(h backup.Header) cluster.HostKeys {
 }
 
 // checkBackup reads a backup as restore does, and prints what it has.
-func checkBackup(ctx context.Context, from string, s Streams) error {
+func checkBackup(ctx context.Context, from string, s stdio.Streams) error {
 	b, err := readBackup(ctx, from, s, nil)
 	if err != nil {
 		return err

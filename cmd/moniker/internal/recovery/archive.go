@@ -1,4 +1,4 @@
-package app
+package recovery
 
 import (
 	"cmp"
@@ -19,14 +19,14 @@ import (
 )
 
 // sequelFile has what the archive lacks for a new epoch. An archive is too large to be copied and replaced with
-// the other files of a folder. So it stays, the replacement brings this file, and openArchive adds it.
+// the other files of a folder. So it stays, the replacement brings this file, and OpenArchive adds it.
 const sequelFile = "archive.sequel"
 
 // archiveOwner returns the mark of a node's archive.
 func archiveOwner(r folder.Record) string { return cmp.Or(r.ArchiveOwner, r.Cluster+"/"+r.Node) }
 
-// openArchive opens the archive of a folder whose record is r.
-func openArchive(f *folder.Folder, r folder.Record, log hclog.Logger) (*archive.DB, error) {
+// OpenArchive opens the archive of a folder whose record is r.
+func OpenArchive(f *folder.Folder, r folder.Record, log hclog.Logger) (*archive.DB, error) {
 	db, err := archive.Open(f.Dir(), archiveOwner(r), render.NewSearchable(), log)
 	if err != nil {
 		return nil, err

@@ -1,4 +1,4 @@
-package app
+package recovery
 
 import (
 	"context"
@@ -23,7 +23,7 @@ func inspectArchive(ctx context.Context, f *folder.Folder, r folder.Record, left
 	if !left.State.HasArchive() {
 		return "", 0, nil
 	}
-	db, err := openArchive(f, r, hclog.NewNullLogger())
+	db, err := OpenArchive(f, r, hclog.NewNullLogger())
 	if err != nil {
 		return "", 0, err
 	}
@@ -69,7 +69,7 @@ func readLater(ctx context.Context, f *folder.Folder, r folder.Record, left clus
 	if !left.State.HasArchive() {
 		return later, nil
 	}
-	db, err := openArchive(f, r, hclog.NewNullLogger())
+	db, err := OpenArchive(f, r, hclog.NewNullLogger())
 	if err != nil {
 		return later, err
 	}

@@ -1,4 +1,4 @@
-package app
+package recovery
 
 import (
 	"context"
@@ -103,7 +103,7 @@ func beginEpoch(f *folder.Folder, e epoch, errs io.Writer) error {
 	if err := f.Replace(e.files); err != nil {
 		return err
 	}
-	db, err := openArchive(f, r, hclog.NewNullLogger())
+	db, err := OpenArchive(f, r, hclog.NewNullLogger())
 	if err != nil {
 		return cli.Failf("The new cluster exists. Remove the cause and start the node, which tries again.", "%s.", err)
 	}

@@ -1,4 +1,4 @@
-package app
+package recovery
 
 import (
 	"context"
@@ -20,13 +20,15 @@ import (
 	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/lineage"
 	"moniker/cmd/moniker/internal/nodekeys"
+	"moniker/cmd/moniker/internal/stdio"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
 	"moniker/sshfront/render"
 )
 
-func recoverCommand(s Streams) *cobra.Command {
+// RecoverCommand returns the command `moniker recover`.
+func RecoverCommand(s stdio.Streams) *cobra.Command {
 	var dir string
 	var yes, copied bool
 	cmd := cli.Command("recover", "make a node a new cluster when the majority is lost for good", func(cmd *cobra.Command, _ []string) error {
@@ -49,7 +51,7 @@ func recoverCommand(s Streams) *cobra.Command {
 	return cmd
 }
 
-func recoverNode(ctx context.Context, dir string, yes, copied bool, s Streams) error {
+func recoverNode(ctx context.Context, dir string, yes, copied bool, s stdio.Streams) error {
 	if dir == "" {
 		return clierror.Usage("--dir is missing.", "The folder of the node that is left: --dir DIR")
 	}
@@ -81,7 +83,7 @@ func recoverNode(ctx context.Context, dir string, yes, copied bool, s Streams) e
 	if err != nil {
 		return err
 	}
-	left, err := readRemains(ctx, dir, r, s.Err)
+	left, err := ReadRemains(ctx, dir, r, s.Err)
 	if err != nil {
 		return err
 	}
@@ -122,8 +124,8 @@ func recoverNode(ctx context.Context, dir string, yes, copied bool, s Streams) e
 	return nil
 }
 
-// readRemains reads the store of a stopped node.
-func readRemains(ctx context.Context, dir string, r folder.Record, errs io.Writer) (left cluster.Remains, err error) {
+// ReadRemains reads the store of a stopped node.
+func ReadRemains(ctx context.Context, dir string, r folder.Record, errs io.Writer) (left cluster.Remains, err error) {
 	var done, all atomic.Uint64
 	defer cli.Progress(errs, func() string {
 		return fmt.Sprintf("reading the data of %s: %s of %s entries", r.Name, render.Thousands(int64(done.Load())), render.Thousands(int64(all.Load())))

@@ -1,0 +1,118 @@
+package recovery
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"moniker/cluster"
+	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/config"
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/history"
+	"moniker/fsm/id"
+	"moniker/fsm/member"
+	"moniker/test/memlog"
+)
+
+func TestSequelIsAddedOnceAfterACrash(t *testing.T) {
+	f, err := folder.Open(t.TempDir(), folder.Node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	at := id.Event{Index: 7}
+	q := cluster.Sequel{Entries: archival.Range{Through: 9}}
+	q.Rows = []archival.Row{{Place: "#lobby", Version: at, Message: history.Message{ID: at, Text: "hello"}}}
+	for _, through := range []id.Index{9, 12} { // the second time, the file has outlived its removal
+		if err := writeSequel(f, q); err != nil {
+			t.Fatal(err)
+		}
+		db, err := OpenArchive(f, folder.Record{Cluster: "c", Node: "n"}, hclog.NewNullLogger())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := os.Stat(f.Path(sequelFile)); err == nil || db.Size().Messages != 1 || db.Coverage().Through != through {
+			t.Errorf("the archive has %+v and %+v, and the file %v", db.Size(), db.Coverage(), err)
+		}
+		if err := errors.Join(db.Write(archival.Batch{}, archival.Coverage{Through: 12}), db.Close()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestForecastHasTheLastEntryOfTheLogWithItsTerm(t *testing.T) {
+	left := cluster.Remains{State: fsm.New(), Term: 3, Index: 1032}
+	const want = "The data of n2 ends at entry 1,032 of term 3, "
+	if got := forecast(folder.Record{Name: "n2"}, left, 0, time.Now()); !strings.Contains(got, want) {
+		t.Errorf("no %q in\n%s", want, got)
+	}
+}
+
+func TestEpochThatCannotBeReadBackReplacesNothing(t *testing.T) {
+	f, err := folder.Open(t.TempDir(), folder.Node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	hostKey, _, err := folder.NewHostKey()
+	if err != nil {
+		t.Fatal(err)
+	}
+	valid := folder.Record{Name: "n1", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2"}
+	begin := func(r folder.Record) error {
+		log := memlog.New(time.UnixMicro(0))
+		log.Commit(0, fsm.Found{Cluster: "c", Node: "SHA256:a", Name: valid.Name, Peer: valid.Peer, SSH: valid.SSH})
+		log.Commit(0, fsm.Register{Node: "SHA256:a", Incarnation: 1, Peer: valid.Peer, SSH: valid.SSH, Version: fsm.Newest})
+		log.Commit(0, fsm.RaiseLevel{Level: fsm.Newest})
+		return beginEpoch(f, epoch{record: r, state: log.State, sequel: cluster.SequelOf(log.State), host: cluster.HostKeys{Now: hostKey}, command: "restore"}, io.Discard)
+	}
+	if err := begin(valid); err != nil {
+		t.Fatal(err)
+	}
+	before := readTree(t, f.Dir())
+	for name, r := range map[string]folder.Record{
+		"a snapshot with an address that is too long": {Name: "n1", SSH: strings.Repeat("x", member.MaxAddr) + ":1", Peer: valid.Peer},
+		"a record without an address":                 {Name: "n1", Peer: valid.Peer},
+	} {
+		if err := begin(r); err == nil || !maps.Equal(readTree(t, f.Dir()), before) {
+			t.Fatalf("%s has changed the data directory: %v", name, err)
+		}
+	}
+}
+
+// readTree returns the contents of all files below dir by path. A directory has empty contents.
+func readTree(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	files := map[string]string{}
+	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		var data []byte
+		if err == nil && !entry.IsDir() {
+			data, err = os.ReadFile(path)
+		}
+		files[path] = string(data)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+func TestRestoredNodeIsNamedAfterItsHost(t *testing.T) {
+	for peer, want := range map[string]string{"": "chat2.example.org:7201", ":7300": "chat2.example.org:7300", "10.0.0.2:1": "10.0.0.2:1"} {
+		r, err := onHost(config.Config{Dir: "x", Init: true, Peer: peer}, "chat2.example.org", true).Merge(folder.Record{}, false)
+		if err != nil || r.Name != "chat2" || r.SSH != ":2222" || config.PeerAddress(r) != want {
+			t.Errorf("with --peer %q: %+v, %v", peer, r, err)
+		}
+	}
+}
