@@ -1,22 +1,15 @@
 package app
 
 import (
-	"context"
-	"errors"
 	"io"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
-	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
-	"moniker/cmd/moniker/folder"
 	"moniker/test/ports"
 	"moniker/test/rig"
 )
@@ -80,71 +73,9 @@ func TestAuditAndMetricsKnowWhetherABackupWasSaved(t *testing.T) {
 	}
 }
 
-// oldNode returns the folder of a node that answers backup as release 0.2.0 does.
-func oldNode(t *testing.T, exit int) string {
-	dir := t.TempDir()
-	watched(t, dir, "n1", func(_ context.Context, r admin.Request, _ func(string)) int {
-		if !slices.Equal(r.Args, []string{"backup"}) {
-			io.WriteString(r.Stderr, "no such option")
-			return cli.Usage
-		}
-		io.WriteString(r.Stdout, "new")
-		return exit
-	})
-	return dir
-}
-
-func TestFileOfABackupIsReplacedOnlyAfterSuccess(t *testing.T) {
-	for status, want := range map[int]string{cli.Done: "new", cli.Failed: "old"} {
-		file := filepath.Join(t.TempDir(), "backup")
-		if err := os.WriteFile(file, []byte("old"), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		exit, out, errs := command(t, "admin", "--dir", oldNode(t, status), "backup", "--to", file)
-		got, _ := os.ReadFile(file)
-		if left, _ := os.ReadDir(filepath.Dir(file)); exit != status || out+errs != "" || string(got) != want || len(left) != 1 {
-			t.Errorf("exit status %d, the file has %q, its folder %v\n%s%s", exit, got, left, out, errs)
-		}
-	}
-}
-
-func TestBackupIntoAFileThatOthersMayReadGetsAWarning(t *testing.T) {
-	for mode, warned := range map[os.FileMode]bool{0o600: false, 0o644: true} {
-		file, err := os.Create(filepath.Join(t.TempDir(), "backup"))
-		if err = errors.Join(err, file.Chmod(mode)); err != nil {
-			t.Fatal(err)
-		}
-		defer file.Close()
-		var errs strings.Builder
-		exit := Main(t.Context(), []string{"admin", "--dir", oldNode(t, cli.Done), "backup"}, Streams{Out: file, Err: &errs})
-		if exit != cli.Done || strings.Contains(errs.String(), "other users may read") != warned {
-			t.Errorf("mode %o: exit status %d, %s", mode, exit, &errs)
-		}
-	}
-}
-
-func TestBackupsLeaveRoomOnlyOnTheDiskOfTheNode(t *testing.T) {
-	const reserve = 300 << 20
-	free := func(dir string) int64 {
-		return map[string]int64{"full": reserve - 1, "large": reserve, "unknown": -1}[dir]
-	}
-	for dirs, want := range map[string]bool{"full full": true, "large full": false, "full large": false, "unknown unknown": false} {
-		if err := checkRoom(free, reserve, strings.Fields(dirs)...); errors.Is(err, syscall.ENOSPC) != want {
-			t.Errorf("%s: %v", dirs, err)
-		}
-	}
-}
-
 func TestScheduleThatWouldKeepOrMakeNothingIsRefused(t *testing.T) {
 	for _, option := range []string{"--backup-keep=0", "--backup-keep=all", "--backup-every=0", "--backup-every=off", "--backup-every=forever", "--backup-every=24"} {
 		wantUsage(t, "invalid value for --backup-", "serve", "--dir", t.TempDir(), option)
-	}
-}
-
-func TestFolderOfBackupsIsRememberedAsAnAbsolutePath(t *testing.T) {
-	r := Config{BackupDir: "backups"}.applyOptions(folder.Record{})
-	if off := (Config{BackupDir: unset}).applyOptions(r); !filepath.IsAbs(r.BackupDir) || off.BackupDir != "" {
-		t.Errorf("it is %q, and %q after off", r.BackupDir, off.BackupDir)
 	}
 }
 
@@ -165,41 +96,5 @@ func TestNodeThatStartsWithoutAMajorityMakesNoStaleBackup(t *testing.T) {
 	wantIn(t, errs, "n1 has not caught up since its start", "moniker recover")
 	if exit != cli.Failed || out != "" {
 		t.Errorf("exit status %d and %d bytes", exit, len(out))
-	}
-}
-
-func TestBackupsAreNotKeptInTheFolderOfTheNode(t *testing.T) {
-	top := t.TempDir()
-	if err := errors.Join(os.Mkdir(top+"/n1", 0o700), os.Symlink(top+"/n1", top+"/link")); err != nil {
-		t.Fatal(err)
-	}
-	for dirs, want := range map[[2]string]bool{
-		{"n1", "n1"}: true, {"new", "new/backups"}: true, {"n1", "link"}: true, {"link", "n1/backups"}: true,
-		{"n1", "n1-backups"}: false, {"new", "backups"}: false, {"n1", "."}: false,
-	} {
-		c := Config{Dir: filepath.Join(top, dirs[0]), BackupDir: filepath.Join(top, dirs[1]), Name: "n1", SSH: ":1", Peer: "a:2", Init: true}
-		if _, err := c.merge(folder.Record{}, false); (err != nil) != want {
-			t.Errorf("%q: %v", dirs, err)
-		}
-	}
-}
-
-// It is not parallel, because the signal goes to the whole process.
-func TestHangupLeavesNoUnfinishedBackup(t *testing.T) {
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // also under nohup
-	defer signal.Reset(syscall.SIGHUP)
-	dir, to := t.TempDir(), t.TempDir()
-	watched(t, dir, "n1", func(ctx context.Context, _ admin.Request, _ func(string)) int {
-		self, _ := os.FindProcess(os.Getpid())
-		self.Signal(syscall.SIGHUP)
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Minute):
-		}
-		return cli.Done
-	})
-	exit, _, errs := command(t, "admin", "--dir", dir, "backup", "--to", filepath.Join(to, "backup"))
-	if left, _ := os.ReadDir(to); exit != cli.Failed || len(left) > 0 {
-		t.Errorf("exit status %d, and the folder has %v: %s", exit, left, errs)
 	}
 }

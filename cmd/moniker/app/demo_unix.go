@@ -9,10 +9,12 @@ import (
 
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/demo"
+	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/config"
 )
 
 func demoCommand(s Streams) *cobra.Command {
-	c := demo.Config{Dir: defaultDir, Stdin: s.In, Stdout: s.Out}
+	c := demo.Config{Dir: config.DemoDir, Stdin: s.In, Stdout: s.Out}
 	cmd := cli.Command("demo", "run a cluster on this machine to try moniker", func(cmd *cobra.Command, _ []string) error {
 		program, err := os.Executable()
 		if err != nil {
@@ -22,7 +24,7 @@ func demoCommand(s Streams) *cobra.Command {
 		c.Home, _ = os.UserHomeDir()
 		for flag, n := range map[string]int{"nodes": c.Nodes, "ssh-port": c.SSHPort} {
 			if n == 0 && cmd.Flags().Changed(flag) { // in demo.Config, 0 is the default
-				return usageError("--"+flag+" cannot be 0.", "Leave it out for the default.")
+				return clierror.Usage("--"+flag+" cannot be 0.", "Leave it out for the default.")
 			}
 		}
 		return demo.Run(cmd.Context(), c)

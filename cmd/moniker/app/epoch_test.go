@@ -13,13 +13,10 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"moniker/cluster"
 	"moniker/cluster/store"
-	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
-	"moniker/fsm"
-	"moniker/fsm/member"
+	"moniker/cmd/moniker/internal/nodekeys"
 	"moniker/test/ports"
 	"moniker/test/rig"
 	"moniker/transport"
@@ -150,7 +147,7 @@ func TestNodeWithoutDataIsNotRecovered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, keys, err := newCluster(folder.Record{Name: "n3", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2", Node: key.ID(), Initialised: true}, folder.Keys{Node: key})
+	r, keys, err := nodekeys.NewCluster(folder.Record{Name: "n3", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2", Node: key.ID(), Initialised: true}, folder.Keys{Node: key})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -164,9 +161,7 @@ func TestNodeWithoutDataIsNotRecovered(t *testing.T) {
 	}
 }
 
-func TestForecastHasTheLastEntryOfTheLogWithItsTerm(t *testing.T) {
-	left := cluster.Remains{State: fsm.New(), Term: 3, Index: 1032}
-	wantIn(t, forecast(folder.Record{Name: "n2"}, left, 0, time.Now()), "The data of n2 ends at entry 1,032 of term 3, ")
+func TestRecoverHelpSaysWhichNodeToChoose(t *testing.T) {
 	_, help, _ := command(t, "recover", "--help")
 	wantIn(t, strings.ReplaceAll(help, "\n", " "), "the highest term, and of those the one with the highest entry")
 }
@@ -225,44 +220,6 @@ func TestCopyOfTheOnlyVoterBeginsAnEpochWithItsHostKeys(t *testing.T) {
 	ready(t, c)
 	if adminOf(t, c, "hostkey", "show") != keys {
 		t.Error("the host keys have changed")
-	}
-}
-
-func TestEpochThatCannotBeReadBackReplacesNothing(t *testing.T) {
-	t.Parallel()
-	c := founder(t, "n1")
-	_, stop := ready(t, c)
-	file, was := adminOf(t, c, "backup"), clusterID(t, c)
-	if err := stop(); err != nil {
-		t.Fatal(err)
-	}
-	f, err := folder.Open(c.Dir, folder.Node)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	for name, r := range map[string]folder.Record{
-		"a snapshot with an address that is too long": {Name: "n1", SSH: strings.Repeat("x", member.MaxAddr) + ":1", Peer: c.Peer},
-		"a record without an address":                 {Name: "n1", Peer: c.Peer},
-	} {
-		h, state, err := backup.Read(strings.NewReader(file))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := beginEpoch(t.Context(), f, epoch{record: r, state: state, host: cluster.HostKeys{Now: h.HostKey}, command: "restore"}, io.Discard); err == nil || clusterID(t, c) != was {
-			t.Fatalf("%s has replaced the folder: %v", name, err)
-		}
-	}
-	f.Close()
-	ready(t, c)
-}
-
-func TestRestoredNodeIsNamedAfterItsHost(t *testing.T) {
-	for peer, want := range map[string]string{"": "chat2.example.org:7201", ":7300": "chat2.example.org:7300", "10.0.0.2:1": "10.0.0.2:1"} {
-		r, err := onHost(Config{Dir: "x", Init: true, Peer: peer}, "chat2.example.org", true).merge(folder.Record{}, false)
-		if err != nil || r.Name != "chat2" || r.SSH != ":2222" || peerAddress(r) != want {
-			t.Errorf("with --peer %q: %+v, %v", peer, r, err)
-		}
 	}
 }
 

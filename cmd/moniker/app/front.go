@@ -12,6 +12,9 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/config"
+	"moniker/cmd/moniker/internal/memlimit"
+	"moniker/cmd/moniker/internal/monitor"
 	"moniker/cmd/moniker/metrics"
 	"moniker/fsm"
 	"moniker/fsm/id"
@@ -23,13 +26,13 @@ import (
 
 // newFront returns the SSH server of a node.
 func newFront(p parts, n *cluster.Node, commands *admin.Commands) (*sshfront.Server, error) {
-	balancers, err := parseBalancers(p.record.ProxyFrom)
+	balancers, err := config.ParseBalancers(p.record.ProxyFrom)
 	if err != nil {
 		return nil, err
 	}
 	server, err := sshfront.New(sshfront.Config{
-		HostKeys: p.hostKeys.get, Admin: commands.Run, ClientMemory: clientMemory(), OpenFiles: openFiles(os.DirFS("/")), ProxyFrom: balancers,
-		HostKeysChanged: p.hostKeys.changed,
+		HostKeys: p.hostKeys.Get, Admin: commands.Run, ClientMemory: memlimit.ClientMemory(), OpenFiles: memlimit.OpenFiles(os.DirFS("/")), ProxyFrom: balancers,
+		HostKeysChanged: p.hostKeys.Changes(),
 		Config: session.Config{
 			NodeName: p.record.Name, Cluster: frontCluster{n}, Archive: n.Archive(), Logger: p.log.Named("ssh"), Now: p.clock.Now,
 			Health: func() session.Health { return frontHealth(n.Health()) },
@@ -37,7 +40,7 @@ func newFront(p parts, n *cluster.Node, commands *admin.Commands) (*sshfront.Ser
 		},
 	})
 	if err == nil {
-		p.metrics.Add(func() []metrics.Metric { return frontMetrics(server.Counts()) })
+		p.metrics.Add(func() []metrics.Metric { return monitor.FrontMetrics(server.Counts()) })
 	}
 	return server, err
 }

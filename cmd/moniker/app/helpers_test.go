@@ -3,14 +3,12 @@ package app
 import (
 	"bytes"
 	"context"
-	"errors"
-	"fmt"
 	"regexp"
 	"strings"
 	"sync"
 	"testing"
 
-	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/test/long"
 	"moniker/test/rig"
 )
@@ -23,7 +21,7 @@ func start(t *testing.T, c Config) (out *rig.Output, stop func() error) {
 	out = new(rig.Output)
 	c.Stdout = out
 	done := make(chan error, 1)
-	go func() { done <- serve(ctx, c) }()
+	go func() { done <- serve(ctx, config.Config(c)) }()
 	var once sync.Once
 	var err error
 	stop = func() error {
@@ -47,14 +45,6 @@ func command(t *testing.T, args ...string) (exit int, out, errs string) {
 
 // testSwitchWarning matches what serve says of the variables that choose the tests.
 var testSwitchWarning = regexp.MustCompile(`.*MONIKER_(CI|LONG) is no option.*\n`)
-
-func wantTrouble(t *testing.T, err error, exit int, what string) {
-	t.Helper()
-	var e *cli.Error
-	if !errors.As(err, &e) || e.Exit != exit || e.What != what {
-		t.Errorf("got %v\nwant %d: %s", fmt.Sprintf("%+v", err), exit, what)
-	}
-}
 
 func must(t *testing.T, err error) {
 	t.Helper()

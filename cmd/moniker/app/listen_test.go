@@ -9,7 +9,10 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/hashicorp/go-hclog"
+
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/cmdtest"
 	"moniker/transport"
 )
 
@@ -22,7 +25,7 @@ func (forbidden) Listen(string) (net.Listener, error) {
 
 func TestForbiddenPortHasHint(t *testing.T) {
 	_, err := listen(forbidden{}, "10.0.0.1:22", "--ssh")
-	wantTrouble(t, err, cli.Failed, "cannot listen on 10.0.0.1:22: permission denied.")
+	cmdtest.WantError(t, err, cli.Failed, "cannot listen on 10.0.0.1:22: permission denied.")
 	want := "root"
 	if runtime.GOOS == "linux" {
 		program, err := os.Executable()
@@ -42,7 +45,7 @@ func TestNameOfALoopbackAddressGetsAWarning(t *testing.T) {
 	const warning = "chat1 is 127.0.0.1 here, so other machines cannot connect to chat1:22. To listen on all addresses: --ssh :22 --advertise-ssh chat1:22"
 	for addr, want := range map[string]string{"chat1:22": warning, "localhost:22": "", "127.0.0.1:22": ""} {
 		var log strings.Builder
-		warnOfLoopback(logStyle{}.logger(&log), l, addr, "--ssh")
+		warnOfLoopback(hclog.New(&hclog.LoggerOptions{Output: &log}), l, addr, "--ssh")
 		if (log.Len() == 0) != (want == "") || !strings.Contains(log.String(), want) {
 			t.Errorf("%s: %q", addr, log.String())
 		}

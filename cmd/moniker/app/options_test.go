@@ -14,6 +14,8 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/test/ports"
 )
 
@@ -72,16 +74,6 @@ func TestLastValueOfAnOptionCounts(t *testing.T) {
 	wantIn(t, errs, "--dir is given more than once")
 	if warnings := cli.Overridden(Tree(), strings.Fields("serve --dir a --dir=a --init --init=true --join a --join b")); warnings != nil {
 		t.Errorf("nothing is overridden: %q", warnings)
-	}
-}
-
-func TestWarningDoesNotSpoilABackup(t *testing.T) {
-	file, err := os.Create(filepath.Join(t.TempDir(), "backup"))
-	must(t, err)
-	defer file.Close()
-	warnOfLocalOptions([]string{"--dir=a", "--dir=b", "backup"}, Streams{Out: file, Err: file})
-	if infoOf(file).Size() > 0 {
-		t.Error("the warning is in the file")
 	}
 }
 
@@ -214,7 +206,7 @@ func TestEveryOptionOfServeHasAVariable(t *testing.T) {
 		t.Setenv("MONIKER_"+strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_")), want[f.Name])
 	})
 	want["name"] = "typed"
-	if err := errors.Join(serve.ParseFlags([]string{"--name", "typed", "--ssh", ""}), readEnvironment(serve.Flags())); err != nil {
+	if err := errors.Join(serve.ParseFlags([]string{"--name", "typed", "--ssh", ""}), config.ReadEnvironment(serve.Flags())); err != nil {
 		t.Fatal(err)
 	}
 	for name, value := range want {
@@ -245,7 +237,7 @@ func TestUnknownVariableGetsAWarning(t *testing.T) {
 		"MONIKER_PEER=a:1": "", "MONIKER_SECRET=hush": "", "MONIKER_OPTIONS=": "", "HOME=/": "",
 		"MONIKER_PORT=tcp://10.0.0.1:22": "", "MONIKER_NODES_SERVICE_PORT_SSH=22": "", "MONIKER_PORT_22_TCP_ADDR=10.0.0.1": "",
 	} {
-		got := strings.Join(unknownVariables(serve.Flags(), []string{entry}), "")
+		got := strings.Join(config.UnknownVariables(serve.Flags(), []string{entry}), "")
 		if (got == "") != (says == "") || !strings.Contains(got, says) || strings.Contains(got, "hush") {
 			t.Errorf("%s: got %q, want %q", entry, got, says)
 		}
@@ -272,16 +264,42 @@ func TestPlaceholderIsRefusedBeforeAnythingIsCreated(t *testing.T) {
 	}
 }
 
-func TestNodeKeepsWhatItHasUnderAnOddName(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "$STATE_DIRECTORY")
-	must(t, os.Mkdir(dir, 0o700))
-	for _, path := range []string{dir, filepath.Join(dir, "new")} {
-		f, err := folder.Open(path, folder.Node)
-		must(t, err)
-		f.Close()
+func TestInvalidProxyFromIsRefused(t *testing.T) {
+	for typed, says := range map[string]string{
+		"lb.example.org": "without names and ports", "10.0.0.9:2222": "without names and ports", "10.0.0.0/33": "invalid address",
+		"fe80::1%eth0": "invalid address", "10.0.0.9,off": "invalid address", ",": "has no address", "10.0.0.9/24": "Write 10.0.0.9 or 10.0.0.0/24.",
+	} {
+		wantUsage(t, says, "serve", "--dir", t.TempDir(), "--proxy-from", typed)
 	}
-	r := folder.Record{Advertise: "%H:7201"}
-	if warnings, err := checkPlaceholders(r, r); err != nil || len(warnings) != 1 {
-		t.Errorf("a value of the last start: %q, %v", warnings, err)
+}
+
+func TestEmptyDirDoesNotMeanTheUserDir(t *testing.T) {
+	data := t.TempDir()
+	t.Setenv("XDG_DATA_HOME", data)
+	dir := filepath.Join(data, "moniker", "node")
+	must(t, os.Mkdir(filepath.Dir(dir), 0o700))
+	cmdtest.FakeNode(t, filepath.Dir(dir), "node", nil)
+	const wrong = "--ssh=?" // so that no node starts if the test fails
+	wantUsage(t, "--dir is empty", "serve", "--init", "--dir", "", wrong)
+	for _, empty := range []string{"", `""`, "\r"} {
+		t.Setenv("MONIKER_DIR", empty)
+		wantUsage(t, "MONIKER_DIR is empty", "serve", "--init", wrong)
+		wantUsage(t, "--name is missing", "serve", "--dir", filepath.Join(data, "other"), "--join", "127.0.0.1:1")
+	}
+}
+
+func TestRefusalNamesAllThatIsMissing(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("HOME", "")
+	t.Setenv("XDG_DATA_HOME", "")
+	for line, says := range map[string]string{
+		"serve --init":                       "--dir is missing.\n",
+		"serve --init --advertise-peer a:1":  "--dir is missing; --peer is missing.\n",
+		"serve --join a:1":                   "--dir is missing; --name is missing; --ssh is missing; --peer is missing; --join requires a token.\n",
+		"serve --dir x --join a:1 --peer :1": "--name is missing; --ssh is missing; --join requires a token; other nodes cannot connect to :1.\n",
+		"serve --name a --peers a:1,b:2":     "--dir is missing; --peer is missing; --peers requires a secret",
+		"restore":                            "--dir is missing; --from is missing.\n",
+	} {
+		wantUsage(t, "moniker: "+says, strings.Fields(line)...)
 	}
 }

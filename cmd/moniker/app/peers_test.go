@@ -13,12 +13,13 @@ import (
 	"moniker/cluster"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
 )
-
-const aSecret = "dGhpcyBpcyBvbmx5IGEgdGVzdCwgbm8gc2VjcmV0IQ=="
 
 // equals returns the configurations of nodes with the same --peers, in the order of that list.
 func equals(t *testing.T, n int) []Config {
@@ -27,12 +28,12 @@ func equals(t *testing.T, n int) []Config {
 	for range n {
 		list = append(list, ports.FreeAddr(t))
 	}
-	list = peersOf(folder.Record{Further: folder.Further{Peers: strings.Join(list, ",")}})
+	list = config.PeersOf(folder.Record{Further: folder.Further{Peers: strings.Join(list, ",")}})
 	all := make([]Config, n)
 	for i := range all {
 		name := fmt.Sprint("n", i+1)
 		all[i] = Config{
-			Dir: filepath.Join(t.TempDir(), name), Name: name, SSH: ports.FreeAddr(t), Peer: list[i], Peers: strings.Join(list, ","), SecretText: aSecret,
+			Dir: filepath.Join(t.TempDir(), name), Name: name, SSH: ports.FreeAddr(t), Peer: list[i], Peers: strings.Join(list, ","), SecretText: cmdtest.Secret,
 		}
 	}
 	return all
@@ -87,7 +88,7 @@ func TestWaitingNodeAnswersProbesAndNoUsers(t *testing.T) {
 		t.Error("the port for users is open")
 	}
 
-	all[1].SecretText = aSecret + "x"
+	all[1].SecretText = cmdtest.Secret + "x"
 	_, stopOther := start(t, all[1])
 	awaitReason(t, c, "(it has another --secret, or none)")
 	if err := errors.Join(stop(), stopOther(), folder.CheckEmpty(c.Dir)); err != nil {
@@ -141,7 +142,7 @@ func TestOperatorDecidesWhoReturnsByTheSecret(t *testing.T) {
 		return exit == cli.Done
 	})
 	stops[2]()
-	wantTrouble(t, withExitStatus(failedStart(t, all[2])), cli.Removed, cluster.ErrRemoved.Error()+".")
+	cmdtest.WantError(t, clierror.WithExitStatus(failedStart(t, all[2])), cli.Removed, cluster.ErrRemoved.Error()+".")
 	wipe(t, all[2], func() error { return nil })
 
 	out, _ := start(t, all[2])
@@ -168,7 +169,7 @@ func TestSecretIsReplaced(t *testing.T) {
 	if err := stop(); err != nil {
 		t.Fatal(err)
 	}
-	alone.SecretText, all[1].SecretText = aSecret+"2", aSecret+"2"
+	alone.SecretText, all[1].SecretText = cmdtest.Secret+"2", cmdtest.Secret+"2"
 	log, _ := ready(t, alone)
 	log.Await(t, "no node can join by this node's secret")
 	out, _ := start(t, all[1])
@@ -179,7 +180,7 @@ func TestSecretIsReplaced(t *testing.T) {
 
 	files, _ := filepath.Glob(filepath.Join(alone.Dir, "*"))
 	for _, file := range files {
-		if data, _ := os.ReadFile(file); strings.Contains(string(data), aSecret) {
+		if data, _ := os.ReadFile(file); strings.Contains(string(data), cmdtest.Secret) {
 			t.Errorf("%s has the secret", file)
 		}
 	}
@@ -188,7 +189,7 @@ func TestSecretIsReplaced(t *testing.T) {
 func TestNoClusterIsFoundedWhileMembersCall(t *testing.T) {
 	t.Parallel()
 	lost, n2, _, _ := lostFolder(t)
-	lost.Init, lost.Peers, lost.SecretText, lost.InitWait = false, lost.Peer, aSecret, time.Minute
+	lost.Init, lost.Peers, lost.SecretText, lost.InitWait = false, lost.Peer, cmdtest.Secret, time.Minute
 	start(t, lost)
 	awaitReason(t, lost, `no cluster is founded while "cluster `+clusterID(t, n2))
 }
@@ -260,7 +261,7 @@ func TestOthersJoinARecoveredNodeByTheSecret(t *testing.T) {
 	_, stop := start(t, all[0])
 	awaitReason(t, all[0], "n2 knows no leader")
 	stop()
-	all[0].SecretText, all[1].SecretText = aSecret+"2", aSecret+"2" // the first start registers it
+	all[0].SecretText, all[1].SecretText = cmdtest.Secret+"2", cmdtest.Secret+"2" // the first start registers it
 	out, _ := start(t, all[0])
 	stops[1]()
 	if exit, _, errs := command(t, "recover", "--dir", all[1].Dir, "--yes"); exit != cli.Done {
@@ -273,41 +274,22 @@ func TestOthersJoinARecoveredNodeByTheSecret(t *testing.T) {
 	}
 }
 
-func TestCommandLineWithPeersIsComplete(t *testing.T) {
-	was := folder.Record{Name: "n1", Node: "x", Cluster: "c", SSH: "a:22", Peer: "a:1", Metrics: "a:3"}
-	c := Config{Dir: "x", Peers: "a:1,b:1", Secret: "@/secret"}
-	r, err := c.merge(was, true)
-	if line := commandLine("x", r); err != nil || line != "moniker serve --dir x --name n1 --ssh :2222 --peer :1 --peers a:1,b:1 --secret @/secret" {
-		t.Errorf("%s: %v", line, err)
-	}
-	if lacks := strings.Join(c.forgotten(was, r), " "); lacks != "--ssh a:22 --peer a:1 --metrics a:3" {
-		t.Errorf("it warns of %s", lacks)
-	}
-	if again, err := (Config{Dir: "x"}).merge(r, true); again != r || err != nil {
-		t.Errorf("--dir alone: %+v, %v", again, err)
-	}
-	host, _ := os.Hostname()
-	if r, err := c.merge(folder.Record{}, false); err != nil || r.Name == "" || !strings.HasPrefix(host+".", r.Name+".") {
-		t.Errorf("the name on %s is %q: %v", host, r.Name, err)
-	}
-}
-
 func TestWrongSharedOptionsAreNamed(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for name, text := range map[string]string{"good": aSecret, "short": "hunter2\n", "raw": "\xc3(\xa0\xa1" + aSecret, "command": "$(head -c 32 /dev/urandom | base64 -w 0 -)"} {
+	for name, text := range map[string]string{"good": cmdtest.Secret, "short": "hunter2\n", "raw": "\xc3(\xa0\xa1" + cmdtest.Secret, "command": "$(head -c 32 /dev/urandom | base64 -w 0 -)"} {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for line, says := range map[string]string{
-		"--peers a:1,b:1":                                     "--peers requires a secret",
-		"--peers a:1,b:1 --secret " + aSecret:                 "--secret requires a file: --secret @FILE.\n",
+		"--peers a:1,b:1": "--peers requires a secret",
+		"--peers a:1,b:1 --secret " + cmdtest.Secret:          "--secret requires a file: --secret @FILE.\n",
 		"--peers a:1,b:1 --secret @short":                     "too short: it needs 32 characters.\n  To make one, once for all nodes: head -c 32 /dev/urandom | base64\n",
 		"--peers a:1,b:1 --secret @raw":                       "A secret is text.",
 		"--peers a:1,b:1 --secret @command":                   "that no shell has replaced",
 		"--peers a:1,b:1 --secret @good --init":               "--peers excludes --init and --join.",
 		"--peers a:1 --peers A:1 --secret @good":              "--peers has a:1 twice.",
-		"--peers a:1,b:1 --secret @" + aSecret:                "the secret begins with @",
+		"--peers a:1,b:1 --secret @" + cmdtest.Secret:         "the secret begins with @",
 		"--peers a,b --secret @good":                          "invalid address for --peers: a.",
 		"--peers :1,b:1 --secret @good":                       "other nodes cannot connect to :1.",
 		"--peers a:1,b:2 --secret @good":                      "--peer is missing.",
@@ -318,25 +300,5 @@ func TestWrongSharedOptionsAreNamed(t *testing.T) {
 	for _, path := range []string{"good", "/home/Admin/moniker/the-cluster-secret", "/run/secrets/moniker/cluster/secret"} {
 		t.Setenv("MONIKER_SECRET", path)
 		wantUsage(t, "MONIKER_SECRET=@FILE", "serve", "--dir", "n1", "--peers", "a:1")
-	}
-	if secret, err := parseSecret("/"+aSecret[1:], "a file"); err != nil || secret.flaw != nil {
-		t.Errorf("base64 that begins with a slash: %v, %v", err, secret.flaw)
-	}
-}
-
-func TestSecretIsTheSameHoweverItWasSaved(t *testing.T) {
-	want, err := Config{SecretText: aSecret}.secret(folder.Record{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	wide := "\xff\xfe" + strings.Join(strings.Split(aSecret+"\r\n", ""), "\x00") + "\x00"
-	for _, text := range []string{aSecret + "\n", "\ufeff" + aSecret + " \r\n\r\n", aSecret[:20] + "\n" + aSecret[20:], `"` + aSecret + `"`, wide} {
-		path := filepath.Join(t.TempDir(), "secret")
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if got, err := (Config{}).secret(folder.Record{Further: folder.Further{Secret: "@" + path}}); got != want || err != nil {
-			t.Errorf("%q is another secret: %v", text, err)
-		}
 	}
 }

@@ -1,17 +1,19 @@
 package app
 
 import (
-	"encoding/json"
-	"errors"
+	"context"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
-	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/test/long"
 	"moniker/test/ports"
 	"moniker/test/rig"
 	"moniker/transport"
@@ -42,27 +44,6 @@ func lastLineOf(text string) string {
 	return text[strings.LastIndexByte(text, '\n')+1:]
 }
 
-// wantJSON checks that each line of text is a line of the log in JSON, and that it has the messages.
-func wantJSON(t *testing.T, text string, messages ...string) {
-	t.Helper()
-	var all string
-	for l := range strings.Lines(text) {
-		var line struct {
-			Level   string `json:"@level"`
-			Message string `json:"@message"`
-		}
-		if err := json.Unmarshal([]byte(l), &line); err != nil {
-			t.Errorf("%q: %v", l, err)
-		}
-		all += line.Level + " " + line.Message + "\n"
-	}
-	for _, m := range messages {
-		if !strings.Contains(all, m) {
-			t.Errorf("no %q in\n%s", m, all)
-		}
-	}
-}
-
 func TestReasonOfFailedStartIsLastLineOfLog(t *testing.T) {
 	t.Parallel()
 	for want, spoil := range map[string]func(*testing.T, *Config){
@@ -91,13 +72,6 @@ func TestReasonOfFailedStartIsLastLineOfLog(t *testing.T) {
 	}
 }
 
-func TestCommandsOfAHintStayApartInTheLog(t *testing.T) {
-	line := string(logStyle{json: true}.exitLine(cli.Failf("On another\nnode:\n  moniker a\n  moniker b\nThen wait.", "damaged.")))
-	if !strings.Contains(line, `"On another node: moniker a; moniker b; Then wait."`) {
-		t.Errorf("logged %s", line)
-	}
-}
-
 func TestLogSaysWhichHostKeyIsShown(t *testing.T) {
 	t.Parallel()
 	c := founder(t, "n1")
@@ -119,8 +93,8 @@ func TestServeWritesOnlyJSONIfAsked(t *testing.T) {
 	out, stop := start(t, c)
 	out.Await(t, " is ready: ")
 	stop()
-	wantJSON(t, out.String(), "info n1 is starting: moniker serve", "info n1 is ready: ssh -p")
-	wantJSON(t, log.String(), "info stopped")
+	cmdtest.WantJSONLog(t, out.String(), "info n1 is starting: moniker serve", "info n1 is ready: ssh -p")
+	cmdtest.WantJSONLog(t, log.String(), "info stopped")
 
 	empty := filepath.Join(t.TempDir(), "n2")
 	for _, run := range []struct{ args, messages []string }{
@@ -134,17 +108,16 @@ func TestServeWritesOnlyJSONIfAsked(t *testing.T) {
 		if exit == 0 {
 			t.Errorf("%q did not fail", run.args)
 		}
-		wantJSON(t, out+errs, run.messages...)
+		cmdtest.WantJSONLog(t, out+errs, run.messages...)
 	}
-	wantJSON(t, readLog(t, c.Dir), "n1 is ready", "is in use by another program")
-	wantJSON(t, string(logStyle{json: true}.lostLines(3)), "warn 3 lines lost here")
+	cmdtest.WantJSONLog(t, readLog(t, c.Dir), "n1 is ready", "is in use by another program")
 }
 
 func TestLogFormatOfEnvironmentAppliesToEarlyErrors(t *testing.T) {
 	t.Setenv("MONIKER_LOG_FORMAT", "json")
 	for _, args := range [][]string{{"serve"}, {"serve", "--shh"}} {
 		_, out, errs := command(t, args...)
-		wantJSON(t, out+errs, "error exiting: ")
+		cmdtest.WantJSONLog(t, out+errs, "error exiting: ")
 	}
 }
 
@@ -163,24 +136,74 @@ func TestLogLevelIsRememberedAndLeavesMessages(t *testing.T) {
 		}
 	}
 	c.LogLevel = "off"
-	wantTrouble(t, c.Validate(), 2, "invalid log level: off.")
+	cmdtest.WantError(t, c.Validate(), 2, "invalid log level: off.")
 }
 
-func TestClientsCannotForgeLinesOrFields(t *testing.T) {
-	const lines, fields = "a\n2030-01-01T00:00:00.000Z [ERROR] n1: \x1b[2J", `b\" from=192.0.2.9:1 x="`
-	write := func(style logStyle) string {
-		var out strings.Builder
-		from := &net.TCPAddr{IP: net.IPv6loopback, Port: 22}
-		style.logger(&out).Named("ssh").Info("said "+lines, "from", from, "why", errors.New(lines), "name", fields, "n", 7)
-		return out.String()
+// stuck is an output that blocks until it is closed.
+type stuck chan struct{}
+
+func (s stuck) Write(p []byte) (int, error) {
+	<-s
+	return len(p), nil
+}
+
+// serving runs "moniker serve" as a new cluster of one node until the test ends. ended
+// gets its exit status.
+func serving(t *testing.T, s Streams) (dir string, stop func(), ended <-chan int) {
+	t.Helper()
+	dir = filepath.Join(t.TempDir(), "n1")
+	ctx, stop := context.WithCancel(t.Context())
+	exit, done := make(chan int, 1), make(chan struct{})
+	args := []string{"serve", "--dir", dir, "--name", "n1", "--ssh", ports.FreeAddr(t), "--peer", ports.FreeAddr(t), "--init", "--init-wait=0"}
+	go func() {
+		defer close(done)
+		exit <- Main(ctx, args, s)
+	}()
+	t.Cleanup(func() {
+		stop()
+		<-done
+	})
+	return dir, stop, exit
+}
+
+func TestNodeRunsWhileOutputIsBlocked(t *testing.T) {
+	long.Only(t, "it waits for real time-outs")
+	t.Parallel()
+	nobody := make(stuck)
+	dir, stop, ended := serving(t, Streams{In: strings.NewReader(""), Out: nobody, Err: nobody})
+	t.Cleanup(func() { close(nobody) })
+	rig.Eventually(t, time.Minute, "the node elects itself", func() bool {
+		exit, _, _ := command(t, "admin", "--dir", dir, "setting", "set", "guests", "0")
+		return exit == 0
+	})
+	stop()
+	select {
+	case exit := <-ended:
+		if exit != 0 {
+			t.Errorf("exit status %d", exit)
+		}
+	case <-time.After(time.Minute):
+		t.Error("it does not stop")
 	}
-	want := ` [INFO]  n1.ssh: said ` + strings.Trim(strconv.Quote(lines), `"`) + `: from=[::1]:22 why=` + strconv.Quote(lines) + " name=" + strconv.Quote(fields) + " n=7\n"
-	if got := write(logStyle{name: "n1"}); !strings.HasSuffix(got, want) {
-		t.Errorf("got  %s\nwant %s", got, want)
+}
+
+func TestHangupReopensLog(t *testing.T) {
+	long.SkipIfShort(t, "it waits for a real node")
+	out := new(rig.Output)
+	dir, _, _ := serving(t, Streams{In: strings.NewReader(""), Out: out, Err: io.Discard})
+	out.Await(t, "n1 is ready")
+	path := filepath.Join(dir, folder.LogFile)
+	if err := os.Rename(path, path+".1"); err != nil {
+		t.Fatal(err)
 	}
-	var line map[string]any
-	got := write(logStyle{name: "n1", json: true})
-	if err := json.Unmarshal([]byte(got), &line); err != nil || line["from"] != "[::1]:22" || line["why"] != lines || line["name"] != fields || line["n"] != 7.0 || line["@module"] != "n1.ssh" {
-		t.Errorf("%v in %s", err, got)
+	if err := syscall.Kill(os.Getpid(), syscall.SIGHUP); err != nil {
+		t.Fatal(err)
+	}
+	rig.Eventually(t, time.Minute, "there is a new log", func() bool {
+		data, _ := os.ReadFile(path)
+		return strings.Contains(string(data), "reopened the log file")
+	})
+	if exit, _, errs := command(t, "admin", "--dir", dir, "status"); exit != 0 {
+		t.Errorf("the node does not go on: exit status %d, %s", exit, errs)
 	}
 }

@@ -13,38 +13,36 @@ import (
 	"moniker/cmd/moniker/bridge"
 	"moniker/cmd/moniker/chat"
 	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/adminclient"
+	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/config"
+	"moniker/cmd/moniker/internal/nodelog"
+	"moniker/cmd/moniker/internal/recovery"
+	"moniker/cmd/moniker/internal/stdio"
 	"moniker/sshfront/amount"
 )
-
-const defaultDir = "./moniker-demo"
-
-// Streams are the standard streams of the process.
-type Streams struct {
-	In       io.Reader
-	Out, Err io.Writer
-}
 
 // Main runs a command line and returns its exit status.
 func Main(ctx context.Context, args []string, s Streams) int {
 	exit := cli.Done
-	out := &checked{Writer: s.Out}
+	out := &stdio.CheckedWriter{Writer: s.Out}
 	root := tree(s, out, &exit)
 	serves := len(args) > 0 && args[0] == "serve"
 	for _, warning := range cli.Overridden(root, args) {
 		if serves {
-			s.Err.Write(styleOfArgs(args[1:]).warning(warning))
+			s.Err.Write(styleOfArgs(args[1:]).Warning(warning))
 		} else {
 			cli.Warn(s.Err, warning)
 		}
 	}
 	if err := cli.Execute(ctx, root, args); err != nil {
 		if serves {
-			return styleOfArgs(args[1:]).printError(s.Err, withServiceHint(err))
+			return styleOfArgs(args[1:]).PrintError(s.Err, config.WithServiceHint(err))
 		}
 		return cli.Print(s.Err, err)
 	}
-	if out.err != nil {
-		return cli.Print(s.Err, cli.Failf("", "cannot write to standard output: %s.", cli.Reason(out.err)))
+	if out.Err != nil {
+		return cli.Print(s.Err, cli.Failf("", "cannot write to standard output: %s.", cli.Reason(out.Err)))
 	}
 	return exit
 }
@@ -57,7 +55,7 @@ func Tree() *cobra.Command { return tree(Streams{}, io.Discard, new(int)) }
 func tree(s Streams, out io.Writer, exit *int) *cobra.Command {
 	root := cli.Group("moniker", "a chat server over SSH in which every name has exactly one owner",
 		chat.Command(s.In, s.Out, exit), bridge.IRC(s.In, s.Out, s.Err), bridge.Webhook(s.In, s.Out, s.Err),
-		demoCommand(s), serveCommand(s, exit), adminCommand(s, exit), restoreCommand(s), recoverCommand(s), versionCommand(out))
+		demoCommand(s), serveCommand(s, exit), adminclient.Command(s, exit), recovery.RestoreCommand(s), recovery.RecoverCommand(s), versionCommand(out))
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.Version = versionLine()
 	root.SetVersionTemplate("{{.Version}}\n")
@@ -69,49 +67,35 @@ func tree(s Streams, out io.Writer, exit *int) *cobra.Command {
 	return root
 }
 
-// checked keeps the error of a write, because cobra ignores it.
-type checked struct {
-	io.Writer
-	err error
-}
-
-func (c *checked) Write(p []byte) (int, error) {
-	n, err := c.Writer.Write(p)
-	if err != nil {
-		c.err = err
-	}
-	return n, err
-}
-
 func serveCommand(s Streams, exit *int) *cobra.Command {
-	var c Config
+	var c config.Config
 	var token string
 	var fd, switches int
 	cmd := cli.Command("serve", "run a node", func(cmd *cobra.Command, _ []string) error {
 		var wrong error
 		var unknown []string
 		if fd == 0 { // all nodes of a demo inherit its environment, and only one could use a port
-			wrong = readEnvironment(cmd.Flags())
-			unknown = unknownVariables(cmd.Flags(), os.Environ())
+			wrong = config.ReadEnvironment(cmd.Flags())
+			unknown = config.UnknownVariables(cmd.Flags(), os.Environ())
 		}
 		signal.Ignore(syscall.SIGPIPE) // the node keeps running when the reader of its output ends
 		hangup := make(chan os.Signal, 1)
 		signal.Notify(hangup, syscall.SIGHUP)
 		defer signal.Stop(hangup)
-		c.Dir = c.dirToServe()
+		c.Dir = c.DirToServe()
 		style := styleOfConfig(c)
-		out, errs := newOutput(s.Out, style), newOutput(s.Err, style)
+		out, errs := nodelog.NewOutput(s.Out, style), nodelog.NewOutput(s.Err, style)
 		c.Hangup = hangup
 		c.Stdout = out
 		c.Stderr = errs
-		for _, warning := range append(emptyOptions(cmd.Flags()), unknown...) {
-			errs.Write(style.warning(warning))
+		for _, warning := range append(config.EmptyOptions(cmd.Flags()), unknown...) {
+			errs.Write(style.Warning(warning))
 		}
 		var last bytes.Buffer
 		if wrong == nil {
 			wrong = serveFlags(cmd.Context(), c, s, token, fd, switches)
 		}
-		*exit = style.printError(&last, withServiceHint(wrong))
+		*exit = style.PrintError(&last, config.WithServiceHint(wrong))
 		out.Close(nil)
 		errs.Close(last.Bytes())
 		return nil
@@ -132,11 +116,11 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 		"  moniker serve --dir data --peers chat1:7201,chat2:7201,chat3:7201 --secret @secret"
 	flags := cmd.Flags()
 	cli.PathVar(flags, &c.Dir, "dir", "folder for the data of the node; by default moniker/node in your place for data, with --init or if a node is there")
-	c.defineOptions(flags)
+	c.DefineOptions(flags)
 	flags.BoolVar(&c.Init, "init", false, "make a new cluster if the folder is empty, unless a cluster dials --peer already; with --peers, only to confirm a list of one")
 	c.InitWait = defaultInitWait
 	flags.Var((*amount.SpanFlag)(&c.InitWait), "init-wait", "how long a node listens for such a cluster before it makes one; 0: not at all")
-	flags.Var((*listValue)(&c.Join), "join", "join the cluster of the node whose --peer is HOST:PORT, or of the first of several that answers; a member looks there for nodes that have moved")
+	flags.Var((*config.ListValue)(&c.Join), "join", "join the cluster of the node whose --peer is HOST:PORT, or of the first of several that answers; a member looks there for nodes that have moved")
 	flags.StringVar(&token, "token", "", "@FILE with the join token; MONIKER_TOKEN may have the token itself")
 	flags.IntVar(&fd, "until-eof-of-fd", 0, "stop when this file descriptor reaches its end")
 	flags.MarkHidden("until-eof-of-fd")
@@ -147,15 +131,15 @@ func serveCommand(s Streams, exit *int) *cobra.Command {
 }
 
 // serveFlags runs a node with c and the other flags and the environment.
-func serveFlags(ctx context.Context, c Config, s Streams, token string, fd, switches int) (err error) {
-	if c.Dir == "" && hasDirVariable() {
-		return usageError("MONIKER_DIR is empty.", "Set it to the node's folder, or add --dir DIR.")
+func serveFlags(ctx context.Context, c config.Config, s Streams, token string, fd, switches int) (err error) {
+	if c.Dir == "" && config.HasDirVariable() {
+		return clierror.Usage("MONIKER_DIR is empty.", "Set it to the node's folder, or add --dir DIR.")
 	}
-	if c.Token, err = Token(token, variable("MONIKER_TOKEN"), func(path string) ([]byte, error) { return s.readTokenFile(ctx, path) }); err != nil {
+	if c.Token, err = config.Token(token, config.Getenv("MONIKER_TOKEN"), func(path string) ([]byte, error) { return config.ReadTokenFile(ctx, s, path) }); err != nil {
 		return err
 	}
 	if fd == 0 {
-		c.readSecretVariable()
+		c.ReadSecretVariable()
 	} else {
 		c.Stderr = nil // a demo started this node, and reads the log in the folder
 		var stop func()
@@ -167,7 +151,7 @@ func serveFlags(ctx context.Context, c Config, s Streams, token string, fd, swit
 		c.Network, stop = cuttableNetwork(switches)
 		defer stop()
 	}
-	return Serve(ctx, c)
+	return Serve(ctx, Config(c))
 }
 
 // untilEOF returns a context that also ends when the process at the other end of a pipe

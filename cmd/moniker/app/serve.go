@@ -12,14 +12,21 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"moniker/cluster"
-	"moniker/cluster/store"
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/cmd/moniker/internal/lineage"
+	"moniker/cmd/moniker/internal/memlimit"
+	"moniker/cmd/moniker/internal/monitor"
+	"moniker/cmd/moniker/internal/nodebackup"
+	"moniker/cmd/moniker/internal/nodekeys"
+	"moniker/cmd/moniker/internal/nodelog"
 	"moniker/cmd/moniker/metrics"
 	"moniker/cmd/moniker/page"
 	"moniker/cmd/moniker/socket"
+	"moniker/fsm"
 	"moniker/sshfront"
 	"moniker/transport"
 )
@@ -35,46 +42,25 @@ type parts struct {
 	secret  transport.JoinToken // that the nodes share; may be zero
 	metrics *metrics.Exporter
 	scrape  net.Listener // for --metrics; nil: there is none
-	out     *reporter
+	out     *nodelog.Reporter
 	log     hclog.Logger // out.log
 	hints   []string     // addresses at which other members may be
 
-	hostKeys *hostKeys
+	hostKeys *nodekeys.HostKeys
 }
 
 // Serve runs a node until ctx ends or the node must stop. It locks the folder and opens
 // every port first, so that conflicts are reported at once. All goroutines have ended when
 // it returns, unless one of them hangs: see awaitEnd.
-func Serve(ctx context.Context, c Config) error { return withExitStatus(serve(ctx, c)) }
-
-// withExitStatus turns every other error into a cli.Error with exit status Failed.
-func withExitStatus(err error) error {
-	var known *cli.Error
-	if err == nil || errors.As(err, &known) {
-		return err
-	}
-	var twin cluster.TwinError
-	if errors.As(err, &twin) {
-		return cli.Failf("A folder is one node and runs once. For another node, use an empty folder and a new token: moniker admin token create", "%s.", twin.Error())
-	}
-	var unusable *store.Error
-	if errors.As(err, &unusable) {
-		return cli.Failf(unusable.Do, "%s.", unusable.What)
-	}
-	if errors.Is(err, cluster.ErrRemoved) {
-		return &cli.Error{
-			Exit: cli.Removed, What: cluster.ErrRemoved.Error() + ".",
-			Do: "To let this machine join again, use an empty folder and a new token: moniker admin token create",
-		}
-	}
-	return cli.Failf("", "%s.", strings.TrimRight(err.Error(), "."))
+func Serve(ctx context.Context, c Config) error {
+	return clierror.WithExitStatus(serve(ctx, config.Config(c)))
 }
 
-func serve(ctx context.Context, c Config) (err error) {
+func serve(ctx context.Context, c config.Config) (err error) {
 	if err := c.Validate(); err != nil {
 		return err
 	}
-	if err := folder.CheckUser(c.Dir, c.asCommand(), ""); err != nil {
+	if err := folder.CheckUser(c.Dir, c.AsCommand(), ""); err != nil {
 		return err
 	}
 	if err := folder.FinishReplacing(c.Dir); err != nil {
@@ -84,11 +70,11 @@ func serve(ctx context.Context, c Config) (err error) {
 	if err != nil {
 		return err
 	}
-	r, err := c.merge(was, known)
+	r, err := c.Merge(was, known)
 	if err != nil {
 		return err
 	}
-	warnings, err := checkPlaceholders(was, r)
+	warnings, err := config.CheckPlaceholders(was, r)
 	if err != nil {
 		return err
 	}
@@ -97,23 +83,23 @@ func serve(ctx context.Context, c Config) (err error) {
 		return err
 	}
 	defer f.Close()
-	out, err := openReporter(c, f, r)
+	out, err := nodelog.Open(c, f, r)
 	if err != nil {
 		return err
 	}
-	defer func() { out.close(err) }()
+	defer func() { out.Close(err) }()
 	for _, warning := range warnings {
-		out.log.Warn(warning)
+		out.Log.Warn(warning)
 	}
-	if lacks := c.forgotten(was, r); len(lacks) > 0 {
-		out.log.Warn("options of the last start do not count, because a command line with --peers is complete: " + strings.Join(lacks, " "))
+	if lacks := c.DroppedOptions(was, r); len(lacks) > 0 {
+		out.Log.Warn("options of the last start do not count, because a command line with --peers is complete: " + strings.Join(lacks, " "))
 	}
 	return withPeersAdvice(serveFolder(ctx, c, f, was, r, out), r)
 }
 
 // serveFolder runs the node of an open folder. was is the record of its last start, and r that of this one.
-func serveFolder(ctx context.Context, c Config, f *folder.Folder, was, r folder.Record, out *reporter) error {
-	secret, err := c.secretForStart(r, out.log)
+func serveFolder(ctx context.Context, c config.Config, f *folder.Folder, was, r folder.Record, out *nodelog.Reporter) error {
+	secret, err := c.SecretForStart(r, out.Log)
 	if err != nil {
 		return err
 	}
@@ -122,35 +108,35 @@ func serveFolder(ctx context.Context, c Config, f *folder.Folder, was, r folder.
 		return err
 	}
 	defer ssh.Close()
-	warnOfLoopback(out.log, ssh, r.SSH, "--ssh")
+	warnOfLoopback(out.Log, ssh, r.SSH, "--ssh")
 	if r.Peers != "" { // the node may wait for long, and clients and load balancers should pass it over
 		ssh.Close()
 		ssh = nil
 	}
-	peerNetwork, clock := c.networkAndClock()
+	peerNetwork, clock := networkAndClock(c)
 	peer, err := listen(peerNetwork, r.Peer, "--peer")
 	if err != nil {
 		return err
 	}
-	warnOfLoopback(out.log, peer, r.Peer, "--peer")
+	warnOfLoopback(out.Log, peer, r.Peer, "--peer")
 	network := &boundNetwork{Network: peerNetwork, l: peer}
 	defer network.Close()
 	p := parts{
-		folder: f, network: network, clock: clock, ssh: ssh, secret: secret.token, metrics: metrics.New(), hostKeys: newHostKeys(),
-		out: out, log: out.log,
+		folder: f, network: network, clock: clock, ssh: ssh, secret: secret.Token, metrics: metrics.New(), hostKeys: nodekeys.NewHostKeys(),
+		out: out, log: out.Log,
 	}
 	scrape, err := listenForMetrics(r)
 	if err != nil {
 		return err
 	}
 	defer closeIfOpen(scrape)
-	warnOfLoopback(out.log, scrape, r.Metrics, "--metrics")
+	warnOfLoopback(out.Log, scrape, r.Metrics, "--metrics")
 	waiting := &standby{name: r.Name, out: out}
 	enrol := func() (err error) {
 		p.record, p.keys, err = enrolment{config: c, folder: f, was: was, network: network, secret: secret, standby: waiting}.enrol(ctx, r)
 		return err
 	}
-	if isNew(r) && (c.isComplete() || (c.Init && c.InitWait > 0)) {
+	if config.IsNew(r) && (c.HasPeers() || (c.Init && c.InitWait > 0)) {
 		if err = waiting.during(ctx, f, scrape, enrol); err == nil {
 			scrape, err = listenForMetrics(r)
 			defer closeIfOpen(scrape)
@@ -168,12 +154,12 @@ func serveFolder(ctx context.Context, c Config, f *folder.Folder, was, r folder.
 	if p.record.Founder && r.Cluster != p.record.Cluster {
 		p.log.Info("made a new cluster", "cluster", p.record.Cluster)
 	}
-	p.hints = c.othersToJoin(p.record)
+	p.hints = c.OthersToJoin(p.record)
 	join, err := checkJoin(ctx, p.hints, p)
 	if err != nil {
 		return err
 	}
-	out.say("%s is starting: %s", p.record.Name, commandLine(c.Dir, p.record))
+	out.Announce("%s is starting: %s", p.record.Name, config.CommandLine(c.Dir, p.record))
 	return markRemoved(f, run(ctx, p, join))
 }
 
@@ -186,7 +172,7 @@ func markRemoved(f *folder.Folder, err error) error {
 	return err
 }
 
-func (c Config) networkAndClock() (transport.Network, cluster.Clock) {
+func networkAndClock(c config.Config) (transport.Network, cluster.Clock) {
 	network, clock := c.Network, c.Clock
 	if network == nil {
 		network = transport.TCP{}
@@ -207,23 +193,24 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 	}
 	sshCtx, stopSSH := context.WithCancel(ctx)
 	defer stopSSH()
-	backups := newBackups(p, node)
+	backups := nodebackup.New(node, nodebackup.Config{Folder: p.folder, Record: p.record, Release: buildVersion(), Now: p.clock.Now, Logger: p.log.Named("backup")})
+	p.metrics.Add(func() []metrics.Metric { return monitor.BackupMetrics(backups.Counts()) })
 	commands := admin.New(node, node, admin.Config{
 		Archive: node.Archive(), Stored: node.Archive().Stored(),
 		Self: p.record.Name, Feed: node.Feed(), Stopping: sshCtx.Done(), Ready: node.Ready(),
 		Age:    func() time.Duration { return node.Health().Away },
-		Backup: backups.writeState, BackupAll: backups.write, BackupEnded: backups.ended,
+		Backup: backups.WriteState, BackupAll: backups.WriteAll, BackupEnded: backups.RecordResult,
 		Logger: p.log.Named("admin"), FetchHostKeys: node.FetchHostKeys, Secret: p.secret.Fingerprint(),
-		Repairer: node.Archive(), Spool: spoolIn(p.folder, func() error { return checkRoom(diskFree, node.Space().LeftByBackups(), p.folder.Dir()) }),
+		Repairer: node.Archive(), Spool: backups.Spool,
 		Ancestors: func() []string { return lineage.Load(p.folder) },
 	})
 	front, err := newFront(p, node, commands)
 	if err != nil {
 		return closeNode(node, err)
 	}
-	p.metrics.Handle("/", page.Handler(lookAtCluster(node, p.clock.Boot)))
-	p.metrics.Handle("/healthz", alive(node))
-	p.metrics.Handle("/readyz", readiness(node, sshCtx.Done()))
+	p.metrics.Handle("/", page.Handler(monitor.StatusPage(node, p.clock.Boot)))
+	p.metrics.Handle("/healthz", monitor.Liveness(node))
+	p.metrics.Handle("/readyz", monitor.Readiness(node, sshCtx.Done()))
 	local, err := socket.Listen(p.folder)
 	if err != nil {
 		return closeNode(node, err)
@@ -257,11 +244,11 @@ func run(ctx context.Context, p parts, join *joinCheck) error {
 			stopSSH()
 		}
 	})
-	all.Go(func() { backups.schedule(sshCtx) })
-	all.Go(func() { trimWhenCalm(sshCtx, node) })
+	all.Go(func() { backups.RunSchedule(sshCtx) })
+	all.Go(func() { memlimit.TrimWhenIdle(sshCtx, func() int64 { return node.Counts().Messages }) })
 	all.Go(func() { rememberAncestors(sshCtx, node, p) })
 	all.Go(func() { recordLevel(operatorCtx, node, p) })
-	all.Go(func() { systemd().follow(node, sshCtx.Done(), operatorCtx.Done()) })
+	all.Go(func() { monitor.NotifySystemd(node, sshCtx.Done(), operatorCtx.Done()) })
 	if p.scrape != nil {
 		all.Go(func() {
 			if err := p.metrics.Serve(operatorCtx, p.scrape); err != nil {
@@ -334,4 +321,21 @@ func closeNode(node *cluster.Node, why error) error {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	return errors.Join(why, node.Run(ended))
+}
+
+// sayReady reports how to log in. A single server adds the first steps for its owner.
+func sayReady(p parts, node *cluster.Node) {
+	host, port, _ := net.SplitHostPort(config.SSHAddress(p.record))
+	p.out.Announce("%s is ready: ssh -p %s %s", p.record.Name, port, host)
+	if !node.IsOnlyMember() || p.record.Peers != "" {
+		return
+	}
+	if login := config.RemoteLogin(p.record, config.HostName()); login != "" {
+		p.out.Announce("From other machines: %s", login)
+	}
+	operators := 0
+	node.View(func(s *fsm.State) { operators = s.Members().OperatorsLen() })
+	if operators == 0 {
+		p.out.Announce("To become an operator, with your public key: moniker admin --dir %s operator add ~/.ssh/id_ed25519.pub", cli.QuoteArg(p.folder.Dir()))
+	}
 }

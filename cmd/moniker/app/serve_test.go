@@ -1,9 +1,7 @@
 package app
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -13,11 +11,13 @@ import (
 	"strings"
 	"testing"
 
-	"moniker/cluster/store"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/cmd/moniker/internal/config"
 	"moniker/fsm"
 	"moniker/test/ports"
+	"moniker/test/rig"
 	"moniker/transport"
 )
 
@@ -139,11 +139,11 @@ func TestBusyAddressOrFolderIsReported(t *testing.T) {
 	defer l.Close()
 	busy := l.Addr().String()
 	c := Config{Dir: dir, Name: "n1", SSH: busy, Peer: ports.FreeAddr(t), Init: true}
-	wantTrouble(t, serve(t.Context(), c), 1, busy+" is in use by another program.")
+	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), 1, busy+" is in use by another program.")
 	c.SSH, c.Peer = c.Peer, busy
-	wantTrouble(t, serve(t.Context(), c), 1, busy+" is in use by another program.")
+	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), 1, busy+" is in use by another program.")
 	c.SSH, c.Peer, c.Metrics = ports.FreeAddr(t), ports.FreeAddr(t), busy
-	wantTrouble(t, serve(t.Context(), c), 1, busy+" is in use by another program.")
+	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), 1, busy+" is in use by another program.")
 	c.Metrics = ""
 	if _, ok, _ := folder.ReadRecord(dir); ok {
 		t.Error("a node that never ran is remembered")
@@ -154,49 +154,7 @@ func TestBusyAddressOrFolderIsReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	wantTrouble(t, serve(t.Context(), c), 1, fmt.Sprintf("%s is in use by a running node (pid %d).", dir, os.Getpid()))
-}
-
-func TestConfigIsMergedWithRecord(t *testing.T) {
-	was := folder.Record{Name: "n2", SSH: "127.0.0.1:1", Peer: "127.0.0.1:2", Cluster: "c", Node: "k", Initialised: true}
-	moved := was
-	moved.SSH = "127.0.0.1:9"
-	behindNAT := was
-	behindNAT.AdvertiseSSH = "chat.example:22"
-	structured := was
-	structured.LogFormat = "json"
-	counted := was
-	counted.Metrics = "127.0.0.1:8"
-	for _, c := range []struct {
-		config Config
-		was    folder.Record
-		known  bool
-		want   folder.Record
-		err    string
-	}{
-		{Config{Dir: "x"}, was, true, was, ""},
-		{Config{Dir: "x", SSH: "127.0.0.1:9"}, was, true, moved, ""},
-		{Config{Dir: "x", Metrics: "127.0.0.1:8"}, was, true, counted, ""},
-		{Config{Dir: "x"}, counted, true, counted, ""},
-		{Config{Dir: "x", Metrics: "off"}, counted, true, was, ""},
-		{Config{Dir: "x", LogFormat: "json"}, was, true, structured, ""},
-		{Config{Dir: "x"}, structured, true, structured, ""},
-		{Config{Dir: "x", LogFormat: "text"}, structured, true, was, ""},
-		{Config{Dir: "x", AdvertiseSSH: "chat.example:22"}, was, true, behindNAT, ""},
-		{Config{Dir: "x"}, behindNAT, true, behindNAT, ""},
-		{Config{Dir: "x", AdvertiseSSH: "off"}, behindNAT, true, was, ""},
-		{Config{Dir: "x", Name: "n1"}, was, true, folder.Record{}, "./x is the folder of n2."},
-		{Config{Dir: "x"}, folder.Record{}, false, folder.Record{}, "the node of ./x is not in a cluster yet."},
-		{Config{Dir: "x", Name: "n1", SSH: "a:1", Peer: "a:2"}, folder.Record{}, false, folder.Record{}, "n1 is not in a cluster yet."},
-		{Config{Dir: "x", Name: "n1", SSH: "a:1", Peer: "a:2", Join: "b:2"}, folder.Record{}, false, folder.Record{}, "--join requires a token."},
-		{Config{Dir: "x", Join: "b:2"}, was, true, was, ""}, // the token is not needed any more
-		{Config{Dir: "x", Name: "n1", SSH: "a:1", Peer: ":2", Init: true}, folder.Record{}, false, folder.Record{}, "other nodes cannot connect to :2."},
-	} {
-		got, err := c.config.merge(c.was, c.known)
-		if c.err == "" && (err != nil || got != c.want) || c.err != "" && (err == nil || err.Error() != c.err) {
-			t.Errorf("%+v: %+v, %v", c.config, got, err)
-		}
-	}
+	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), 1, fmt.Sprintf("%s is in use by a running node (pid %d).", dir, os.Getpid()))
 }
 
 func TestInterruptedEnrolmentContinues(t *testing.T) {
@@ -205,7 +163,7 @@ func TestInterruptedEnrolmentContinues(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	c := Config{Dir: f.Dir(), Init: true}
+	c := config.Config{Dir: f.Dir(), Init: true}
 	r := folder.Record{Name: "n1", SSH: "a:1", Peer: "a:2"}
 	one, keys, err := enrolling(c, f).enrol(t.Context(), r)
 	if err != nil || !one.Founder || one.Cluster == "" {
@@ -217,48 +175,12 @@ func TestInterruptedEnrolmentContinues(t *testing.T) {
 		t.Fatalf("%+v, %v", two, err)
 	}
 	two.Initialised = true
-	if _, _, err := enrolling(Config{Dir: f.Dir()}, f).enrol(t.Context(), two); err != nil {
+	if _, _, err := enrolling(config.Config{Dir: f.Dir()}, f).enrol(t.Context(), two); err != nil {
 		t.Error(err)
 	}
 	f.Remove("node.key")
 	_, _, err = enrolling(c, f).enrol(t.Context(), two)
-	wantTrouble(t, err, 1, f.Path("node.key")+" is damaged: it is missing, and the cluster identifies n1 by it.")
-}
-
-func TestTokenFromFileOrEnvironment(t *testing.T) {
-	token, err := transport.NewJoinToken(strings.NewReader(strings.Repeat("x", 40)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	read := func(path string) ([]byte, error) {
-		if path == "f" {
-			return []byte(token.Text() + "\n"), nil
-		}
-		return nil, os.ErrNotExist
-	}
-	for _, c := range []struct{ named, env, err string }{
-		{"@f", "", ""},
-		{"", token.Text(), ""},
-		{"@f", "nonsense", ""},
-		{"@g", "", "cannot read ./g: file does not exist."},
-		{token.Text(), "", "--token requires a file: --token @FILE."},
-		{"", "nonsense", "MONIKER_TOKEN has no join token."},
-		{"", "@f", ""},
-	} {
-		get, err := Token(c.named, c.env, read)
-		if err == nil {
-			var got transport.JoinToken
-			if got, err = get(); err == nil && got != token {
-				t.Errorf("%+v: another token", c)
-			}
-		}
-		if c.err == "" && err != nil || c.err != "" && (err == nil || err.Error() != c.err) {
-			t.Errorf("%+v: %v", c, err)
-		}
-	}
-	if get, err := Token("", "", read); get != nil || err != nil {
-		t.Errorf("a token out of nothing: %v", err)
-	}
+	cmdtest.WantError(t, err, 1, f.Path("node.key")+" is damaged: it is missing, and the cluster identifies n1 by it.")
 }
 
 func TestJoinWithoutAnswer(t *testing.T) {
@@ -268,7 +190,7 @@ func TestJoinWithoutAnswer(t *testing.T) {
 		Dir: t.TempDir(), Name: "n2", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: addr,
 		Token: func() (transport.JoinToken, error) { return token, nil },
 	}
-	wantTrouble(t, serve(t.Context(), c), cli.Failed, "no answer from "+addr+": connection refused.")
+	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), cli.Failed, "no answer from "+addr+": connection refused.")
 }
 
 func TestOnlyANodeThatWasAskedRefusesAToken(t *testing.T) {
@@ -277,9 +199,9 @@ func TestOnlyANodeThatWasAskedRefusesAToken(t *testing.T) {
 	for _, err := range []error{
 		transport.ErrTokenRefused, transport.ErrServerUnproven,
 	} {
-		wantTrouble(t, joinError(addr, err), cli.Failed, want)
+		cmdtest.WantError(t, joinError(addr, err), cli.Failed, want)
 	}
-	wantTrouble(t, joinError(addr, &transport.RefusedError{Text: "there is an n2"}), cli.Failed, addr+" refused the join: there is an n2.")
+	cmdtest.WantError(t, joinError(addr, &transport.RefusedError{Text: "there is an n2"}), cli.Failed, addr+" refused the join: there is an n2.")
 	token, _ := transport.NewJoinToken(strings.NewReader(strings.Repeat("x", 40)))
 	swapped := strings.Replace(token.Text(), "eHh4", "eHhX", 1)
 	mistyped, err := Token("", swapped, os.ReadFile)
@@ -287,39 +209,40 @@ func TestOnlyANodeThatWasAskedRefusesAToken(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := Config{Dir: t.TempDir(), Name: "n2", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Join: addr, Token: mistyped}
-	wantTrouble(t, serve(t.Context(), c), cli.Failed, "the join token in MONIKER_TOKEN is mistyped or incomplete.")
+	cmdtest.WantError(t, serve(t.Context(), config.Config(c)), cli.Failed, "the join token in MONIKER_TOKEN is mistyped or incomplete.")
 }
 
-func TestReachableAddresses(t *testing.T) {
-	for _, c := range [][3]string{
-		{"10.0.0.1:22", "10.9.9.9:7201", "10.0.0.1:22"},
-		{":22", "10.9.9.9:7201", "10.9.9.9:22"},
-		{"[::]:22", "10.9.9.9:7201", "10.9.9.9:22"},
-		{"0.0.0.0:22", "[fd00::1]:7201", "[fd00::1]:22"},
-	} {
-		if got := reach(c[0], c[1]); got != c[2] {
-			t.Errorf("reach(%s, %s) is %s", c[0], c[1], got)
-		}
-	}
-}
-
-func TestDamagedStoreHasHint(t *testing.T) {
-	err := withExitStatus(errors.Join(&store.Error{What: "n1/raft.db is damaged", Do: "do this"}))
-	var e *cli.Error
-	if !errors.As(err, &e) || e.What != "n1/raft.db is damaged." || e.Do != "do this" || e.Exit != cli.Failed {
-		t.Errorf("%+v", err)
-	}
-}
-
-func TestLogCanBeJSON(t *testing.T) {
-	var out bytes.Buffer
-	logStyle{name: "n1", json: true}.logger(&out).Named("ssh").Info("joined", "name", "\"al\nice\"")
-	var line map[string]any
-	if err := json.Unmarshal(out.Bytes(), &line); err != nil || strings.Count(out.String(), "\n") != 1 || line["name"] != "\"al\nice\"" || line["@module"] != "n1.ssh" {
-		t.Errorf("%v in %s", err, out.String())
-	}
-}
-
-func enrolling(c Config, f *folder.Folder) enrolment {
+func enrolling(c config.Config, f *folder.Folder) enrolment {
 	return enrolment{config: c, folder: f, network: &boundNetwork{Network: transport.TCP{}}, standby: new(standby)}
+}
+
+func TestJoinTriesEachAddress(t *testing.T) {
+	dir := t.TempDir()
+	n1 := Config{Dir: filepath.Join(dir, "n1"), Name: "n1", SSH: ports.FreeAddr(t), Peer: ports.FreeAddr(t), Init: true}
+	first, _ := start(t, n1)
+	first.Await(t, "n1 is ready")
+	file := filepath.Join(dir, "token")
+	token := adminOf(t, n1, "token", "create", "--non-voter", "-o", "json")
+	if err := os.WriteFile(file, []byte(token), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	own, dead, gone := ports.FreeAddr(t), ports.FreeAddr(t), ports.FreeAddr(t)
+	line := []string{"serve", "--dir", filepath.Join(dir, "n2"), "--name", "n2", "--ssh", ports.FreeAddr(t), "--peer", own, "--join", own + ",\n" + dead}
+
+	exit, _, errs := command(t, append(line, "--join", gone, "--token", "@"+file)...)
+	if want := "moniker: the join failed at each address of --join.\n  no answer from " + dead + ": connection refused.\n  no answer from " + gone +
+		": connection refused.\n  Is it the --peer address of a running node?\n"; exit != cli.Failed || errs != want {
+		t.Errorf("exit status %d: %s", exit, errs)
+	}
+
+	ctx, stop := context.WithCancel(t.Context())
+	out, ended := new(rig.Output), make(chan int)
+	defer func() {
+		stop()
+		<-ended
+	}()
+	go func() {
+		ended <- Main(ctx, append(line, "--join", n1.Peer, "--join", gone, "--token", "-"), Streams{In: strings.NewReader(token), Out: out, Err: out})
+	}()
+	out.Await(t, "n2 is ready")
 }

@@ -12,6 +12,8 @@ import (
 	"moniker/cmd/moniker/admin"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/monitor"
+	"moniker/cmd/moniker/internal/nodelog"
 	"moniker/cmd/moniker/metrics"
 	"moniker/cmd/moniker/socket"
 	"moniker/fsm"
@@ -26,7 +28,7 @@ const (
 // node that waits is not taken for one that hangs.
 type standby struct {
 	name string
-	out  *reporter
+	out  *nodelog.Reporter
 	why  atomic.Value // a string
 
 	// These belong to the caller of waits.
@@ -42,26 +44,26 @@ func (s *standby) waits(why string) {
 	case now.Before(s.sayAt):
 	case s.said:
 		s.sayAt = now.Add(warnEvery)
-		s.out.log.Warn(why)
+		s.out.Log.Warn(why)
 	default:
 		s.sayAt, s.said = now.Add(warnEvery/2), true
-		s.out.say("%s", why)
+		s.out.Announce("%s", why)
 	}
 }
 
-// View implements probed. There is no state.
+// View implements monitor.Node. There is no state.
 func (*standby) View(func(*fsm.State)) {}
 
-// Ready implements probed. The channel is never ready.
+// Ready implements monitor.Node. The channel is never ready.
 func (*standby) Ready() <-chan struct{} { return nil }
 
-// Health implements probed.
+// Health implements monitor.Node.
 func (*standby) Health() cluster.Health { return cluster.Health{Standing: cluster.Starting} }
 
-// Copies implements probed.
+// Copies implements monitor.Node.
 func (*standby) Copies() bool { return false }
 
-// Awaits implements probed.
+// Awaits implements monitor.Node.
 func (s *standby) Awaits() string {
 	if why, ok := s.why.Load().(string); ok {
 		return why
@@ -78,12 +80,12 @@ func (s *standby) during(ctx context.Context, f *folder.Folder, scrape net.Liste
 	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var all sync.WaitGroup
 	all.Go(func() { socket.Server{Run: s.refuse}.Serve(serving, local) }) // the node opens its ports anew, and reports failures then
-	all.Go(func() { systemd().follow(s, ctx.Done(), serving.Done()) })
+	all.Go(func() { monitor.NotifySystemd(s, ctx.Done(), serving.Done()) })
 	if scrape != nil {
 		pages := metrics.New() // without those of a node, so that the alerts count it as down
-		pages.Handle("/", readiness(s, ctx.Done()))
-		pages.Handle("/healthz", alive(s))
-		pages.Handle("/readyz", readiness(s, ctx.Done()))
+		pages.Handle("/", monitor.Readiness(s, ctx.Done()))
+		pages.Handle("/healthz", monitor.Liveness(s))
+		pages.Handle("/readyz", monitor.Readiness(s, ctx.Done()))
 		all.Go(func() { pages.Serve(serving, scrape) })
 	}
 	err = enrol()

@@ -1,0 +1,121 @@
+package adminclient
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+
+	"moniker/cmd/moniker/admin"
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/internal/stdio"
+	"moniker/sshfront/pubkey"
+)
+
+// readOperand reads the files or the standard input that the last argument of an admin command
+// stands for, because a node opens no files. It returns the arguments and the input for the node.
+// Free text becomes an argument, because a node of 0.2.0 would take "-" for the text.
+func readOperand(ctx context.Context, args []string, s stdio.Streams) ([]string, io.Reader, error) {
+	kind, rest, words := admin.SplitOperand(args)
+	if s.In == nil {
+		s.In = strings.NewReader("")
+	}
+	if len(words) == 0 && kind != "" && kind != admin.Person && !stdio.IsTerminal(s.In) {
+		words = []string{"-"}
+	}
+	if !slices.Equal(words, []string{"-"}) && !areFiles(kind, words) {
+		return args, s.In, nil
+	}
+	if kind == admin.Team && len(words) > 1 { // the node's errors name lines, and no files
+		return nil, nil, &cli.Error{Exit: cli.Usage, What: "this command takes one file.", Do: "To use several: cat FILE... | moniker admin team sync -"}
+	}
+	s.In = admin.Announce(s.In, s.Err)
+	type result struct {
+		text string
+		err  error
+	}
+	read := make(chan result, 1)
+	go func() { // nothing can interrupt a read of a terminal or a pipe, so this may end only with the process
+		var r result
+		if kind == admin.Text {
+			r.text, r.err = admin.ReadText(s.In)
+		} else {
+			r.text, r.err = readKeyFiles(kind, words, s.In)
+		}
+		read <- r
+	}()
+	select {
+	case <-ctx.Done():
+		return nil, nil, cli.Failf("Nothing was changed.", "interrupted before the end of the input.")
+	case r := <-read:
+		switch kind {
+		case admin.Text:
+			return append(rest, r.text), nil, r.err
+		case admin.Team:
+			return append(rest, "-"), strings.NewReader(r.text), r.err
+		}
+		return append(rest, "-"), keyFiles{strings.NewReader(r.text)}, r.err
+	}
+}
+
+// keyFiles is the text of files of keys, on its way to a node.
+type keyFiles struct{ *strings.Reader }
+
+// explainUnread adds a hint to the error of a node that has not read the keys. A node of 0.2.0 takes
+// "-" for the key itself.
+func explainUnread(s stdio.Streams, exit int) {
+	if in, is := s.In.(keyFiles); is && int64(in.Len()) == in.Size() && (exit == cli.Failed || exit == cli.Usage) {
+		fmt.Fprintln(s.Err, "  The node has not read the keys. If it runs 0.2.0 or older, give it one fingerprint as an argument.")
+	}
+}
+
+// areFiles reports whether the words of an operand are meant as files.
+func areFiles(kind admin.Operand, words []string) bool {
+	if (kind == admin.Person && len(words) > 1) || pubkey.Resembles(strings.Join(words, " ")) {
+		return false
+	}
+	return slices.ContainsFunc(words, func(word string) bool {
+		path, sure := admin.FileIn(kind, word)
+		info, err := os.Stat(path)
+		return sure || (err == nil && !info.IsDir())
+	})
+}
+
+// readKeyFiles returns the text of files of keys, of which "-" is in. It checks each, so that an
+// error names its file, and so that a private key stays in this process.
+func readKeyFiles(kind admin.Operand, words []string, in io.Reader) (string, error) {
+	var all strings.Builder
+	for _, word := range words {
+		text, err := readKeyFile(kind, word, in)
+		if err != nil {
+			return "", err
+		}
+		all.WriteString(text + "\n\n")
+		if all.Len() > pubkey.MaxInput {
+			return "", cli.Failf("", "the files have more than %d bytes.", pubkey.MaxInput)
+		}
+	}
+	return all.String(), nil
+}
+
+func readKeyFile(kind admin.Operand, word string, in io.Reader) (string, error) {
+	name := "standard input"
+	if word != "-" {
+		name, _ = admin.FileIn(kind, word)
+		file, err := os.Open(cli.ExpandPath(name))
+		if err != nil {
+			var why *fs.PathError
+			if errors.As(err, &why) {
+				err = why.Err
+			}
+			return "", &cli.Error{Exit: cli.Usage, What: fmt.Sprintf("cannot read %s: %s.", name, err)}
+		}
+		defer file.Close()
+		in = file
+	}
+	return admin.ReadFile(kind, in, name)
+}

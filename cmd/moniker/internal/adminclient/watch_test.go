@@ -1,0 +1,104 @@
+package adminclient
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"moniker/cmd/moniker/admin"
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/cmdtest"
+	"moniker/cmd/moniker/internal/stdio"
+	"moniker/transport"
+)
+
+// stops returns the answer of a node that is about to stop.
+func stops(name string) func(context.Context, admin.Request, func(string)) int {
+	return func(_ context.Context, r admin.Request, stopping func(string)) int {
+		fmt.Fprintf(r.Stderr, "1 event skipped\n")
+		fmt.Fprintf(r.Stdout, "from %s: %s\n", name, strings.Join(r.Args, " "))
+		stopping(name)
+		return cli.Print(r.Stderr, cli.Failf("Watch through another node.", "%s is stopping.", name))
+	}
+}
+
+func TestWatchContinuesThroughAnotherNode(t *testing.T) {
+	dir := t.TempDir()
+	cmdtest.FakeNode(t, dir, "n1", stops("n1"))
+	exit, out, errs := adminOutput(t, "--dir", dir, "watch", "bob")
+	if exit != 1 || out != "from n1: watch bob\n" || errs != "1 event skipped\nmoniker: n1 is stopping.\n  Watch through another node.\n" {
+		t.Errorf("alone: exit %d\n%s%s", exit, out, errs)
+	}
+	cmdtest.FakeNode(t, dir, "n2", func(_ context.Context, r admin.Request, _ func(string)) int {
+		fmt.Fprintln(r.Stdout, "from n2")
+		return cli.Print(r.Stderr, cli.Failf("End one of them.", "16 watches run on n2."))
+	})
+	exit, out, errs = adminOutput(t, "--dir", dir, "watch", "bob")
+	if exit != 1 || out != "from n1: watch bob\nfrom n2\n" ||
+		errs != "1 event skipped\nn1 is stopping; watching through n2\nmoniker: 16 watches run on n2.\n  End one of them.\n" {
+		t.Errorf("with n2: exit %d\n%s%s", exit, out, errs)
+	}
+	exit, _, errs = adminOutput(t, "--dir", filepath.Join(dir, "n1"), "watch")
+	if exit != 1 || strings.Contains(errs, "through n2") {
+		t.Errorf("of n1 alone: exit %d\n%s", exit, errs)
+	}
+}
+
+func TestWatchContinuesWhenSeveralNodesStop(t *testing.T) {
+	dir := t.TempDir()
+	for _, n := range []string{"n1", "n2", "n3"} {
+		cmdtest.FakeNode(t, dir, n, stops(n))
+	}
+	exit, out, errs := adminOutput(t, "--dir", dir, "watch")
+	const skipped = "1 event skipped\n"
+	if exit != 1 || out != "from n1: watch\nfrom n2: watch\nfrom n3: watch\n" ||
+		errs != skipped+"n1 is stopping; watching through n2\n"+skipped+"n2 is stopping; watching through n3\n"+skipped+
+			"moniker: n3 is stopping.\n  Watch through another node.\n" {
+		t.Errorf("exit %d\n%s%s", exit, out, errs)
+	}
+}
+
+// A node that is killed sends no message.
+func TestWatchContinuesWhenNodeDies(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "n1", folder.SocketName)
+	if err := errors.Join(os.Mkdir(filepath.Dir(path), 0o700), os.WriteFile(filepath.Join(dir, "n1", folder.RecordFile), nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	l, err := net.Listen("unix", path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dead := make(chan struct{})
+	go func() {
+		defer close(dead)
+		const here = 9
+		conn, err := l.Accept()
+		if err == nil {
+			transport.WriteFrame(conn, here, nil)
+			transport.ReadFrame(conn, 1<<10, nil)
+		}
+		l.Close() // before the connection, so that the client cannot connect again
+		conn.Close()
+	}()
+	ctx, cancel := context.WithCancel(t.Context())
+	cmdtest.FakeNode(t, dir, "n2", func(ctx context.Context, r admin.Request, _ func(string)) int {
+		fmt.Fprintln(r.Stdout, "from n2")
+		cancel() // as Ctrl-C does
+		<-ctx.Done()
+		return 0
+	})
+	var out, errs bytes.Buffer
+	exit := runAdmin(ctx, []string{"--dir", dir, "watch"}, stdio.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
+	<-dead
+	if exit != 0 || errs.String() != "the node ended; watching through n2\n" {
+		t.Errorf("exit %d\n%s%s", exit, out.String(), errs.String())
+	}
+}

@@ -1,0 +1,14 @@
+//go:build !windows
+
+package diskspace
+
+import "golang.org/x/sys/unix"
+
+// diskBytes returns the size of a folder's disk and what can still be written to it, or zeros if that is not known.
+func diskBytes(dir string) (size, free int64) {
+	var s unix.Statfs_t
+	if unix.Statfs(dir, &s) != nil {
+		return 0, 0
+	}
+	return int64(s.Blocks) * int64(s.Bsize), int64(s.Bavail) * int64(s.Bsize)
+}

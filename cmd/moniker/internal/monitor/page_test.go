@@ -1,0 +1,146 @@
+package monitor
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"moniker/cluster"
+	"moniker/cmd/moniker/page"
+	"moniker/fsm"
+	"moniker/fsm/archival"
+	"moniker/fsm/id"
+	"moniker/fsm/lease"
+	"moniker/fsm/setting"
+	"moniker/test/memlog"
+)
+
+// stateNode is a node with a real state machine and no cluster.
+type stateNode struct {
+	log      *memlog.Log
+	messages int64
+	health   cluster.Health
+	ready    chan struct{}
+}
+
+func (n *stateNode) View(f func(*fsm.State)) { f(n.log.State) }
+func (n *stateNode) Counts() cluster.Counts  { return cluster.Counts{Messages: n.messages} }
+func (n *stateNode) Awaits() string          { return "" }
+func (n *stateNode) Copies() bool            { return false }
+func (n *stateNode) Health() cluster.Health  { return n.health }
+func (n *stateNode) Ready() <-chan struct{}  { return n.ready }
+func (n *stateNode) Status(context.Context) cluster.Status {
+	return cluster.Status{Self: "n1", Leader: "n1", Quorum: true, Nodes: []cluster.NodeStatus{
+		{Name: "n1", Leader: true, Voter: true, Reachable: true, Applied: 18231, Sessions: 2, Release: "v1.4.0", SSH: "192.0.2.7:22", Peer: "192.0.2.7:7201"},
+		{Name: "n2", Voter: true, Unheard: time.Minute},
+	}}
+}
+
+const pageInc = id.Incarnation(7)
+
+func newStateNode(t *testing.T) *stateNode {
+	n := &stateNode{log: memlog.New(time.UnixMicro(0)), ready: make(chan struct{})}
+	n.apply(t, 0, fsm.Found{Cluster: "c1", Node: "SHA256:n1", Name: "n1", Peer: "192.0.2.7:7201", SSH: "192.0.2.7:22"})
+	n.apply(t, 0, fsm.Register{Node: "SHA256:n1", Incarnation: pageInc, Peer: "192.0.2.7:7201", SSH: "192.0.2.7:22", Version: fsm.Newest})
+	n.apply(t, 0, fsm.RaiseLevel{Level: fsm.Newest})
+	return n
+}
+
+// apply applies a command, which must be accepted. from is 0 for those that are not part of a stream.
+func (n *stateNode) apply(t *testing.T, from id.Incarnation, c fsm.Command) {
+	t.Helper()
+	if out := n.log.Commit(from, c); out.Answers[0].Code != fsm.OK {
+		t.Fatalf("%T: %+v", c, out)
+	}
+}
+
+func TestStatusPageShowsNamesOnlyIfOperatorsWantIt(t *testing.T) {
+	n := newStateNode(t)
+	look := StatusPage(n, func() time.Duration { return 0 })
+	join := func(number uint64, name string) {
+		n.apply(t, pageInc, fsm.Attach{
+			Session: id.Session{Incarnation: pageInc, Number: number}, Identity: id.Identity("SHA256:key-of-" + name),
+			Nick: lease.Nick{Display: name, Key: name, Skeletons: [2]string{name, name}},
+		})
+	}
+	join(1, "alice")
+	v := look()
+	if !v.NamesHidden || len(v.Names) != 0 {
+		t.Errorf("names without the setting: %+v", v)
+	}
+	n.apply(t, pageInc, fsm.SetSetting{Name: setting.PageNames, Value: 1})
+	v = look()
+	if want := (page.Name{Name: "alice", State: "held", Nodes: "n1", Left: "10s"}); len(v.Names) != 1 || v.Names[0] != want || v.More {
+		t.Errorf("names are %+v, want %+v", v.Names, want)
+	}
+	if all := fmt.Sprintf("%+v", v); strings.Contains(all, "192.0.2.7") || strings.Contains(all, "SHA256") {
+		t.Errorf("the page has an address or a key: %s", all)
+	}
+	for i := range uint64(namesShown) {
+		join(3+i, fmt.Sprintf("user%03d", i))
+	}
+	v = look()
+	if len(v.Names) != namesShown || !v.More {
+		t.Errorf("%d names, more: %v", len(v.Names), v.More)
+	}
+}
+
+func TestStatusPageMarksANodeThatIsBehind(t *testing.T) {
+	v := statusView(cluster.Status{Nodes: []cluster.NodeStatus{{Name: "n1", Voter: true, Reachable: true, Lag: time.Minute}}})
+	if v.Up != 1 || v.Nodes[0].State != "behind" || v.Nodes[0].Up {
+		t.Errorf("%+v", v)
+	}
+}
+
+func TestStatusPageShowsNodes(t *testing.T) {
+	v := StatusPage(newStateNode(t), func() time.Duration { return 0 })()
+	want := []page.Node{
+		{Name: "n1", State: "leader", Up: true, Voter: true, Sessions: "2", Applied: "18,231", Release: "v1.4.0"},
+		{Name: "n2", State: "unreachable", Voter: true, Sessions: "-", Applied: "-"},
+	}
+	if len(v.Nodes) != 2 || v.Nodes[0] != want[0] || v.Nodes[1] != want[1] || v.Up != 1 || v.Voters != 2 || v.Sessions != "2" {
+		t.Errorf("%+v", v)
+	}
+}
+
+func TestRateIsOverTheLastLooks(t *testing.T) {
+	var r rate
+	for _, look := range []struct {
+		at    time.Duration
+		count int64
+		want  string
+	}{
+		{0, 100, "..."}, {2 * time.Second, 105, "2.5"}, {10 * time.Second, 110, "1.0"},
+		{12 * time.Second, 110, "0.5"}, // since the second look
+		{time.Hour, 9000, "..."}, {time.Hour + 4*time.Second, 9010, "2.5"},
+	} {
+		if got := r.next(look.at, look.count); got != look.want {
+			t.Errorf("after %s: %s, want %s", look.at, got, look.want)
+		}
+	}
+}
+
+func TestPageAndMetricsTellGapsApart(t *testing.T) {
+	some := archival.Ranges{{Through: 9}}
+	gap := archival.Coverage{Gaps: some}
+	for want, a := range map[string]cluster.ArchiveReport{
+		"being filled: gaps": {Coverage: gap},
+		"has a gap that cannot be filled yet: gaps waiting":         {Coverage: gap, Waits: "for n3"},
+		"has a gap that no member can fill: gaps unfillable_ranges": {Coverage: gap, Unfillable: some},
+		"lacks damaged messages: holes":                             {Coverage: archival.Coverage{Holes: some}},
+		"0, after a loss: lost_ranges":                              {Coverage: archival.Coverage{Lost: some}},
+	} {
+		a.Kept = true
+		got := archiveCell(&a) + ":"
+		for _, m := range archiveMetrics(a) {
+			if m.Value > 0 {
+				got += " " + strings.TrimPrefix(m.Name, "moniker_archive_")
+			}
+		}
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -1,0 +1,197 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/spf13/cobra"
+
+	"moniker/cluster"
+	"moniker/cluster/store"
+	"moniker/cmd/moniker/cli"
+	"moniker/cmd/moniker/folder"
+	"moniker/cmd/moniker/internal/clierror"
+	"moniker/cmd/moniker/internal/config"
+	"moniker/cmd/moniker/internal/lineage"
+	"moniker/cmd/moniker/internal/nodekeys"
+	"moniker/cmd/moniker/internal/stdio"
+	"moniker/fsm"
+	"moniker/fsm/id"
+	"moniker/fsm/member"
+	"moniker/sshfront/render"
+)
+
+// RecoverCommand returns the command `moniker recover`.
+func RecoverCommand(s stdio.Streams) *cobra.Command {
+	var dir string
+	var yes, copied bool
+	cmd := cli.Command("recover", "make a node a new cluster when the majority is lost for good", func(cmd *cobra.Command, _ []string) error {
+		if err := config.ReadEnvironment(cmd.Flags(), "yes", "from-copy"); err != nil {
+			return err
+		}
+		return clierror.WithExitStatus(recoverNode(cmd.Context(), dir, yes, copied, s))
+	})
+	cmd.Long = "Make a stopped node a new cluster of one, with all that it has. This is for the case that\n" +
+		"a majority of the nodes is lost for good, so that the others can decide nothing any more.\n" +
+		"If several nodes are left, look at each. Recover the one whose last entry has the highest\n" +
+		"term, and of those the one with the highest entry. A longer log of a lower term can lack\n" +
+		"what was accepted. But prefer a node whose archive is whole to one that reports a gap or damage.\n\n" +
+		"It is also the safe way to go on with a copy of a folder: add --from-copy.\n\n" +
+		"The command shows what the node has and asks before it changes anything. Interrupt it at\n" +
+		"any moment: it can be run again. All other nodes join anew, with an empty folder."
+	cli.PathVar(cmd.Flags(), &dir, "dir", "folder of the node")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&copied, "from-copy", false, "the folder is an older copy: make a new cluster even if the node is the only voter")
+	return cmd
+}
+
+func recoverNode(ctx context.Context, dir string, yes, copied bool, s stdio.Streams) error {
+	if dir == "" {
+		return clierror.Usage("--dir is missing.", "The folder of the node that is left: --dir DIR")
+	}
+	command := "recover"
+	if copied {
+		command += " --from-copy"
+	}
+	if err := folder.CheckUser(dir, command+" --dir "+cli.QuoteArg(dir), ""); err != nil {
+		return err
+	}
+	if err := folder.FinishReplacing(dir); err != nil {
+		return err
+	}
+	r, known, err := folder.ReadRecord(dir)
+	switch {
+	case err != nil:
+		return err
+	case !known:
+		return cli.Failf("The folder of the node that is left: --dir DIR", "%s is not the folder of a node.", cli.Path(dir))
+	case !r.Initialised:
+		return cli.Failf("", "%s has never been in a cluster, so there is nothing to recover.", r.Name)
+	}
+	f, err := folder.Open(dir, folder.Node) // fails while the node runs
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	keys, err := f.Keys()
+	if err != nil {
+		return err
+	}
+	left, err := ReadRemains(ctx, dir, r, s.Err)
+	if err != nil {
+		return err
+	}
+	if left.State.Cluster() == "" {
+		return cli.Failf("Recover another node, or restore a backup: moniker restore", "%s has no data of the cluster yet.", r.Name)
+	}
+	if left.Alone && !copied {
+		fmt.Fprintf(s.Out, "%s needs no other node for a majority. To start it:\n  moniker serve --dir %s\n"+
+			"If the folder is an older copy, run this first, so that no fencing token is given out twice:\n  moniker recover --dir %[2]s --from-copy\n", r.Name, cli.QuoteArg(dir))
+		return nil
+	}
+	warning, archived, err := inspectArchive(ctx, f, r, left, s.Err)
+	if err != nil {
+		return err
+	}
+	io.WriteString(s.Out, warning+forecast(r, left, archived, time.Now()))
+	if !yes && !strings.EqualFold(cli.Ask(ctx, s.In, s.Out, "Type yes to go on: "), "yes") {
+		return cli.Failf("", "nothing was changed.")
+	}
+	later, err := readLater(ctx, f, r, left)
+	if err != nil {
+		return err
+	}
+	left.Archive.Add(later.Undo)
+	command = lineage.Recovered(command, r.Cluster, left.Index, left.Term)
+	r.ArchiveOwner = archiveOwner(r)
+	next := epoch{record: r, state: left.State, sequel: left.Archive, host: nodekeys.HostKeysOf(keys), command: command, erased: later.Erased}
+	var cleared ages
+	if copied {
+		next.cleared = &cleared
+	}
+	if err := beginEpoch(ctx, f, next, s.Err); err != nil {
+		return err
+	}
+	printHostKeys(s.Out, nodekeys.HostKeysOf(keys), r.Name)
+	printBegun(s.Out, dir, r)
+	io.WriteString(s.Out, cleared.advice(dir))
+	return nil
+}
+
+// ReadRemains reads the store of a stopped node.
+func ReadRemains(ctx context.Context, dir string, r folder.Record, errs io.Writer) (left cluster.Remains, err error) {
+	var done, all atomic.Uint64
+	defer cli.ProgressContext(ctx, errs, func() string {
+		return fmt.Sprintf("reading the data of %s: %s of %s entries", r.Name, render.Thousands(int64(done.Load())), render.Thousands(int64(all.Load())))
+	})()
+	disk, err := store.Open(dir, r.Cluster+"/"+r.Node, false, hclog.NewNullLogger())
+	var unusable *store.Error
+	if errors.As(err, &unusable) && unusable.Do == store.JoinAnew { // there is no cluster to join
+		return left, cli.Failf("Recover another node, or restore a backup: moniker restore", "%s.", unusable.What)
+	}
+	if err != nil {
+		return left, err
+	}
+	defer func() { err = errors.Join(err, disk.Close()) }()
+	return cluster.ReadStore(ctx, disk, id.Node(r.Node), func(n, of uint64) {
+		done.Store(n)
+		all.Store(of)
+	})
+}
+
+// forecast says what a recovered node has, and what is lost.
+func forecast(r folder.Record, left cluster.Remains, archived int64, now time.Time) string {
+	s := left.State
+	newest := time.UnixMicro(int64(s.Clock()))
+	var out strings.Builder
+	fmt.Fprintf(&out, "The data of %s ends at entry %s of term %d, on %s (%s ago).\nIt has %s.\n",
+		r.Name, render.Thousands(int64(left.Index)), left.Term, day(newest), render.Ago(max(now.Sub(newest), 0)), contents(s, archived))
+	if who, place, at := lastMessage(s); who != "" {
+		fmt.Fprintf(&out, "The last message in a room is by %s in %s, of %s.\n", who, place, day(at))
+	}
+	var others []string
+	ahead, had := "", left.Index
+	for _, m := range s.Members().Members() {
+		if m.Role == member.Removed || m.ID == id.Node(r.Node) {
+			continue
+		}
+		others = append(others, m.Name)
+		if left.Known[m.ID] > had {
+			ahead, had = m.Name, left.Known[m.ID]
+		}
+	}
+	out.WriteString("What was accepted later is lost.")
+	if ahead != "" {
+		fmt.Fprintf(&out, " %s had entry %s at least: if its folder is left, recover %s instead.", ahead, render.Thousands(int64(had)), ahead)
+	}
+	if len(others) == 0 {
+		fmt.Fprintf(&out, "\n\nThis makes %s a new cluster of one node. Do it only if the original of this folder stays stopped.\n", r.Name)
+		return out.String()
+	}
+	fmt.Fprintf(&out, "\nIf other nodes are left, recover the one with the highest term. The entry decides only\nbetween equal terms.\n"+
+		"\nThis makes %s a new cluster of one node. Do it only if the majority is lost for good:\n"+
+		"the old cluster cannot go on with this folder, and %s can join the new one only\nwith an empty folder.\n", r.Name, strings.Join(others, ", "))
+	return out.String()
+}
+
+// lastMessage returns the author, the room and the time of the newest message in a room.
+func lastMessage(s *fsm.State) (who, place string, at time.Time) {
+	var newest id.Event
+	for _, room := range s.Rooms().Rooms() {
+		for _, m := range s.History().Last(room.Name, 1) {
+			if m.ID.After(newest) {
+				newest = m.ID
+				who = m.Nick
+				place = room.Name
+				at = time.UnixMicro(int64(m.Wall))
+			}
+		}
+	}
+	return who, place, at
+}
