@@ -215,6 +215,8 @@ var causes = map[turn.Why]string{
 	turn.WasFree:      "was free",
 	turn.ItsOwner:     "its owner",
 	turn.LinkEnded:    "connection ended",
+	turn.Quit:         "/quit",
+	turn.Nick:         "/nick",
 	turn.NodeExpired:  "node lease over",
 	turn.NodeReplaced: "node began anew",
 	turn.NodeExited:   "node stopped",

@@ -15,6 +15,7 @@ import (
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/archivetext"
 	"moniker/cmd/moniker/internal/lineage"
+	"moniker/cmd/moniker/internal/stdio"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/sshfront/render"
@@ -94,14 +95,14 @@ func (c *call) fill(ctx context.Context) error {
 // receiveBackup copies standard input to spool, and records the act. It returns the coverage of a backup that is whole
 // and belongs to this cluster.
 func (c *call) receiveBackup(ctx context.Context, spool io.Writer) (has archival.Coverage, err error) {
-	copied := &counter{Writer: spool}
+	copied := &stdio.CheckedWriter{Writer: spool}
 	stop := cli.ProgressContext(ctx, c.Stderr, func() string {
-		return "checking the backup: " + archivetext.Size(copied.written.Load()) + " read so far"
+		return "checking the backup: " + archivetext.Size(copied.Count()) + " read so far"
 	})
 	b, err := backup.ReadAll(io.TeeReader(c.stdin(), copied), nil)
 	stop()
-	if copied.err != nil {
-		return has, c.cannotSpool(copied.err)
+	if copied.Err != nil {
+		return has, c.cannotSpool(copied.Err)
 	} else if err != nil {
 		return has, c.unlessStopping(unusableBackup(err))
 	}

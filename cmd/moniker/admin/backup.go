@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync/atomic"
 
 	"github.com/spf13/cobra"
 
 	"moniker/cmd/moniker/backup"
 	"moniker/cmd/moniker/cli"
 	"moniker/cmd/moniker/internal/archivetext"
+	"moniker/cmd/moniker/internal/stdio"
 	"moniker/fsm"
 	"moniker/fsm/archival"
 	"moniker/fsm/audit"
@@ -98,10 +98,10 @@ func (c *call) backup(cmd *cobra.Command, confirm, stateOnly bool) error {
 
 func (c *call) sendBackup(ctx context.Context, confirm, stateOnly bool) error {
 	fmt.Fprintln(c.Stderr, backup.Notice)
-	out := &counter{Writer: c.Stdout}
+	out := &stdio.CheckedWriter{Writer: c.Stdout}
 	stop := func() {}
 	if !confirm { // else the program shows it
-		stop = cli.ProgressContext(ctx, c.Stderr, func() string { return archivetext.Size(out.written.Load()) + " written" })
+		stop = cli.ProgressContext(ctx, c.Stderr, func() string { return archivetext.Size(out.Count()) + " written" })
 	}
 	var err error
 	if stateOnly || c.config.BackupAll == nil {
@@ -150,18 +150,4 @@ func BackupToTerminal() error { return notForTerminal(toFile) }
 
 func notForTerminal(do string) error {
 	return &cli.Error{Exit: cli.Usage, What: "a backup is not text for a terminal.", Do: do}
-}
-
-// counter counts the bytes that are written.
-type counter struct {
-	io.Writer
-	written atomic.Int64
-	err     error // the first one
-}
-
-func (c *counter) Write(p []byte) (int, error) {
-	n, err := c.Writer.Write(p)
-	c.written.Add(int64(n))
-	c.err = cmp.Or(c.err, err)
-	return n, err
 }

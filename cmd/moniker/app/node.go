@@ -85,8 +85,7 @@ func recordLevel(ctx context.Context, node admin.Node, p parts) {
 		case <-ctx.Done():
 			ended = true // after a last look
 		}
-		var level uint64
-		node.View(func(s *fsm.State) { level = s.Level() })
+		level := fsm.QueryLevel(node.View)
 		if level <= max(1, p.record.Level) {
 			continue
 		}

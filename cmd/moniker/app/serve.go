@@ -333,8 +333,7 @@ func sayReady(p parts, node *cluster.Node) {
 	if login := config.RemoteLogin(p.record, config.HostName()); login != "" {
 		p.out.Announce("From other machines: %s", login)
 	}
-	operators := 0
-	node.View(func(s *fsm.State) { operators = s.Members().OperatorsLen() })
+	operators := fsm.Query(node.View, func(s *fsm.State) int { return s.Members().OperatorsLen() })
 	if operators == 0 {
 		p.out.Announce("To become an operator, with your public key: moniker admin --dir %s operator add ~/.ssh/id_ed25519.pub", cli.QuoteArg(p.folder.Dir()))
 	}

@@ -149,12 +149,15 @@ func ask(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (ex
 			return 0, err
 		}
 	}
+	if s.In == nil {
+		s.In = strings.NewReader("")
+	}
 	for {
 		asked[name] = true
-		in := &countingReader{Reader: s.In}
+		in := stdio.NewContextReader(ctx, s.In)
 		var errs bytes.Buffer
 		exit, err = socket.Do(ctx, conn, call, socket.Streams{In: in, Out: s.Out, Err: &errs})
-		if err == nil && exit == cli.NoLeader && in.n == 0 && demo {
+		if err == nil && exit == cli.NoLeader && in.Count() == 0 && demo {
 			conn, name, demo = socket.Other(dir, asked)
 			if demo {
 				continue
@@ -198,21 +201,6 @@ func watch(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (
 		fmt.Fprintf(s.Err, "%s; watching through %s\n", what, name)
 		conn, ended[name] = next, true
 	}
-}
-
-// countingReader counts the bytes that were read. Reader may be nil.
-type countingReader struct {
-	io.Reader
-	n int
-}
-
-func (c *countingReader) Read(p []byte) (int, error) {
-	if c.Reader == nil {
-		return 0, io.EOF
-	}
-	n, err := c.Reader.Read(p)
-	c.n += n
-	return n, err
 }
 
 // takeDir removes the option --dir from args. Without it, the folder is MONIKER_DIR, which may be empty.

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 
 	"moniker/cmd/moniker/admin"
@@ -94,9 +93,9 @@ func infoOf(w io.Writer) (info os.FileInfo) {
 // receive writes a backup to out, and calls commit if it is whole. The node learns the result before it records
 // the command. unsaved is the error of out or of commit.
 func receive(ctx context.Context, dir string, call socket.Call, out io.Writer, commit func() error, errs, progress io.Writer) (exit int, unsaved, err error) {
-	var size byteCount
-	stop := cli.ProgressContext(ctx, progress, func() string { return archivetext.Size(size.Load()) + " written" })
-	written, committed := &stdio.CheckedWriter{Writer: io.MultiWriter(out, &size)}, false
+	written := &stdio.CheckedWriter{Writer: out}
+	stop := cli.ProgressContext(ctx, progress, func() string { return archivetext.Size(written.Count()) + " written" })
+	committed := false
 	finish := sync.OnceValue(func() error {
 		unsaved = commit()
 		committed = unsaved == nil
@@ -122,15 +121,6 @@ func receive(ctx context.Context, dir string, call socket.Call, out io.Writer, c
 		return cli.Done, nil, nil
 	}
 	return exit, unsaved, err
-}
-
-// byteCount counts what is written to it.
-type byteCount struct{ atomic.Int64 }
-
-// Write implements io.Writer.
-func (c *byteCount) Write(p []byte) (int, error) {
-	c.Add(int64(len(p)))
-	return len(p), nil
 }
 
 // confirmation is the standard input of a backup with admin.Confirm.

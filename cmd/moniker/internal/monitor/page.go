@@ -14,6 +14,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/lease"
 	"moniker/fsm/setting"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/render"
 )
 
@@ -94,7 +95,7 @@ func shownNames(n PageNode) (names []page.Name, more bool) {
 }
 
 func nameRow(s *fsm.State, n lease.Status) page.Name {
-	row := page.Name{Name: n.Display, State: "held", Left: (time.Duration(n.Until.Sub(s.Time())) * time.Microsecond).Round(time.Second).String()}
+	row := page.Name{Name: n.Display, State: "held", Left: fsmtime.ToDuration(n.Until.Sub(s.Time())).Round(time.Second).String()}
 	if n.State == lease.Grace {
 		row.State = "in grace"
 	}

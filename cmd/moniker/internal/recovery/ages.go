@@ -3,12 +3,12 @@ package recovery
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"moniker/cmd/moniker/cli"
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/sshfront/amount"
+	"moniker/sshfront/fsmtime"
 )
 
 // ages holds the ages of a state, as the arguments of the admin commands that set them. A cluster that begins with
@@ -18,7 +18,7 @@ type ages []string
 // agesOf lists the rooms first, because a room cannot be given a longer age than the cluster has.
 func agesOf(s *fsm.State) (all ages) {
 	format := func(age id.Duration) string {
-		return strings.NewReplacer(" ", "", ",", "").Replace(amount.FormatSpan(time.Duration(age) * time.Microsecond))
+		return strings.NewReplacer(" ", "", ",", "").Replace(amount.FormatSpan(fsmtime.ToDuration(age)))
 	}
 	for _, r := range s.Rooms().Rooms() {
 		if r.Keeps > 0 {

@@ -24,6 +24,7 @@ import (
 	"moniker/fsm/audit"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/render"
 	"moniker/sshfront/safe"
 	"moniker/transport"
@@ -70,7 +71,7 @@ func beginEpoch(ctx context.Context, f *folder.Folder, e epoch, errs io.Writer) 
 		return err
 	}
 	changes, err := state.NextEpoch(r.Cluster, member.Member{
-		ID: id.Node(r.Node), Name: r.Name, Peer: config.PeerAddress(r), SSH: config.SSHAddress(r), Wall: id.Wall(time.Now().UnixMicro()),
+		ID: id.Node(r.Node), Name: r.Name, Peer: config.PeerAddress(r), SSH: config.SSHAddress(r), Wall: fsmtime.FromTime(time.Now()),
 	})
 	if err != nil {
 		return err
@@ -116,7 +117,7 @@ func localAct(command, node string, began time.Time) audit.Act {
 		text = safe.Line(text)
 		return strings.ToValidUTF8(text[:min(len(text), limit)], "")
 	}
-	a := audit.Act{Wall: id.Wall(began.UnixMicro()), UID: uint32(os.Geteuid()), Node: node, Command: line(command, audit.MaxCommand), Ended: true}
+	a := audit.Act{Wall: fsmtime.FromTime(began), UID: uint32(os.Geteuid()), Node: node, Command: line(command, audit.MaxCommand), Ended: true}
 	if u, err := user.Current(); err == nil {
 		a.Name = line(u.Username, audit.MaxName)
 	}

@@ -24,6 +24,7 @@ import (
 	"moniker/fsm"
 	"moniker/fsm/id"
 	"moniker/fsm/member"
+	"moniker/sshfront/fsmtime"
 	"moniker/sshfront/render"
 )
 
@@ -148,7 +149,7 @@ func ReadRemains(ctx context.Context, dir string, r folder.Record, errs io.Write
 // forecast says what a recovered node has, and what is lost.
 func forecast(r folder.Record, left cluster.Remains, archived int64, now time.Time) string {
 	s := left.State
-	newest := time.UnixMicro(int64(s.Clock()))
+	newest := fsmtime.ToTime(s.Clock())
 	var out strings.Builder
 	fmt.Fprintf(&out, "The data of %s ends at entry %s of term %d, on %s (%s ago).\nIt has %s.\n",
 		r.Name, render.Thousands(int64(left.Index)), left.Term, day(newest), render.Ago(max(now.Sub(newest), 0)), contents(s, archived))
@@ -189,7 +190,7 @@ func lastMessage(s *fsm.State) (who, place string, at time.Time) {
 				newest = m.ID
 				who = m.Nick
 				place = room.Name
-				at = time.UnixMicro(int64(m.Wall))
+				at = fsmtime.ToTime(m.Wall)
 			}
 		}
 	}

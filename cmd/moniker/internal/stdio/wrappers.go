@@ -1,6 +1,7 @@
 package stdio
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"sync/atomic"
@@ -31,17 +32,20 @@ func (c *ContextReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// CheckedWriter keeps the error of a write, because cobra ignores it.
+// CheckedWriter counts the bytes written and records the first error, for callers such as cobra that ignore it.
 type CheckedWriter struct {
 	io.Writer
-	Err error
+	Err     error
+	written atomic.Int64
 }
+
+// Count returns the number of bytes written. It is safe to call during a Write.
+func (c *CheckedWriter) Count() int64 { return c.written.Load() }
 
 // Write implements io.Writer.
 func (c *CheckedWriter) Write(p []byte) (int, error) {
 	n, err := c.Writer.Write(p)
-	if err != nil {
-		c.Err = err
-	}
+	c.written.Add(int64(n))
+	c.Err = cmp.Or(c.Err, err)
 	return n, err
 }
