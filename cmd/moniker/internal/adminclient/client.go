@@ -154,7 +154,7 @@ func ask(ctx context.Context, dir string, call socket.Call, s stdio.Streams) (ex
 	}
 	for {
 		asked[name] = true
-		in := stdio.NewContextReader(ctx, s.In)
+		in := stdio.NewContextReader(context.WithoutCancel(ctx), s.In) // socket.Do reports a cancellation itself
 		var errs bytes.Buffer
 		exit, err = socket.Do(ctx, conn, call, socket.Streams{In: in, Out: s.Out, Err: &errs})
 		if err == nil && exit == cli.NoLeader && in.Count() == 0 && demo {
