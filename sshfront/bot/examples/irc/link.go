@@ -82,8 +82,10 @@ func (l *link) connect(ctx context.Context) error {
 			fmt.Fprintf(conn, "NICK %s\r\n", nick)
 		case "366": // the end of the list of names: the bot is in the channel
 			l.mu.Lock()
-			l.conn = conn
-			close(l.up)
+			if l.conn == nil { // a server may send the list again
+				l.conn = conn
+				close(l.up)
+			}
 			l.mu.Unlock()
 		case "PRIVMSG":
 			if len(args) == 2 && strings.EqualFold(args[0], l.channel) {
@@ -92,8 +94,12 @@ func (l *link) connect(ctx context.Context) error {
 					l.heard(from, text, emote)
 				}
 			}
-		case "KICK", "ERROR":
-			return fmt.Errorf("%s %s", command, strings.Join(args, " "))
+		case "KICK":
+			if len(args) > 1 && strings.EqualFold(args[1], nick) {
+				return fmt.Errorf("KICK %s", strings.Join(args, " "))
+			}
+		case "ERROR":
+			return fmt.Errorf("ERROR %s", strings.Join(args, " "))
 		}
 	}
 	return lines.Err()

@@ -1,0 +1,30 @@
+package main
+
+import (
+	"io"
+	"net"
+	"testing"
+)
+
+func TestConnectionSurvivesRepeatedNamesAndKickOfOtherUser(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	l := &link{address: listener.Addr().String(), nick: "gate", channel: "#tea", up: make(chan struct{})}
+	ended := make(chan error, 1)
+	go func() { ended <- l.connect(t.Context()) }()
+	server, err := listener.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	const endOfNames = ":irc 366 gate #tea :End of names\r\n"
+	if _, err := io.WriteString(server, endOfNames+endOfNames+":op KICK #tea bob :bye\r\n:op KICK #tea Gate :bye\r\n"); err != nil {
+		t.Fatal(err)
+	}
+	if err := <-ended; err == nil || err.Error() != "KICK #tea Gate bye" {
+		t.Errorf("the connection ended with %v, want the kick of the bot", err)
+	}
+}
