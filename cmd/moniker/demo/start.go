@@ -200,7 +200,7 @@ func (d *demo) startError(ctx context.Context, among []*process, what string) er
 		return cli.Failf(strings.TrimSpace(hint), "%s ended while it was starting: %s", p.name, head)
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return cli.Failf("Each node has a log, such as "+cli.Path(d.path("n1", folder.LogFile)), "%s after %d s.", what, int(startWithin.Seconds()))
+		return cli.Failf("Each node has a log, such as "+cli.Path(d.path("n1", folder.LogFile)), "timed out: %s.", what)
 	}
 	return ctx.Err()
 }
