@@ -42,7 +42,7 @@ func (s *story) enter(name, line string) {
 		s.print(out.Answer)
 	case out.Quit:
 		s.quit(name)
-		s.note("bob logs out, and the name is released")
+		s.note("bob logs out")
 	case out.Take != nil:
 		p.nick = *out.Take
 		a := s.apply(p.session.Incarnation, fsm.Claim{Session: p.session, Nick: p.nick})

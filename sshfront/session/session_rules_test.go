@@ -20,7 +20,9 @@ func TestOwnMessagesAreNotUnread(t *testing.T) {
 		alice.types("from the laptop\r")
 		synctest.Wait()
 		phone.types("/ignore bob\r") // everything unread is counted again
-		phone.shows("You ignore bob")
+		if !phone.shows("You ignore bob") {
+			t.Fatalf("/ignore was not confirmed: %q", phone.out.String())
+		}
 		if phone.talk.base.timeline.Unread() != "" {
 			t.Errorf("unread: %q", phone.talk.base.timeline.Unread())
 		}
